@@ -17,7 +17,7 @@ import {
   type TestRun,
 } from "./test_plan.ts";
 
-const usage = `Usage: scripts/test [SUITE] [FILTER]
+const usage = `Usage: scripts/test [SUITE] [FILTER] [--release trixie|sid]
 
 Runs the tests of all suites, or of one: static (format, lint, types, documentation, layers), unit (beside the
 code in src and scripts), or a folder of tests. Some suites run only when they are named; the output lists
@@ -26,6 +26,8 @@ them. FILTER is a part of a file's path, or else of a test's name.
 The first line of a test file names its needs ("// needs: root esp netem"). If this kernel lacks one of them,
 the file runs in a User Mode Linux guest. Files that need "real-hosts" run twice: on bare hosts, and on hosts
 with a firewall, tunnels and other things that hosts in use have.
+
+With --release, the suite containers uses Docker and Podman of that release of Debian.
 
 The last line is "N passed, N failed"; the exit status is 1 if any failed.`;
 

@@ -1,10 +1,10 @@
 /**
- * Real firewalls on a host of the lab: Debian's ufw, firewalld and Docker. They are not installed on the machine. The
- * host has mounts of its own that show them below /usr and /etc.
+ * Real firewalls on a host of the lab: Debian's ufw, firewalld and Docker.
  *
  * @module
  */
 import type { ClusterHost } from "./cluster.ts";
+import { addPrograms, startDockerd, stopDocker } from "./programs.ts";
 import { waitFor } from "./wait.ts";
 
 /** A firewall, as an administrator uses it. */
@@ -55,44 +55,21 @@ export const FIREWALLD: Firewall = {
 
 export const DOCKER: Firewall = {
   name: "Docker",
-  async start(host) {
-    // With one that it starts itself, dockerd has too little patience for a busy machine.
-    host.start(["containerd"], { output: "null" });
-    await waitFor("containerd", () => host.sh("ctr version"));
-    await startDockerd(host);
-  },
+  start: startDockerd,
   later: {
     "given one more network": run("docker network create more"),
     async "restarted"(host) {
-      const pid = Number(await host.sh("cat /run/docker.pid"));
-      await host.sh(`kill ${pid}`);
-      await waitFor("dockerd to end", () => !host.processRuns(pid));
+      await stopDocker(host, "TERM");
       await startDockerd(host);
     },
   },
 };
 
-async function startDockerd(host: ClusterHost): Promise<void> {
-  const containerd = ["--containerd", "/run/containerd/containerd.sock"];
-  const storage = ["--data-root", "/run/docker-data", "--storage-driver", "vfs"];
-  host.start(["dockerd", ...containerd, ...storage], { output: "null" });
-  await waitFor("dockerd", () => host.sh("docker version"));
-}
-
 /** Shows a host the programs. */
 export async function addFirewalls(host: ClusterHost): Promise<void> {
-  const setup = new URL("../../scripts/setup", import.meta.url).pathname;
-  const { stdout } = await new Deno.Command(setup, { args: ["--firewalls"] }).output();
-  const tree = new TextDecoder().decode(stdout).replace(/\/usr\/sbin\/firewalld\n$/, "");
-  // The last lines do what the packages' scripts do when they are installed.
+  await addPrograms(host);
+  // The packages' scripts do this when they are installed.
   await host.sh(`set -e
-    for name in usr etc; do
-      mkdir -p /run/over/$name /run/over/$name.work
-      layers="lowerdir=${tree}/$name:/$name,upperdir=/run/over/$name,workdir=/run/over/$name.work"
-      mount -t overlay -o "$layers" overlay /$name
-    done
-    cp -a "${tree}/lib/." /usr/lib/
-    mount -t cgroup2 none /sys/fs/cgroup
     cp /usr/share/ufw/ufw.conf /usr/share/ufw/iptables/*.rules /etc/ufw/
     cd /usr/share/polkit-1/actions
     ln -s org.fedoraproject.FirewallD1.server.policy.choice org.fedoraproject.FirewallD1.policy`);

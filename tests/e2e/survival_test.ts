@@ -11,6 +11,7 @@ import {
 } from "./cluster.ts";
 import { KernelMonitor, kernelState, sandboxState } from "./kernel.ts";
 import { Pinger } from "./pinger.ts";
+import { powerCycle } from "./power.ts";
 import { waitFor } from "./wait.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
@@ -209,25 +210,6 @@ Deno.test(
 
 /** Switches the host off and on. It keeps only its disk. */
 async function reboot(lab: TestLab, host: ClusterHost): Promise<void> {
-  const disk = await Deno.makeTempDir({ prefix: "agent-e2e-" });
-  try {
-    await host.killAgent();
-    await copy(host.lab.path(STATE_DIR), disk);
-    await host.lab.stop();
-    host.lab = await lab.addHost(host.name, { address: `${host.address}/24` });
-    await copy(disk, host.lab.path(STATE_DIR));
-    // All hosts of the lab share a kernel, which does not restart. So the boot id is replaced.
-    await host.sh(`cat /proc/sys/kernel/random/uuid >/run/boot_id
-      mount --bind /run/boot_id /proc/sys/kernel/random/boot_id`);
-    host.startAgent();
-  } finally {
-    await Deno.remove(disk, { recursive: true });
-  }
-}
-
-/** Copies everything but the unpacked runtime, which the hosts of a lab share. */
-async function copy(from: string, to: string): Promise<void> {
-  const script = `cd "$0" && tar -c --exclude='./runtime*' . | tar -x -C "$1"`;
-  const { success } = await new Deno.Command("sh", { args: ["-ec", script, from, to] }).output();
-  assert(success);
+  await powerCycle(lab, host);
+  host.startAgent();
 }

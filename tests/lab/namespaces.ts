@@ -186,8 +186,11 @@ export class Namespaces {
   }
 }
 
-/** Reports that everything is made, then waits until the script's input ends. */
-const wait = 'echo "ready $pid"; read -r _ || :';
+/**
+ * Reports that everything is made, then waits until the script's input ends. While a shell waits for a
+ * subshell, it reaps orphans as init does. Container runtimes take a zombie for a running process.
+ */
+const wait = 'echo "ready $pid"; exec 2>/dev/null; (read -r _) || read -r _ || :';
 
 /** Reads the shell's process number on the machine, so it must run before /proc is mounted anew. */
 export const ownPid = "read -r pid _ </proc/self/stat";
