@@ -28,6 +28,8 @@ const EXPECTED: Readonly<Record<string, string>> = {
   "GET /v1/networks/{network}/endpoints": WRITE,
   "GET /v1/endpoints/{endpoint}": WRITE,
   "DELETE /v1/endpoints/{endpoint}": "worker* manager admin",
+  "PATCH /v1/endpoints/{endpoint}": "worker* manager admin",
+  "GET /v1/nodes/{node}/networks": "worker* manager admin",
   "GET /v1/managers": WRITE,
   "GET /v1/nodes": WRITE,
   "GET /v1/nodes/{node}": WRITE,
@@ -104,6 +106,7 @@ function requestFor(route: string, scene: Scene, whose: "own" | "other") {
     "POST /v1/networks/{network}/endpoints": { node },
     "POST /v1/endpoints": { endpoints: [{ network: "shop", node }] },
     "PATCH /v1/nodes/{node}": { labels: { rack: "a" } },
+    "PATCH /v1/endpoints/{endpoint}": { name: "web" },
     "POST /v1/tokens": {},
     "POST /v1/self/report": {
       v: 1,
@@ -248,6 +251,18 @@ Deno.test("a network that does not allow a worker's node refuses its endpoints",
   assert.equal(answer.status, 403);
   assert.equal(answer.json.code, "node-not-allowed");
   assert.equal(answer.json.field, "/endpoints/0/node");
+});
+
+Deno.test("a worker reads only the networks that it may join", async () => {
+  const client = new TestClient();
+  const { managerId, workerId } = client.control;
+  const { id } = (await client.ask("POST", "/v1/networks", { body: { name: "shop" } })).json;
+  const body = { name: "bank", allowedNodes: { ids: [managerId] } };
+  await client.ask("POST", "/v1/networks", { body });
+  const answer = await client.ask("GET", `/v1/nodes/${workerId}/networks`, { as: client.worker });
+  assert.deepEqual(answer.json.items, [
+    { id, name: "shop", subnet: "10.64.0.0/24", internal: false, encrypted: false },
+  ]);
 });
 
 Deno.test("the cluster's settings are shown", async () => {

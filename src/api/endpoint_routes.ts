@@ -8,6 +8,7 @@ import {
   clusterRoute,
   type FieldNames,
   Found,
+  idFromPath,
   notFound,
   submit,
 } from "./cluster_context.ts";
@@ -16,6 +17,7 @@ import { ApiProblem } from "./problem.ts";
 import type { Answer, Route } from "./route.ts";
 import type { View } from "./control.ts";
 import {
+  endpointPatch,
   endpointRequest,
   endpointsReply,
   endpointsRequest,
@@ -133,6 +135,35 @@ const getEndpoint = clusterRoute({
   },
 });
 
+const renameEndpoint = clusterRoute({
+  method: "PATCH",
+  path: "/v1/endpoints/{endpoint}",
+  operationId: "renameEndpoint",
+  summary: "Change the name or the aliases of an endpoint; a worker its own only",
+  access: "operatorOrOwn",
+  status: 200,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "name-taken"],
+  body: endpointPatch,
+  query: noQuery,
+  reply: endpointView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
+    if (object !== undefined) {
+      assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
+    }
+    const { name = object?.name, aliases = object?.aliases } = call.body;
+    const value = await submit(call, {
+      kind: "endpoint.rename",
+      body: { id, name: name ?? null, aliases: aliases ?? [], ...found.revisionFor(object) },
+    }, { found, fieldOf: idFromPath });
+    const endpoint = valueOf("endpoint.rename", value);
+    return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
+  },
+});
+
 const deleteEndpoint = clusterRoute({
   method: "DELETE",
   path: "/v1/endpoints/{endpoint}",
@@ -170,6 +201,7 @@ export const endpointRoutes: readonly Route<ClusterContext>[] = [
   createEndpoints,
   listEndpoints,
   getEndpoint,
+  renameEndpoint,
   deleteEndpoint,
 ];
 

@@ -1,5 +1,6 @@
 import type { AllowedNodes, MemberReport, Network, Settings } from "../model/mod.ts";
-import { valueOf } from "../state/mod.ts";
+import { isAllowed, valueOf } from "../state/mod.ts";
+import { assertOwn } from "./access.ts";
 import {
   asJson,
   type ClusterContext,
@@ -17,7 +18,13 @@ import { mergePatch } from "./merge_patch.ts";
 import { pageOf } from "./page.ts";
 import { ApiProblem } from "./problem.ts";
 import type { Answer, Route } from "./route.ts";
-import { networkPatch, networkRequest, networkView, patchedNetwork } from "./schema/network.ts";
+import {
+  joinableNetwork,
+  networkPatch,
+  networkRequest,
+  networkView,
+  patchedNetwork,
+} from "./schema/network.ts";
 import { formatTime, noQuery, nothing, pageOf as pageSchema, pageQuery } from "./schema/parts.ts";
 import type { AllowedNodesRequest, NetworkRequest, NetworkView } from "./types.ts";
 
@@ -81,6 +88,31 @@ const listNetworks = clusterRoute({
     const shown = (network: Network) =>
       viewOf(network, view.state.settings, view.members(network.id));
     return { body: pageOf(view.state.networks.values(), query, shown) };
+  },
+});
+
+const listJoinableNetworks = clusterRoute({
+  method: "GET",
+  path: "/v1/nodes/{node}/networks",
+  operationId: "listJoinableNetworks",
+  summary: "Networks on which a node may have endpoints, ordered by id; a worker for itself only",
+  access: "operatorOrOwn",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(joinableNetwork),
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const node = found.must(found.node(call.param, { in: "path", field: "node" }).object);
+    assertOwn(call.context.principal, node.id, "list the networks");
+    const networks = [...view.state.networks.values()]
+      .filter(({ allowedNodes }) => isAllowed(allowedNodes, node));
+    const shown = ({ id, name, subnet, internal, keys }: Network) => (
+      { id, name, subnet, internal, encrypted: keys !== null }
+    );
+    return { body: pageOf(networks, call.query, shown) };
   },
 });
 
@@ -200,6 +232,7 @@ const deleteNetwork = clusterRoute({
 export const networkRoutes: readonly Route<ClusterContext>[] = [
   createNetwork,
   listNetworks,
+  listJoinableNetworks,
   getNetwork,
   updateNetwork,
   rotateNetwork,

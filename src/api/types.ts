@@ -217,6 +217,14 @@ export interface EndpointsReply {
   readonly endpoints: readonly EndpointView[];
 }
 
+/** Body of `PATCH /v1/endpoints/{endpoint}`, a JSON Merge Patch (RFC 7396). */
+export interface EndpointPatch {
+  /** Null removes the name. */
+  readonly name?: string | null | undefined;
+  /** Replaces all aliases. */
+  readonly aliases?: readonly string[] | null | undefined;
+}
+
 /** Body of `PATCH /v1/nodes/{node}`, a JSON Merge Patch (RFC 7396). */
 export interface NodePatch {
   /** A label that is null is removed; null for all of them removes all. */

@@ -26,3 +26,27 @@ export function isId(text: string): boolean {
 export function isName(text: string): boolean {
   return /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text) && !/^[a-z2-7]{26}$/.test(text);
 }
+
+/**
+ * Whether `text` can be the name or an alias of an endpoint: as {@linkcode isName}, but underscores may stand for
+ * hyphens. Names of containers often have them, and resolvers accept them (RFC 2181 section 11).
+ */
+export function isEndpointName(text: string): boolean {
+  return isName(text.replaceAll("_", "-"));
+}
+
+/** Maximum number of aliases of an endpoint. */
+export const MAX_ALIASES = 8;
+
+/** The names of a container that its endpoint can have, in lower case. Runtimes allow more, such as dots. */
+export function containerNames(
+  name: string | null | undefined,
+  aliases: readonly string[],
+): { readonly name: string | null; readonly aliases: string[] } {
+  const own = name?.toLowerCase() ?? "";
+  const others = [...new Set(aliases.map((alias) => alias.toLowerCase()))];
+  return {
+    name: isEndpointName(own) ? own : null,
+    aliases: others.filter((alias) => alias !== own && isEndpointName(alias)).slice(0, MAX_ALIASES),
+  };
+}

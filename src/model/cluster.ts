@@ -263,7 +263,7 @@ export interface Endpoint {
   readonly mac: MacText;
   /** State time. */
   readonly createdAtMs: number;
-  /** Revision of its creation: an endpoint never changes. */
+  /** Revision of its last change. Only its names can change. */
   readonly revision: number;
 }
 
@@ -342,3 +342,9 @@ export type RejectionCode =
   | "address-unreachable"
   | "recovering-too-often"
   | "node-copied";
+
+/** What a node may know of a network before it has an endpoint there, if it is allowed to have one. */
+export interface JoinableNetwork extends Pick<Network, "id" | "name" | "subnet" | "internal"> {
+  /** Whether its packets are encrypted between hosts. */
+  readonly encrypted: boolean;
+}

@@ -30,6 +30,14 @@ export interface NewEndpoint {
   readonly mac?: string;
 }
 
+/** The names by which workloads find an endpoint. */
+export interface EndpointNames {
+  /** Unique in its network, or null. */
+  readonly name: string | null;
+  /** Further names, which other endpoints can have, too. */
+  readonly aliases: readonly string[];
+}
+
 /** A node to be made a member. */
 export interface NewNode {
   /** Drawn by the leader. */
@@ -156,6 +164,8 @@ export interface CommandBodies {
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Makes all of them or none. */
   readonly "endpoints.create": { readonly endpoints: readonly NewEndpoint[] };
+  /** Replaces the name and all aliases. */
+  readonly "endpoint.rename": EndpointNames & { readonly id: Id; readonly ifRevision?: number };
   /** Deletes those that exist. A missing one is no error, because a host retries until it gets an answer. */
   readonly "endpoints.delete": { readonly ids: readonly Id[]; readonly ifRevision?: number };
 }

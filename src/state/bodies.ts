@@ -8,6 +8,7 @@ import {
   allowedNodes,
   authority,
   certificateRecord,
+  endpointName,
   id,
   key32,
   labels,
@@ -40,7 +41,7 @@ const newNode: Check<NewNode> = object(
 
 const newEndpoint: Check<NewEndpoint> = object(
   { id, networkId: id, nodeId: id },
-  { name, aliases, ports, ip: overlayAddress, mac },
+  { name: endpointName, aliases, ports, ip: overlayAddress, mac },
 );
 
 const identified = object({ id }, { ifRevision: revision });
@@ -104,6 +105,9 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   ),
   "network.delete": identified,
   "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {}),
+  "endpoint.rename": object({ id, name: nullable(endpointName), aliases }, {
+    ifRevision: revision,
+  }),
   "endpoints.delete": object({ ids: array(id, 1, MAX_DELETED) }, { ifRevision: revision }),
 };
 

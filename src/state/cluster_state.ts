@@ -14,7 +14,7 @@ import { type Applied, changeSetOf, NOTHING_CHANGED } from "./applied.ts";
 import { checkBody, isCommandKind } from "./bodies.ts";
 import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
-import { createEndpoints, deleteEndpoints } from "./endpoints.ts";
+import { createEndpoints, deleteEndpoints, renameEndpoint } from "./endpoints.ts";
 import { checkEnvelope } from "./entry.ts";
 import { freeNumbers, publishKey, retireEpochs, rotateNetwork } from "./keys.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks.ts";
@@ -45,6 +45,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "numbers.free": freeNumbers,
   "cluster.recover": recoverCluster,
   "endpoints.create": createEndpoints,
+  "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,
 };
 

@@ -1,5 +1,5 @@
 import { type Id, type MacText, parseMac, present } from "../base/mod.ts";
-import type { Endpoint, Network, NewEndpoint, Node } from "../model/mod.ts";
+import type { Endpoint, EndpointNames, Network, NewEndpoint, Node } from "../model/mod.ts";
 import { isAllowed } from "./allowed.ts";
 import type { Decide } from "./decision.ts";
 import { attach, holderOf, leave } from "./holders.ts";
@@ -72,6 +72,29 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   };
 };
 
+export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
+  const { id, name, aliases } = body;
+  const before = tables.endpoints.get(id);
+  if (before === undefined) reject("not-found", `There is no endpoint ${id}`, { field: "/id" });
+  requireRevision(before.revision, body.ifRevision);
+  if (aliases[0] !== before.aliases[0] && before.ports.some(({ mode }) => mode === "ingress")) {
+    rejectValue(
+      "/aliases",
+      "The first alias cannot change: it says which endpoints share this one's port of every host",
+    );
+  }
+  const draft = openDraft(tables, before.networkId, "");
+  takeNames(draft, id, body, "");
+  return {
+    commit: (revision) => {
+      const endpoint = { ...before, name, aliases, revision };
+      tables.deleteEndpoint(before);
+      tables.addEndpoint(endpoint);
+      return { value: endpoint, touched: { nodes: new Set(draft.index.nodes.keys()) } };
+    },
+  };
+};
+
 export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
   const found: Endpoint[] = [];
   for (const id of new Set(body.ids)) {
@@ -111,7 +134,7 @@ function plan(tables: Tables, asked: readonly NewEndpoint[]): Planned[] {
     drafts.set(one.networkId, draft);
     const node = requireAllowed(tables, draft.network, one.nodeId, `${field}/nodeId`);
     requireEncryption(draft.network, node, `${field}/nodeId`);
-    takeNames(draft, one, field);
+    takeNames(draft, one.id, { name: one.name ?? null, aliases: one.aliases ?? [] }, field);
     return { asked: one, draft, field, ip: null };
   });
 }
@@ -132,23 +155,24 @@ function openDraft(tables: Tables, networkId: Id, field: string): Draft {
 }
 
 /** A name leads to one endpoint. An alias may lead to several, so it cannot be the name of a further one. */
-function takeNames(draft: Draft, { name, aliases = [] }: NewEndpoint, field: string): void {
+function takeNames(draft: Draft, id: Id, { name, aliases }: EndpointNames, field: string): void {
   const { index, names } = draft;
-  if (name !== undefined) {
-    if (names.has(name) || index.byName.has(name)) {
-      rejectName(draft, `is called ${quote(name)}`, `${field}/name`, index.byName.get(name));
-    }
-    if (draft.aliases.has(name) || index.aliases.has(name)) {
-      const holder = index.endpoints.ordered().find((other) => other.aliases.includes(name));
+  const requireNoName = (wanted: string, at: string) => {
+    const holder = index.byName.get(wanted);
+    if (!names.has(wanted) && (holder === undefined || holder.id === id)) return;
+    rejectName(draft, `is called ${quote(wanted)}`, at, holder);
+  };
+  if (name !== null) {
+    requireNoName(name, `${field}/name`);
+    const holder = index.aliases.has(name)
+      ? index.endpoints.ordered().find((other) => other.id !== id && other.aliases.includes(name))
+      : undefined;
+    if (draft.aliases.has(name) || holder !== undefined) {
       rejectName(draft, `has the alias ${quote(name)}`, `${field}/name`, holder);
     }
   }
-  aliases.forEach((alias, position) => {
-    if (!names.has(alias) && !index.byName.has(alias)) return;
-    const holder = index.byName.get(alias);
-    rejectName(draft, `is called ${quote(alias)}`, `${field}/aliases/${position}`, holder);
-  });
-  if (name !== undefined) names.add(name);
+  aliases.forEach((alias, position) => requireNoName(alias, `${field}/aliases/${position}`));
+  if (name !== null) names.add(name);
   for (const alias of aliases) draft.aliases.add(alias);
 }
 

@@ -91,7 +91,7 @@ Deno.test("a name is unique in its network", () => {
     > endpoint b/web@host1 id=other
     web 10.64.1.2 02:01:0a:40:01:02 | rev 5 | changed <host1>
     > endpoint b/Web@host1
-    invalid-value /endpoints/0/name: A name is 1 to 63 of a-z, 0-9 and hyphens, with no hyphen at the ends, and does not look like an id
+    invalid-value /endpoints/0/name: A name is 1 to 63 of a-z, 0-9, hyphens and underscores, with a letter or digit at both ends, and does not look like an id
   `);
 });
 
@@ -250,9 +250,10 @@ Deno.test("several endpoints can share an alias, but not one that is a name", ()
 Deno.test("names and aliases are DNS labels in lower case, so that none differ only in case", () => {
   const c = new StateConversation();
   for (const line of ["init host1", "network a"]) c.say(line);
-  const bad = "A name is 1 to 63 of a-z, 0-9 and hyphens, with no hyphen at the ends, " +
+  const bad =
+    "A name is 1 to 63 of a-z, 0-9, hyphens and underscores, with a letter or digit at both ends, " +
     "and does not look like an id";
-  for (const text of ["Web", "web.shop", "web_1", "web-", "w".repeat(64), "", "a".repeat(26)]) {
+  for (const text of ["Web", "web.shop", "web_", "web-", "w".repeat(64), "", "a".repeat(26)]) {
     const fault = (field: string) => `invalid-value /endpoints/0/${field}: ${bad}`;
     assert.equal(c.say(`endpoint a/-x@host1 name=${text}`), fault("name"), text);
     assert.equal(c.say(`endpoint a/-x@host1 aliases=${text}`), fault("aliases/0"), text);

@@ -23,6 +23,7 @@
  *
  * @module
  */
+export { isAllowed } from "./allowed.ts";
 export type { Applied, ChangeSet } from "./applied.ts";
 export { ClusterState } from "./cluster_state.ts";
 export { StateDecodeError, type StateDecodeErrorCode } from "./decode_error.ts";

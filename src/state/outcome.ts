@@ -51,6 +51,8 @@ export interface CommandValues {
   readonly "network.delete": { readonly id: Id };
   /** In the order of the command. */
   readonly "endpoints.create": { readonly endpoints: readonly Endpoint[] };
+  /** With its new names. */
+  readonly "endpoint.rename": Endpoint;
   /** Those that existed. */
   readonly "endpoints.delete": { readonly ids: readonly Id[] };
 }

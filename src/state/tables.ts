@@ -173,7 +173,7 @@ export class Tables {
   }
 
   addEndpoint(endpoint: Endpoint): void {
-    assert(!this.endpoints.has(endpoint.id), "an endpoint never changes");
+    assert(!this.endpoints.has(endpoint.id), "an endpoint is added once");
     const network = this.networkIndex(endpoint.networkId);
     const node = this.nodeIndex(endpoint.nodeId);
     this.endpoints.set(endpoint.id, endpoint);

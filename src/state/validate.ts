@@ -2,10 +2,12 @@ import {
   Cidr,
   type Id,
   IpAddress,
+  isEndpointName,
   isId,
   isName,
   isObject,
   isUnicastMac,
+  MAX_ALIASES,
   parseMac,
   parseSocketAddress,
 } from "../base/mod.ts";
@@ -48,7 +50,7 @@ export const id: Check<string> = (value, at) => {
   return value;
 };
 
-/** Name of a network or an endpoint. */
+/** Name of a network. */
 export const name: Check<string> = (value, at) => {
   if (typeof value !== "string" || !isName(value)) {
     rejectValue(
@@ -60,8 +62,20 @@ export const name: Check<string> = (value, at) => {
   return value;
 };
 
+/** Name or alias of an endpoint. */
+export const endpointName: Check<string> = (value, at) => {
+  if (typeof value !== "string" || !isEndpointName(value)) {
+    rejectValue(
+      at,
+      "A name is 1 to 63 of a-z, 0-9, hyphens and underscores, with a letter or digit at both ends, " +
+        "and does not look like an id",
+    );
+  }
+  return value;
+};
+
 /** Further names of an endpoint. */
-export const aliases: Check<readonly string[]> = array(name, 0, 8);
+export const aliases: Check<readonly string[]> = array(endpointName, 0, MAX_ALIASES);
 
 /** Labels, with their keys sorted. */
 export const labels: Check<Labels> = (value, at) => {

@@ -1,7 +1,22 @@
 import * as z from "zod";
+import { MAX_ALIASES } from "../../base/mod.ts";
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
-import type { EndpointRequest, EndpointsReply, EndpointsRequest, EndpointView } from "../types.ts";
-import { addressText, id, name, named, reference, timestamp, wholeNumber } from "./parts.ts";
+import type {
+  EndpointPatch,
+  EndpointRequest,
+  EndpointsReply,
+  EndpointsRequest,
+  EndpointView,
+} from "../types.ts";
+import {
+  addressText,
+  endpointName,
+  id,
+  named,
+  reference,
+  timestamp,
+  wholeNumber,
+} from "./parts.ts";
 
 /** Maximum number of endpoints in a request, and of an attachment. */
 export const MAX_ENDPOINTS = 16;
@@ -30,11 +45,11 @@ export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
   ),
 );
 
-export const aliases: z.ZodType<readonly string[]> = z.array(name).max(8);
+export const aliases: z.ZodType<readonly string[]> = z.array(endpointName).max(MAX_ALIASES);
 
 const chosen = {
   node: reference.optional(),
-  name: name.optional(),
+  name: endpointName.optional(),
   aliases: aliases.optional(),
   publish: publishRequests.optional(),
   ip: addressText.optional(),
@@ -54,13 +69,18 @@ export const endpointsRequest: z.ZodType<EndpointsRequest> = named(
   }),
 );
 
+export const endpointPatch: z.ZodType<EndpointPatch> = named(
+  "EndpointPatch",
+  z.strictObject({ name: endpointName.nullish(), aliases: aliases.nullish() }),
+);
+
 export const endpointView: z.ZodType<EndpointView> = named(
   "Endpoint",
   z.strictObject({
     id,
     networkId: id,
     nodeId: id,
-    name: name.nullable(),
+    name: endpointName.nullable(),
     aliases,
     ports: publishedPorts,
     ip: addressText,

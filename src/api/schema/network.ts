@@ -1,4 +1,5 @@
 import * as z from "zod";
+import type { JoinableNetwork } from "../../model/mod.ts";
 import type { AllowedNodes } from "../../model/mod.ts";
 import type { EncryptionView, NetworkPatch, NetworkRequest, NetworkView } from "../types.ts";
 import {
@@ -103,4 +104,9 @@ export const networkView: z.ZodType<NetworkView> = named(
     createdAt: timestamp,
     revision: wholeNumber,
   }),
+);
+
+export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
+  "JoinableNetwork",
+  z.strictObject({ id, name, subnet: addressText, internal: z.boolean(), encrypted: z.boolean() }),
 );
