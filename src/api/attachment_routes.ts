@@ -19,6 +19,7 @@ const createAttachment = hostRoute({
     "node-not-allowed",
     "name-taken",
     "address-taken",
+    "mac-taken",
     "address-outside-subnet",
     "port-taken",
     "gateway-unavailable",

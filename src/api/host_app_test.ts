@@ -61,6 +61,7 @@ class TestHost implements HostControl {
         mac: "02:00:0a:40:00:02",
         mtuBytes: 1450,
       }],
+      container: null,
       joinsNetworks: false,
       createdAt: "2026-01-31T12:00:00.000Z",
     };

@@ -37,6 +37,8 @@ export interface GatewayWorkload {
   readonly hasWayOut: boolean;
   /** Ports of the host that lead to it. */
   readonly ports: readonly WorkloadPort[];
+  /** Its runtime holds these ports of the host. Podman does, and fails if the agent holds them too. */
+  readonly holdsPorts?: boolean;
 }
 
 /** A published port with the endpoint that it leads to. */

@@ -151,7 +151,8 @@ export class HostGateway {
     const done: string[] = [];
     if (this.#support === "ok") {
       const { workloads, forwarded } = desired;
-      const refused = this.#ports.keep([...workloads.flatMap(({ ports }) => ports), ...forwarded]);
+      const own = workloads.flatMap(({ ports, holdsPorts }) => holdsPorts ? [] : ports);
+      const refused = this.#ports.keep([...own, ...forwarded]);
       for (const [port, reason] of refused) {
         if ("endpointId" in port) problems.push({ endpointId: port.endpointId, reason });
       }

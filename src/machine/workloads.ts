@@ -1,5 +1,5 @@
 import type { Cancel } from "../base/mod.ts";
-import type { WorkloadTarget } from "../model/mod.ts";
+import type { AttachmentRequest, WorkloadTarget } from "../model/mod.ts";
 import { HostError, type LocatedWorkload, type Workloads } from "../node/mod.ts";
 import { GATEWAY } from "../gateway/mod.ts";
 import { SANDBOX_PREFIX } from "../overlay/mod.ts";
@@ -27,6 +27,8 @@ const ABSENT = ["ENOENT", "ESRCH", "EINVAL", "EACCES", "ENOTDIR"];
 /** Settings that turn a namespace into a router. */
 const FORWARDING = ["net/ipv4/ip_forward", "net/ipv6/conf/all/forwarding"];
 
+type ProcessTarget = Extract<WorkloadTarget, { kind: "pid" }>;
+
 /** A namespace that is kept open for its `holders`, the callers that have located it. */
 interface Held {
   readonly namespace: NetworkNamespace;
@@ -53,8 +55,11 @@ export class MachineWorkloads implements Workloads {
 
   /** Finds the workload that a user names by a path or a pid. */
   locate(
-    wanted: { readonly netns?: string | undefined; readonly pid?: number | undefined },
+    wanted: Pick<AttachmentRequest, "netns" | "pid" | "handover">,
   ): LocatedWorkload {
+    if (wanted.handover === true) {
+      return { target: { kind: "handover", path: null }, namespace: `${this.#bootId}/` };
+    }
     const target = wanted.netns === undefined
       ? locateProcess(wanted.pid)
       : { kind: "path" as const, path: wanted.netns };
@@ -74,17 +79,24 @@ export class MachineWorkloads implements Workloads {
   /** As {@linkcode MachineWorkloads.locate} after a restart; null when that workload is gone. */
   adopt(workload: LocatedWorkload): LocatedWorkload | null {
     const { target } = workload;
-    const isThisBoot = workload.namespace.startsWith(`${this.#bootId}/`);
+    const isThisBoot = this.isOfThisBoot(workload);
     if (target.kind === "path") return this.#adoptPath(workload, target, isThisBoot);
     if (!isThisBoot) return null;
+    if (target.kind === "handover") return workload;
     const namespace = this.#findByCookie(workload.namespace, target);
     if (namespace === null) return null;
     this.#hold(target, namespace);
     return workload;
   }
 
+  /** Whether it was located since the host has booted. */
+  isOfThisBoot({ namespace }: LocatedWorkload): boolean {
+    return namespace.startsWith(`${this.#bootId}/`);
+  }
+
   /** Releases the namespace. To be called once for each time that it was located or adopted. */
   release({ target }: LocatedWorkload): void {
+    if (target.kind !== "pid") return;
     const key = targetKey(target);
     const held = this.#held.get(key);
     if (held === undefined || --held.holders > 0) return;
@@ -132,7 +144,10 @@ export class MachineWorkloads implements Workloads {
 
   /** The namespace of a workload, as a descriptor that the caller has to close; null when it is gone. */
   open(target: WorkloadTarget): NetworkNamespace | null {
-    if (target.kind === "path") return nullIfAbsent(() => openNamespace(target.path));
+    if (target.kind !== "pid") {
+      const { path } = target;
+      return path === null ? null : nullIfAbsent(() => openNamespace(path));
+    }
     const held = this.#held.get(targetKey(target));
     return held === undefined ? null : openNamespace(`/proc/self/fd/${held.namespace.fd}`);
   }
@@ -151,7 +166,7 @@ export class MachineWorkloads implements Workloads {
   }
 
   /** Finds the namespace through the process that was named, or through any process that is still in it. */
-  #findByCookie(key: string, target: WorkloadTarget & { kind: "pid" }): NetworkNamespace | null {
+  #findByCookie(key: string, target: ProcessTarget): NetworkNamespace | null {
     const pids = isRunning(target) ? [target.pid] : allPids();
     const seen = new Set<number>();
     for (const pid of pids) {
@@ -165,7 +180,7 @@ export class MachineWorkloads implements Workloads {
     return null;
   }
 
-  #hold(target: WorkloadTarget, namespace: NetworkNamespace): void {
+  #hold(target: ProcessTarget, namespace: NetworkNamespace): void {
     const key = targetKey(target);
     const held = this.#held.get(key);
     if (held === undefined) {
@@ -181,11 +196,11 @@ export class MachineWorkloads implements Workloads {
   }
 }
 
-function targetKey(target: WorkloadTarget): string {
-  return target.kind === "path" ? target.path : `${target.pid}@${target.startTicks}`;
+function targetKey(target: ProcessTarget): string {
+  return `${target.pid}@${target.startTicks}`;
 }
 
-function locateProcess(pid: number | undefined): WorkloadTarget {
+function locateProcess(pid: number | undefined): ProcessTarget {
   const process = pid === undefined ? null : identifyProcess(pid);
   if (process !== null) return { kind: "pid", ...process };
   throw new HostError("process-not-found", `No process ${pid} runs on this host`, {
@@ -193,7 +208,7 @@ function locateProcess(pid: number | undefined): WorkloadTarget {
   });
 }
 
-function openTarget(target: WorkloadTarget): NetworkNamespace {
+function openTarget(target: Exclude<WorkloadTarget, { kind: "handover" }>): NetworkNamespace {
   let namespace: NetworkNamespace;
   try {
     namespace = target.kind === "path"

@@ -19,6 +19,8 @@ export interface AttachmentNetworkRequest {
   readonly network: string;
   /** By default the lowest free address of the network. */
   readonly ip?: string | undefined;
+  /** By default it follows from the IP address. */
+  readonly mac?: string | undefined;
   /** Name of the interface in the workload; by default the first free `ethN`. */
   readonly interface?: string | undefined;
 }
@@ -37,12 +39,22 @@ export interface PublishRequest {
   readonly port: number;
 }
 
-/** Body of `POST /v1/attachments`. Exactly one of `netns` and `pid`. */
+/** Body of `POST /v1/attachments`. Exactly one of `netns`, `pid` and `handover`. */
 export interface AttachmentRequest {
   /** Path of a network namespace on this host: `/run/netns/web`. */
   readonly netns?: string | undefined;
   /** Pid of a process on this host, whose network namespace is attached. */
   readonly pid?: number | undefined;
+  /**
+   * The interfaces are made in the host's namespace, down and without an address. The client moves them into its
+   * workload and sets them up. The attachment ends with them, and has no way out.
+   */
+  readonly handover?: true | undefined;
+  /**
+   * Says that the workload is a container: 1 to 512 characters by which its runtime finds the attachment again. A
+   * reboot ends such an attachment. The runtime, not the agent, keeps other programs from its published ports.
+   */
+  readonly container?: string | undefined;
   /** 1 … 16, all or none. */
   readonly networks: readonly AttachmentNetworkRequest[];
   /** Name of the endpoint on each network. */
@@ -98,6 +110,9 @@ export interface AttachmentInterface {
   readonly mtuBytes: number;
 }
 
+/** What a runtime says later about an interface that was handed over to it. */
+export type HandoverClaim = Pick<Attachment, "netns"> & { readonly container: string };
+
 /** Name servers of a workload, as in its `resolv.conf`. */
 export interface WorkloadDns {
   /** IP addresses, in the order in which they are asked. */
@@ -114,6 +129,8 @@ export interface Attachment {
   readonly netns: string | null;
   /** Process whose namespace it is, if the request had one. */
   readonly pid: number | null;
+  /** What its runtime calls it; null: the workload is not a container. */
+  readonly container: string | null;
   /** Name of the endpoint on each network. */
   readonly name: string | null;
   /** Further names of the endpoint on the first network. */
@@ -212,6 +229,8 @@ export interface NamespaceIdentity {
 /** Where a workload is: a file that stands for its network namespace, or one of its processes. */
 export type WorkloadTarget =
   | { readonly kind: "path"; readonly path: string }
+  /** A runtime moves the interface into the workload. `path` is its namespace, once the runtime has named it. */
+  | { readonly kind: "handover"; readonly path: string | null }
   | {
     readonly kind: "pid";
     readonly pid: number;
@@ -227,6 +246,8 @@ export interface LocalEndpoint {
   readonly networkId: Id;
   /** The workload. */
   readonly target: WorkloadTarget;
-  /** Name of the interface in the workload. */
+  /** Name of the interface in the workload, or with which it is handed over. */
   readonly interfaceName: string;
+  /** Whether a container runtime has made the workload. */
+  readonly isContainer?: boolean;
 }

@@ -19,7 +19,7 @@ export class Directory {
   constructor(projection: Projection | null, local: readonly LocalEndpoint[]) {
     const networks = projection?.networks ?? [];
     this.#networks = new Map(networks.map((network) => [network.id, new NamedNetwork(network)]));
-    const workloads = Map.groupBy(local, ({ target }) => JSON.stringify(target));
+    const workloads = Map.groupBy(local, workloadOf);
     for (const endpoints of workloads.values()) this.#addClient(endpoints);
   }
 
@@ -39,6 +39,11 @@ export class Directory {
     const client = { id: first.endpointId, networks: found.map(({ network }) => network) };
     for (const { network, ip } of found) this.#clients.set(`${network.id} ${ip}`, client);
   }
+}
+
+/** Equal for the endpoints of one workload. An interface that went to an unknown place is taken to be alone there. */
+function workloadOf({ endpointId, target }: LocalEndpoint): string {
+  return target.kind === "handover" ? target.path ?? endpointId : JSON.stringify(target);
 }
 
 /** The names of one network. */

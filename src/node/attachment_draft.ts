@@ -3,6 +3,7 @@ import type {
   AttachmentNetworkRequest,
   AttachmentRequest,
   ProjectedEndpoint,
+  ProjectedNetwork,
   Projection,
   PublishRequest,
 } from "../model/mod.ts";
@@ -17,6 +18,7 @@ export interface WantedEndpoint {
   readonly aliases?: readonly string[];
   readonly publish?: readonly PublishRequest[];
   readonly ip?: string;
+  readonly mac?: string;
 }
 
 /** Facts that the choice of endpoints depends on. */
@@ -41,15 +43,44 @@ export function draftEndpoints(request: AttachmentRequest, facts: DraftFacts): A
   return request.networks.map((wanted, index) => {
     const reserved = findReserved(wanted, request.name, facts.projection, taken);
     if (reserved !== null && index === 0) requireReserved(request, reserved.endpoint);
+    const endpointId = reserved?.endpoint.id ?? newId(facts.random);
     const endpoint = {
-      endpointId: reserved?.endpoint.id ?? newId(facts.random),
+      endpointId,
       networkId: reserved?.networkId ?? null,
-      interfaceName: present(names[index], "a name for each network"),
+      // An interface that is handed over needs a name that is free on the host.
+      interfaceName: request.handover === true
+        ? wanted.interface ?? `ag${endpointId.slice(0, 13)}`
+        : present(names[index], "a name for each network"),
       reserved: reserved !== null,
     };
     taken.add(endpoint.endpointId);
     return endpoint;
   });
+}
+
+/**
+ * Refuses a network that the workload is on already, unless the request names a further interface for it.
+ *
+ * @param earlier the other attachments of the workload
+ * @throws {HostError} `already-attached`
+ */
+export function refuseAttached(
+  request: AttachmentRequest,
+  earlier: readonly AttachmentRecord[],
+  projection: Projection | null,
+): void {
+  for (const wanted of request.networks) {
+    const network = findNetwork(projection, wanted);
+    const isSame = ({ networkId, interfaceName }: AttachedEndpoint) =>
+      networkId === network?.id && (wanted.interface ?? interfaceName) === interfaceName;
+    const record = earlier.find(({ endpoints }) => endpoints.some(isSame));
+    if (record === undefined) continue;
+    throw new HostError(
+      "already-attached",
+      `This workload is on ${wanted.network} already: delete its attachment ${record.id} first`,
+      { field: request.pid === undefined ? "/netns" : "/pid" },
+    );
+  }
 }
 
 /** The endpoints of a record that have to be created, and the index of each in the request's networks. */
@@ -59,7 +90,7 @@ export function wantedEndpoints(
 ): { readonly wanted: readonly WantedEndpoint[]; readonly places: readonly number[] } {
   const wanted: WantedEndpoint[] = [];
   const places: number[] = [];
-  networks.forEach(({ network, ip }, place) => {
+  networks.forEach(({ network, ip, mac }, place) => {
     const endpoint = endpoints[place];
     if (endpoint === undefined || endpoint.reserved) return;
     places.push(place);
@@ -70,6 +101,7 @@ export function wantedEndpoints(
       ...(aliases === undefined || place > 0 ? {} : { aliases }),
       ...(publish === undefined || place > 0 ? {} : { publish }),
       ...(ip === undefined ? {} : { ip }),
+      ...(mac === undefined ? {} : { mac }),
     });
   });
   return { wanted, places };
@@ -91,6 +123,13 @@ export function inClientTerms(refusal: HostError, places: readonly number[]): Ho
     ...(details === undefined ? {} : { details }),
     cause,
   });
+}
+
+function findNetwork(
+  projection: Projection | null,
+  { network }: AttachmentNetworkRequest,
+): ProjectedNetwork | undefined {
+  return projection?.networks.find(({ id, name }) => id === network || name === network);
 }
 
 function chooseNames(
@@ -126,18 +165,17 @@ function findReserved(
   taken: ReadonlySet<Id>,
 ): { readonly endpoint: ProjectedEndpoint; readonly networkId: Id } | null {
   if (name === undefined || projection === null) return null;
-  const network = projection.networks.find((one) =>
-    one.id === wanted.network || one.name === wanted.network
-  );
+  const network = findNetwork(projection, wanted);
   const endpoint = network?.endpoints.find((candidate) =>
     candidate.nodeId === projection.node.id && candidate.name === name &&
-    !taken.has(candidate.id) && (wanted.ip === undefined || wanted.ip === candidate.ip)
+    !taken.has(candidate.id) && (wanted.ip === undefined || wanted.ip === candidate.ip) &&
+    (wanted.mac === undefined || wanted.mac.toLowerCase() === candidate.mac)
   );
   if (network === undefined || endpoint === undefined) return null;
   return { endpoint, networkId: network.id };
 }
 
-/** An endpoint never changes, so it must have been reserved with everything that the request asks for. */
+/** Attaching does not change a reserved endpoint, so it must have everything that the request asks for. */
 function requireReserved(
   { aliases = [], publish = [] }: AttachmentRequest,
   { name, aliases: ownAliases, ports }: ProjectedEndpoint,

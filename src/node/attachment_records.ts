@@ -1,6 +1,7 @@
-import type { Id } from "../base/mod.ts";
+import { type Id, present } from "../base/mod.ts";
+import type { LocalEndpoint, WorkloadTarget } from "../model/mod.ts";
 import type { AttachmentRecord, AttachmentStore } from "./attachment_store.ts";
-import type { LocatedWorkload } from "./ports.ts";
+import type { LocatedWorkload, NamespaceKey } from "./ports.ts";
 
 /**
  * How long to keep an abandoned record: until then, a late request may still create its endpoints. Requests
@@ -23,15 +24,38 @@ export class AttachmentRecords {
     return this.#byId.get(id);
   }
 
-  /** All records, in any phase. */
+  /** All records, in any phase, oldest first. */
   all(): AttachmentRecord[] {
     return [...this.#byId.values()];
   }
 
   /** Those that are attached, ordered by id. */
   present(): AttachmentRecord[] {
-    const present = this.all().filter(({ phase }) => phase === "present");
-    return present.sort((left, right) => (left.id < right.id ? -1 : 1));
+    return this.all().filter(isPresent).sort((left, right) => (left.id < right.id ? -1 : 1));
+  }
+
+  /** Those of one workload that are attached, or about to be. */
+  ofWorkload(workload: LocatedWorkload): AttachmentRecord[] {
+    return this.all().filter((one) => !isGoing(one) && isSameWorkload(one.workload, workload));
+  }
+
+  /**
+   * The endpoints that belong into the kernel. The oldest come first, because a workload's way out has the address of
+   * its first endpoint. All endpoints of a namespace have the same target, however their clients have named it.
+   */
+  localEndpoints(): LocalEndpoint[] {
+    const targets = new Map<NamespaceKey, WorkloadTarget>();
+    return this.all().filter(isPresent).flatMap(({ workload, endpoints, container }) => {
+      const target = targets.get(workload.namespace) ?? workload.target;
+      if (target.kind !== "handover") targets.set(workload.namespace, target);
+      return endpoints.map(({ endpointId, networkId, interfaceName }) => ({
+        endpointId,
+        networkId: present(networkId, "the network of an endpoint that was made"),
+        target,
+        interfaceName,
+        ...(container === undefined ? {} : { isContainer: true }),
+      }));
+    });
   }
 
   /** Adds or replaces; durable when it returns. */
@@ -70,13 +94,18 @@ export class AttachmentRecords {
   }
 }
 
+function isPresent({ phase }: AttachmentRecord): boolean {
+  return phase === "present";
+}
+
 /** Whether the attachment is being removed. Its workload is released by then. */
 export function isGoing({ phase }: AttachmentRecord): boolean {
   return phase === "leaving" || phase === "abandoned";
 }
 
 /** The same path is the same workload, even if a different namespace is there now. */
-export function isSameWorkload(one: LocatedWorkload, other: LocatedWorkload): boolean {
+function isSameWorkload(one: LocatedWorkload, other: LocatedWorkload): boolean {
+  if (one.target.kind === "handover") return false;
   return one.namespace === other.namespace ||
     (one.target.kind === "path" && other.target.kind === "path" &&
       one.target.path === other.target.path);

@@ -31,6 +31,9 @@ export interface AttachmentRecord {
   readonly requestId: string;
   readonly bodyHash: string;
   readonly workload: LocatedWorkload;
+  /** What its runtime calls it; absent: the workload is not a container. */
+  readonly container?: string | undefined;
+  /** The name with which its endpoints were made. */
   readonly name: string | null;
   readonly lease: boolean;
   readonly endpoints: readonly AttachedEndpoint[];
@@ -54,17 +57,20 @@ export class AttachmentStore {
     `);
   }
 
-  /** All of them, ordered by id. */
+  /** All of them, oldest first. */
   readAll(): AttachmentRecord[] {
-    const rows = this.#database.prepare("SELECT record FROM attachment ORDER BY id").all();
+    const rows = this.#database.prepare("SELECT record FROM attachment ORDER BY rowid").all();
     // Only this program writes the file; `v` is the version of the record's format.
     return rows.map((row) => JSON.parse(String(row.record)) as AttachmentRecord);
   }
 
   /** Adds or replaces; durable when it returns. */
   write(record: AttachmentRecord): void {
-    this.#database.prepare("INSERT OR REPLACE INTO attachment (id, record) VALUES (?, ?)")
-      .run(record.id, JSON.stringify(record));
+    // A row keeps its number when it is updated, and so its place in the order.
+    this.#database.prepare(
+      "INSERT INTO attachment (id, record) VALUES (?, ?) " +
+        "ON CONFLICT (id) DO UPDATE SET record = excluded.record",
+    ).run(record.id, JSON.stringify(record));
   }
 
   /** Does nothing if there is no such record. */

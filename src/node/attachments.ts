@@ -1,14 +1,18 @@
-import { type Id, newId, present } from "../base/mod.ts";
-import type { AttachmentRequest, LocalEndpoint } from "../model/mod.ts";
+import { assert, type Id, newId } from "../base/mod.ts";
+import type { AttachmentRequest, HandoverClaim } from "../model/mod.ts";
 import { unlessAborted } from "./abort.ts";
-import { draftEndpoints, inClientTerms, wantedEndpoints } from "./attachment_draft.ts";
+import {
+  draftEndpoints,
+  inClientTerms,
+  refuseAttached,
+  wantedEndpoints,
+} from "./attachment_draft.ts";
 import { AttachmentLives, type OpenLease } from "./attachment_lives.ts";
-import { AttachmentRecords, isGoing, isSameWorkload, withNetworks } from "./attachment_records.ts";
+import { AttachmentRecords, isGoing, withNetworks } from "./attachment_records.ts";
 import type { AttachmentRecord } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
 import { HostError } from "./host_error.ts";
 import { OnceByRequest, type RequestKey } from "./once_by_request.ts";
-import type { LocatedWorkload } from "./ports.ts";
 
 /** How long to wait until a new endpoint is in a projection. */
 const PROJECTION_DEADLINE_MS = 10_000;
@@ -91,11 +95,27 @@ export class Attachments {
    * @throws {HostError} `not-found`
    */
   async detach(id: Id): Promise<void> {
-    if (this.#records.get(id)?.phase !== "present") {
-      throw new HostError("not-found", `No attachment ${id} on this host`);
-    }
-    this.#leave(id);
+    this.#leave(this.#require(id).id);
     await this.#options.overlay.settled();
+  }
+
+  /**
+   * Notes what a runtime has said about an interface that was handed over to it.
+   *
+   * @throws {HostError} `not-found`
+   */
+  claim(id: Id, { container, netns }: HandoverClaim): void {
+    const record = this.#require(id);
+    assert(record.workload.target.kind === "handover", "only a handover is claimed");
+    const target = { ...record.workload.target, path: netns };
+    this.#records.put({ ...record, container, workload: { ...record.workload, target } });
+    if (netns !== record.workload.target.path) this.#refresh();
+  }
+
+  /** Whether the workload of an attachment is on several networks, and forwards packets between them. */
+  joinsNetworks({ workload }: AttachmentRecord): boolean {
+    const endpoints = this.#records.ofWorkload(workload).flatMap(({ endpoints }) => endpoints);
+    return endpoints.length > 1 && this.#options.workloads.forwards(workload);
   }
 
   /** Stops watching, and ends the leases; everything stays attached. */
@@ -105,10 +125,19 @@ export class Attachments {
     this.#records.close();
   }
 
+  #require(id: Id): AttachmentRecord {
+    const record = this.#records.get(id);
+    if (record?.phase === "present") return record;
+    throw new HostError("not-found", `No attachment ${id} on this host`);
+  }
+
   #takeUp(record: AttachmentRecord): void {
     if (record.phase === "asking") return this.#records.put({ ...record, phase: "abandoned" });
     if (record.phase !== "present") return;
-    const workload = this.#options.workloads.adopt(record.workload);
+    const { workloads } = this.#options;
+    // After a reboot, a runtime attaches its containers again, in new namespaces.
+    const hasEnded = record.container !== undefined && !workloads.isOfThisBoot(record.workload);
+    const workload = hasEnded ? null : workloads.adopt(record.workload);
     if (workload === null) return this.#letGo(record, "leaving");
     const adopted = { ...record, workload };
     this.#records.put(adopted);
@@ -170,7 +199,11 @@ export class Attachments {
     const { workloads, projection, random, clock } = this.#options;
     const workload = workloads.locate(request);
     try {
-      this.#refuseAttached(workload);
+      const earlier = this.#records.ofWorkload(workload);
+      refuseAttached(request, earlier, projection.value);
+      const promised = earlier.flatMap(({ endpoints }) =>
+        endpoints.map((one) => one.interfaceName)
+      );
       const taken = this.#records.all().flatMap((record) => record.endpoints)
         .map((endpoint) => endpoint.endpointId);
       return {
@@ -180,10 +213,11 @@ export class Attachments {
         requestId: origin.requestId,
         bodyHash: origin.bodyHash,
         workload,
+        container: request.container,
         name: request.name ?? null,
         lease: request.lease ?? false,
         endpoints: draftEndpoints(request, {
-          interfaceNames: workloads.interfaceNames(workload),
+          interfaceNames: [...workloads.interfaceNames(workload), ...promised],
           projection: projection.value,
           taken: new Set(taken),
           random,
@@ -196,18 +230,6 @@ export class Attachments {
     }
   }
 
-  #refuseAttached(workload: LocatedWorkload): void {
-    for (const record of this.#records.all()) {
-      if (isGoing(record) || !isSameWorkload(record.workload, workload)) continue;
-      throw new HostError(
-        "already-attached",
-        `This workload is attached already, as ${record.id}: name all networks at once, or ` +
-          "delete that attachment first",
-        { field: workload.target.kind === "pid" ? "/pid" : "/netns" },
-      );
-    }
-  }
-
   async #createEndpoints(
     record: AttachmentRecord,
     request: AttachmentRequest,
@@ -215,6 +237,7 @@ export class Attachments {
   ): Promise<AttachmentRecord> {
     const { wanted, places } = wantedEndpoints(record, request);
     if (wanted.length === 0) return record;
+    const gone = this.gone();
     try {
       const networkIds = await this.#options.createEndpoints(wanted, signal);
       return withNetworks(record, new Map(wanted.map(({ id }, at) => [id, networkIds[at]])));
@@ -222,7 +245,10 @@ export class Attachments {
       if (!(error instanceof HostError) || error.code === "unavailable") throw error;
       // The leader has refused, so it has created nothing.
       this.#remove(record);
-      throw inClientTerms(error, places);
+      if (!gone.some((id) => id === error.details?.endpoint)) throw inClientTerms(error, places);
+      // A leader that has just come back got this request before the report.
+      const message = `${error.message}, but that endpoint is being deleted. Try again`;
+      throw new HostError("unavailable", message, { cause: error });
     }
   }
 
@@ -278,15 +304,7 @@ export class Attachments {
   #refresh(): void {
     const projection = this.#options.projection.value;
     if (projection === null) return;
-    const local = this.list().flatMap(({ workload, endpoints }) =>
-      endpoints.map(({ endpointId, networkId, interfaceName }): LocalEndpoint => ({
-        endpointId,
-        networkId: present(networkId, "the network of an endpoint that was made"),
-        target: workload.target,
-        interfaceName,
-      }))
-    );
-    this.#options.overlay.setDesired(projection, local);
+    this.#options.overlay.setDesired(projection, this.#records.localEndpoints());
   }
 }
 

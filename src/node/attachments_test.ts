@@ -159,7 +159,7 @@ Deno.test(
 );
 
 Deno.test(
-  "a second attachment of a workload is refused, and the first one stays",
+  "a second attachment of a workload to one network is refused, and the first one stays",
   sanitized,
   async () => {
     const { manager, host } = await setUp();
@@ -188,3 +188,17 @@ Deno.test(
     await nothingIsLeft({ manager, host });
   },
 );
+
+Deno.test("a workload joins and leaves its networks one by one", sanitized, async () => {
+  const { manager, host } = await setUp();
+  await using _ = manager;
+  await manager.cluster.network("mail");
+  await using web = await Sleeper.start();
+  const first = await host.attach({ pid: web.pid, networks: [{ network: "shop" }] });
+  await host.attach({ netns: `/proc/${web.pid}/ns/net`, networks: [{ network: "mail" }] });
+  const interfaces = () =>
+    [...host.overlay.interfaces.values()].map((one) => `${one.interfaceName} ${one.target.kind}`);
+  assert.deepEqual(interfaces(), ["eth0 pid", "eth1 pid"], "the data plane sees one workload");
+  await host.agent.detach(first.id);
+  assert.deepEqual(interfaces(), ["eth1 path"]);
+});

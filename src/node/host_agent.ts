@@ -4,6 +4,7 @@ import type {
   AttachRequest,
   CheckOrder,
   CheckReport,
+  HandoverClaim,
   HostStatus,
   ManagerAddress,
   NodeFacts,
@@ -201,6 +202,11 @@ export class HostAgent {
     return this.#attachments.openLease(id);
   }
 
+  /** Notes what a runtime has said about an interface that was handed over to it. */
+  claim(id: Id, claim: HandoverClaim): void {
+    this.#attachments.claim(id, claim);
+  }
+
   /** All attachments, ordered by id. */
   attachments(): readonly Attachment[] {
     return this.#attachments.list().map((record) => this.#view(record));
@@ -354,8 +360,8 @@ export class HostAgent {
   }
 
   #view(record: AttachmentRecord): Attachment {
-    const { overlay: { status }, workloads } = this.#options;
-    return viewAttachment(record, this.#projection.value, status, workloads);
+    const view = viewAttachment(record, this.#projection.value, this.#options.overlay.status);
+    return { ...view, joinsNetworks: this.#attachments.joinsNetworks(record) };
   }
 
   #isApplied({ applied }: OverlayStatus): boolean {

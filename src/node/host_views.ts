@@ -9,30 +9,29 @@ import type {
 } from "../model/mod.ts";
 import { nameServerIn } from "../state/mod.ts";
 import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
-import type { OverlayStatus, Workloads } from "./ports.ts";
+import type { OverlayStatus } from "./ports.ts";
 
 /** Makes the client's view of an attachment, from the present projection and kernel state. */
 export function viewAttachment(
   record: AttachmentRecord,
   projection: Projection | null,
   status: OverlayStatus,
-  workloads: Pick<Workloads, "forwards">,
-): Attachment {
+): Omit<Attachment, "joinsNetworks"> {
   const { id, workload, name, lease, endpoints, createdAtMs } = record;
   const { target } = workload;
   const places = endpoints.flatMap((endpoint) => placeOf(endpoint, projection));
   const [first] = places;
   return {
     id,
-    netns: target.kind === "path" ? target.path : null,
+    netns: target.kind === "pid" ? null : target.path,
     pid: target.kind === "pid" ? target.pid : null,
-    name,
+    container: record.container ?? null,
+    name: first === undefined ? name : first.endpoint.name,
     aliases: first?.endpoint.aliases ?? [],
     ports: first?.endpoint.ports ?? [],
     dns: dnsOf(first?.network),
     lease,
     interfaces: places.map((place) => viewInterface(place, status)),
-    joinsNetworks: endpoints.length > 1 && workloads.forwards(workload),
     createdAt: new Date(createdAtMs).toISOString(),
   };
 }

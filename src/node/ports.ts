@@ -1,6 +1,7 @@
 import type { Bytes, Cancel, Id } from "../base/mod.ts";
 import type { BootKeyPair } from "../esp/mod.ts";
 import type {
+  AttachmentRequest,
   CertifyReply,
   CertifyRequest,
   EncryptionStatus,
@@ -53,7 +54,7 @@ export type NamespaceKey = string;
 export interface LocatedWorkload {
   /** As the client named it. */
   readonly target: WorkloadTarget;
-  /** Its network namespace. */
+  /** Its network namespace. For a handover it has only the boot. */
   readonly namespace: NamespaceKey;
 }
 
@@ -66,10 +67,12 @@ export interface Workloads {
    * workload, or its namespace is the host's own or a sandbox of the agent
    */
   locate(
-    wanted: { readonly netns?: string | undefined; readonly pid?: number | undefined },
+    wanted: Pick<AttachmentRequest, "netns" | "pid" | "handover">,
   ): LocatedWorkload;
   /** As {@linkcode Workloads.locate} after a restart; null when that workload is gone. */
   adopt(workload: LocatedWorkload): LocatedWorkload | null;
+  /** Whether it was located since the host has booted. */
+  isOfThisBoot(workload: LocatedWorkload): boolean;
   /** Ends what `locate` or `adopt` began. Call it once for each of their calls. */
   release(workload: LocatedWorkload): void;
   /** Names of the interfaces that are in the workload now; none when it is gone. */

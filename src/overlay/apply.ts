@@ -13,13 +13,14 @@ import {
   throwIfRefused,
 } from "../netlink/mod.ts";
 import type { GuardSupport } from "./guard_support.ts";
-import type { Host } from "./host.ts";
+import type { Host, Namespace } from "./host.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import { endpointAlias, LINK_GROUP, VXLAN } from "./names.ts";
 import {
   type AttachOperation,
   formatOperation,
   formatTarget,
+  isUnclaimed,
   type Operation,
 } from "./operation.ts";
 import { describePortHolder, describeVniHolder } from "./port_holder.ts";
@@ -29,6 +30,7 @@ import { inTarget } from "./workload.ts";
 /** What operations on a sandbox need. */
 export interface ApplyContext {
   readonly host: Host;
+  readonly hostNamespace: Namespace;
   /** In the host's namespace. */
   readonly hostConnection: Connection;
   readonly slicer: Slicer;
@@ -268,13 +270,17 @@ async function attach(
   const { host, support } = context;
   const { port, target, interfaceName, endpointId, prefixLength, mac, ip, nameServer } = operation;
   let made = false;
+  const makePort = (namespace: Namespace) => {
+    const results = live.connection.batch(attachRequests(operation, namespace.fd));
+    made = results[0] === null;
+    throwIfRefused(results);
+    if (!support.lacks("senders")) live.portTables.set(port.name, { mac, ip });
+    throwIfRefused(live.connection.batch([setLink(port.index, { up: true })]));
+  };
   try {
+    if (isUnclaimed(target)) return makePort(context.hostNamespace);
     const done = inTarget(host, target, (inside, namespace) => {
-      const results = live.connection.batch(attachRequests(operation, namespace.fd));
-      made = results[0] === null;
-      throwIfRefused(results);
-      if (!support.lacks("senders")) live.portTables.set(port.name, { mac, ip });
-      throwIfRefused(live.connection.batch([setLink(port.index, { up: true })]));
+      makePort(namespace);
       const { index } = inside.get(getLink(interfaceName));
       const address = IpAddress.parse(ip);
       throwIfRefused(inside.batch([

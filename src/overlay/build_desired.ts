@@ -57,20 +57,18 @@ export function buildDesired(
 function buildEndpoint(
   here: Id,
   network: ProjectedNetwork,
-  { endpointId, target, interfaceName }: LocalEndpoint,
+  { endpointId, ...local }: LocalEndpoint,
 ): DesiredEndpoint | null {
   const endpoint = findOrdered(network.endpoints, ({ id }) => id, endpointId);
   if (endpoint?.nodeId !== here) return null;
   return {
+    ...local,
     id: endpointId,
-    networkId: network.id,
     ip: endpoint.ip,
     prefixLength: Cidr.parse(network.subnet).prefixLength,
     mac: endpoint.mac,
     mtuBytes: network.mtuBytes,
     nameServer: nameServerOf(network),
-    target,
-    interfaceName,
   };
 }
 

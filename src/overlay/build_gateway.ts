@@ -22,6 +22,8 @@ export function buildGateway(
   const byId = new Map(networks.map((network) => [network.id, network]));
   const workloads = new Map<string, Joined[]>();
   for (const endpoint of endpoints) {
+    // A runtime that takes an interface over has its own way out and its own ports.
+    if (endpoint.target.kind === "handover") continue;
     const network = byId.get(endpoint.networkId);
     const projected = network?.endpoints.find(({ id }) => id === endpoint.id);
     if (network === undefined || projected === undefined) continue;
@@ -77,5 +79,6 @@ function buildWorkload(joined: readonly Joined[]): GatewayWorkload | null {
     addresses: inOrder.map(({ endpoint }) => endpoint.ip),
     hasWayOut,
     ports,
+    ...(joined.some(({ endpoint }) => endpoint.isContainer) ? { holdsPorts: true } : {}),
   };
 }

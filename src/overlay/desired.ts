@@ -70,4 +70,6 @@ export interface DesiredEndpoint {
   readonly target: WorkloadTarget;
   /** Name of the interface in the workload; null: the first free `ethN`. */
   readonly interfaceName: string | null;
+  /** Whether a container runtime has made the workload. */
+  readonly isContainer?: boolean;
 }

@@ -1,12 +1,14 @@
 import { type Clock, Slicer } from "../base/mod.ts";
 import { HostGateway } from "../gateway/mod.ts";
 import { HostIpsec, type KeyRing } from "../ipsec/mod.ts";
+import { CONTAINER_FILTER } from "./container_filter.ts";
 import type { Desired } from "./desired.ts";
 import { EndpointPart } from "./endpoint_part.ts";
 import { Endpoints } from "./endpoints.ts";
 import { GatewayPart } from "./gateway_part.ts";
 import { GuardSupport } from "./guard_support.ts";
 import type { Host, NameService } from "./host.ts";
+import { HostTable } from "./host_table.ts";
 import { IpsecPart } from "./ipsec_part.ts";
 import { type KernelPart, Round } from "./kernel_part.ts";
 import { NamePart } from "./name_part.ts";
@@ -16,7 +18,7 @@ import { Problems } from "./problems.ts";
 import type { Problem, ReconcileResult } from "./result.ts";
 import { SandboxApplier } from "./sandbox_applier.ts";
 import { Sandboxes } from "./sandboxes.ts";
-import { VxlanFilter } from "./vxlan_filter.ts";
+import { VXLAN_FILTER } from "./vxlan_filter.ts";
 
 /** The overlay networks in one host's kernel, as a list of parts. */
 export class HostKernel {
@@ -65,7 +67,8 @@ export class HostKernel {
     );
     this.#parts = [
       support,
-      new VxlanFilter({ ...ofHost, support }),
+      new HostTable(VXLAN_FILTER, { ...ofHost, support }),
+      new HostTable(CONTAINER_FILTER, { ...ofHost, support }),
       ipsec,
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),

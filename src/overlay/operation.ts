@@ -104,9 +104,14 @@ export interface AttachOperation {
   readonly nameServer: Pick<NameServerAddress, "ip" | "mac">;
 }
 
+/** Whether the interface is made in the host's namespace, for a runtime that has not said where it goes. */
+export function isUnclaimed(target: WorkloadTarget): boolean {
+  return target.kind === "handover" && target.path === null;
+}
+
 /** A path, or `pid 4711`. */
 export function formatTarget(target: WorkloadTarget): string {
-  return target.kind === "path" ? target.path : `pid ${target.pid}`;
+  return target.kind === "pid" ? `pid ${target.pid}` : target.path ?? "a runtime";
 }
 
 /** One line, as a command of iproute2 where there is one. */

@@ -3,7 +3,13 @@ import type { DesiredEndpoint } from "./desired.ts";
 import { freeIndex, hasAddress, isOurs, linkNamed } from "./model.ts";
 import type { Sandbox, TargetState, WorkloadNamespace } from "./model.ts";
 import { endpointAlias, endpointOfAlias, portName } from "./names.ts";
-import { type Device, type DeviceChanges, formatTarget, type Operation } from "./operation.ts";
+import {
+  type Device,
+  type DeviceChanges,
+  formatTarget,
+  isUnclaimed,
+  type Operation,
+} from "./operation.ts";
 import { deviceOf, isRightPort, linkChanges } from "./plan.ts";
 import { planBridgeEntry } from "./plan_entries.ts";
 
@@ -34,6 +40,9 @@ export function planEndpoint(
     const reason = `its network's namespace has a link ${port.name} that is not its own: delete it`;
     return { kind: "refused", reason };
   }
+  if (endpoint.target.kind === "handover") {
+    return planHandover(endpoint, sandbox, bridge, target, seen);
+  }
   if (target.kind === "absent") {
     // The veth exists, so its workload does too: it has outlived the process or the path that we know.
     if (port !== null) return attached(planPort(endpoint, sandbox, port, bridge));
@@ -56,8 +65,50 @@ export function planEndpoint(
       reason: `there is an interface ${interfaceName} in ${where} already: choose another name`,
     };
   }
+  const attach = planAttach(endpoint, sandbox, bridge, interfaceName);
+  // A port that exists here leads into a namespace that is no longer the target's.
+  if (port === null) return attached([attach]);
+  return attached([{ kind: "delete-link", device: deviceOf(port) }, attach]);
+}
+
+/**
+ * The runtime moves the interface and sets it up, at a time that it does not tell. So the interface is left alone
+ * wherever it is, except for its MTU, which changes with the members of the network.
+ */
+function planHandover(
+  endpoint: DesiredEndpoint,
+  sandbox: Sandbox,
+  bridge: Device,
+  found: TargetState,
+  seen: "seen" | "unseen",
+): EndpointPlan {
+  const { id, target, interfaceName, mtuBytes } = endpoint;
+  const port = linkNamed(sandbox.links, portName(id));
+  if (port !== null) {
+    const operations = planPort(endpoint, sandbox, port, bridge);
+    const inside = found.kind === "here" ? peerOf(port, found.workload) : null;
+    if (inside !== null && inside.mtuBytes !== mtuBytes) {
+      const device = deviceOf(inside);
+      operations.push({ kind: "set-interface", target, device, changes: { mtuBytes } });
+    }
+    return attached(operations);
+  }
+  // The runtime does not move a second interface, so one that was deleted is restored in its place.
+  if (found.kind === "here") {
+    return attached([planAttach(endpoint, sandbox, bridge, firstFreeName(found.workload))]);
+  }
+  if (!isUnclaimed(target) || seen === "seen" || interfaceName === null) return { kind: "gone" };
+  return attached([planAttach(endpoint, sandbox, bridge, interfaceName)]);
+}
+
+function planAttach(
+  endpoint: DesiredEndpoint,
+  sandbox: Sandbox,
+  bridge: Device,
+  interfaceName: string,
+): Operation {
   const { id: endpointId, ip, prefixLength, mac, mtuBytes, nameServer } = endpoint;
-  const attach: Operation = {
+  return {
     kind: "attach",
     endpointId,
     port: { index: freeIndex(sandbox.links), name: portName(endpointId) },
@@ -70,9 +121,6 @@ export function planEndpoint(
     mtuBytes,
     nameServer,
   };
-  // A port that exists here leads into a namespace that is no longer the target's.
-  if (port === null) return attached([attach]);
-  return attached([{ kind: "delete-link", device: deviceOf(port) }, attach]);
 }
 
 /** By its alias, or, if that was removed, by the group of all our links. */

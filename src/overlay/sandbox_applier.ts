@@ -124,8 +124,14 @@ export class SandboxApplier {
   }
 
   get #anyContext(): Omit<ApplyContext, "alias" | "port"> {
-    const { hostConnection } = this.#sandboxes;
-    return { host: this.#host, hostConnection, slicer: this.#slicer, support: this.#support };
+    const { hostNamespace, hostConnection } = this.#sandboxes;
+    return {
+      host: this.#host,
+      hostNamespace,
+      hostConnection,
+      slicer: this.#slicer,
+      support: this.#support,
+    };
   }
 
   /** Makes an empty sandbox. If the agent is killed here, the next round sets what is missing. */

@@ -253,7 +253,7 @@ function loopback(networkId: Id): Link {
 }
 
 function pathOf(target: WorkloadTarget): string {
-  return target.kind === "path" ? target.path : String(target.pid);
+  return target.kind === "pid" ? String(target.pid) : target.path ?? "";
 }
 
 function present(box: MutableSandbox, device: Device): Link {

@@ -70,6 +70,7 @@ export class TestHost extends MachineHost {
 }
 
 function openTarget(target: WorkloadTarget): NetworkNamespace | null {
+  if (target.kind === "handover") return null;
   if (target.kind === "path") return absentAsNull(() => openNamespace(target.path));
   if (!isRunning(target)) return null;
   return absentAsNull(() => openNamespaceOfPid(target.pid));

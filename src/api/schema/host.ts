@@ -13,6 +13,7 @@ import { reportedIpsec, unguardedNetworks } from "./node.ts";
 import {
   addressText,
   bytesText,
+  endpointName,
   id,
   jsonObject,
   name,
@@ -30,22 +31,35 @@ const interfaceName = z.string().regex(/^(?!\.{1,2}$)[^/:\s]{1,15}$/, {
 const path = z.string().max(4096).regex(/^\/[^\0]*$/, { error: "A path is absolute" });
 /** Pids in Linux are at most 2²². */
 const pid = z.int().min(1).max(4_194_304);
+const container = z.string().min(1).max(512);
 
 export const attachmentRequest: z.ZodType<AttachmentRequest> = named(
   "AttachmentRequest",
   z.strictObject({
     netns: path.optional(),
     pid: pid.optional(),
+    handover: z.literal(true).optional(),
+    container: container.optional(),
     networks: z.array(z.strictObject({
       network: reference,
       ip: addressText.optional(),
+      mac: addressText.optional(),
       interface: interfaceName.optional(),
     })).min(1).max(MAX_ENDPOINTS),
-    name: name.optional(),
+    name: endpointName.optional(),
     aliases: aliases.optional(),
     publish: publishRequests.optional(),
     lease: z.boolean().optional(),
   }).superRefine((request, context) => {
+    if (request.handover === true) {
+      for (const field of ["netns", "pid", "publish", "lease"] as const) {
+        if (request[field] === undefined) continue;
+        const message =
+          `Leave ${field} out: the agent does not know where an interface goes that it hands over`;
+        context.addIssue({ code: "custom", path: [field], message });
+      }
+      return;
+    }
     if ((request.netns === undefined) !== (request.pid === undefined)) return;
     context.addIssue({
       code: "custom",
@@ -61,7 +75,8 @@ export const attachment: z.ZodType<Attachment> = named(
     id,
     netns: path.nullable(),
     pid: pid.nullable(),
-    name: name.nullable(),
+    container: container.nullable(),
+    name: endpointName.nullable(),
     aliases,
     ports: publishedPorts,
     dns: z.strictObject({ nameservers: z.array(addressText), options: z.array(z.string()) }),
@@ -164,7 +179,7 @@ export const projection: z.ZodType<ProjectionView> = named(
       encryption: encryption.nullable(),
       endpoints: z.array(z.strictObject({
         id,
-        name: name.nullable(),
+        name: endpointName.nullable(),
         aliases,
         ports: publishedPorts,
         ip: addressText,
