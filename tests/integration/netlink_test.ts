@@ -183,7 +183,9 @@ Deno.test("links are the same as in iproute2", sanitized, async () => {
       linkIndex: link.link_index,
     })),
   );
-  assert.ok(links.every(({ statistics }) => typeof statistics?.sentPackets === "bigint"));
+  for (const { index } of links) {
+    assert.equal(typeof here.connection.get(getLink(index)).statistics?.sentPackets, "bigint");
+  }
 
   const vxlan = links.find(({ name }) => name === "vxlan0");
   assert.deepEqual(vxlan?.info, {

@@ -165,13 +165,13 @@ export function deleteLinkGroup(group: number): Request {
 }
 
 /**
- * Asks for one link.
+ * Asks for one link, with its statistics.
  *
  * @throws {RangeError}
  */
 export function getLink(link: LinkRef): Query<Link> {
   const writer = new AttributeWriter(encodeIfinfomsg({ index: indexOf(link) }));
-  writer.u32(c.IFLA_EXT_MASK, c.RTEXT_FILTER_SKIP_STATS);
+  writer.u32(c.IFLA_EXT_MASK, 0);
   writeName(writer, link);
   return {
     answer: "one",
@@ -186,7 +186,7 @@ export function getLink(link: LinkRef): Query<Link> {
 /**
  * Asks for all links of the namespace, filtered in the kernel.
  *
- * It leaves out IPv6's counters (`RTEXT_FILTER_SKIP_STATS`, 300 bytes a link) and the virtual functions of
+ * It leaves out counters (`RTEXT_FILTER_SKIP_STATS`: older kernels only those of IPv6) and the virtual functions of
  * network cards (`RTEXT_FILTER_VF`): the message of a card with hundreds of them does not fit a datagram of a dump.
  */
 export function dumpLinks(filter: LinkFilter = {}): Dump<Link> {

@@ -41,7 +41,7 @@ export interface Link {
   readonly info: LinkInfo | null;
   /** How its bridge treats it; null when the link is not a port of a bridge. */
   readonly bridgePort: BridgePort | null;
-  /** Null in notifications of a bridge about its ports. */
+  /** Only `getLink` always has them. Newer kernels leave them out of our dumps. */
   readonly statistics: LinkStatistics | null;
 }
 
