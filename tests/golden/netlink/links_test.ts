@@ -222,8 +222,10 @@ function withMask(recorded: DataView): void {
 }
 
 Deno.test("golden: ip link show dev nowhere0", () => {
+  // Ours asks for the counters of a single link.
+  const withoutMask = (recorded: DataView) => recorded.setUint32(36, 0, true);
   assert.throws(
-    () => replayQuery("links", "ip link show dev nowhere0", getLink("nowhere0"), withMask),
+    () => replayQuery("links", "ip link show dev nowhere0", getLink("nowhere0"), withoutMask),
     (error) => error instanceof NetlinkError && error.code === "ENODEV",
   );
 });
