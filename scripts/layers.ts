@@ -33,6 +33,7 @@ const allowed: Readonly<Record<string, string>> = {
   node: "base state ca esp tls",
   ipsec: "base netlink esp",
   names: "base",
+  docker: "base state",
   gateway: "base netlink ipsec",
   overlay: "base state netlink esp ipsec gateway",
   // The transport throws netlink's OverrunError, because only the socket sees the overrun.
@@ -41,7 +42,7 @@ const allowed: Readonly<Record<string, string>> = {
   api: "base state",
   cli: "base api:type",
   // Part of the composition: implements with sys the ports that other folders declare.
-  machine: "base gateway names netlink node overlay sys",
+  machine: "base docker:type gateway names netlink node overlay sys",
 };
 
 /** The folder of types that all others may import. */

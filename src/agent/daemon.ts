@@ -1,6 +1,7 @@
 import type { Logger, LogLevel } from "../base/mod.ts";
 import { createHostApp } from "../api/mod.ts";
 import {
+  DockerResolvers,
   hostResolver,
   MachineHost,
   MachineNameService,
@@ -32,6 +33,7 @@ import {
 import { DEFAULT_SETTINGS } from "../state/mod.ts";
 import { AddressError, parseGivenAddress } from "./addresses.ts";
 import { HostDescription } from "./describe.ts";
+import { DockerSetting } from "./docker_setting.ts";
 import { EncryptionFile } from "./encryption_memory.ts";
 import { EncryptionProbe, inTime } from "./encryption_probe.ts";
 import { IpsecCounters } from "./ipsec_counters.ts";
@@ -110,6 +112,8 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   const code = await stop.promise;
   logger.info("The agent stops; the kernel goes on forwarding", { code });
   for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.removeSignalListener(signal, onSignal);
+  // First, so that containers that are starting still get their answers.
+  await host.docker.close();
   host.agent.close();
   await server.shutdown();
   await manager.close();
@@ -121,6 +125,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
 /** A running host agent. */
 interface RunningHost {
   readonly agent: HostAgent;
+  readonly docker: DockerSetting;
   /** Status with the present counters. */
   status(): Promise<ReturnType<HostAgent["status"]>>;
   close(): Promise<void>;
@@ -212,13 +217,17 @@ async function startHost(
       });
     },
   });
+  const resolvers = new DockerResolvers(watcher, nameServer);
+  const docker = new DockerSetting({ agent, files, resolvers, logger });
   return {
     agent,
+    docker,
     status: async () => {
       const { summary, peers } = await ipsec.count(agent.projection());
       return {
         ...agent.status(),
         ipsec: summary,
+        docker: docker.status(),
         counters: { reconciler: { ...overlay.stats }, ipsecPeers: peers },
       };
     },
@@ -234,7 +243,7 @@ async function startHost(
 }
 
 function serveSocket(
-  { agent, status }: RunningHost,
+  { agent, docker, status }: RunningHost,
   path: string,
   directory: string,
   logger: Logger,
@@ -255,7 +264,13 @@ function serveSocket(
     status: async () => ({ ...await status(), manager: manager.status() }),
     projection: () => agent.projection(),
     follow: (address) => followAt(agent, address),
-    forward: (request) => agent.forward(request),
+    docker,
+    forward: async (request) => {
+      const answer = await agent.forward(request);
+      const isChange = request.method !== "GET" && answer.ok;
+      if (isChange && /\/v1\/networks(\/[^/]+)?$/.test(request.url)) await docker.networksChanged();
+      return answer;
+    },
   }, { logger, agentVersion: AGENT_VERSION });
   return Deno.serve({ path, onListen: () => {} }, (request) => app.fetch(request));
 }

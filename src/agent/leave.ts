@@ -4,6 +4,7 @@ import { IdentityStore } from "../node/mod.ts";
 import { Reconciler } from "../overlay/mod.ts";
 import { createLogger, type FileLock, lockFile, systemClock, Watcher } from "../sys/mod.ts";
 import type { Say } from "../cli/mod.ts";
+import { disableDocker } from "./docker_setting.ts";
 import { forgetMembership, LifecycleError } from "./lifecycle.ts";
 import { pathsOf, removeIfEmpty, removeIfThere } from "./paths.ts";
 import { Service } from "./service.ts";
@@ -30,6 +31,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
   const lock = await stopAgent(directories);
   try {
     say("Removing its networks from this host");
+    for (const problem of await disableDocker(new StateFiles(directories.stateDir))) say(problem);
     await clearKernel();
     forgetMembership(directories);
     Deno.removeSync(pathsOf(directories).lock);

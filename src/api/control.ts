@@ -7,6 +7,7 @@ import type {
   CertifyRequest,
   CheckReport,
   DirectionVerdict,
+  DockerStatus,
   HostStatus,
   JoinReply,
   JoinRequest,
@@ -141,6 +142,13 @@ export interface HostControl {
   attachments(): readonly Attachment[];
   /** Rejects with `not-found` when there is no such attachment. */
   detach(id: Id): Promise<void>;
+  /** This host's Docker. Both choices hold after a restart, too. */
+  readonly docker: {
+    /** Rejects with `not-found` when this host may not join one of these networks. None: all that it may join. */
+    enable(networks: readonly string[]): Promise<DockerStatus>;
+    /** Rejects with `in-use` while containers are on the networks. */
+    disable(): Promise<DockerStatus>;
+  };
   /** What the reconciler would change in the kernel now. */
   plan(): Promise<PlanView>;
   /** State of this host. */

@@ -31,6 +31,10 @@ class TestHost implements HostControl {
   readonly asked: AttachRequest[] = [];
   readonly forwarded: Request[] = [];
   readonly leases = new Map<Id, TestLease>();
+  readonly docker = {
+    enable: (networks: readonly string[]) => Promise.resolve({ networks, problems: [] }),
+    disable: () => Promise.resolve({ networks: [], problems: [] }),
+  };
   newest: Projection | null = null;
   refusal: Error | null = null;
 

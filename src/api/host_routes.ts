@@ -3,7 +3,15 @@ import { type HostContext, hostRoute } from "./host_context.ts";
 import type { ProjectionView } from "./host_types.ts";
 import { ApiProblem } from "./problem.ts";
 import type { Route } from "./route.ts";
-import { followRequest, hostStatus, managerFollowed, planView, projection } from "./schema/host.ts";
+import {
+  dockerRequest,
+  dockerStatus,
+  followRequest,
+  hostStatus,
+  managerFollowed,
+  planView,
+  projection,
+} from "./schema/host.ts";
 import { healthView } from "./schema/cluster.ts";
 import { noQuery, nothing } from "./schema/parts.ts";
 
@@ -68,6 +76,38 @@ const follow = hostRoute({
   handle: async ({ context, body }) => ({ body: await context.host.follow(body.address) }),
 });
 
+const enableDocker = hostRoute({
+  method: "POST",
+  path: "/v1/self/docker",
+  operationId: "enableDocker",
+  repeats: "by-content",
+  summary: "Keep networks of the cluster in this host's Docker from now on",
+  access: "local-root",
+  status: 200,
+  problems: ["not-found"],
+  body: dockerRequest,
+  query: noQuery,
+  reply: dockerStatus,
+  handle: async ({ context, body }) => ({
+    body: await context.host.docker.enable(body.networks ?? []),
+  }),
+});
+
+const disableDocker = hostRoute({
+  method: "DELETE",
+  path: "/v1/self/docker",
+  operationId: "disableDocker",
+  repeats: "by-content",
+  summary: "Take the cluster's networks out of this host's Docker",
+  access: "local-root",
+  status: 200,
+  problems: ["in-use"],
+  body: nothing,
+  query: noQuery,
+  reply: dockerStatus,
+  handle: async ({ context }) => ({ body: await context.host.docker.disable() }),
+});
+
 const getHealth = hostRoute({
   method: "GET",
   path: "/healthz",
@@ -99,5 +139,7 @@ export const hostRoutes: readonly Route<HostContext>[] = [
   getPlan,
   getProjection,
   follow,
+  enableDocker,
+  disableDocker,
   getHealth,
 ];

@@ -6,6 +6,12 @@ export interface FollowRequest {
   readonly address: string;
 }
 
+/** Body of `POST /v1/self/docker`. */
+export interface DockerRequest {
+  /** Names of the networks that Docker gets; none: all that this host may join, also later ones. */
+  readonly networks?: readonly string[] | undefined;
+}
+
 /** Answer of `GET /v1/plan`: empty when the kernel is as it should be. */
 export interface PlanView {
   /** One line for each operation, for people. */

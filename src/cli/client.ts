@@ -15,7 +15,7 @@ import type {
   TokenRequest,
   TokenView,
 } from "../api/mod.ts";
-import type { Attachment, HostStatus, ManagerAddress } from "../model/mod.ts";
+import type { Attachment, DockerStatus, HostStatus, ManagerAddress } from "../model/mod.ts";
 import { connectError, refusalOf } from "./errors.ts";
 import { encodeRequest, type HttpRequest, HttpResponseReader } from "./http_text.ts";
 
@@ -51,6 +51,16 @@ export class AgentClient {
   /** `POST /v1/self/managers` */
   follow(address: string): Promise<ManagerAddress> {
     return this.#send("POST", "/v1/self/managers", { address });
+  }
+
+  /** `POST /v1/self/docker` */
+  enableDocker(networks: readonly string[]): Promise<DockerStatus> {
+    return this.#send("POST", "/v1/self/docker", { networks });
+  }
+
+  /** `DELETE /v1/self/docker` */
+  disableDocker(): Promise<DockerStatus> {
+    return this.#json({ method: "DELETE", target: "/v1/self/docker" });
   }
 
   /** `POST /v1/cluster/backup` */

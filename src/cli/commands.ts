@@ -1,6 +1,7 @@
 import { type Command, group } from "./command.ts";
 import { backup } from "./commands/backup.ts";
 import { completionsOf } from "./commands/completions.ts";
+import { docker } from "./commands/docker.ts";
 import { endpoint } from "./commands/endpoint.ts";
 import { exec } from "./commands/exec.ts";
 import { follow } from "./commands/follow.ts";
@@ -22,7 +23,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, backup],
-    ...[network, endpoint, exec, node, token, plan, follow],
+    ...[network, endpoint, exec, docker, node, token, plan, follow],
     completionsOf(() => commands),
   ],
 });

@@ -1,13 +1,12 @@
 import { createSocket } from "node:dgram";
-import { connect, isIP } from "node:net";
+import { connect, isIP, type Socket } from "node:net";
 import { type Bytes, IpAddress } from "../base/mod.ts";
 import type { HostResolver } from "../names/mod.ts";
 import { RESOLV_CONF } from "../sys/mod.ts";
-import { MessageReader, withLength } from "./dns_stream.ts";
+import { DNS_PORT, MessageReader, withLength } from "./dns_stream.ts";
 
-const DNS_PORT = 53;
-
-type Question = Parameters<HostResolver["ask"]>[0];
+/** One query to one server. */
+export type Question = Parameters<HostResolver["ask"]>[0];
 
 /** The name servers of the host's `resolv.conf`, asked from the host's own network. */
 export const hostResolver: HostResolver = {
@@ -23,7 +22,10 @@ export const hostResolver: HostResolver = {
     return servers.filter((server) => isIP(server) !== 0);
   },
 
-  ask: (question) => question.transport === "udp" ? askByUdp(question) : askByTcp(question),
+  ask: (question) =>
+    question.transport === "udp"
+      ? askByUdp(question)
+      : askByTcp(connect({ host: question.server, port: DNS_PORT }), question),
 };
 
 function askByUdp({ server, query, isReply, signal }: Question): Promise<Bytes> {
@@ -51,9 +53,9 @@ function withoutZone(address: string): IpAddress {
   return IpAddress.parse(address.replace(/%.*/, ""));
 }
 
-function askByTcp({ server, query, isReply, signal }: Question): Promise<Bytes> {
+/** Asks over a new connection, and closes it. */
+export function askByTcp(socket: Socket, { query, isReply, signal }: Question): Promise<Bytes> {
   const { promise, resolve, reject } = Promise.withResolvers<Bytes>();
-  const socket = connect({ host: server, port: DNS_PORT });
   const reader = new MessageReader();
   socket.on("error", reject);
   socket.on("close", () => reject(new Error("The name server has closed the connection")));

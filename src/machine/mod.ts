@@ -20,3 +20,4 @@ export { hostResolver } from "./host_resolver.ts";
 export { StateFiles } from "./files.ts";
 export { RunDirectory } from "./run_files.ts";
 export { MachineWorkloads } from "./workloads.ts";
+export { DockerResolvers } from "./docker_resolvers.ts";

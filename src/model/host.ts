@@ -169,6 +169,14 @@ export interface OwnManager {
   readonly learners: readonly Id[];
 }
 
+/** What Docker has of the cluster's networks on this host. */
+export interface DockerStatus {
+  /** Names of the networks that containers can use, ordered. */
+  readonly networks: readonly string[];
+  /** What is wrong and what to do, one line each. */
+  readonly problems: readonly string[];
+}
+
 /** Answer of `GET /v1/self`: the state of this host. It needs no manager. */
 export interface HostStatus {
   /** This node. */
@@ -214,6 +222,8 @@ export interface HostStatus {
   readonly ipsec: ReportedIpsec | null;
   /** Networks that are on this host although its kernel cannot guard them. */
   readonly unguarded: readonly UnguardedNetworks[];
+  /** Absent unless `agent docker enable` was run on this host. */
+  readonly docker?: DockerStatus | undefined;
   /** Counters of each part of the agent, for debugging. */
   readonly counters: JsonObject;
 }

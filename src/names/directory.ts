@@ -14,6 +14,7 @@ export class Directory {
   readonly #networks: ReadonlyMap<Id, NamedNetwork>;
   /** By network and address. */
   readonly #clients = new Map<string, NameClient>();
+  readonly #byWorkload = new Map<string, NameClient>();
 
   /** Names are from the projection; `local` has the endpoints of this host, which tell its workloads apart. */
   constructor(projection: Projection | null, local: readonly LocalEndpoint[]) {
@@ -28,6 +29,11 @@ export class Directory {
     return this.#clients.get(`${networkId} ${ip}`) ?? null;
   }
 
+  /** The workload in the namespace at this path, to which interfaces were handed over. */
+  findAt(path: string): NameClient | null {
+    return this.#byWorkload.get(path) ?? null;
+  }
+
   #addClient(endpoints: readonly LocalEndpoint[]): void {
     const found = endpoints.flatMap(({ endpointId, networkId }) => {
       const network = this.#networks.get(networkId);
@@ -37,6 +43,7 @@ export class Directory {
     const [first] = endpoints;
     if (first === undefined) return;
     const client = { id: first.endpointId, networks: found.map(({ network }) => network) };
+    this.#byWorkload.set(workloadOf(first), client);
     for (const { network, ip } of found) this.#clients.set(`${network.id} ${ip}`, client);
   }
 }

@@ -4,6 +4,8 @@ import { type DnsQuery, type DnsTransport, writeFailure } from "./message.ts";
 
 /** The name servers that this host uses itself. */
 export interface HostResolver {
+  /** How long one of them may take, if not the usual time. */
+  readonly answerMs?: number;
   /** Their IP addresses, in the order of preference. */
   servers(): readonly string[];
   /**
@@ -75,7 +77,7 @@ export class Forwarder {
       ((reply[2] ?? 0) & (FLAG_RESPONSE >> 8)) !== 0 &&
       equalBytes(reply.subarray(HEADER_BYTES, questionEnd), question);
     const late = new AbortController();
-    const cancel = this.#clock.schedule(ANSWER_MS, () => late.abort());
+    const cancel = this.#clock.schedule(this.#resolver.answerMs ?? ANSWER_MS, () => late.abort());
     try {
       const { signal } = late;
       const reply = await this.#resolver.ask({ server, transport, query: sent, isReply, signal });

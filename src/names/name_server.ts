@@ -1,7 +1,7 @@
 import type { Bytes, Clock, Id, Random } from "../base/mod.ts";
 import type { LocalEndpoint, Projection } from "../model/mod.ts";
 import { answerQuestion } from "./answer.ts";
-import { REFUSED } from "./constants.ts";
+import { NOERROR, REFUSED } from "./constants.ts";
 import { Directory } from "./directory.ts";
 import { Forwarder, type HostResolver } from "./forwarder.ts";
 import { type DnsTransport, readQuery, writeAnswer, writeFailure } from "./message.ts";
@@ -28,12 +28,14 @@ export interface NameServerOptions {
 
 /** Answers the workloads of one host. */
 export class NameServer {
+  readonly #clock: Clock;
   readonly #random: Random;
   readonly #forwarder: Forwarder;
   #directory = new Directory(null, []);
 
   /** Answers nothing before the first {@linkcode NameServer.update}. */
   constructor({ resolver, clock, random }: NameServerOptions) {
+    this.#clock = clock;
     this.#random = random;
     this.#forwarder = new Forwarder(resolver, clock, random);
   }
@@ -54,5 +56,29 @@ export class NameServer {
     const hasWayOut = client.networks.some(({ internal }) => !internal);
     if (!hasWayOut) return writeFailure(query, REFUSED);
     return await this.#forwarder.forward(query, transport, client.id);
+  }
+
+  /**
+   * Answers a container whose runtime has a resolver of its own. That resolver gets all questions but those for names
+   * on the container's overlay networks, because it knows the container's other networks and its choice of servers.
+   *
+   * @param path of the container's namespace
+   */
+  inFrontOf(
+    resolver: HostResolver,
+    path: string,
+  ): (message: Bytes, transport: DnsTransport) => Promise<Bytes | null> {
+    const forwarder = new Forwarder(resolver, this.#clock, this.#random);
+    return async (message, transport) => {
+      const query = readQuery(message);
+      if (query === null) return null;
+      const answer = answerQuestion(
+        query,
+        this.#directory.findAt(path)?.networks ?? [],
+        this.#random,
+      );
+      if (answer?.code === NOERROR) return writeAnswer(query, transport, NOERROR, answer.records);
+      return await forwarder.forward(query, transport, path);
+    };
   }
 }

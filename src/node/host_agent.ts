@@ -4,8 +4,10 @@ import type {
   AttachRequest,
   CheckOrder,
   CheckReport,
+  EndpointNames,
   HandoverClaim,
   HostStatus,
+  JoinableNetwork,
   ManagerAddress,
   NodeFacts,
   NodeReport,
@@ -207,6 +209,16 @@ export class HostAgent {
     this.#attachments.claim(id, claim);
   }
 
+  /** Has the leader replace the names of an endpoint of this host. @throws {HostError} */
+  rename(endpointId: Id, names: EndpointNames, signal: AbortSignal): Promise<void> {
+    return this.#requests.renameEndpoint(endpointId, names, signal);
+  }
+
+  /** Asks the leader for the networks that this host may join. @throws {HostError} */
+  joinableNetworks(signal: AbortSignal): Promise<readonly JoinableNetwork[]> {
+    return this.#requests.joinableNetworks(this.record.nodeId, signal);
+  }
+
   /** All attachments, ordered by id. */
   attachments(): readonly Attachment[] {
     return this.#attachments.list().map((record) => this.#view(record));
@@ -215,7 +227,8 @@ export class HostAgent {
   /** Takes a workload off its networks, and tells the leader. */
   async detach(id: Id): Promise<void> {
     await this.#attachments.detach(id);
-    await this.#reporter.send();
+    // Without a leader, a later report tells it. Waiting would only delay the end of each container.
+    if (this.#stream.connected) await this.#reporter.send();
   }
 
   /** The operations that the reconciler would do now. */

@@ -8,6 +8,7 @@ import {
   newId,
   type Random,
 } from "../base/mod.ts";
+import type { EndpointNames, JoinableNetwork } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import { pause } from "./abort.ts";
 import type { DialResponse } from "../tls/mod.ts";
@@ -110,21 +111,45 @@ export class LeaderRequests {
     endpoints: readonly WantedEndpoint[],
     signal: AbortSignal,
   ): Promise<readonly Id[]> {
-    const mark = await this.#drawMark(signal);
-    const answer = await this.#send({
-      method: "POST",
-      path: "/v1/endpoints",
-      headers: { "content-type": "application/json", [Header.request]: mark },
-      body: encodeUtf8(JSON.stringify({ endpoints })),
-      signal,
-    });
-    const body = parseJson(answer);
-    if (answer.status !== 201) throw refusal(answer.status, body);
-    const made = body.endpoints;
+    const { endpoints: made } = await this.#write("POST", "/v1/endpoints", { endpoints }, signal);
     if (!Array.isArray(made) || made.length !== endpoints.length) {
       throw new HostError("unavailable", "The leader's answer does not name the endpoints");
     }
     return made.map((endpoint: JsonObject) => String(endpoint.networkId));
+  }
+
+  /** Replaces the names of an endpoint of this node. @throws {HostError} */
+  async renameEndpoint(id: Id, names: EndpointNames, signal: AbortSignal): Promise<void> {
+    await this.#write("PATCH", `/v1/endpoints/${id}`, names, signal);
+  }
+
+  /** The networks on which a node may have endpoints. @throws {HostError} */
+  async joinableNetworks(nodeId: Id, signal: AbortSignal): Promise<readonly JoinableNetwork[]> {
+    const networks: JoinableNetwork[] = [];
+    for (let after = "";;) {
+      const path = `/v1/nodes/${nodeId}/networks?limit=1000${after}`;
+      const { items, next } = resultOf(await this.#send({ method: "GET", path, signal }));
+      if (!Array.isArray(items)) {
+        throw new HostError("unavailable", "The leader's answer has no list of networks");
+      }
+      networks.push(...items);
+      if (typeof next !== "string") return networks;
+      after = `&after=${next}`;
+    }
+  }
+
+  async #write(
+    method: string,
+    path: string,
+    content: object,
+    signal: AbortSignal,
+  ): Promise<JsonObject> {
+    const headers = {
+      "content-type": "application/json",
+      [Header.request]: await this.#drawMark(signal),
+    };
+    const body = encodeUtf8(JSON.stringify(content));
+    return resultOf(await this.#send({ method, path, headers, body, signal }));
   }
 
   async #drawMark(signal: AbortSignal): Promise<string> {
@@ -164,6 +189,12 @@ export class LeaderRequests {
       throw new HostError("unavailable", `${cause.message}. Try again`, { cause });
     }
   }
+}
+
+function resultOf(answer: DialResponse): JsonObject {
+  const body = parseJson(answer);
+  if (answer.status >= 300) throw refusal(answer.status, body);
+  return body;
 }
 
 function parseJson(answer: DialResponse): JsonObject {

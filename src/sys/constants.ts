@@ -11,6 +11,7 @@ export const ESRCH = 3;
 export const EAGAIN = 11;
 export const EEXIST = 17;
 export const EINVAL = 22;
+export const EINPROGRESS = 115;
 export const EMSGSIZE = 90;
 export const ENOBUFS = 105;
 

@@ -1,6 +1,7 @@
 import { type Bytes, IpAddress, type SocketAddress, socketAddress } from "../base/mod.ts";
 import {
   AF_INET,
+  EINPROGRESS,
   MSG_DONTWAIT,
   SO_REUSEADDR,
   SOCK_CLOEXEC,
@@ -10,7 +11,7 @@ import {
   SOL_SOCKET,
 } from "./constants.ts";
 import { closeDescriptor } from "./descriptor.ts";
-import { check } from "./errors.ts";
+import { check, SyscallError } from "./errors.ts";
 import { ffiBytes, libc } from "./libc.ts";
 import { inNamespace, type NetworkNamespace } from "./namespace.ts";
 import { setSocketOption } from "./netlink_socket.ts";
@@ -21,7 +22,7 @@ export interface LocalAddress {
   readonly namespace: NetworkNamespace;
   /** The address. */
   readonly ip: string;
-  /** 1 … 65535. */
+  /** 1 … 65535, or 0 for any free port. */
   readonly port: number;
 }
 
@@ -96,6 +97,24 @@ export function listenTcp(address: LocalAddress): number {
     closeDescriptor(fd);
     throw error;
   }
+}
+
+/**
+ * Begins a TCP connection from an address of a namespace.
+ *
+ * @returns a descriptor for `new Socket({ fd })` of `node:net`, which closes it and reports a later failure
+ * @throws {SyscallError}
+ */
+export function connectTcp(from: LocalAddress, { host, port, address }: SocketAddress): number {
+  const fd = openBound(from, SOCK_STREAM);
+  try {
+    check(libc.connect(fd, encodeAddress(host, port), SOCKADDR_IN_BYTES), "connect", address);
+  } catch (error) {
+    if (error instanceof SyscallError && error.errno === EINPROGRESS) return fd;
+    closeDescriptor(fd);
+    throw error;
+  }
+  return fd;
 }
 
 function openBound({ namespace, ip, port }: LocalAddress, type: number): number {

@@ -35,6 +35,7 @@ export {
 } from "./file.ts";
 export type { FrameChannel, FrameFilter, FrameListener } from "./frame_socket.ts";
 export {
+  connectTcp,
   type DatagramChannel,
   type DatagramListener,
   listenTcp,

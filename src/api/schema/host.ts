@@ -1,6 +1,18 @@
 import * as z from "zod";
-import type { Attachment, AttachmentRequest, HostStatus, ManagerAddress } from "../../model/mod.ts";
-import type { FollowRequest, PlanView, ProjectionView, ShownEncryption } from "../host_types.ts";
+import type {
+  Attachment,
+  AttachmentRequest,
+  DockerStatus,
+  HostStatus,
+  ManagerAddress,
+} from "../../model/mod.ts";
+import type {
+  DockerRequest,
+  FollowRequest,
+  PlanView,
+  ProjectionView,
+  ShownEncryption,
+} from "../host_types.ts";
 import {
   aliases,
   MAX_ENDPOINTS,
@@ -102,6 +114,16 @@ export const attachments: z.ZodType<{ readonly items: readonly Attachment[] }> =
 
 export const planView: z.ZodType<PlanView> = z.strictObject({ operations: z.array(z.string()) });
 
+export const dockerRequest: z.ZodType<DockerRequest> = named(
+  "DockerRequest",
+  z.strictObject({ networks: z.array(name).max(1000).optional() }),
+);
+
+export const dockerStatus: z.ZodType<DockerStatus> = named(
+  "DockerStatus",
+  z.strictObject({ networks: z.array(name), problems: z.array(z.string()) }),
+);
+
 export const hostStatus: z.ZodType<HostStatus> = named(
   "HostStatus",
   z.strictObject({
@@ -134,6 +156,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     faults: z.array(z.string()),
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
+    docker: dockerStatus.optional(),
     counters: jsonObject,
   }),
 );

@@ -7,6 +7,7 @@ import { EXIT_CODES } from "../exit.ts";
 import { client } from "../options.ts";
 import { note, print } from "../print.ts";
 import { formatFacts, formatTable } from "../table.ts";
+import { formatDocker } from "./docker.ts";
 import { formatIpsec } from "./ipsec_text.ts";
 import { formatUnguarded } from "./unguarded_text.ts";
 
@@ -63,7 +64,8 @@ function formatStatus(view: HostStatus): string {
     ["Overlay address", view.vtepAddress],
     ["Certificate until", view.certificateNotAfter],
     ["Agent version", view.agentVersion],
-  ]) + formatFaults(view.faults) + formatIpsec(view.ipsec) + formatUnguarded(view);
+  ]) + formatFaults(view.faults) + formatIpsec(view.ipsec) + formatUnguarded(view) +
+    (view.docker === undefined ? "" : `\n${formatDocker(view.docker)}`);
 }
 
 function formatFaults(faults: readonly string[]): string {

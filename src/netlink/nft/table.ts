@@ -56,6 +56,8 @@ export interface NftRegularChain {
 
 /** A table with all its content. */
 export interface NftTable extends NftTableId {
+  /** The kernel deletes it with the socket that has made it, and lets no other socket change it. Since Linux 5.13. */
+  readonly owned?: true;
   /** Sets that its rules look up. */
   readonly sets: readonly NftSet[];
   /** In the order in which they are made. */
@@ -101,12 +103,15 @@ export function createNftTable(table: NftTable): Request[] {
   ];
 }
 
-function createTable(table: NftTableId): Request {
+function createTable(table: NftTable): Request {
   return {
     describe: () => `create ${describeTable(table)}`,
     type: c.NFT_MSG_NEWTABLE,
     flags: NLM_F_REQUEST | NLM_F_ACK,
-    payload: begin(table).string(c.NFTA_TABLE_NAME, table.name).u32be(c.NFTA_TABLE_FLAGS, 0)
+    payload: begin(table).string(c.NFTA_TABLE_NAME, table.name).u32be(
+      c.NFTA_TABLE_FLAGS,
+      table.owned ? c.NFT_TABLE_F_OWNER : 0,
+    )
       .finish(),
   };
 }

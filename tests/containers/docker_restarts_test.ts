@@ -1,0 +1,160 @@
+// needs: root vxlan
+import assert from "node:assert/strict";
+import type { Cluster, ClusterHost, Workload } from "../e2e/cluster.ts";
+import { waitFor } from "../e2e/wait.ts";
+import type { TestLab } from "../lab/hosts.ts";
+import { endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
+import { reboot, startDocker, stopDocker, withRuntimeCluster } from "./runtimes.ts";
+
+const WEB = "10.64.0.80";
+const RUNNING = "docker ps --format '{{.Names}}' | sort | xargs";
+
+/** Docker on a worker, with the container `web`; the workload `peer` is on the manager. */
+interface Scene {
+  readonly lab: TestLab;
+  readonly cluster: Cluster;
+  readonly host: ClusterHost;
+  readonly peer: Workload;
+}
+
+const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
+  async "a container keeps its endpoint and its traffic while the agent is killed and started"(
+    { cluster, host, peer },
+  ) {
+    const before = (await endpointsOf(cluster, "shop")).map(({ id }) => id);
+    const dig =
+      "nsenter -n -t $(docker inspect -f '{{.State.Pid}}' web) dig -b 127.0.0.1#5300 @127.0.0.11 +short";
+    await host.killAgent();
+    assert(await peer.reaches(WEB));
+    assert.equal(await host.sh(`${dig} web`), `${WEB}\n`, "dockerd answers alone");
+    await host.sh("docker run --rm busybox true");
+    await host.restartAgent();
+    assert.equal(
+      await host.sh(`${dig} peer`),
+      `${peer.ip}\n`,
+      "the same port reaches the agent again",
+    );
+    assert.deepEqual((await endpointsOf(cluster, "shop")).map(({ id }) => id), before);
+  },
+
+  async "`docker run` does not notice an agent that restarts"({ host }) {
+    await host.killAgent();
+    const page = host.sh(`docker run --rm --network shop busybox ${wget("web")}`);
+    await waitFor(
+      "dockerd to miss the agent",
+      () => host.sh("grep 'Unable to connect to plugin' /var/log/dockerd.log"),
+    );
+    await host.restartAgent();
+    assert.equal(await page, "web\n");
+  },
+
+  async "without the agent no container starts, and one that is removed is cleaned up later"(
+    { host },
+  ) {
+    await serve(host, "brief", "--network shop");
+    await host.killAgent();
+    await Promise.all([
+      assert.rejects(
+        host.sh("docker run --rm --network shop busybox true"),
+        /agent.sock: connect: connection refused/,
+      ),
+      host.sh("docker rm -f brief"),
+    ]);
+    await host.restartAgent();
+  },
+
+  async "a killed container is started again by its restart policy"({ host }) {
+    await host.sh("kill -9 $(docker inspect -f '{{.State.Pid}}' web)");
+    await prints(host, "docker inspect -f '{{.RestartCount}} {{.State.Status}}' web", "1 running");
+  },
+
+  async "dockerd, the agent and a container are killed, and dockerd is back first"({ host, peer }) {
+    await serve(host, "brief", "--network shop");
+    const pid = await host.sh("docker inspect -f '{{.State.Pid}}' brief");
+    await stopDocker(host, "KILL");
+    await host.killAgent();
+    await host.sh(`: >/var/log/dockerd.log; kill -9 ${pid}`);
+    assert(await peer.reaches(WEB));
+    const started = startDocker(host);
+    await waitFor(
+      "dockerd to miss the agent",
+      () => host.sh("grep 'Unable to .* plugin' /var/log/dockerd.log"),
+    );
+    await Promise.all([host.restartAgent(), started]);
+  },
+
+  async "dockerd that is stopped gives its addresses back, and status says that it does not run"(
+    { cluster, host },
+  ) {
+    await stopDocker(host, "TERM");
+    await onlyLeft(cluster, "peer");
+    await waitFor(
+      "the status to say it",
+      async () => /dockerd does not run/.test(await host.must("status")),
+    );
+    await startDocker(host, "--live-restore");
+  },
+
+  async "with live-restore a container keeps its endpoint while dockerd restarts"(
+    { cluster, host, peer },
+  ) {
+    const before = (await endpointsOf(cluster, "shop")).map(({ id }) => id);
+    await stopDocker(host, "TERM");
+    assert(await peer.reaches(WEB));
+    await startDocker(host, "--live-restore");
+    await host.must("docker", "enable");
+    assert.deepEqual((await endpointsOf(cluster, "shop")).map(({ id }) => id), before);
+  },
+
+  async "after a reboot a container with a restart policy comes up, although the manager comes later"(
+    { lab, cluster, host },
+  ) {
+    await serve(host, "stopped", "--network shop --restart unless-stopped");
+    await host.sh("docker stop stopped && docker start brief");
+    await cluster.manager.killAgent();
+    await reboot(lab, host);
+    host.startAgent();
+    await startDocker(host);
+    assert.match(
+      await host.sh("docker inspect -f '{{.State.Error}}' web"),
+      /needs its cluster's leader/,
+    );
+    await cluster.manager.restartAgent();
+  },
+
+  async "a container with a restart policy comes up, although dockerd has given up on the agent"(
+    { host },
+  ) {
+    await stopDocker(host, "TERM");
+    await host.killAgent("TERM");
+    await startDocker(host);
+    assert.equal(await host.sh(RUNNING), "\n");
+    await host.restartAgent();
+  },
+};
+
+/** What holds after each step: `web` alone runs, has its network and its names, and nothing is left over. */
+async function allIsWell({ cluster, host, peer }: Scene): Promise<void> {
+  await prints(host, RUNNING, "web");
+  await onlyLeft(cluster, "peer", "web");
+  await prints(peer, `curl -sm 2 http://${WEB}/`, "web");
+  await host.sh("docker exec web ping -c 1 peer");
+}
+
+Deno.test("Docker through restarts", (t) =>
+  withRuntimeCluster(2, async (cluster, lab) => {
+    const host = cluster.host(2);
+    await cluster.manager.createNetwork("shop");
+    const peer = await cluster.manager.addWorkload("peer", ["shop"], { name: "peer" });
+    await startDocker(host);
+    await host.must("docker", "enable");
+    await serve(host, "web", `--network shop --ip ${WEB} --restart always`);
+    const scene = { lab, cluster, host, peer };
+    await allIsWell(scene);
+    for (const [name, step] of Object.entries(STEPS)) {
+      assert(
+        await t.step(name, () => step(scene).then(() => allIsWell(scene))),
+        "later steps build on this one",
+      );
+    }
+  }));

@@ -1,0 +1,48 @@
+/** What the tests of Docker have in common. */
+import assert from "node:assert/strict";
+import type { EndpointView, Page } from "../../src/api/mod.ts";
+import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
+import { waitFor } from "../e2e/wait.ts";
+
+/** Starts a container that answers HTTP with its name. */
+export async function serve(host: ClusterHost, name: string, options: string): Promise<void> {
+  await host.sh(`docker run -d --stop-signal KILL --name ${name} ${options} busybox \
+    sh -c 'echo ${name} >/www/index.html; exec httpd -f -h /www'`);
+}
+
+/** A command for busybox that prints a page. */
+export function wget(server: string): string {
+  return `timeout 5 wget -qO- http://${server}/`;
+}
+
+/** Waits until a shell command prints this line. */
+export async function prints(
+  host: Pick<ClusterHost, "sh">,
+  script: string,
+  line: string,
+): Promise<void> {
+  await waitFor(`\`${script}\` to print "${line}"`, async () => {
+    assert.equal((await host.sh(script)).trim(), line);
+    return true;
+  });
+}
+
+/** The endpoints of a network. */
+export async function endpointsOf(
+  { manager }: Cluster,
+  network: string,
+): Promise<readonly EndpointView[]> {
+  return (await manager.socket.get<Page<EndpointView>>(`/v1/networks/${network}/endpoints`)).items;
+}
+
+/** Waits until the network `shop` has only endpoints of these names, and no host has a spare interface. */
+export async function onlyLeft(cluster: Cluster, ...names: readonly string[]): Promise<void> {
+  await waitFor(`only the endpoints [${names}] to be left`, async () => {
+    assert.deepEqual((await endpointsOf(cluster, "shop")).map(({ name }) => name).sort(), names);
+    for (const host of cluster.hosts) {
+      assert.doesNotMatch(await host.sh("ip -br link"), /^ag[a-z2-7]{13}/m);
+      assert.deepEqual(await host.plan(), []);
+    }
+    return true;
+  });
+}

@@ -1,0 +1,210 @@
+// needs: root vxlan
+import assert from "node:assert/strict";
+import type { Cluster } from "../e2e/cluster.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
+import { startDocker, withRuntimeCluster } from "./runtimes.ts";
+
+const OUR_NETWORKS = "docker network ls --filter driver=agent --format '{{.Name}}' | xargs";
+const CREATE = "docker network create -d agent --ipam-driver agent";
+
+const COMPOSE = `
+version: "3"
+services:
+  api:
+    image: busybox
+    command: sh -c 'echo api >/www/index.html; exec httpd -f -h /www'
+    networks: [shop]
+networks:
+  shop: {external: true}
+`;
+
+function sceneOf(cluster: Cluster) {
+  const [one, two] = [cluster.host(1), cluster.host(2)];
+  const inClient = (script: string) => two.lab.exec("docker", "exec", "client", "sh", "-c", script);
+  return { cluster, one, two, client: { sh: inClient } };
+}
+
+const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>> = {
+  async "Docker gets the networks that its host may join, or those that are named"({ one, two }) {
+    await one.createNetwork("shop");
+    await one.createNetwork("bank", { internal: true });
+    await one.createNetwork("own", { allowedNodes: { ids: [(await one.ready()).nodeId] } });
+    await assert.rejects(
+      two.must("docker", "enable", "own"),
+      /no network "own" that this host may join/,
+    );
+    assert.equal(await two.must("docker", "enable", "shop"), "Networks in Docker: shop\n");
+    await Promise.all([one, two].map((host) => host.must("docker", "enable")));
+    await one.must("network", "create", "mail");
+    await prints(one, OUR_NETWORKS, "bank mail own shop");
+    await prints(two, OUR_NETWORKS, "bank mail shop");
+    assert.match(await two.sh("docker network inspect shop"), /"Subnet": "10.64.0.0\/24"/);
+    await one.must("network", "rm", "own");
+    await prints(one, OUR_NETWORKS, "bank mail shop");
+  },
+
+  async "a container finds one of a different host by name with its first question"(
+    { cluster, one, two },
+  ) {
+    await serve(one, "web", "--network shop --ip 10.64.0.80 --network-alias My_Site -p 8080:80");
+    await onlyLeft(cluster, "web");
+    for (const name of ["web", "my_site", "web.shop"]) {
+      assert.equal(await two.sh(`docker run --rm --network shop busybox ${wget(name)}`), "web\n");
+    }
+    assert.equal(await two.must("exec", "shop", "--", "dig", "+short", "web"), "10.64.0.80\n");
+  },
+
+  async "a container reaches the outside, and a published port there"({ one, two, client }) {
+    await serve(two, "client", "--network shop --cap-add NET_ADMIN");
+    assert.equal(await client.sh(wget(`${one.address}:8080`)), "web\n");
+  },
+
+  async "names of Docker's own networks still resolve, by UDP and TCP"({ two }) {
+    await two.sh(
+      "docker network create --subnet 172.30.0.0/24 near && docker network connect near client",
+    );
+    await serve(two, "cache", "--network near --ip 172.30.0.9");
+    const dig = "nsenter -n -t $(docker inspect -f '{{.State.Pid}}' client) dig @127.0.0.11 +short";
+    for (const transport of ["+notcp", "+tcp"]) {
+      assert.equal(await two.sh(`${dig} ${transport} cache web`), "172.30.0.9\n10.64.0.80\n");
+    }
+    await two.sh("docker network disconnect near client");
+  },
+
+  async "a running container is connected to a second network, and disconnected"(
+    { cluster, one, two, client },
+  ) {
+    await serve(one, "smtp", "--network mail");
+    const [smtp] = await endpointsOf(cluster, "mail");
+    await assert.rejects(client.sh(wget(`${smtp?.ip}`)));
+    await two.sh("docker network connect mail client");
+    await prints(client, wget("smtp"), "smtp");
+    await one.sh("docker rename smtp post");
+    await prints(client, wget("post"), "smtp");
+    await two.sh("docker network disconnect mail client");
+    assert.deepEqual((await endpointsOf(cluster, "mail")).map(({ name }) => name), ["post"]);
+    assert.equal(await client.sh(wget("web")), "web\n");
+  },
+
+  async "an internal network has names and no way out, however Docker's network was made"(
+    { one, two },
+  ) {
+    await serve(one, "safe", "--network bank");
+    await two.sh(`${CREATE} --ipam-opt network=bank by-hand`);
+    await two.sh(`${CREATE} --ipam-opt network=shop --internal closed`);
+    for (
+      const [network, name] of [["bank", "safe"], ["by-hand", "safe"], ["closed", "web"]] as const
+    ) {
+      const script = `ip route | grep default; ${wget(name)}`;
+      await prints(two, `docker run --rm --network ${network} busybox sh -c '${script}'`, name);
+    }
+  },
+
+  async "one compose file on two hosts gives one service, and status names the container that has no name"(
+    { one, two, client },
+  ) {
+    const compose = "docker-compose -p app -f /run/app.yml";
+    for (const host of [one, two]) {
+      await Deno.writeTextFile(host.lab.path("/run/app.yml"), COMPOSE);
+      await host.sh(`${compose} up -d`);
+      await prints(client, wget("api"), "api");
+    }
+    await prints(client, "nslookup -type=a api. | grep -c 10.64.0", "2");
+    await waitFor(
+      "the status to say it",
+      async () => /do not find the container app.api.1 by name/.test(await two.must("status")),
+    );
+    await Promise.all([one, two].map((host) => host.sh(`${compose} down -t 0`)));
+  },
+
+  async "a container follows its network's MTU, and gets a deleted interface back"(
+    { one, client },
+  ) {
+    await one.socket.patch("/v1/networks/shop", { mtuBytes: 1300 });
+    await prints(client, "cat /sys/class/net/eth0/mtu", "1300");
+    await client.sh("ip link delete eth0");
+    await prints(client, wget("web"), "web");
+  },
+
+  async "no overlay address leaves a host by Docker's own bridge"({ one, two, client }) {
+    // The host has a router, and does not check source addresses itself.
+    await two.sh(`ip route replace default via ${one.address}
+      sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.docker_gwbridge.rp_filter=0`);
+    const firstPing = two.sh(
+      "timeout 60 tcpdump -ni eth0 --immediate-mode -c 1 icmp[0] = 8 2>/run/capture",
+    );
+    await waitFor("the capture", () => two.sh("grep listening /run/capture"));
+    await client.sh(`own=$(ip -o -4 address show eth0 | grep -o '10.64.0.[0-9]*' | head -n 1)
+      ping -c 1 -W 1 -I $own 198.51.100.1
+      ip link set eth0 down
+      ping -c 1 -W 1 10.64.0.80 & ping -c 1 -W 1 10.64.9.9; wait
+      ip link set eth0 up
+      ping -c 1 ${one.address}`);
+    assert.match(await firstPing, / IP 192.0.2.2 > 192.0.2.1: ICMP echo request/);
+  },
+
+  async "each mistake is refused with what to do, and leaves nothing"({ cluster, two }) {
+    const shop = `${CREATE} --ipam-opt network=shop`;
+    const run = "docker run --rm --network shop";
+    const mistakes = [
+      [
+        "docker network create -d agent x",
+        /addresses of an agent network come from its cluster.*--ipam-driver agent/,
+      ],
+      [`${CREATE} x`, /No network of the cluster is named/],
+      [`${CREATE} --ipam-opt network=nope x`, /There is no network "nope" that this host may join/],
+      [`${shop} -o encrypted x`, /no option "encrypted": `agent network create`/],
+      [`${shop} --subnet 10.9.0.0/24 x`, /The subnet of shop is 10.64.0.0\/24/],
+      [`${shop} --subnet 10.64.0.0/24 --gateway 10.64.0.9 x`, /leave out --gateway/],
+      [`${run} --ip 10.64.0.80 busybox true`, /10.64.0.80 is taken in shop/],
+      [`${run} --mac-address 02:01:02:03:04:05 busybox true`, /leave out --mac-address/],
+    ] as const;
+    for (const [script, words] of mistakes) await assert.rejects(two.sh(script), words);
+    await assert.rejects(two.must("docker", "disable"), /stop them first/);
+    await onlyLeft(cluster, "client", "web");
+  },
+
+  async "a container is on an encrypted network only if its host can encrypt"({ one }) {
+    await one.createNetwork("vault", { encrypted: true });
+    await prints(one, OUR_NETWORKS, "bank mail shop vault");
+    const { encryption } = await one.ready();
+    const run = one.sh("docker run --rm --network vault busybox true");
+    await (encryption === "ok"
+      ? run
+      : assert.rejects(run, /vault, which is encrypted: this kernel cannot/));
+  },
+
+  async "containers that start and end at once each have their own address"({ cluster, two }) {
+    const run = `docker run --rm --network shop busybox ${wget("web")}`;
+    const pages = await two.sh(`seq 12 | xargs -P 6 -I _ ${run}`);
+    assert.equal(pages, "web\n".repeat(12));
+    await onlyLeft(cluster, "client", "web");
+  },
+
+  async "`agent docker disable` and `agent leave` take the networks out of Docker"(
+    { one, two, client },
+  ) {
+    await one.sh("docker rm -f web post safe");
+    await one.must("docker", "disable");
+    await two.must("leave", "--force");
+    for (const host of [one, two]) {
+      assert.equal(await host.sh(`${OUR_NETWORKS}; ls /run/docker/plugins`), "\n");
+      assert.doesNotMatch(await host.sh("nft list tables"), /agent_containers/);
+    }
+    await two.sh("docker network connect near client");
+    assert.equal(await client.sh(wget("cache")), "cache\n");
+  },
+};
+
+Deno.test("Docker on two hosts", (t) =>
+  withRuntimeCluster(2, async (cluster) => {
+    // As with systemd-resolved: dockerd asks this server from the host's namespace.
+    for (const host of cluster.hosts) {
+      await host.sh("rm -f /etc/resolv.conf; echo nameserver 127.0.0.53 >/etc/resolv.conf");
+    }
+    await Promise.all(cluster.hosts.map((host) => startDocker(host)));
+    for (const [name, step] of Object.entries(STEPS)) {
+      assert(await t.step(name, () => step(sceneOf(cluster))), "later steps build on this one");
+    }
+  }));
