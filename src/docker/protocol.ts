@@ -7,7 +7,7 @@ const PLUGINS = "/run/docker/plugins";
 export const PLUGIN_SOCKET = `${PLUGINS}/${DRIVER}.sock`;
 
 /** Answers a call. Docker shows its user the message of what it throws. */
-export type Method = (body: unknown, signal: AbortSignal) => JsonObject | Promise<JsonObject>;
+type Method = (body: unknown, signal: AbortSignal) => JsonObject | Promise<JsonObject>;
 
 /** Methods by their names, such as `NetworkDriver.Join`. */
 export type Methods = Readonly<Record<string, Method>>;
