@@ -23,6 +23,8 @@ export class Attachments {
   readonly #lives: AttachmentLives;
   readonly #once = new OnceByRequest<AttachmentRecord>();
   readonly #closing = new AbortController();
+  /** Endpoints that the leader has deleted. While the projection still has one, it looks like a reserved one. */
+  readonly #deleted = new Set<Id>();
 
   /** Takes over the attachments of an earlier process, and removes those whose workload is gone. */
   constructor(options: AttachmentsOptions) {
@@ -45,12 +47,16 @@ export class Attachments {
   /** Deletes the records of removed attachments, now that the leader no longer has these endpoints. */
   forget(endpointIds: readonly Id[]): void {
     const nowMs = this.#options.clock.nowMs();
+    for (const id of endpointIds) this.#deleted.add(id);
     for (const record of this.#records.finished(endpointIds, nowMs)) this.#remove(record);
   }
 
   /** The projection has changed. */
   projectionChanged(): void {
     const { projection } = this.#options;
+    for (const id of this.#deleted) {
+      if (projection.value !== null && !projection.has(id)) this.#deleted.delete(id);
+    }
     for (const record of this.list()) {
       const left = record.endpoints.filter(({ endpointId }) => projection.has(endpointId));
       if (left.length === record.endpoints.length) continue;
@@ -219,7 +225,7 @@ export class Attachments {
         endpoints: draftEndpoints(request, {
           interfaceNames: [...workloads.interfaceNames(workload), ...promised],
           projection: projection.value,
-          taken: new Set(taken),
+          taken: new Set([...taken, ...this.#deleted]),
           random,
         }),
         createdAtMs: clock.nowMs(),

@@ -4,6 +4,7 @@ import { eventually } from "../base/testing_clock.ts";
 import { commit } from "../cluster/testing_plane.ts";
 import { NamedNamespace, Sleeper } from "../machine/testing_namespaces.ts";
 import { looked, nothingIsLeft, refusal, sanitized, setUp } from "./testing_attachments.ts";
+import { JoinableManager } from "./testing_cluster.ts";
 
 Deno.test(
   "a workload can be attached again while its previous attachment is being removed",
@@ -148,3 +149,35 @@ Deno.test("leases end when the agent stops, and attachments stay", sanitized, as
   await eventually(() => manager.plane.state.endpoints.size === 1);
   assert.deepEqual(host.agent.attachments().map(({ id }) => id), [process.id]);
 });
+
+Deno.test(
+  "a deleted endpoint that the projection still has is not taken for a reserved one",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    let gate: PromiseWithResolvers<void> | undefined = undefined;
+    manager.intercept = async (request, _principal, next) => {
+      const answer = await next();
+      if (request.url.endsWith("/v1/endpoints")) gate?.resolve();
+      if (request.method !== "GET") return answer;
+      // Holds projections back until the next endpoint is made.
+      const delay = new TransformStream<Uint8Array, Uint8Array>({
+        async transform(bytes, control) {
+          await gate?.promise;
+          control.enqueue(bytes);
+        },
+      });
+      return new Response(answer.body?.pipeThrough(delay), answer);
+    };
+    const host = await manager.join("one");
+    await manager.cluster.network("shop");
+    await host.agent.ready;
+    using named = new NamedNamespace();
+    const request = { netns: named.path, name: "web", networks: [{ network: "shop" }] };
+    const first = await host.attach(request);
+    gate = Promise.withResolvers();
+    await host.agent.detach(first.id);
+    const second = await host.attach(request).finally(gate.resolve);
+    assert.notEqual(second.interfaces[0]?.endpointId, first.interfaces[0]?.endpointId);
+  },
+);
