@@ -40,7 +40,8 @@ const allowed: Readonly<Record<string, string>> = {
   sys: "base netlink",
   // state's `valueOf` restores the type of an outcome.
   api: "base state",
-  cli: "base api:type",
+  cni: "base",
+  cli: "base cni api:type",
   // Part of the composition: implements with sys the ports that other folders declare.
   machine: "base docker:type gateway names netlink node overlay sys",
 };

@@ -1,3 +1,4 @@
+import { CniFiles } from "../cni/mod.ts";
 import { MachineHost, MachineWorkloads, StateFiles } from "../machine/mod.ts";
 import type { Directories } from "../model/mod.ts";
 import { IdentityStore } from "../node/mod.ts";
@@ -33,6 +34,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     say("Removing its networks from this host");
     for (const problem of await disableDocker(new StateFiles(directories.stateDir))) say(problem);
     await clearKernel();
+    new CniFiles(directories).removeAll();
     forgetMembership(directories);
     Deno.removeSync(pathsOf(directories).lock);
   } finally {

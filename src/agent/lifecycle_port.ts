@@ -18,6 +18,7 @@ export const lifecycle: Lifecycle = {
     (await import("./recover.ts")).recoverCluster(options, say, tell),
   restore: async (options, say, tell) =>
     (await import("./restore.ts")).restoreBackup(options, say, tell),
+  ownCommand: async () => (await import("./background.ts")).ownCommand(),
   run: runAndTell,
   leave: async (directories, say) => (await import("./leave.ts")).leaveHost(directories, say),
 };

@@ -15,8 +15,15 @@ import type {
   TokenRequest,
   TokenView,
 } from "../api/mod.ts";
-import type { Attachment, DockerStatus, HostStatus, ManagerAddress } from "../model/mod.ts";
-import { connectError, refusalOf } from "./errors.ts";
+import type {
+  Attachment,
+  AttachmentRequest,
+  DockerStatus,
+  HostStatus,
+  JoinableNetwork,
+  ManagerAddress,
+} from "../model/mod.ts";
+import { connectError, refusalOf, RefusedError } from "./errors.ts";
 import { encodeRequest, type HttpRequest, HttpResponseReader } from "./http_text.ts";
 
 const READ_BYTES = 64 * 1024;
@@ -41,6 +48,25 @@ export class AgentClient {
   async attachments(): Promise<readonly Attachment[]> {
     const { items } = await this.#get<{ readonly items: readonly Attachment[] }>("/v1/attachments");
     return items;
+  }
+
+  /** `POST /v1/attachments` */
+  attach(body: AttachmentRequest): Promise<Attachment> {
+    return this.#send("POST", "/v1/attachments", body);
+  }
+
+  /** `DELETE /v1/attachments/{attachment}`; it is no error when the attachment is gone. */
+  async detach(id: string): Promise<void> {
+    try {
+      await this.#request({ method: "DELETE", target: `/v1/attachments/${id}` });
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.problem.code === "not-found")) throw error;
+    }
+  }
+
+  /** All pages of `GET /v1/nodes/{node}/networks`, for this node. */
+  async joinableNetworks(): Promise<JoinableNetwork[]> {
+    return this.#list(`/v1/nodes/${(await this.status()).nodeId}/networks`);
   }
 
   /** `GET /v1/managers` */

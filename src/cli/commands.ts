@@ -1,5 +1,6 @@
 import { type Command, group } from "./command.ts";
 import { backup } from "./commands/backup.ts";
+import { cni } from "./commands/cni.ts";
 import { completionsOf } from "./commands/completions.ts";
 import { docker } from "./commands/docker.ts";
 import { endpoint } from "./commands/endpoint.ts";
@@ -23,7 +24,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, backup],
-    ...[network, endpoint, exec, docker, node, token, plan, follow],
+    ...[network, endpoint, exec, docker, cni, node, token, plan, follow],
     completionsOf(() => commands),
   ],
 });

@@ -1,6 +1,7 @@
 import { CommandError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { parseCommandLine } from "./parse.ts";
+import { pluginMain } from "./plugin.ts";
 import type { Ports } from "./ports.ts";
 
 /**
@@ -11,6 +12,7 @@ import type { Ports } from "./ports.ts";
  */
 export async function main(args: readonly string[], ports: Ports): Promise<number> {
   try {
+    if (args[0] === "cni-plugin") return await pluginMain(args.slice(1), ports);
     return await parseCommandLine(args)(ports);
   } catch (error) {
     ports.process.stderr.write(`agent: ${withoutTokens(describe(error))}\n`);

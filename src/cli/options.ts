@@ -55,7 +55,8 @@ export const duration: Value<number> = {
   },
 };
 
-const directory: Value<string> = {
+/** The path of a directory. */
+export const directory: Value<string> = {
   metavar: "DIR",
   read: (text) => {
     if (text !== "") return text;

@@ -19,6 +19,10 @@ Deno.test("all documented commands exist", () => {
   const lines = PATHS.map((path) => path.join(" "));
   assert.deepEqual(lines.toSorted(), [
     "backup",
+    "cni",
+    "cni install",
+    "cni network",
+    "cni uninstall",
     "completions",
     "endpoint",
     "endpoint add",

@@ -103,6 +103,8 @@ export interface Lifecycle {
    * the cluster.
    */
   leave(directories: Directories, say: Say): Promise<void>;
+  /** The command line that starts this program again, by an absolute path. */
+  ownCommand(): Promise<readonly string[]>;
 }
 
 /** A connection that blocks the thread while it waits. */

@@ -12,12 +12,22 @@ import { AGENT, Cluster, withHosts } from "../e2e/cluster.ts";
 import { median } from "./statistics.ts";
 
 const EMPTY = new URL("../../dist/empty/agent", import.meta.url).pathname;
+/** Calls the plugin as a runtime does. */
+const cni = (command: string) => [
+  "sh",
+  "-c",
+  `export CNI_COMMAND=${command} CNI_CONTAINERID=web CNI_IFNAME=eth0 CNI_NETNS=/run/netns/web
+  exec /run/cni/agent </run/cni/shop.json`,
+];
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   "empty program": [EMPTY],
   "--version": [AGENT, "--version"],
   "status": [AGENT, "status"],
   "network ls": [AGENT, "network", "ls"],
   "exec shop -- true": [AGENT, "exec", "shop", "--", "true"],
+  "CNI VERSION": cni("VERSION"),
+  "CNI ADD": cni("ADD"),
+  "CNI DEL": cni("DEL"),
 };
 /** Prints wall, user and system time in seconds, and fails if the command fails. */
 const TIMED = 'TIMEFORMAT="%R %U %S"; time "$@" >/dev/null';
@@ -39,6 +49,9 @@ if (!(await build.output()).success) throw new Error("The empty program could no
 await withHosts(1, async (_lab, hosts) => {
   const host = (await Cluster.form(hosts)).manager;
   await host.createNetwork("shop");
+  await host.must("cni", "install", "--directory", "/run/cni");
+  await host.sh(`ip netns add web
+    echo '{"cniVersion":"1.1.0","name":"shop","type":"agent"}' >/run/cni/shop.json`);
   const times = Object.entries(COMMANDS).map(([name, command]) => ({
     name,
     command,
