@@ -86,7 +86,7 @@ log_driver = "k8s-file"
 [engine]
 cgroup_manager = "cgroupfs"
 events_logger = "file"
-image_copy_tmp_dir = "storage"
+image_copy_tmp_dir = "/run"
 runtime = "crun"
 [network]
 network_backend = "${PODMAN_BACKEND}"
