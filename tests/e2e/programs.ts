@@ -53,7 +53,10 @@ export async function startDockerd(host: ClusterHost, ...flags: readonly string[
   startDaemon(host, "dockerd", "--containerd", CONTAINERD_SOCKET, ...flags);
   await waitFor(
     "dockerd",
-    () => host.sh(`test -S /run/docker.sock && docker version || ! tail -n 5 /var/log/dockerd.log`),
+    () =>
+      host.sh(
+        `test -S /run/docker.sock && docker version || { tail -n 5 /var/log/dockerd.log; false; }`,
+      ),
   );
 }
 
