@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import type { DockerNetwork } from "./engine.ts";
+import { planNetworks } from "./networks.ts";
+
+const SHOP = { id: "new", name: "shop", subnet: "10.64.0.0/24", internal: false, encrypted: true };
+
+function byHand(network: string, Driver = "agent"): DockerNetwork {
+  return { Id: network, Name: "shop", Driver, IPAM: { Options: { network } } };
+}
+
+const mirrorOf = (id: string) => ({ ...byHand(id), Labels: { "agent.network": id } });
+
+const CASES: readonly (readonly [string, string[], DockerNetwork[], RegExp])[] = [
+  ["a missing network is made", [], [], /^create new$/],
+  ["a network that is right stays", [], [mirrorOf("new")], /^keep shop$/],
+  [
+    "an earlier network of the same name is replaced",
+    [],
+    [mirrorOf("old")],
+    /^delete old; create new$/,
+  ],
+  ["a right network that a person has made is used", [], [byHand("shop")], /^keep shop$/],
+  [
+    "a bridge of the same name is reported, and stays",
+    [],
+    [byHand("shop", "bridge")],
+    /^Docker's network shop is not the cluster's/,
+  ],
+  [
+    "a network that leads elsewhere is reported, and stays",
+    [],
+    [byHand("mail")],
+    /^Docker's network shop is not the cluster's/,
+  ],
+  [
+    "only chosen networks stay",
+    ["mail"],
+    [mirrorOf("new")],
+    /^delete new; There is no network mail/,
+  ],
+];
+
+for (const [name, chosen, found, expected] of CASES) {
+  Deno.test(`Docker's networks: ${name}`, () => {
+    const { deletions, creations, networks, problems } = planNetworks(chosen, [SHOP], found);
+    const lines = [
+      ...deletions.map(({ Id }) => `delete ${Id}`),
+      ...creations.map(({ id }) => `create ${id}`),
+      ...networks.map((name) => `keep ${name}`),
+      ...problems,
+    ];
+    assert.match(lines.join("; "), expected);
+  });
+}
