@@ -248,11 +248,13 @@ export async function demonstrate(
 ): Promise<number> {
   const narrator = new Narrator();
   const lab = await TestLab.start();
-  const stop = () => lab.close().finally(() => Deno.exit(130));
+  const close = () => lab.close().then(options.cleanUp);
+  const stop = () => close().finally(() => Deno.exit(130));
   for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, stop);
   try {
     const [one, two, three] = [await add(lab, 1), await add(lab, 2), await add(lab, 3)];
     const hosts = [one, two, three];
+    await Promise.all(hosts.map((host) => options.prepare?.(host)));
     const before = await Promise.all(hosts.map(kernelState));
     const demo = new Demo(narrator);
     await found(demo, narrator, hosts, options);
@@ -261,7 +263,7 @@ export async function demonstrate(
   } catch (error) {
     narrator.check(error instanceof Error ? error.message : String(error), false);
   } finally {
-    await lab.close();
+    await close();
   }
   return narrator.end();
 }
@@ -274,6 +276,10 @@ function add(lab: TestLab, number: number): Promise<TestHost> {
 export interface DemoOptions {
   /** Number of hosts that are managers. */
   readonly managers: 1 | 3;
+  /** Called for each host before it has an agent. */
+  readonly prepare?: (host: TestHost) => Promise<void>;
+  /** Called after the hosts have ended. */
+  readonly cleanUp?: () => Promise<void>;
 }
 
 /** The hosts of a demonstration, and the means to use them. */
