@@ -11,12 +11,17 @@
  *     ip daddr 10.64.0.0/24 reject
  *     iifname "docker_gwbridge" ip daddr 10.64.0.0/11 reject # also networks that the container has left
  *   }
+ *   chain prerouting {
+ *     type filter hook prerouting priority -220
+ *     iifname "docker_gwbridge" udp dport 19999 drop         # Docker lets containers forge a member's address
+ *   }
  * }
  * ```
  *
  * The whole address pool is closed only for Docker's way out. The host may route other parts of it for other programs.
  */
 import { Cidr, IpAddress } from "../base/mod.ts";
+import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import { type NftRule, type NftTable, packetField } from "../netlink/mod.ts";
 import type { Desired } from "./desired.ts";
 import type { HostFilter } from "./host_table.ts";
@@ -29,7 +34,8 @@ const DOCKER_WAY_OUT = "docker_gwbridge";
 /** Before the chains with which the gateway counts what other programs drop. */
 const PRIORITY = -220;
 
-const { iifname, ipDaddr, ipSaddr } = packetField;
+const { iifname, ipDaddr, ipSaddr, l4proto, thDport } = packetField;
+const FROM_DOCKER = { field: iifname, is: DOCKER_WAY_OUT };
 
 /** No packet with an overlay address leaves by the bridge of a container runtime. */
 export const CONTAINER_FILTER: HostFilter = {
@@ -54,11 +60,20 @@ function containerTable({ networks, endpoints, gateway }: Desired): NftTable | n
     ): NftRule[] => [[{ field: ipSaddr, is: subnet }, "drop"], refuse(subnet)]),
     ...gateway.overlayPrefixes.map((
       prefix,
-    ) => [{ field: iifname, is: DOCKER_WAY_OUT }, ...refuse(Cidr.parse(prefix))]),
+    ) => [FROM_DOCKER, ...refuse(Cidr.parse(prefix))]),
   ];
+  const vxlan = gateway.vxlanPorts.map((port): NftRule => [
+    FROM_DOCKER,
+    { field: l4proto, is: IPPROTO_UDP },
+    { field: thDport, is: port },
+    "drop",
+  ]);
   return {
     ...TABLE,
     sets: [],
-    chains: [{ name: "forward", hook: "forward", priority: PRIORITY, rules }],
+    chains: [
+      { name: "forward", hook: "forward", priority: PRIORITY, rules },
+      { name: "prerouting", hook: "prerouting", priority: PRIORITY, rules: vxlan },
+    ],
   };
 }

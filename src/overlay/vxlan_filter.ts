@@ -7,10 +7,16 @@
  *     typeof ip saddr . @th,96,24
  *     elements = { 192.0.2.2 . 0x1000, … }
  *   }
+ *   set networks { typeof @th,96,24 }                       # VNIs of the networks that this host is on
  *   chain input {
  *     type filter hook input priority 0
  *     udp dport 19999 ip saddr . @th,96,24 @members accept
  *     udp dport 19999 drop
+ *   }
+ *   chain forward {                                         # NAT would give a container this host's address
+ *     type filter hook forward priority 0
+ *     udp dport 19999 ip saddr . @th,96,24 @members accept
+ *     udp dport 19999 @th,96,24 @networks drop
  *   }
  * }
  * ```
@@ -66,16 +72,33 @@ export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | nul
       ])
     ),
   };
-  const rules = [...new Set(plain.map(({ port }) => port))].flatMap((port): NftRule[] => {
-    const isVxlan = [
-      { field: packetField.l4proto, is: IPPROTO_UDP },
-      { field: packetField.thDport, is: port },
-    ];
-    const isIp = { field: packetField.nfproto, is: nfproto };
-    return [[isIp, ...isVxlan, { fields, in: members.name }, "accept"], [...isVxlan, "drop"]];
-  });
-  const chain: NftChain = { name: "input", hook: "input", priority: 0, rules };
-  return { ...TABLE, sets: [members], chains: [chain] };
+  const vni = [packetField.vxlanVni];
+  const own: NftSet = {
+    name: "networks",
+    key: vni.map(({ type }) => type),
+    typeOf: vni,
+    counting: false,
+    elements: plain.map((network) => [network.vni]),
+  };
+  const rulesWith = (refusal: NftRule) =>
+    [...new Set(plain.map(({ port }) => port))].flatMap((port): NftRule[] => {
+      const isVxlan = [
+        { field: packetField.l4proto, is: IPPROTO_UDP },
+        { field: packetField.thDport, is: port },
+      ];
+      const isIp = { field: packetField.nfproto, is: nfproto };
+      return [[isIp, ...isVxlan, { fields, in: members.name }, "accept"], [...isVxlan, ...refusal]];
+    });
+  const chains: NftChain[] = [
+    { name: "input", hook: "input", priority: 0, rules: rulesWith(["drop"]) },
+    {
+      name: "forward",
+      hook: "forward",
+      priority: 0,
+      rules: rulesWith([{ fields: vni, in: own.name }, "drop"]),
+    },
+  ];
+  return { ...TABLE, sets: [members, own], chains };
 }
 
 /** Plain networks take packets from their members only. */

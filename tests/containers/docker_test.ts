@@ -1,6 +1,8 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { Cluster } from "../e2e/cluster.ts";
+import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
+import { FORGED_PORT, forgedVxlan } from "../e2e/forged_frame.ts";
+import { UdpSocket } from "../e2e/sockets.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
@@ -23,6 +25,12 @@ function sceneOf(cluster: Cluster) {
   const [one, two] = [cluster.host(1), cluster.host(2)];
   const inClient = (script: string) => two.lab.exec("docker", "exec", "client", "sh", "-c", script);
   return { cluster, one, two, client: { sh: inClient } };
+}
+
+/** A container's network namespace, as a path on the machine. */
+async function netnsOf(host: ClusterHost, name: string): Promise<string> {
+  const pid = Number(await host.sh(`docker inspect -f '{{.State.Pid}}' ${name}`));
+  return host.lab.path(`/proc/${pid}/ns/net`);
 }
 
 const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>> = {
@@ -75,7 +83,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
   async "a running container is connected to a second network, and disconnected"(
     { cluster, one, two, client },
   ) {
-    await serve(one, "smtp", "--network mail");
+    await serve(one, "smtp", "--network mail --cap-add NET_ADMIN");
     const [smtp] = await endpointsOf(cluster, "mail");
     await assert.rejects(client.sh(wget(`${smtp?.ip}`)));
     await two.sh("docker network connect mail client");
@@ -142,6 +150,42 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
       ip link set eth0 up
       ping -c 1 ${one.address}`);
     assert.match(await firstPing, / IP 192.0.2.2 > 192.0.2.1: ICMP echo request/);
+  },
+
+  async "a container cannot pose as a host to VXLAN devices"({ one, two }) {
+    const to = { toIp: "10.64.0.80", toMac: "02:00:0a:40:00:50" };
+    const forged = forgedVxlan({
+      vni: 4096,
+      ...to,
+      fromIp: "10.64.0.99",
+      fromMac: "02:00:0a:40:00:63",
+    });
+    using web = UdpSocket.open(await netnsOf(one, "web"), { ip: to.toIp, port: FORGED_PORT });
+    const delivered = (netns: string, ip: string, expected: number) => {
+      using socket = UdpSocket.open(netns, { ip, port: 0 });
+      socket.send(forged, one.address, 19_999);
+      return web.count(expected);
+    };
+    await one.sh(`sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.docker_gwbridge.rp_filter=0
+      docker exec post ping -c 1 ${one.address}
+      docker exec post ip address add ${two.address}/32 dev lo`);
+    assert.deepEqual({
+      "with the address that its host gives it": delivered(
+        await netnsOf(two, "cache"),
+        "0.0.0.0",
+        0,
+      ),
+      "to its own host, with a member's address": delivered(
+        await netnsOf(one, "post"),
+        two.address,
+        0,
+      ),
+      "the member itself": delivered(two.lab.netns, two.address, 1),
+    }, {
+      "with the address that its host gives it": 0,
+      "to its own host, with a member's address": 0,
+      "the member itself": 1,
+    });
   },
 
   async "each mistake is refused with what to do, and leaves nothing"({ cluster, two }) {
