@@ -128,6 +128,7 @@ export {
   type RouteFilter,
   type RouteLookup,
 } from "./rtnl/route.ts";
+export { addMarkRule, deleteMarkRule, dumpMarkRules, type MarkRule } from "./rtnl/mark_rule.ts";
 export type { NextHop, Route, RouteType } from "./rtnl/route_message.ts";
 export type { PortRange, Vxlan, VxlanChanges, VxlanInfo } from "./rtnl/vxlan.ts";
 export { NFNLGRP_NFTABLES } from "./nft/constants.ts";

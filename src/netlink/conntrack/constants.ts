@@ -6,6 +6,7 @@ export const IPCTNL_MSG_CT_DELETE = 0x0102;
 
 export const CTA_TUPLE_ORIG = 1;
 export const CTA_TUPLE_REPLY = 2;
+export const CTA_MARK = 8;
 
 export const CTA_TUPLE_IP = 1;
 export const CTA_TUPLE_PROTO = 2;

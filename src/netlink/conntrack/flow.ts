@@ -24,6 +24,8 @@ export interface Flow {
   readonly destinationPort: number;
   /** Source of the answers: where the packets go after any translation. */
   readonly answeredBy: IpAddress;
+  /** The mark that a rule has given it; 0: none. */
+  readonly mark: number;
 }
 
 /** Limits a dump of flows. */
@@ -54,7 +56,7 @@ export function dumpFlows({ family, protocol, destinationPort }: FlowFilter): Du
 }
 
 /** Makes the kernel forget a flow: its next packet meets the rules as a new one. `ENOENT` when there is none. */
-export function deleteFlow(flow: Omit<Flow, "answeredBy">): Request {
+export function deleteFlow(flow: Omit<Flow, "answeredBy" | "mark">): Request {
   const { protocol, source, sourcePort, destination, destinationPort } = flow;
   const isIpv4 = source.family === 4;
   const writer = new AttributeWriter(encodeNfgenmsg(isIpv4 ? "ip" : "ip6"));
@@ -80,15 +82,17 @@ function decodeFlow({ payload }: Message): Flow | null {
   const reader = new AttributeReader(payload, NFGENMSG_BYTES);
   let first: Tuple | null = null;
   let answer: Tuple | null = null;
+  let mark = 0;
   while (reader.next()) {
     if (reader.type === c.CTA_TUPLE_ORIG) first = readTuple(reader.nest());
     else if (reader.type === c.CTA_TUPLE_REPLY) answer = readTuple(reader.nest());
+    else if (reader.type === c.CTA_MARK) mark = reader.u32be();
   }
-  return first === null || answer === null ? null : { ...first, answeredBy: answer.source };
+  return first === null || answer === null ? null : { ...first, answeredBy: answer.source, mark };
 }
 
 /** Addresses and ports of the packets in one direction. */
-type Tuple = Omit<Flow, "answeredBy">;
+type Tuple = Omit<Flow, "answeredBy" | "mark">;
 
 function readTuple(tuple: AttributeReader): Tuple | null {
   const flow: Partial<Filling<Tuple>> = {};

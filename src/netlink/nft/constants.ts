@@ -135,6 +135,14 @@ export const NFTA_NAT_REG_PROTO_MIN = 5;
 export const NFT_NAT_SNAT = 0;
 export const NFT_NAT_DNAT = 1;
 
+export const NFTA_EXTHDR_TYPE = 2;
+export const NFTA_EXTHDR_OFFSET = 3;
+export const NFTA_EXTHDR_LEN = 4;
+export const NFTA_EXTHDR_OP = 6;
+export const NFTA_EXTHDR_SREG = 7;
+export const NFT_EXTHDR_OP_TCPOPT = 1;
+export const TCPOPT_MAXSEG = 2;
+
 export const NFTA_NG_DREG = 1;
 export const NFTA_NG_MODULUS = 2;
 export const NFTA_NG_TYPE = 3;

@@ -29,6 +29,13 @@ export type NftStatement =
   | { readonly fields: readonly NftField[]; readonly in: string }
   /** Sets a mark to a number, to that of another mark, or to a random number from 0 up to but not including a limit. */
   | { readonly set: NftMark; readonly to: number | NftMark | { readonly randomBelow: number } }
+  /** Sets a mark to what a map has for these fields. If the map lacks them, the rule ends. */
+  | {
+    readonly set: NftMark;
+    readonly to: { readonly fields: readonly NftField[]; readonly map: string };
+  }
+  /** Lowers the maximum segment size that a TCP packet announces. The kernel never raises it. */
+  | { readonly maxSegmentBytes: number }
   /** Translates the destination of the connection. This and the next two are for chains of type `nat`. */
   | { readonly dnat: NftNatTarget }
   /** Translates its source. */
@@ -60,6 +67,7 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     else if ("field" in statement) writeMatch(writer, statement);
     else if ("in" in statement) writeLookup(writer, statement.fields, statement.in);
     else if ("set" in statement) writeSet(writer, statement);
+    else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);
     else if ("dnat" in statement) writeNat(writer, c.NFT_NAT_DNAT, statement.dnat);
     else if ("snat" in statement) writeNat(writer, c.NFT_NAT_SNAT, statement.snat);
     else if ("jump" in statement) writeVerdict(writer, c.NFT_JUMP, statement.jump);
@@ -134,8 +142,20 @@ function writeSet(
 ): void {
   if (typeof to === "number") writeConstant(writer, c.NFT_REG_1, encodeValue(mark.type, to));
   else if ("randomBelow" in to) writeRandom(writer, to.randomBelow);
+  else if ("map" in to) writeLookup(writer, to.fields, to.map, c.NFT_REG_1);
   else writeLoad(writer, to, c.NFT_REG_1);
   writeStore(writer, mark, c.NFT_REG_1);
+}
+
+/** `tcp option maxseg size set BYTES`. The size follows the option's kind and length: RFC 9293, section 3.2. */
+function writeMaxSegment(writer: AttributeWriter, bytes: number): void {
+  writeConstant(writer, c.NFT_REG_1, encodeValue("integer16", bytes));
+  writeExpression(writer, "exthdr", () =>
+    writer.u32be(c.NFTA_EXTHDR_SREG, c.NFT_REG_1)
+      .u8(c.NFTA_EXTHDR_TYPE, c.TCPOPT_MAXSEG)
+      .u32be(c.NFTA_EXTHDR_OFFSET, 2)
+      .u32be(c.NFTA_EXTHDR_LEN, 2)
+      .u32be(c.NFTA_EXTHDR_OP, c.NFT_EXTHDR_OP_TCPOPT));
 }
 
 /** `numgen random mod LIMIT`. */

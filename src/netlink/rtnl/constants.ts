@@ -16,6 +16,9 @@ export const RTM_GETROUTE = 26;
 export const RTM_NEWNEIGH = 28;
 export const RTM_DELNEIGH = 29;
 export const RTM_GETNEIGH = 30;
+export const RTM_NEWRULE = 32;
+export const RTM_DELRULE = 33;
+export const RTM_GETRULE = 34;
 export const RTM_NEWNSID = 88;
 export const RTM_DELNSID = 89;
 export const RTM_GETNSID = 90;
@@ -168,3 +171,10 @@ export const NETNSA_PID = 2;
 export const NETNSA_FD = 3;
 
 export const NETNSA_NSID_NOT_ASSIGNED = -1;
+
+// <linux/fib_rules.h>
+export const FR_ACT_TO_TBL = 1;
+export const FRA_PRIORITY = 6;
+export const FRA_FWMARK = 10;
+export const FRA_TABLE = 15;
+export const FRA_FWMASK = 16;

@@ -103,12 +103,29 @@ const marks: NftTable = {
   }],
 };
 
+const steer: NftTable = {
+  family: "ip",
+  name: "steer",
+  sets: [{
+    name: "peers", key: ["ipv4_addr"], data: ["mark"], counting: false,
+    elements: [[IpAddress.parse("192.0.2.2"), 0xc0000202]],
+  }],
+  chains: [{
+    name: "steer",
+    rules: [
+      [{ set: ctMark, to: { fields: [ipDaddr], map: "peers" } }],
+      [{ field: l4proto, is: TCP }, { maxSegmentBytes: 1410 }],
+    ],
+  }],
+};
+
 const dns = [UDP, 5300, IpAddress.parse("10.64.0.3"), 53] as const;
 
 const REQUESTS: readonly (readonly [string, readonly Request[]])[] = [
   // Without the deletion of an earlier table.
   ["nft table ip gateway", replaceNftTable(gateway).slice(2)],
   ["nft table inet marks", replaceNftTable(marks).slice(2)],
+  ["nft table ip steer", replaceNftTable(steer).slice(2)],
   ["nft add element ip gateway", addNftElements(gateway, published, [dns])],
   ["nft delete element ip gateway", deleteNftElements(gateway, published, [dns])],
 ];

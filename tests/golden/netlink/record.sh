@@ -38,7 +38,7 @@ begin() {
 
 # Numbers of <linux/rtnetlink.h>.
 NEWLINK=16 DELLINK=17 GETLINK=18 SETLINK=19 NEWADDR=20 DELADDR=21 GETADDR=22 NEWROUTE=24 DELROUTE=25
-GETROUTE=26 NEWNEIGH=28 DELNEIGH=29 GETNEIGH=30 NEWNSID=88 GETNSID=90
+GETROUTE=26 NEWNEIGH=28 DELNEIGH=29 GETNEIGH=30 NEWFIBRULE=32 DELFIBRULE=33 GETFIBRULE=34 NEWNSID=88 GETNSID=90
 # Numbers of <linux/netfilter/nfnetlink.h> and <linux/netfilter/nf_tables.h>.
 BATCH_BEGIN=16 GETTABLE=2561 GETCHAIN=2564 GETRULE=2567 GETSET=2570 GETSETELEM=2573
 # Numbers of <linux/netfilter/nfnetlink_conntrack.h>.
@@ -50,7 +50,7 @@ ip netns add $one
 ip netns add $two
 ip netns add $three
 quiet sysctl -qw net.ipv6.conf.default.disable_ipv6=1
-version=$(ip -V | sed 's/.*, \(iproute2[^,]*\).*/\1/') begin links addresses routes neighbours namespaces notifications
+version=$(ip -V | sed 's/.*, \(iproute2[^,]*\).*/\1/') begin links addresses routes mark_rules neighbours namespaces notifications
 version=$(nft --version | cut -d' ' -f1,2) begin nftables nft_notifications
 version=$(conntrack --version | cut -d' ' -f1,2) begin flows
 
@@ -218,10 +218,10 @@ record nftables $GETSETELEM nft list map ip gateway published
 record nftables $BATCH_BEGIN nft delete element ip gateway published '{ udp . 5300 }'
 
 # --- flows that conntrack follows
-for port in 5300 5301; do quiet conntrack -I -p udp -s 192.0.2.2 --sport 40000 -d 192.0.2.1 --dport $port -t 600; done
+for port in 5300 5301; do quiet conntrack -I -p udp -s 192.0.2.2 --sport 40000 -d 192.0.2.1 --dport $port -t 600 --mark 7; done
 quiet conntrack -I -p tcp -s 192.0.2.2 --sport 40000 -d 192.0.2.1 --dport 5300 -t 600 --state ESTABLISHED
 quiet conntrack -I -p icmp -s 192.0.2.2 -d 192.0.2.1 --icmp-type 8 --icmp-code 0 --icmp-id 5300 -t 600
-quiet conntrack -I -p udp -s 2001:db8::2 --sport 40000 -d 2001:db8::1 --dport 5300 -t 600
+quiet conntrack -I -p udp -s 2001:db8::2 --sport 40000 -d 2001:db8::1 --dport 5300 -t 600 --mark 7
 record flows $CT_GET conntrack -L -f ipv4
 record flows $CT_GET conntrack -L -f ipv6
 record flows $CT_DELETE conntrack -D -f ipv4 -p udp --orig-port-dst 5300
@@ -230,3 +230,10 @@ record flows $CT_DELETE conntrack -D -f ipv6 -p udp --orig-port-dst 5300
 # --- nf_tables at a port, and a set of fields that nft has no type for
 record nftables $BATCH_BEGIN nft 'table netdev port { chain ingress { type filter hook ingress device eth1 priority 0; policy accept; @nh,96,32 0x0a400001 accept; drop; }; }'
 record nftables $BATCH_BEGIN nft 'table inet members { set members { typeof ip saddr . @th,96,24; elements = { 192.0.2.2 . 4096 }; }; }'
+
+# --- routing by marks
+record nftables $BATCH_BEGIN nft 'table ip steer { map peers { type ipv4_addr : mark; elements = { 192.0.2.2 : 0xc0000202 } }; chain steer { ct mark set ip daddr map @peers; meta l4proto tcp tcp option maxseg size set 1410; }; }'
+record mark_rules $NEWFIBRULE ip rule add priority 1 fwmark 0/0xffffffff lookup main
+record mark_rules $NEWFIBRULE ip rule add priority 2 fwmark 0xc0000202/0xffffffff lookup 3221225986
+record mark_rules $GETFIBRULE ip -4 rule show
+record mark_rules $DELFIBRULE ip rule delete priority 2 fwmark 0xc0000202/0xffffffff lookup 3221225986
