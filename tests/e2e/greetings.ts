@@ -3,6 +3,7 @@
  *
  * @module
  */
+import assert from "node:assert/strict";
 import { greeter } from "../lab/greeter.ts";
 import type { ClusterHost, Workload } from "./cluster.ts";
 
@@ -27,4 +28,20 @@ export async function ask(
     ? await from.tries(command.join(" "))
     : await from.lab.output(command);
   return status === 0 ? stdout.trim() : null;
+}
+
+/** Begins to ask a published port again and again. @returns ends that, and returns how many failed */
+export async function startLoad(
+  from: ClusterHost,
+  to: ClusterHost,
+): Promise<() => Promise<string>> {
+  const client = from.start(greeter("load", to.address, 8080));
+  const said = client.stdout.pipeThrough(new TextDecoderStream()).getReader();
+  assert.equal((await said.read()).value, "ready\n");
+  return async () => {
+    await client.kill("SIGTERM");
+    const { value = "" } = await said.read();
+    await Promise.all([said.cancel(), client.stderr.cancel(), client.status]);
+    return value;
+  };
 }

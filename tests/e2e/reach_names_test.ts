@@ -34,6 +34,18 @@ Deno.test(
       });
       await t.step("musl finds it too, although it has no IPv6 address", () => withMusl(scene));
       await t.step("dig gets each kind of answer, by UDP and TCP", () => digs(scene));
+      await t.step(
+        "the host's resolver answers other names, by TCP after a truncated answer",
+        async () => {
+          assert.equal(await dig(scene, "example.org"), "NOERROR 203.0.113.5");
+          assert.equal(await dig(scene, "+ignore big.example.org"), "NOERROR");
+          assert.equal(await dig(scene, "big.example.org"), "NOERROR 203.0.113.5");
+          assert.match(
+            await exec(two, "getent", "ahostsv4", "big.example.org"),
+            /^203\.0\.113\.5 /,
+          );
+        },
+      );
       await t.step("random bytes get no answer, and harm nothing", () => survivesNoise(scene));
       await t.step("a workload reaches no other port of its name server", () => noOtherPort(scene));
       await t.step("root on a different host cannot pose as the name server", () => noPoser(scene));

@@ -1,10 +1,9 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import type { AttachmentRequest } from "../../src/model/mod.ts";
-import { greeter } from "../lab/greeter.ts";
 import { Capture } from "./capture.ts";
 import { Cluster, type ClusterHost, withHosts, type Workload } from "./cluster.ts";
-import { ask, serve } from "./greetings.ts";
+import { ask, serve, startLoad } from "./greetings.ts";
 import { waitFor } from "./wait.ts";
 
 /** How soon flushed rules are back. */
@@ -95,8 +94,25 @@ async function isolates({ host, outside, web, vault }: Scene): Promise<void> {
     [web, host.address],
     [web, "169.254.169.254"],
   ];
-  for (const [from, address] of closed) {
+  const captures = await Promise.all(
+    [web, vault].map(({ name }) =>
+      Capture.start({
+        host: host.lab,
+        netns: name,
+        device: "gw0",
+        direction: "in",
+        filter: "tcp[tcpflags] == tcp-syn",
+      })
+    ),
+  );
+  await Promise.all(closed.map(async ([from, address]) => {
     assert.equal(await ask(from, address), null, `${from.name} to ${address}`);
+  }));
+  // A missing answer does not show that no packet has arrived. Each workload sees only this connection begin.
+  for (const port of [8080, 9090]) assert(await ask(outside, host.address, port));
+  for (const capture of captures) {
+    await capture.sees(/Flags \[S\]/);
+    assert.equal((await capture.stop()).length, 1);
   }
 }
 
@@ -130,19 +146,6 @@ async function survivesFlush({ host, outside, web }: Scene): Promise<void> {
 }
 
 const withoutCounters = (text: string) => text.replaceAll(/packets \d+ bytes \d+/g, "");
-
-/** Begins to ask a published port again and again. @returns ends that, and returns how many failed */
-async function startLoad(from: ClusterHost, to: ClusterHost): Promise<() => Promise<string>> {
-  const client = from.start(greeter("load", to.address, 8080));
-  const said = client.stdout.pipeThrough(new TextDecoderStream()).getReader();
-  assert.equal((await said.read()).value, "ready\n");
-  return async () => {
-    await client.kill("SIGTERM");
-    const { value = "" } = await said.read();
-    await Promise.all([said.cancel(), client.stderr.cancel(), client.status]);
-    return value;
-  };
-}
 
 async function leaves({ host, outside }: Scene): Promise<void> {
   await host.must("leave");
