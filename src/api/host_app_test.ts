@@ -407,6 +407,7 @@ Deno.test("status, plan, projection and health are the host's own", async () => 
       endpoints: [],
     }],
     ingress: [],
+    ingressHosts: [],
     retained: [],
     installed: [],
     goneUpTo: 0,

@@ -20,7 +20,7 @@ import type {
   TokenWriteRequest,
   WriteRequest,
 } from "../model/mod.ts";
-import type { Applied, ClusterState } from "../state/mod.ts";
+import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
 import { CheckSchedule } from "./check/check_schedule.ts";
 import { NetworkChecks } from "./check/network_checks.ts";
@@ -37,6 +37,7 @@ import { IncarnationCheck } from "./nodes/incarnation_check.ts";
 import { NodeReports } from "./nodes/node_reports.ts";
 import { NodeStreams } from "./nodes/node_streams.ts";
 import { Presence } from "./nodes/presence.ts";
+import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
 import { makeBackup } from "./recovery/backup.ts";
 import { RejectedError } from "./rejected_error.ts";
 
@@ -57,6 +58,7 @@ export class Leader implements LeaderControl {
   readonly #incarnations: IncarnationCheck;
   readonly #copies: Copies;
   readonly #presence: Presence;
+  readonly #serving: ServingEndpoints;
   readonly #streams: NodeStreams;
   readonly #admission: MemberAdmission;
   readonly #certifier: Certifier;
@@ -73,11 +75,18 @@ export class Leader implements LeaderControl {
     const log = new LeaderLog(options);
     this.#log = log;
     this.#presence = new Presence(clock);
+    this.#serving = new ServingEndpoints({
+      clock,
+      presence: this.#presence,
+      endpoints: () => ingressEndpoints(state()),
+      onChange: () => this.#streams.refreshAll(),
+    });
     this.#streams = new NodeStreams({
       clock,
       state,
       stateTimeMs: () => log.stateTimeMs(),
       installed: () => this.#keys.installed,
+      serving: () => this.#serving.ids,
       onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
     });
     const isConnected = (nodeId: Id) => this.#streams.isConnected(nodeId);
@@ -207,6 +216,7 @@ export class Leader implements LeaderControl {
 
   /** Entries were applied: sends nodes what concerns them. */
   onApplied(results: readonly Applied[]): void {
+    this.#serving.begin();
     for (const applied of results) {
       const { changed } = applied;
       this.#keys.onApplied(applied);
@@ -236,6 +246,7 @@ export class Leader implements LeaderControl {
     this.#keys.close();
     this.#schedule.close();
     this.#checks.close();
+    this.#serving.close();
     this.#streams.closeAll();
   }
 

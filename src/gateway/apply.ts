@@ -1,5 +1,11 @@
 import { messageOf, type Slicer } from "../base/mod.ts";
-import { type Connection, deleteFlow, dumpFlows, type Request } from "../netlink/mod.ts";
+import {
+  type Connection,
+  createLink,
+  deleteFlow,
+  dumpFlows,
+  type Request,
+} from "../netlink/mod.ts";
 import type { Firewalls } from "./firewalls.ts";
 import type { GatewayHost } from "./host.ts";
 import type { Places } from "./places.ts";
@@ -47,6 +53,12 @@ async function applyStep(
       return places.makeGateway();
     case "remove-gateway":
       return await places.removeGateway();
+    case "make-tunnel": {
+      const namespaceFd = places.at("gateway").namespace.fd;
+      return await places.host.connection.requestOffThread(
+        createLink({ ...step.link, namespaceFd }),
+      );
+    }
     case "setting": {
       const { namespace } = places.at(step.place);
       // A kernel without IPv6 has no settings of it.
@@ -78,18 +90,19 @@ async function applyStep(
 
 async function deleteUnlessGone(connection: Connection, request: Request): Promise<void> {
   const [error] = await connection.batchOffThread([request]);
-  const isGone = error?.code === "ENODEV" || error?.code === "ESRCH";
+  const isGone = error?.code === "ENODEV" || error?.code === "ESRCH" || error?.code === "ENOENT";
   if (error !== null && error !== undefined && !isGone) throw error;
 }
 
 async function endFlows(
   connection: Connection,
-  { protocol, hostPort: destinationPort, target }: EndedFlows,
+  { protocol, hostPort: destinationPort, target, mark }: EndedFlows,
   slicer: Slicer,
 ): Promise<void> {
   const asked = dumpFlows({ family: 4, protocol, destinationPort });
   const all = await connection.dumpInParts(asked, () => slicer.pause());
-  const flows = all.filter(({ answeredBy }) => target === null || answeredBy.equals(target));
+  const flows = all.filter(({ answeredBy }) => target === null || answeredBy.equals(target))
+    .filter((flow) => mark === undefined || flow.mark === mark);
   for (const error of connection.batch(flows.map(deleteFlow))) {
     // ENOENT: the flow has just ended by itself.
     if (error !== null && error.code !== "ENOENT") throw error;

@@ -8,6 +8,8 @@ export interface DesiredGateway {
   readonly workloads: readonly GatewayWorkload[];
   /** Ports of this host that lead to other hosts. */
   readonly forwarded: readonly ForwardedPort[];
+  /** The way to the gateways of other hosts; null when no port needs it. */
+  readonly tunnel: DesiredTunnel | null;
   /** Prefixes of overlay addresses. No packet to them leaves by the gateway. */
   readonly overlayPrefixes: readonly string[];
   /** UDP ports to which workloads may not send: other hosts would take their packets for those of this host's VXLAN devices. */
@@ -19,10 +21,24 @@ export function isNeeded({ workloads, forwarded }: DesiredGateway): boolean {
   return workloads.length > 0 || forwarded.length > 0;
 }
 
-/** A port in mode `ingress` with no workload of this host behind it. */
+/** A port in mode `ingress` with workloads of other hosts behind it. This host may have some, too. */
 export interface ForwardedPort extends HostPort {
-  /** IPv4 addresses of the hosts that have such workloads: one for each workload. Their port is the same. */
+  /** The peers that get new connections: one entry for each of their workloads. */
   readonly hosts: readonly string[];
+  /** The peers that get no new connections, but keep those of TCP. */
+  readonly standby: readonly string[];
+}
+
+/** The VXLAN device between the gateways. All addresses are IPv4 addresses of the underlay. */
+export interface DesiredTunnel {
+  /** This host. */
+  readonly local: string;
+  /** The UDP port of plain networks. */
+  readonly port: number;
+  /** Maximum size of a packet inside it. */
+  readonly mtuBytes: number;
+  /** All other members: a connection can enter by each of them. */
+  readonly peers: readonly string[];
 }
 
 /** A workload that has a way out or a published port. */

@@ -2,11 +2,15 @@ import type { Id } from "../base/mod.ts";
 import {
   type Connection,
   dumpAddresses,
+  dumpFdb,
   dumpLinks,
+  dumpMarkRules,
   dumpNeighbours,
   dumpRoutes,
+  type FdbEntry,
   type InterfaceAddress,
   type Link,
+  type MarkRule,
   type Neighbour,
   type Request,
   type Route,
@@ -14,6 +18,7 @@ import {
 } from "../netlink/mod.ts";
 import type { FirewalldChange } from "./firewalld.ts";
 import type { ForeignChange } from "./firewalls.ts";
+import { TUNNEL_INDEX } from "./names.ts";
 import type { EndedFlows } from "./step.ts";
 
 /** What matters to the gateway in a namespace. */
@@ -38,10 +43,22 @@ export interface FoundPeer extends FoundNamespace {
   readonly namespaceId: number | null;
 }
 
+/** What the gateway's namespace has only for the tunnel. */
+export interface FoundTunnel {
+  readonly entries: readonly FdbEntry[];
+  /** Those by the tunnel to a next router, of all tables. */
+  readonly routes: readonly Route[];
+  readonly rules: readonly MarkRule[];
+}
+
+/** A gateway without a tunnel. */
+export const NO_TUNNEL: FoundTunnel = { entries: [], routes: [], rules: [] };
+
 /** Everything that matters to the gateway on a host. */
 export interface FoundGateway {
   /** Null when there is none. */
   readonly gateway: FoundNamespace | null;
+  readonly tunnel: FoundTunnel;
   readonly host: FoundPeer;
   /** By id; without those that are gone, or not there yet. */
   readonly workloads: ReadonlyMap<Id, FoundPeer>;
@@ -82,4 +99,14 @@ export function readWorkload(connection: Connection): FoundNamespace {
 export function readGateway(connection: Connection): FoundNamespace {
   const neighbours = connection.dump(dumpNeighbours({ family: 4 }));
   return { ...readWorkload(connection), neighbours };
+}
+
+/** Reads what belongs to the tunnel. Routing rules stay when its link is deleted. */
+export function readTunnel(connection: Connection, { links }: FoundNamespace): FoundTunnel {
+  const rules = connection.dump(dumpMarkRules(4));
+  const index = TUNNEL_INDEX;
+  if (!links.has(index)) return { ...NO_TUNNEL, rules };
+  const routes = connection.dump(dumpRoutes({ family: 4, index }))
+    .filter(({ nextHops }) => nextHops.some(({ gateway }) => gateway !== null));
+  return { entries: connection.dump(dumpFdb({ index })), routes, rules };
 }

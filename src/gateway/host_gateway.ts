@@ -129,8 +129,8 @@ export class HostGateway {
   }
 
   /**
-   * Begins to find out whether the kernel supports the gateway, unless that is known. Only workloads that need the
-   * gateway wait for it: a slow kernel takes half a minute to load its modules.
+   * Begins to find out whether the kernel supports the gateway, unless that is known. Only a host that needs the
+   * gateway waits for it: a slow kernel takes half a minute to load its modules.
    */
   look(): void {
     if (this.#support === "ok" || !this.#mustProbe || this.#probing !== null) return;
@@ -175,8 +175,8 @@ export class HostGateway {
     if (this.#support !== "ok") return [];
     return await this.#withPlan(
       this.#possible(desired),
-      ({ common, workloads }) =>
-        Promise.resolve([common, ...workloads.values()].flat().flatMap(formatStep)),
+      ({ common, workloads, tunnel }) =>
+        Promise.resolve([common, ...workloads.values(), tunnel].flat().flatMap(formatStep)),
     );
   }
 
@@ -197,9 +197,9 @@ export class HostGateway {
   }
 
   /** Resolves when the kernel's support is known, or is not needed. */
-  async #probed({ workloads }: DesiredGateway): Promise<void> {
+  async #probed(desired: DesiredGateway): Promise<void> {
     const probing = this.#probing;
-    if (workloads.length > 0 && probing !== null) {
+    if (isNeeded(desired) && probing !== null) {
       await this.#options.slicer.offThread(() => probing);
     }
   }
@@ -224,7 +224,7 @@ export class HostGateway {
     const problemsOfAll = (reason: string) =>
       [null, ...needing].map((endpointId) => ({ endpointId, reason }));
     try {
-      return await this.#withPlan(desired, async ({ common, workloads }) => {
+      return await this.#withPlan(desired, async ({ common, workloads, tunnel }) => {
         const failure = await applySteps(common, options);
         if (failure !== null) return problemsOfAll(failure);
         const problems: GatewayProblem[] = [];
@@ -232,6 +232,8 @@ export class HostGateway {
           const reason = await applySteps(steps, options);
           if (reason !== null) problems.push({ endpointId, reason });
         }
+        const reason = await applySteps(tunnel, options);
+        if (reason !== null) problems.push({ endpointId: null, reason });
         return problems;
       });
     } catch (error) {

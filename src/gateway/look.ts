@@ -19,14 +19,25 @@ import {
   type FoundGateway,
   type FoundNamespace,
   type FoundPeer,
+  NO_TUNNEL,
   readGateway,
   readHost,
+  readTunnel,
   readWorkload,
 } from "./found.ts";
 import type { GatewayHost } from "./host.ts";
+import { markOf, TUNNEL_INDEX } from "./names.ts";
 import type { OpenPlace, Places } from "./places.ts";
 import { hasOtherWayOut } from "./plan.ts";
-import { INGRESS, ingressElements, PUBLISHED, publishedElements } from "./port_maps.ts";
+import {
+  FORWARDED,
+  forwardedElements,
+  INGRESS,
+  ingressElements,
+  PROTOCOLS,
+  PUBLISHED,
+  publishedElements,
+} from "./port_maps.ts";
 import type { SeenWorkloads } from "./seen_workloads.ts";
 import { forwardingOf, GATEWAY_SETTING_NAMES, HOST_SETTING_NAMES } from "./settings.ts";
 import { gatewayTable, hostTable, OPENED, TABLE } from "./tables.ts";
@@ -75,10 +86,7 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
   const waysOut = findWaysOut(ofHost, findDefaultLink(places.host.connection));
   const withOtherWayOut = [...peers].filter(([, peer]) => hasOtherWayOut(peer)).map(([id]) => id);
   return {
-    gateway: gateway === null ? null : {
-      ...readGateway(gateway.connection),
-      settings: host.readSysctls(gateway.namespace, GATEWAY_SETTING_NAMES),
-    },
+    ...readOwn(host, gateway, desired),
     host: asPeer(places.host, ofHost),
     workloads: peers,
     opened,
@@ -99,6 +107,20 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
   };
 }
 
+/** Reads the gateway's own namespace. */
+function readOwn(
+  host: GatewayHost,
+  place: OpenPlace | null,
+  desired: DesiredGateway,
+): Pick<FoundGateway, "gateway" | "tunnel"> {
+  if (place === null) return { gateway: null, tunnel: NO_TUNNEL };
+  const settings = host.readSysctls(place.namespace, GATEWAY_SETTING_NAMES);
+  const gateway = { ...readGateway(place.connection), settings };
+  // Only the tunnel needs a kernel with routing rules.
+  const hasTunnel = desired.tunnel !== null || gateway.links.has(TUNNEL_INDEX);
+  return { gateway, tunnel: hasTunnel ? readTunnel(place.connection, gateway) : NO_TUNNEL };
+}
+
 function changesOf(connection: Connection | null, table: NftTable): readonly Request[] {
   return connection === null ? replaceNftTable(table) : changeNftTable(connection, table);
 }
@@ -114,11 +136,20 @@ function readHostWithSettings(
 
 /** Flows that began with rules of the kernel which lead elsewhere from now on, or nowhere. */
 function findEnded(connection: Connection, desired: DesiredGateway): FoundGateway["ended"] {
-  const wanted = [...publishedElements(desired.workloads), ...ingressElements(desired)].map(
-    readTarget,
-  );
-  const installed = [PUBLISHED, INGRESS].flatMap((map) => readElements(connection, map) ?? [])
-    .map(readTarget);
+  const { workloads, forwarded, tunnel } = desired;
+  const local = tunnel === null ? null : IpAddress.parse(tunnel.local);
+  // TCP notices a host that is down. A UDP client that goes on sending would stay with it for ever.
+  const standby = forwarded.filter(({ protocol }) => protocol === "tcp").flatMap((
+    { hostPort, standby },
+  ) => standby.map((peer) => [PROTOCOLS.tcp, hostPort, 0, markOf(peer)]));
+  const wanted = [
+    ...[...publishedElements(workloads), ...ingressElements(workloads)].map(readTarget),
+    ...[...forwardedElements(desired), ...standby].map((element) => readPeer(element, local)),
+  ];
+  const installed = [
+    ...[PUBLISHED, INGRESS].flatMap((map) => readElements(connection, map) ?? []).map(readTarget),
+    ...(readElements(connection, FORWARDED) ?? []).map((element) => readPeer(element, local)),
+  ];
   const stay = new Set(wanted.map(({ text }) => text));
   const gone = new Map(
     installed.filter(({ text }) => !stay.has(text)).map((target) => [target.text, target]),
@@ -128,11 +159,18 @@ function findEnded(connection: Connection, desired: DesiredGateway): FoundGatewa
     gateway: [...gone.values()].map(({ flows }) => flows),
     // A port that leads to something else keeps its flows to the gateway.
     host: [...gone.values()].filter(({ port }) => !ports.has(port))
-      .map(({ flows }) => ({ ...flows, target: null })),
+      .map(({ flows: { protocol, hostPort } }) => ({ protocol, hostPort, target: null })),
   };
 }
 
-/** Reads an element of one of the two maps. They differ in what is between port and target. */
+/** Reads an element of the map to peers. Flows that come from the peer have its mark too, but go to a workload. */
+function readPeer(element: NftKey, local: IpAddress | null) {
+  const [protocol = 0, hostPort = 0, , mark = 0] = element.map(Number);
+  const port = `${protocol} ${hostPort}`;
+  return { port, text: `${port} ${mark}`, flows: { protocol, hostPort, target: local, mark } };
+}
+
+/** Reads an element of one of the two maps to workloads. They differ in what is between port and target. */
 function readTarget(element: NftKey) {
   const [protocol, hostPort] = element.map(Number);
   const [address, targetPort] = element.slice(-2);

@@ -10,6 +10,7 @@
  * - {@linkcode HostGateway.apply} makes the kernel as desired. It does nothing when all is right, so a restarted agent
  *   disturbs no connection. Without workloads that need it, there is no gateway.
  * - No packet with an overlay address leaves by the gateway, and workloads do not reach each other through it.
+ * - Connections to ports of every host go from gateway to gateway in VXLAN: see `tunnel.ts`.
  * - `plan.ts` has the order of the changes. Whatever fails, nothing is open that should be closed.
  * - Everything is marked as ours. A foreign object with a name that we need causes an error that names it.
  *
@@ -25,8 +26,14 @@
  *
  * @module
  */
-export type { DesiredGateway, ForwardedPort, GatewayWorkload, WorkloadPort } from "./desired.ts";
-export { GATEWAY } from "./names.ts";
+export type {
+  DesiredGateway,
+  DesiredTunnel,
+  ForwardedPort,
+  GatewayWorkload,
+  WorkloadPort,
+} from "./desired.ts";
+export { GATEWAY, TUNNEL_VNI } from "./names.ts";
 export type { GatewayHost, HeldPort, HostPort } from "./host.ts";
 export {
   type GatewayProblem,

@@ -19,6 +19,18 @@ export const WORKLOAD_LINK = "gw0";
  */
 export const LINK_INDEX = 0x41474e55;
 
+/** The VXLAN device to the other gateways. It is made from the host's namespace, where name and ifindex must be free. */
+export const TUNNEL = "agent_tunnel";
+export const TUNNEL_INDEX = 0x41474e53;
+
+/** VNI of the tunnel between the gateways. Those of networks begin at 4096. */
+export const TUNNEL_VNI = 4095;
+
+/** The mark of connections that go to a peer or come from it, and the number of its routing table: its IPv4 address. */
+export function markOf(peer: string): number {
+  return Number(IpAddress.parse(peer).value);
+}
+
 /** All links in the gateway are in this group, so that one request deletes them. */
 export const LINK_GROUP = 0x41474e54;
 
@@ -32,6 +44,9 @@ export const GATEWAY_ADDRESS = IpAddress.parse("169.254.1.1");
 
 /** MAC address of every {@linkcode WORKLOAD_LINK}. Each is alone with the gateway on its link. */
 export const WORKLOAD_MAC: MacText = "02:00:a9:fe:01:02";
+
+/** Destination of a default route. */
+export const ANYWHERE = Cidr.parse("0.0.0.0/0");
 
 /** RFC 3927, section 7: a router must not forward these. Clouds answer with credentials at 169.254.169.254. */
 export const LINK_LOCAL = Cidr.parse("169.254.0.0/16");

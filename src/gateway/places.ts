@@ -10,6 +10,7 @@ import {
   type Notification,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
+  RTNLGRP_IPV4_RULE,
   RTNLGRP_LINK,
   setLink,
   throwIfRefused,
@@ -159,7 +160,7 @@ export class Places {
     this.#closeGateway();
     const place = { namespace, connection: new Connection(this.#machine.openTransport(namespace)) };
     this.#gateway = place;
-    const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE];
+    const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE];
     let hostId: number | null = null;
     this.#cancelWatch = this.#machine.watch(namespace, groups, {
       onDatagram: (datagram, namespaceId) => {

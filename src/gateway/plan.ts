@@ -8,6 +8,7 @@
  * 5. The host's rules.
  * 6. The link goes up, and both sides begin to forward.
  * 7. Each workload's link and routes.
+ * 8. The tunnel to the other gateways. It is last because the rest works without it.
  */
 import { Cidr, type Id, IpAddress } from "../base/mod.ts";
 import {
@@ -33,6 +34,7 @@ import type { ForeignChange } from "./firewalls.ts";
 import { type FoundGateway, type FoundNamespace, type FoundPeer, NOTHING } from "./found.ts";
 import {
   ALIAS,
+  ANYWHERE,
   GATEWAY_ADDRESS,
   gatewayPort,
   HOST_ADDRESS,
@@ -40,6 +42,7 @@ import {
   LINK_GROUP,
   LINK_INDEX,
   LINK_LOCAL,
+  TUNNEL_INDEX,
   UPLINK,
   UPLINK_ADDRESS,
   UPLINK_PREFIX_LENGTH,
@@ -49,11 +52,10 @@ import {
 import { afterPair, findLink, planPair } from "./pair.ts";
 import { forwardingOf, GATEWAY_SETTINGS, HOST_LINK_SETTINGS, IP_FORWARD } from "./settings.ts";
 import type { EndedFlows, Step } from "./step.ts";
+import { planTunnel } from "./tunnel.ts";
 
 /** Ifindex of `lo` in every namespace. */
 const LOOPBACK_INDEX = 1;
-
-const ANYWHERE = Cidr.parse("0.0.0.0/0");
 
 /** Metric of a workload's default route: every other default route goes first. */
 const LAST_METRIC = 0x41474e;
@@ -67,6 +69,8 @@ export interface GatewayPlan {
   readonly common: readonly Step[];
   /** Then those for each workload that has some. */
   readonly workloads: ReadonlyMap<Id, readonly Step[]>;
+  /** Then those for the tunnel. */
+  readonly tunnel: readonly Step[];
 }
 
 /** Compares the gateway with what it should be. If all is right, there are no steps. */
@@ -79,7 +83,8 @@ export function planGateway(desired: DesiredGateway, found: FoundGateway): Gatew
     const steps = peer === undefined ? [] : planWorkload(workload, index, gateway, peer);
     if (steps.length > 0) workloads.set(workload.id, steps);
   }
-  return { common: planCommon(desired, found, ports), workloads };
+  const tunnel = planTunnel(desired.tunnel, gateway, found.tunnel);
+  return { common: planCommon(desired, found, ports), workloads, tunnel };
 }
 
 /** Ends the gateway: the host's part first, so that no interface forwards without the host's rules. */
@@ -92,7 +97,7 @@ export function planRemoval(found: FoundGateway): GatewayPlan {
     ...(link?.name === HOST_LINK ? [deletion("host", deleteLink(LINK_INDEX))] : []),
     ...(gateway === null ? [] : [{ kind: "remove-gateway" } as const]),
   ];
-  return { common, workloads: new Map() };
+  return { common, workloads: new Map(), tunnel: [] };
 }
 
 /** Ifindexes of the gateway's ends of the workloads' links, also of those that are still to be made. */
@@ -228,7 +233,7 @@ function removeOthers(
   wanted: readonly NewRoute[],
 ): readonly Step[] {
   const gone = [...links.values()].filter(({ index, group }) =>
-    group === LINK_GROUP && index !== LINK_INDEX && !ports.has(index)
+    group === LINK_GROUP && index !== LINK_INDEX && index !== TUNNEL_INDEX && !ports.has(index)
   ).map(({ index }) => index);
   const left = routes.filter((route) =>
     route.protocol !== RTPROT_KERNEL && !wanted.some((one) => isRoute(route, one)) &&

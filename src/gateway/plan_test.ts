@@ -3,7 +3,7 @@ import { Cidr, IpAddress } from "../base/mod.ts";
 import type { Link, Route } from "../netlink/mod.ts";
 import { LINK } from "../netlink/testing_link.ts";
 import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
-import { type FoundGateway, type FoundPeer, NOTHING } from "./found.ts";
+import { type FoundGateway, type FoundPeer, NO_TUNNEL, NOTHING } from "./found.ts";
 import { ALIAS, LINK_INDEX } from "./names.ts";
 import { planGateway, planRemoval } from "./plan.ts";
 import { formatStep } from "./step.ts";
@@ -19,6 +19,7 @@ const WEB: GatewayWorkload = {
 const DESIRED: DesiredGateway = {
   workloads: [WEB],
   forwarded: [],
+  tunnel: null,
   overlayPrefixes: ["10.64.0.0/11"],
   vxlanPorts: [19_999],
 };
@@ -49,6 +50,7 @@ const peer = (more: Partial<FoundPeer> = {}): FoundPeer => ({
 
 const EMPTY: FoundGateway = {
   gateway: null,
+  tunnel: NO_TUNNEL,
   host: peer({ addresses: [address(2, "192.0.2.1")], links: new Map([[2, link(2, "eth0")]]) }),
   workloads: new Map([[WEB.id, peer({ addresses: [address(5, "10.64.0.2")] })]]),
   rules: { gateway: [], host: [] },

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import type { PublishedPort } from "../model/mod.ts";
+import type { NftKey } from "../netlink/mod.ts";
 import type { GatewayWorkload } from "./desired.ts";
-import { ingressElements, publishedElements } from "./port_maps.ts";
+import { forwardedElements, ingressElements, publishedElements } from "./port_maps.ts";
 
 function workload(ip: string, mode: PublishedPort["mode"], hostPort: number): GatewayWorkload {
   const id = `workload${ip}`;
@@ -22,18 +23,22 @@ Deno.test("the targets of a port of every host share its places equally", () => 
     workload("10.64.0.4", "host", 9000),
   ];
   const hosts = ["192.0.2.1", "192.0.2.1", "192.0.2.2"];
-  const forwarded = [{ protocol: "udp", hostAddress: null, hostPort: 53, hosts } as const];
-  const places = new Map<string, number>();
-  for (const [protocol, hostPort, , ip, port] of ingressElements({ workloads, forwarded })) {
-    const target = `${protocol} ${hostPort} to ${ip} ${port}`;
-    places.set(target, (places.get(target) ?? 0) + 1);
-  }
-  assert.deepEqual([...places], [
-    ["6 8080 to 10.64.0.2 80", 30],
-    ["6 8080 to 10.64.0.3 80", 30],
-    ["17 53 to 192.0.2.1 53", 40],
-    ["17 53 to 192.0.2.2 53", 20],
-  ]);
+  const forwarded = [
+    { protocol: "tcp", hostAddress: null, hostPort: 8080, hosts, standby: ["192.0.2.3"] } as const,
+  ];
+  const shares = (elements: readonly NftKey[]) =>
+    [...Map.groupBy(elements, (element) => element.toSpliced(2, 1).join(" "))].map((
+      [target, { length }],
+    ) => [target, length]);
+  // The other 24 places are those of the two workloads of this host.
+  assert.deepEqual(shares(forwardedElements({ workloads, forwarded })), [[
+    `6 8080 ${0xc0000201}`,
+    24,
+  ], [`6 8080 ${0xc0000202}`, 12]]);
+  assert.deepEqual(shares(ingressElements(workloads)), [["6 8080 10.64.0.2 80", 30], [
+    "6 8080 10.64.0.3 80",
+    30,
+  ]]);
   assert.deepEqual(publishedElements(workloads).map((element) => element.join(" ")), [
     "6 9000 10.64.0.4 80",
   ]);

@@ -1,4 +1,4 @@
-import { HOST_LINK } from "./names.ts";
+import { HOST_LINK, TUNNEL } from "./names.ts";
 
 /** Name of a setting below `/proc/sys`, and its value. */
 export type Setting = readonly [name: string, value: string];
@@ -20,13 +20,14 @@ export function forwardingOf(interfaceName: string): string {
 export const GATEWAY_SETTINGS: readonly Setting[] = ["all", "default"].flatMap((scope) =>
   [
     [`net/ipv4/conf/${scope}/rp_filter`, "1"],
-    // What goes on to a different host leaves by the link that it came by, which is as it should be.
-    [`net/ipv4/conf/${scope}/send_redirects`, "0"],
     [`net/ipv4/conf/${scope}/arp_ignore`, "0"],
     [`net/ipv4/conf/${scope}/arp_filter`, "0"],
     [`net/ipv6/conf/${scope}/disable_ipv6`, "1"],
   ] as const
 );
+
+/** Clients' packets come by the tunnel, although the route to clients is the uplink. So its `rp_filter` is loose. */
+export const TUNNEL_SETTINGS: readonly Setting[] = [[`net/ipv4/conf/${TUNNEL}/rp_filter`, "2"]];
 
 /** Settings of the host's link to the gateway. */
 export const HOST_LINK_SETTINGS: readonly Setting[] = [
@@ -36,7 +37,10 @@ export const HOST_LINK_SETTINGS: readonly Setting[] = [
 ];
 
 /** Names of the settings to read in the gateway's namespace. */
-export const GATEWAY_SETTING_NAMES = [...GATEWAY_SETTINGS.map(([name]) => name), IP_FORWARD];
+export const GATEWAY_SETTING_NAMES = [
+  ...[...GATEWAY_SETTINGS, ...TUNNEL_SETTINGS].map(([name]) => name),
+  IP_FORWARD,
+];
 
 /** Names of the settings to read in the host's; {@linkcode forwardingOf} has one more for each interface. */
 export const HOST_SETTING_NAMES = [...HOST_LINK_SETTINGS.map(([name]) => name), IP_FORWARD];

@@ -1,5 +1,5 @@
 import type { Id, IpAddress } from "../base/mod.ts";
-import type { Request } from "../netlink/mod.ts";
+import type { NewLink, Request } from "../netlink/mod.ts";
 import { FIREWALLD_CHANGES, type FirewalldChange } from "./firewalld.ts";
 import { GATEWAY } from "./names.ts";
 
@@ -13,6 +13,8 @@ export interface EndedFlows {
   readonly hostPort: number;
   /** Only those to this address: the port still leads to others. Null: all of them. */
   readonly target: IpAddress | null;
+  /** Only those with this mark: they go on to that peer. */
+  readonly mark?: number;
 }
 
 /** One change that is due. */
@@ -21,6 +23,8 @@ export type Step =
   | { readonly kind: "make-gateway" }
   /** Deletes it with all its links. */
   | { readonly kind: "remove-gateway" }
+  /** Makes the VXLAN device in the gateway. The request goes to the host's namespace, so that its socket is there. */
+  | { readonly kind: "make-tunnel"; readonly link: NewLink }
   | {
     readonly kind: "setting";
     readonly place: StepPlace;
@@ -61,6 +65,8 @@ export function formatStep(step: Step): readonly string[] {
       return [`${GATEWAY}: netns add`];
     case "remove-gateway":
       return [`${GATEWAY}: netns delete`];
+    case "make-tunnel":
+      return [`${GATEWAY}: create vxlan link ${step.link.name}`];
     case "refuse":
       return [`${GATEWAY}: refused: ${step.reason}`];
     case "setting":
@@ -70,8 +76,9 @@ export function formatStep(step: Step): readonly string[] {
     case "firewalld":
       return [`host: firewall-cmd ${FIREWALLD_CHANGES[step.change].join(" ")}`];
     case "end-flows": {
-      const { protocol, hostPort, target } = step.flows;
-      const which = `${hostPort}${target === null ? "" : ` that go to ${target}`}`;
+      const { protocol, hostPort, target, mark } = step.flows;
+      const to = mark === undefined ? target : `the peer with mark 0x${mark.toString(16)}`;
+      const which = `${hostPort}${to === null ? "" : ` that go to ${to}`}`;
       return [`${formatPlace(step.place)}: end flows of protocol ${protocol} to port ${which}`];
     }
     case "request":

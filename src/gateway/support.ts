@@ -5,9 +5,12 @@ import { gatewayTable, hostTable } from "./tables.ts";
 /** Answer of a host that has not tried yet. It tries as soon as its agent runs. */
 export const GATEWAY_UNTRIED = "unavailable (it is tried when the agent starts)";
 
-/** Tables with every kind of rule and set. */
+/** Tables that need every module. The tunnel's rules need no further one. */
 const EXAMPLES = [
-  gatewayTable({ workloads: [], forwarded: [], vxlanPorts: [] }, new Set()),
+  gatewayTable(
+    { workloads: [], forwarded: [], tunnel: null, overlayPrefixes: [], vxlanPorts: [] },
+    new Set(),
+  ),
   hostTable([], []),
 ];
 

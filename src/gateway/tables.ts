@@ -25,7 +25,7 @@
  * ```
  *
  * No workload can pose as another one: the namespace has a route to each workload's addresses, and its kernel drops
- * packets that come from elsewhere (`rp_filter`).
+ * packets that come from elsewhere (`rp_filter`). `tunnel_rules.ts` adds to this table.
  *
  * In the host's namespace:
  *
@@ -75,13 +75,15 @@ import type { DesiredGateway } from "./desired.ts";
 import type { HostPort } from "./host.ts";
 import { GATEWAY_ADDRESS, gatewayPort, HOST_LINK, UPLINK, UPLINK_ADDRESS } from "./names.ts";
 import {
+  CHOOSE_PLACE,
   INGRESS,
   ingressElements,
-  PLACES,
+  PORT_AND_PLACE,
   PROTOCOLS,
   PUBLISHED,
   publishedElements,
 } from "./port_maps.ts";
+import { tunnelRules } from "./tunnel_rules.ts";
 
 /** Both tables have this name, each in its namespace. */
 export const TABLE = { family: "ip", name: "agent_gateway" } as const;
@@ -95,8 +97,7 @@ export const OPENED: NftSetId = { name: "opened", key: ["ifname"] };
 /** `NF_IP_PRI_NAT_DST`, `NF_IP_PRI_FILTER`, `NF_IP_PRI_NAT_SRC`. */
 const PRIORITY = { dstnat: -100, filter: 0, srcnat: 100 } as const;
 
-const { fibDaddrType, iifname, ipDaddr, ipSaddr, l4proto, metaMark, oifname, thDport } =
-  packetField;
+const { fibDaddrType, iifname, ipDaddr, ipSaddr, l4proto, oifname, thDport } = packetField;
 
 const isAnswer: NftStatement = {
   field: packetField.ctState,
@@ -106,16 +107,19 @@ const isPublished: NftStatement = { field: packetField.ctStatus, hasAnyOf: connt
 
 /** The table in the gateway's namespace. `withOtherWayOut`: ids of workloads that keep their default route. */
 export function gatewayTable(
-  { workloads, forwarded, vxlanPorts }: Omit<DesiredGateway, "overlayPrefixes">,
+  desired: DesiredGateway,
   withOtherWayOut: ReadonlySet<string>,
 ): NftTable {
+  const { workloads, vxlanPorts } = desired;
+  const tunnel = tunnelRules(desired);
   const fromUplink = { field: iifname, is: UPLINK };
   const toUplink = { field: oifname, is: UPLINK };
   return {
     ...TABLE,
     sets: [
       { ...PUBLISHED, counting: false, elements: publishedElements(workloads) },
-      { ...INGRESS, counting: false, elements: ingressElements({ workloads, forwarded }) },
+      { ...INGRESS, counting: false, elements: ingressElements(workloads) },
+      ...tunnel.sets,
       {
         name: "vxlan",
         key: ["inet_service"],
@@ -140,18 +144,16 @@ export function gatewayTable(
       },
     ],
     chains: [
+      ...tunnel.chains,
       {
         name: "prerouting",
         type: "nat",
         hook: "prerouting",
         priority: PRIORITY.dstnat,
         rules: [
+          ...tunnel.prerouting,
           [fromUplink, { dnat: { fields: [l4proto, thDport], map: PUBLISHED } }],
-          [
-            fromUplink,
-            { set: metaMark, to: { randomBelow: PLACES } },
-            { dnat: { fields: [l4proto, thDport, metaMark], map: INGRESS } },
-          ],
+          [fromUplink, CHOOSE_PLACE, { dnat: { fields: PORT_AND_PLACE, map: INGRESS } }],
         ],
       },
       {
@@ -160,6 +162,7 @@ export function gatewayTable(
         priority: PRIORITY.filter,
         policy: "drop",
         rules: [
+          ...tunnel.forward,
           [
             toUplink,
             { field: l4proto, is: PROTOCOLS.udp },

@@ -3,8 +3,20 @@ import type { PublishedPort } from "./cluster.ts";
 
 /** A port that every host of the cluster leads to the same endpoints. */
 export interface IngressPort extends Pick<PublishedPort, "protocol" | "hostPort"> {
-  /** Underlay addresses of the hosts that these endpoints are on: one for each endpoint, in their order. */
+  /** Underlay addresses of the hosts on which these endpoints serve: one for each endpoint, in their order. */
   readonly vtepAddresses: readonly string[];
+  /** The same for the other endpoints: their hosts are silent, or have not reported a workload for them. */
+  readonly standby: readonly string[];
+}
+
+/** A host that passes connections to ports of every host on, and receives them. */
+export interface IngressHost {
+  /** Its node. */
+  readonly nodeId: Id;
+  /** Its underlay address, always IPv4. */
+  readonly vtepAddress: string;
+  /** Maximum size of a packet that its underlay carries inside VXLAN. */
+  readonly mtuBytes: number;
 }
 
 /** An endpoint as a member of its network sees it. */
@@ -146,6 +158,8 @@ export interface Projection {
   readonly networks: readonly ProjectedNetwork[];
   /** Every node gets all of them, whatever networks it is on. Ordered by protocol and port. */
   readonly ingress: readonly IngressPort[];
+  /** All members with an IPv4 underlay, ordered by id. Empty when there is no port of every host. */
+  readonly ingressHosts: readonly IngressHost[];
   /** Ordered by id. */
   readonly retained: readonly RetainedNetwork[];
   /** Reports about the networks above, ordered by id. They are not in the log. */

@@ -130,6 +130,7 @@ export function projectionOf(...networks: readonly ProjectedNetwork[]): Projecti
     node: { id: idOf(1), index: 1, vtepAddress: "192.0.2.1", bootKey: null },
     networks,
     ingress: [],
+    ingressHosts: [],
     retained: [],
     installed: [],
     addressPool: "10.64.0.0/11",

@@ -1,5 +1,10 @@
 import { Cidr } from "../base/mod.ts";
-import type { DesiredGateway, ForwardedPort, GatewayWorkload } from "../gateway/mod.ts";
+import type {
+  DesiredGateway,
+  DesiredTunnel,
+  ForwardedPort,
+  GatewayWorkload,
+} from "../gateway/mod.ts";
 import type { IngressPort, ProjectedEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
 import type { DesiredEndpoint } from "./desired.ts";
 import { formatTarget } from "./operation.ts";
@@ -16,9 +21,10 @@ interface Joined {
  * an internal network, a published port is answered, but the workload begins no connections.
  */
 export function buildGateway(
-  { addressPool, plainVxlanPort, networks, ingress, node }: Projection,
+  projection: Projection,
   endpoints: readonly DesiredEndpoint[],
 ): DesiredGateway {
+  const { addressPool, plainVxlanPort, networks, ingress } = projection;
   const byId = new Map(networks.map((network) => [network.id, network]));
   const workloads = new Map<string, Joined[]>();
   for (const endpoint of endpoints) {
@@ -30,26 +36,48 @@ export function buildGateway(
     const key = formatTarget(endpoint.target);
     workloads.set(key, [...workloads.get(key) ?? [], { endpoint, projected, network }]);
   }
+  const own = [...workloads.values()].flatMap((joined) => buildWorkload(joined) ?? []);
+  const tunnel = buildTunnel(projection);
+  const peers = new Set(tunnel?.peers);
   return {
-    workloads: [...workloads.values()].flatMap((joined) => buildWorkload(joined) ?? []),
-    forwarded: ingress.flatMap((port) => buildForwarded(port, node.vtepAddress) ?? []),
+    workloads: own,
+    forwarded: ingress.flatMap((port) => buildForwarded(port, peers, own) ?? []),
+    tunnel,
     overlayPrefixes: [addressPool, ...subnetsOutside(addressPool, networks)],
     vxlanPorts: [...new Set([plainVxlanPort, ...networks.map(({ port }) => port)])],
   };
 }
 
-/**
- * Null: this host has endpoints behind the port, or had them when the projection was made. If such a host passed
- * connections on, two hosts could pass one to each other.
- */
+/** Null: there is no port of every host or no other host, or this host's underlay is IPv6. */
+function buildTunnel({ ingressHosts, plainVxlanPort, node }: Projection): DesiredTunnel | null {
+  const local = node.vtepAddress;
+  const all = ingressHosts.map(({ vtepAddress }) => vtepAddress);
+  if (all.length < 2 || !all.includes(local)) return null;
+  return {
+    local,
+    port: plainVxlanPort,
+    mtuBytes: Math.min(...ingressHosts.map(({ mtuBytes }) => mtuBytes)),
+    peers: all.filter((address) => address !== local),
+  };
+}
+
+/** Null: no peer has an endpoint behind the port. */
 function buildForwarded(
-  { protocol, hostPort, vtepAddresses }: IngressPort,
-  here: string,
+  ingress: IngressPort,
+  peers: ReadonlySet<string>,
+  own: readonly GatewayWorkload[],
 ): ForwardedPort | null {
-  // A host that was given an IPv6 address after its endpoints were made cannot be reached at the port.
-  const hosts = vtepAddresses.filter((address) => !address.includes(":"));
-  if (hosts.length === 0 || vtepAddresses.includes(here)) return null;
-  return { protocol, hostAddress: null, hostPort, hosts };
+  const { protocol, hostPort } = ingress;
+  const hosts = ingress.vtepAddresses.filter((address) => peers.has(address));
+  const standby = ingress.standby.filter((address) => peers.has(address));
+  if (hosts.length === 0 && standby.length === 0) return null;
+  const port = { protocol, hostAddress: null, hostPort };
+  const hasTarget = hosts.length > 0 ||
+    own.some(({ ports }) =>
+      ports.some((one) => one.protocol === protocol && one.hostPort === hostPort)
+    );
+  // A silent host is better than none: it still serves if only its agent is stopped.
+  return hasTarget ? { ...port, hosts, standby } : { ...port, hosts: standby, standby: [] };
 }
 
 /** Subnets that a person has chosen elsewhere. */

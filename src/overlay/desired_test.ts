@@ -49,6 +49,7 @@ const PROJECTION: Projection = {
   node: { id: HERE, index: 1, vtepAddress: "192.0.2.1", bootKey: null },
   networks: [network(3, "shop"), network(4, "bank")],
   ingress: [],
+  ingressHosts: [],
   retained: [],
   installed: [],
   goneUpTo: 0,
@@ -164,16 +165,33 @@ Deno.test("a workload has a way out if one of its networks is not internal, with
   assert.deepEqual(gateway.overlayPrefixes, ["10.64.0.0/11"]);
 });
 
-Deno.test("a host passes a port of every host on only if it has no endpoint behind it", () => {
+Deno.test("a port of every host leads to silent hosts only if it has no other target", () => {
   const port = { protocol: "tcp", hostPort: 8080 } as const;
-  const [elsewhere, here] = [["192.0.2.7", "192.0.2.8"], [
-    "192.0.2.7",
-    PROJECTION.node.vtepAddress,
-  ]];
-  const build = (vtepAddresses: readonly string[]) =>
-    buildDesired({ ...PROJECTION, ingress: [{ ...port, vtepAddresses }] }, []).gateway.forwarded;
-  assert.deepEqual(build(elsewhere), [{ ...port, hostAddress: null, hosts: elsewhere }]);
-  assert.deepEqual(build(here), []);
+  const [here, one, two] = [PROJECTION.node.vtepAddress, "192.0.2.7", "192.0.2.8"];
+  const ingressHosts = [here, one, two].map((vtepAddress, place) => ({
+    nodeId: `node${place}`,
+    vtepAddress,
+    mtuBytes: 1450 - place,
+  }));
+  const build = (vtepAddresses: readonly string[], standby: readonly string[]) =>
+    buildDesired(
+      { ...PROJECTION, ingressHosts, ingress: [{ ...port, vtepAddresses, standby }] },
+      [],
+    ).gateway;
+  const forwarded = { ...port, hostAddress: null };
+  assert.deepEqual(build([one], [two]).forwarded, [{ ...forwarded, hosts: [one], standby: [two] }]);
+  assert.deepEqual(build([], [one, two]).forwarded, [{
+    ...forwarded,
+    hosts: [one, two],
+    standby: [],
+  }]);
+  assert.deepEqual(build([here], []).forwarded, []);
+  assert.deepEqual(build([one], []).tunnel, {
+    local: here,
+    port: 19_999,
+    mtuBytes: 1448,
+    peers: [one, two],
+  });
 });
 
 Deno.test("an internal network needs the gateway only for published ports", () => {

@@ -206,5 +206,5 @@ const NOTHING_DESIRED: Desired = {
   networks: [],
   endpoints: [],
   retained: [],
-  gateway: { workloads: [], forwarded: [], overlayPrefixes: [], vxlanPorts: [] },
+  gateway: { workloads: [], forwarded: [], tunnel: null, overlayPrefixes: [], vxlanPorts: [] },
 };

@@ -22,11 +22,13 @@
  * ```
  *
  * One set has all networks. With a rule for each network, packets of the tenth would take 12 % longer.
+ * The tunnel between the gateways counts as one more network.
  *
  * It trusts a packet's source address. Encrypted networks do not need it: an SA proves which host has sent a
  * packet.
  */
 import { IpAddress } from "../base/mod.ts";
+import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import {
   type NftChain,
@@ -47,10 +49,15 @@ const SOURCES = {
 } as const;
 
 /** The properties of a network that the table depends on. */
-type FilteredNetwork = Pick<
-  DesiredNetwork,
-  "vni" | "port" | "vtepAddress" | "encryption" | "remotes"
->;
+interface FilteredNetwork
+  extends Pick<DesiredNetwork, "vni" | "port" | "vtepAddress" | "encryption"> {
+  readonly remotes: readonly { readonly vtepAddress: string }[];
+}
+
+function asNetwork({ local, port, peers }: DesiredTunnel): FilteredNetwork {
+  const remotes = peers.map((vtepAddress) => ({ vtepAddress }));
+  return { vni: TUNNEL_VNI, port, vtepAddress: local, encryption: null, remotes };
+}
 
 /** The table for these networks; null when none of them is plain. Pure. */
 export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | null {
@@ -105,5 +112,6 @@ export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | nul
 export const VXLAN_FILTER: HostFilter = {
   table: TABLE,
   title: "the filter of plain networks' packets",
-  build: ({ networks }) => vxlanTable(networks),
+  build: ({ networks, gateway: { tunnel } }) =>
+    vxlanTable(tunnel === null ? networks : [...networks, asNetwork(tunnel)]),
 };

@@ -31,6 +31,7 @@ export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./enca
 export { decodeEntry, encodeEntry } from "./entry.ts";
 export { type CommandValues, valueOf } from "./outcome.ts";
 export { type PiecedProjection, project, readProjection } from "./project.ts";
+export { ingressEndpoints } from "./project_ingress.ts";
 export { cutInstalled, type InstalledSource, NOTHING_INSTALLED } from "./project_keys.ts";
 export * from "./protocol.ts";
 export { DEFAULT_SETTINGS } from "./settings.ts";

@@ -4,7 +4,7 @@ import { isAllowed, rejectInUse } from "./allowed.ts";
 import type { Decide } from "./decision.ts";
 import { remove } from "./holders.ts";
 import { withSharedNetworks } from "./keys.ts";
-import { nodesWithPortsOf } from "./published_ports.ts";
+import { nodesWithIngress } from "./published_ports.ts";
 import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 
@@ -39,7 +39,10 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
       addMember(revision);
       return {
         value: { id: node.id, certificate: node.certificate.certificate },
-        touched: { nodes: [node.id], ...(node.role === "manager" ? { managers: true } : {}) },
+        touched: {
+          nodes: new Set([node.id, ...nodesWithIngress(tables)]),
+          ...(node.role === "manager" ? { managers: true } : {}),
+        },
       };
     },
   };
@@ -182,7 +185,7 @@ export function dropMember(
     for (const other of tables.networkIndex(networkId).nodes.keys()) others.add(other);
   }
   const endpoints = index.endpoints.ordered();
-  for (const other of nodesWithPortsOf(tables, endpoints)) others.add(other);
+  for (const other of nodesWithIngress(tables)) others.add(other);
   others.delete(node.id);
   for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
   for (const networkId of [...tables.keys.heldBy(node.id)]) {
@@ -306,9 +309,8 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
   // Nodes that have left a network also have its peers' addresses.
   if (moved) {
     for (const other of withSharedNetworks(tables, node.id)) nodes.add(other);
-    const endpoints = tables.nodeIndex(node.id).endpoints.ordered();
-    for (const other of nodesWithPortsOf(tables, endpoints)) nodes.add(other);
   }
+  for (const other of nodesWithIngress(tables)) nodes.add(other);
   for (const networkId of tables.nodeIndex(node.id).networks.keys()) {
     for (const other of tables.networkIndex(networkId).nodes.keys()) nodes.add(other);
   }

@@ -8,6 +8,7 @@ import {
   present,
 } from "../base/mod.ts";
 import type {
+  IngressHost,
   IngressPort,
   ProjectedEndpoint,
   ProjectedNetwork,
@@ -24,6 +25,7 @@ import {
   projectRetained,
   usableBootKey,
 } from "./project_keys.ts";
+import { projectIngress } from "./project_ingress.ts";
 import type { Tables } from "./tables.ts";
 
 /** An endpoint as it is sent: equal for all members of its network. */
@@ -36,10 +38,12 @@ interface PublishedPorts {
 }
 
 /** A projection as it is sent. */
-interface SentProjection extends Omit<Projection, "digest" | "networks" | "ingress"> {
+interface SentProjection
+  extends Omit<Projection, "digest" | "networks" | "ingress" | "ingressHosts"> {
   readonly networks: readonly SentNetwork[];
   // The following are absent if a leader of an earlier version has sent it.
-  readonly ingress?: readonly IngressPort[];
+  readonly ingress?: readonly (Omit<IngressPort, "standby"> & Partial<IngressPort>)[];
+  readonly ingressHosts?: readonly IngressHost[];
   readonly published?: readonly PublishedPorts[];
 }
 
@@ -52,17 +56,22 @@ interface SentNetwork extends Omit<ProjectedNetwork, "endpoints" | "internal"> {
 /** What a node should have, ready to be sent: a list with its {@linkcode Projection} alone, without digest. */
 export type PiecedProjection = Piece & Pick<Projection, "goneUpTo">;
 
+const NO_ENDPOINTS: ReadonlySet<Id> = new Set();
+
 /**
  * What a node should have, or null when it is not a member. It has the complete networks on which the node
  * has an endpoint. Of other networks it has only what identifies the SAs that the node still has.
  *
  * All members of a network see the same of it, and most of that does not change. So it is cut into pieces,
  * and each piece is made once for all members: with 1,000 members, a new endpoint changes 1,000 projections.
+ *
+ * @param serving the endpoints behind ports of every host that are known to serve; pass the same object until they change
  */
 export function project(
   state: ClusterState,
   nodeId: Id,
   source: InstalledSource,
+  serving: ReadonlySet<Id> = NO_ENDPOINTS,
 ): PiecedProjection | null {
   const { tables } = internalsOf(state);
   const node = tables.nodes.get(nodeId);
@@ -72,7 +81,7 @@ export function project(
   const networks = ids.map((networkId) => projectNetwork(tables, networkId));
   const retained = projectRetained(tables, nodeId).map((network) => makePiece([network]));
   const installed = ids.flatMap((networkId) => source.installed(networkId) ?? []);
-  const ingress = projectIngress(tables);
+  const ingress = projectIngress(tables, serving);
   const goneUpTo = tables.keys.goneUpTo(nodeId);
   const content = {
     v: 2,
@@ -91,12 +100,14 @@ export function project(
     published: tables.nodeIndex(nodeId).endpoints.ordered()
       .filter(({ ports }) => ports.length > 0)
       .map(({ id, ports }): PublishedPorts => ({ endpointId: id, ports })),
-    ingress: namePieces([ingress]),
+    ingress: namePieces([ingress.ports]),
+    ingressHosts: namePieces(ingress.hosts),
     retained: namePieces(retained),
     installed: namePieces(installed),
     goneUpTo,
   };
-  return { ...makePiece([content], [...networks, ingress, ...retained, ...installed]), goneUpTo };
+  const pieces = [...networks, ingress.ports, ...ingress.hosts, ...retained, ...installed];
+  return { ...makePiece([content], pieces), goneUpTo };
 }
 
 /**
@@ -114,11 +125,12 @@ export function readProjection(
 ): Projection | null {
   const [content] = reader.read(news, digest) ?? [];
   if (!isContent(content)) return null;
-  const { networks, published = [], ...rest } = content;
+  const { networks, published = [], ingress = [], ...rest } = content;
   const portsOf = new Map(published.map(({ endpointId, ports }) => [endpointId, ports]));
   return {
-    ingress: [],
+    ingressHosts: [],
     ...rest,
+    ingress: ingress.map((port) => ({ standby: [], ...port })),
     networks: networks.map((network) => ({
       internal: true,
       ...network,
@@ -134,21 +146,6 @@ export function readProjection(
 
 function isContent(value: unknown): value is SentProjection {
   return value !== null && typeof value === "object" && "v" in value && value.v === 2;
-}
-
-/** A list of the ports that every host has. */
-function projectIngress(tables: Tables): Piece {
-  const { ports } = tables;
-  ports.projected ??= makePiece(
-    ports.ingress().map(([{ protocol, hostPort }, endpoints]): IngressPort => ({
-      protocol,
-      hostPort,
-      vtepAddresses: endpoints.map(({ nodeId }) =>
-        present(tables.nodes.get(nodeId), "The node of an endpoint").facts.vtepAddress
-      ),
-    })),
-  );
-  return ports.projected;
 }
 
 function projectNetwork(tables: Tables, networkId: Id): Piece {

@@ -56,12 +56,32 @@ Deno.test("every member learns the ports of every host, and on which hosts their
   const { networks, ingress } = projected(c, "host3");
   assert.deepEqual(networks, []);
   const [web, dns] = ingress;
-  assert.deepEqual([...web?.vtepAddresses ?? []].sort(), ["192.0.2.1", "192.0.2.2"]);
-  assert.deepEqual(dns, { protocol: "udp", hostPort: 53, vtepAddresses: ["192.0.2.1"] });
+  assert.deepEqual([...web?.standby ?? []].sort(), ["192.0.2.1", "192.0.2.2"]);
+  assert.deepEqual(dns, {
+    protocol: "udp",
+    hostPort: 53,
+    vtepAddresses: [],
+    standby: ["192.0.2.1"],
+  });
   assert.match(c.say("describe host1 vtep=192.0.2.9"), /changed .*<host3>/);
-  assert.deepEqual(projected(c, "host3").ingress[1]?.vtepAddresses, ["192.0.2.9"]);
+  assert.deepEqual(projected(c, "host3").ingress[1]?.standby, ["192.0.2.9"]);
   assert.match(c.say("remove host2"), /changed .*<host3>/);
-  assert.deepEqual(projected(c, "host3").ingress[0]?.vtepAddresses, ["192.0.2.9"]);
+  assert.deepEqual(projected(c, "host3").ingress[0]?.standby, ["192.0.2.9"]);
+});
+
+Deno.test("members learn all other members only while there is a port of every host", () => {
+  const c = after("network shop");
+  const hosts = () =>
+    projected(c, "host3").ingressHosts.map(({ vtepAddress }) => vtepAddress).sort();
+  assert.deepEqual(hosts(), []);
+  assert.doesNotMatch(c.say("join host4"), /<host3>/);
+  c.say("endpoint shop/web@host1 ports=8080:80/ingress");
+  for (const line of ["join host5", "describe host2 vtep=192.0.2.9", "remove host4"]) {
+    const before = hosts();
+    assert.match(c.say(line), /changed .*<host3>/, line);
+    assert.notDeepEqual(hosts(), before, line);
+  }
+  assert.deepEqual(hosts(), ["192.0.2.1", "192.0.2.3", "192.0.2.5", "192.0.2.9"]);
 });
 
 Deno.test("a leader of an earlier version opens no network", () => {

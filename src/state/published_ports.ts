@@ -39,6 +39,11 @@ export function nodesWithPortsOf(
   return hasIngress ? tables.nodes.keys() : [];
 }
 
+/** The nodes whose projection lists all members: every node while there is a port of every host, else none. */
+export function nodesWithIngress(tables: Tables): Iterable<Id> {
+  return tables.ports.ingress().length > 0 ? tables.nodes.keys() : [];
+}
+
 function requireGateway({ id, facts }: Node, field: string): void {
   if (facts.gateway === "ok") return;
   reject(

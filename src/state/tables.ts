@@ -134,6 +134,7 @@ export class Tables {
     this.#freeHostPrefixes(node);
     this.nodes.delete(node.id);
     this.#nodeIndex.delete(node.id);
+    this.ports.projected = null;
   }
 
   /** Adds a network or replaces it: name, VNI, slot and subnet never change. */

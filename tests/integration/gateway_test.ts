@@ -1,7 +1,7 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import type { PublishedPort } from "../../src/model/mod.ts";
-import { greeter } from "../lab/greeter.ts";
+import { Scene } from "./gateway_scene.ts";
 import { attempt, type Lab, type LabNetwork, overlayTest, run, until } from "./overlay_lab.ts";
 
 /** Host 2 has no agent here: it is the outside. */
@@ -29,7 +29,7 @@ function gatewayTest(
   test: (lab: Lab, scene: Scene) => Promise<void>,
 ): void {
   overlayTest(name, 2, async (lab) => {
-    const scene = new Scene(lab);
+    const scene = new Scene();
     try {
       await scene.serve(lab.host(2), "outside");
       for (const { workload = "" } of networks.flatMap(({ endpoints }) => endpoints)) {
@@ -42,58 +42,6 @@ function gatewayTest(
       await scene.close();
     }
   });
-}
-
-/** Servers and clients in the lab's namespaces. */
-class Scene {
-  readonly #lab: Lab;
-  readonly #processes: Deno.ChildProcess[] = [];
-
-  constructor(lab: Lab) {
-    this.#lab = lab;
-  }
-
-  /** Starts a server on port 80. */
-  async serve(namespace: string, name: string): Promise<void> {
-    const reader = this.start(namespace, "serve", name, 80).stdout.getReader();
-    await reader.read();
-    await reader.cancel();
-  }
-
-  start(namespace: string, ...args: readonly (string | number)[]): Deno.ChildProcess {
-    const process = new Deno.Command("ip", {
-      args: ["netns", "exec", namespace, ...greeter(...args)],
-      stdin: "null",
-      stdout: "piped",
-    }).spawn();
-    this.#processes.push(process);
-    return process;
-  }
-
-  /** What a server tells a client in this namespace; null: there is no answer. */
-  async ask(
-    namespace: string,
-    address: string,
-    port = 80,
-    protocol: PublishedPort["protocol"] = "tcp",
-  ): Promise<string | null> {
-    const command = greeter("ask", protocol, address, port).join(" ");
-    const { success, output } = await attempt(`ip netns exec ${namespace} ${command}`);
-    return success ? output.trim() : null;
-  }
-
-  async close(): Promise<void> {
-    for (const process of this.#processes) {
-      try {
-        process.kill("SIGKILL");
-      } catch {
-        // It has ended.
-      }
-      await process.status;
-      if (!process.stdout.locked) await process.stdout.cancel();
-    }
-    void this.#lab;
-  }
 }
 
 gatewayTest(
@@ -200,33 +148,6 @@ gatewayTest(
   },
 );
 
-gatewayTest(
-  "a port of every host leads to a host that has the workload, with this host's address",
-  [],
-  async (lab, scene) => {
-    const reconciler = lab.reconciler(1);
-    const desired = lab.desired(1, []);
-    const forwarded = (["tcp", "udp"] as const)
-      .map((protocol) => ({ protocol, hostAddress: null, hostPort: 80, hosts: [OUTSIDE] }));
-    reconciler.setDesired({ ...desired, gateway: { ...desired.gateway, forwarded } });
-    assert.deepEqual((await reconciler.settled()).problems, []);
-    for (const protocol of ["tcp", "udp"] as const) {
-      const clients = [[lab.host(2), HOST], [lab.host(1), HOST], [
-        lab.host(1),
-        "127.0.0.1",
-      ]] as const;
-      for (const [client, address] of clients) {
-        assert.equal(await scene.ask(client, address, 80, protocol), `outside sees ${HOST}`);
-      }
-    }
-    assert.deepEqual(await reconciler.plan(), []);
-    reconciler.setDesired(desired);
-    await reconciler.settled();
-    assert.equal(await scene.ask(lab.host(2), HOST), null);
-    assert.ok(!lab.has(`${lab.prefix}-1-agent_gateway`));
-  },
-);
-
 gatewayTest("the gateway is gone when no workload needs it", [SHOP], async (lab) => {
   const host = lab.host(1);
   const forwarding = () => lab.in(host, "sysctl -n net.ipv4.conf.under0.forwarding");
@@ -266,10 +187,13 @@ gatewayTest(
   [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(8080)] }] }],
   async (lab, scene) => {
     for (const namespace of [lab.host(1), `${lab.prefix}-1-agent_gateway`]) {
-      const before = await lab.in(namespace, "nft list ruleset");
+      // The tables come back in any order.
+      const tables = async () =>
+        (await lab.in(namespace, "nft list ruleset")).split(/^(?=table )/m).sort().join("");
+      const before = await tables();
       await lab.in(namespace, "nft flush ruleset");
       const flushedMs = performance.now();
-      await until("the rules", async () => await lab.in(namespace, "nft list ruleset") === before);
+      await until("the rules", async () => await tables() === before);
       assert.ok(performance.now() - flushedMs < 1_000);
     }
     assert.ok(await scene.ask(lab.host(2), HOST, 8080));

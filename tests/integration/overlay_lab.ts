@@ -191,8 +191,8 @@ export class Lab {
     return new TestHost(`/run/netns/${this.host(host)}`, `${this.prefix}-${host}-`, this.watcher);
   }
 
-  /** The desired state of one host with these networks. */
-  desired(host: number, networks: readonly LabNetwork[]): Desired {
+  /** The desired state of one host with these networks. `more` replaces parts of its projection. */
+  desired(host: number, networks: readonly LabNetwork[], more: Partial<Projection> = {}): Desired {
     const attachments: LocalEndpoint[] = [];
     const projected = networks.map((network, place) => {
       const networkId = id(`network ${network.name}`);
@@ -270,10 +270,12 @@ export class Lab {
       },
       networks: here,
       ingress: [],
+      ingressHosts: [],
       retained,
       installed,
       goneUpTo: 0,
       digest: "",
+      ...more,
     };
     return buildDesired(projection, attachments);
   }

@@ -7,12 +7,19 @@
  * greeter.ts load ADDRESS PORT    asks over TCP again and again, and prints "ready" after the first answer; on SIGTERM
  *                                 prints: ASKED asked, FAILED failed
  * greeter.ts flow ADDRESS PORT    asks over UDP from one port, and prints each answer, or - for none
+ * greeter.ts survey tcp ADDRESS PORT   asks many times, and prints each different answer once
+ * greeter.ts each PORT ADDRESS…   asks each address over UDP from one port, and prints the addresses that answer
+ * greeter.ts echo PORT            over TCP and UDP, sends back what it receives
+ * greeter.ts bounce ADDRESS PORT  sends a datagram of several fragments to `echo`, and prints the size of the answer
+ * greeter.ts hold ADDRESS PORT    exchanges a megabyte with `echo` over TCP and prints "ready"; on SIGTERM does that again
+ *                                 on the same connection, and prints "done"
  * ```
  *
  * @module
  */
 import { createSocket } from "node:dgram";
-import { connect } from "node:net";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
 
 /** The command line that runs this program. */
 export function greeter(...args: readonly (string | number)[]): readonly string[] {
@@ -85,14 +92,69 @@ async function flow(hostname: string, port: number): Promise<void> {
   }
 }
 
+/** Number of connections after which each of two servers has surely had one: else a chance of 2⁻³¹. */
+const ENOUGH = 32;
+
+async function survey(ask: () => Promise<string>): Promise<string> {
+  const answers = await Promise.all(Array.from({ length: ENOUGH }, () => ask().catch(() => "-")));
+  return [...new Set(answers)].sort().join("\n");
+}
+
+async function each(port: number, hostnames: readonly string[]): Promise<string> {
+  const socket = createSocket("udp4");
+  const senders: string[] = [];
+  socket.on("message", (_, { address }) => senders.push(address));
+  for (const hostname of hostnames) await askUdp(hostname, port, socket);
+  return senders.join(" ");
+}
+
+function echo(port: number): void {
+  const datagrams = createSocket("udp4");
+  datagrams.on("message", (data, { address, port }) => datagrams.send(data, port, address));
+  datagrams.bind(port, "0.0.0.0");
+  createServer((socket) => socket.on("error", () => {}).pipe(socket))
+    .listen(port, "0.0.0.0", () => console.log("ready"));
+}
+
+async function bounce(hostname: string, port: number): Promise<string> {
+  const socket = createSocket("udp4");
+  socket.send(new Uint8Array(4_000), port, hostname);
+  const [answer] = await once(socket, "message", { signal: AbortSignal.timeout(PATIENCE_MS) });
+  return `${answer.length}`;
+}
+
+async function hold(host: string, port: number): Promise<string> {
+  const socket = connect({ host, port });
+  const chunks = socket[Symbol.asyncIterator]();
+  const exchange = async () => {
+    const timer = setTimeout(() => socket.destroy(new Error("no answer")), 5 * PATIENCE_MS);
+    const data = new Uint8Array(1_000_000);
+    socket.write(data);
+    for (let bytes = 0; bytes < data.length;) bytes += (await chunks.next()).value.length;
+    clearTimeout(timer);
+  };
+  const told = new Promise<void>((resolve) => Deno.addSignalListener("SIGTERM", resolve));
+  await exchange();
+  console.log("ready");
+  await told;
+  await exchange();
+  return "done";
+}
+
 if (import.meta.main) {
   const [mode, ...rest] = Deno.args;
   const [first = "", second = "", third = ""] = rest;
   if (mode === "serve") await serve(first, Number(second));
   else if (mode === "load") await load(first, Number(second));
   else if (mode === "flow") await flow(first, Number(second));
+  else if (mode === "echo") echo(Number(first));
   else {
-    console.log(await (first === "tcp" ? askTcp : askUdp)(second, Number(third)));
+    const ask = () => (first === "tcp" ? askTcp : askUdp)(second, Number(third));
+    if (mode === "survey") console.log(await survey(ask));
+    else if (mode === "each") console.log(await each(Number(first), rest.slice(1)));
+    else if (mode === "bounce") console.log(await bounce(first, Number(second)));
+    else if (mode === "hold") console.log(await hold(first, Number(second)));
+    else console.log(await ask());
     Deno.exit();
   }
 }

@@ -215,7 +215,11 @@ export const projection: z.ZodType<ProjectionView> = named(
       protocol,
       hostPort: port,
       vtepAddresses: z.array(addressText),
+      standby: z.array(addressText),
     })),
+    ingressHosts: z.array(
+      z.strictObject({ nodeId: id, vtepAddress: addressText, mtuBytes: wholeNumber }),
+    ),
     retained: z.array(z.strictObject({
       id,
       slot: wholeNumber,

@@ -67,7 +67,8 @@ export class NodeStream {
   refresh(): void {
     if (this.#closed || !this.#acknowledged || this.#isBehind()) return;
     const state = this.#options.state();
-    const projection = project(state, this.#nodeId, this.#options.installed());
+    const { installed, serving } = this.#options;
+    const projection = project(state, this.#nodeId, installed(), serving());
     if (projection === null) return this.close();
     const managers = managerAddresses(state);
     const managersText = JSON.stringify(managers);

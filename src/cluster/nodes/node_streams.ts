@@ -18,6 +18,8 @@ export interface NodeStreamsOptions {
   readonly stateTimeMs: () => number;
   /** What nodes have reported about their SAs. */
   readonly installed: () => InstalledSource;
+  /** The endpoints that get new connections to ports of every host. */
+  readonly serving: () => ReadonlySet<Id>;
   /** Called with each projection that is sent. */
   readonly onSent: (nodeId: Id, projection: PiecedProjection) => void;
 }

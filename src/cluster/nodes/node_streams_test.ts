@@ -307,6 +307,7 @@ Deno.test(
       state: () => cluster.plane.state,
       stateTimeMs: () => clock.nowMs(),
       installed: () => NOTHING_INSTALLED,
+      serving: () => new Set(),
       onSent: (nodeId, projection) => {
         const place = members.findIndex(({ id }) => id === nodeId);
         sent.push(`${place}: ${addresses(wholeOf(projection))}`);

@@ -1,5 +1,5 @@
 import type { Clock, Id } from "../../base/mod.ts";
-import type { Liveness, NodeReport } from "../../model/mod.ts";
+import type { Endpoint, Liveness, NodeReport } from "../../model/mod.ts";
 
 /** How long a node may be silent and still count as alive: it reports every three seconds. */
 const SILENCE_MS = 10_000;
@@ -22,10 +22,12 @@ const NEVER_SEEN: Liveness = {
 /** The newest report of every node. It belongs to one leadership and is lost with it. */
 export class Presence {
   readonly #clock: Clock;
+  readonly #beganAtMonotonicMs: number;
   readonly #sightings = new Map<Id, Sighting>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#beganAtMonotonicMs = clock.monotonicMs();
   }
 
   /** @returns `changed` when a route, a policy or the agent has changed on the host since its last report */
@@ -58,6 +60,20 @@ export class Presence {
       unguarded: sighting.report.unguarded,
       attached: new Set(sighting.report.attached),
     };
+  }
+
+  /**
+   * Whether an endpoint has a workload on a host that reports. A closed stream does not count: an agent may just restart.
+   *
+   * @returns null when this leader or the host's agent has only just begun, and does not know yet
+   */
+  serves({ id, nodeId }: Pick<Endpoint, "id" | "nodeId">): boolean | null {
+    const sighting = this.#sightings.get(nodeId);
+    const silentSinceMs = sighting?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
+    if (this.#clock.monotonicMs() - silentSinceMs >= SILENCE_MS) return false;
+    if (sighting === undefined) return null;
+    if (sighting.report.attached.includes(id)) return true;
+    return sighting.report.applied === null ? null : false;
   }
 
   forget(nodeId: Id): void {

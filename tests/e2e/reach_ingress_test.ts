@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { AttachmentRequest } from "../../src/model/mod.ts";
 import { greeter } from "../lab/greeter.ts";
 import { Cluster, type ClusterHost, withHosts, type Workload } from "./cluster.ts";
-import { ask, serve } from "./greetings.ts";
+import { ask, serve, startLoad } from "./greetings.ts";
 import { waitFor } from "./wait.ts";
 
 const SHARED: Pick<AttachmentRequest, "aliases" | "publish"> = {
@@ -13,9 +13,6 @@ const SHARED: Pick<AttachmentRequest, "aliases" | "publish"> = {
     { mode: "ingress", hostPort: 5300, port: 80, protocol: "udp" },
   ],
 };
-
-/** Number of connections after which each of two workloads has surely had one: else a chance of 2⁻³¹. */
-const ENOUGH = 32;
 
 /** A member without workloads, two members with one each, and a host outside of the cluster. */
 interface Scene {
@@ -41,8 +38,9 @@ Deno.test(
       for (const one of [web1, web2]) await serve(one);
       const scene: Scene = { entry, near, far, outside, web1, web2 };
       const steps: readonly [string, (scene: Scene) => Promise<void>][] = [
-        ["a host without such a workload leads to those of all other hosts", leadsOn],
-        ["a host with such a workload leads to it, with the client's address", leadsToOwn],
+        ["each host leads to all workloads, with the client's address", leadsToAll],
+        ["connections go on while an agent is killed and restarted", survivesKill],
+        ["a host that is down gets no new connections until it is back", avoidsDown],
         ["the port is taken on every host", isTaken],
         ["a host on which a program has the port says so, and leaves it to the program", yields],
         ["a client goes on to a different workload when its own one goes", movesOn],
@@ -52,27 +50,53 @@ Deno.test(
     }),
 );
 
-async function leadsOn({ entry, outside }: Scene): Promise<void> {
-  await waitFor("an answer", async () => await ask(outside, entry.address, 8080) !== null);
-  for (const [port, protocol] of [[8080, "tcp"], [5300, "udp"]] as const) {
-    const answers = new Set<string | null>();
-    for (let asked = 0; asked < ENOUGH && answers.size < 2; asked++) {
-      answers.add(await ask(outside, entry.address, port, protocol));
-    }
-    const expected = ["web1", "web2"].map((name) => `${name} sees ${entry.address}`);
-    assert.deepEqual([...answers].sort(), expected);
-  }
-  assert.match(await ask(entry, "127.0.0.1", 8080) ?? "", /^web/);
-  assert.match(await ask(entry, entry.address, 8080) ?? "", /^web/);
-  assert.deepEqual(await entry.plan(), []);
+/** The different answers to many connections from the outside; `-` for none. */
+async function survey(
+  { outside }: Scene,
+  { address }: ClusterHost,
+  protocol = "tcp",
+): Promise<string> {
+  const port = protocol === "tcp" ? 8080 : 5300;
+  return (await outside.lab.exec(...greeter("survey", protocol, address, port))).trim();
 }
 
-async function leadsToOwn({ near, far, outside }: Scene): Promise<void> {
-  for (const [host, name] of [[near, "web1"], [far, "web2"]] as const) {
-    assert.equal(await ask(outside, host.address, 8080), `${name} sees ${outside.address}`);
-    assert.equal(await ask(outside, host.address, 5300, "udp"), `${name} sees ${outside.address}`);
+function answersOf({ outside }: Scene, ...names: readonly string[]): string {
+  return names.map((name) => `${name} sees ${outside.address}`).join("\n");
+}
+
+async function leadsToAll(scene: Scene): Promise<void> {
+  const { entry, near, far } = scene;
+  const both = answersOf(scene, "web1", "web2");
+  for (const host of [near, far, entry]) {
+    await waitFor("both workloads", async () => await survey(scene, host) === both);
+    assert.equal(await survey(scene, host, "udp"), both);
     assert.deepEqual(await host.plan(), []);
   }
+  assert.match(await ask(entry, "127.0.0.1", 8080) ?? "", /^web/);
+}
+
+async function survivesKill(scene: Scene): Promise<void> {
+  const { near, outside } = scene;
+  const endLoad = await startLoad(outside, near);
+  const rules = () => near.sh("ip netns exec agent_gateway nft --handle list ruleset");
+  const before = await rules();
+  await near.killAgent();
+  assert.equal(await survey(scene, near), answersOf(scene, "web1", "web2"));
+  await near.restartAgent();
+  assert.match(await endLoad(), /^[1-9]\d* asked, 0 failed/);
+  assert.equal(await rules(), before);
+}
+
+async function avoidsDown(scene: Scene): Promise<void> {
+  const { entry, far } = scene;
+  const leadsTo = async (...names: string[]) =>
+    await survey(scene, entry) === answersOf(scene, ...names);
+  await far.killAgent();
+  await far.sh("ip link set eth0 down");
+  await waitFor("all connections to reach web1", () => leadsTo("web1"));
+  await far.sh("ip link set eth0 up");
+  await far.restartAgent();
+  await waitFor("web2 to have its share again", () => leadsTo("web1", "web2"));
 }
 
 async function isTaken({ entry }: Scene): Promise<void> {
@@ -96,7 +120,8 @@ async function yields({ entry, near, outside }: Scene): Promise<void> {
   await waitFor("the alarm to go", async () => !/port 80 is taken/.test(await status()));
 }
 
-async function movesOn({ entry, outside, web1, web2 }: Scene): Promise<void> {
+async function movesOn(scene: Scene): Promise<void> {
+  const { entry, outside, web1, web2 } = scene;
   const client = outside.start(greeter("flow", entry.address, 5300));
   const lines = client.stdout.pipeThrough(new TextDecoderStream()).getReader();
   const [, first] = /^(web[12])/.exec((await lines.read()).value ?? "") ?? [];
@@ -108,9 +133,7 @@ async function movesOn({ entry, outside, web1, web2 }: Scene): Promise<void> {
     text = value;
   }
   await Promise.all([client.kill("SIGTERM"), lines.cancel(), client.stderr.cancel()]);
-  for (let asked = 0; asked < 8; asked++) {
-    assert.equal(await ask(outside, entry.address, 8080), `${left.name} sees ${entry.address}`);
-  }
+  assert.equal(await survey(scene, entry), answersOf(scene, left.name));
 }
 
 async function ends({ entry, near, far, outside }: Scene): Promise<void> {

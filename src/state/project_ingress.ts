@@ -1,0 +1,37 @@
+import { cutList, type Id, makePiece, present } from "../base/mod.ts";
+import type { Endpoint, IngressHost, IngressPort } from "../model/mod.ts";
+import { type ClusterState, internalsOf } from "./cluster_state.ts";
+import { overlayMtuBytes } from "./encapsulation.ts";
+import type { ProjectedIngress } from "./port_index.ts";
+import type { Tables } from "./tables.ts";
+
+/** The endpoints behind ports of every host. */
+export function ingressEndpoints(state: ClusterState): readonly Endpoint[] {
+  return [...new Set(internalsOf(state).tables.ports.ingress().flatMap(([, sharing]) => sharing))];
+}
+
+/** What all nodes learn about the ports of every host. It is made once for all of them. */
+export function projectIngress(tables: Tables, serving: ReadonlySet<Id>): ProjectedIngress {
+  const known = tables.ports.projected;
+  if (known?.serving === serving) return known;
+  const hostOf = ({ nodeId }: Endpoint) =>
+    present(tables.nodes.get(nodeId), "The node of an endpoint").facts.vtepAddress;
+  const ports = tables.ports.ingress().map(([{ protocol, hostPort }, endpoints]): IngressPort => ({
+    protocol,
+    hostPort,
+    vtepAddresses: endpoints.filter(({ id }) => serving.has(id)).map(hostOf),
+    standby: endpoints.filter(({ id }) => !serving.has(id)).map(hostOf),
+  }));
+  const hosts = ports.length === 0 ? [] : cutList(listHosts(tables), ({ nodeId }) => nodeId);
+  return tables.ports.projected = { serving, ports: makePiece(ports), hosts };
+}
+
+function listHosts({ nodes }: Tables): readonly IngressHost[] {
+  return [...nodes.values()].filter(({ facts }) => !facts.vtepAddress.includes(":"))
+    .sort((left, right) => left.id < right.id ? -1 : 1)
+    .map(({ id, facts: { vtepAddress, underlayMtuBytes } }) => ({
+      nodeId: id,
+      vtepAddress,
+      mtuBytes: overlayMtuBytes(underlayMtuBytes, { vtepAddress, encrypted: false }),
+    }));
+}
