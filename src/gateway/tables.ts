@@ -15,6 +15,7 @@
  *   chain forward { type filter hook forward priority filter; policy drop
  *     oifname "uplink0" meta l4proto udp th dport @vxlan drop
  *     ct state established,related accept
+ *     ct state invalid drop
  *     iifname "uplink0" ct status dnat accept
  *     oifname "uplink0" ip saddr @with_way_out accept
  *     iifname != "uplink0" reject with icmp type admin-prohibited }
@@ -48,6 +49,7 @@
  *     oifname "agent0" ct state established,related accept
  *     oifname "agent0" ct status dnat accept
  *     oifname "agent0" drop
+ *     iifname "agent0" ip saddr != 169.254.71.2 drop
  *     iifname "agent0" accept
  *     iifname @opened drop }
  *   chain before_others { type filter hook forward priority -200
@@ -170,6 +172,8 @@ export function gatewayTable(
             "drop",
           ],
           [isAnswer, "accept"],
+          // The kernel does not translate such a packet: it would leave with the workload's address.
+          [{ field: packetField.ctState, hasAnyOf: conntrackState.invalid }, "drop"],
           [fromUplink, isPublished, "accept"],
           [toUplink, { fields: [ipSaddr], in: "with_way_out" }, "accept"],
           [{ field: iifname, isNot: UPLINK }, { reject: "admin-prohibited" }],
@@ -266,6 +270,8 @@ export function hostTable(ports: readonly HostPort[], opened: readonly string[])
           [toGateway, isAnswer, "accept"],
           [toGateway, isPublished, "accept"],
           [toGateway, "drop"],
+          // A gateway whose rules were flushed translates nothing.
+          [fromGateway, { field: ipSaddr, isNot: UPLINK_ADDRESS }, "drop"],
           [fromGateway, "accept"],
           [{ fields: [iifname], in: OPENED.name }, "drop"],
         ],

@@ -148,6 +148,28 @@ gatewayTest(
   },
 );
 
+for (const flushed of ["host", "gateway"]) {
+  gatewayTest(
+    `no overlay address leaves after a port is unpublished, even without the rules of the ${flushed}`,
+    [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(7000, { port: 7 })] }] }],
+    async (lab, scene) => {
+      const endServer = await scene.ready(lab.workload("web"), "echo", 7);
+      await scene.ready(lab.host(2), "hold", HOST, 7000);
+      await lab.apply([1], [SHOP]);
+      await lab.reconciler(1).close();
+      await lab.in(
+        flushed === "host" ? lab.host(1) : `${lab.prefix}-1-agent_gateway`,
+        "nft flush ruleset",
+      );
+      const packets = await lab.capture(1, "tcp", /> 192.0.2.2.80: Flags/, async () => {
+        await endServer();
+        assert.ok(await scene.ask(lab.host(1), OUTSIDE));
+      });
+      assert.doesNotMatch(packets, /10\.64\.0\.2/);
+    },
+  );
+}
+
 gatewayTest("the gateway is gone when no workload needs it", [SHOP], async (lab) => {
   const host = lab.host(1);
   const forwarding = () => lab.in(host, "sysctl -n net.ipv4.conf.under0.forwarding");
