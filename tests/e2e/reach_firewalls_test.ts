@@ -63,7 +63,7 @@ for (const firewall of [IPTABLES, UFW, FIREWALLD, DOCKER]) {
 }
 
 Deno.test(
-  "`agent status` names the rules that still drop packets, and says what to do",
+  "`agent status` and `agent network check` name the rules that still drop packets, and say what to do",
   { sanitizeOps: true, sanitizeResources: true },
   () =>
     withFirewall(IPTABLES, async ({ host, outside, web }) => {
@@ -80,6 +80,8 @@ Deno.test(
         status,
         /^.*firewall drops .*: let chain forward of table inet office accept .*$/m,
       );
+      await waitFor("the check to name them", async () =>
+        /table inet office/.test(await host.must("network", "check", "shop")), REPAIR_MS);
     }),
 );
 

@@ -37,7 +37,22 @@ export const check = command("check", {
 async function describe(agent: AgentClient, finished: NetworkCheckView): Promise<string> {
   const nodes = await agent.nodes();
   const { name } = await agent.network(finished.networkId);
-  return formatCheck(finished, namesOf([], nodes)) + formatUnguardedOn(name, nodes);
+  return formatCheck(finished, namesOf([], nodes)) + formatUnguardedOn(name, nodes) +
+    await describeErrors(agent, finished, nodes);
+}
+
+/** What the hosts of the network report themselves. No frame shows that a firewall closes the way out. */
+async function describeErrors(
+  agent: AgentClient,
+  { networkId }: NetworkCheckView,
+  nodes: readonly NodeView[],
+): Promise<string> {
+  const faulty = nodes.filter(({ lastError }) => lastError !== null);
+  if (faulty.length === 0) return "";
+  const members = new Set((await agent.endpoints(networkId)).map(({ nodeId }) => nodeId));
+  return faulty.filter(({ id }) => members.has(id)).map(({ hostname, lastError }) =>
+    `\n${hostname}: ${lastError}\n`
+  ).join("");
 }
 
 /** A line for each host that does not guard the network. */

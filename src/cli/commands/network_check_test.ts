@@ -18,9 +18,10 @@ const BEGIN = "POST /v1/networks/bank/check";
 const LOOK = `GET /v1/networks/${ID}/check`;
 const NODES = {
   "GET /v1/nodes?limit=1000": {
-    items: [{ id: HOST1, hostname: "host1", unguarded: [] }, {
+    items: [{ id: HOST1, hostname: "host1", lastError: null, unguarded: [] }, {
       id: HOST2,
       hostname: "host2",
+      lastError: null,
       unguarded: [
         { networkNames: ["shop"], reason: "of a plain network" },
         { networkNames: ["safe", "bank"], reason: "no nf_tables" },
