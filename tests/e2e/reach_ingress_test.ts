@@ -46,7 +46,8 @@ Deno.test(
         ["a client goes on to a different workload when its own one goes", movesOn],
         ["when the last host with such a workload goes, the others keep nothing of it", ends],
       ];
-      for (const [name, test] of steps) await t.step(name, () => test(scene));
+      // A failed step may leave a host down, and the next ones would wait for it.
+      for (const [name, test] of steps) if (!await t.step(name, () => test(scene))) break;
     }),
 );
 
