@@ -35,6 +35,8 @@ export async function addPrograms(host: Pick<ClusterHost, "sh">): Promise<void> 
     mount --rbind /run/machine-lib/agent /var/lib/agent
     mount -t tmpfs tmpfs /dev/shm
     mount -t tmpfs tmpfs /var/log
+    mkdir /run/cache /run/work/cache
+    mount -t overlay -o lowerdir=/var/cache,upperdir=/run/cache,workdir=/run/work/cache overlay /var/cache
     mount -t cgroup2 none /sys/fs/cgroup
     [ -n "$first_boot" ] || exit 0
     ln -s /run/machine-lib/* /var/lib/ 2>/dev/null || true
