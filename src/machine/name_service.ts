@@ -53,8 +53,7 @@ export function serveDns(watcher: Watcher, address: LocalAddress, answer: Answer
   }
   const sockets = new Set<Socket>();
   const listener = createServer((socket) => {
-    const { remoteAddress } = socket;
-    const others = [...sockets].filter((other) => other.remoteAddress === remoteAddress);
+    const others = [...sockets].filter((other) => workloadOf(other) === workloadOf(socket));
     if (others.length >= CONNECTIONS_OF_ONE) return void socket.destroy();
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
@@ -71,6 +70,11 @@ export function serveDns(watcher: Watcher, address: LocalAddress, answer: Answer
   };
 }
 
+/** All loopback addresses belong to the one container in which the server listens. */
+function workloadOf({ remoteAddress = "" }: Socket): string {
+  return remoteAddress.startsWith("127.") ? "loopback" : remoteAddress;
+}
+
 async function serveConnection(socket: Socket, answer: Answer): Promise<void> {
   const ip = socket.remoteAddress ?? "";
   const reader = new MessageReader();
@@ -84,6 +88,8 @@ async function serveConnection(socket: Socket, answer: Answer): Promise<void> {
         const reply = await answer(message, "tcp", ip);
         if (reply === null) return;
         await new Promise((resolve) => socket.write(withLength(reply), resolve));
+        // A write can end at once. Thousands of queued questions would then hold the thread for seconds.
+        await new Promise((resolve) => setTimeout(resolve, 0));
       }
     }
   } catch {
