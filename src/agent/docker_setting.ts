@@ -28,6 +28,8 @@ export class DockerSetting {
   readonly #options: DockerPluginOptions;
   readonly #closing = new AbortController();
   #plugin: DockerPlugin | null = null;
+  /** The status while Docker is enabled and the plugin could not start. */
+  #failure: DockerStatus | undefined;
   /** The removal that is under way. It uses the plugin's socket. */
   #removal: Promise<readonly string[]> = Promise.resolve([]);
 
@@ -41,14 +43,21 @@ export class DockerSetting {
       logger,
     };
     const saved = files.read(FILE);
-    if (saved !== null) {
+    if (saved === null) return;
+    try {
       this.#plugin = new DockerPlugin(this.#options, decodeUtf8(saved).match(/\S+/g) ?? []);
+    } catch (error) {
+      // The host's other workloads need their agent all the same.
+      const problem = `The plugin did not start (${
+        messageOf(error)
+      }): mend that, then run \`agent docker enable\``;
+      this.#failure = { networks: [], problems: [problem] };
     }
   }
 
   /** Undefined while Docker is not enabled. */
   status(): DockerStatus | undefined {
-    return this.#plugin?.status();
+    return this.#plugin?.status() ?? this.#failure;
   }
 
   /** Gives Docker these networks, or all. @throws {HostError} `not-found`, `unavailable` */
@@ -72,11 +81,12 @@ export class DockerSetting {
   /** Takes all networks out of Docker. @throws {HostError} `in-use` */
   async disable(): Promise<DockerStatus> {
     if (this.#plugin?.hasContainers) {
-      throw new HostError("in-use", "Containers are on the cluster's networks: stop them first");
+      throw new HostError("in-use", "Containers are on the cluster's networks: remove them first");
     }
-    if (this.#plugin !== null) {
-      this.#removal = this.#plugin.close().then(() => disableDocker(this.#files));
-    }
+    this.#removal = Promise.all([this.#removal, this.#plugin?.close()]).then(() =>
+      disableDocker(this.#files)
+    );
+    this.#failure = undefined;
     this.#plugin = null;
     return { networks: [], problems: await this.#removal };
   }

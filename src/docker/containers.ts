@@ -1,5 +1,5 @@
 import { type Clock, containerNames, type Id, messageOf } from "../base/mod.ts";
-import type { Attachment, AttachmentInterface } from "../model/mod.ts";
+import type { Attachment, AttachmentInterface, EndpointNames } from "../model/mod.ts";
 import { engine } from "./engine.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { leadsTo } from "./networks.ts";
@@ -18,6 +18,8 @@ interface Member {
 export interface ContainersReport {
   /** Whether a container is just starting, so that dockerd does not tell its names yet. */
   readonly isStarting: boolean;
+  /** Whether an attachment has ended, whose address a container may have waited for. */
+  readonly hasFreed: boolean;
   readonly problems: readonly string[];
 }
 
@@ -41,6 +43,7 @@ export class Containers {
     const named = new Map<Id, string>();
     const problems: string[] = [];
     let isStarting = false;
+    let hasFreed = false;
     await Promise.all(attachments.map(async (attachment) => {
       const { id, container, netns, createdAt, interfaces: [endpoint] } = attachment;
       // A restarted agent knows the interfaces only when it has heard from a leader.
@@ -49,7 +52,9 @@ export class Containers {
       const isNew = Math.abs(this.#clock.nowMs() - Date.parse(createdAt)) < JOIN_MS;
       try {
         if (member === undefined) {
-          if (netns !== null || !isNew) await this.#host.detach(id);
+          if (netns === null && isNew) return;
+          await this.#host.detach(id);
+          hasFreed = true;
         } else if (
           this.#named.get(id) === member.Name || await this.#name(attachment, endpoint, member)
         ) {
@@ -60,14 +65,14 @@ export class Containers {
         if (hasCode(error, "not-found") || hasCode(error, "unavailable")) return;
         if (!hasCode(error, "name-taken")) throw error;
         problems.push(
-          `Other hosts do not find the container ${member?.Name} by name. ${
+          `The container ${member?.Name} lacks one of its names. ${
             messageOf(error)
           }: rename one of the two`,
         );
       }
     }));
     this.#named = named;
-    return { isStarting, problems: problems.sort() };
+    return { isStarting, hasFreed, problems: problems.sort() };
   }
 
   /** False: dockerd does not tell the names yet. */
@@ -84,16 +89,35 @@ export class Containers {
       ...settings.Aliases ?? [],
       ...settings.DNSNames ?? [],
     ]);
-    const rename = async (name: string | null) => {
-      if (name === attachment.name && aliases.join() === attachment.aliases.join()) return;
-      await this.#host.rename(endpointId, { name, aliases });
-    };
-    await rename(name).catch(async (error) => {
-      // One compose file on two hosts gives two containers the same name. Their service is an alias, and works.
-      if (hasCode(error, "name-taken")) await rename(null);
-      throw error;
-    });
+    await this.#rename(attachment, endpointId, { name, aliases });
     return true;
+  }
+
+  /**
+   * Gives the endpoint those of the names that are free. For example, one compose file on two hosts gives two containers
+   * the same name, and their service's alias must work all the same.
+   *
+   * @throws a refusal, if there was one
+   */
+  async #rename(
+    before: EndpointNames,
+    endpointId: Id,
+    { name, aliases }: EndpointNames,
+  ): Promise<void> {
+    if (name === before.name && aliases.join() === before.aliases.join()) return;
+    try {
+      await this.#host.rename(endpointId, { name, aliases });
+    } catch (error) {
+      if (!hasCode(error, "name-taken") || !("field" in error)) throw error;
+      const rest = {
+        name: error.field === "/name" ? null : name,
+        aliases: aliases.filter((_, index) => error.field !== `/aliases/${index}`),
+      };
+      if (rest.name !== name || rest.aliases.length < aliases.length) {
+        await this.#rename(before, endpointId, rest);
+      }
+      throw error;
+    }
   }
 }
 

@@ -15,7 +15,7 @@ import type { Attachment, AttachmentInterface } from "../model/mod.ts";
 import { nameServerIn } from "../state/mod.ts";
 import { CONTAINER_PREFIX, type DockerHost, DRIVER, hasCode } from "./host.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
-import { NO_LEADER } from "./stranded.ts";
+import { PASSING } from "./stranded.ts";
 
 const HOW_TO_CREATE = "`agent docker enable` makes Docker's networks. To make one by hand: " +
   `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME`;
@@ -42,30 +42,39 @@ const joinCall = endpointCall.extend({ SandboxKey: z.string() });
 export interface DriverListener {
   /** A container has joined a network or left it. */
   onChange(): void;
-  /** A container could not start, because no leader has answered. */
+  /** A container could not start, but a later try may succeed. */
   onStranded(): void;
 }
 
 /** The methods of both drivers. */
 export function driverMethods(host: DockerHost, listener: DriverListener): Methods {
+  const read = <Call>(schema: z.ZodType<Call>, body: unknown): Call => {
+    if (body !== null) return schema.parse(body);
+    // Older versions of dockerd repeat a call without its body.
+    listener.onStranded();
+    throw new Error(`${PASSING.interrupted}: try again`);
+  };
   return {
     ...IDLE_METHODS,
-    "IpamDriver.RequestPool": (body) => requestPool(host, poolCall.parse(body)),
-    "NetworkDriver.CreateNetwork": (body) => createNetwork(networkCall.parse(body)),
+    "IpamDriver.RequestPool": (body) => requestPool(host, read(poolCall, body)),
+    "NetworkDriver.CreateNetwork": (body) => createNetwork(read(networkCall, body)),
     "IpamDriver.RequestAddress": (body, signal) =>
-      requestAddress(host, addressCall.parse(body), signal).catch((cause: unknown) => {
+      requestAddress(host, read(addressCall, body), signal).catch((cause: unknown) => {
+        if (hasCode(cause, "address-taken")) {
+          throw new Error(`${PASSING.addressTaken}: ${messageOf(cause)}`, { cause });
+        }
         if (!hasCode(cause, "unavailable")) throw cause;
         listener.onStranded();
-        throw new Error(`${NO_LEADER}: ${messageOf(cause)}`, { cause });
+        throw new Error(`${PASSING.noLeader}: ${messageOf(cause)}`, { cause });
       }),
-    "NetworkDriver.CreateEndpoint": (body) => createEndpoint(host, creationCall.parse(body)),
+    "NetworkDriver.CreateEndpoint": (body) => createEndpoint(host, read(creationCall, body)),
     "NetworkDriver.Join": async (body) => {
-      const answer = await join(host, joinCall.parse(body));
+      const answer = await join(host, read(joinCall, body));
       listener.onChange();
       return answer;
     },
     "NetworkDriver.DeleteEndpoint": async (body) => {
-      const attachment = findClaimed(host, endpointCall.parse(body));
+      const attachment = findClaimed(host, read(endpointCall, body));
       if (attachment !== undefined) await host.detach(attachment.id);
       listener.onChange();
       return {};
@@ -130,7 +139,7 @@ async function createEndpoint(
 ): Promise<JsonObject> {
   const { Address, MacAddress } = call.Interface;
   await host.started();
-  // dockerd repeats a call whose answer was lost.
+  // Newer versions of dockerd repeat a call whose answer was lost.
   const { id, mac } = requireInterface(
     findClaimed(host, call) ?? findUnclaimed(host, Address.replace(/\/.*/, "")),
   );

@@ -56,8 +56,8 @@ export const engine = {
   container: async (id: string) =>
     container.nullable().parse(await call("GET", `/containers/${id}/json`)),
   start: (id: string) => call("POST", `/containers/${id}/start`),
-  async exitedContainers() {
-    const filters = encodeURIComponent(JSON.stringify({ status: ["exited"] }));
+  async containers(filter: { readonly status: ["exited"] } | { readonly network: [string] }) {
+    const filters = encodeURIComponent(JSON.stringify(filter));
     return z.array(z.object({ Id: z.string() })).parse(
       await call("GET", `/containers/json?all=1&filters=${filters}`),
     );

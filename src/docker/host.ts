@@ -47,6 +47,6 @@ export function dockerAttachments(host: Pick<DockerHost, "attachments">): readon
 }
 
 /** Whether an error of the {@linkcode DockerHost} has this code. */
-export function hasCode(error: unknown, code: string): boolean {
+export function hasCode(error: unknown, code: string): error is Error {
   return error instanceof Error && "code" in error && error.code === code;
 }

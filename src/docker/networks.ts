@@ -40,7 +40,7 @@ export function planNetworks(
     if (holder === undefined) creations.push(network);
     else if (leadsTo(holder, network)) networks.push(name);
     else {problems.push(
-        `Docker's network ${name} is not the cluster's: remove it with \`docker network rm ${name}\``,
+        `Docker's network ${name} is not the cluster's: remove one of the two`,
       );}
   }
   return { deletions, creations, networks, problems };
@@ -59,6 +59,13 @@ export async function applyNetworks(plan: NetworksPlan): Promise<DockerStatus> {
   const networks = [...plan.networks];
   const problems = [...plan.problems];
   for (const { Id, Name } of plan.deletions) {
+    // dockerd would delete a network of stopped containers. They would not start again, not even on a new one.
+    if ((await engine.containers({ network: [Name] })).length > 0) {
+      problems.push(
+        `Docker's network ${Name} stays until its containers are removed: see \`docker ps -a -f network=${Name}\``,
+      );
+      continue;
+    }
     await engine.deleteNetwork(Id)
       .catch((error) =>
         problems.push(`Docker does not delete its network ${Name}: ${messageOf(error)}`)

@@ -110,7 +110,8 @@ export class DockerPlugin {
   }
 
   async #keepContainers(): Promise<readonly string[]> {
-    const { isStarting, problems } = await this.#containers.synchronize();
+    const { isStarting, hasFreed, problems } = await this.#containers.synchronize();
+    this.#mayHaveStranded ||= hasFreed;
     if (isStarting) this.#tasks.containers.later(STARTING_MS);
     this.#keepResolvers();
     return problems;

@@ -8,15 +8,20 @@ import { engine } from "./engine.ts";
 import { DRIVER } from "./host.ts";
 import { PLUGIN_SOCKET } from "./protocol.ts";
 
-/** Begins the driver's refusal. */
-export const NO_LEADER = "The agent needs its cluster's leader to start a container";
+/** How the driver's refusals begin if their cause can pass. */
+export const PASSING = {
+  noLeader: "The agent needs its cluster's leader to start a container",
+  /** The attachment that has it may be left from a call that was cut off. */
+  addressTaken: "The container's address is not free",
+  interrupted: "The agent restarted during this call",
+} as const;
 
 /** dockerd keeps the reason of a failed start until the container runs. */
-const OUR_REASONS = [NO_LEADER, PLUGIN_SOCKET, `plugin "${DRIVER}" not found`];
+const OUR_REASONS = [...Object.values(PASSING), PLUGIN_SOCKET, `plugin "${DRIVER}" not found`];
 
 /** Starts the containers with a restart policy that have failed to start because of the agent. */
 export async function startStranded(logger: Logger): Promise<void> {
-  for (const { Id } of await engine.exitedContainers()) {
+  for (const { Id } of await engine.containers({ status: ["exited"] })) {
     const found = await engine.container(Id);
     if (found === null || ["", "no"].includes(found.HostConfig.RestartPolicy.Name)) continue;
     if (!OUR_REASONS.some((reason) => found.State.Error.includes(reason))) continue;

@@ -47,6 +47,8 @@ const PROTOCOLS = { tcp: 6, udp: 17 } as const;
 
 /** How long dockerd may take. It waits 4 s for each of its servers. */
 const DOCKERD_ANSWER_MS = 12_000;
+/** Maximum number of a container's questions that wait for dockerd. Each has a socket. */
+const DOCKERD_WAITING = 256;
 /**
  * How often to look for the namespace of a container that starts. Docker before version 28 makes it after its last
  * call to the driver, some 100 ms before the container's program runs.
@@ -54,6 +56,9 @@ const DOCKERD_ANSWER_MS = 12_000;
 const STARTING_MS = 5;
 /** How long a start may take. After that, a failure is a problem, and is tried again less often. */
 const START_MS = 30_000;
+
+/** While a container starts, its path is missing, then is no namespace, and then lacks its loopback address. */
+const NOT_YET = ["ENOENT", "EINVAL", "EADDRNOTAVAIL"];
 
 const TABLE: NftTable = {
   family: "ip",
@@ -121,14 +126,13 @@ export class DockerResolvers implements ContainerResolvers {
         container.open ??= this.#open(path);
         container.problem = null;
       } catch (error) {
-        // The namespace is missing at first, and then its loopback address. A refused table stays refused.
         const isEarly = systemClock.monotonicMs() - container.sinceMs < START_MS;
-        if (isEarly && error instanceof SyscallError) {
+        if (isEarly && error instanceof SyscallError && NOT_YET.includes(error.errnoName)) {
           this.#opening.later(STARTING_MS);
           continue;
         }
-        container.problem = `A container finds no names of other hosts (${messageOf(error)}): ` +
-          "use Linux 5.13 or newer, or start it with --dns and the first address of its network";
+        container.problem = `A container finds no names of other hosts (${messageOf(error)}). ` +
+          `That needs Linux 5.13 and its port ${OWN_PORT}, or else --dns with the first address of its network`;
       }
     }
   }
@@ -154,6 +158,7 @@ export class DockerResolvers implements ContainerResolvers {
   #dockerd(from: LocalAddress): HostResolver {
     return {
       answerMs: DOCKERD_ANSWER_MS,
+      waitingOfOne: DOCKERD_WAITING,
       servers: () => [DOCKERD.host],
       ask: (question) =>
         question.transport === "udp"

@@ -6,6 +6,8 @@ import { type DnsQuery, type DnsTransport, writeFailure } from "./message.ts";
 export interface HostResolver {
   /** How long one of them may take, if not the usual time. */
   readonly answerMs?: number;
+  /** Maximum number of waiting queries of one workload, if not the usual share. */
+  readonly waitingOfOne?: number;
   /** Their IP addresses, in the order of preference. */
   servers(): readonly string[];
   /**
@@ -47,7 +49,8 @@ export class Forwarder {
   /** Resolves with the reply. Without one, it is `SERVFAIL`, after which clients ask again. */
   async forward(query: DnsQuery, transport: DnsTransport, client: Id): Promise<Bytes> {
     const before = this.#waitingOf.get(client) ?? 0;
-    if (this.#waiting >= WAITING || before >= WAITING_OF_ONE) return writeFailure(query, SERVFAIL);
+    const { waitingOfOne = WAITING_OF_ONE } = this.#resolver;
+    if (this.#waiting >= WAITING || before >= waitingOfOne) return writeFailure(query, SERVFAIL);
     this.#waiting++;
     this.#waitingOf.set(client, before + 1);
     try {

@@ -92,7 +92,32 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
       "the status to say it",
       async () => /dockerd does not run/.test(await host.must("status")),
     );
+    await startDocker(host);
+  },
+
+  async "a container comes up when an endpoint that dockerd has lost gives its address back"(
+    { host },
+  ) {
+    await stopDocker(host, "TERM");
+    const call = (method: string, body: object) =>
+      host.lab.exec(
+        "curl",
+        "-s",
+        "--unix-socket",
+        "/run/docker/plugins/agent.sock",
+        `http://agent/${method}`,
+        "-d",
+        JSON.stringify(body),
+      );
+    await call("IpamDriver.RequestAddress", { PoolID: "shop", Address: WEB });
     await startDocker(host, "--live-restore");
+    assert.match(await host.sh("docker inspect -f '{{.State.Error}}' web"), /address is not free/);
+    // Without these two calls, the agent would wait a minute for them.
+    await call("NetworkDriver.CreateEndpoint", {
+      EndpointID: "lost",
+      Interface: { Address: WEB, MacAddress: "" },
+    });
+    await call("NetworkDriver.Join", { EndpointID: "lost", SandboxKey: "/run/docker/netns/lost" });
   },
 
   async "with live-restore a container keeps its endpoint while dockerd restarts"(

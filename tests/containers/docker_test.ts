@@ -121,9 +121,29 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await prints(client, "nslookup -type=a api. | grep -c 10.64.0", "2");
     await waitFor(
       "the status to say it",
-      async () => /do not find the container app.api.1 by name/.test(await two.must("status")),
+      async () => /container app.api.1 lacks one of its names/.test(await two.must("status")),
     );
     await Promise.all([one, two].map((host) => host.sh(`${compose} down -t 0`)));
+  },
+
+  async "a container keeps its other names when one alias is taken"({ one, client }) {
+    await serve(one, "twin", "--network shop --network-alias web --network-alias spare");
+    await prints(
+      client,
+      `${wget("twin")} && ${wget("spare")} && ${wget("web")}`,
+      "twin\ntwin\nweb",
+    );
+    await one.sh("docker rm -f twin");
+  },
+
+  async "a network that is no longer chosen stays while a stopped container needs it"({ one }) {
+    await one.sh("docker stop safe");
+    await assert.rejects(
+      one.must("docker", "enable", "shop", "mail"),
+      /bank stays until its containers are removed/,
+    );
+    await one.must("docker", "enable");
+    await one.sh("docker start safe");
   },
 
   async "a container follows its network's MTU, and gets a deleted interface back"(
@@ -205,7 +225,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
       [`${run} --mac-address 02:01:02:03:04:05 busybox true`, /leave out --mac-address/],
     ] as const;
     for (const [script, words] of mistakes) await assert.rejects(two.sh(script), words);
-    await assert.rejects(two.must("docker", "disable"), /stop them first/);
+    await assert.rejects(two.must("docker", "disable"), /remove them first/);
     await onlyLeft(cluster, "client", "web");
   },
 
@@ -231,12 +251,12 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
   ) {
     await one.sh("docker rm -f web post safe");
     await one.must("docker", "disable");
+    await two.sh("docker network connect near client");
     await two.must("leave", "--force");
     for (const host of [one, two]) {
       assert.equal(await host.sh(`${OUR_NETWORKS}; ls /run/docker/plugins`), "\n");
       assert.doesNotMatch(await host.sh("nft list tables"), /agent_containers/);
     }
-    await two.sh("docker network connect near client");
     assert.equal(await client.sh(wget("cache")), "cache\n");
   },
 };
