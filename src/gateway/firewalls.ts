@@ -21,6 +21,9 @@ import type { GatewayHost } from "./host.ts";
 import { HOST_LINK } from "./names.ts";
 import { COUNTERS, TABLE } from "./tables.ts";
 
+/** Begins the names of all tables that the agent has in the host's namespace. */
+const OWN_TABLES = "agent_";
+
 /** What to change in a chain of a different program. */
 export interface ForeignChange {
   /** Name of its table. */
@@ -79,7 +82,7 @@ export class Firewalls {
     // Our own table decides what may go to the gateway. From there, only the ways to other hosts are opened.
     const rules = [{ to: HOST_LINK }, ...waysOut.map((name) => ({ from: HOST_LINK, to: name }))];
     const chains = connection.dump(dumpForwardChains())
-      .filter(({ table }) => table.name !== TABLE.name)
+      .filter(({ table }) => !table.name.startsWith(OWN_TABLES))
       .map((chain) => ({ ...chain, accepting: connection.dump(dumpForwardRules(chain, rules)) }));
     const changes = chains
       // While firewalld reloads, it has one more table.
