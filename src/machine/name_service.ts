@@ -90,6 +90,7 @@ async function serveConnection(socket: Socket, answer: Answer): Promise<void> {
         await new Promise((resolve) => socket.write(withLength(reply), resolve));
         // A write can end at once. Thousands of queued questions would then hold the thread for seconds.
         await new Promise((resolve) => setTimeout(resolve, 0));
+        if (socket.destroyed) return;
       }
     }
   } catch {

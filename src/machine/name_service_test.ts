@@ -18,4 +18,6 @@ Deno.test("many questions on one connection leave the thread to other work", asy
   await client.write(await new Blob(Array(500).fill(withLength(new Uint8Array(20)))).bytes());
   const before = await otherWork.promise.finally(close);
   assert(before < 10, `${before} questions were answered before other work`);
+  await new Promise((resolve) => setTimeout(resolve, 20));
+  assert.equal(answered, before, "a closed server answers no queued question");
 });
