@@ -28,6 +28,8 @@ import {
 import { projectIngress } from "./project_ingress.ts";
 import type { Tables } from "./tables.ts";
 
+const NONE = [] as const;
+
 /** An endpoint as it is sent: equal for all members of its network. */
 type SentEndpoint = Omit<ProjectedEndpoint, "ports">;
 
@@ -134,11 +136,12 @@ export function readProjection(
     networks: networks.map((network) => ({
       internal: true,
       ...network,
-      endpoints: network.endpoints.map((endpoint) => ({
-        aliases: [],
-        ...endpoint,
-        ports: portsOf.get(endpoint.id) ?? [],
-      })),
+      // Field by field, because spreading is slow: this runs for every endpoint at every change.
+      endpoints: network.endpoints.map((
+        { id, name, aliases = NONE, ip, mac, nodeId, vtepAddress },
+      ) => (
+        { id, name, aliases, ip, mac, nodeId, vtepAddress, ports: portsOf.get(id) ?? NONE }
+      )),
     })),
     digest,
   };
