@@ -118,12 +118,15 @@ function order(trace: readonly string[]): string[] {
   return events.filter((event, index) => event !== "sync" || events[index - 1] === "request");
 }
 
-/** strace writes a call on two lines when a different thread makes one meanwhile. */
+/**
+ * strace writes a call on two lines when a different thread makes one meanwhile. Only syncs are joined, because they
+ * count when they end. A reply counts when it begins, and would count twice.
+ */
 function joinInterrupted(trace: readonly string[]): string[] {
   const begun = new Map<string, string>();
   return trace.map((line) => {
     const [thread = ""] = line.split(" ", 1);
     if (line.endsWith(" <unfinished ...>")) begun.set(thread, line.slice(0, -17));
-    return line.replace(/^.*<\.\.\. \w+ resumed>/, () => begun.get(thread) ?? "");
+    return line.replace(/^.*<\.\.\. f(data)?sync resumed>/, () => begun.get(thread) ?? "");
   });
 }
