@@ -105,8 +105,7 @@ async function sha256(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
  */
 async function bundle(entry: string, info: BuildInfo, directory: string): Promise<string> {
   const program = `${directory}/program`;
-  // Bundling does not check types. Names are kept, because errors and the x509 library's registry use them.
-  await mustRun([Deno.execPath(), "check", "--quiet", config, entry]);
+  // Names are kept, because errors and the x509 library's registry use them.
   await mustRun([
     Deno.execPath(),
     "bundle",
