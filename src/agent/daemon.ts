@@ -205,6 +205,7 @@ async function startHost(
     addressFault: () => addresses.fault(),
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     ipsec: () => ipsec.summary(agent.projection()),
+    peerCounts: () => ipsec.peerCounts,
     pathRevision: () => paths.revision,
     onIdentity: (identity, trust) => manager.setIdentity(identity, trust),
     onAccepted: (incarnation) => manager.settle(incarnation),

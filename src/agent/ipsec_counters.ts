@@ -2,6 +2,7 @@ import { type Clock, type JsonObject, messageOf, Slicer } from "../base/mod.ts";
 import { type GuardDrops, readGuardDrops } from "../ipsec/mod.ts";
 import type { Projection, ReportedIpsec, ReportedRefusal } from "../model/mod.ts";
 import { Connection, dumpSas, type Sa, type Transport } from "../netlink/mod.ts";
+import type { PeerCounts } from "../node/mod.ts";
 import type { Host, Namespace } from "../overlay/mod.ts";
 import { SyscallError } from "../sys/mod.ts";
 import { guardCounters, peerCounters, type PeerRow, trafficOf } from "./ipsec_rows.ts";
@@ -69,6 +70,11 @@ export class IpsecCounters {
     const { counted, tookMs } = this.#last;
     void this.#counting(projection, Math.max(REPORT_REFRESH_MS, REPORT_SHARE * tookMs));
     return summaryOf(counted);
+  }
+
+  /** The last read, by peer. */
+  get peerCounts(): PeerCounts {
+    return { atMs: this.#last.atMs, peers: this.#last.counted?.peers ?? [] };
   }
 
   /** Packets that the guard has dropped, as of the last read: they would have left in the clear. */

@@ -30,6 +30,8 @@ const EXPECTED: Readonly<Record<string, string>> = {
   "DELETE /v1/endpoints/{endpoint}": "worker* manager admin",
   "PATCH /v1/endpoints/{endpoint}": "worker* manager admin",
   "GET /v1/nodes/{node}/networks": "worker* manager admin",
+  "GET /v1/endpoints": WRITE,
+  "GET /v1/traffic": WRITE,
   "GET /v1/managers": WRITE,
   "GET /v1/nodes": WRITE,
   "GET /v1/nodes/{node}": WRITE,

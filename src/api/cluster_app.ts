@@ -16,6 +16,7 @@ import type { Route } from "./route.ts";
 import { selfRoutes } from "./self_routes.ts";
 import { type AppCounters, type AppOptions, RouteApp } from "./route_app.ts";
 import { tokenRoutes } from "./token_routes.ts";
+import { trafficRoutes } from "./traffic_routes.ts";
 
 /** The other end of a connection. It comes from the connection, never from the request. */
 export interface Peer {
@@ -42,6 +43,7 @@ export function clusterAppRoutes(version: string): readonly Route<ClusterContext
     ...clusterRoutes,
     ...networkRoutes,
     ...networkCheckRoutes,
+    ...trafficRoutes,
     ...endpointRoutes,
     ...nodeRoutes,
     ...tokenRoutes,

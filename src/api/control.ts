@@ -20,6 +20,7 @@ import type {
   NodePrincipal,
   NodeReport,
   Outcome,
+  PairRate,
   Projection,
   Quorum,
   ReportReply,
@@ -115,6 +116,8 @@ export interface View {
   check(networkId: Id): NetworkCheck | null;
   /** Directions in which packets did not arrive in the last check of that direction. */
   faults(networkId: Id): readonly DirectionVerdict[];
+  /** The busiest pairs of hosts, at most 1,000. Hosts report them only for 30 s after a call. */
+  traffic(): readonly PairRate[];
   /** State of the managers. */
   quorum(): Quorum;
 }

@@ -116,6 +116,23 @@ const listEndpoints = clusterRoute({
   },
 });
 
+const listAllEndpoints = clusterRoute({
+  method: "GET",
+  path: "/v1/endpoints",
+  operationId: "listAllEndpoints",
+  summary: "Endpoints of all networks, ordered by id",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(endpointView),
+  handle: async ({ context, query }) => {
+    const view = await context.control.leader().read();
+    return { body: pageOf(view.state.endpoints.values(), query, viewOfIn(view)) };
+  },
+});
+
 const getEndpoint = clusterRoute({
   method: "GET",
   path: "/v1/endpoints/{endpoint}",
@@ -200,6 +217,7 @@ export const endpointRoutes: readonly Route<ClusterContext>[] = [
   createEndpoint,
   createEndpoints,
   listEndpoints,
+  listAllEndpoints,
   getEndpoint,
   renameEndpoint,
   deleteEndpoint,

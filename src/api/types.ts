@@ -4,6 +4,7 @@ import type {
   CheckCause,
   DirectionVerdict,
   Labels,
+  PairRate,
   PublishedPort,
   PublishRequest,
   ReportedIpsec,
@@ -120,6 +121,12 @@ export interface NetworkCheckView {
   readonly verdicts: readonly DirectionVerdict[];
   /** Directions with a fault in their last check, which may be an earlier one; at most 1,000. */
   readonly faults: readonly DirectionVerdict[];
+}
+
+/** Answer of `GET /v1/traffic`. */
+export interface TrafficView {
+  /** The busiest pairs first, at most 1,000. The first ones appear about 15 s after the first request. */
+  readonly items: readonly PairRate[];
 }
 
 /** Merge patch of labels: null removes one label, or all. */

@@ -14,6 +14,7 @@ import type {
   TokenCreated,
   TokenRequest,
   TokenView,
+  TrafficView,
 } from "../api/mod.ts";
 import type {
   Attachment,
@@ -157,6 +158,16 @@ export class AgentClient {
   /** All pages of `GET /v1/networks/{network}/endpoints`. */
   endpoints(network: string): Promise<EndpointView[]> {
     return this.#list(`/v1/networks/${encodeURIComponent(network)}/endpoints`);
+  }
+
+  /** All pages of `GET /v1/endpoints`. */
+  allEndpoints(): Promise<EndpointView[]> {
+    return this.#list("/v1/endpoints");
+  }
+
+  /** `GET /v1/traffic` */
+  traffic(): Promise<TrafficView> {
+    return this.#get("/v1/traffic");
   }
 
   /** `DELETE /v1/endpoints/{endpoint}` */

@@ -38,6 +38,7 @@ import { NodeReports } from "./nodes/node_reports.ts";
 import { NodeStreams } from "./nodes/node_streams.ts";
 import { Presence } from "./nodes/presence.ts";
 import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
+import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
 import { RejectedError } from "./rejected_error.ts";
 
@@ -58,6 +59,7 @@ export class Leader implements LeaderControl {
   readonly #incarnations: IncarnationCheck;
   readonly #copies: Copies;
   readonly #presence: Presence;
+  readonly #traffic: TrafficWatch;
   readonly #serving: ServingEndpoints;
   readonly #streams: NodeStreams;
   readonly #admission: MemberAdmission;
@@ -75,6 +77,7 @@ export class Leader implements LeaderControl {
     const log = new LeaderLog(options);
     this.#log = log;
     this.#presence = new Presence(clock);
+    this.#traffic = new TrafficWatch(clock);
     this.#serving = new ServingEndpoints({
       clock,
       presence: this.#presence,
@@ -139,6 +142,7 @@ export class Leader implements LeaderControl {
         })),
       check: (networkId) => this.#checks.of(networkId),
       faults: (networkId) => this.#checks.faults.of(networkId),
+      traffic: () => this.#traffic.ask(this.#log.state),
       quorum: () => {
         const { id: leaderId, term, commitIndex, members, mayLose } = this.#options.store.status();
         return { leaderId, term, commitIndex, members, mayLose: mayLose ?? 0 };
@@ -211,7 +215,8 @@ export class Leader implements LeaderControl {
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);
     await this.#keys.take(nodeId, report);
-    return reply;
+    this.#traffic.take(nodeId, report.peerRates);
+    return this.#traffic.isWatched ? { ...reply, wantsRates: true } : reply;
   }
 
   /** Entries were applied: sends nodes what concerns them. */

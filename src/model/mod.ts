@@ -10,6 +10,7 @@
  * - `leader.ts`: requests to the leader, and what it knows of nodes and managers
  * - `pair_check.ts`: whether packets pass between two hosts
  * - `recovery.ts`: what a recovery or a restore has kept and discarded
+ * - `traffic.ts`: who talks to whom
  *
  * ```ts
  * import type { Network } from "./mod.ts";
@@ -29,3 +30,4 @@ export type * from "./pair_check.ts";
 export type * from "./projection.ts";
 export type * from "./protocol.ts";
 export type * from "./recovery.ts";
+export type * from "./traffic.ts";

@@ -1,6 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type { CheckOrder } from "./pair_check.ts";
 import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
+import type { PeerRate } from "./traffic.ts";
 
 /** A manager, as members reach it. */
 export interface ManagerAddress {
@@ -180,6 +181,8 @@ export interface ReportReply {
   readonly seenBefore: number;
   /** Faults between this host and others, one line each, for people. */
   readonly faults: readonly string[];
+  /** True while a client watches the traffic: the next report should have `peerRates`. */
+  readonly wantsRates?: boolean | undefined;
 }
 
 /** `POST /v1/self/report`: a node's report to the leader, every few seconds and at each change. */
@@ -207,6 +210,8 @@ export interface NodeReport {
   readonly epochs: readonly ReportedEpochs[] | null;
   /** Counters of some seconds ago. Null: it has not counted yet, or is on no encrypted network. */
   readonly ipsec: ReportedIpsec | null;
+  /** The 16 highest rates; absent unless the leader wants them. */
+  readonly peerRates?: readonly PeerRate[] | undefined;
   /** Grouped by what the kernel lacks. */
   readonly unguarded: readonly UnguardedNetworks[];
   /**

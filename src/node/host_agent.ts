@@ -34,6 +34,7 @@ import { NewestProjection } from "./newest_projection.ts";
 import { NodeError } from "./node_error.ts";
 import type { NodeFiles, Overlay, OverlayStatus, OwnLeader, Workloads } from "./ports.ts";
 import { ProjectionStream } from "./projection_stream.ts";
+import type { PeerCounts } from "./rate_meter.ts";
 import { Renewal } from "./renewal.ts";
 import { lastErrorOf, reportOf } from "./report.ts";
 import { Reporter } from "./reporter.ts";
@@ -69,6 +70,8 @@ export interface HostAgentOptions {
   readonly addressFault: () => string | null;
   /** IPsec traffic and errors, a few seconds old. */
   readonly ipsec: () => ReportedIpsec | null;
+  /** The same reading, by peer. */
+  readonly peerCounts: () => PeerCounts;
   /** Changes whenever something changes that affects packets to other hosts. */
   readonly pathRevision: () => number;
   /** Probes the peers of a network. */
@@ -145,6 +148,7 @@ export class HostAgent {
       clock,
       logger,
       report: () => this.#report(),
+      peerCounts: options.peerCounts,
       onTaken: (report, reply) => this.#onTaken(report, reply),
     });
     this.#checker = new Checker({

@@ -28,3 +28,4 @@ export { IdentityStore, type NodeRecord, type PendingKey } from "./identity.ts";
 export { joinCluster, type JoinClusterOptions } from "./join.ts";
 export { JoinError, type JoinErrorCode, NodeError, type NodeErrorCode } from "./node_error.ts";
 export * from "./ports.ts";
+export type { PeerCounts } from "./rate_meter.ts";

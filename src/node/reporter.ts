@@ -2,6 +2,7 @@ import { type Clock, encodeUtf8, type Logger, messageOf, RepeatingTask } from ".
 import type { NodeReport, ReportReply } from "../model/mod.ts";
 import type { LeaderLink } from "./leader_link.ts";
 import type { OwnLeader } from "./ports.ts";
+import { type PeerCounts, RateMeter } from "./rate_meter.ts";
 
 /** How often to report. The leader must notice a dead host within 10 s. */
 const INTERVAL_MS = 3_000;
@@ -17,6 +18,8 @@ export interface ReporterOptions {
   readonly logger: Logger;
   /** Makes a report of the present state. Each try needs a new one, because each has its own number. */
   readonly report: () => NodeReport;
+  /** The newest reading; asked for only while the leader wants rates. */
+  readonly peerCounts: () => PeerCounts;
   /** The leader has answered this report. It has ignored the report if `seenBefore` is not lower. */
   readonly onTaken: (report: NodeReport, reply: ReportReply) => void;
 }
@@ -27,6 +30,7 @@ export class Reporter {
   readonly #reports: RepeatingTask;
   /** HTTP status of the last answer. */
   #status = 200;
+  #meter: RateMeter | null = null;
 
   /** Nothing is sent before the first {@linkcode Reporter.send}. */
   constructor(options: ReporterOptions) {
@@ -61,7 +65,8 @@ export class Reporter {
         body: () => {
           const report = this.#options.report();
           tries.push(report);
-          return encodeUtf8(JSON.stringify(report));
+          const peerRates = this.#meter?.take(this.#options.peerCounts());
+          return encodeUtf8(JSON.stringify({ ...report, peerRates } satisfies NodeReport));
         },
       } as const;
       const answer = await link.request({ ...request, path: PATH, deadlineMs: DEADLINE_MS })
@@ -81,7 +86,9 @@ export class Reporter {
       }
       const taken = tries.at(-1);
       if (!this.#reports.isClosed && taken !== undefined) {
-        onTaken(taken, replyOf(await answer.json()));
+        const reply = replyOf(await answer.json());
+        this.#meter = reply.wantsRates ? this.#meter ?? new RateMeter() : null;
+        onTaken(taken, reply);
       }
     } catch (error) {
       logger.debug("No leader has accepted a report", {
@@ -101,5 +108,6 @@ function replyOf(value: unknown): ReportReply {
   ) {
     throw new TypeError("The leader's answer to a report cannot be read");
   }
-  return { v: 1, stateTimeMs, seenBefore: Number(seenBefore), faults };
+  const wantsRates = reply?.wantsRates === true;
+  return { v: 1, stateTimeMs, seenBefore: Number(seenBefore), faults, wantsRates };
 }

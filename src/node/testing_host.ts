@@ -15,6 +15,7 @@ import {
   type Overlay,
   type OverlayStatus,
   type OwnLeader,
+  type PeerCounts,
 } from "./mod.ts";
 import { SimulatedOverlay } from "./testing_overlay.ts";
 
@@ -44,6 +45,7 @@ export class TestHost {
   facts: NodeFacts;
   /** Why other hosts cannot reach it, or null. */
   addressFault: string | null = null;
+  peerCounts: () => PeerCounts = () => ({ atMs: 0, peers: [] });
   boot: BootId;
   bootKeys: BootKeys;
   readonly lines: LogLine[] = [];
@@ -176,6 +178,7 @@ export class TestHost {
       facts: () => this.facts,
       addressFault: () => this.addressFault,
       ipsec: () => null,
+      peerCounts: () => this.peerCounts(),
       pathRevision: () => 0,
       check: (order) => Promise.resolve(this.checked(order)),
       onIdentity,

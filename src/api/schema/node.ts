@@ -193,6 +193,8 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     epochs: z.array(reportedEpochs).max(MAX_ENCRYPTED).nullable(),
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
+    peerRates: z.array(z.strictObject({ networkId: id, nodeId: id, bytesPerSecond: wholeNumber }))
+      .max(16).optional(),
     pathRevision: wholeNumber,
     facts,
   }),
@@ -203,4 +205,5 @@ export const reportReply: z.ZodType<ReportReply> = z.strictObject({
   stateTimeMs: wholeNumber,
   seenBefore: wholeNumber,
   faults: z.array(z.string()),
+  wantsRates: z.boolean().optional(),
 });
