@@ -12,7 +12,10 @@ const MAX_PAIRS = 1_000;
 /** Who talks to whom. Hosts report it only while a client keeps asking, and nothing of it is in the log. */
 export class TrafficWatch {
   readonly #clock: Clock;
-  readonly #reported = new Map<Id, { readonly atMs: number; readonly rates: readonly PeerRate[] }>();
+  readonly #reported = new Map<
+    Id,
+    { readonly atMs: number; readonly rates: readonly PeerRate[] }
+  >();
   #askedAtMs = -Infinity;
 
   constructor(clock: Clock) {
