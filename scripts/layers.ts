@@ -41,7 +41,8 @@ const allowed: Readonly<Record<string, string>> = {
   // state's `valueOf` restores the type of an outcome.
   api: "base state",
   cni: "base",
-  cli: "base cni api:type",
+  health: "base state api:type",
+  cli: "base cni health api:type",
   // Part of the composition: implements with sys the ports that other folders declare.
   machine: "base docker:type gateway names netlink node overlay sys",
 };

@@ -38,6 +38,7 @@ export function suiteOf(path: string): string {
 /** Suites that run only when they are named, and what they need. */
 export const namedOnly: Readonly<Record<string, string>> = {
   service: "servers with systemd; needs 2 GB of memory, both CPUs and some minutes",
+  life: "years in the life of a cluster: addresses, clocks, clones, power cuts; takes many minutes",
 };
 
 /** The files of a suite; without one, those of all suites but {@linkcode namedOnly}. */
@@ -48,7 +49,7 @@ export function filesOf(files: readonly TestFile[], suite: string | undefined): 
 }
 
 /** Suites whose files run separately, each with its own time limit: they are long, and mostly wait. */
-const longSuites = ["e2e", "containers"];
+const longSuites = ["e2e", "containers", "life"];
 
 /**
  * Splits files into runs. Files that need features which this kernel lacks run in the guest. There each file

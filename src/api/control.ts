@@ -118,6 +118,8 @@ export interface View {
   faults(networkId: Id): readonly DirectionVerdict[];
   /** The busiest pairs of hosts, at most 1,000. Hosts report them only for 30 s after a call. */
   traffic(): readonly PairRate[];
+  /** The faults that concern one node, a line each. */
+  faultsOfNode(nodeId: Id): readonly string[];
   /** State of the managers. */
   quorum(): Quorum;
 }

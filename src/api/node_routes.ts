@@ -179,6 +179,7 @@ function viewOf(node: Node, view: View): NodeView {
     alive,
     lastSeenAt: lastSeenAtMs === null ? null : formatTime(lastSeenAtMs),
     lastError,
+    faults: view.faultsOfNode(id),
     ipsec,
     unguarded,
   };

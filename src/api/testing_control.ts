@@ -153,6 +153,7 @@ export class TestControl implements Control, LeaderControl {
       check: (networkId) => this.checks.get(networkId) ?? null,
       faults: () => this.faults,
       traffic: () => [],
+      faultsOfNode: () => [],
     };
   }
 

@@ -288,6 +288,8 @@ export interface NodeView {
   readonly lastSeenAt: Timestamp | null;
   /** Why its kernel does not have all of its projection. */
   readonly lastError: string | null;
+  /** Faults that checks have found between it and other hosts, one line each. */
+  readonly faults: readonly string[];
   /** Packets that its IPsec has carried and refused; null when it is on no encrypted network, or has not reported. */
   readonly ipsec: ReportedIpsec | null;
   /** Networks that are on the node although its kernel cannot guard them, because an operator has allowed it. */

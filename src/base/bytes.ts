@@ -132,3 +132,11 @@ export function decodeBase32(text: string): Bytes {
   }
   return bytes;
 }
+
+/** An amount of data for a person, rounded: `512 B`, `1.5 kB`, `42 MB`. */
+export function plainBytes(bytes: number): string {
+  const units = ["B", "kB", "MB", "GB", "TB"];
+  const power = Math.min(Math.floor(Math.log10(Math.max(bytes, 1)) / 3), units.length - 1);
+  const count = bytes / 1000 ** power;
+  return `${count.toFixed(power > 0 && count < 10 ? 1 : 0)} ${units[power]}`;
+}

@@ -1,5 +1,6 @@
 import type {
   BackupView,
+  ClusterView,
   EndpointRequest,
   EndpointView,
   ManagersView,
@@ -68,6 +69,11 @@ export class AgentClient {
   /** All pages of `GET /v1/nodes/{node}/networks`, for this node. */
   async joinableNetworks(): Promise<JoinableNetwork[]> {
     return this.#list(`/v1/nodes/${(await this.status()).nodeId}/networks`);
+  }
+
+  /** `GET /v1/cluster` */
+  cluster(): Promise<ClusterView> {
+    return this.#get("/v1/cluster");
   }
 
   /** `GET /v1/managers` */

@@ -3,6 +3,7 @@ import { backup } from "./commands/backup.ts";
 import { cni } from "./commands/cni.ts";
 import { completionsOf } from "./commands/completions.ts";
 import { docker } from "./commands/docker.ts";
+import { doctor } from "./commands/doctor.ts";
 import { endpoint } from "./commands/endpoint.ts";
 import { exec } from "./commands/exec.ts";
 import { follow } from "./commands/follow.ts";
@@ -23,7 +24,7 @@ export const commands: Command = group("agent", {
     "agent exec shop -- curl http://10.64.0.2/",
   ],
   commands: [
-    ...[init, join, run, leave, status, backup],
+    ...[init, join, run, leave, status, doctor, backup],
     ...[network, endpoint, exec, docker, cni, node, token, plan, follow],
     completionsOf(() => commands),
   ],

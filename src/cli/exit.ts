@@ -10,7 +10,7 @@ export const EXIT_CODES = {
   notRunning: 3,
   /** No manager can be reached, none leads, or too much is asked at once: try again. */
   unavailable: 4,
-  /** Shown, but this host is not as the cluster wants it (`status`, `plan`). */
+  /** Shown, but this host is not as the cluster wants it (`status`, `doctor`, `plan`). */
   notAsWanted: 5,
   /** `exec`: the command exists, but cannot be run. */
   cannotRun: 126,
@@ -28,7 +28,7 @@ export const EXIT_CODE_TEXTS: Readonly<Record<ExitCode, string>> = {
   2: "the arguments are wrong",
   3: "no agent runs here",
   4: "no manager can be reached, none leads, or too much is asked at once: try again",
-  5: "shown, but this host is not as the cluster wants it (status, plan)",
+  5: "shown, but this host is not as the cluster wants it (status, doctor, plan)",
   126: "exec: the command cannot be run",
   127: "exec: there is no such command; otherwise exec ends as its command does",
 };

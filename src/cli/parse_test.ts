@@ -27,6 +27,7 @@ Deno.test("all documented commands exist", () => {
     "docker",
     "docker disable",
     "docker enable",
+    "doctor",
     "endpoint",
     "endpoint add",
     "endpoint ls",

@@ -143,6 +143,7 @@ export class Leader implements LeaderControl {
       check: (networkId) => this.#checks.of(networkId),
       faults: (networkId) => this.#checks.faults.of(networkId),
       traffic: () => this.#traffic.ask(this.#log.state),
+      faultsOfNode: (nodeId) => this.#checks.faults.linesFor(nodeId),
       quorum: () => {
         const { id: leaderId, term, commitIndex, members, mayLose } = this.#options.store.status();
         return { leaderId, term, commitIndex, members, mayLose: mayLose ?? 0 };

@@ -177,6 +177,20 @@ export interface DockerStatus {
   readonly problems: readonly string[];
 }
 
+/** What an agent can run out of. */
+export interface HostResources {
+  /** Its directories, and the room in their file systems. */
+  readonly directories: readonly {
+    readonly purpose: "state" | "run";
+    readonly path: string;
+    readonly freeBytes: number;
+  }[];
+  /** Number of its open descriptors. */
+  readonly openFiles: number;
+  /** Its soft `RLIMIT_NOFILE`. */
+  readonly maxOpenFiles: number;
+}
+
 /** Answer of `GET /v1/self`: the state of this host. It needs no manager. */
 export interface HostStatus {
   /** This node. */
@@ -210,7 +224,7 @@ export interface HostStatus {
   readonly certificateNotAfter: Timestamp;
   /** Digest of the projection that the kernel has; null before the first one. */
   readonly applied: string | null;
-  /** Whether the kernel has all of the newest projection. */
+  /** Whether the kernel has all of the newest projection, and no check has found a fault with a peer. */
   readonly ready: boolean;
   /** Why the kernel does not have all of it, in the kernel's own words. */
   readonly lastError: string | null;
@@ -224,6 +238,8 @@ export interface HostStatus {
   readonly unguarded: readonly UnguardedNetworks[];
   /** Absent unless `agent docker enable` was run on this host. */
   readonly docker?: DockerStatus | undefined;
+  /** Absent when they cannot be read. */
+  readonly resources?: HostResources | undefined;
   /** Counters of each part of the agent, for debugging. */
   readonly counters: JsonObject;
 }

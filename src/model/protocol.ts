@@ -149,6 +149,8 @@ export interface ReportedRefusal {
   readonly networkName: string | null;
   /** Counted since the agent began; by the guard, since this host joined the network. */
   readonly packets: number;
+  /** Whether the count has risen in the last hour. */
+  readonly isRecent?: boolean | undefined;
   /** For a person. */
   readonly meaning: string;
 }

@@ -308,7 +308,7 @@ export class HostAgent {
       leaderAddress: this.#link.leaderAddress,
       certificateNotAfter: new Date(this.#renewal.notAfterMs).toISOString(),
       applied: status.applied,
-      ready: this.#isApplied(status) && fault === null && !isCopy,
+      ready: this.#isApplied(status) && fault === null && !isCopy && this.#faults.length === 0,
       lastError: (isCopy ? null : fault) ?? failure?.message ?? lastErrorOf(status),
       faults: this.#faults,
       ipsec: this.#options.ipsec(),

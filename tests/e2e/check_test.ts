@@ -38,7 +38,11 @@ Deno.test(
           `${host.name} to report it`,
           async () => (await faultsOf(host)).length === 1,
         );
-        assert.match(await host.must("status"), REASON);
+        for (const command of ["status", "doctor"]) {
+          const said = await host.agent(command);
+          assert.equal(said.status, NOT_AS_WANTED);
+          assert.match(said.stdout, REASON);
+        }
       }
       assert.match(await one.must("network", "inspect", "shop"), REASON);
       assert.match(one.log(100), REASON);

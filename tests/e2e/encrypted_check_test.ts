@@ -260,7 +260,7 @@ async function counted(scene: EncryptedScene, two: ClusterHost): Promise<void> {
     own.meaning,
     /forged or damaged, or the two hosts have different keys/,
   );
-  assert.match(await two.must("status"), /^XfrmInStateProtoError +- +[1-9]/m);
+  assert.match((await two.agent("status")).stdout, /^XfrmInStateProtoError +- +[1-9]/m);
   const reported = await waitFor("the managers to know of it", async () => {
     const node = await scene.manager.socket.get<NodeView>("/v1/nodes/host2");
     return node.ipsec?.refused.find(isRefusal);

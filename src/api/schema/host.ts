@@ -157,6 +157,15 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
     docker: dockerStatus.optional(),
+    resources: z.strictObject({
+      directories: z.array(z.strictObject({
+        purpose: z.enum(["state", "run"]),
+        path: z.string(),
+        freeBytes: z.number(),
+      })),
+      openFiles: wholeNumber,
+      maxOpenFiles: wholeNumber,
+    }).optional(),
     counters: jsonObject,
   }),
 );

@@ -73,6 +73,7 @@ export const reportedRefusal: z.ZodType<ReportedRefusal> = z.strictObject({
   name: shortText,
   networkName: shortText.nullable(),
   packets,
+  isRecent: z.boolean().optional(),
   meaning: longText,
 });
 
@@ -114,6 +115,7 @@ export const nodeView: z.ZodType<NodeView> = named(
     alive: z.boolean(),
     lastSeenAt: timestamp.nullable(),
     lastError: longText.nullable(),
+    faults: z.array(z.string()),
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
   }),

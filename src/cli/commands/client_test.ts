@@ -75,6 +75,7 @@ const HOST2: NodeView = {
   alive: false,
   lastSeenAt: AT,
   lastError: "no room",
+  faults: [],
   ipsec: IPSEC,
   unguarded: [{ networkNames: ["shop", "bank"], reason: "no nf_tables" }],
 };
@@ -281,7 +282,7 @@ const CASES: readonly Case[] = [
       ),
     },
     json: { ...SHOP, endpoints: [WEB] },
-    text: /^Way out +yes\n.*\n\nNo published ports and no way out on host2: no nf_nat\n/ms,
+    text: /^Way out +yes\n.*\n\n! No published ports and no way out on host2: no nf_nat\.\n/ms,
   },
   {
     line: "network inspect shop",
@@ -419,7 +420,7 @@ const CASES: readonly Case[] = [
     answers: { "GET /v1/self": STATUS, "GET /v1/attachments": NO_ATTACHMENTS },
     json: STATUS,
     text:
-      /^shop +15 packets, 1500 bytes +7 packets, 700 bytes +3 +2\n.*^XfrmInNoStates +- +1 +no key\n.*^host2 does not guard shop, bank: no nf_tables\n/ms,
+      /^shop +15 packets, 1500 bytes +7 packets, 700 bytes +3 +2\n.*^XfrmInNoStates +- +1 +no key\n.*^! host2 does not guard shop and bank: no nf_tables\.\n/ms,
   },
   {
     line: "status",
@@ -430,7 +431,7 @@ const CASES: readonly Case[] = [
     },
     json: { ...MANAGER_STATUS, managers: MANAGERS },
     text:
-      /\nMANAGER +ADDRESS +ROLE +ALIVE +LAG\nhost1 .* leader +yes +0\nhost2 .* voter +no +12\n.*Term 7\. If one more/s,
+      /\nMANAGER +ADDRESS +ROLE +ALIVE +LAG\nhost1 .* leader +yes +0\nhost2 .* voter +no +12\n.*Term 7\. 0 of .*If one more/s,
   },
   {
     line: "status",
@@ -449,14 +450,13 @@ const CASES: readonly Case[] = [
       "GET /v1/attachments": NO_ATTACHMENTS,
     },
     json: { ...STATUS, faults: ["shop, host1 to host2: no route"] },
-    text: /^Packets do not arrive:\n- shop, host1 to host2: no route\n/m,
+    text: /^✗ Packets do not arrive: shop, host1 to host2: no route\.\n/m,
   },
   {
     line: "status",
     answers: { "GET /v1/self": STATUS, "GET /v1/attachments": { items: [JOINING] } },
     json: STATUS,
-    text:
-      /\nThe workload \/run\/netns\/web forwards packets between shop and bank\. To end that: nsenter/,
+    text: /\n! The workload \/run\/netns\/web forwards packets between shop and bank: .* → nsenter/,
   },
   {
     line: "plan",
@@ -518,8 +518,8 @@ Deno.test(
     ]);
     assert.deepEqual(reasons, [
       "host2: no room",
-      "No encrypted networks on host1, host3: no esp4",
-      "No published ports and no way out on host1, host3: no nf_nat",
+      "! No encrypted networks on host1 and host3: no esp4.",
+      "! No published ports and no way out on host1 and host3: no nf_nat.",
       "host2 does not guard shop, bank: no nf_tables\n",
     ]);
   },

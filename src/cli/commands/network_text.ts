@@ -1,8 +1,9 @@
 import type { EncryptionView, EndpointView, NetworkView, NodeView } from "../../api/mod.ts";
+import { lackingNotices } from "../../health/mod.ts";
 import { formatDurationMs } from "../duration.ts";
 import { formatFacts, formatLabels, formatTable } from "../table.ts";
 import type { Names } from "./endpoint_rows.ts";
-import { formatLacking } from "./lacking_text.ts";
+import { formatNotices } from "./notice_text.ts";
 
 /** Explains what hosts that do not report mean for the network's keys. */
 export const AWAY_MEANS =
@@ -46,7 +47,7 @@ export function formatWithoutWayOut(
 ): string {
   if (internal) return "";
   const hosts = new Set(endpoints.map(({ nodeId }) => nodeId));
-  return formatLacking("gateway", nodes.filter(({ id }) => hosts.has(id)));
+  return formatNotices(lackingNotices("gateway", nodes.filter(({ id }) => hosts.has(id))));
 }
 
 /** Names of hosts, or a dash. */

@@ -1,4 +1,5 @@
 import type { NodeView } from "../../api/mod.ts";
+import { lackingNotices } from "../../health/mod.ts";
 import { AgentClient } from "../client.ts";
 import { argument, command, group, repeatedOption, severalArguments } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
@@ -7,7 +8,7 @@ import { note, print } from "../print.ts";
 import { removeEach } from "../remove.ts";
 import { formatFacts, formatLabels, formatTable } from "../table.ts";
 import { formatIpsec } from "./ipsec_text.ts";
-import { formatLacking } from "./lacking_text.ts";
+import { formatNotices } from "./notice_text.ts";
 import { formatUnguarded } from "./unguarded_text.ts";
 
 const ls = command("ls", {
@@ -121,8 +122,8 @@ function formatNodes(nodes: readonly NodeView[]): string {
   const faults = nodes.flatMap(({ hostname, lastError }) =>
     lastError === null ? [] : [`\n${hostname}: ${lastError}\n`]
   );
-  return table + faults.join("") + formatLacking("encryption", nodes) +
-    formatLacking("gateway", nodes) + nodes.map(formatUnguarded).join("");
+  return table + faults.join("") + formatNotices(lackingNotices("encryption", nodes)) +
+    formatNotices(lackingNotices("gateway", nodes)) + nodes.map(formatUnguarded).join("");
 }
 
 function formatNode(node: NodeView): string {

@@ -1,0 +1,20 @@
+import type { CheckupLine, Notice } from "../../health/mod.ts";
+
+/** The sign before a line. */
+export const MARKS: Readonly<Record<CheckupLine["state"], string>> = {
+  ok: "✓",
+  unknown: "?",
+  warn: "!",
+  bad: "✗",
+};
+
+/** A notice as one line, without its end. */
+export function formatNotice({ title, text, command }: Notice): string {
+  return `${title}: ${text}${command === undefined ? "" : ` → ${command}`}`;
+}
+
+/** An empty line, then a line for each notice; nothing when there is none. */
+export function formatNotices(notices: readonly Notice[]): string {
+  if (notices.length === 0) return "";
+  return `\n${notices.map((one) => `${MARKS[one.tone]} ${formatNotice(one)}\n`).join("")}`;
+}

@@ -1,0 +1,71 @@
+import { plainBytes, plainDuration } from "../base/mod.ts";
+import type { HealthSubject, Notice, Observation } from "./notice.ts";
+import { noticesOf } from "./notices.ts";
+
+/** The state of one subject. */
+export interface CheckupLine {
+  /** What it is about. */
+  readonly subject: HealthSubject;
+  /** The tone of its worst notice. `unknown`: the observation says nothing about it. */
+  readonly state: "ok" | "unknown" | Notice["tone"];
+  /** What was found to be well; null unless the state is `ok`. */
+  readonly summary: string | null;
+  /** What needs a look. */
+  readonly notices: readonly Notice[];
+}
+
+/** For each subject: what to say when it has no notice; nothing when it was not observed. */
+const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string | undefined][] = [
+  ["managers", ({ managers, host }) => {
+    if (managers === undefined) return host && `The leader answers at ${host.leaderAddress}`;
+    const { mayLose, items: { length } } = managers;
+    return length === 1 ? "The only manager answers" : `${mayLose} of ${length} managers may fail`;
+  }],
+  ["hosts", ({ nodes, host }) => {
+    if (nodes !== undefined) return `${nodes.length} of ${nodes.length} answer, without an error`;
+    return host?.ready ? "This host has all that the cluster wants here" : undefined;
+  }],
+  ["addresses", ({ host }) => host && `${host.controlAddress}; packets use ${host.vtepAddress}`],
+  ["peers", (seen) => hearsLeader(seen) ? "The last checks found no fault" : undefined],
+  ["kernel", ({ host }) => host && `Encryption: ${host.encryption}. Gateway: ${host.gateway}`],
+  ["workloads", ({ attachments }) => attachments && `${attachments.length} on this host`],
+  ["keys", ({ networks, host }) => {
+    if (networks === undefined) return host && "No cleartext was dropped lately";
+    const isUsed = networks.some(({ encrypted }) => encrypted);
+    return isUsed ? "No host that answers waits for a key" : "No network is encrypted";
+  }],
+  ["certificates", ({ nodes = [], host, nowMs }) => {
+    const ends = [host?.certificateNotAfter, ...nodes.map((node) => node.certificates[0]?.notAfter)]
+      .flatMap((end) => end === undefined ? [] : Date.parse(end));
+    return ends.length === 0 ? undefined : `Valid for ${plainDuration(Math.min(...ends) - nowMs)}`;
+  }],
+  ["clock", () => undefined],
+  ["disk", ({ host }) =>
+    host?.resources?.directories
+      .map(({ path, freeBytes }) => `${plainBytes(freeBytes)} free in ${path}`).join(", ")],
+  [
+    "limits",
+    ({ host }) =>
+      host?.resources && `${host.resources.openFiles} of ${host.resources.maxOpenFiles} open files`,
+  ],
+  [
+    "versions",
+    ({ nodes: [node] = [], host }) =>
+      node ? `All hosts run ${node.agentVersion}` : host && `This host runs ${host.agentVersion}`,
+  ],
+];
+
+/** A line for each subject, always in the same order. */
+export function checkupOf(observation: Observation): readonly CheckupLine[] {
+  const all = noticesOf(observation);
+  return SUMMARIES.map(([subject, summaryOf]) => {
+    const notices = all.filter((notice) => notice.subject === subject);
+    const summary = notices.length === 0 ? summaryOf(observation) ?? null : null;
+    const state = notices[0]?.tone ?? (summary === null ? "unknown" : "ok");
+    return { subject, state, summary, notices };
+  });
+}
+
+function hearsLeader({ nodes, host }: Observation): boolean {
+  return nodes !== undefined || host?.connected === true;
+}

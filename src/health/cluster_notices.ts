@@ -1,0 +1,79 @@
+import type { NodeView } from "../api/mod.ts";
+import { plainDuration, plainTime } from "../base/mod.ts";
+import { packetNotices } from "./host_notices.ts";
+import type { Notice, Observation } from "./notice.ts";
+import * as say from "./wording.ts";
+
+/** Maximum time before its end at which a certificate needs a look. */
+export const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
+/** Maximum share of the validity for that: a host renews before the last fifth begins. */
+const CERTIFICATE_WARNING_SHARE = 0.1;
+/** How long a new key may take to reach all hosts that are alive. */
+export const KEY_DELAY_MS = 60_000;
+
+/** Notices about the cluster, from what the leader knows. */
+export function* clusterNotices(observation: Observation): Iterable<Notice> {
+  const { failure, nodes = [] } = observation;
+  if (failure !== undefined) yield say.clusterUnread(failure);
+  for (const node of nodes) yield* nodeNotices(node, observation);
+  yield* managerNotices(observation);
+  yield* abilityNotices(observation);
+  yield* keyNotices(observation);
+  const versions = new Set(nodes.map(({ agentVersion }) => agentVersion));
+  if (versions.size > 1) yield say.mixedVersions(say.listed([...versions].sort()));
+}
+
+function* nodeNotices(node: NodeView, { nowMs, cluster }: Observation): Iterable<Notice> {
+  const { hostname, lastSeenAt, lastError, certificates: [certificate] } = node;
+  if (node.alive) {
+    if (lastError !== null) yield say.hostError(hostname, lastError);
+    yield* packetNotices(node);
+  } else {
+    const duration = lastSeenAt === null ? null : plainDuration(nowMs - Date.parse(lastSeenAt));
+    yield say.silentHost(hostname, duration);
+  }
+  if (certificate === undefined || cluster === undefined) return;
+  const notAfterMs = Date.parse(certificate.notAfter);
+  const overdueMs = CERTIFICATE_WARNING_SHARE * cluster.settings.certificateValidityMs;
+  if (notAfterMs < nowMs) yield say.certificateEnded(hostname, plainTime(notAfterMs));
+  else if (notAfterMs - nowMs < Math.min(overdueMs, CERTIFICATE_WARNING_MS)) {
+    yield say.certificateEnds(hostname, plainDuration(notAfterMs - nowMs));
+  }
+}
+
+function* managerNotices({ managers, nodes = [] }: Observation): Iterable<Notice> {
+  if (managers === undefined) return;
+  for (const { id, hostname, controlAddress, heard } of managers.items) {
+    const isSilent = nodes.some((node) => node.id === id && !node.alive);
+    if (!heard && !isSilent) yield say.managerUnheard(hostname, controlAddress);
+  }
+  // A single manager is a choice.
+  if (managers.items.length > 1 && managers.mayLose === 0) yield say.noSpareManager();
+}
+
+/** A kernel's lack needs a look only if a network could use the ability. */
+function* abilityNotices({ nodes = [], networks = [] }: Observation): Iterable<Notice> {
+  if (networks.some(({ encrypted }) => encrypted)) yield* lackingNotices("encryption", nodes);
+  if (networks.some(({ internal }) => !internal)) yield* lackingNotices("gateway", nodes);
+}
+
+/** One notice for each reason why nodes lack an ability: many hosts have the same kernel. */
+export function lackingNotices(
+  ability: "encryption" | "gateway",
+  nodes: readonly NodeView[],
+): readonly Notice[] {
+  const word = ability === "encryption" ? say.noEncryption : say.noGateway;
+  return [...Map.groupBy(nodes, (node) => node[ability])]
+    .filter(([reason]) => reason !== "ok")
+    .map(([reason, some]) => word(say.listed(some.map(({ hostname }) => hostname)), reason));
+}
+
+function* keyNotices({ nodes = [], networks = [], nowMs }: Observation): Iterable<Notice> {
+  const alive = new Map(nodes.filter(({ alive }) => alive).map((node) => [node.id, node.hostname]));
+  for (const { name, encryption } of networks) {
+    const newest = encryption?.epochs[0];
+    if (newest === undefined || nowMs - Date.parse(newest.since) < KEY_DELAY_MS) continue;
+    const hosts = newest.missing.flatMap((id) => alive.get(id) ?? []);
+    if (hosts.length > 0) yield say.keyMissing(name, say.listed(hosts));
+  }
+}

@@ -1,0 +1,62 @@
+import { plainBytes, plainTime } from "../base/mod.ts";
+import type { Attachment, HostStatus } from "../model/mod.ts";
+import type { Notice, Observation } from "./notice.ts";
+import * as say from "./wording.ts";
+
+/** Minimum of free space that needs no look. A manager's snapshot of a large state has about 30 MB. */
+export const MIN_FREE_BYTES = { state: 100_000_000, run: 1_000_000 } as const;
+/** Maximum share of its descriptors that an agent uses without a notice. */
+export const MAX_DESCRIPTOR_SHARE = 0.8;
+
+/** Notices about the observer's own host. */
+export function* hostNotices({ host, attachments = [], nowMs }: Observation): Iterable<Notice> {
+  if (host === undefined) return;
+  const { hostname, connected, lastError, manager } = host;
+  if (!connected) yield say.noContact(hostname, lastError);
+  else if (lastError !== null) yield say.hostError(hostname, lastError);
+  else if (!host.ready && host.faults.length === 0) yield say.notApplied(hostname);
+  if (host.role === "manager" && manager === null) yield say.notManaging(hostname);
+  if (manager?.leaderId === null) yield say.noLeader(`${manager.voters.length}`);
+  const notAfterMs = Date.parse(host.certificateNotAfter);
+  if (notAfterMs < nowMs) yield say.certificateEnded(hostname, plainTime(notAfterMs));
+  yield* packetNotices(host);
+  yield* resourceNotices(host);
+  yield* host.docker?.problems.map(say.dockerProblem) ?? [];
+  yield* attachments.filter(({ joinsNetworks }) => joinsNetworks).map(joining);
+}
+
+/** Notices about the packets of a host. The host and the leader both know these facts. */
+export function* packetNotices(
+  host: Pick<HostStatus, "hostname" | "faults" | "unguarded" | "ipsec">,
+): Iterable<Notice> {
+  const { hostname } = host;
+  yield* host.faults.map(say.packetsLost);
+  for (const { networkNames, reason } of host.unguarded) {
+    yield say.unguarded(hostname, say.listed(networkNames), reason);
+  }
+  for (const { name, networkName, isRecent } of host.ipsec?.refused ?? []) {
+    if (networkName === null || isRecent !== true) continue;
+    if (name === "guard-egress") yield say.cleartextStopped(hostname, networkName);
+    if (name === "guard-ingress") yield say.cleartextReceived(hostname, networkName);
+  }
+}
+
+function* resourceNotices({ hostname, resources }: HostStatus): Iterable<Notice> {
+  if (resources === undefined) return;
+  for (const { purpose, path, freeBytes } of resources.directories) {
+    if (freeBytes >= MIN_FREE_BYTES[purpose]) continue;
+    yield say.diskFull(hostname, path, plainBytes(freeBytes));
+  }
+  const share = resources.openFiles / resources.maxOpenFiles;
+  if (share > MAX_DESCRIPTOR_SHARE) {
+    yield say.fewDescriptors(hostname, `${Math.round(100 * share)}%`);
+  }
+}
+
+function joining({ netns, pid, interfaces }: Attachment): Notice {
+  return say.joinsNetworks(
+    netns ?? `of process ${pid}`,
+    say.listed(interfaces.map(({ networkName }) => networkName)),
+    netns ?? `/proc/${pid}/ns/net`,
+  );
+}

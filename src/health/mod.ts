@@ -1,0 +1,26 @@
+/**
+ * Says what needs a look, what it means, and which command helps. `agent status`, `agent doctor`, the dashboard and
+ * the alert rules all take their words from here.
+ *
+ * Everything is pure. An {@linkcode Observation} holds answers of the API. A part that is absent gives no notice: a
+ * worker knows only itself, and an operator's machine knows only the cluster.
+ *
+ * - `wording.ts`: the words of each notice
+ * - `host_notices.ts`, `cluster_notices.ts`: when a notice is due
+ * - `checkup.ts`: a line for each subject, also for those that are well
+ *
+ * ```ts
+ * import { headlineOf, noticesOf, type Observation } from "./mod.ts";
+ *
+ * function report(observation: Observation): string[] {
+ *   const notices = noticesOf(observation);
+ *   return [headlineOf(notices), ...notices.map(({ title, text }) => `${title}. ${text}`)];
+ * }
+ * ```
+ *
+ * @module
+ */
+export { type CheckupLine, checkupOf } from "./checkup.ts";
+export { lackingNotices } from "./cluster_notices.ts";
+export type { HealthSubject, Notice, Observation } from "./notice.ts";
+export { headlineOf, noticesOf } from "./notices.ts";

@@ -1,0 +1,51 @@
+import type { ClusterView, ManagersView, NetworkView, NodeView } from "../api/mod.ts";
+import type { Attachment, HostStatus } from "../model/mod.ts";
+
+/** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
+export interface Observation {
+  /** The observer's clock, ms since 1970. */
+  readonly nowMs: number;
+  /** The observer's own host. */
+  readonly host?: HostStatus | undefined;
+  /** The workloads of that host. */
+  readonly attachments?: readonly Attachment[] | undefined;
+  /** The cluster and its settings. */
+  readonly cluster?: ClusterView | undefined;
+  /** The managers, as the leader knows them. */
+  readonly managers?: ManagersView | undefined;
+  /** All nodes. */
+  readonly nodes?: readonly NodeView[] | undefined;
+  /** All networks. */
+  readonly networks?: readonly NetworkView[] | undefined;
+  /** Why the parts about the cluster could not be read, although the observer may read them. */
+  readonly failure?: string | undefined;
+}
+
+/** What a notice is about. `agent doctor` has a line for each. */
+export type HealthSubject =
+  | "managers"
+  | "hosts"
+  | "addresses"
+  | "peers"
+  | "kernel"
+  | "workloads"
+  | "keys"
+  | "certificates"
+  | "clock"
+  | "disk"
+  | "limits"
+  | "versions";
+
+/** One thing that needs a look. */
+export interface Notice {
+  /** What it is about. */
+  readonly subject: HealthSubject;
+  /** `bad`: something does not work now. `warn`: everything works, but that may end. */
+  readonly tone: "bad" | "warn";
+  /** What is wrong, in a few words and without a full stop. */
+  readonly title: string;
+  /** What it means and what to do, in whole sentences. */
+  readonly text: string;
+  /** The command that helps, if there is one. */
+  readonly command?: string;
+}

@@ -1,0 +1,17 @@
+import { clusterNotices } from "./cluster_notices.ts";
+import { hostNotices } from "./host_notices.ts";
+import type { Notice, Observation } from "./notice.ts";
+
+/** Everything that needs a look, each thing once, the bad ones first. */
+export function noticesOf(observation: Observation): readonly Notice[] {
+  const found = [...hostNotices(observation), ...clusterNotices(observation)];
+  // A host and the leader know many of the same things, and so do both ends of a pair.
+  const once = [...new Map(found.map((one) => [`${one.title}\n${one.text}`, one])).values()];
+  return ["bad", "warn"].flatMap((tone) => once.filter((one) => one.tone === tone));
+}
+
+/** One sentence about all notices: `All is well.`, `2 things need a look.` */
+export function headlineOf({ length }: readonly Notice[]): string {
+  if (length === 0) return "All is well.";
+  return length === 1 ? "One thing needs a look." : `${length} things need a look.`;
+}

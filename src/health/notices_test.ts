@@ -1,0 +1,153 @@
+import assert from "node:assert/strict";
+import type { ReportedIpsec } from "../model/mod.ts";
+import { checkupOf, headlineOf, noticesOf, type Observation } from "./mod.ts";
+import { after, DAY_MS, host, managers, node, vault, WELL } from "./testing_observation.ts";
+
+const LOST = "vault, host1 to host2: no route";
+
+function dropped(name: string, age: "recent" | "old"): ReportedIpsec {
+  const refusal = { name, networkName: "vault", packets: 3, meaning: "" };
+  return { networks: [], refused: [{ ...refusal, isRecent: age === "recent" }], unreadable: null };
+}
+
+function endsIn(ms: number) {
+  return { certificates: [{ serial: "01", notAfter: after(ms) }] };
+}
+
+/** How the observation differs from a cluster that is well, and the tone and title of each notice. */
+const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
+  "a cluster that is well": [{}],
+
+  // Managers
+  "a single manager": [{ managers: managers(true) }],
+  "a host without contact": [
+    { host: host({ connected: false, ready: false, lastError: "refused" }) },
+    "bad: host1 has no contact to the leader",
+  ],
+  "a manager without a store": [
+    { host: host({ role: "manager" }) },
+    "bad: host1 is a manager but does not work as one",
+  ],
+  "a cluster that cannot be read": [{ failure: "busy" }, "bad: The cluster does not answer"],
+  "a manager that reports but does not vote": [
+    { managers: managers(true, true, false) },
+    "warn: The manager host3 does not answer the leader",
+    "warn: No manager may fail now",
+  ],
+
+  // Hosts
+  "a manager that is off": [
+    { managers: managers(true, true, false), nodes: [node(3, { alive: false, lastError: "old" })] },
+    "bad: host3 is silent",
+    "warn: No manager may fail now",
+  ],
+  "an error that host and leader both know": [
+    { host: host({ lastError: "EPERM" }), nodes: [node(1, { lastError: "EPERM" })] },
+    "bad: host1 reports an error",
+  ],
+  "a change on its way": [{ host: host({ ready: false }) }, "warn: host1 is not ready"],
+
+  // Addresses
+
+  // Peers
+  "a fault that both ends know": [
+    { nodes: [node(1, { faults: [LOST] }), node(2, { faults: [LOST] })] },
+    "bad: Packets do not arrive",
+  ],
+
+  // Kernel
+  "many hosts without ESP": [
+    { nodes: [1, 2, 3, 4, 5, 6, 7].map((index) => node(index, { encryption: "no ESP" })) },
+    "warn: No encrypted networks on host1, host2, host3, host4, host5 and 2 more",
+  ],
+  "a lack that no network feels": [
+    { nodes: [node(1, { encryption: "no ESP", gateway: "no NAT" })], networks: [] },
+  ],
+  "a host without NAT": [
+    { nodes: [node(2, { gateway: "no NAT" })] },
+    "warn: No published ports and no way out on host2",
+  ],
+  "unguarded networks, and something worse": [
+    {
+      host: host({ unguarded: [{ networkNames: ["a", "b"], reason: "no nf_tables" }] }),
+      nodes: [node(2, { alive: false, lastSeenAt: null })],
+    },
+    "bad: host2 is silent",
+    "warn: host1 does not guard a and b",
+  ],
+
+  // Workloads
+  "a problem of Docker": [
+    { host: host({ docker: { networks: [], problems: ["dockerd does not run"] } }) },
+    "warn: Docker lacks something",
+  ],
+
+  // Keys
+  "a key on its way": [{ networks: [vault(5000, ["id2"])] }],
+  "a key that does not arrive": [
+    { networks: [vault(120_000, ["id2"])] },
+    "warn: The newest key of vault has not reached host2",
+  ],
+  "cleartext on its way out": [
+    { nodes: [node(2, { ipsec: dropped("guard-egress", "recent") })] },
+    "warn: host2 has stopped packets of vault that would have left in the clear",
+  ],
+  "cleartext on its way in": [
+    { host: host({ ipsec: dropped("guard-ingress", "recent") }) },
+    "warn: host1 has dropped packets for vault that came in the clear",
+  ],
+  "cleartext long ago": [{ host: host({ ipsec: dropped("guard-egress", "old") }) }],
+
+  // Certificates
+  "a certificate that is about to be renewed": [{ nodes: [node(2, endsIn(18 * DAY_MS))] }],
+  "a certificate that was not renewed": [
+    { nodes: [node(2, endsIn(3 * DAY_MS))] },
+    "warn: The certificate of host2 ends in 3 days",
+  ],
+  "certificates that have ended": [
+    { host: host({ certificateNotAfter: after(-1) }), nodes: [node(2, endsIn(-1))] },
+    "bad: The certificate of host1 has ended",
+    "bad: The certificate of host2 has ended",
+  ],
+
+  // Clock
+
+  // Disk, limits and versions
+  "a host that is short of room and descriptors": [
+    {
+      host: host({
+        resources: {
+          directories: [
+            { purpose: "state", path: "/var/lib/agent", freeBytes: 42e6 },
+            { purpose: "run", path: "/run/agent", freeBytes: 42e6 },
+          ],
+          openFiles: 900,
+          maxOpenFiles: 1000,
+        },
+      }),
+    },
+    "warn: host1 has only 42 MB free in /var/lib/agent",
+    "warn: The agent of host1 uses 90% of the files that it may open",
+  ],
+  "half an upgrade": [
+    { nodes: [node(1, { agentVersion: "0.2.0" }), node(2)] },
+    "warn: Hosts run different versions: 0.1.0 and 0.2.0",
+  ],
+};
+
+for (const [name, [changes, ...expected]] of Object.entries(TABLE)) {
+  Deno.test(`what needs a look: ${name}`, () => {
+    const observation = { ...WELL, ...changes };
+    const notices = noticesOf(observation);
+    assert.deepEqual(notices.map(({ tone, title }) => `${tone}: ${title}`), expected);
+    for (const { text } of notices) assert.match(text, /[^.]\.$/);
+    assert.equal(headlineOf(notices) === "All is well.", expected.length === 0);
+    assert.equal(checkupOf(observation).flatMap((line) => line.notices).length, expected.length);
+  });
+}
+
+Deno.test("a checkup calls nothing well that it has not seen", () => {
+  for (const { state } of checkupOf({ nowMs: 0 })) assert.equal(state, "unknown");
+  const alone = checkupOf({ nowMs: WELL.nowMs, host: host({ connected: false }) });
+  assert.equal(alone.find(({ subject }) => subject === "peers")?.state, "unknown");
+});

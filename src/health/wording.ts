@@ -1,0 +1,223 @@
+/**
+ * The words of each notice. Arguments are text, so that an alert rule can put a template in their place.
+ *
+ * @module
+ */
+import type { Notice } from "./notice.ts";
+
+/** Maximum number of names in a sentence. */
+const MAX_NAMES = 5;
+
+/** `a`, `a and b`, `a, b, c, d, e and 7 more`. */
+export function listed(names: readonly string[]): string {
+  const more = names.length - MAX_NAMES;
+  const shown = more > 0 ? [...names.slice(0, MAX_NAMES), `${more} more`] : names;
+  return shown.length < 2 ? shown.join("") : `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`;
+}
+
+/** Ends a reason from a different part of the agent with a full stop. */
+function sentence(text: string): string {
+  return text.endsWith(".") ? text : `${text}.`;
+}
+
+// Managers
+
+export const noContact = (host: string, reason: string | null): Notice => ({
+  subject: "managers",
+  tone: "bad",
+  title: `${host} has no contact to the leader`,
+  text: `${reason === null ? "" : `${sentence(reason)} `}Changes do not reach this host.`,
+});
+
+export const noLeader = (voters: string): Notice => ({
+  subject: "managers",
+  tone: "bad",
+  title: "No leader is known",
+  text: `Nothing can be changed, but packets go on. More than half of the ${voters} managers ` +
+    "with a vote must run and reach each other.",
+});
+
+export const clusterUnread = (reason: string): Notice => ({
+  subject: "managers",
+  tone: "bad",
+  title: "The cluster does not answer",
+  text: sentence(reason),
+});
+
+export const notManaging = (host: string): Notice => ({
+  subject: "managers",
+  tone: "bad",
+  title: `${host} is a manager but does not work as one`,
+  text: "Either it has only just started, or its disk has lost confirmed data; its log says " +
+    "which. If data is lost, remove it with `agent node rm` on a different manager. Then run " +
+    "`agent leave --force` and `agent join` on it.",
+});
+
+export const managerUnheard = (host: string, address: string): Notice => ({
+  subject: "managers",
+  tone: "warn",
+  title: `The manager ${host} does not answer the leader`,
+  text: `It does not vote until the leader reaches it at ${address}.`,
+  command: `ssh ${host} agent status`,
+});
+
+export const noSpareManager = (): Notice => ({
+  subject: "managers",
+  tone: "warn",
+  title: "No manager may fail now",
+  text: "If one more manager fails, nothing can be changed until it is back. Keep three or five " +
+    "managers running.",
+});
+
+// Hosts
+
+export const silentHost = (host: string, duration: string | null): Notice => ({
+  subject: "hosts",
+  tone: "bad",
+  title: `${host} is silent`,
+  text: `Its agent was not heard ${
+    duration === null ? "since the leader was elected" : `for ${duration}`
+  }. If the host runs, its packets go on, but changes do not reach it.`,
+  command: `ssh ${host} agent status`,
+});
+
+export const hostError = (host: string, reason: string): Notice => ({
+  subject: "hosts",
+  tone: "bad",
+  title: `${host} reports an error`,
+  text: sentence(reason),
+});
+
+export const notApplied = (host: string): Notice => ({
+  subject: "hosts",
+  tone: "warn",
+  title: `${host} is not ready`,
+  text: "Its workloads may not reach all their peers. After a change, this passes within seconds.",
+  command: `ssh ${host} agent status`,
+});
+
+// Addresses
+
+// Peers
+
+export const packetsLost = (reason: string): Notice => ({
+  subject: "peers",
+  tone: "bad",
+  title: "Packets do not arrive",
+  text: sentence(reason),
+});
+
+// Kernel
+
+export const noEncryption = (hosts: string, reason: string): Notice => ({
+  subject: "kernel",
+  tone: "warn",
+  title: `No encrypted networks on ${hosts}`,
+  text: sentence(reason),
+});
+
+export const noGateway = (hosts: string, reason: string): Notice => ({
+  subject: "kernel",
+  tone: "warn",
+  title: `No published ports and no way out on ${hosts}`,
+  text: sentence(reason),
+});
+
+export const unguarded = (host: string, networks: string, reason: string): Notice => ({
+  subject: "kernel",
+  tone: "warn",
+  title: `${host} does not guard ${networks}`,
+  text: sentence(reason),
+});
+
+// Workloads
+
+export const joinsNetworks = (workload: string, networks: string, netns: string): Notice => ({
+  subject: "workloads",
+  tone: "warn",
+  title: `The workload ${workload} forwards packets between ${networks}`,
+  text: "These networks are not separate until it stops.",
+  command: `nsenter --net=${netns} sysctl net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0`,
+});
+
+export const dockerProblem = (reason: string): Notice => ({
+  subject: "workloads",
+  tone: "warn",
+  title: "Docker lacks something",
+  text: sentence(reason),
+});
+
+// Keys
+
+export const keyMissing = (network: string, hosts: string): Notice => ({
+  subject: "keys",
+  tone: "warn",
+  title: `The newest key of ${network} has not reached ${hosts}`,
+  text: "Packets go on with the key before it, for a day at most.",
+  command: `agent network inspect ${network}`,
+});
+
+export const cleartextStopped = (host: string, network: string): Notice => ({
+  subject: "keys",
+  tone: "warn",
+  title: `${host} has stopped packets of ${network} that would have left in the clear`,
+  text: "None has left. A person or a different program changes the IPsec policies there.",
+  command: `ssh ${host} ip xfrm monitor policy`,
+});
+
+export const cleartextReceived = (host: string, network: string): Notice => ({
+  subject: "keys",
+  tone: "warn",
+  title: `${host} has dropped packets for ${network} that came in the clear`,
+  text: "No workload has got them. They are forged, or a host does not encrypt.",
+  command: `agent network check ${network}`,
+});
+
+// Certificates
+
+export const certificateEnds = (host: string, duration: string): Notice => ({
+  subject: "certificates",
+  tone: "warn",
+  title: `The certificate of ${host} ends in ${duration}`,
+  text: "The host renews it by itself when it reaches the leader.",
+  command: `ssh ${host} agent status`,
+});
+
+export const certificateEnded = (host: string, time: string): Notice => ({
+  subject: "certificates",
+  tone: "bad",
+  title: `The certificate of ${host} has ended`,
+  text: `It was valid until ${time}. The host renews it by itself when it reaches the leader.`,
+});
+
+// Clock
+
+// Disk
+
+export const diskFull = (host: string, directory: string, free: string): Notice => ({
+  subject: "disk",
+  tone: "warn",
+  title: `${host} has only ${free} free in ${directory}`,
+  text: "Without room, a manager stops and no workload can be attached. Make room there.",
+  command: `df -h ${directory}`,
+});
+
+// Limits
+
+export const fewDescriptors = (host: string, share: string): Notice => ({
+  subject: "limits",
+  tone: "warn",
+  title: `The agent of ${host} uses ${share} of the files that it may open`,
+  text: "At the limit, no workload can be attached. Raise LimitNOFILE, and restart the agent.",
+  command: "systemctl edit agent",
+});
+
+// Versions
+
+export const mixedVersions = (versions: string): Notice => ({
+  subject: "versions",
+  tone: "warn",
+  title: `Hosts run different versions: ${versions}`,
+  text: "That is meant only for the time of an upgrade.",
+  command: "agent node ls",
+});
