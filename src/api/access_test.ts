@@ -41,6 +41,7 @@ const EXPECTED: Readonly<Record<string, string>> = {
   "GET /v1/tokens": WRITE,
   "GET /v1/tokens/{token}": WRITE,
   "DELETE /v1/tokens/{token}": WRITE,
+  "GET /v1/events": WRITE,
   "GET /v1/self/projection": "worker manager",
   "POST /v1/self/report": "worker manager",
   "POST /v1/self/check": "worker manager",

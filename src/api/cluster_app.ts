@@ -7,6 +7,7 @@ import { clusterRoutes } from "./cluster_routes.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { documentRoute } from "./document_route.ts";
 import { endpointRoutes } from "./endpoint_routes.ts";
+import { eventRoutes } from "./event_routes.ts";
 import { networkCheckRoutes } from "./network_check_routes.ts";
 import { networkRoutes } from "./network_routes.ts";
 import { nodeRoutes } from "./node_routes.ts";
@@ -47,6 +48,7 @@ export function clusterAppRoutes(version: string): readonly Route<ClusterContext
     ...endpointRoutes,
     ...nodeRoutes,
     ...tokenRoutes,
+    ...eventRoutes,
     ...selfRoutes,
     documentRoute({
       access: "member",

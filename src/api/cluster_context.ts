@@ -1,5 +1,13 @@
-import { type Id, isId, type Json, type JsonObject, type Principal } from "../base/mod.ts";
+import {
+  type Id,
+  isId,
+  isUserName,
+  type Json,
+  type JsonObject,
+  type Principal,
+} from "../base/mod.ts";
 import type { Command, Network, Node, NodeHeaders, Outcome, RequestOrigin } from "../model/mod.ts";
+import { Header } from "../state/mod.ts";
 import { ApiProblem, problemOfRejection } from "./problem.ts";
 import type { Control, View } from "./control.ts";
 import { type Call, defineRoute, type Route, type RouteSpec } from "./route.ts";
@@ -17,7 +25,10 @@ export interface ClusterContext {
 /** A request on the control port. */
 export type ClusterCall<Body, Query> = Call<ClusterContext, Body, Query>;
 
-type AnyClusterCall = Pick<ClusterCall<unknown, unknown>, "context" | "mark" | "ifRevision">;
+type AnyClusterCall = Pick<
+  ClusterCall<unknown, unknown>,
+  "context" | "request" | "mark" | "ifRevision"
+>;
 
 /** {@linkcode defineRoute} for the cluster's routes. */
 export function clusterRoute<Body, Query, Reply>(
@@ -27,13 +38,17 @@ export function clusterRoute<Body, Query, Reply>(
 }
 
 /** The caller that requests a change, and the id of its request. */
-export function originOf({ context, mark }: AnyClusterCall): RequestOrigin {
+export function originOf({ context, request, mark }: AnyClusterCall): RequestOrigin {
   const { control, principal } = context;
   const { bodyHash } = mark;
+  const user = request.headers.get(Header.user) ?? "";
+  const caller = principal.kind === "node" && isUserName(user)
+    ? { principal, user }
+    : { principal };
   if (mark.requestId !== null) {
-    return { principal, requestId: mark.requestId, from: mark.from, bodyHash };
+    return { ...caller, requestId: mark.requestId, from: mark.from, bodyHash };
   }
-  return { principal, requestId: control.newId(), from: control.stateTimeMs(), bodyHash };
+  return { ...caller, requestId: control.newId(), from: control.stateTimeMs(), bodyHash };
 }
 
 /** Maps a command's field to the client's name for it; null when the field is not in the client's body. */

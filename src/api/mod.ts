@@ -22,6 +22,7 @@
  *   node drew the id, and `from` is the state time that it knows. With it, the node may retry when an answer is lost.
  * - `Agent-Incarnation: <generation>.<id>` is the calling node's incarnation of the cluster. A manager that leads an
  *   earlier one answers 503.
+ * - `Agent-User` is the login name of the person who is root on the calling host. Only events use it.
  * - `Agent-Boot` is the boot id of the calling machine. A copy of the node's machine gets 409.
  *
  * The command line imports only types from here, because the schemas take time to load.
@@ -49,5 +50,6 @@ export { loadClusterApp } from "./load_cluster_app.ts";
 export type * from "./control.ts";
 export type { ApiCode, PortError, ProblemCode, ProblemDocument } from "./problem.ts";
 export type { AppCounters, AppOptions } from "./route_app.ts";
+export type * from "./event_types.ts";
 export type * from "./types.ts";
 export type * from "./host_types.ts";

@@ -160,8 +160,8 @@ export class TestControl implements Control, LeaderControl {
   async write(request: WriteRequest): Promise<Outcome> {
     await this.#lead();
     this.written.push(request);
-    const { command, principal, requestId, from, bodyHash } = request;
-    const entry = { v: 1, ...command, requestId, principal: formatPrincipal(principal), bodyHash };
+    const { command, principal, from, ...origin } = request;
+    const entry = { v: 1, ...command, ...origin, principal: formatPrincipal(principal) };
     const complete: CommandEntry = { ...entry, v: 1, from, at: this.stateTimeMs() };
     return this.state.apply(complete).outcome;
   }

@@ -35,6 +35,11 @@ export function isEndpointName(text: string): boolean {
   return isName(text.replaceAll("_", "-"));
 }
 
+/** Whether `text` can be the login name of a person: 1 to 64 letters, digits and `._@-`. */
+export function isUserName(text: string): boolean {
+  return /^[\w.@-]{1,64}$/.test(text);
+}
+
 /** Maximum number of aliases of an endpoint. */
 export const MAX_ALIASES = 8;
 

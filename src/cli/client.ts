@@ -3,6 +3,8 @@ import type {
   ClusterView,
   EndpointRequest,
   EndpointView,
+  EventQuery,
+  EventsView,
   ManagersView,
   NetworkCheckView,
   NetworkPatch,
@@ -17,6 +19,7 @@ import type {
   TokenView,
   TrafficView,
 } from "../api/mod.ts";
+import { isUserName } from "../base/mod.ts";
 import type {
   Attachment,
   AttachmentRequest,
@@ -219,6 +222,11 @@ export class AgentClient {
     await this.#request({ method: "DELETE", target: `/v1/tokens/${encodeURIComponent(token)}` });
   }
 
+  /** `GET /v1/events` */
+  events({ after = 0, limit = PAGE_LIMIT }: EventQuery = {}): Promise<EventsView> {
+    return this.#get(`/v1/events?after=${after}&limit=${limit}`);
+  }
+
   #get<Reply>(target: string): Promise<Reply> {
     return this.#json({ method: "GET", target });
   }
@@ -247,7 +255,7 @@ export class AgentClient {
     using connection = await this.#connect();
     const response = new HttpResponseReader();
     try {
-      await converse(connection, encodeRequest(request), response);
+      await converse(connection, encodeRequest({ ...request, user: userName() }), response);
     } catch (error) {
       if (isConnectionLost(error)) response.end();
       throw error;
@@ -269,6 +277,12 @@ export class AgentClient {
 /** Path of the socket of the agent with this run directory. */
 export function socketPath(runDir: string): string {
   return `${runDir}/agent.sock`;
+}
+
+/** The person behind this process, as far as its environment tells. */
+function userName(): string {
+  const names = ["SUDO_USER", "DOAS_USER", "LOGNAME"].map((name) => Deno.env.get(name) ?? "");
+  return names.find(isUserName) ?? "root";
 }
 
 async function converse(

@@ -5,6 +5,7 @@ import { completionsOf } from "./commands/completions.ts";
 import { docker } from "./commands/docker.ts";
 import { doctor } from "./commands/doctor.ts";
 import { endpoint } from "./commands/endpoint.ts";
+import { events } from "./commands/events.ts";
 import { exec } from "./commands/exec.ts";
 import { follow } from "./commands/follow.ts";
 import { leave } from "./commands/leave.ts";
@@ -26,6 +27,7 @@ export const commands: Command = group("agent", {
   commands: [
     ...[init, join, run, leave, status, doctor, backup],
     ...[network, endpoint, exec, docker, cni, node, token, plan, follow],
+    ...[events],
     completionsOf(() => commands),
   ],
 });

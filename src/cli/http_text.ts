@@ -22,6 +22,8 @@ export interface HttpRequest {
   readonly body?: unknown;
   /** Makes the request fail if the object no longer has this revision. */
   readonly ifRevision?: number;
+  /** Login name of the person who asks, for events. */
+  readonly user?: string | undefined;
 }
 
 const MAX_HEAD_BYTES = 64 * 1024;
@@ -30,7 +32,7 @@ const CR = 13;
 const LF = 10;
 
 /** The text of a request (RFC 9112). The server closes the connection after its answer. */
-export function encodeRequest({ method, target, body, ifRevision }: HttpRequest): Bytes {
+export function encodeRequest({ method, target, body, ifRevision, user }: HttpRequest): Bytes {
   const content = body === undefined
     ? new Uint8Array(0)
     : new TextEncoder().encode(JSON.stringify(body));
@@ -40,6 +42,7 @@ export function encodeRequest({ method, target, body, ifRevision }: HttpRequest)
     "accept: application/json, application/problem+json",
     "connection: close",
     ...(ifRevision === undefined ? [] : [`if-match: "${ifRevision}"`]),
+    ...(user === undefined ? [] : [`agent-user: ${user}`]),
     ...(body === undefined
       ? []
       : ["content-type: application/json", `content-length: ${content.length}`]),

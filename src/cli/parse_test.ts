@@ -32,6 +32,7 @@ Deno.test("all documented commands exist", () => {
     "endpoint add",
     "endpoint ls",
     "endpoint rm",
+    "events",
     "exec",
     "follow",
     "init",

@@ -183,6 +183,7 @@ export type Command = {
  *
  * - `requestId`: 128 random bits, or the client's own `Idempotency-Key`.
  * - `principal`: the caller.
+ * - `user`: the login name that the calling host gives for its root, if any.
  * - `bodyHash`: digest of the request as the client sent it. The command's own body has random bytes, so
  *   it is different each time.
  * - `from`: state time at which the request was made; null with a client's own key.
@@ -192,6 +193,7 @@ export type CommandEntry = Command & {
   readonly v: 1;
   readonly requestId: string;
   readonly principal: string;
+  readonly user?: string;
   readonly bodyHash: string;
   readonly from: number | null;
   readonly at: number;

@@ -7,6 +7,8 @@ import type { MemberEpochs, ReportedIpsec, UnguardedNetworks } from "./protocol.
 export interface RequestOrigin {
   /** The caller. */
   readonly principal: Principal;
+  /** The login name that the calling host gives for its root. It is for events, and gives no rights. */
+  readonly user?: string;
   /** The client's `Idempotency-Key`, or an id that a forwarding node or the leader has drawn. */
   readonly requestId: string;
   /** State time at which a drawn id was made; null for the client's own key. */

@@ -4,6 +4,7 @@
  *
  * - `cluster.ts`: what the managers keep in the replicated state
  * - `command.ts`: how that state changes
+ * - `event.ts`: who has changed what
  * - `host.ts`: one host, as its own agent knows it
  * - `projection.ts`: the part of the state that one node gets
  * - `protocol.ts`: requests and reports of nodes, and the leader's answers
@@ -24,6 +25,7 @@
  */
 export type * from "./cluster.ts";
 export type * from "./command.ts";
+export type * from "./event.ts";
 export type * from "./host.ts";
 export type * from "./leader.ts";
 export type * from "./pair_check.ts";

@@ -28,7 +28,14 @@ const LONGEST_PAUSE_MS = 200;
 /** How long a write waits for the first message from a leader, which has the state's time. */
 const FIRST_MESSAGE_MS = 2_000;
 /** All other headers of a client concern only its own connection. */
-const FORWARDED_HEADERS = ["content-type", "idempotency-key", "if-match", "accept", Header.request];
+const FORWARDED_HEADERS = [
+  "content-type",
+  "idempotency-key",
+  "if-match",
+  "accept",
+  Header.request,
+  Header.user,
+];
 const ANSWERED_HEADERS = [
   "content-type",
   "etag",

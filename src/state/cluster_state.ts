@@ -1,6 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type {
   Authority,
+  ClusterEvent,
   CommandEntry,
   CommandKind,
   Endpoint,
@@ -16,6 +17,7 @@ import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
 import { createEndpoints, deleteEndpoints, renameEndpoint } from "./endpoints.ts";
 import { checkEnvelope } from "./entry.ts";
+import { beginEvent, type EntryCaller } from "./events.ts";
 import { freeNumbers, publishKey, retireEpochs, rotateNetwork } from "./keys.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes.ts";
@@ -163,6 +165,11 @@ export class ClusterState {
     return this.#tables.tokens;
   }
 
+  /** The newest 1,000 events, oldest first. */
+  events(): readonly ClusterEvent[] {
+    return this.#tables.events.all();
+  }
+
   /** Slots and indexes of removed networks and nodes, while a member may still have SAs of them. */
   get waitingNumbers(): Iterable<WaitingNumber> {
     return this.#tables.keys.waiting;
@@ -240,26 +247,27 @@ export class ClusterState {
       };
     }
     const { kind, body } = envelope.value;
-    const done = attempt(() => this.#run(kind, body));
+    const done = attempt(() => this.#run(kind, body, envelope.value));
     const applied = "rejection" in done ? unchanged(done.rejection) : done.value;
     this.#requests.keep(envelope.value, tables.timeMs, applied.outcome);
     return applied;
   }
 
-  #run(kind: string, body: unknown): Applied {
+  #run(kind: string, body: unknown, caller: EntryCaller): Applied {
     if (!isCommandKind(kind)) {
       reject("unknown-command", `This version of agent knows no command ${quote(kind)}`);
     }
     if (kind !== "cluster.create" && this.#tables.cluster === null) {
       reject("no-cluster", "There is no cluster yet: agent init makes one");
     }
-    return this.#decide(kind, body);
+    return this.#decide(kind, body, caller);
   }
 
-  #decide<Kind extends CommandKind>(kind: Kind, body: unknown): Applied {
+  #decide<Kind extends CommandKind>(kind: Kind, body: unknown, caller: EntryCaller): Applied {
     const tables = this.#tables;
     const decide: Decide<Kind> = deciders[kind];
-    const decision = decide(tables, checkBody(kind, body));
+    const checked = checkBody(kind, body);
+    const decision = decide(tables, checked);
     if ("value" in decision) {
       const value = jsonOf(kind, decision.value);
       return {
@@ -269,7 +277,9 @@ export class ClusterState {
       };
     }
     const revision = ++tables.revision;
+    const addEvent = beginEvent(tables, kind, checked, caller);
     const { value, touched } = decision.commit(revision);
+    addEvent();
     return {
       outcome: { ok: true, revision, value: jsonOf(kind, value) },
       repeated: false,

@@ -8,7 +8,8 @@ import { time } from "./validate.ts";
 const VERSION = 1;
 
 /** An entry of which only the envelope has been checked. */
-interface UncheckedEntry extends Pick<CommandEntry, "requestId" | "principal" | "bodyHash"> {
+interface UncheckedEntry
+  extends Pick<CommandEntry, "requestId" | "principal" | "user" | "bodyHash"> {
   readonly v: number;
   readonly kind: string;
   readonly from: number | null;
@@ -25,7 +26,7 @@ const envelope: Check<UncheckedEntry> = object({
   from: nullable(time),
   at: time,
   body: (value: unknown) => value,
-}, {});
+}, { user: text(1, 64) });
 
 /**
  * Reads the envelope. The body is not checked.

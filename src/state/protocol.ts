@@ -20,6 +20,8 @@ export const Header = {
    * state time at which the node drew it.
    */
   request: "agent-request",
+  /** In requests of the command line: the login name of the person who is root. */
+  user: "agent-user",
   /** `<generation>.<id>`, in all requests of a node: the newest incarnation that it knows. */
   incarnation: "agent-incarnation",
   /** In all requests of a node: names this boot of this machine. */

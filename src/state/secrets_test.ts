@@ -55,6 +55,7 @@ Deno.test("a network's secrets are in projections of those with an endpoint on i
       for (const secret of [...secrets.values()].flat()) known.add(secret);
       const shown = JSON.stringify([
         applied.outcome,
+        c.state.events(),
         [...c.state.networks.values()],
         [...c.state.nodes.values()],
         [...c.state.waitingNumbers],

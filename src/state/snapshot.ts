@@ -10,6 +10,7 @@ import {
 } from "../base/mod.ts";
 import { SLOTS } from "../esp/mod.ts";
 import type {
+  ClusterEvent,
   Endpoint,
   Network,
   Node,
@@ -22,6 +23,7 @@ import { array, type Check, flag, integer, nullable, object, text } from "./chec
 import { type ClusterState, internalsOf, stateOf } from "./cluster_state.ts";
 import { StateDecodeError } from "./decode_error.ts";
 import { parseVersioned } from "./entry.ts";
+import { events } from "./event_list.ts";
 import { Rejected, rejectValue } from "./rejected.ts";
 import { AnsweredRequests } from "./requests.ts";
 import type { RoundRobinState } from "./round_robin.ts";
@@ -73,6 +75,7 @@ export function encodeSnapshot(state: ClusterState): Bytes {
     networks: byId(tables.networks),
     endpoints: byId(tables.endpoints),
     tokens: byId(tables.tokens),
+    events: tables.events.all(),
     secrets: secretsOf(tables),
     waiting: [...tables.keys.waiting],
     nodeIndexes: tables.keys.indexes.save(),
@@ -119,6 +122,7 @@ interface Contents {
   readonly networks: readonly Network[];
   readonly endpoints: readonly Endpoint[];
   readonly tokens: readonly Token[];
+  readonly events: readonly ClusterEvent[];
   readonly secrets: readonly NetworkSecrets[];
   /** In the order in which they came. */
   readonly waiting: readonly WaitingNumber[];
@@ -227,6 +231,7 @@ const contents: Check<Contents> = object({
   networks: array(network, 0, ANY),
   endpoints: array(endpoint, 0, ANY),
   tokens: array(token, 0, ANY),
+  events,
   secrets: array(networkSecrets, 0, ANY),
   waiting: array(waitingNumber, 0, ANY),
   nodeIndexes: roundRobin(1, 65535),
@@ -245,6 +250,7 @@ function restore(from: Contents): ClusterState {
   for (const one of ascending(from.networks, "networks")) tables.putNetwork(one);
   for (const one of ascending(from.endpoints, "endpoints")) tables.addEndpoint(one);
   for (const one of ascending(from.tokens, "tokens")) tables.putToken(one);
+  for (const one of from.events) tables.events.add(one);
   restoreKeys(tables, from);
   tables.vnis.restore(from.vnis, from.networks.map(({ vni }) => vni));
   const requests = new AnsweredRequests();

@@ -1,6 +1,7 @@
 import { assert, Cidr, hostOf, type Id, IpAddress, type Piece, present } from "../base/mod.ts";
 import type { Authority, Endpoint, Network, Node, Settings, Token } from "../model/mod.ts";
 import { EndpointSet } from "./endpoint_set.ts";
+import { EventList } from "./event_list.ts";
 import { KeyTables } from "./key_tables.ts";
 import { PortIndex } from "./port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./prefix_index.ts";
@@ -69,6 +70,7 @@ export class Tables {
   readonly networks: Map<Id, Network> = new Map();
   readonly endpoints: Map<Id, Endpoint> = new Map();
   readonly tokens: Map<Id, Token> = new Map();
+  readonly events: EventList = new EventList();
   readonly keys: KeyTables = new KeyTables();
   readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);
 

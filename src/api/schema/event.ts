@@ -1,0 +1,42 @@
+import * as z from "zod";
+import type { EventQuery, EventsView, EventView } from "../event_types.ts";
+import { id, named, timestamp, wholeNumber } from "./parts.ts";
+
+function inQuery(number: z.ZodType<number>) {
+  return z.preprocess(
+    (text) => typeof text === "string" && /^[0-9]{1,15}$/.test(text) ? Number(text) : text,
+    number,
+  ).optional();
+}
+
+export const eventQuery: z.ZodType<EventQuery> = z.strictObject({
+  after: inQuery(wholeNumber),
+  limit: inQuery(z.int({ error: "A limit is a whole number from 1 to 1000" }).min(1).max(1000)),
+});
+
+const value = z.string().nullable();
+
+const eventView: z.ZodType<EventView> = named(
+  "Event",
+  z.strictObject({
+    revision: wholeNumber,
+    at: timestamp,
+    text: z.string(),
+    actor: z.strictObject({
+      kind: z.enum(["node", "operator", "cluster"]),
+      id: id.nullable(),
+      name: z.string(),
+      user: value,
+    }),
+    action: z.string(),
+    object: z.strictObject({ kind: z.string(), id, name: z.string() }),
+    changes: z.array(z.strictObject({ field: z.string(), from: value, to: value })),
+    omittedChanges: wholeNumber,
+    routine: z.boolean(),
+  }),
+);
+
+export const eventsView: z.ZodType<EventsView> = z.strictObject({
+  items: z.array(eventView),
+  incarnation: id,
+});

@@ -1,0 +1,75 @@
+import type { EventsView, EventView } from "../../api/mod.ts";
+import { plainTime } from "../../base/mod.ts";
+import { AgentClient } from "../client.ts";
+import { command, flag, option } from "../command.ts";
+import { CommandError, RefusedError } from "../errors.ts";
+import { EXIT_CODES } from "../exit.ts";
+import { client, integer } from "../options.ts";
+import type { Ports } from "../ports.ts";
+import { note, print } from "../print.ts";
+
+/** How often `--follow` asks. Unlike a stream, asking needs no care when the leader changes. */
+const POLL_MS = 500;
+
+/** `agent events` */
+export const events = command("events", {
+  brief: "Show who has changed what, and when.",
+  description:
+    "The cluster keeps the newest 1,000 events. With --follow and --json, each is one line of JSON.",
+  examples: ["agent events --last 20", "agent events --follow"],
+  parameters: {
+    ...client,
+    limit: option("--last", integer("N", 1), "Only the newest N events."),
+    follow: { ...flag("--follow", "Go on, and print new events as they happen."), short: "f" },
+  },
+  run: async (ports, { runDir, format, limit, follow }) => {
+    const agent = new AgentClient(runDir);
+    const first = await agent.events({ limit });
+    if (follow) {
+      for await (const event of following(ports, agent, first)) {
+        ports.process.stdout.write(
+          format === "json" ? `${JSON.stringify(event)}\n` : lineOf(event),
+        );
+      }
+    } else print(ports, format, first, () => first.items.map(lineOf).join(""));
+    return EXIT_CODES.ok;
+  },
+});
+
+function lineOf({ at, text }: EventView): string {
+  return `${plainTime(Date.parse(at))}  ${text}\n`;
+}
+
+/** Yields each event once. It waits while the agent or the leader is away, and throws when it is refused. */
+async function* following(
+  ports: Ports,
+  agent: AgentClient,
+  first: EventsView,
+): AsyncGenerator<EventView> {
+  let { items, incarnation } = first;
+  let after = 0;
+  let isWaiting = false;
+  for (;;) {
+    yield* items;
+    after = items.at(-1)?.revision ?? after;
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    try {
+      const next = await agent.events({ after });
+      items = next.incarnation === incarnation ? next.items : await sinceRecovery(agent);
+      incarnation = next.incarnation;
+      isWaiting = false;
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      if (error instanceof RefusedError && error.exitCode !== EXIT_CODES.unavailable) throw error;
+      if (!isWaiting) note(ports, `agent: ${error.message}. Waiting`);
+      items = [];
+      isWaiting = true;
+    }
+  }
+}
+
+/** A recovery may take revisions back. */
+async function sinceRecovery(agent: AgentClient): Promise<readonly EventView[]> {
+  const { items } = await agent.events();
+  return items.slice(Math.max(0, items.findLastIndex(({ action }) => action === "recovered")));
+}
