@@ -48,7 +48,7 @@ export function originOf({ context, request, mark }: AnyClusterCall): RequestOri
   if (mark.requestId !== null) {
     return { ...caller, requestId: mark.requestId, from: mark.from, bodyHash };
   }
-  return { ...caller, requestId: control.newId(), from: control.stateTimeMs(), bodyHash };
+  return { ...caller, requestId: control.newId(), from: control.steadyMs(), bodyHash };
 }
 
 /** Maps a command's field to the client's name for it; null when the field is not in the client's body. */

@@ -37,11 +37,10 @@ import type { CaReply } from "./types.ts";
 export interface Control {
   /** Draws an id for an object or a request. */
   newId(): Id;
-  /**
-   * The later of the state's time and this manager's clock: the state's time stops while nothing is written. Needs
-   * no quorum.
-   */
+  /** The state time that an entry would carry now: this manager's wall clock. Needs no quorum. */
   stateTimeMs(): number;
+  /** The steady time, by which requests are dated. Needs no quorum. */
+  steadyMs(): number;
   /**
    * Records that a node calls from this address and port. If this manager leads, it throws when the node must get
    * no answer: `unavailable` when the node is in a later or a parallel incarnation, `node-copied` when a different

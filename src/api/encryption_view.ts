@@ -1,12 +1,13 @@
 import type { Id } from "../base/mod.ts";
-import type { MemberReport, NetworkKeys, Settings } from "../model/mod.ts";
+import type { MemberReport, NetworkKeys } from "../model/mod.ts";
+import { type ClusterState, dateMs } from "../state/mod.ts";
 import { formatTime } from "./schema/parts.ts";
 import type { EncryptionView } from "./types.ts";
 
 /** Epochs of an encrypted network, with the progress of its members as they have reported it. */
 export function encryptionView(
   keys: NetworkKeys,
-  settings: Settings,
+  { settings, now }: Pick<ClusterState, "settings" | "now">,
   members: readonly MemberReport[],
 ): EncryptionView {
   const attached = members.filter(({ state }) => state === "attached");
@@ -15,9 +16,9 @@ export function encryptionView(
     port: settings.encryptedVxlanPortBase + keys.slot,
     rotationIntervalMs: keys.rotationIntervalMs,
     rotation: keys.rotation,
-    epochs: keys.epochs.map(({ epoch, sinceMs }) => ({
+    epochs: keys.epochs.map(({ epoch, since }) => ({
       epoch,
-      since: formatTime(sinceMs),
+      since: formatTime(dateMs(since, now)),
       installed: idsOf(attached, ({ report }) => report?.installed.includes(epoch) === true),
       missing: idsOf(attached, ({ report }) => report?.installed.includes(epoch) === false),
       sending: idsOf(members, ({ report }) => report?.oldestSending === epoch),

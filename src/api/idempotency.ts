@@ -10,7 +10,7 @@ export interface RequestMark {
   /** The sender that gave the request its id, and so may retry it; null: none. */
   readonly by: "client" | "forwarder" | null;
   readonly requestId: string | null;
-  /** State time at which the forwarder drew the id. */
+  /** Steady time at which the forwarder drew the id. */
   readonly from: number | null;
   readonly bodyHash: string;
 }

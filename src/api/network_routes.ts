@@ -1,4 +1,4 @@
-import type { AllowedNodes, MemberReport, Network, Settings } from "../model/mod.ts";
+import type { AllowedNodes, MemberReport, Network } from "../model/mod.ts";
 import { isAllowed, valueOf } from "../state/mod.ts";
 import { assertOwn } from "./access.ts";
 import {
@@ -12,6 +12,7 @@ import {
   originOf,
   submit,
 } from "./cluster_context.ts";
+import type { View } from "./control.ts";
 import { encryptionView } from "./encryption_view.ts";
 import { checkBody } from "./input.ts";
 import { mergePatch } from "./merge_patch.ts";
@@ -52,7 +53,7 @@ const createNetwork = clusterRoute({
   handle: async (call) => {
     const { name, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, internal } = call.body;
     const { control } = call.context;
-    const { settings } = (await control.leader().read()).state;
+    const { state } = await control.leader().read();
     const outcome = await control.leader().createNetwork({
       ...originOf(call),
       network: {
@@ -68,7 +69,7 @@ const createNetwork = clusterRoute({
       },
     });
     const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
-    return { ...answerOf(network, settings, []), location: `/v1/networks/${network.id}` };
+    return { ...answerOf(network, state, []), location: `/v1/networks/${network.id}` };
   },
 });
 
@@ -85,8 +86,7 @@ const listNetworks = clusterRoute({
   reply: pageSchema(networkView),
   handle: async ({ context, query }) => {
     const view = await context.control.leader().read();
-    const shown = (network: Network) =>
-      viewOf(network, view.state.settings, view.members(network.id));
+    const shown = (network: Network) => viewOf(network, view.state, view.members(network.id));
     return { body: pageOf(view.state.networks.values(), query, shown) };
   },
 });
@@ -131,7 +131,7 @@ const getNetwork = clusterRoute({
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const network = found.must(found.network(call.param, IN_PATH).object);
-    return answerOf(network, view.state.settings, view.members(network.id));
+    return answerOf(network, view.state, view.members(network.id));
   },
 });
 
@@ -150,7 +150,7 @@ const updateNetwork = clusterRoute({
   reply: networkView,
   handle: async (call) => {
     const view = await call.context.control.leader().read();
-    const { settings } = view.state;
+    const { state } = view;
     const found = new Found(view, call);
     const { id, object } = found.network(call.param, IN_PATH);
     const { body } = call;
@@ -177,7 +177,7 @@ const updateNetwork = clusterRoute({
         ...found.revisionFor(object),
       },
     }, { found, fieldOf: idFromPath });
-    return answerOf(valueOf("network.update", value), settings, view.members(id));
+    return answerOf(valueOf("network.update", value), state, view.members(id));
   },
 });
 
@@ -196,12 +196,12 @@ const rotateNetwork = clusterRoute({
   handle: async (call) => {
     const { control } = call.context;
     const view = await control.leader().read();
-    const { settings } = view.state;
+    const { state } = view;
     const found = new Found(view, call);
     const { id } = found.network(call.param, IN_PATH);
     const outcome = await control.leader().rotateNetwork({ ...originOf(call), networkId: id });
     const network = valueOf("network.rotate", doneOf(outcome, { found, fieldOf: () => null }));
-    return answerOf(network, settings, []);
+    return answerOf(network, state, []);
   },
 });
 
@@ -242,15 +242,15 @@ export const networkRoutes: readonly Route<ClusterContext>[] = [
 /** @param members none in answers that have to be the same for a retry */
 function answerOf(
   network: Network,
-  settings: Settings,
+  state: View["state"],
   members: readonly MemberReport[],
 ): Answer<NetworkView> {
-  return { body: viewOf(network, settings, members), revision: network.revision };
+  return { body: viewOf(network, state, members), revision: network.revision };
 }
 
 function viewOf(
   network: Network,
-  settings: Settings,
+  state: View["state"],
   members: readonly MemberReport[],
 ): NetworkView {
   const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
@@ -266,7 +266,7 @@ function viewOf(
     unguardedNodes,
     internal,
     encrypted: keys !== null,
-    encryption: keys === null ? null : encryptionView(keys, settings, members),
+    encryption: keys === null ? null : encryptionView(keys, state, members),
     createdAt: formatTime(createdAtMs),
     revision,
   };

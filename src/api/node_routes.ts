@@ -155,7 +155,7 @@ function answerOf(node: Node, view: View): Answer<NodeView> {
 
 function viewOf(node: Node, view: View): NodeView {
   const { id, index, role, labels, facts, certificates, joinedAtMs, revision } = node;
-  const { alive, lastSeenAtMs, lastError, ipsec, unguarded } = view.liveness(id);
+  const { alive, lastSeenAtMs, lastError, ipsec, unguarded, clockAheadMs } = view.liveness(id);
   return {
     id,
     index,
@@ -177,6 +177,7 @@ function viewOf(node: Node, view: View): NodeView {
     joinedAt: formatTime(joinedAtMs),
     revision,
     alive,
+    ...(clockAheadMs !== undefined && { clockAheadMs }),
     lastSeenAt: lastSeenAtMs === null ? null : formatTime(lastSeenAtMs),
     lastError,
     faults: view.faultsOfNode(id),

@@ -104,7 +104,11 @@ export class TestControl implements Control, LeaderControl {
   }
 
   stateTimeMs(): number {
-    return Math.max(this.nowMs, this.state.timeMs);
+    return this.nowMs;
+  }
+
+  steadyMs(): number {
+    return Math.max(this.nowMs, this.state.now.steadyMs);
   }
 
   heard(_nodeId: Id, { incarnation }: NodeHeaders): void {

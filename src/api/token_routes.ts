@@ -1,5 +1,5 @@
-import type { Token } from "../model/mod.ts";
-import { valueOf } from "../state/mod.ts";
+import type { Moment, Token } from "../model/mod.ts";
+import { dateMs, valueOf } from "../state/mod.ts";
 import {
   type ClusterContext,
   clusterRoute,
@@ -54,7 +54,7 @@ const createToken = clusterRoute({
       );
     }
     return {
-      body: { ...viewOf(token), token: text },
+      body: { ...viewOf(token, token.created), token: text },
       revision: token.revision,
       location: `/v1/tokens/${token.id}`,
     };
@@ -74,7 +74,7 @@ const listTokens = clusterRoute({
   reply: pageSchema(tokenView),
   handle: async ({ context, query }) => {
     const { state } = await context.control.leader().read();
-    return { body: pageOf(state.tokens.values(), query, viewOf) };
+    return { body: pageOf(state.tokens.values(), query, (token) => viewOf(token, state.now)) };
   },
 });
 
@@ -93,7 +93,7 @@ const getToken = clusterRoute({
     const { state } = await context.control.leader().read();
     const token = state.tokens.get(param);
     if (token === undefined) throw notFound("token", param, IN_PATH);
-    return { body: viewOf(token), revision: token.revision };
+    return { body: viewOf(token, state.now), revision: token.revision };
   },
 });
 
@@ -130,14 +130,15 @@ export const tokenRoutes: readonly Route<ClusterContext>[] = [
 ];
 
 /** The token without the hash of its secret, which no client may see. */
-function viewOf(token: Token): TokenView {
-  const { id, role, usesLeft, createdAtMs, expiresAtMs, revision } = token;
+function viewOf(token: Token, now: Moment): TokenView {
+  const { id, role, usesLeft, lifetimeMs, revision } = token;
+  const createdAtMs = dateMs(token.created, now);
   return {
     id,
     role,
     usesLeft,
     createdAt: formatTime(createdAtMs),
-    expiresAt: formatTime(expiresAtMs),
+    expiresAt: formatTime(createdAtMs + lifetimeMs),
     revision,
   };
 }

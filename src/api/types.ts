@@ -2,6 +2,7 @@ import type { Id, MacText } from "../base/mod.ts";
 import type {
   AllowedNodes,
   CheckCause,
+  ClockSkew,
   DirectionVerdict,
   Labels,
   PairRate,
@@ -249,7 +250,7 @@ export interface CertificateView {
 }
 
 /** A node. */
-export interface NodeView {
+export interface NodeView extends ClockSkew {
   /** For its whole life. */
   readonly id: Id;
   /** 1 … 65535. */

@@ -5,7 +5,6 @@ import type { Applied, ClusterState } from "../state/mod.ts";
 import { type Leadership, NotLeaderError, type Store } from "../store/mod.ts";
 import type { ClusterMachine } from "./cluster_machine.ts";
 import { Leader } from "./leader.ts";
-import { stateTimeMs } from "./leader_log.ts";
 import { managerAddresses } from "./nodes/lookup.ts";
 import { RejectedError } from "./rejected_error.ts";
 import { answerOf } from "./unavailable_error.ts";
@@ -62,12 +61,14 @@ export class ControlPlane implements Control {
     return newId(this.#options.random);
   }
 
-  /**
-   * The later of the state's time and this manager's clock, because the state's time stops while
-   * nothing is written.
-   */
+  /** The state time that an entry would carry now: this manager's wall clock. */
   stateTimeMs(): number {
-    return stateTimeMs(this.state, this.#options.clock);
+    return this.#options.clock.nowMs();
+  }
+
+  /** The steady time. On a follower it is that of the last entry. */
+  steadyMs(): number {
+    return (this.#leader?.now() ?? this.state.now).steadyMs;
   }
 
   /**

@@ -7,6 +7,7 @@ import type {
   CheckReport,
   JoinReply,
   JoinRequest,
+  Moment,
   NetworkCheck,
   NetworkWriteRequest,
   Node,
@@ -41,6 +42,7 @@ import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
 import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
 import { RejectedError } from "./rejected_error.ts";
+import { Timekeeper } from "./timekeeper.ts";
 
 /** What {@linkcode Leader} needs. */
 export interface LeaderOptions {
@@ -60,6 +62,7 @@ export class Leader implements LeaderControl {
   readonly #copies: Copies;
   readonly #presence: Presence;
   readonly #traffic: TrafficWatch;
+  readonly #timekeeper: Timekeeper;
   readonly #serving: ServingEndpoints;
   readonly #streams: NodeStreams;
   readonly #admission: MemberAdmission;
@@ -78,6 +81,11 @@ export class Leader implements LeaderControl {
     this.#log = log;
     this.#presence = new Presence(clock);
     this.#traffic = new TrafficWatch(clock);
+    this.#timekeeper = new Timekeeper({
+      ...options,
+      log,
+      skewOf: (id) => this.#presence.skewOf(id),
+    });
     this.#serving = new ServingEndpoints({
       clock,
       presence: this.#presence,
@@ -151,6 +159,11 @@ export class Leader implements LeaderControl {
     };
   }
 
+  /** The moment that the next entry would carry. */
+  now(): Moment {
+    return this.#log.now();
+  }
+
   async backup(): Promise<Backup> {
     await this.#log.read();
     return makeBackup(this.#log.state, this.#options.random);
@@ -209,10 +222,12 @@ export class Leader implements LeaderControl {
     const node = this.#member(nodeId);
     const seenBefore = this.#keys.see(nodeId, report);
     const faults = this.#checks.faults.linesFor(nodeId);
-    const reply: ReportReply = { v: 1, stateTimeMs: this.#log.stateTimeMs(), seenBefore, faults };
+    const { timeMs: stateTimeMs, steadyMs } = this.now();
+    const reply: ReportReply = { v: 1, stateTimeMs, steadyMs, seenBefore, faults };
     // The report is late, or from a copy of the machine: it does not describe the node.
     if (report.number <= seenBefore) return reply;
     if (this.#presence.record(nodeId, report) === "changed") this.#schedule.changed(nodeId);
+    void this.#timekeeper.look();
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);
     await this.#keys.take(nodeId, report);

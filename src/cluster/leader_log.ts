@@ -1,5 +1,12 @@
 import { type Clock, formatPrincipal, newId, type Principal, type Random } from "../base/mod.ts";
-import type { Command, CommandEntry, CommandKind, Outcome, WriteRequest } from "../model/mod.ts";
+import type {
+  Command,
+  CommandEntry,
+  CommandKind,
+  Moment,
+  Outcome,
+  WriteRequest,
+} from "../model/mod.ts";
 import {
   type Applied,
   type ClusterState,
@@ -30,11 +37,14 @@ export interface LeaderLogOptions {
 export class LeaderLog {
   readonly #options: LeaderLogOptions;
   readonly #roleChanges: RoleChanges;
+  /** Steady time minus this process's monotonic time. */
+  readonly #steadyOffsetMs: number;
   #isClosed = false;
 
   constructor(options: LeaderLogOptions) {
     this.#options = options;
     this.#roleChanges = new RoleChanges(options);
+    this.#steadyOffsetMs = this.state.now.steadyMs - Math.floor(options.clock.monotonicMs());
   }
 
   /** The state as of the last applied entry. */
@@ -42,9 +52,15 @@ export class LeaderLog {
     return this.#options.state();
   }
 
-  /** The time that the next entry would carry. */
+  /** The moment that the next entry would carry. Steady time goes on from the last entry before this leadership. */
+  now(): Moment {
+    const steadyMs = this.#steadyOffsetMs + Math.floor(this.#options.clock.monotonicMs());
+    return { timeMs: this.stateTimeMs(), steadyMs };
+  }
+
+  /** The state time that the next entry would carry. */
   stateTimeMs(): number {
-    return stateTimeMs(this.state, this.#options.clock);
+    return this.#options.clock.nowMs();
   }
 
   /** Resolves when the state includes every write that was acknowledged before the call. */
@@ -76,7 +92,7 @@ export class LeaderLog {
       command,
       principal: principal === "leader" ? principal : formatPrincipal(principal),
       requestId,
-      from: this.stateTimeMs(),
+      from: this.now().steadyMs,
       bodyHash: requestId,
     });
     if (!outcome.ok) throw new RejectedError(outcome.rejection);
@@ -93,7 +109,8 @@ export class LeaderLog {
   ): Promise<Outcome> {
     const { store, leadership } = this.#options;
     const propose = async () => {
-      const entry: CommandEntry = { v: 1, ...command, ...envelope, at: this.stateTimeMs() };
+      const { timeMs: at, steadyMs } = this.now();
+      const entry: CommandEntry = { v: 1, ...command, ...envelope, at, steadyMs };
       return (await store.propose(encodeEntry(entry), leadership)).outcome;
     };
     return await this.#answered(() => this.#roleChanges.write(command, propose));
@@ -106,12 +123,4 @@ export class LeaderLog {
       throw answerOf(error, this.#options.store.status().id);
     }
   }
-}
-
-/**
- * The later of the state's time and this manager's clock. The state's own time stops while nothing is written,
- * and a request that seems to be over a minute old is refused.
- */
-export function stateTimeMs(state: ClusterState, clock: Clock): number {
-  return Math.max(clock.nowMs(), state.timeMs);
 }

@@ -58,7 +58,7 @@ export class TestPlanes implements AsyncDisposable {
     const origin = {
       principal,
       requestId: plane.newId(),
-      from: plane.stateTimeMs(),
+      from: plane.steadyMs(),
       bodyHash: "token",
     };
     const token = { id: plane.newId(), role: "manager", lifetimeMs: 60_000, uses: 1 } as const;

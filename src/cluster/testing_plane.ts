@@ -71,7 +71,7 @@ export async function commit<Kind extends CommandKind>(
   command: Command & { readonly kind: Kind },
 ): Promise<CommandValues[Kind]> {
   const requestId = plane.newId();
-  const origin = { principal, requestId, from: plane.stateTimeMs(), bodyHash: requestId };
+  const origin = { principal, requestId, from: plane.steadyMs(), bodyHash: requestId };
   const outcome = await plane.leader().write({ ...origin, command });
   if (!outcome.ok) throw new RejectedError(outcome.rejection);
   return valueOf(command.kind, outcome.value);
@@ -181,7 +181,7 @@ export class TestPlane implements AsyncDisposable {
       token: { id, role: "worker", lifetimeMs: 3_600_000, uses: 1, ...token },
       principal: this.manager,
       requestId: this.plane.newId(),
-      from: this.plane.stateTimeMs(),
+      from: this.plane.steadyMs(),
       bodyHash: id,
     });
     if (text === null) throw new Error("there is a token");
@@ -236,7 +236,7 @@ export class TestPlane implements AsyncDisposable {
   /** The origin of a request that is made on the manager. */
   origin() {
     const requestId = this.plane.newId();
-    const from = this.plane.stateTimeMs();
+    const from = this.plane.steadyMs();
     return { principal: this.manager, requestId, from, bodyHash: requestId };
   }
 

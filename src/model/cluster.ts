@@ -44,6 +44,20 @@ export interface Authority {
   readonly rootKey: string;
 }
 
+/** A moment by both clocks of the cluster. `src/state/time.ts` says what each is for. */
+export interface Moment {
+  /** State time: the leader's wall clock, ms since 1970. It may jump in both directions. */
+  readonly timeMs: number;
+  /** Steady time, ms. It never goes back, and stops while no manager leads. */
+  readonly steadyMs: number;
+}
+
+/** How a host's wall clock differs from the leader's. */
+export interface ClockSkew {
+  /** Negative: it is behind. Absent: they agree to within 30 s, or the two have no contact. */
+  readonly clockAheadMs?: number;
+}
+
 /** A join token, without its secret. */
 export interface Token {
   /** Identifies it in the API, and reveals nothing of the secret. */
@@ -52,10 +66,10 @@ export interface Token {
   readonly secretHash: string;
   /** Role of the nodes that join with it. */
   readonly role: "manager" | "worker";
-  /** State time. */
-  readonly createdAtMs: number;
-  /** State time from which on it is no longer accepted. */
-  readonly expiresAtMs: number;
+  /** When it was made. */
+  readonly created: Moment;
+  /** Age from which on it is no longer accepted. */
+  readonly lifetimeMs: number;
   /** How many more nodes may join with it. */
   readonly usesLeft: number;
   /** Revision of the last change: a join is one. */
@@ -145,9 +159,9 @@ export type AllowedNodes =
 export interface Epoch {
   /** 1 and above; it only grows. A number is left out when a live epoch has its tag in SPIs. */
   readonly epoch: number;
-  /** State time at which it began. */
-  readonly sinceMs: number;
-  /** State time at which the next one began; null: it is the newest. */
+  /** When it began. */
+  readonly since: Moment;
+  /** Steady time at which the next one began; null: it is the newest. */
   readonly supersededMs: number | null;
 }
 
@@ -275,7 +289,7 @@ export interface RequestRecord {
   readonly principal: string;
   /** Digest of the request's body: a different body with the same id is refused. */
   readonly bodyHash: string;
-  /** State time after which it is forgotten. */
+  /** Steady time after which it is forgotten. */
   readonly expiresAtMs: number;
   /** The answer, the same each time. */
   readonly outcome: Outcome;

@@ -139,6 +139,8 @@ export interface CommandBodies {
     readonly incarnation: Id;
     readonly bootKey: Pick<BootKey, "publicKey" | "bootId" | "reportNumber">;
   };
+  /** Changes nothing but the time, which every entry carries. */
+  readonly "time.tick": Readonly<Record<never, never>>;
   /** All nodes that had SAs of these numbers have deleted them: the numbers may be used again. */
   readonly "numbers.free": {
     readonly slots: readonly number[];
@@ -186,8 +188,9 @@ export type Command = {
  * - `user`: the login name that the calling host gives for its root, if any.
  * - `bodyHash`: digest of the request as the client sent it. The command's own body has random bytes, so
  *   it is different each time.
- * - `from`: state time at which the request was made; null with a client's own key.
- * - `at`: the leader's time when it proposed the entry.
+ * - `from`: steady time at which the request was made; null with a client's own key.
+ * - `at`: the leader's wall clock when it proposed the entry.
+ * - `steadyMs`: the steady time then. Absent: the same as `at`, which is how the first entry starts it.
  */
 export type CommandEntry = Command & {
   readonly v: 1;
@@ -197,4 +200,5 @@ export type CommandEntry = Command & {
   readonly bodyHash: string;
   readonly from: number | null;
   readonly at: number;
+  readonly steadyMs?: number;
 };

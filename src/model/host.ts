@@ -1,5 +1,5 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
-import type { Incarnation, PublishedPort } from "./cluster.ts";
+import type { ClockSkew, Incarnation, PublishedPort } from "./cluster.ts";
 import type { ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
 
 /** Directories of an agent. */
@@ -192,7 +192,7 @@ export interface HostResources {
 }
 
 /** Answer of `GET /v1/self`: the state of this host. It needs no manager. */
-export interface HostStatus {
+export interface HostStatus extends ClockSkew {
   /** This node. */
   readonly nodeId: Id;
   /** Its cluster. */

@@ -1,5 +1,5 @@
 import type { Id, Principal } from "../base/mod.ts";
-import type { Outcome } from "./cluster.ts";
+import type { ClockSkew, Outcome } from "./cluster.ts";
 import type { Command, CommandBodies } from "./command.ts";
 import type { MemberEpochs, ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
 
@@ -11,7 +11,7 @@ export interface RequestOrigin {
   readonly user?: string;
   /** The client's `Idempotency-Key`, or an id that a forwarding node or the leader has drawn. */
   readonly requestId: string;
-  /** State time at which a drawn id was made; null for the client's own key. */
+  /** Steady time at which a drawn id was made; null for the client's own key. */
   readonly from: number | null;
   /** Digest of method, path and body as the client sent them. */
   readonly bodyHash: string;
@@ -101,7 +101,7 @@ export interface MemberReport extends MemberEpochs {
 }
 
 /** What the leader knows of a node from its reports. */
-export interface Liveness {
+export interface Liveness extends ClockSkew {
   /** Whether the node reports, and its stream is open. */
   readonly alive: boolean;
   /** By the leader's clock; null when it was not seen since this leader was elected. */

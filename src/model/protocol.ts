@@ -55,7 +55,7 @@ export interface JoinReply {
   readonly managers: readonly ManagerAddress[];
   /** The cluster's incarnation: a manager's store belongs to one. */
   readonly incarnation: Id;
-  /** The later of state time and leader's clock. */
+  /** The leader's wall clock. */
   readonly stateTimeMs: number;
 }
 
@@ -177,8 +177,10 @@ export interface UnguardedNetworks {
 export interface ReportReply {
   /** Version of the format. */
   readonly v: 1;
-  /** The later of state time and leader's clock. */
+  /** The leader's wall clock. */
   readonly stateTimeMs: number;
+  /** The cluster's steady time, by which the node dates its requests. */
+  readonly steadyMs?: number;
   /** The highest number of a report of this node that managers had seen before this one. */
   readonly seenBefore: number;
   /** Faults between this host and others, one line each, for people. */
@@ -221,13 +223,15 @@ export interface NodeReport {
    * policies, of the agent itself. The leader then orders a check of the host.
    */
   readonly pathRevision: number;
+  /** The host's wall clock. */
+  readonly nowMs?: number;
   /** Current facts of the host. */
   readonly facts: NodeFacts;
 }
 
 /** Header of every frame on the node stream. */
 export interface StreamHeader {
-  /** The later of state time and leader's clock. */
+  /** The leader's wall clock. */
   readonly stateTimeMs: number;
 }
 

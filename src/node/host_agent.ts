@@ -4,6 +4,7 @@ import type {
   AttachRequest,
   CheckOrder,
   CheckReport,
+  ClockSkew,
   EndpointNames,
   HandoverClaim,
   HostStatus,
@@ -15,7 +16,7 @@ import type {
   ReportedIpsec,
   ReportReply,
 } from "../model/mod.ts";
-import { Header } from "../state/mod.ts";
+import { clockSkew, Header } from "../state/mod.ts";
 import { Dialer, TlsDialError, type TlsIdentity, type Trust } from "../tls/mod.ts";
 import type { OpenLease } from "./attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore } from "./attachment_store.ts";
@@ -111,6 +112,8 @@ export class HostAgent {
   #received: ReceivedProjection | null = null;
   /** Whether the leader has accepted a report of this process. */
   #isHeard = false;
+  /** As of the last frame of the stream. */
+  #skew: ClockSkew = {};
   /** Faults between this host and others, as the leader last reported them. */
   #faults: readonly string[] = [];
 
@@ -147,7 +150,7 @@ export class HostAgent {
       ownLeader: options.ownLeader,
       clock,
       logger,
-      report: () => this.#report(),
+      report: () => ({ ...this.#report(), nowMs: clock.nowMs() }),
       peerCounts: options.peerCounts,
       onTaken: (report, reply) => this.#onTaken(report, reply),
     });
@@ -307,6 +310,7 @@ export class HostAgent {
       connected: this.#stream.connected,
       leaderAddress: this.#link.leaderAddress,
       certificateNotAfter: new Date(this.#renewal.notAfterMs).toISOString(),
+      ...(this.#stream.connected && this.#skew),
       applied: status.applied,
       ready: this.#isApplied(status) && fault === null && !isCopy && this.#faults.length === 0,
       lastError: (isCopy ? null : fault) ?? failure?.message ?? lastErrorOf(status),
@@ -362,7 +366,7 @@ export class HostAgent {
         this.#received = received;
         this.#takeManagers();
       },
-      onStateTime: (stateTimeMs) => this.#requests.setStateTime(stateTimeMs),
+      onStateTime: (stateTimeMs) => this.#skew = clockSkew(clock.nowMs(), stateTimeMs),
       onCheck: (order) => this.#checker.take(order),
       onConnected: (link) => void (link === "up" && this.#reporter.send()),
       askMembership: () => this.#renewal.renew(),
@@ -398,6 +402,7 @@ export class HostAgent {
     const { bootKeys } = this.#options;
     const before = bootKeys.pair;
     this.#faults = reply.faults;
+    if (reply.steadyMs !== undefined) this.#requests.setSteadyTime(reply.steadyMs);
     const key = bootKeys.answered(report.number, reply);
     if (report.number > reply.seenBefore) {
       this.#isHeard = true;

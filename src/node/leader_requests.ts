@@ -1,22 +1,22 @@
 import {
+  type Bytes,
   type Clock,
   decodeUtf8,
   encodeUtf8,
   type Id,
   isObject,
   type JsonObject,
-  newId,
   type Random,
 } from "../base/mod.ts";
 import type { EndpointNames, JoinableNetwork } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
-import { pause } from "./abort.ts";
 import type { DialResponse } from "../tls/mod.ts";
 import type { WantedEndpoint } from "./attachment_draft.ts";
 import { HostError } from "./host_error.ts";
 import type { LeaderLink, LeaderRequest } from "./leader_link.ts";
 import { NodeError } from "./node_error.ts";
 import type { OwnLeader } from "./ports.ts";
+import { RequestMarks } from "./request_marks.ts";
 
 /** The answer is the whole state, so it has a higher size limit. */
 const BACKUP_PATH = "/v1/cluster/backup";
@@ -25,8 +25,6 @@ const MAX_BACKUP_BYTES = 256 * 1024 * 1024;
 export const DEADLINE_MS = 10_000;
 /** Maximum pause between two tries. An election takes 1 to 2 s, and a client should not wait much longer. */
 const LONGEST_PAUSE_MS = 200;
-/** How long a write waits for the first message from a leader, which has the state's time. */
-const FIRST_MESSAGE_MS = 2_000;
 /** All other headers of a client concern only its own connection. */
 const FORWARDED_HEADERS = [
   "content-type",
@@ -48,24 +46,19 @@ const ANSWERED_HEADERS = [
 /** Sends requests of this host's root to the leader. */
 export class LeaderRequests {
   readonly #link: LeaderLink;
-  readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #marks: RequestMarks;
   readonly #ownLeader: OwnLeader | null;
-  #heard: { readonly stateTimeMs: number; readonly atMs: number } | null = null;
-  readonly #firstWord = Promise.withResolvers<void>();
 
   /** Asks `ownLeader` first, which needs no network, then the leader over `link`. */
   constructor(link: LeaderLink, clock: Clock, random: Random, ownLeader: OwnLeader | null) {
     this.#link = link;
     this.#ownLeader = ownLeader;
-    this.#clock = clock;
-    this.#random = random;
+    this.#marks = new RequestMarks(clock, random);
   }
 
-  /** Takes the state's time from a message of the leader that has just arrived. */
-  setStateTime(stateTimeMs: number): void {
-    this.#heard = { stateTimeMs, atMs: this.#clock.monotonicMs() };
-    this.#firstWord.resolve();
+  /** Takes the steady time from an answer of the leader that has just arrived. */
+  setSteadyTime(steadyMs: number): void {
+    this.#marks.heard(steadyMs);
   }
 
   /**
@@ -75,17 +68,28 @@ export class LeaderRequests {
    * @throws {HostError} `unavailable` when no leader has answered
    */
   async forward(request: Request): Promise<Response> {
-    const url = new URL(request.url);
     const headers: Record<string, string> = {};
     for (const name of FORWARDED_HEADERS) {
       const value = request.headers.get(name);
       if (value !== null) headers[name] = value;
     }
     const isRead = request.method === "GET" || request.method === "HEAD";
-    if (!isRead && headers["idempotency-key"] === undefined) {
-      headers[Header.request] ??= await this.#drawMark(request.signal);
-    }
     const body = isRead ? undefined : new Uint8Array(await request.arrayBuffer());
+    if (isRead || "idempotency-key" in headers || Header.request in headers) {
+      return await this.#forward(request, headers, body);
+    }
+    return await this.#marks.send(
+      (mark) => this.#forward(request, { ...headers, [Header.request]: mark }, body),
+      (answer) => answer.clone().json().catch(() => null),
+    );
+  }
+
+  async #forward(
+    request: Request,
+    headers: Record<string, string>,
+    body: Bytes | undefined,
+  ): Promise<Response> {
+    const url = new URL(request.url);
     const { method, signal } = request;
     const content = body === undefined || body.length === 0 ? {} : { body };
     const isBackup = url.pathname === BACKUP_PATH;
@@ -151,33 +155,12 @@ export class LeaderRequests {
     content: object,
     signal: AbortSignal,
   ): Promise<JsonObject> {
-    const headers = {
-      "content-type": "application/json",
-      [Header.request]: await this.#drawMark(signal),
-    };
     const body = encodeUtf8(JSON.stringify(content));
-    return resultOf(await this.#send({ method, path, headers, body, signal }));
-  }
-
-  async #drawMark(signal: AbortSignal): Promise<string> {
-    return `${newId(this.#random)};from=${Math.floor(await this.#stateTimeMs(signal))}`;
-  }
-
-  /**
-   * The leader judges a request's age by the state's time. That time may differ from any wall clock by years:
-   * it only goes forward, and an earlier leader's clock may have been ahead.
-   */
-  async #stateTimeMs(signal: AbortSignal): Promise<number> {
-    const own = this.#ownLeader?.stateTimeMs() ?? null;
-    if (own !== null) return own;
-    if (this.#heard === null) {
-      const waiting = new AbortController();
-      void this.#firstWord.promise.then(() => waiting.abort());
-      await pause(this.#clock, FIRST_MESSAGE_MS, AbortSignal.any([signal, waiting.signal]));
-    }
-    // No leader was heard, so the request will probably fail. It is still sent, to learn the reason.
-    if (this.#heard === null) return this.#clock.nowMs();
-    return this.#heard.stateTimeMs + (this.#clock.monotonicMs() - this.#heard.atMs);
+    const send = (mark: string) => {
+      const headers = { "content-type": "application/json", [Header.request]: mark };
+      return this.#send({ method, path, headers, body, signal });
+    };
+    return resultOf(await this.#marks.send(send, parseJson));
   }
 
   async #send(

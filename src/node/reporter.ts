@@ -101,7 +101,7 @@ export class Reporter {
 /** @throws {TypeError} when it is not a reply */
 function replyOf(value: unknown): ReportReply {
   const reply = value as Partial<Record<keyof ReportReply, unknown>> | null;
-  const { stateTimeMs, seenBefore, faults } = reply ?? {};
+  const { stateTimeMs, steadyMs, seenBefore, faults } = reply ?? {};
   if (
     typeof stateTimeMs !== "number" || !Number.isSafeInteger(seenBefore) ||
     !Array.isArray(faults) || !faults.every((line) => typeof line === "string")
@@ -109,5 +109,6 @@ function replyOf(value: unknown): ReportReply {
     throw new TypeError("The leader's answer to a report cannot be read");
   }
   const wantsRates = reply?.wantsRates === true;
-  return { v: 1, stateTimeMs, seenBefore: Number(seenBefore), faults, wantsRates };
+  const steady = typeof steadyMs === "number" && { steadyMs };
+  return { v: 1, stateTimeMs, ...steady, seenBefore: Number(seenBefore), faults, wantsRates };
 }

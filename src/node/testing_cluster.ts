@@ -97,6 +97,7 @@ export class JoinableManager implements AsyncDisposable {
     const app = await loadClusterApp({
       newId: () => this.plane.newId(),
       stateTimeMs: () => this.plane.stateTimeMs(),
+      steadyMs: () => this.plane.steadyMs(),
       heard: (id, headers, address) => this.plane.heard(id, headers, address),
       ca: () => this.plane.ca(),
       leader: () => this.plane.leader(),

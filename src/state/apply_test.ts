@@ -93,7 +93,7 @@ function begin(): StateConversation {
 /** All of the state, except for what a rejection may change. */
 function substance(state: ClusterState): string {
   const snapshot = JSON.parse(decodeUtf8(encodeSnapshot(state)));
-  for (const key of ["timeMs", "generated", "keyed"]) delete snapshot[key];
+  for (const key of ["timeMs", "steadyMs", "generated", "keyed"]) delete snapshot[key];
   return canonicalJson(snapshot);
 }
 

@@ -94,6 +94,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     incarnation: id,
     bootKey: object({ publicKey: key32, bootId: text(1, 64), reportNumber: revision }, {}),
   }, {}),
+  "time.tick": object({}, {}),
   "numbers.free": object({
     slots: array(integer(0, SLOTS - 1), 0, MAX_FREED),
     indexes: array(integer(1, 65535), 0, MAX_FREED),

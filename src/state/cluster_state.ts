@@ -5,6 +5,7 @@ import type {
   CommandEntry,
   CommandKind,
   Endpoint,
+  Moment,
   Network,
   Node,
   Settings,
@@ -44,6 +45,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "network.rotate": rotateNetwork,
   "network.retire": retireEpochs,
   "node.publish-key": publishKey,
+  "time.tick": () => ({ value: {} }),
   "numbers.free": freeNumbers,
   "cluster.recover": recoverCluster,
   "endpoints.create": createEndpoints,
@@ -140,7 +142,12 @@ export class ClusterState {
     return this.#tables.revision;
   }
 
-  /** The highest time that an entry carried. */
+  /** The moment of the last entry. A leader writes one at least every minute. */
+  get now(): Moment {
+    return this.#tables.now;
+  }
+
+  /** The leader's wall clock at the last entry. It may go back. */
   get timeMs(): number {
     return this.#tables.timeMs;
   }
@@ -177,7 +184,7 @@ export class ClusterState {
 
   /** Whether the answer to a request is kept. A repeated request gets it, even if the state has changed. */
   isAnswered(request: Pick<CommandEntry, "principal" | "requestId">): boolean {
-    return this.#requests.isKept(request, this.timeMs);
+    return this.#requests.isKept(request, this.#tables.steadyMs);
   }
 
   /** The member of that host name, in either case. */
@@ -236,9 +243,11 @@ export class ClusterState {
     const given: unknown = entry;
     const envelope = attempt(() => checkEnvelope(given));
     if ("rejection" in envelope) return unchanged(envelope.rejection);
-    tables.timeMs = Math.max(tables.timeMs, envelope.value.at);
-    this.#requests.drop(tables.timeMs);
-    const verdict = this.#requests.judge(envelope.value, tables.timeMs);
+    const { at, steadyMs = at } = envelope.value;
+    tables.timeMs = at;
+    tables.steadyMs = Math.max(tables.steadyMs, steadyMs);
+    this.#requests.drop(tables.steadyMs);
+    const verdict = this.#requests.judge(envelope.value, tables.steadyMs);
     if (verdict.kind !== "new") {
       return {
         outcome: verdict.outcome,
@@ -249,7 +258,7 @@ export class ClusterState {
     const { kind, body } = envelope.value;
     const done = attempt(() => this.#run(kind, body, envelope.value));
     const applied = "rejection" in done ? unchanged(done.rejection) : done.value;
-    this.#requests.keep(envelope.value, tables.timeMs, applied.outcome);
+    this.#requests.keep(envelope.value, tables.steadyMs, applied.outcome);
     return applied;
   }
 

@@ -48,6 +48,8 @@ export function factsOf(hostname: string, options: Options = {}): NodeFacts {
 export class StateConversation {
   state: ClusterState = ClusterState.empty();
   timeMs = 1_000_000_000_000;
+  /** How far the leader's wall clock is ahead of the steady time. */
+  clockAheadMs = 0;
   readonly #names = new Map<string, string>();
   #requests = 0;
 
@@ -75,7 +77,8 @@ export class StateConversation {
       principal: "anyone",
       bodyHash: "hash",
       from: this.timeMs,
-      at: this.timeMs,
+      at: this.timeMs + this.clockAheadMs,
+      ...(this.clockAheadMs !== 0 && { steadyMs: this.timeMs }),
       ...command,
       ...envelope,
     };

@@ -14,6 +14,7 @@ interface UncheckedEntry
   readonly kind: string;
   readonly from: number | null;
   readonly at: number;
+  readonly steadyMs?: number;
   readonly body: unknown;
 }
 
@@ -26,7 +27,7 @@ const envelope: Check<UncheckedEntry> = object({
   from: nullable(time),
   at: time,
   body: (value: unknown) => value,
-}, { user: text(1, 64) });
+}, { user: text(1, 64), steadyMs: time });
 
 /**
  * Reads the envelope. The body is not checked.

@@ -46,6 +46,7 @@ export const EVENT_RULES: {
   "network.delete": { action: "removed", show: showNetwork },
   "network.rotate": { action: "rekeyed", show: showNetwork, routine: "by-leader" },
   "network.retire": null,
+  "time.tick": null,
   "numbers.free": null,
   "endpoints.create": {
     ...ENDPOINTS,
@@ -89,8 +90,8 @@ function showManagers(tables: Tables): Shown | undefined {
 function showToken(tables: Tables, { id }: Identified): Shown | undefined {
   const token = tables.tokens.get(id);
   if (token === undefined) return undefined;
-  const { role, usesLeft, expiresAtMs, createdAtMs } = token;
-  const fields = { role, uses: usesLeft, lifetimeMs: expiresAtMs - createdAtMs };
+  const { role, usesLeft, lifetimeMs } = token;
+  const fields = { role, uses: usesLeft, lifetimeMs };
   return { kind: "token", id, name: "", fields };
 }
 

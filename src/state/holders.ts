@@ -1,5 +1,5 @@
 import { findOrdered, type Id, present } from "../base/mod.ts";
-import type { KeyHolder, NetworkKeys } from "../model/mod.ts";
+import type { KeyHolder, Moment, NetworkKeys } from "../model/mod.ts";
 
 /**
  * The nodes that may have SAs of an encrypted network. A node is one of them from its first endpoint on the
@@ -63,11 +63,14 @@ export function remove(keys: NetworkKeys, nodeId: Id): NetworkKeys {
 }
 
 /** Begins an epoch, which is the newest from now on. */
-export function beginEpoch(keys: NetworkKeys, epoch: number, nowMs: number): NetworkKeys {
-  const older = keys.epochs.map((one) => ({ ...one, supersededMs: one.supersededMs ?? nowMs }));
+export function beginEpoch(keys: NetworkKeys, epoch: number, now: Moment): NetworkKeys {
+  const older = keys.epochs.map((one) => ({
+    ...one,
+    supersededMs: one.supersededMs ?? now.steadyMs,
+  }));
   return {
     ...keys,
-    epochs: [{ epoch, sinceMs: nowMs, supersededMs: null }, ...older],
+    epochs: [{ epoch, since: now, supersededMs: null }, ...older],
     rotation: "by-interval",
   };
 }

@@ -27,7 +27,7 @@ export const rotateNetwork: Decide<"network.rotate"> = (tables, { id, epoch, sec
   }
   return {
     commit: () => {
-      const next: Network = { ...network, keys: beginEpoch(keys, epoch, tables.timeMs) };
+      const next: Network = { ...network, keys: beginEpoch(keys, epoch, tables.now) };
       const secrets = new Map([[epoch, secret], ...tables.keys.secretsOf(id)]);
       tables.putNetwork(next);
       tables.keys.setSecrets(id, secrets);

@@ -1,15 +1,14 @@
 /**
  * The replicated state: a pure, deterministic machine. {@linkcode ClusterState.apply} takes each committed
  * command. It is total: it changes the state, or rejects the command and changes nothing. It never signs,
- * draws random bytes or reads a clock. The state's time is the highest that any entry carried.
+ * draws random bytes or reads a clock. Each entry carries the time: see `time.ts`.
  *
  * {@linkcode project} makes a node's projection: what the node should have. The {@linkcode ChangeSet} of
  * each applied entry names the nodes whose projection has to be made again. {@linkcode encodeEntry} and
  * {@linkcode encodeSnapshot} make the bytes of the log and of snapshots.
  *
- * Permissions are checked before a command is proposed, not here. A request's `from` must be max(state time,
- * leader's clock), as last received from the leader. The state's own time stops while nothing is written, and
- * a request that seems over a minute old is refused.
+ * Permissions are checked before a command is proposed, not here. A request's `from` is the steady time at
+ * which it was made. A request that is over a minute old is refused.
  *
  * ```ts
  * import { ClusterState, decodeEntry, NOTHING_INSTALLED, project, valueOf } from "./mod.ts";
@@ -38,4 +37,5 @@ export { DEFAULT_SETTINGS } from "./settings.ts";
 export { defaultMac } from "./ipam.ts";
 export { decodeSnapshot, encodeSnapshot } from "./snapshot.ts";
 export { nameServerIn } from "./subnet.ts";
+export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { GATEWAY_UNREPORTED } from "./validate.ts";

@@ -41,7 +41,7 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
         keys: slot === null ? null : {
           slot,
           rotationIntervalMs: encryption?.rotationIntervalMs ?? null,
-          epochs: [{ epoch: 1, sinceMs: tables.timeMs, supersededMs: null }],
+          epochs: [{ epoch: 1, since: tables.now, supersededMs: null }],
           holders: [],
           formerHolders: [],
           rotation: "by-interval",

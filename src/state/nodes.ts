@@ -7,6 +7,7 @@ import { withSharedNetworks } from "./keys.ts";
 import { nodesWithIngress } from "./published_ports.ts";
 import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
+import { ageMs } from "./time.ts";
 
 export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
   const token = tables.tokenBySecret.get(secretHash);
@@ -23,7 +24,7 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
   if (known !== undefined && known.tokenId === token.id && recorded !== null) {
     return { value: { id: known.id, certificate: recorded.certificate } };
   }
-  if (token.expiresAtMs <= tables.timeMs) {
+  if (ageMs(token.created, tables.now) >= token.lifetimeMs) {
     reject("token-expired", "The token has expired. Make one on a manager: agent token create");
   }
   if (token.usesLeft <= 0) {

@@ -31,6 +31,8 @@ export interface CommandValues {
   readonly "network.retire": Network;
   /** Which node it was. */
   readonly "node.publish-key": { readonly id: Id };
+  /** Nothing. */
+  readonly "time.tick": Readonly<Record<never, never>>;
   /** Numbers that were waiting, and are free now. */
   readonly "numbers.free": {
     readonly slots: readonly number[];

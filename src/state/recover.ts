@@ -83,7 +83,7 @@ function beginAnew(tables: Tables, networkId: Id, secret: string): void {
   const keys = network?.keys ?? null;
   if (network === undefined || keys === null) return;
   const epoch = newestEpoch(keys) + 1;
-  const begun = beginEpoch(keys, epoch, tables.timeMs);
+  const begun = beginEpoch(keys, epoch, tables.now);
   const retired = new Set(keys.epochs.map((one) => one.epoch));
   tables.putNetwork({ ...network, keys: retire(begun, retired) });
   tables.keys.setSecrets(networkId, new Map([[epoch, secret]]));

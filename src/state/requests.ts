@@ -8,8 +8,8 @@ export const KEYED_TTL_MS = 24 * 60 * 60 * 1000;
 /** Maximum number of own keys that are remembered for one principal. */
 export const MAX_KEYED = 10_000;
 /**
- * Maximum time that a request may be ahead of the state. Managers' clocks may differ, but the answer then has
- * to be kept for longer.
+ * Maximum time that a request may be ahead of the state. Steady time stops without a leader, so a host's estimate
+ * may be ahead. The answer then has to be kept for longer.
  */
 export const MAX_AHEAD_MS = 10 * 60 * 1000;
 /** Maximum number of expired records that an entry drops, of each kind. It adds only one. */
@@ -27,13 +27,13 @@ export type Verdict =
   | { readonly kind: "repeated"; readonly outcome: Outcome }
   | { readonly kind: "refused"; readonly outcome: Outcome };
 
-/** Keeps answers, oldest first, so that a repeated request is done only once. */
+/** Keeps answers, oldest first, so that a repeated request is done only once. All times are steady time. */
 export class AnsweredRequests {
   readonly generated: Map<string, RequestRecord> = new Map();
   readonly keyed: Map<string, RequestRecord> = new Map();
   readonly #keyedCount = new Map<string, number>();
 
-  /** Tells whether a request is new at this state time. Call it before the request is done. */
+  /** Tells whether a request is new at this time. Call it before the request is done. */
   judge(envelope: RequestFields, timeMs: number): Verdict {
     const { from, principal } = envelope;
     const ageMs = from === null ? 0 : timeMs - from;
@@ -45,11 +45,15 @@ export class AnsweredRequests {
       );
     }
     if (-ageMs > MAX_AHEAD_MS) {
-      const ahead = plainDuration(-ageMs);
-      return refuse(
-        "invalid-value",
-        `The request was made ${ahead} ahead of the cluster's time: compare the hosts' clocks`,
-      );
+      // Steady time never goes back, so no earlier try was done either: the sender may date it anew.
+      const rejection = {
+        code: "invalid-value",
+        message: `The request is dated ${
+          plainDuration(-ageMs)
+        } ahead of the cluster: send it again`,
+        details: { steadyMs: timeMs },
+      } as const;
+      return { kind: "refused", outcome: { ok: false, rejection } };
     }
     const record = this.#find(keyOf(envelope), timeMs);
     if (record !== undefined) {
@@ -132,7 +136,7 @@ function keyOf(of: { readonly principal: string; readonly requestId: string }): 
 }
 
 function refuse(
-  code: "request-expired" | "request-reused" | "too-many-requests" | "invalid-value",
+  code: "request-expired" | "request-reused" | "too-many-requests",
   message: string,
 ): Verdict {
   return { kind: "refused", outcome: { ok: false, rejection: { code, message } } };

@@ -91,15 +91,15 @@ Deno.test("a request from ahead of the state is remembered as long as it would b
   assert.equal(codeOf(far), "invalid-value");
 });
 
-Deno.test("the state's time never goes back, and decides when requests expire", () => {
+Deno.test("steady time never goes back, and decides when requests expire", () => {
   const c = withCluster();
   const late = c.timeMs + 2 * MINUTE_MS;
   network(c, "a", { at: late, from: late });
   assert.equal(codeOf(network(c, "b", { at: c.timeMs, from: c.timeMs })), "request-expired");
-  assert.equal(c.state.timeMs, late);
+  assert.deepEqual(c.state.now, { timeMs: c.timeMs, steadyMs: late });
   const made = network(c, "d", { at: c.timeMs, from: late });
   assert.ok(made.outcome.ok);
-  assert.equal(valueOf("network.create", made.outcome.value).createdAtMs, late);
+  assert.equal(valueOf("network.create", made.outcome.value).createdAtMs, c.timeMs);
 });
 
 Deno.test("a client's own key is remembered for a day, and is new after that", () => {
@@ -136,4 +136,21 @@ Deno.test("a refused request leaves no record", () => {
   const done = network(c, "shop", { requestId: "r" });
   assert.equal(done.repeated, false);
   assert.ok(c.state.networks.has(idOf("shop")));
+});
+
+Deno.test("a wrong wall clock neither forgets an answer nor keeps it", () => {
+  for (const aheadMs of [7300 * DAY_MS, -7300 * DAY_MS]) {
+    const c = withCluster();
+    const marks = [{ requestId: "drawn", from: c.timeMs }, { requestId: "key", from: null }];
+    for (const mark of marks) network(c, mark.requestId, mark);
+    c.clockAheadMs = aheadMs;
+    const during = { requestId: "during", principal: "p" };
+    assert.equal(codeOf(network(c, "during", during)), "ok");
+    c.clockAheadMs = 0;
+    for (const mark of marks) assert(network(c, mark.requestId, mark).repeated);
+    assert(c.state.isAnswered(during));
+    c.timeMs += MINUTE_MS + 1;
+    assert.equal(codeOf(network(c, "after", {})), "ok");
+    assert(!c.state.isAnswered(during));
+  }
 });

@@ -48,6 +48,7 @@ import {
   id,
   labels,
   mac,
+  moment,
   mtuBytes,
   name,
   nodeFacts,
@@ -69,6 +70,7 @@ export function encodeSnapshot(state: ClusterState): Bytes {
   const snapshot: Contents = {
     v: VERSION,
     timeMs: tables.timeMs,
+    steadyMs: tables.steadyMs,
     revision: tables.revision,
     cluster: tables.cluster,
     nodes: byId(tables.nodes),
@@ -116,6 +118,7 @@ export function decodeSnapshot(bytes: Uint8Array): ClusterState {
 interface Contents {
   readonly v: number;
   readonly timeMs: number;
+  readonly steadyMs: number;
   readonly revision: number;
   readonly cluster: Cluster | null;
   readonly nodes: readonly Node[];
@@ -194,8 +197,8 @@ const token: Check<Token> = object({
   id,
   secretHash: sha256Text,
   role,
-  createdAtMs: time,
-  expiresAtMs: integer(0, ANY),
+  created: moment,
+  lifetimeMs: integer(0, ANY),
   usesLeft: integer(0, 100_000),
   revision,
 }, {});
@@ -225,6 +228,7 @@ function roundRobin(first: number, last: number): Check<RoundRobinState> {
 const contents: Check<Contents> = object({
   v: integer(VERSION, VERSION),
   timeMs: time,
+  steadyMs: time,
   revision,
   cluster: nullable(cluster),
   nodes: array(node, 0, ANY),
@@ -244,6 +248,7 @@ const contents: Check<Contents> = object({
 function restore(from: Contents): ClusterState {
   const tables = new Tables();
   tables.timeMs = from.timeMs;
+  tables.steadyMs = from.steadyMs;
   tables.revision = from.revision;
   tables.setCluster(from.cluster);
   for (const one of ascending(from.nodes, "nodes")) tables.putNode(one);

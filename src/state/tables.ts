@@ -1,5 +1,5 @@
 import { assert, Cidr, hostOf, type Id, IpAddress, type Piece, present } from "../base/mod.ts";
-import type { Authority, Endpoint, Network, Node, Settings, Token } from "../model/mod.ts";
+import type { Authority, Endpoint, Moment, Network, Node, Settings, Token } from "../model/mod.ts";
 import { EndpointSet } from "./endpoint_set.ts";
 import { EventList } from "./event_list.ts";
 import { KeyTables } from "./key_tables.ts";
@@ -65,6 +65,7 @@ export function ipv4Number(text: string): number {
 export class Tables {
   #cluster: Cluster | null = null;
   timeMs = 0;
+  steadyMs = 0;
   revision = 0;
   readonly nodes: Map<Id, Node> = new Map();
   readonly networks: Map<Id, Network> = new Map();
@@ -89,6 +90,11 @@ export class Tables {
   subnetSearch: SubnetSearch | null = null;
   readonly #nodeIndex = new Map<Id, NodeIndex>();
   readonly #networkIndex = new Map<Id, NetworkIndex>();
+
+  /** The moment of the last entry. */
+  get now(): Moment {
+    return { timeMs: this.timeMs, steadyMs: this.steadyMs };
+  }
 
   get cluster(): Cluster | null {
     return this.#cluster;

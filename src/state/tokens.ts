@@ -13,14 +13,15 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   return {
     commit: (revision) => {
       for (const old of tables.tokens.values()) {
-        if (old.expiresAtMs + EXPIRED_KEPT_MS < tables.timeMs) tables.deleteToken(old);
+        const keptUntilMs = old.created.steadyMs + old.lifetimeMs + EXPIRED_KEPT_MS;
+        if (keptUntilMs < tables.steadyMs) tables.deleteToken(old);
       }
       const token: Token = {
         id: body.id,
         secretHash: body.secretHash,
         role: body.role,
-        createdAtMs: tables.timeMs,
-        expiresAtMs: tables.timeMs + body.lifetimeMs,
+        created: tables.now,
+        lifetimeMs: body.lifetimeMs,
         usesLeft: body.uses,
         revision,
       };

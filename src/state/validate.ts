@@ -16,6 +16,7 @@ import type {
   Authority,
   CertificateRecord,
   Labels,
+  Moment,
   NodeFacts,
   PublishedPort,
 } from "../model/mod.ts";
@@ -28,6 +29,8 @@ const MAX_TIME_MS = 8.64e15;
 
 /** Time in integer ms since 1970. */
 export const time: Check<number> = integer(0, MAX_TIME_MS);
+/** A moment by both clocks. */
+export const moment: Check<Moment> = object({ timeMs: time, steadyMs: time }, {});
 /** Revision of the state or of an object. */
 export const revision: Check<number> = integer(0, Number.MAX_SAFE_INTEGER);
 /** `manager` or `worker`. */

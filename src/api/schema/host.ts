@@ -139,6 +139,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     gateway: z.string(),
     connected: z.boolean(),
     leaderAddress: z.string().nullable(),
+    clockAheadMs: z.number().exactOptional(),
     certificateNotAfter: timestamp,
     applied: z.string().nullable(),
     ready: z.boolean(),

@@ -113,6 +113,7 @@ export const nodeView: z.ZodType<NodeView> = named(
     joinedAt: timestamp,
     revision: wholeNumber,
     alive: z.boolean(),
+    clockAheadMs: z.number().exactOptional(),
     lastSeenAt: timestamp.nullable(),
     lastError: longText.nullable(),
     faults: z.array(z.string()),
@@ -198,6 +199,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     peerRates: z.array(z.strictObject({ networkId: id, nodeId: id, bytesPerSecond: wholeNumber }))
       .max(16).optional(),
     pathRevision: wholeNumber,
+    nowMs: wholeNumber.exactOptional(),
     facts,
   }),
 );
@@ -205,6 +207,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
 export const reportReply: z.ZodType<ReportReply> = z.strictObject({
   v: z.literal(1),
   stateTimeMs: wholeNumber,
+  steadyMs: wholeNumber.exactOptional(),
   seenBefore: wholeNumber,
   faults: z.array(z.string()),
   wantsRates: z.boolean().optional(),

@@ -229,7 +229,7 @@ export class NetworkChecks {
     const before = this.#newest.get(networkId);
     if (before?.cause === "asked" && before.checkId !== checkId && cause !== "asked") {
       const isWaitedFor = before.finishedAtMs === null ||
-        before.finishedAtMs + KEEP_ASKED_MS > this.#options.clock.nowMs();
+        Math.abs(this.#options.clock.nowMs() - before.finishedAtMs) < KEEP_ASKED_MS;
       if (isWaitedFor) return;
     }
     this.#newest.set(networkId, finished);

@@ -159,7 +159,10 @@ Deno.test("a write that fails is tried again, and logged once", sanitized, async
   let fails = true;
   const log = {
     state: cluster.plane.state,
-    stateTimeMs: () => cluster.plane.stateTimeMs() + 365 * 24 * 3_600_000,
+    now: () => {
+      const timeMs = cluster.plane.stateTimeMs() + 365 * 24 * 3_600_000;
+      return { timeMs, steadyMs: timeMs };
+    },
     commit: async <Kind extends CommandKind>(
       _principal: unknown,
       command: Command & { readonly kind: Kind },

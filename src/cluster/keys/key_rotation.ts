@@ -16,6 +16,7 @@ import {
   retiringEpochs,
 } from "../../esp/mod.ts";
 import type { Command, Epoch, Network } from "../../model/mod.ts";
+import { ageMs } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { EpochPace } from "./epoch_pace.ts";
@@ -29,7 +30,7 @@ const COLLECT_MS = 20;
 /** Maximum number of networks that are checked at the same time. */
 const AT_ONCE = 64;
 
-type KeyLog = Pick<LeaderLog, "state" | "stateTimeMs" | "commit">;
+type KeyLog = Pick<LeaderLog, "state" | "now" | "commit">;
 type KeyEpochs = Pick<EpochReports, "members" | "wantsAfter">;
 
 /**
@@ -132,7 +133,7 @@ export class KeyRotation {
   async #checkNetwork(id: Id): Promise<void> {
     const { state } = this.#log;
     const epochs = retiringEpochs(epochsOf(state.networks.get(id)), this.#epochs.members(id), {
-      nowMs: this.#log.stateTimeMs(),
+      nowMs: this.#log.now().steadyMs,
       limitMs: state.settings.epochLimitMs,
     });
     if (epochs.length > 0) await this.#retire(id, epochs);
@@ -176,7 +177,7 @@ export class KeyRotation {
     // Without holders no host has the key, so it needs no change.
     if (keys.holders.length === 0) return null;
     const intervalMs = keys.rotationIntervalMs ?? this.#log.state.settings.keyRotationIntervalMs;
-    return this.#log.stateTimeMs() - newest.sinceMs >= intervalMs ? "interval" : null;
+    return ageMs(newest.since, this.#log.now()) >= intervalMs ? "interval" : null;
   }
 
   /** Returns whether it was done; if not, the next tick tries again. */

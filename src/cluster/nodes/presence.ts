@@ -1,5 +1,6 @@
 import type { Clock, Id } from "../../base/mod.ts";
-import type { Endpoint, Liveness, NodeReport } from "../../model/mod.ts";
+import type { ClockSkew, Endpoint, Liveness, NodeReport } from "../../model/mod.ts";
+import { clockSkew } from "../../state/mod.ts";
 
 /** How long a node may be silent and still count as alive: it reports every three seconds. */
 const SILENCE_MS = 10_000;
@@ -54,6 +55,7 @@ export class Presence {
     const silentForMs = this.#clock.monotonicMs() - sighting.seenAtMonotonicMs;
     return {
       alive: connected && silentForMs < SILENCE_MS,
+      ...this.skewOf(nodeId),
       lastSeenAtMs: sighting.seenAtMs,
       lastError: sighting.report.lastError,
       ipsec: sighting.report.ipsec,
@@ -74,6 +76,14 @@ export class Presence {
     if (sighting === undefined) return null;
     if (sighting.report.attached.includes(id)) return true;
     return sighting.report.applied === null ? null : false;
+  }
+
+  /** How the node's clock differs from this leader's, if it has reported recently. */
+  skewOf(nodeId: Id): ClockSkew {
+    const sighting = this.#sightings.get(nodeId);
+    if (sighting?.report.nowMs === undefined) return {};
+    if (this.#clock.monotonicMs() - sighting.seenAtMonotonicMs >= SILENCE_MS) return {};
+    return clockSkew(sighting.report.nowMs, sighting.seenAtMs);
   }
 
   forget(nodeId: Id): void {

@@ -9,7 +9,6 @@ import {
 } from "../../state/mod.ts";
 import { createStore, salvageStore } from "../../store/mod.ts";
 import { ClusterMachine } from "../cluster_machine.ts";
-import { stateTimeMs } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
 
 /** What {@linkcode recoverStore} needs. */
@@ -70,7 +69,7 @@ export function beginAnew(
 ): Omit<RecoveryReport, "uncommitted"> {
   const before = describe(state);
   const encrypted = [...state.networks.values()].filter(({ keys }) => keys !== null);
-  const at = stateTimeMs(state, clock);
+  const { steadyMs } = state.now;
   const incarnation = newId(random);
   const entry: CommandEntry = {
     v: 1,
@@ -78,8 +77,9 @@ export function beginAnew(
     requestId: newId(random),
     principal: `manager:${memberId}`,
     bodyHash: incarnation,
-    from: at,
-    at,
+    from: steadyMs,
+    at: clock.nowMs(),
+    steadyMs,
     body: {
       ...manager,
       incarnation,
