@@ -24,6 +24,7 @@ const createAttachment = hostRoute({
     "port-taken",
     "gateway-unavailable",
     "subnet-exhausted",
+    "quota-exceeded",
     "netns-not-found",
     "process-not-found",
     "already-attached",

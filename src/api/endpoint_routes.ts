@@ -39,6 +39,7 @@ const PROBLEMS_OF_CREATION = [
   "mac-taken",
   "port-taken",
   "subnet-exhausted",
+  "quota-exceeded",
 ] as const;
 
 const createEndpoint = clusterRoute({

@@ -64,6 +64,22 @@ export function agreeKey(own: BootKeyPair, peerPublicKey: Uint8Array): SecretByt
   return new SecretBytes(agreed);
 }
 
+/**
+ * Whether no secret can be agreed with a public key. That does not depend on the private key: each is a multiple of
+ * the cofactor (RFC 7748 section 5).
+ *
+ * @throws {RangeError} when it has not 32 bytes
+ */
+export function isWeakKey(publicKey: Uint8Array): boolean {
+  try {
+    agreeKey(bootKeyPair(new SecretBytes(new Uint8Array(PUBLIC_KEY_BYTES).fill(1))), publicKey);
+    return false;
+  } catch (error) {
+    if (error instanceof KeyAgreementError) return true;
+    throw error;
+  }
+}
+
 const WEAK = "Cannot agree on a key: the peer's public key is a point of low order; " +
   "the peer has to make a new boot key";
 

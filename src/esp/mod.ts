@@ -48,6 +48,7 @@ export {
   agreeKey,
   type BootKeyPair,
   bootKeyPair,
+  isWeakKey,
   KeyAgreementError,
   PUBLIC_KEY_BYTES,
 } from "./boot_key_pair.ts";

@@ -20,6 +20,10 @@ export interface Settings {
   readonly addressPool: string;
   /** Length of the subnets that are cut from the pool, `24`. */
   readonly subnetPrefixLength: number;
+  /** Maximum share of a subnet's addresses that the endpoints on one worker have, 1 … 100. */
+  readonly workerSubnetPercent: number;
+  /** Minimum underlay MTU to which a host can lower that of its networks, 576 … 65535 bytes. */
+  readonly minUnderlayMtuBytes: number;
   /** TCP port of every manager. */
   readonly controlPort: number;
   /** UDP port of the VXLAN devices of plain networks. */
@@ -144,6 +148,8 @@ export interface Node {
   readonly underlayRevision: number;
   /** The token with which it joined; null: it has founded or restored the cluster. */
   readonly tokenId: Id | null;
+  /** Its host name when it joined. */
+  readonly joinedAs: string;
   /** State time. */
   readonly joinedAtMs: number;
   /** Revision of the last change of anything here. */
@@ -331,6 +337,7 @@ export type RejectionCode =
   | "port-taken"
   | "pool-exhausted"
   | "subnet-exhausted"
+  | "quota-exceeded"
   | "indexes-exhausted"
   | "vnis-exhausted"
   | "in-use"

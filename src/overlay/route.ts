@@ -11,6 +11,7 @@ import {
   type Route,
   RT_TABLE_MAIN,
 } from "../netlink/mod.ts";
+import { isSummaryRoute } from "../state/mod.ts";
 import type { Host } from "./host.ts";
 import { endpointOfAlias } from "./names.ts";
 import { mergePrefixes } from "./prefixes.ts";
@@ -68,7 +69,7 @@ export function sourceAddressFor(host: Host, target: string | null): SourceAddre
 
 /**
  * Routes of the host that overlap a pool of addresses. A subnet there would cut the host off from the
- * destinations of these routes. The default route and the routes of our own endpoints are left out.
+ * destinations of these routes. Default and summary routes and the routes of our own endpoints are left out.
  *
  * @returns at most 256 prefixes in ascending order, none within a wider one; if there were more, the
  *   narrowest have been widened
@@ -78,7 +79,7 @@ export function hostRoutes(host: Host, pool: Cidr): readonly string[] {
     const isOurs = ({ index }: NextHop) =>
       endpointOfAlias(links.get(index)?.alias ?? null) !== null;
     const routes = connection.dump(dumpRoutes({ family: pool.family })).filter((route) =>
-      route.destination.prefixLength > 0 && !IRRELEVANT.has(route.type) &&
+      !isSummaryRoute(route.destination) && !IRRELEVANT.has(route.type) &&
       route.destination.overlaps(pool) && !route.nextHops.some(isOurs)
     );
     const prefixes = routes.map(({ destination }) => destination);

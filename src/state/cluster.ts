@@ -47,7 +47,8 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
   return {
     commit: (revision) => {
       tables.setCluster({ ...cluster, settings, settingsRevision: revision });
-      const projected = settings.plainVxlanPort !== cluster.settings.plainVxlanPort;
+      const projected = settings.plainVxlanPort !== cluster.settings.plainVxlanPort ||
+        settings.minUnderlayMtuBytes !== cluster.settings.minUnderlayMtuBytes;
       return {
         value: { settings, settingsRevision: revision },
         touched: { nodes: projected ? tables.nodes.keys() : [], settings: true },

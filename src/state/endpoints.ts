@@ -14,6 +14,7 @@ import {
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "./tables.ts";
+import { requireWithinQuota } from "./worker_quota.ts";
 
 /** A network in the command, with the addresses and names that the command's own endpoints take. */
 interface Draft {
@@ -39,6 +40,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   // Chosen addresses come first, so that no automatic one of the same command takes them.
   for (const one of planned) one.ip = chosenAddress(one);
   for (const one of planned) one.ip ??= automaticAddress(one);
+  requireWithinQuota(tables, body.endpoints);
   const made = planned.map((one) => ({ ...one, mac: macOf(one) }));
   return {
     commit: (revision) => {

@@ -1,9 +1,9 @@
-import type { Id } from "../base/mod.ts";
-import { EPOCH_TAGS, epochTag, LIVE_EPOCHS_MAX } from "../esp/mod.ts";
+import { decodeBase64url, type Id } from "../base/mod.ts";
+import { EPOCH_TAGS, epochTag, isWeakKey, LIVE_EPOCHS_MAX } from "../esp/mod.ts";
 import type { BootKey, Network, NetworkKeys, Node, WaitingNumber } from "../model/mod.ts";
 import type { Decide } from "./decision.ts";
 import { beginEpoch, everyHolder, newestEpoch, retire } from "./holders.ts";
-import { reject } from "./rejected.ts";
+import { reject, rejectValue } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 
 /** A network that is encrypted. */
@@ -74,6 +74,10 @@ export const publishKey: Decide<"node.publish-key"> = (tables, { id, incarnation
         "a new one",
       { field: "/incarnation" },
     );
+  }
+  // Every peer would fail to make its SAs for this node, and so never report an epoch as installed.
+  if (isWeakKey(decodeBase64url(bootKey.publicKey))) {
+    rejectValue("/bootKey/publicKey", "The boot key is a point of low order");
   }
   const committed = node.bootKey;
   if (committed !== null) {

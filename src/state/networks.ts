@@ -4,8 +4,15 @@ import type { Network, NetworkKeys } from "../model/mod.ts";
 import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
 import type { Decide } from "./decision.ts";
 import { everyHolder } from "./holders.ts";
+import { bindingPrefixes } from "./host_routes.ts";
 import { lowestFreeSubnet } from "./ipam.ts";
-import { formatIpv4Prefix, type Ipv4Prefix, prefixSize, toIpv4Prefix } from "./prefix_index.ts";
+import {
+  formatIpv4Prefix,
+  type Ipv4Prefix,
+  type PrefixIndex,
+  prefixSize,
+  toIpv4Prefix,
+} from "./prefix_index.ts";
 import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 
@@ -180,14 +187,25 @@ function automaticSubnet(tables: Tables): string {
     length: subnetPrefixLength,
     from: found?.start ?? pool.start + prefixSize(pool.length),
   };
-  if (found === null) {
-    reject(
-      "pool-exhausted",
-      `No /${subnetPrefixLength} of the pool ${addressPool} is free of networks and of hosts' ` +
-        "routes: choose a subnet, or enlarge the pool",
-    );
-  }
-  return formatIpv4Prefix(found);
+  return formatIpv4Prefix(found ?? subnetOverRoutes(tables, pool));
+}
+
+/** A subnet that overlaps only routes which are not binding. */
+function subnetOverRoutes(tables: Tables, pool: Ipv4Prefix): Ipv4Prefix {
+  const { settings } = tables.requireCluster();
+  const { addressPool, subnetPrefixLength: length } = settings;
+  const binding = bindingPrefixes(tables.nodes.values(), settings);
+  const found = lowestFreeSubnet(pool, length, [tables.subnets, binding], pool.start);
+  if (found !== null) return found;
+  const unused = lowestFreeSubnet(pool, length, [tables.subnets], pool.start);
+  const obstacle = unused === null ? null : obstacleOf(tables, binding, unused);
+  reject(
+    "pool-exhausted",
+    `No /${length} of the pool ${addressPool} is free of networks and of hosts' routes` +
+      `${
+        obstacle === null ? "" : `, such as ${obstacle.text}`
+      }: choose a subnet, or enlarge the pool`,
+  );
 }
 
 function chosenSubnet(tables: Tables, subnet: string): string {
@@ -206,16 +224,27 @@ function chosenSubnet(tables: Tables, subnet: string): string {
 }
 
 function requireFreeOnHosts(tables: Tables, subnet: string, prefix: Ipv4Prefix): void {
-  const route = tables.hostPrefixes.overlap(prefix);
-  if (route === null) return;
-  const node = holderOf(tables.hostPrefixes.holderOf(route), tables.nodes);
-  const routeText = formatIpv4Prefix(route);
-  const what = route.length === 32 ? "address or route" : "route";
-  reject(
-    "subnet-in-use-on-host",
-    `${subnet} overlaps the ${what} ${routeText} of the host ${node.facts.hostname}: choose a different one`,
-    { field: "/subnet", details: { node: node.id, route: routeText } },
-  );
+  if (tables.hostPrefixes.overlap(prefix) === null) return;
+  const binding = bindingPrefixes(tables.nodes.values(), tables.requireCluster().settings);
+  const obstacle = obstacleOf(tables, binding, prefix);
+  if (obstacle === null) return;
+  reject("subnet-in-use-on-host", `${subnet} overlaps ${obstacle.text}: choose a different one`, {
+    field: "/subnet",
+    details: obstacle.details,
+  });
+}
+
+/** Names the route of a host that overlaps a prefix; null when there is none. */
+function obstacleOf(tables: Tables, routes: PrefixIndex, prefix: Ipv4Prefix) {
+  const found = routes.overlap(prefix);
+  if (found === null) return null;
+  const { id, facts } = holderOf(routes.holderOf(found), tables.nodes);
+  const route = formatIpv4Prefix(found);
+  const what = found.length === 32 ? "address or route" : "route";
+  return {
+    text: `the ${what} ${route} of the host ${facts.hostname}`,
+    details: { node: id, route },
+  };
 }
 
 function holderOf<T>(id: Id | undefined, all: ReadonlyMap<Id, T>): T {

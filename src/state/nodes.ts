@@ -3,11 +3,13 @@ import type { CertificateRecord, Labels, NewNode, Node, NodeFacts } from "../mod
 import { isAllowed, rejectInUse } from "./allowed.ts";
 import type { Decide } from "./decision.ts";
 import { remove } from "./holders.ts";
+import { claimHostname, requireFreeHostname } from "./hostnames.ts";
 import { withSharedNetworks } from "./keys.ts";
 import { nodesWithIngress } from "./published_ports.ts";
-import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
+import { reject, rejectValue, requireRevision } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 import { ageMs } from "./time.ts";
+import { requireUsableVtep } from "./underlay.ts";
 
 export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
   const token = tables.tokenBySecret.get(secretHash);
@@ -63,8 +65,8 @@ export function newMember(
 ): (revision: number) => void {
   if (tables.nodes.has(node.id)) rejectValue("/node/id", "A node has this id already");
   requireUnusedKey(tables, node.certificate, "/node/certificate/spkiHash");
-  requireFreeHostname(tables, node.facts.hostname, "/node/facts/hostname", leaving);
-  requireFreeVtep(tables, node.facts.vtepAddress, "/node/facts/vtepAddress", leaving);
+  const freeName = claimHostname(tables, node.facts.hostname, leaving);
+  requireUsableVtep(tables, node.facts.vtepAddress, "/node/facts/vtepAddress", leaving);
   if (tables.keys.indexes.peek() === null) {
     reject(
       "indexes-exhausted",
@@ -75,6 +77,7 @@ export function newMember(
   return (revision) => {
     const index = present(tables.keys.indexes.peek(), "A free index");
     tables.keys.indexes.take(index);
+    freeName(revision);
     tables.putNode({
       id: node.id,
       index,
@@ -85,6 +88,7 @@ export function newMember(
       bootKey: null,
       underlayRevision: revision,
       tokenId,
+      joinedAs: node.facts.hostname,
       joinedAtMs: tables.timeMs,
       revision,
     });
@@ -111,7 +115,7 @@ export const describeNode: Decide<"node.describe"> = (tables, { id, facts }) => 
     requireFreeHostname(tables, facts.hostname, "/facts/hostname");
   }
   if (facts.vtepAddress !== node.facts.vtepAddress) {
-    requireFreeVtep(tables, facts.vtepAddress, "/facts/vtepAddress");
+    requireUsableVtep(tables, facts.vtepAddress, "/facts/vtepAddress", [node]);
   }
   if (sameFacts(facts, node.facts)) return { value: { id } };
   return {
@@ -221,40 +225,6 @@ function requireUnusedKey(tables: Tables, certificate: CertificateRecord, field:
   reject(
     "node-exists",
     `The key belongs to the member ${holder.facts.hostname} already: make a new key`,
-    { field, details: { node: holder.id } },
-  );
-}
-
-function requireFreeHostname(
-  tables: Tables,
-  hostname: string,
-  field: string,
-  leaving: readonly Node[] = [],
-): void {
-  const holder = tables.nodeByName.get(hostname.toLowerCase());
-  if (holder === undefined || leaving.includes(holder)) return;
-  reject(
-    "node-exists",
-    `A member is called ${quote(hostname)} already (${holder.id}, at ` +
-      `${holder.facts.vtepAddress}). If that host is gone: agent node rm ${holder.facts.hostname}`,
-    { field, details: { node: holder.id } },
-  );
-}
-
-/** Two members at one address would get each other's packets, and their SAs would conflict. */
-function requireFreeVtep(
-  tables: Tables,
-  vtepAddress: string,
-  field: string,
-  leaving: readonly Node[] = [],
-): void {
-  const holder = [...tables.nodes.values()].find(({ facts }) => facts.vtepAddress === vtepAddress);
-  if (holder === undefined || leaving.includes(holder)) return;
-  const { hostname } = holder.facts;
-  reject(
-    "node-exists",
-    `The member ${hostname} has the overlay address ${vtepAddress}. If that host is gone, or no longer has ` +
-      `this address: agent node rm ${hostname}`,
     { field, details: { node: holder.id } },
   );
 }

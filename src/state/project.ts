@@ -27,6 +27,7 @@ import {
 } from "./project_keys.ts";
 import { projectIngress } from "./project_ingress.ts";
 import type { Tables } from "./tables.ts";
+import { commonMtuBytes } from "./underlay.ts";
 
 const NONE = [] as const;
 
@@ -162,15 +163,16 @@ function makeNetwork(tables: Tables, networkId: Id): Piece {
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
   const { id, name, vni, subnet, internal, keys, unguardedNodes } = network;
   const index = tables.networkIndex(networkId);
-  let mtuBytes = network.mtuBytes ?? Infinity;
-  const vteps = new Map<Id, string>();
-  for (const nodeId of index.nodes.keys()) {
-    const node = present(tables.nodes.get(nodeId), "The node of an endpoint");
-    const { underlayMtuBytes, vtepAddress } = node.facts;
-    const encapsulation = { vtepAddress, encrypted: keys !== null };
-    mtuBytes = Math.min(mtuBytes, overlayMtuBytes(underlayMtuBytes, encapsulation));
-    vteps.set(nodeId, vtepAddress);
-  }
+  const nodes = [...index.nodes.keys()].map((nodeId) =>
+    present(tables.nodes.get(nodeId), "The node of an endpoint")
+  );
+  const vteps = new Map(nodes.map(({ id, facts }) => [id, facts.vtepAddress]));
+  // All members have the same address family.
+  const { vtepAddress } = present(nodes[0], "A member of a projected network").facts;
+  const mtuBytes = Math.min(
+    network.mtuBytes ?? Infinity,
+    overlayMtuBytes(commonMtuBytes(tables, nodes), { vtepAddress, encrypted: keys !== null }),
+  );
   const shown = index.endpoints.ordered().map((
     { id, name, aliases, ip, mac, nodeId },
   ): SentEndpoint => {

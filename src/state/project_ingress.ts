@@ -4,6 +4,7 @@ import { type ClusterState, internalsOf } from "./cluster_state.ts";
 import { overlayMtuBytes } from "./encapsulation.ts";
 import type { ProjectedIngress } from "./port_index.ts";
 import type { Tables } from "./tables.ts";
+import { commonMtuBytes } from "./underlay.ts";
 
 /** The endpoints behind ports of every host. */
 export function ingressEndpoints(state: ClusterState): readonly Endpoint[] {
@@ -26,12 +27,17 @@ export function projectIngress(tables: Tables, serving: ReadonlySet<Id>): Projec
   return tables.ports.projected = { serving, ports: makePiece(ports), hosts };
 }
 
-function listHosts({ nodes }: Tables): readonly IngressHost[] {
-  return [...nodes.values()].filter(({ facts }) => !facts.vtepAddress.includes(":"))
+function listHosts(tables: Tables): readonly IngressHost[] {
+  const nodes = [...tables.nodes.values()];
+  const leastBytes = commonMtuBytes(tables, nodes);
+  return nodes.filter(({ facts }) => !facts.vtepAddress.includes(":"))
     .sort((left, right) => left.id < right.id ? -1 : 1)
     .map(({ id, facts: { vtepAddress, underlayMtuBytes } }) => ({
       nodeId: id,
       vtepAddress,
-      mtuBytes: overlayMtuBytes(underlayMtuBytes, { vtepAddress, encrypted: false }),
+      mtuBytes: overlayMtuBytes(Math.max(underlayMtuBytes, leastBytes), {
+        vtepAddress,
+        encrypted: false,
+      }),
     }));
 }

@@ -50,6 +50,8 @@ Deno.test("members see slot, secrets, holders and the port; the MTU leaves room 
 
 Deno.test("the MTU with ESP is the largest that does not fragment", () => {
   const c = after("network shop encrypted=one", "endpoint shop/-a@host1");
+  // Only a host that is alone can change the address family.
+  for (const other of ["host2", "host3", "host4"]) c.say(`remove ${other}`);
   const steps: readonly (readonly [string, number])[] = [
     ["mtu=1500", 1416],
     ["mtu=1501", 1416],

@@ -1,4 +1,5 @@
 import { type Id, present } from "../base/mod.ts";
+import { SLOTS } from "../esp/mod.ts";
 import type { Endpoint, NewEndpoint, Node, PublishedPort } from "../model/mod.ts";
 import { reject, rejectValue } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
@@ -64,6 +65,12 @@ function requireIngress(
   if (port.hostAddress !== null) {
     rejectValue(`${field}/hostAddress`, "A port of every host is published at all their addresses");
   }
+  if (isClusterPort(tables, port)) {
+    rejectValue(
+      `${field}/hostPort`,
+      `The cluster itself needs ${port.protocol.toUpperCase()} port ${port.hostPort} on its hosts: choose a different one`,
+    );
+  }
   if (network.keys !== null) {
     rejectValue(
       `${field}/mode`,
@@ -77,6 +84,19 @@ function requireIngress(
       `Other hosts reach ${facts.hostname} only by IPv6, and ports are published for IPv4: publish the port in mode host`,
     );
   }
+}
+
+/** Every host would hold such a port, and could then not become a manager, or not join a network. */
+function isClusterPort(tables: Tables, { protocol, hostPort }: PublishedPort): boolean {
+  const { controlPort, plainVxlanPort, encryptedVxlanPortBase } = tables.requireCluster().settings;
+  if (protocol === "udp") {
+    const slot = hostPort - encryptedVxlanPortBase;
+    return hostPort === plainVxlanPort || (slot >= 0 && slot < SLOTS);
+  }
+  return hostPort === controlPort ||
+    tables.nodes.values().some(({ role, facts }) =>
+      role === "manager" && facts.controlAddress.endsWith(`:${hostPort}`)
+    );
 }
 
 function publicationsOf(tables: Tables, port: PublishedPort): readonly Publication[] {

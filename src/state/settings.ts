@@ -21,6 +21,8 @@ const fields = {
   managerTiming: oneOf("local", "wide-area"),
   addressPool,
   subnetPrefixLength: integer(8, 29),
+  workerSubnetPercent: integer(1, 100),
+  minUnderlayMtuBytes: integer(576, 65535),
   controlPort: integer(1, 65535),
   plainVxlanPort: integer(1, 65535),
   encryptedVxlanPortBase: integer(1024, 65536 - SLOTS),
@@ -35,6 +37,9 @@ export const DEFAULT_SETTINGS: Settings = {
   // Does not overlap the defaults of Docker, Kubernetes, k3s and the large clouds.
   addressPool: "10.64.0.0/11",
   subnetPrefixLength: 24,
+  workerSubnetPercent: 90,
+  // Every link that carries IPv6 has at least this (RFC 8200 section 5), and so have common VPNs.
+  minUnderlayMtuBytes: 1280,
   controlPort: 7443,
   // Not 4789, which Docker uses, nor 8472, the default of the kernel and of flannel.
   plainVxlanPort: 19999,

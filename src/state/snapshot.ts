@@ -155,6 +155,7 @@ const node: Check<Node> = object({
   bootKey: nullable(bootKey),
   underlayRevision: revision,
   tokenId: nullable(id),
+  joinedAs: text(1, 253),
   joinedAtMs: time,
   revision,
 }, {});

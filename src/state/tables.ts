@@ -1,7 +1,8 @@
-import { assert, Cidr, hostOf, type Id, IpAddress, type Piece, present } from "../base/mod.ts";
+import { assert, Cidr, type Id, IpAddress, type Piece, present } from "../base/mod.ts";
 import type { Authority, Endpoint, Moment, Network, Node, Settings, Token } from "../model/mod.ts";
 import { EndpointSet } from "./endpoint_set.ts";
 import { EventList } from "./event_list.ts";
+import { hostPrefixes } from "./host_routes.ts";
 import { KeyTables } from "./key_tables.ts";
 import { PortIndex } from "./port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./prefix_index.ts";
@@ -107,6 +108,7 @@ export class Tables {
 
   setCluster(cluster: Cluster | null): void {
     this.#cluster = cluster;
+    this.ports.projected = null;
     for (const index of this.#networkIndex.values()) index.projected = null;
   }
 
@@ -251,17 +253,4 @@ function count(counts: Map<string, number>, key: string, change: number): void {
   const next = (counts.get(key) ?? 0) + change;
   if (next === 0) counts.delete(key);
   else counts.set(key, next);
-}
-
-/** Prefixes that no subnet may overlap: otherwise a workload's address could also be on a host's route. */
-function hostPrefixes(node: Node): Ipv4Prefix[] {
-  const prefixes: Ipv4Prefix[] = [];
-  for (const route of node.facts.hostRoutes) {
-    const cidr = Cidr.parse(route);
-    if (cidr.family === 4) prefixes.push(toIpv4Prefix(cidr));
-  }
-  for (const text of [node.facts.vtepAddress, hostOf(node.facts.controlAddress)]) {
-    if (!text.includes(":")) prefixes.push({ start: ipv4Number(text), length: 32 });
-  }
-  return prefixes;
 }

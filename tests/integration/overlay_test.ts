@@ -423,6 +423,7 @@ overlayTest("the facts about a host: source address, routes, MTU", 2, async (lab
   await ip("route add 10.64.2.0/24 dev other0; ip -n $0 route add 10.64.3.0/24 dev other0"
     .replace("$0", lab.host(1)));
   await ip("route add blackhole 10.0.0.0/10");
+  await ip("route add 10.0.0.0/8 dev other0");
   await ip("route add 10.96.0.0/16 dev other0");
   await ip("address add 10.70.0.1/32 dev other0");
   await lab.addWorkload("web");

@@ -21,6 +21,8 @@ const settingFields = {
   managerTiming: z.enum(["local", "wide-area"]),
   addressPool: addressText,
   subnetPrefixLength: wholeNumber,
+  workerSubnetPercent: wholeNumber,
+  minUnderlayMtuBytes: wholeNumber,
   controlPort: wholeNumber,
   plainVxlanPort: wholeNumber,
   encryptedVxlanPortBase: wholeNumber,

@@ -13,7 +13,7 @@ import {
 } from "../../base/mod.ts";
 import { hashSecret } from "../../ca/mod.ts";
 import type { JoinReply, JoinRequest, NodeFacts, Token } from "../../model/mod.ts";
-import type { CommandValues } from "../../state/mod.ts";
+import { type CommandValues, refusalOfVtep } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { managerAddresses } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
@@ -115,6 +115,9 @@ export class MemberAdmission {
     const port = state.settings.plainVxlanPort;
     const payload = decodeProbe(request.probe);
     const vtep = parseAddress(request.facts.vtepAddress);
+    // `apply` checks this again. The probe would only say that the address does not answer.
+    const refusal = refusalOfVtep(`${vtep}`, [self.vtepAddress]);
+    if (refusal !== null) throw refuseValue("/facts/vtepAddress", refusal);
     const control = controlHost(request.facts);
     const ways = [{ source: parseAddress(self.vtepAddress), address: vtep }];
     if (!control.equals(vtep)) ways.push({ source: controlHost(self), address: control });
