@@ -41,8 +41,9 @@ const allowed: Readonly<Record<string, string>> = {
   // state's `valueOf` restores the type of an outcome.
   api: "base state",
   cni: "base",
+  login: "base state ca tls node sys",
   health: "base state api:type",
-  cli: "base cni health api:type",
+  cli: "base cni login health api:type",
   // Part of the composition: implements with sys the ports that other folders declare.
   machine: "base docker:type gateway names netlink node overlay sys",
 };

@@ -1,5 +1,5 @@
 import type { Id, Principal } from "../base/mod.ts";
-import type { ClusterState } from "../state/mod.ts";
+import { type ClusterState, operatorRemainingMs } from "../state/mod.ts";
 import type { PeerIdentity, PeerInfo, Standing } from "../tls/mod.ts";
 
 /**
@@ -9,8 +9,7 @@ import type { PeerIdentity, PeerInfo, Standing } from "../tls/mod.ts";
 export function principalOf(state: ClusterState, peer: PeerInfo): Principal {
   const { identity, presentedSpkiHash } = peer;
   if (identity !== null) {
-    // The cluster issues no certificates for administrators, so it did not issue this one.
-    if (identity.role === "admin") return { kind: "anonymous" };
+    if (identity.role === "operator") return operatorOf(state, identity);
     const node = state.nodes.get(identity.id);
     const isOnRecord = node?.certificates.some(({ spkiHash }) => spkiHash === identity.spkiHash);
     if (node === undefined || isOnRecord !== true) return { kind: "anonymous" };
@@ -56,11 +55,18 @@ export function isManagerOnRecord(
 export function standingOf(principal: Principal, peer: PeerInfo): Standing {
   switch (principal.kind) {
     case "node":
-    case "admin":
+    case "operator":
       return "member";
     case "recovering":
       return "recovering";
     case "anonymous":
       return peer.presentedSpkiHash === null ? "stranger" : "refused";
   }
+}
+
+function operatorOf(state: ClusterState, { id, spkiHash }: PeerIdentity): Principal {
+  const operator = state.operators.get(id);
+  return operator?.spkiHash === spkiHash && operatorRemainingMs(operator, state.now) > 0
+    ? { kind: "operator", id, role: operator.role }
+    : { kind: "anonymous" };
 }

@@ -9,7 +9,7 @@ const sanitized = { sanitizeOps: true, sanitizeResources: true };
 function peerOf(
   cluster: TestPlane,
   member: { readonly id: string; readonly certificate: Uint8Array },
-  role: "manager" | "worker" | "admin",
+  role: "manager" | "worker" | "operator",
 ): PeerInfo {
   const spkiHash = spkiHashOf(new Uint8Array(member.certificate));
   return {
@@ -79,17 +79,17 @@ Deno.test(
 );
 
 Deno.test(
-  "a certificate with the role administrator gives no rights: the cluster issues none",
+  "a certificate with the role operator gives no rights unless the state has the operator",
   sanitized,
   async () => {
     await using cluster = await TestPlane.found();
     const member = await cluster.member("host2");
     for (const id of [member.id, cluster.founded.nodeId, "aaaaaaaaaaaaaaaaaaaaaaaaaa"]) {
-      const admin = peerOf(cluster, { ...member, id }, "admin");
-      assert.deepEqual(principalOf(cluster.plane.state, admin), { kind: "anonymous" });
-      const standing = standingOf({ kind: "anonymous" }, admin);
+      const operator = peerOf(cluster, { ...member, id }, "operator");
+      assert.deepEqual(principalOf(cluster.plane.state, operator), { kind: "anonymous" });
+      const standing = standingOf({ kind: "anonymous" }, operator);
       const known = { isManager: () => true, leaderId: null };
-      assert.equal(standingOfManager(standing, admin, known), "refused");
+      assert.equal(standingOfManager(standing, operator, known), "refused");
     }
   },
 );

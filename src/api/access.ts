@@ -2,27 +2,35 @@ import { formatPrincipal, type Id, IpAddress, type Principal } from "../base/mod
 import { ApiProblem } from "./problem.ts";
 
 /** Kinds of principal with different rights. */
-export type Caller = "anonymous" | "worker" | "manager" | "admin" | "recovering";
+export type Caller = "anonymous" | "worker" | "manager" | "operator" | "viewer" | "recovering";
 
 /**
  * Access rules; every route has one of them. A rule with `own` lets a worker act on its own node and endpoints,
  * but not on those of others. The handler knows the owner, and calls {@linkcode assertOwn}. An attacker that
  * controls a worker must not control the cluster.
+ *
+ * A viewer may call the routes of operators whose method is GET.
  */
 export const ACCESS = {
-  anyone: { callers: ["anonymous", "worker", "manager", "admin"], audience: "everyone" },
-  member: { callers: ["worker", "manager", "admin"], audience: "members and administrators" },
+  anyone: {
+    callers: ["anonymous", "worker", "manager", "operator", "viewer"],
+    audience: "everyone",
+  },
+  member: { callers: ["worker", "manager", "operator"], audience: "members and operators" },
   /** For calls that nodes make to several managers, to find out which one to trust. */
   known: {
-    callers: ["worker", "manager", "admin", "recovering"],
-    audience: "members and administrators, even with a certificate that is no longer accepted",
+    callers: ["worker", "manager", "operator", "recovering"],
+    audience: "members and operators, even with a certificate that is no longer accepted",
   },
-  operator: { callers: ["manager", "admin"], audience: "managers and administrators" },
-  /** For answers that contain the authority's key: root on a manager has it already. */
+  operator: { callers: ["manager", "operator"], audience: "managers and operators" },
+  /**
+   * For all that leads to the authority's key, or to rights that outlast the caller's own. An operator that had
+   * these could not be taken back.
+   */
   manager: { callers: ["manager"], audience: "root on a manager" },
   operatorOrOwn: {
-    callers: ["worker", "manager", "admin"],
-    audience: "managers, administrators, and workers for themselves",
+    callers: ["worker", "manager", "operator"],
+    audience: "managers, operators, and workers for themselves",
   },
   node: { callers: ["worker", "manager"], audience: "nodes, for themselves" },
   renewal: {
@@ -38,7 +46,7 @@ export type AccessRule = keyof typeof ACCESS;
 
 /** The kind of a principal that its rights depend on. */
 export function callerOf(principal: Principal): Caller {
-  return principal.kind === "node" ? principal.role : principal.kind;
+  return "role" in principal ? principal.role : principal.kind;
 }
 
 /**
@@ -46,10 +54,16 @@ export function callerOf(principal: Principal): Caller {
  *
  * @throws {ApiProblem} 401 for an anonymous caller, 403 for a known one
  */
-export function assertAccess(rule: AccessRule, principal: Principal, operation: string): void {
+export function assertAccess(
+  rule: AccessRule,
+  principal: Principal,
+  method: string,
+  path: string,
+): void {
   const callers: readonly Caller[] = ACCESS[rule].callers;
-  if (callers.includes(callerOf(principal))) return;
-  const detail = `${formatPrincipal(principal)} may not ${operation}: it is for ${
+  const caller = callerOf(principal);
+  if (callers.includes(caller === "viewer" && method === "GET" ? "operator" : caller)) return;
+  const detail = `${formatPrincipal(principal)} may not ${method} ${path}: it is for ${
     ACCESS[rule].audience
   }`;
   if (principal.kind !== "anonymous") throw new ApiProblem("not-permitted", detail);
@@ -73,6 +87,19 @@ export function assertOwn(principal: Principal, nodeId: Id, operation: string): 
       formatPrincipal(principal)
     } may not ${operation} of node ${nodeId}: a worker acts on itself ` +
       "only. Ask a manager",
+  );
+}
+
+/**
+ * Keeps operators from deciding which hosts are managers: a manager has the authority's key.
+ *
+ * @throws {ApiProblem} 403
+ */
+export function assertNoOperator(principal: Principal, operation: string): void {
+  if (principal.kind !== "operator") return;
+  throw new ApiProblem(
+    "not-permitted",
+    `${formatPrincipal(principal)} may not ${operation}: it is for ${ACCESS.manager.audience}`,
   );
 }
 

@@ -4,49 +4,54 @@ import { formatPrincipal, type Json } from "../base/mod.ts";
 import { bytesText, factsOf, principalsOf, refusal } from "./testing_control.ts";
 import { CLUSTER_ROUTES, TestClient } from "./testing_client.ts";
 
-const WRITE = "manager admin";
+const WRITE = "manager operator";
+const READ = "manager operator viewer";
 
 /** Allowed callers of each route, written by hand and not taken from the code. `worker*`: only for itself. */
 const EXPECTED: Readonly<Record<string, string>> = {
-  "GET /v1/cluster": WRITE,
+  "GET /v1/cluster": READ,
   "PATCH /v1/cluster": WRITE,
   "POST /v1/cluster/backup": "manager",
-  "GET /v1/ca": "anonymous worker manager admin",
-  "POST /v1/join": "anonymous worker manager admin",
-  "GET /healthz": "anonymous worker manager admin",
-  "GET /readyz": "worker manager admin recovering",
+  "GET /v1/ca": "anonymous worker manager operator viewer",
+  "POST /v1/join": "anonymous worker manager operator viewer",
+  "GET /healthz": "anonymous worker manager operator viewer",
+  "GET /readyz": "worker manager operator viewer recovering",
   "POST /v1/networks": WRITE,
-  "GET /v1/networks": WRITE,
-  "GET /v1/networks/{network}": WRITE,
+  "GET /v1/networks": READ,
+  "GET /v1/networks/{network}": READ,
   "PATCH /v1/networks/{network}": WRITE,
   "POST /v1/networks/{network}/rotate": WRITE,
   "POST /v1/networks/{network}/check": WRITE,
-  "GET /v1/networks/{network}/check": WRITE,
+  "GET /v1/networks/{network}/check": READ,
   "DELETE /v1/networks/{network}": WRITE,
-  "POST /v1/networks/{network}/endpoints": "worker* manager admin",
-  "POST /v1/endpoints": "worker* manager admin",
-  "GET /v1/networks/{network}/endpoints": WRITE,
-  "GET /v1/endpoints/{endpoint}": WRITE,
-  "DELETE /v1/endpoints/{endpoint}": "worker* manager admin",
-  "PATCH /v1/endpoints/{endpoint}": "worker* manager admin",
-  "GET /v1/nodes/{node}/networks": "worker* manager admin",
-  "GET /v1/endpoints": WRITE,
-  "GET /v1/traffic": WRITE,
-  "GET /v1/managers": WRITE,
-  "GET /v1/nodes": WRITE,
-  "GET /v1/nodes/{node}": WRITE,
+  "POST /v1/networks/{network}/endpoints": "worker* manager operator",
+  "POST /v1/endpoints": "worker* manager operator",
+  "GET /v1/networks/{network}/endpoints": READ,
+  "GET /v1/endpoints/{endpoint}": READ,
+  "DELETE /v1/endpoints/{endpoint}": "worker* manager operator",
+  "PATCH /v1/endpoints/{endpoint}": "worker* manager operator",
+  "GET /v1/nodes/{node}/networks": "worker* manager operator viewer",
+  "GET /v1/endpoints": READ,
+  "GET /v1/traffic": READ,
+  "GET /v1/managers": READ,
+  "GET /v1/nodes": READ,
+  "GET /v1/nodes/{node}": READ,
   "PATCH /v1/nodes/{node}": WRITE,
-  "DELETE /v1/nodes/{node}": "worker* manager admin",
+  "DELETE /v1/nodes/{node}": "worker* manager operator",
   "POST /v1/tokens": WRITE,
-  "GET /v1/tokens": WRITE,
-  "GET /v1/tokens/{token}": WRITE,
+  "GET /v1/tokens": READ,
+  "GET /v1/tokens/{token}": READ,
   "DELETE /v1/tokens/{token}": WRITE,
-  "GET /v1/events": WRITE,
+  "POST /v1/operators": "manager",
+  "GET /v1/operators": READ,
+  "DELETE /v1/operators/{operator}": "manager",
+  "POST /v1/login": "anonymous worker manager operator viewer",
+  "GET /v1/events": READ,
   "GET /v1/self/projection": "worker manager",
   "POST /v1/self/report": "worker manager",
   "POST /v1/self/check": "worker manager",
   "POST /v1/self/certificate": "worker manager recovering",
-  "GET /openapi.json": "worker manager admin",
+  "GET /openapi.json": "worker manager operator viewer",
 };
 
 interface Scene {
@@ -67,6 +72,7 @@ async function setScene(): Promise<Scene> {
     assert.equal(answer.status, 201, answer.text);
     return answer.json.id;
   };
+  await made("/v1/operators", { name: "alice", role: "operator" });
   const networkId = await made("/v1/networks", { name: "shop" });
   await made("/v1/networks", { name: "empty" });
   await made("/v1/networks", { name: "bank", encrypted: true });
@@ -92,6 +98,7 @@ function requestFor(route: string, scene: Scene, whose: "own" | "other") {
     .replace("{network}/check", "bank/check")
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
+    .replace("{operator}", "alice")
     .replace("{node}", node)
     .replace("{token}", scene.tokenId);
   const bodies: Readonly<Record<string, Json>> = {
@@ -111,6 +118,8 @@ function requestFor(route: string, scene: Scene, whose: "own" | "other") {
     "PATCH /v1/nodes/{node}": { labels: { rack: "a" } },
     "PATCH /v1/endpoints/{endpoint}": { name: "web" },
     "POST /v1/tokens": {},
+    "POST /v1/operators": { name: "bob" },
+    "POST /v1/login": { csr: bytesText("csr") },
     "POST /v1/self/report": {
       v: 1,
       received: null,
@@ -148,7 +157,7 @@ Deno.test("the table of access rules has every route", () => {
 });
 
 for (const [route, allowed] of Object.entries(EXPECTED)) {
-  for (const caller of ["anonymous", "worker", "manager", "admin", "recovering"]) {
+  for (const caller of ["anonymous", "worker", "manager", "operator", "viewer", "recovering"]) {
     const words = allowed.split(" ");
     const cases = words.includes("worker*") && caller === "worker"
       ? [["own", "may"], ["other", "may not"]] as const
@@ -232,12 +241,12 @@ Deno.test("a worker is refused all endpoints if one of them is on a different no
   assert.equal(client.control.state.endpoints.size, 0);
 });
 
-Deno.test("an administrator has to name the node of an endpoint", async () => {
+Deno.test("an operator has to name the node of an endpoint", async () => {
   const client = new TestClient();
   await client.ask("POST", "/v1/networks", { body: { name: "shop" } });
   const answer = await client.ask("POST", "/v1/networks/shop/endpoints", {
     body: {},
-    as: { kind: "admin", id: client.control.newId() },
+    as: { kind: "operator", role: "operator", id: client.control.newId() },
   });
   assert.equal(answer.status, 422);
   assert.equal(answer.json.field, "/node");

@@ -11,6 +11,7 @@ import { eventRoutes } from "./event_routes.ts";
 import { networkCheckRoutes } from "./network_check_routes.ts";
 import { networkRoutes } from "./network_routes.ts";
 import { nodeRoutes } from "./node_routes.ts";
+import { operatorRoutes } from "./operator_routes.ts";
 import type { Control } from "./control.ts";
 import { ApiProblem } from "./problem.ts";
 import type { Route } from "./route.ts";
@@ -48,6 +49,7 @@ export function clusterAppRoutes(version: string): readonly Route<ClusterContext
     ...endpointRoutes,
     ...nodeRoutes,
     ...tokenRoutes,
+    ...operatorRoutes,
     ...eventRoutes,
     ...selfRoutes,
     documentRoute({
@@ -72,7 +74,7 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
         control.heard(principal.id, headers, peerAddress);
       }
       try {
-        assertAccess(access, principal, `${method} ${path}`);
+        assertAccess(access, principal, method, path);
       } catch (denial) {
         // A node that is told that it is no member takes its networks down. Only the leader can be sure
         // of that: a manager that is behind, or was deposed, may not know the node yet.

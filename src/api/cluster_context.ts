@@ -161,7 +161,7 @@ export class Found {
 
   /** Looks up an object that has no name, only an id. */
   byId<Item>(
-    what: "endpoint" | "token",
+    what: "endpoint" | "token" | "operator",
     objects: ReadonlyMap<Id, Item>,
     text: string,
   ): { readonly id: Id; readonly object: Item | undefined } {

@@ -31,6 +31,7 @@ import type {
 } from "../model/mod.ts";
 import type { ClusterState } from "../state/mod.ts";
 import type { PlanView } from "./host_types.ts";
+import type { OperatorControl } from "./operator_types.ts";
 import type { CaReply } from "./types.ts";
 
 /** The functions of a manager that the API needs. All of them may throw a {@linkcode PortError}. */
@@ -59,6 +60,8 @@ export interface Control {
  * longer a member.
  */
 export interface LeaderControl {
+  /** Adds operators, and lets them in. */
+  readonly operators: OperatorControl;
   /** The state, linearizable: it includes every write that was acknowledged before the call. */
   read(): Promise<View>;
   /** The whole current state, sealed. The key is drawn for this answer, and not kept. */

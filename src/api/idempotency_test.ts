@@ -165,7 +165,7 @@ Deno.test("the keys of different callers are independent", async () => {
   const headers = { "idempotency-key": "mine" };
   const body = { name: "shop" };
   assert.equal((await client.ask("POST", "/v1/networks", { body, headers })).status, 201);
-  const other = { kind: "admin", id: client.control.newId() } as const;
+  const other = { kind: "operator", role: "operator", id: client.control.newId() } as const;
   const answer = await client.ask("POST", "/v1/networks", { body, headers, as: other });
   assert.equal(answer.json.code, "name-taken");
 });

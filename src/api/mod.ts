@@ -51,5 +51,6 @@ export type * from "./control.ts";
 export type { ApiCode, PortError, ProblemCode, ProblemDocument } from "./problem.ts";
 export type { AppCounters, AppOptions } from "./route_app.ts";
 export type * from "./event_types.ts";
+export type * from "./operator_types.ts";
 export type * from "./types.ts";
 export type * from "./host_types.ts";

@@ -1,6 +1,6 @@
 import type { Node, Quorum } from "../model/mod.ts";
 import { valueOf } from "../state/mod.ts";
-import { assertOwn } from "./access.ts";
+import { assertNoOperator, assertOwn } from "./access.ts";
 import {
   asJson,
   type ClusterContext,
@@ -74,6 +74,9 @@ const updateNode = clusterRoute({
     const { id, object } = found.node(call.param, IN_PATH);
     const before = { labels: object?.labels ?? {}, role: object?.role ?? "worker" };
     const after = checkBody(patchedNode, mergePatch(asJson(before), asJson(call.body)));
+    if (after.role !== before.role) {
+      assertNoOperator(call.context.principal, "change the role of a node");
+    }
     const value = await submit(call, {
       kind: "node.update",
       body: { id, labels: after.labels ?? {}, role: after.role, ...found.revisionFor(object) },
@@ -98,6 +101,7 @@ const removeNode = clusterRoute({
     const found = new Found(await call.context.control.leader().read(), call);
     const { id, object } = found.node(call.param, IN_PATH);
     if (object !== undefined) assertOwn(call.context.principal, id, "remove the membership");
+    if (object?.role === "manager") assertNoOperator(call.context.principal, "remove a manager");
     await submit(call, {
       kind: "node.remove",
       body: { id, ...found.revisionAsked() },

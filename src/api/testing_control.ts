@@ -187,6 +187,15 @@ export class TestControl implements Control, LeaderControl {
     return await this.write({ ...origin, command: { kind: "network.rotate", body } });
   }
 
+  readonly operators: LeaderControl["operators"] = {
+    create: async (origin, operator) => {
+      const body = { ...operator, secretHash: hashOf(operator.id) };
+      const outcome = await this.write({ ...origin, command: { kind: "operator.create", body } });
+      return { outcome, text: `AGTOP-1-${operator.id}` };
+    },
+    login: () => Promise.reject(refusal("token-unknown", "No such token")),
+  };
+
   async createToken({ token, ...origin }: TokenWriteRequest): Promise<TokenOutcome> {
     const command: Command = {
       kind: "token.create",
@@ -345,7 +354,12 @@ export function principalsOf(control: TestControl): Record<string, Principal> {
     anonymous: { kind: "anonymous" },
     worker: { kind: "node", id: control.workerId, role: "worker" },
     manager: { kind: "node", id: control.managerId, role: "manager" },
-    admin: { kind: "admin", id: control.newId() },
+    operator: {
+      kind: "operator",
+      role: "operator",
+      id: control.state.operators.keys().next().value ?? control.newId(),
+    },
+    viewer: { kind: "operator", role: "viewer", id: control.newId() },
     recovering: { kind: "recovering", id: control.workerId },
   };
 }

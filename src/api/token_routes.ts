@@ -1,5 +1,6 @@
 import type { Moment, Token } from "../model/mod.ts";
 import { dateMs, valueOf } from "../state/mod.ts";
+import { assertNoOperator } from "./access.ts";
 import {
   type ClusterContext,
   clusterRoute,
@@ -32,8 +33,9 @@ const createToken = clusterRoute({
   query: noQuery,
   reply: tokenCreated,
   handle: async (call) => {
-    const { control } = call.context;
+    const { control, principal } = call.context;
     const { role, lifetimeMs, uses } = call.body;
+    if (role === "manager") assertNoOperator(principal, "make a token for managers");
     const { outcome, text } = await control.leader().createToken({
       ...originOf(call),
       token: {
@@ -41,6 +43,7 @@ const createToken = clusterRoute({
         role: role ?? "worker",
         lifetimeMs: lifetimeMs ?? DEFAULT_LIFETIME_MS,
         uses: uses ?? 1,
+        ...(principal.kind === "operator" && { operatorId: principal.id }),
       },
     });
     if (!outcome.ok) throw problemOfRejection(outcome.rejection, sameFields);

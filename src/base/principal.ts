@@ -1,7 +1,10 @@
 import type { Id } from "./id.ts";
 
 /** The role that a certificate gives its holder. */
-export type Role = "manager" | "worker" | "admin";
+export type Role = "manager" | "worker" | "operator";
+
+/** The rights of an operator: a `viewer` only reads. */
+export type OperatorRole = "viewer" | "operator";
 
 /**
  * The caller of a request. It is a fact about the connection, never taken from a header:
@@ -9,22 +12,23 @@ export type Role = "manager" | "worker" | "admin";
  * - `anonymous`: an unknown caller;
  * - `node`: a member, with the role that certificate and state both give it. Calls of the local root on that
  *   host come over the node's own connection, so they count as the node's;
- * - `admin`: a remote operator;
+ * - `operator`: a person or program whose key is on record, with the role that the state gives it;
  * - `recovering`: a member whose key is on record, but whose certificate no longer counts: it may
  *   ask for a new certificate and nothing else.
  */
 export type Principal =
   | { readonly kind: "anonymous" }
   | { readonly kind: "node"; readonly id: Id; readonly role: "manager" | "worker" }
-  | { readonly kind: "admin"; readonly id: Id }
+  | { readonly kind: "operator"; readonly id: Id; readonly role: OperatorRole }
   | { readonly kind: "recovering"; readonly id: Id };
 
-/** `anonymous`, `worker:<id>`, `manager:<id>`, `admin:<id>` or `recovering:<id>`. */
+/** `anonymous`, `worker:<id>`, `manager:<id>`, `viewer:<id>`, `operator:<id>` or `recovering:<id>`. */
 export function formatPrincipal(principal: Principal): string {
   switch (principal.kind) {
     case "anonymous":
       return "anonymous";
     case "node":
+    case "operator":
       return `${principal.role}:${principal.id}`;
     default:
       return `${principal.kind}:${principal.id}`;

@@ -6,11 +6,11 @@ export interface Member {
   readonly clusterId: Id;
   /** Its role. */
   readonly role: Role;
-  /** Id of the node or the administrator. */
+  /** Id of the node or the operator. */
   readonly id: Id;
 }
 
-const URI = /^agent:\/\/([a-z2-7]{26})\/(manager|worker|admin)\/([a-z2-7]{26})$/;
+const URI = /^agent:\/\/([a-z2-7]{26})\/(manager|worker|operator)\/([a-z2-7]{26})$/;
 
 /** `agent://<cluster>/<role>/<id>`: the only name in a certificate that is an identity. */
 export function formatMemberUri(member: Member): string {
@@ -21,7 +21,7 @@ export function formatMemberUri(member: Member): string {
 export function parseMemberUri(uri: string): Member | null {
   const [, clusterId, role, id] = URI.exec(uri) ?? [];
   if (clusterId === undefined || id === undefined || !isId(clusterId) || !isId(id)) return null;
-  if (role !== "manager" && role !== "worker" && role !== "admin") return null;
+  if (role !== "manager" && role !== "worker" && role !== "operator") return null;
   return { clusterId, role, id };
 }
 

@@ -54,10 +54,10 @@ function files(leaf: Uint8Array): Readonly<Record<string, string>> {
 const USAGES: Readonly<Record<Role, string>> = {
   manager: "TLS Web Server Authentication, TLS Web Client Authentication",
   worker: "TLS Web Client Authentication",
-  admin: "TLS Web Client Authentication",
+  operator: "TLS Web Client Authentication",
 };
 
-for (const role of ["manager", "worker", "admin"] as const) {
+for (const role of ["manager", "worker", "operator"] as const) {
   Deno.test(`a ${role}'s certificate names its holder`, async () => {
     const leaf = await issueFor(role);
     const identity = verifyPeer(leaf, trust, NOW_MS);

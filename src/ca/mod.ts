@@ -63,5 +63,6 @@ export {
   parseToken,
   rootMatchesPin,
   rootPinOf,
+  type TokenKind,
 } from "./token.ts";
 export { type PeerIdentity, PeerVerifier, spkiHashOf, type Trust, verifyPeer } from "./verify.ts";

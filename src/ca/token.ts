@@ -9,12 +9,18 @@ import {
 import { CertificateError, readCertificate } from "./certificate.ts";
 import { RootRejectedError, TokenRejectedError } from "./errors.ts";
 
-const PREFIX = "AGTKN";
+const KINDS = {
+  join: { prefix: "AGTKN", printedBy: '"agent init" or "agent token create"' },
+  login: { prefix: "AGTOP", printedBy: '"agent operator add"' },
+} as const;
 const VERSION = "1";
 const PIN_BYTES = 32;
 const SECRET_BYTES = 16;
 
-/** The parts of a join token. */
+/** A host joins with a token, and an operator logs in with one. They differ only in their prefix. */
+export type TokenKind = "join" | "login";
+
+/** The parts of a token. */
 export interface JoinToken {
   /** SHA-256 of the root's SubjectPublicKeyInfo. By it, a joining host recognises its cluster. */
   readonly rootSpkiPin: Uint8Array;
@@ -23,11 +29,11 @@ export interface JoinToken {
 }
 
 /**
- * `AGTKN-1-<pin>-<secret>`, both in base32.
+ * `AGTKN-1-<pin>-<secret>`, both in base32. A login token begins with `AGTOP`.
  *
  * @throws {RangeError} when the pin is not 32 bytes or the secret not 16
  */
-export function makeToken(token: JoinToken): string {
+export function makeToken(token: JoinToken, kind: TokenKind = "join"): string {
   const { rootSpkiPin, secret } = token;
   if (rootSpkiPin.length !== PIN_BYTES || secret.length !== SECRET_BYTES) {
     throw new RangeError(
@@ -35,7 +41,7 @@ export function makeToken(token: JoinToken): string {
         `bytes, not ${PIN_BYTES} and ${SECRET_BYTES}`,
     );
   }
-  return [PREFIX, VERSION, encodeBase32(rootSpkiPin), encodeBase32(secret)].join("-");
+  return [KINDS[kind].prefix, VERSION, encodeBase32(rootSpkiPin), encodeBase32(secret)].join("-");
 }
 
 /**
@@ -43,25 +49,26 @@ export function makeToken(token: JoinToken): string {
  *
  * @throws {TokenRejectedError} that names the malformed part and does not quote it
  */
-export function parseToken(text: string): JoinToken {
+export function parseToken(text: string, kind: TokenKind = "join"): JoinToken {
+  const { prefix: expected, printedBy } = KINDS[kind];
   const [prefix, version, pin, secret, ...more] = text.split("-");
-  if (prefix !== PREFIX) {
+  if (prefix !== expected) {
     throw new TokenRejectedError(
       "not-a-token",
-      `A join token begins with "${PREFIX}-", this text does not: copy the token as ` +
-        '"agent init" or "agent token create" printed it',
+      `A ${kind} token begins with "${expected}-", this text does not: copy the token as ` +
+        `${printedBy} printed it`,
     );
   }
   if (version !== VERSION) {
     throw new TokenRejectedError(
       "unknown-version",
-      `The join token's version is not ${VERSION}: this agent may be older than the one that made it`,
+      `The token's version is not ${VERSION}: this agent may be older than the one that made it`,
     );
   }
   if (pin === undefined || secret === undefined || more.length > 0) {
     throw new TokenRejectedError(
       "wrong-parts",
-      `The join token is not of the form ${PREFIX}-${VERSION}-<pin>-<secret>: was it cut off?`,
+      `The token is not of the form ${expected}-${VERSION}-<pin>-<secret>: was it cut off?`,
     );
   }
   return {
@@ -111,7 +118,7 @@ function decodePart(
   if (text.length !== characters) {
     throw new TokenRejectedError(
       code,
-      `The join token's ${what} has ${text.length} characters, not ${characters}: was it cut off?`,
+      `The token's ${what} has ${text.length} characters, not ${characters}: was it cut off?`,
     );
   }
   try {
@@ -120,7 +127,7 @@ function decodePart(
     // Without its cause, so that the error never holds a part of a secret.
     throw new TokenRejectedError(
       code,
-      `The join token's ${what} is not lower-case base32: was a character changed?`,
+      `The token's ${what} is not lower-case base32: was a character changed?`,
     );
   }
 }

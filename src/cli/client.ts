@@ -12,6 +12,9 @@ import type {
   NetworkView,
   NodePatch,
   NodeView,
+  OperatorCreated,
+  OperatorRequest,
+  OperatorView,
   Page,
   PlanView,
   TokenCreated,
@@ -35,13 +38,36 @@ const READ_BYTES = 64 * 1024;
 /** Number of items per page: the API's maximum, so that a list takes few requests. */
 const PAGE_LIMIT = 1000;
 
-/** The API of the agent on this host, over its unix socket. */
+/** Sends a request, and resolves with the answer, whatever its status. */
+type Send = (request: HttpRequest) => Promise<{ readonly status: number; readonly body: string }>;
+
+/** The API of the agent on this host, over its unix socket; or that of the leader, for an operator. */
 export class AgentClient {
   readonly #path: string;
+  readonly #remote: Send | undefined;
 
-  /** @param runDir directory with the agent's socket */
-  constructor(runDir: string) {
+  /**
+   * @param runDir directory with the agent's socket
+   * @param remote used instead of that socket
+   */
+  constructor(runDir: string, remote?: Send) {
     this.#path = socketPath(runDir);
+    this.#remote = remote;
+  }
+
+  /** Whether it uses an operator's login. Then there is no host to ask about. */
+  get isRemote(): boolean {
+    return this.#remote !== undefined;
+  }
+
+  /** The address of a manager, for a command that a person types elsewhere. */
+  async managerAddress(): Promise<string> {
+    if (this.isRemote) {
+      const { items, leaderId } = await this.managers();
+      return items.find(({ id }) => id === leaderId)?.controlAddress ?? "ADDRESS";
+    }
+    const { leaderAddress, controlAddress } = await this.status();
+    return leaderAddress ?? controlAddress;
   }
 
   /** `GET /v1/self` */
@@ -222,6 +248,21 @@ export class AgentClient {
     await this.#request({ method: "DELETE", target: `/v1/tokens/${encodeURIComponent(token)}` });
   }
 
+  /** `POST /v1/operators` */
+  createOperator(body: OperatorRequest): Promise<OperatorCreated> {
+    return this.#send("POST", "/v1/operators", body);
+  }
+
+  /** All pages of `GET /v1/operators`. */
+  operators(): Promise<OperatorView[]> {
+    return this.#list("/v1/operators");
+  }
+
+  /** `DELETE /v1/operators/{operator}` */
+  async deleteOperator(name: string): Promise<void> {
+    await this.#request({ method: "DELETE", target: `/v1/operators/${encodeURIComponent(name)}` });
+  }
+
   /** `GET /v1/events` */
   events({ after = 0, limit = PAGE_LIMIT }: EventQuery = {}): Promise<EventsView> {
     return this.#get(`/v1/events?after=${after}&limit=${limit}`);
@@ -252,6 +293,12 @@ export class AgentClient {
   }
 
   async #request(request: HttpRequest): Promise<string> {
+    const { status, body } = await (this.#remote?.(request) ?? this.#askSocket(request));
+    if (status >= 300) throw refusalOf(status, body);
+    return body;
+  }
+
+  async #askSocket(request: HttpRequest): ReturnType<Send> {
     using connection = await this.#connect();
     const response = new HttpResponseReader();
     try {
@@ -260,9 +307,7 @@ export class AgentClient {
       if (isConnectionLost(error)) response.end();
       throw error;
     }
-    const status = response.status ?? 0;
-    if (status >= 300) throw refusalOf(status, response.body);
-    return response.body;
+    return { status: response.status ?? 0, body: response.body };
   }
 
   async #connect(): Promise<Deno.UnixConn> {

@@ -9,9 +9,11 @@ import { events } from "./commands/events.ts";
 import { exec } from "./commands/exec.ts";
 import { follow } from "./commands/follow.ts";
 import { leave } from "./commands/leave.ts";
+import { login, logout } from "./commands/login.ts";
 import { init, join } from "./commands/membership.ts";
 import { network } from "./commands/network.ts";
 import { node } from "./commands/node.ts";
+import { operator } from "./commands/operator.ts";
 import { run } from "./commands/run.ts";
 import { plan, status } from "./commands/status.ts";
 import { token } from "./commands/token.ts";
@@ -27,7 +29,7 @@ export const commands: Command = group("agent", {
   commands: [
     ...[init, join, run, leave, status, doctor, backup],
     ...[network, endpoint, exec, docker, cni, node, token, plan, follow],
-    ...[events],
+    ...[events, operator, login, logout],
     completionsOf(() => commands),
   ],
 });

@@ -16,7 +16,9 @@ export async function observeHost(
 
 /** Reads this host, and all of the cluster that the caller may read. */
 export async function observe(agent: AgentClient): Promise<Observation> {
-  const near = await observeHost(agent);
+  const near: Observation = agent.isRemote
+    ? { nowMs: Date.now(), managers: await agent.managers() }
+    : await observeHost(agent);
   if (near.managers === undefined) return near;
   const far = await Promise.all([agent.cluster(), agent.nodes(), agent.networks()])
     .then(([cluster, nodes, networks]) => ({ cluster, nodes, networks }), failureOf);

@@ -37,7 +37,9 @@ export function integer(metavar: string, min: number): Value<number> {
 }
 
 /** Id or name of an existing object. It becomes a part of a URL path, so `.` and `..` are refused. */
-export function reference(metavar: "NETWORK" | "NODE" | "ENDPOINT" | "TOKEN"): Value<string> {
+export function reference(
+  metavar: "NETWORK" | "NODE" | "ENDPOINT" | "TOKEN" | "OPERATOR",
+): Value<string> {
   const read = (text: string) => {
     if (!/^\.{0,2}$/.test(text)) return text;
     throw new SyntaxError(`"${text}" is not an id or a name`);

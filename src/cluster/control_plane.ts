@@ -21,7 +21,7 @@ export interface ControlPlaneOptions {
   readonly random: Random;
   /** Where log lines go. */
   readonly logger: Logger;
-  /** Called when nodes are no longer members, or have a new role: their connections have to end. */
+  /** Called when nodes or operators are removed, or nodes have a new role: their connections have to end. */
   readonly onRemoved: (nodeIds: readonly Id[]) => void;
 }
 
@@ -33,12 +33,12 @@ export class ControlPlane implements Control {
   readonly #options: ControlPlaneOptions;
   readonly #unwatch: readonly (() => void)[];
   #leader: Leader | null = null;
-  #managers: ReadonlySet<Id>;
+  #peers: ReadonlySet<Id>;
 
   /** Begins to serve; {@linkcode ControlPlane.close} ends it. */
   constructor(options: ControlPlaneOptions) {
     this.#options = options;
-    this.#managers = this.#managersNow();
+    this.#peers = this.#peersNow();
     const { store } = options;
     this.#unwatch = [
       store.watch((results) => this.#onApplied(results)),
@@ -126,14 +126,17 @@ export class ControlPlane implements Control {
     for (const { changed: { removedNodes, reroledNodes } } of results) {
       for (const nodeId of [...removedNodes, ...reroledNodes]) removed.add(nodeId);
     }
-    // A snapshot does not name removed nodes. Followers have connections with managers only: compare those.
-    const managers = this.#managersNow();
-    for (const id of this.#managers) if (!managers.has(id)) removed.add(id);
-    this.#managers = managers;
+    // A snapshot does not name removed nodes. Followers have connections only with managers and operators.
+    const peers = this.#peersNow();
+    for (const id of this.#peers) if (!peers.has(id)) removed.add(id);
+    this.#peers = peers;
     if (removed.size > 0) this.#options.onRemoved([...removed]);
   }
 
-  #managersNow(): ReadonlySet<Id> {
-    return new Set(managerAddresses(this.state).map(({ id }) => id));
+  #peersNow(): ReadonlySet<Id> {
+    return new Set([
+      ...managerAddresses(this.state).map(({ id }) => id),
+      ...this.state.operators.keys(),
+    ]);
   }
 }

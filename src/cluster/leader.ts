@@ -29,6 +29,7 @@ import { MemberAdmission } from "./join/admission.ts";
 import { Certifier } from "./join/certifier.ts";
 import { Issuer } from "./join/issuer.ts";
 import { createToken } from "./join/join_token.ts";
+import { OperatorAdmission } from "./join/operator_admission.ts";
 import { EncryptionKeys } from "./keys/encryption_keys.ts";
 import { LeaderLog } from "./leader_log.ts";
 import { requireNoVote } from "./managers/role_changes.ts";
@@ -56,6 +57,7 @@ export interface LeaderOptions {
 
 /** What a manager does and knows as the leader of one term. A new leader begins without this knowledge. */
 export class Leader implements LeaderControl {
+  readonly operators: OperatorAdmission;
   readonly #options: LeaderOptions;
   readonly #log: LeaderLog;
   readonly #incarnations: IncarnationCheck;
@@ -124,6 +126,7 @@ export class Leader implements LeaderControl {
     const issuer = new Issuer(clock, random);
     this.#admission = new MemberAdmission(log, issuer, options);
     this.#certifier = new Certifier(log, issuer, clock);
+    this.operators = new OperatorAdmission(log, issuer, random);
     this.#reports = new NodeReports(log, options);
     this.#voters = new Voters(options);
   }

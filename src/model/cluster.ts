@@ -74,6 +74,8 @@ export interface Token {
   readonly created: Moment;
   /** Age from which on it is no longer accepted. */
   readonly lifetimeMs: number;
+  /** The operator that made it, and with which it ends; absent: root on a manager did. */
+  readonly operatorId?: Id;
   /** How many more nodes may join with it. */
   readonly usesLeft: number;
   /** Revision of the last change: a join is one. */

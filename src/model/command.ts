@@ -9,6 +9,7 @@ import type {
   PublishedPort,
   Settings,
 } from "./cluster.ts";
+import type { NewOperator } from "./operator.ts";
 
 /** An endpoint to be made. Absent `ip` and `mac` are chosen by `apply`. */
 export interface NewEndpoint {
@@ -74,6 +75,7 @@ export interface CommandBodies {
     readonly role: "manager" | "worker";
     readonly lifetimeMs: number;
     readonly uses: number;
+    readonly operatorId?: Id;
   };
   /** Nodes that joined with it remain members. */
   readonly "token.delete": { readonly id: Id; readonly ifRevision?: number };
@@ -150,7 +152,7 @@ export interface CommandBodies {
   };
   /**
    * The cluster continues without its lost managers, in a new incarnation with the next generation. Its only
-   * manager is `keep`, or `node`, which replaces all others. All tokens are deleted, because a revoked one
+   * manager is `keep`, or `node`, which replaces all others. All tokens and operators are deleted, because a revoked one
    * could be valid again. Each encrypted network begins a new epoch, and its earlier keys are discarded.
    */
   readonly "cluster.recover": {
@@ -162,6 +164,12 @@ export interface CommandBodies {
     /** The secret of each encrypted network's new epoch, in the order of the networks' ids. */
     readonly secrets: readonly string[];
   };
+  /** It has no rights before it has logged in. */
+  readonly "operator.create": NewOperator & { readonly secretHash: string };
+  /** Records the operator's key. The leader has checked its token, which is good for one key and one day. */
+  readonly "operator.login": { readonly id: Id; readonly spkiHash: string };
+  /** The join tokens that it has made are deleted, too. */
+  readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Rejected while the network has endpoints. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Makes all of them or none. */

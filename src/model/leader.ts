@@ -44,12 +44,12 @@ export interface RotateRequest extends RequestOrigin {
   readonly networkId: Id;
 }
 
-/** Result of a {@linkcode TokenWriteRequest}. */
+/** Result of a request for a join token, or for an operator with its login token. */
 export interface TokenOutcome {
-  /** Outcome of `token.create`. */
+  /** Outcome of `token.create` or `operator.create`. */
   readonly outcome: Outcome;
   /**
-   * `AGTKN-1-…`. Null when no token was made, or when this request is a retry: then the text is no longer known,
+   * The token. Null when no token was made, or when this request is a retry: then the text is no longer known,
    * because only the hash of the secret is kept.
    */
   readonly text: string | null;

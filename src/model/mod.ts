@@ -9,6 +9,7 @@
  * - `projection.ts`: the part of the state that one node gets
  * - `protocol.ts`: requests and reports of nodes, and the leader's answers
  * - `leader.ts`: requests to the leader, and what it knows of nodes and managers
+ * - `operator.ts`: people and programs that use the API without root on a host
  * - `pair_check.ts`: whether packets pass between two hosts
  * - `recovery.ts`: what a recovery or a restore has kept and discarded
  * - `traffic.ts`: who talks to whom
@@ -28,6 +29,7 @@ export type * from "./command.ts";
 export type * from "./event.ts";
 export type * from "./host.ts";
 export type * from "./leader.ts";
+export type * from "./operator.ts";
 export type * from "./pair_check.ts";
 export type * from "./projection.ts";
 export type * from "./protocol.ts";

@@ -27,6 +27,8 @@ export interface RecoveryReport {
     readonly endpoints: number;
     /** How many. */
     readonly tokens: number;
+    /** Their names; absent if there were none. */
+    readonly operators?: readonly string[];
   };
   /** Number of encrypted networks that get new keys. */
   readonly rekeyed: number;

@@ -102,6 +102,18 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   }
 }
 
+/** The manager that a token is used at. */
+type FirstManager = Pick<JoinClusterOptions, "address" | "clock">;
+
+/** Steps 1 and 2 of {@linkcode joinCluster}, for an operator's token. @throws {JoinError} */
+export async function fetchPinnedTrust(
+  manager: Pick<JoinClusterOptions, "address" | "clock">,
+  pin: Uint8Array,
+): Promise<Trust> {
+  const { root, clusterId } = checkPin(await fetchRoots(manager), pin, manager);
+  return { clusterId, roots: [root] };
+}
+
 function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Array } {
   try {
     const { rootSpkiPin, secret } = parseToken(text);
@@ -112,7 +124,7 @@ function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Array } {
   }
 }
 
-async function fetchRoots(options: JoinClusterOptions): Promise<Bytes[]> {
+async function fetchRoots(options: FirstManager): Promise<Bytes[]> {
   let body: Bytes;
   try {
     ({ body } = await fetchRootUnverified({
@@ -144,7 +156,7 @@ async function fetchRoots(options: JoinClusterOptions): Promise<Bytes[]> {
 function checkPin(
   shown: readonly Bytes[],
   pin: Uint8Array,
-  options: JoinClusterOptions,
+  options: FirstManager,
 ): { readonly root: Bytes; readonly clusterId: Id } {
   try {
     const root = shown.find((one) => rootMatchesPin(one, pin));

@@ -8,6 +8,7 @@ import type {
   Moment,
   Network,
   Node,
+  Operator,
   Settings,
   Token,
   WaitingNumber,
@@ -22,6 +23,7 @@ import { beginEvent, type EntryCaller } from "./events.ts";
 import { freeNumbers, publishKey, retireEpochs, rotateNetwork } from "./keys.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes.ts";
+import { createOperator, deleteOperator, logInOperator } from "./operators.ts";
 import { jsonOf } from "./outcome.ts";
 import { recoverCluster } from "./recover.ts";
 import { quote, reject, Rejected } from "./rejected.ts";
@@ -48,6 +50,9 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "time.tick": () => ({ value: {} }),
   "numbers.free": freeNumbers,
   "cluster.recover": recoverCluster,
+  "operator.create": createOperator,
+  "operator.login": logInOperator,
+  "operator.delete": deleteOperator,
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,
@@ -170,6 +175,11 @@ export class ClusterState {
   /** All tokens. An expired one is kept for a week, so that it can be told from an unknown one. */
   get tokens(): ReadonlyMap<Id, Token> {
     return this.#tables.tokens;
+  }
+
+  /** All operators. An expired one is kept until a person removes it. */
+  get operators(): ReadonlyMap<Id, Operator> {
+    return this.#tables.operators;
   }
 
   /** The newest 1,000 events, oldest first. */

@@ -48,6 +48,9 @@ export const EVENT_RULES: {
   "network.retire": null,
   "time.tick": null,
   "numbers.free": null,
+  "operator.create": { action: "added", show: showOperator },
+  "operator.login": { action: "logged in", show: showOperator },
+  "operator.delete": { action: "removed", show: showOperator },
   "endpoints.create": {
     ...ENDPOINTS,
     action: "created",
@@ -93,6 +96,13 @@ function showToken(tables: Tables, { id }: Identified): Shown | undefined {
   const { role, usesLeft, lifetimeMs } = token;
   const fields = { role, uses: usesLeft, lifetimeMs };
   return { kind: "token", id, name: "", fields };
+}
+
+function showOperator(tables: Tables, { id }: Identified): Shown | undefined {
+  const operator = tables.operators.get(id);
+  if (operator === undefined) return undefined;
+  const { name, role, lifetimeMs } = operator;
+  return { kind: "operator", id, name, fields: { role, lifetimeMs } };
 }
 
 function showNode(tables: Tables, { id }: Identified): Shown | undefined {

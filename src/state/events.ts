@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "../base/mod.ts";
+import { encodeUtf8, isId } from "../base/mod.ts";
 import type { Actor, CommandBodies, CommandEntry, CommandKind, FieldChange } from "../model/mod.ts";
 import { EVENT_RULES, type EventRule, type Shown } from "./event_rules.ts";
 import type { Tables } from "./tables.ts";
@@ -36,7 +36,7 @@ export function beginEvent<Kind extends CommandKind>(
     tables.events.add({
       revision: tables.revision,
       atMs: tables.timeMs,
-      actor: actor ?? CLUSTER,
+      actor: actor ?? unknownActor(principal, callerId),
       action: rule.action,
       object: { kind: shown.kind, id: shown.id, name: shown.name },
       changes,
@@ -48,8 +48,21 @@ export function beginEvent<Kind extends CommandKind>(
 }
 
 function actorOf(tables: Tables, id: string, user: string | undefined): Actor | undefined {
+  const operator = tables.operators.get(id);
+  if (operator !== undefined) return { kind: "operator", id, name: operator.name, user: null };
   const node = tables.nodes.get(id);
   return node && { kind: "node", id, name: node.facts.hostname, user: user ?? null };
+}
+
+/** The leader, or a caller that was removed while its request was under way. */
+function unknownActor(principal: string, id: string): Actor {
+  if (!isId(id)) return CLUSTER;
+  return {
+    kind: principal.startsWith("operator:") ? "operator" : "node",
+    id,
+    name: id,
+    user: null,
+  };
 }
 
 function changesOf(before: Shown | undefined, after: Shown | undefined): FieldChange[] {

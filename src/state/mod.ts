@@ -29,6 +29,7 @@ export { StateDecodeError, type StateDecodeErrorCode } from "./decode_error.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";
 export { decodeEntry, encodeEntry } from "./entry.ts";
 export { isSummaryRoute } from "./host_routes.ts";
+export { operatorRemainingMs } from "./operators.ts";
 export { type CommandValues, valueOf } from "./outcome.ts";
 export { type PiecedProjection, project, readProjection } from "./project.ts";
 export { ingressEndpoints } from "./project_ingress.ts";

@@ -1,5 +1,13 @@
 import type { Id, JsonObject } from "../base/mod.ts";
-import type { CommandKind, Endpoint, Network, Node, Settings, Token } from "../model/mod.ts";
+import type {
+  CommandKind,
+  Endpoint,
+  Network,
+  Node,
+  Operator,
+  Settings,
+  Token,
+} from "../model/mod.ts";
 
 /** What an accepted command answers: the object itself, as it was right after the command. */
 export interface CommandValues {
@@ -49,6 +57,12 @@ export interface CommandValues {
     /** Number of encrypted networks that have a new key. */
     readonly rekeyed: number;
   };
+  /** With the hash of the secret, which no client may see. */
+  readonly "operator.create": Operator;
+  /** With its key. */
+  readonly "operator.login": Operator;
+  /** The deleted operator. */
+  readonly "operator.delete": { readonly id: Id };
   /** The deleted network. */
   readonly "network.delete": { readonly id: Id };
   /** In the order of the command. */

@@ -38,6 +38,7 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
       addMember(revision);
       const tokens = [...tables.tokens.values()];
       for (const token of tokens) tables.deleteToken(token);
+      tables.operators.clear();
       for (const [place, networkId] of encrypted.entries()) {
         beginAnew(tables, networkId, secrets[place] ?? "");
       }

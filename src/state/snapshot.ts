@@ -14,6 +14,7 @@ import type {
   Endpoint,
   Network,
   Node,
+  Operator,
   Outcome,
   RequestRecord,
   Token,
@@ -53,6 +54,7 @@ import {
   name,
   nodeFacts,
   nodeIds,
+  operatorRole,
   overlayAddress,
   ports,
   revision,
@@ -77,6 +79,7 @@ export function encodeSnapshot(state: ClusterState): Bytes {
     networks: byId(tables.networks),
     endpoints: byId(tables.endpoints),
     tokens: byId(tables.tokens),
+    operators: byId(tables.operators),
     events: tables.events.all(),
     secrets: secretsOf(tables),
     waiting: [...tables.keys.waiting],
@@ -125,6 +128,7 @@ interface Contents {
   readonly networks: readonly Network[];
   readonly endpoints: readonly Endpoint[];
   readonly tokens: readonly Token[];
+  readonly operators: readonly Operator[];
   readonly events: readonly ClusterEvent[];
   readonly secrets: readonly NetworkSecrets[];
   /** In the order in which they came. */
@@ -202,6 +206,17 @@ const token: Check<Token> = object({
   lifetimeMs: integer(0, ANY),
   usesLeft: integer(0, 100_000),
   revision,
+}, { operatorId: id });
+
+const operator: Check<Operator> = object({
+  id,
+  name,
+  role: operatorRole,
+  secretHash: sha256Text,
+  spkiHash: nullable(sha256Text),
+  created: moment,
+  lifetimeMs: integer(0, ANY),
+  revision,
 }, {});
 
 /** `apply` has made this answer, so its content is not checked again. */
@@ -236,6 +251,7 @@ const contents: Check<Contents> = object({
   networks: array(network, 0, ANY),
   endpoints: array(endpoint, 0, ANY),
   tokens: array(token, 0, ANY),
+  operators: array(operator, 0, ANY),
   events,
   secrets: array(networkSecrets, 0, ANY),
   waiting: array(waitingNumber, 0, ANY),
@@ -256,6 +272,7 @@ function restore(from: Contents): ClusterState {
   for (const one of ascending(from.networks, "networks")) tables.putNetwork(one);
   for (const one of ascending(from.endpoints, "endpoints")) tables.addEndpoint(one);
   for (const one of ascending(from.tokens, "tokens")) tables.putToken(one);
+  for (const one of ascending(from.operators, "operators")) tables.operators.set(one.id, one);
   for (const one of from.events) tables.events.add(one);
   restoreKeys(tables, from);
   tables.vnis.restore(from.vnis, from.networks.map(({ vni }) => vni));

@@ -1,5 +1,14 @@
 import { assert, Cidr, type Id, IpAddress, type Piece, present } from "../base/mod.ts";
-import type { Authority, Endpoint, Moment, Network, Node, Settings, Token } from "../model/mod.ts";
+import type {
+  Authority,
+  Endpoint,
+  Moment,
+  Network,
+  Node,
+  Operator,
+  Settings,
+  Token,
+} from "../model/mod.ts";
 import { EndpointSet } from "./endpoint_set.ts";
 import { EventList } from "./event_list.ts";
 import { hostPrefixes } from "./host_routes.ts";
@@ -72,6 +81,7 @@ export class Tables {
   readonly networks: Map<Id, Network> = new Map();
   readonly endpoints: Map<Id, Endpoint> = new Map();
   readonly tokens: Map<Id, Token> = new Map();
+  readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
   readonly keys: KeyTables = new KeyTables();
   readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);

@@ -1,5 +1,6 @@
 import type { Token } from "../model/mod.ts";
 import type { Decide } from "./decision.ts";
+import { findOperator, operatorRemainingMs } from "./operators.ts";
 import { reject, rejectValue, requireRevision } from "./rejected.ts";
 
 /** How long an expired token is kept, so that a host that tries it learns that it has expired. */
@@ -10,6 +11,10 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   if (tables.tokenBySecret.has(body.secretHash)) {
     rejectValue("/secretHash", "A token has this secret already");
   }
+  const { operatorId } = body;
+  const limitMs = operatorId === undefined
+    ? Infinity
+    : operatorRemainingMs(findOperator(tables, operatorId), tables.now);
   return {
     commit: (revision) => {
       for (const old of tables.tokens.values()) {
@@ -21,7 +26,8 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         secretHash: body.secretHash,
         role: body.role,
         created: tables.now,
-        lifetimeMs: body.lifetimeMs,
+        lifetimeMs: Math.max(0, Math.min(body.lifetimeMs, limitMs)),
+        ...(operatorId !== undefined && { operatorId }),
         usesLeft: body.uses,
         revision,
       };

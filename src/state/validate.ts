@@ -8,6 +8,7 @@ import {
   isObject,
   isUnicastMac,
   MAX_ALIASES,
+  type OperatorRole,
   parseMac,
   parseSocketAddress,
 } from "../base/mod.ts";
@@ -35,6 +36,8 @@ export const moment: Check<Moment> = object({ timeMs: time, steadyMs: time }, {}
 export const revision: Check<number> = integer(0, Number.MAX_SAFE_INTEGER);
 /** `manager` or `worker`. */
 export const role: Check<"manager" | "worker"> = oneOf("manager", "worker");
+/** `viewer` or `operator`. */
+export const operatorRole: Check<OperatorRole> = oneOf("viewer", "operator");
 /** SHA-256 in base64url. */
 export const sha256Text: Check<string> = pattern(
   /^[A-Za-z0-9_-]{43}$/,

@@ -80,7 +80,7 @@ const FORGED_SERVERS: [string, TlsDialErrorCode, Card][] = [
   ["X.509 version 1", "peer-rejected", await cluster.versionOne()],
   ["with a malformed usage", "peer-rejected", await cluster.malformedUsage()],
   ["a worker's", "not-a-manager", await cluster.card("worker")],
-  ["an admin's", "not-a-manager", await cluster.card("admin")],
+  ["an operator's", "not-a-manager", await cluster.card("operator")],
   [
     "expired",
     "clock",

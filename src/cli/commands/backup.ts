@@ -1,4 +1,4 @@
-import { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { argument, command } from "../command.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
@@ -16,7 +16,8 @@ export const backup = command("backup", {
     path: argument(text("FILE"), "Path of the new file; it must not exist yet."),
   },
   run: async (ports, { runDir, format, path }) => {
-    const { file, key, ...about } = await new AgentClient(runDir).backup();
+    const agent = await clusterClient(ports, runDir);
+    const { file, key, ...about } = await agent.backup();
     try {
       ports.process.writeNewFile(path, Uint8Array.fromBase64(file, { alphabet: "base64url" }));
     } catch (error) {

@@ -1,5 +1,5 @@
 import { type CheckupLine, checkupOf, headlineOf } from "../../health/mod.ts";
-import { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { command } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { observe } from "../observe.ts";
@@ -19,7 +19,8 @@ export const doctor = command("doctor", {
   examples: ["agent doctor", "agent doctor --json"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
-    const items = checkupOf(await observe(new AgentClient(runDir)));
+    const agent = await clusterClient(ports, runDir);
+    const items = checkupOf(await observe(agent));
     const headline = headlineOf(items.flatMap(({ notices }) => notices));
     const text = () => `${formatFacts(items.flatMap(rowsOf))}\n${headline}\n`;
     print(ports, format, { headline, items }, text);

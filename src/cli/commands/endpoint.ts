@@ -1,4 +1,4 @@
-import { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import {
   argument,
   command,
@@ -29,7 +29,8 @@ const add = command("add", {
     node: option("--node", text("NODE"), "Id or hostname; by default this host."),
   },
   run: async (ports, { runDir, format, network, ...chosen }) => {
-    const endpoint = await new AgentClient(runDir).createEndpoint(network, chosen);
+    const agent = await clusterClient(ports, runDir);
+    const endpoint = await agent.createEndpoint(network, chosen);
     print(ports, format, endpoint, () => `${endpoint.id}  ${endpoint.ip}\n`);
     return EXIT_CODES.ok;
   },
@@ -43,7 +44,7 @@ const ls = command("ls", {
     network: optionalArgument(reference("NETWORK"), "Id or name; by default all networks."),
   },
   run: async (ports, { runDir, format, network }) => {
-    const agent = new AgentClient(runDir);
+    const agent = await clusterClient(ports, runDir);
     const networks = network === undefined
       ? await agent.networks()
       : [await agent.network(network)];
@@ -66,8 +67,8 @@ const rm = command("rm", {
   brief: "Delete endpoints; a workload that is attached loses its interface.",
   examples: ["agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
   parameters: { ...client, endpoints: severalArguments(reference("ENDPOINT"), "Ids.") },
-  run: (ports, { runDir, format, endpoints }) => {
-    const agent = new AgentClient(runDir);
+  run: async (ports, { runDir, format, endpoints }) => {
+    const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, endpoints, (endpoint) => agent.deleteEndpoint(endpoint));
   },
 });

@@ -1,9 +1,11 @@
 import type { EventsView, EventView } from "../../api/mod.ts";
 import { plainTime } from "../../base/mod.ts";
-import { AgentClient } from "../client.ts";
+import type { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { command, flag, option } from "../command.ts";
-import { CommandError, RefusedError } from "../errors.ts";
+import { CommandError, NotRunningError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
+import { HttpTextError } from "../http_text.ts";
 import { client, integer } from "../options.ts";
 import type { Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
@@ -23,7 +25,7 @@ export const events = command("events", {
     follow: { ...flag("--follow", "Go on, and print new events as they happen."), short: "f" },
   },
   run: async (ports, { runDir, format, limit, follow }) => {
-    const agent = new AgentClient(runDir);
+    const agent = await clusterClient(ports, runDir);
     const first = await agent.events({ limit });
     if (follow) {
       for await (const event of following(ports, agent, first)) {
@@ -60,7 +62,8 @@ async function* following(
       isWaiting = false;
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
-      if (error instanceof RefusedError && error.exitCode !== EXIT_CODES.unavailable) throw error;
+      const isAway = error instanceof NotRunningError || error instanceof HttpTextError;
+      if (!isAway && error.exitCode !== EXIT_CODES.unavailable) throw error;
       if (!isWaiting) note(ports, `agent: ${error.message}. Waiting`);
       items = [];
       isWaiting = true;

@@ -102,7 +102,8 @@ export const join = command("join", {
   },
 });
 
-function readToken(
+/** The token of `--token` or `--token-file`. @throws {CommandError} */
+export function readToken(
   ports: Ports,
   token: string | undefined,
   path: string | undefined,

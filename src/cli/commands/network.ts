@@ -1,5 +1,6 @@
 import type { AllowedNodesRequest, EndpointView } from "../../api/mod.ts";
-import { AgentClient } from "../client.ts";
+import type { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import {
   argument,
   command,
@@ -70,7 +71,7 @@ const create = command("create", {
         "--rotation-interval is for encrypted networks: add --encrypted",
       );
     }
-    const agent = new AgentClient(options.runDir);
+    const agent = await clusterClient(ports, options.runDir);
     const network = await agent.createNetwork({
       name,
       subnet,
@@ -100,7 +101,8 @@ const ls = command("ls", {
   examples: ["agent network ls", "agent network ls --json"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
-    const networks = await new AgentClient(runDir).networks();
+    const agent = await clusterClient(ports, runDir);
+    const networks = await agent.networks();
     print(ports, format, { items: networks, next: null }, () =>
       formatTable(
         ["ID", "NAME", "SUBNET", "VNI", "MTU", "ENCRYPTED", "LABELS"],
@@ -123,7 +125,7 @@ const inspect = command("inspect", {
   examples: ["agent network inspect shop"],
   parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
   run: async (ports, options) => {
-    const agent = new AgentClient(options.runDir);
+    const agent = await clusterClient(ports, options.runDir);
     const network = await agent.network(options.network);
     const endpoints = await agent.endpoints(network.id);
     const nodes = options.format === "json" ? [] : await agent.nodes();
@@ -148,8 +150,8 @@ const rm = command("rm", {
   brief: "Delete networks that have no endpoints.",
   examples: ["agent network rm shop"],
   parameters: { ...client, networks: severalArguments(reference("NETWORK"), "Ids or names.") },
-  run: (ports, { runDir, format, networks }) => {
-    const agent = new AgentClient(runDir);
+  run: async (ports, { runDir, format, networks }) => {
+    const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, networks, (network) => agent.deleteNetwork(network));
   },
 });

@@ -1,5 +1,6 @@
 import type { NetworkCheckView, NodeView } from "../../api/mod.ts";
-import { AgentClient } from "../client.ts";
+import type { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { argument, command } from "../command.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
@@ -21,7 +22,7 @@ export const check = command("check", {
   examples: ["agent network check shop", "agent network check shop --json"],
   parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
   run: async (ports, { runDir, format, network }) => {
-    const agent = new AgentClient(runDir);
+    const agent = await clusterClient(ports, runDir);
     const finished = await finish(agent, await agent.checkNetwork(network));
     const text = format === "json" ? "" : await describe(agent, finished);
     print(ports, format, finished, () => text);

@@ -1,5 +1,6 @@
 import type { EncryptionView, NetworkView } from "../../api/mod.ts";
-import { AgentClient } from "../client.ts";
+import type { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { argument, command, flag, map } from "../command.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
@@ -29,7 +30,7 @@ export const rotate = command("rotate", {
     ),
   },
   run: async (ports, { runDir, format, network, wait }) => {
-    const agent = new AgentClient(runDir);
+    const agent = await clusterClient(ports, runDir);
     const begun = await agent.rotateNetwork(network);
     const epoch = begun.encryption?.epochs[0]?.epoch ?? 0;
     if (wait === "no") {

@@ -1,4 +1,5 @@
-import { AgentClient } from "../client.ts";
+import type { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { argument, command, repeatedOption } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, reference } from "../options.ts";
@@ -30,7 +31,7 @@ export const update = command("update", {
     ),
   },
   run: async (ports, { runDir, format, network, allowed, refused }) => {
-    const agent = new AgentClient(runDir);
+    const agent = await clusterClient(ports, runDir);
     const before = await agent.network(network);
     const added = await idsOf(agent, allowed);
     const removed = await idsOf(agent, refused);

@@ -1,6 +1,6 @@
 import type { NodeView } from "../../api/mod.ts";
 import { lackingNotices } from "../../health/mod.ts";
-import { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { argument, command, group, repeatedOption, severalArguments } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, labelOptions, reference, text } from "../options.ts";
@@ -16,7 +16,8 @@ const ls = command("ls", {
   examples: ["agent node ls", "agent node ls --json"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
-    const nodes = await new AgentClient(runDir).nodes();
+    const agent = await clusterClient(ports, runDir);
+    const nodes = await agent.nodes();
     print(ports, format, { items: nodes, next: null }, () => formatNodes(nodes));
     return EXIT_CODES.ok;
   },
@@ -27,7 +28,8 @@ const inspect = command("inspect", {
   examples: ["agent node inspect host2"],
   parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
   run: async (ports, { runDir, format, node }) => {
-    const view = await new AgentClient(runDir).node(node);
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.node(node);
     print(ports, format, view, () => formatNode(view));
     return EXIT_CODES.ok;
   },
@@ -39,8 +41,8 @@ const rm = command("rm", {
     "Removes nodes, with their endpoints, and ends their connections at once. On the node itself, agent leave does this and cleans up too.",
   examples: ["agent node rm host2"],
   parameters: { ...client, nodes: severalArguments(reference("NODE"), "Ids or hostnames.") },
-  run: (ports, { runDir, format, nodes }) => {
-    const agent = new AgentClient(runDir);
+  run: async (ports, { runDir, format, nodes }) => {
+    const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, nodes, (node) => agent.removeNode(node));
   },
 });
@@ -60,7 +62,8 @@ const update = command("update", {
   },
   run: async (ports, { runDir, format, node, labels, removed }) => {
     const gone = Object.fromEntries(removed.map((key) => [key, null]));
-    const view = await new AgentClient(runDir).updateNode(node, {
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.updateNode(node, {
       labels: { ...labels, ...gone },
     });
     print(ports, format, view, () => formatNode(view));
@@ -75,7 +78,8 @@ const promote = command("promote", {
   examples: ["agent node promote host2"],
   parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
   run: async (ports, { runDir, format, node }) => {
-    const view = await new AgentClient(runDir).updateNode(node, { role: "manager" });
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.updateNode(node, { role: "manager" });
     print(ports, format, view, () => formatNode(view));
     if (format === "text") {
       note(ports, "It has a vote as soon as it has caught up; agent status shows that.");
@@ -91,7 +95,8 @@ const demote = command("demote", {
   examples: ["agent node demote host2"],
   parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
   run: async (ports, { runDir, format, node }) => {
-    const view = await new AgentClient(runDir).updateNode(node, { role: "worker" });
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.updateNode(node, { role: "worker" });
     print(ports, format, view, () => formatNode(view));
     return EXIT_CODES.ok;
   },

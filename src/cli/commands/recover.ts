@@ -44,6 +44,11 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
     `${discards}: ${lost}; ${
       count(discarded.tokens, "join token")
     }; every write that is not above.`,
+    ...(discarded.operators === undefined ? [] : [
+      `${discards} the operators ${
+        discarded.operators.join(", ")
+      }: \`agent operator add\` lets each in again.`,
+    ]),
     ...(rekeyed === 0
       ? []
       : [`New keys for ${count(rekeyed, "encrypted network")}, as soon as their hosts report.`]),

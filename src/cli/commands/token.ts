@@ -1,4 +1,4 @@
-import { AgentClient } from "../client.ts";
+import { clusterClient } from "../cluster_client.ts";
 import { command, group, option, severalArguments } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { joinCommand, noteToken } from "../join_command.ts";
@@ -21,10 +21,10 @@ const create = command("create", {
     uses: option("--uses", integer("N", 1), "How many hosts may join with it; 1 by default."),
   },
   run: async (ports, { runDir, format, ...request }) => {
-    const agent = new AgentClient(runDir);
-    const { leaderAddress, controlAddress } = await agent.status();
+    const agent = await clusterClient(ports, runDir);
+    const address = await agent.managerAddress();
     const created = await agent.createToken(request);
-    const command = joinCommand(leaderAddress ?? controlAddress, created.token);
+    const command = joinCommand(address, created.token);
     print(ports, format, { ...created, joinCommand: command }, () => `${command}\n`);
     noteToken(ports, created);
     return EXIT_CODES.ok;
@@ -36,7 +36,8 @@ const ls = command("ls", {
   examples: ["agent token ls"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
-    const tokens = await new AgentClient(runDir).tokens();
+    const agent = await clusterClient(ports, runDir);
+    const tokens = await agent.tokens();
     print(ports, format, { items: tokens, next: null }, () =>
       formatTable(
         ["ID", "ROLE", "USES LEFT", "EXPIRES"],
@@ -50,8 +51,8 @@ const rm = command("rm", {
   brief: "Revoke tokens: no host can join with them any longer.",
   examples: ["agent token rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
   parameters: { ...client, tokens: severalArguments(reference("TOKEN"), "Ids.") },
-  run: (ports, { runDir, format, tokens }) => {
-    const agent = new AgentClient(runDir);
+  run: async (ports, { runDir, format, tokens }) => {
+    const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, tokens, (token) => agent.deleteToken(token));
   },
 });

@@ -1,5 +1,5 @@
 import { type Bytes, decodeBase64url, encodeBase64url, type Id, present } from "../../base/mod.ts";
-import type { Clock, Random } from "../../base/mod.ts";
+import type { Clock, Random, Role } from "../../base/mod.ts";
 import {
   checkCsr,
   type CheckedCsr,
@@ -49,7 +49,9 @@ export class Issuer {
     state: ClusterState,
     node: {
       readonly id: Id;
-      readonly role: "manager" | "worker";
+      readonly role: Role;
+      /** Absent: the cluster's setting. */
+      readonly lifetimeMs?: number;
       readonly publicKey: Uint8Array;
     },
   ): Promise<CertificateRecord> {
@@ -65,7 +67,7 @@ export class Issuer {
       id: node.id,
       serial: this.#random.bytes(16),
       nowMs,
-      lifetimeMs: state.settings.certificateValidityMs,
+      lifetimeMs: node.lifetimeMs ?? state.settings.certificateValidityMs,
     });
     const certificate = await signed.catch((error: unknown) => {
       if (!(error instanceof RootRejectedError)) throw error;

@@ -113,6 +113,7 @@ export function beginAnew(
       managers: removed.map((id) => before.hostnames.get(id) ?? id).sort(),
       endpoints: removedEndpoints,
       tokens: removedTokens,
+      ...(before.operators.length > 0 && { operators: before.operators }),
     },
     rekeyed,
   };
@@ -122,6 +123,7 @@ function describe(state: ClusterState) {
   return {
     revision: state.revision,
     writtenAtMs: state.timeMs,
+    operators: [...state.operators.values()].map(({ name }) => name).sort(),
     hostnames: new Map([...state.nodes.values()].map(({ id, facts }) => [id, facts.hostname])),
   };
 }
