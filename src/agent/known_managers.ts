@@ -1,4 +1,6 @@
 import type { Id } from "../base/mod.ts";
+import { managerAddresses } from "../cluster/mod.ts";
+import type { ManagerRecord } from "../model/mod.ts";
 import type { NodeRecord } from "../node/mod.ts";
 import type { ClusterState } from "../state/mod.ts";
 
@@ -22,17 +24,21 @@ export class KnownManagers {
     this.#record = record;
   }
 
-  /** Whether a node is a manager. */
-  has(id: Id): boolean {
+  /** The managers with their keys. An id may occur twice. */
+  list(): readonly ManagerRecord[] {
     const state = this.#state();
     const { managers, managersAt, incarnation } = this.#record;
-    const isListed = managers.some((manager) => manager.id === id);
-    if (!state.exists) return isListed;
-    const isManager = state.nodes.get(id)?.role === "manager";
-    if (incarnation?.id !== state.incarnation) return isManager;
+    if (!state.exists) return managers;
+    const inState = managerAddresses(state);
+    if (incarnation?.id !== state.incarnation) return inState;
     // A person has named one manager. There may be others.
-    if (managersAt === undefined) return isManager || isListed;
-    return managersAt > state.revision ? isListed : isManager;
+    if (managersAt === undefined) return [...inState, ...managers];
+    return managersAt > state.revision ? managers : inState;
+  }
+
+  /** Whether a node is a manager. */
+  has(id: Id): boolean {
+    return this.list().some((manager) => manager.id === id);
   }
 
   /** Control address of a manager, or null. */

@@ -20,7 +20,7 @@ Deno.test(
       role: "manager",
       controlAddress: "192.0.2.1:7443",
       vtepAddress: "192.0.2.1",
-      managers: [{ id: "new", address: "192.0.2.9:7443" }],
+      managers: [{ id: "new", address: "192.0.2.9:7443", keys: ["key"] }],
       incarnation: { generation: state.generation, id: state.incarnation },
     };
     const known = new KnownManagers(() => state, record);

@@ -1,5 +1,5 @@
 import { decodeBase64url } from "../base/mod.ts";
-import { createKeyAndCsr } from "../ca/mod.ts";
+import { createKeyAndCsr, spkiHashOf } from "../ca/mod.ts";
 import type { BeginOptions, InitOptions, JoinOptions, Membership, Say } from "../cli/mod.ts";
 import { MachineHost, MachineWorkloads, RunDirectory, StateFiles } from "../machine/mod.ts";
 import type { Directories, NodeFacts } from "../model/mod.ts";
@@ -76,7 +76,11 @@ export function writeOnlyManager(
     role: "manager",
     controlAddress,
     vtepAddress,
-    managers: [{ id: nodeId, address: controlAddress }],
+    managers: [{
+      id: nodeId,
+      address: controlAddress,
+      keys: [spkiHashOf(decodeBase64url(certificate))],
+    }],
   });
   return { clusterId, nodeId, controlAddress };
 }

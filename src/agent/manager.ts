@@ -3,8 +3,8 @@ import { type ClusterApp, loadClusterApp } from "../api/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import { ClusterMachine, ControlPlane } from "../cluster/mod.ts";
 import type { StateFiles } from "../machine/mod.ts";
-import { IdentityStore, type NodeRecord, type OwnLeader } from "../node/mod.ts";
-import type { Applied, ClusterState } from "../state/mod.ts";
+import { IdentityStore, ManagerKeys, type NodeRecord, type OwnLeader } from "../node/mod.ts";
+import { type Applied, type ClusterState, Header } from "../state/mod.ts";
 import {
   DataLostError,
   LOCAL_TIMING,
@@ -25,7 +25,7 @@ import {
   type Trust,
 } from "../tls/mod.ts";
 import { KnownManagers } from "./known_managers.ts";
-import { isManagerOnRecord, principalOf, standingOf, standingOfManager } from "./standing.ts";
+import { principalOf, standingOf, standingOfManager } from "./standing.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /**
@@ -53,6 +53,8 @@ export interface ManagerOptions {
 interface Parts {
   readonly record: NodeRecord;
   readonly known: KnownManagers;
+  readonly keys: ManagerKeys;
+  readonly files: StateFiles;
   readonly onStranger: (address: string) => void;
   readonly logger: Logger;
   readonly machine: ClusterMachine;
@@ -77,6 +79,7 @@ export class Manager implements OwnLeader {
       clock: systemClock,
       random: systemRandom,
       logger,
+      keyLinks: () => new IdentityStore(parts.files).readKeyLinks(),
       onRemoved: (ids) => void systemClock.schedule(LAST_WORDS_MS, () => this.#endPeers(ids)),
     });
   }
@@ -86,8 +89,15 @@ export class Manager implements OwnLeader {
     const { record, files, directory, logger, onStranger, onFailure } = options;
     const machine = new ClusterMachine();
     const { identity, trust } = new IdentityStore(files).readTls();
-    const dialer = new Dialer({ identity, trust, clock: systemClock });
     const known = new KnownManagers(() => machine.state, record);
+    const keys = new ManagerKeys(() => known.list(), systemClock);
+    const dialer = new Dialer({
+      identity,
+      trust,
+      clock: systemClock,
+      screen: async (peer, address) =>
+        await keys.prove(peer, address) ? null : "no manager has its key on record",
+    });
     const addressOf = (id: Id) => known.addressOf(id);
     const streams = await createManagerStreams({
       selfId: record.nodeId,
@@ -97,7 +107,7 @@ export class Manager implements OwnLeader {
       logger,
       addressOf,
       ownAddress: () => record.controlAddress,
-      isOnRecord: (peer) => isManagerOnRecord(machine.state, peer),
+      isOnRecord: (peer) => keys.has(peer),
     });
     const store = openStore<Applied>({
       directory,
@@ -115,7 +125,18 @@ export class Manager implements OwnLeader {
         onFailure(error instanceof DataLostError ? "lost" : "failed");
       },
     });
-    const parts = { record, known, onStranger, logger, machine, dialer, streams, store };
+    const parts = {
+      record,
+      known,
+      keys,
+      files,
+      onStranger,
+      logger,
+      machine,
+      dialer,
+      streams,
+      store,
+    };
     const manager = new Manager(parts);
     try {
       await manager.#listen(identity, trust);
@@ -162,7 +183,10 @@ export class Manager implements OwnLeader {
 
   /** The managers in this host's record have changed. */
   setRecord(record: NodeRecord): void {
-    this.#parts.known.record = record;
+    const { known, streams } = this.#parts;
+    const before = known.list();
+    known.record = record;
+    for (const { id } of before) if (!known.has(id)) streams.closePeer(id);
   }
 
   setIdentity(identity: TlsIdentity, trust: Trust): void {
@@ -182,6 +206,7 @@ export class Manager implements OwnLeader {
     streams.close();
     await this.#listener?.close({ graceMs: GRACE_MS });
     dialer.closeAll();
+    this.#parts.keys.close();
   }
 
   get #principal() {
@@ -203,29 +228,32 @@ export class Manager implements OwnLeader {
         app.fetch(request, {
           principal: principalOf(this.#plane.state, peer),
           address: peer.address,
-        }),
+        }).then((response) => this.#withManagerKeys(response)),
       upgrade: streams.upgrade,
     });
   }
 
   #authorize(peer: PeerInfo): ReturnType<typeof standingOf> {
-    const { known, store, record, onStranger } = this.#parts;
-    const { outdated } = peer;
-    const isOutdatedManager = outdated !== undefined && known.has(outdated.id) &&
-      isManagerOnRecord(this.#plane.state, outdated);
-    if (isOutdatedManager) return "outdated";
-    const leaderId = store.leader?.id ?? null;
-    const standing = standingOfManager(
-      standingOf(principalOf(this.#plane.state, peer), peer),
-      peer,
-      { isManager: (id) => known.has(id), leaderId },
-    );
-    const isStranger = peer.identity?.role === "manager" && standing !== "member" &&
-      peer.identity.id !== record.nodeId;
-    if (isStranger && leaderId === null) {
-      onStranger(socketAddress(hostOf(peer.address), portOf(record)).address);
+    const { keys, store, record, onStranger } = this.#parts;
+    const byState = standingOf(principalOf(this.#plane.state, peer), peer);
+    const standing = standingOfManager(byState, peer, (shown) => keys.has(shown));
+    const shown = peer.identity ?? peer.outdated;
+    const isStranger = store.leader === null && shown?.role === "manager" &&
+      shown.id !== record.nodeId && !keys.has(shown);
+    if (isStranger) {
+      // This manager may have been away while the peer renewed its key, or joined. The peer will try again.
+      const { address } = socketAddress(hostOf(peer.address), portOf(record));
+      void keys.prove(shown, address).then((isProved) => isProved || onStranger(address));
     }
     return standing;
+  }
+
+  /** A node that looks for the leader learns from any manager which keys it may believe. */
+  #withManagerKeys(response: Response): Response {
+    if (!NOT_MINE.includes(response.status)) return response;
+    const keys = this.#parts.known.list().flatMap(({ keys }) => keys);
+    response.headers.set(Header.managerKeys, keys.join(","));
+    return response;
   }
 
   #endPeers(ids: readonly Id[]): void {

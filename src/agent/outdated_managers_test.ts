@@ -1,7 +1,7 @@
 // needs: root
 import assert from "node:assert/strict";
 import { decodeBase64url, type Id } from "../base/mod.ts";
-import { createKeyAndCsr } from "../ca/mod.ts";
+import { checkCsr, createKeyAndCsr } from "../ca/mod.ts";
 import { foundCluster } from "../cluster/mod.ts";
 import { eventually } from "../base/testing_clock.ts";
 import { factsOf, keepingLogger } from "../cluster/testing_plane.ts";
@@ -55,7 +55,7 @@ class ManagerHost {
     });
     this.store.writeTls(privateKey, decodeBase64url(certificate), [decodeBase64url(root)]);
     const { controlAddress, vtepAddress } = this.#facts;
-    const managers = [{ id: nodeId, address: controlAddress }];
+    const managers = [{ id: nodeId, address: controlAddress, keys: [checkCsr(csr).spkiHash] }];
     const role = "manager";
     this.store.writeRecord({
       v: 1,

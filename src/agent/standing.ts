@@ -1,4 +1,4 @@
-import type { Id, Principal } from "../base/mod.ts";
+import type { Principal } from "../base/mod.ts";
 import { type ClusterState, operatorRemainingMs } from "../state/mod.ts";
 import type { PeerIdentity, PeerInfo, Standing } from "../tls/mod.ts";
 
@@ -23,32 +23,18 @@ export function principalOf(state: ClusterState, peer: PeerInfo): Principal {
 }
 
 /**
- * What a peer may do on a manager's port, depending on which nodes are managers and which one leads.
- *
- * A manager's certificate alone is not enough: it stays valid for months after a removal. But if this manager
- * was away, its state may lack another manager's newest key, and only the leader can send it. So while no
- * leader is known, a manager is identified by its id alone. The known leader may also open further
- * connections, because a snapshot has a separate one.
+ * What a peer may do on a manager's port. A manager's certificate counts only if its key is on record, whether
+ * a leader is known or not. That record may be newer than the state which has given `standing`.
  */
 export function standingOfManager(
   standing: Standing,
-  { identity }: PeerInfo,
-  known: { readonly isManager: (id: Id) => boolean; readonly leaderId: Id | null },
+  { identity, outdated }: PeerInfo,
+  isOnRecord: (peer: PeerIdentity) => boolean,
 ): Standing {
+  if (outdated?.role === "manager" && isOnRecord(outdated)) return "outdated";
   if (identity?.role !== "manager") return standing;
-  if (!known.isManager(identity.id)) return standing === "member" ? "refused" : standing;
-  const mayBeNew = known.leaderId === null || known.leaderId === identity.id;
-  return mayBeNew ? "member" : standing;
-}
-
-/** Whether a certificate is a manager's, and its key is on record. Ignores the certificate's dates. */
-export function isManagerOnRecord(
-  { nodes }: ClusterState,
-  { id, role, spkiHash }: PeerIdentity,
-): boolean {
-  const node = nodes.get(id);
-  return role === "manager" && node?.role === "manager" &&
-    node.certificates.some((record) => record.spkiHash === spkiHash);
+  if (isOnRecord(identity)) return "member";
+  return standing === "member" ? "refused" : standing;
 }
 
 /** The listener's standing for a principal. */

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import type { PeerInfo } from "../tls/mod.ts";
 import { commit, TestPlane } from "../cluster/testing_plane.ts";
 import { spkiHashOf } from "../ca/mod.ts";
+import { realClock } from "../base/testing_clock.ts";
+import { ManagerKeys } from "../node/mod.ts";
 import { principalOf, standingOf, standingOfManager } from "./standing.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
@@ -51,30 +53,32 @@ Deno.test("the role in the certificate must match the role in the state", saniti
 });
 
 Deno.test(
-  "a manager's certificate alone gives no rights, whichever manager leads",
+  "a manager's certificate alone gives no rights: its key must be on record",
   sanitized,
   async () => {
     await using cluster = await TestPlane.found();
     const member = await cluster.member("host2");
     const manager = peerOf(cluster, member, "manager");
-    const isManager = () => true;
-    const was = () => false;
-    for (const leaderId of [null, member.id, "other"]) {
-      assert.equal(standingOfManager("refused", manager, { isManager: was, leaderId }), "refused");
-      assert.equal(
-        standingOfManager("recovering", manager, { isManager: was, leaderId }),
-        "recovering",
-      );
+    const recordOf = (key: string | null) => {
+      const managers = key === null ? [] : [{ id: member.id, address: "", keys: [key] }];
+      const keys = new ManagerKeys(() => managers, realClock);
+      return keys.has.bind(keys);
+    };
+    // It was removed, or a former manager has forged its id.
+    for (const record of [recordOf(null), recordOf("a different key")]) {
+      assert.equal(standingOfManager("refused", manager, record), "refused");
+      assert.equal(standingOfManager("recovering", manager, record), "recovering");
       // An old state still has it as a manager.
-      assert.equal(standingOfManager("member", manager, { isManager: was, leaderId }), "refused");
-      // The state may not have its newest key yet.
-      const known = standingOfManager("refused", manager, { isManager, leaderId });
-      assert.equal(known, leaderId === "other" ? "refused" : "member");
-      const worker = peerOf(cluster, member, "worker");
-      assert.equal(standingOfManager("refused", worker, { isManager, leaderId }), "refused");
-      const unverified = { ...manager, identity: null };
-      assert.equal(standingOfManager("refused", unverified, { isManager, leaderId }), "refused");
+      assert.equal(standingOfManager("member", manager, record), "refused");
     }
+    // The state may not have its newest key yet.
+    const record = recordOf(manager.presentedSpkiHash);
+    assert.equal(standingOfManager("refused", manager, record), "member");
+    assert.equal(
+      standingOfManager("refused", peerOf(cluster, member, "worker"), record),
+      "refused",
+    );
+    assert.equal(standingOfManager("refused", { ...manager, identity: null }, record), "refused");
   },
 );
 
@@ -88,8 +92,7 @@ Deno.test(
       const operator = peerOf(cluster, { ...member, id }, "operator");
       assert.deepEqual(principalOf(cluster.plane.state, operator), { kind: "anonymous" });
       const standing = standingOf({ kind: "anonymous" }, operator);
-      const known = { isManager: () => true, leaderId: null };
-      assert.equal(standingOfManager(standing, operator, known), "refused");
+      assert.equal(standingOfManager(standing, operator, () => true), "refused");
     }
   },
 );

@@ -40,7 +40,8 @@ export class StoreExchange {
   complete({ incarnation }: Pick<RecoveryReport, "incarnation">): void {
     const record = new IdentityStore(new StateFiles(this.#directories.stateDir)).readRecord();
     const { nodeId: id, controlAddress: address } = record;
-    const next: NodeRecord = { ...record, managers: [{ id, address }], incarnation };
+    const keys = record.managers.find((manager) => manager.id === id)?.keys ?? [];
+    const next: NodeRecord = { ...record, managers: [{ id, address, keys }], incarnation };
     const text = `${JSON.stringify(next, null, 2)}\n`;
     new StateFiles(this.newStore).write(RECORD_FILE, encodeUtf8(text));
   }

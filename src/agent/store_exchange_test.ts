@@ -13,15 +13,15 @@ const RECORD: NodeRecord = {
   controlAddress: "192.0.2.1:7443",
   vtepAddress: "192.0.2.1",
   managers: [
-    { id: newId(systemRandom), address: "192.0.2.2:7443" },
-    { id: newId(systemRandom), address: "192.0.2.3:7443" },
+    { id: newId(systemRandom), address: "192.0.2.2:7443", keys: ["key"] },
+    { id: newId(systemRandom), address: "192.0.2.3:7443", keys: ["key"] },
   ],
   incarnation: { generation: 0, id: newId(systemRandom) },
 };
 const INCARNATION = { generation: 1, id: newId(systemRandom) };
 const RECOVERED: NodeRecord = {
   ...RECORD,
-  managers: [{ id: RECORD.nodeId, address: RECORD.controlAddress }],
+  managers: [{ id: RECORD.nodeId, address: RECORD.controlAddress, keys: [] }],
   incarnation: INCARNATION,
 };
 

@@ -129,7 +129,12 @@ export class TestControl implements Control, LeaderControl {
   }
 
   ca(): CaReply {
-    return { v: 1, clusterId: this.state.clusterId, roots: this.state.authority.roots };
+    return {
+      v: 1,
+      clusterId: this.state.clusterId,
+      roots: this.state.authority.roots,
+      keyLinks: [],
+    };
   }
 
   async read(): Promise<View> {
@@ -217,7 +222,7 @@ export class TestControl implements Control, LeaderControl {
       clusterId: this.state.clusterId,
       certificate: bytesText("certificate"),
       roots: this.state.authority.roots,
-      managers: [{ id: this.managerId, address: "192.0.2.1:7443" }],
+      managers: [{ id: this.managerId, address: "192.0.2.1:7443", keys: ["key"] }],
       incarnation: this.state.incarnation,
       stateTimeMs: this.stateTimeMs(),
     };

@@ -404,6 +404,8 @@ export interface CaReply {
   readonly clusterId: Id;
   /** DER of each trusted root, base64url. */
   readonly roots: readonly string[];
+  /** The keys of the manager that answers, each signed by the one before it. */
+  readonly keyLinks: readonly string[];
 }
 
 /** Answer of `GET /healthz` and `GET /readyz`. */

@@ -21,6 +21,8 @@ export interface ControlPlaneOptions {
   readonly random: Random;
   /** Where log lines go. */
   readonly logger: Logger;
+  /** The links from this manager's earlier keys to its present one; none by default. */
+  readonly keyLinks?: () => readonly string[];
   /** Called when nodes or operators are removed, or nodes have a new role: their connections have to end. */
   readonly onRemoved: (nodeIds: readonly Id[]) => void;
 }
@@ -93,7 +95,8 @@ export class ControlPlane implements Control {
         "This manager is joining, and has not heard from a leader yet: ask a different manager";
       throw new RejectedError({ code: "no-cluster", message });
     }
-    return { v: 1, clusterId: this.state.clusterId, roots: this.state.authority.roots };
+    const keyLinks = this.#options.keyLinks?.() ?? [];
+    return { v: 1, clusterId: this.state.clusterId, keyLinks, roots: this.state.authority.roots };
   }
 
   /**

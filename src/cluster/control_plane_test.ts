@@ -17,7 +17,7 @@ Deno.test("a founded cluster still exists after a restart", sanitized, async () 
   await cluster.restart();
   const { state } = await cluster.plane.leader().read();
   assert.equal(state.clusterId, clusterId);
-  assert.deepEqual(cluster.plane.ca(), { v: 1, clusterId, roots: [root] });
+  assert.deepEqual(cluster.plane.ca(), { v: 1, clusterId, keyLinks: [], roots: [root] });
   const trust = { clusterId, roots: [decodeBase64url(root)] };
   const { role, id } = verifyPeer(decodeBase64url(certificate), trust, Date.now());
   assert.deepEqual({ role, id }, { role: "manager", id: nodeId });

@@ -49,4 +49,5 @@ export {
   type RestoreClusterOptions,
   type Restored,
 } from "./recovery/restore_cluster.ts";
+export { managerAddresses } from "./nodes/lookup.ts";
 export { RejectedError } from "./rejected_error.ts";

@@ -11,6 +11,12 @@ export interface ManagerAddress {
   readonly address: string;
 }
 
+/** A manager, as members reach and recognize it. */
+export interface ManagerRecord extends ManagerAddress {
+  /** SHA-256 of the SPKI of its newest certificates, base64url. */
+  readonly keys: readonly string[];
+}
+
 /** What a node says of itself in headers of each request; null: the header is absent. */
 export interface NodeHeaders {
   /** `agent-incarnation`: the newest incarnation of the cluster that it knows. */
@@ -52,7 +58,7 @@ export interface JoinReply {
   /** DER of each root, base64url. */
   readonly roots: readonly string[];
   /** All managers, for the node's next requests. */
-  readonly managers: readonly ManagerAddress[];
+  readonly managers: readonly ManagerRecord[];
   /** The cluster's incarnation: a manager's store belongs to one. */
   readonly incarnation: Id;
   /** The leader's wall clock. */
@@ -249,5 +255,5 @@ export interface ProjectionHeader extends StreamHeader {
   /** How many parts there are. */
   readonly parts: number;
   /** All managers. The node keeps them on disk. They are not part of the digest. */
-  readonly managers: readonly ManagerAddress[];
+  readonly managers: readonly ManagerRecord[];
 }

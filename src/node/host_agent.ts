@@ -31,6 +31,7 @@ import { KnownIncarnation } from "./known_incarnation.ts";
 import type { ReceivedProjection } from "./projection_assembly.ts";
 import { LeaderLink } from "./leader_link.ts";
 import { LeaderRequests } from "./leader_requests.ts";
+import { ManagerKeys } from "./manager_keys.ts";
 import { NewestProjection } from "./newest_projection.ts";
 import { NodeError } from "./node_error.ts";
 import type { NodeFiles, Overlay, OverlayStatus, OwnLeader, Workloads } from "./ports.ts";
@@ -127,7 +128,8 @@ export class HostAgent {
     this.#incarnation = new KnownIncarnation(this.#identity, options.onManagers);
     const { identity, trust, role } = this.#identity.readTls();
     this.#role = role;
-    this.#dialer = new Dialer({ identity, trust, clock });
+    const keys = new ManagerKeys(() => this.#incarnation.managers, clock);
+    this.#dialer = new Dialer({ identity, trust, clock, screen: keys.screen.bind(keys) });
     const headers = () => {
       const incarnation = this.#incarnation.text;
       const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
@@ -137,6 +139,7 @@ export class HostAgent {
     const link = new LeaderLink({
       dialer: this.#dialer,
       managers,
+      keys,
       ...ports,
       selfId: this.record.nodeId,
       headers,
@@ -264,22 +267,16 @@ export class HostAgent {
    * @throws {HostError} `unavailable` when no manager of this cluster answers there; then nothing changes
    */
   async follow(address: string): Promise<ManagerAddress> {
-    let id: Id;
-    try {
-      const { peer } = await this.#dialer.request({
-        method: "GET",
-        path: "/v1/ca",
-        address,
-        timeoutMs: FOLLOW_TIMEOUT_MS,
-        // An existing connection may lead to a manager that is no longer there.
-        freshConnection: true,
-      });
-      id = peer.id;
-    } catch (cause) {
-      if (!(cause instanceof TlsDialError)) throw cause;
-      throw new HostError("unavailable", cause.message, { cause });
-    }
-    const managers = [{ id, address }];
+    // A person vouches for this address, so the key there need not be on record.
+    const dialer = new Dialer({ ...this.#identity.readTls(), clock: this.#options.clock });
+    const { peer: { id, spkiHash } } = await dialer
+      .request({ method: "GET", path: "/v1/ca", address, timeoutMs: FOLLOW_TIMEOUT_MS })
+      .catch((cause: unknown) => {
+        if (!(cause instanceof TlsDialError)) throw cause;
+        throw new HostError("unavailable", cause.message, { cause });
+      })
+      .finally(() => dialer.closeAll());
+    const managers = [{ id, address, keys: [spkiHash] }];
     this.#incarnation.follow(managers);
     this.#link.setManagers(managers);
     this.#link.forgetLeader();

@@ -1,15 +1,24 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { decodeUtf8, encodeUtf8, type Id } from "../base/mod.ts";
-import { certificateToPem, parseMemberUri, pemToCertificates } from "../ca/mod.ts";
+import {
+  certificateToPem,
+  MAX_KEY_LINKS,
+  parseMemberUri,
+  pemToCertificates,
+  signNextKey,
+  spkiHashOf,
+} from "../ca/mod.ts";
 import type { Bytes } from "../base/mod.ts";
-import type { Incarnation, ManagerAddress } from "../model/mod.ts";
+import type { Incarnation, ManagerRecord } from "../model/mod.ts";
 import type { TlsIdentity, Trust } from "../tls/mod.ts";
 import { NodeError } from "./node_error.ts";
 import type { NodeFiles } from "./ports.ts";
+import { isManagerList } from "./projection_assembly.ts";
 
 const NODE_FILE = "node.json";
 const IDENTITY_FILE = "tls/identity.pem";
 const ROOTS_FILE = "tls/roots.pem";
+const KEY_LINKS_FILE = "tls/key_links.txt";
 const PENDING_FILE = "tls/pending.json";
 
 /** What a node knows of itself without a leader. */
@@ -27,7 +36,7 @@ export interface NodeRecord {
   /** Underlay address of its VXLAN devices. */
   readonly vtepAddress: string;
   /** The managers that a leader or a person has named last. */
-  readonly managers: readonly ManagerAddress[];
+  readonly managers: readonly ManagerRecord[];
   /** Revision of the state from which the leader named them; absent: a person or the join did. */
   readonly managersAt?: number;
   /** Incarnation of the newest projection that the node has taken; absent before the first one. */
@@ -124,8 +133,15 @@ export class IdentityStore {
       throw new NodeError("damaged", "The certificate in the answer is for a different key");
     }
     this.#files.write(ROOTS_FILE, encodeUtf8(roots.map(certificateToPem).join("")));
+    if (this.exists()) this.#signNextKey(certificate);
     this.#files.write(IDENTITY_FILE, encodeUtf8(privateKeyPem + certificateToPem(certificate)));
     this.#files.remove(PENDING_FILE);
+  }
+
+  /** The links from this node's earlier keys to its present one, oldest first. */
+  readKeyLinks(): readonly string[] {
+    const text = new TextDecoder().decode(this.#files.read(KEY_LINKS_FILE) ?? new Uint8Array());
+    return text.split("\n").filter((link) => link !== "");
   }
 
   /**
@@ -145,9 +161,16 @@ export class IdentityStore {
 
   /** Deletes the membership. The record goes first, because its existence makes this host a member. */
   clear(): void {
-    for (const name of [NODE_FILE, IDENTITY_FILE, ROOTS_FILE, PENDING_FILE]) {
+    for (const name of [NODE_FILE, IDENTITY_FILE, ROOTS_FILE, KEY_LINKS_FILE, PENDING_FILE]) {
       this.#files.remove(name);
     }
+  }
+
+  /** Workers sign, too: a promoted host is first on record with the key that it had as a worker. */
+  #signNextKey(certificate: Bytes): void {
+    const link = signNextKey(this.readTls().identity.privateKeyPem, spkiHashOf(certificate));
+    const links = [...this.readKeyLinks(), link].slice(-MAX_KEY_LINKS);
+    this.#files.write(KEY_LINKS_FILE, encodeUtf8(links.join("\n") + "\n"));
   }
 
   #need(name: string): Bytes {
@@ -188,7 +211,7 @@ function isNodeRecord(value: unknown): value is NodeRecord {
   return record.v === 1 && typeof record.clusterId === "string" &&
     typeof record.nodeId === "string" && (record.role === "manager" || record.role === "worker") &&
     typeof record.controlAddress === "string" && typeof record.vtepAddress === "string" &&
-    Array.isArray(record.managers) &&
+    isManagerList(record.managers) &&
     (record.managersAt === undefined || Number.isSafeInteger(record.managersAt)) &&
     (record.incarnation === undefined || isIncarnation(record.incarnation));
 }

@@ -2,7 +2,14 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:https";
 import { createSocket } from "node:dgram";
-import { certificateToPem, createKeyAndCsr, makeToken, parseToken, rootPinOf } from "../ca/mod.ts";
+import {
+  certificateToPem,
+  checkCsr,
+  createKeyAndCsr,
+  makeToken,
+  parseToken,
+  rootPinOf,
+} from "../ca/mod.ts";
 import { decodeBase64url } from "../base/mod.ts";
 import { realClock } from "../base/testing_clock.ts";
 import { factsOf } from "../cluster/testing_plane.ts";
@@ -68,6 +75,7 @@ Deno.test(
     assert.deepEqual(host.store.readRecord(), record);
     assert.equal(record.role, "worker");
     assert.deepEqual(record.managers, [{
+      keys: [checkCsr(manager.cluster.key.csr).spkiHash],
       id: manager.cluster.founded.nodeId,
       address: manager.address,
     }]);

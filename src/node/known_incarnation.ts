@@ -1,4 +1,4 @@
-import type { Incarnation, ManagerAddress, Projection } from "../model/mod.ts";
+import type { Incarnation, ManagerRecord, Projection } from "../model/mod.ts";
 import type { IdentityStore } from "./identity.ts";
 import { NodeError } from "./node_error.ts";
 import type { ReceivedProjection } from "./projection_assembly.ts";
@@ -18,7 +18,7 @@ export class KnownIncarnation {
   readonly #store: IdentityStore;
   #known: Incarnation | null;
   /** The managers in the record. */
-  #managers: readonly ManagerAddress[];
+  #managers: readonly ManagerRecord[];
   /** Whether this process has written the managers' revision to the record. */
   #isDated = false;
 
@@ -36,6 +36,11 @@ export class KnownIncarnation {
   /** Null before the first projection. */
   get known(): Incarnation | null {
     return this.#known;
+  }
+
+  /** The managers in the record. */
+  get managers(): readonly ManagerRecord[] {
+    return this.#managers;
   }
 
   /** For `Header.incarnation`; null before the first projection. */
@@ -63,7 +68,7 @@ export class KnownIncarnation {
   }
 
   /** Replaces the managers in the record by those that a person has named. */
-  follow(managers: readonly ManagerAddress[]): void {
+  follow(managers: readonly ManagerRecord[]): void {
     const { managersAt: _, ...record } = this.#store.readRecord();
     this.#store.writeRecord({ ...record, managers });
     this.#managers = managers;
@@ -81,7 +86,7 @@ export class KnownIncarnation {
   take(
     { projection: { generation, incarnation }, managers, revision }: NamedManagers,
     leader: "confirmed" | "unconfirmed",
-  ): readonly ManagerAddress[] {
+  ): readonly ManagerRecord[] {
     const isNew = this.#known?.generation !== generation || this.#known.id !== incarnation;
     if (!isNew && leader === "unconfirmed") {
       const named = new Set(managers.map(({ address }) => address));

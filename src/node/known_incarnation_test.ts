@@ -1,7 +1,7 @@
 // needs: root
 import assert from "node:assert/strict";
 import { crank, eventually } from "../base/testing_clock.ts";
-import type { ManagerAddress } from "../model/mod.ts";
+import type { ManagerRecord } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import { KnownIncarnation } from "./known_incarnation.ts";
 import { IdentityStore, NodeError } from "./mod.ts";
@@ -15,7 +15,7 @@ const RECORD = {
   role: "worker",
   controlAddress: "192.0.2.4:7443",
   vtepAddress: "192.0.2.4",
-  managers: [{ id: "one", address: "192.0.2.1:7443" }],
+  managers: [{ id: "one", address: "192.0.2.1:7443", keys: ["key"] }],
 } as const;
 
 /** A record on a disk in memory, which counts the writes. */
@@ -39,7 +39,7 @@ const of = (generation: number, incarnation: string) => ({ generation, incarnati
 
 const named = (
   projection: ReturnType<typeof of>,
-  managers: readonly ManagerAddress[] = RECORD.managers,
+  managers: readonly ManagerRecord[] = RECORD.managers,
   revision = 7,
 ) => ({ projection, managers, revision });
 
@@ -82,7 +82,7 @@ Deno.test("the record is written only when it has changed", () => {
   const before = writes();
   one.take(named(of(1, "b"), RECORD.managers, 8), "confirmed");
   assert.equal(writes(), before);
-  const managers = [{ id: "two", address: "192.0.2.2:7443" }];
+  const managers = [{ id: "two", address: "192.0.2.2:7443", keys: ["key"] }];
   one.take(named(of(1, "b"), managers), "confirmed");
   one.take(named(of(2, "c"), managers, 9), "confirmed");
   assert.equal(writes(), before + 2);
@@ -97,7 +97,7 @@ Deno.test("the record is written only when it has changed", () => {
 Deno.test("a single manager cannot remove others from the record", () => {
   const { store, known } = onDisk({ incarnation: { generation: 1, id: "b" } });
   const one = known();
-  const evil = { id: "evil", address: "192.0.2.66:7443" };
+  const evil = { id: "evil", address: "192.0.2.66:7443", keys: ["key"] };
   const asked = one.take(named(of(1, "b"), [evil], 10 ** 9), "unconfirmed");
   assert.deepEqual(asked, [evil, ...RECORD.managers]);
   assert.deepEqual(store.readRecord().managers, RECORD.managers);

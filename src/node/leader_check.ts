@@ -1,17 +1,15 @@
 import type { Clock, Id } from "../base/mod.ts";
 import { Header } from "../state/mod.ts";
-import { type Dialer, TlsDialError } from "../tls/mod.ts";
+import { type Dialer, type DialResponse, TlsDialError } from "../tls/mod.ts";
+import type { ManagerKeys, ShownKey } from "./manager_keys.ts";
 
-/** Only the leader answers this path with success. A node that is not a member is refused. */
-const PATH = "/readyz";
-const TIMEOUT_MS = 2_000;
+/** Only the leader answers this request with success. A node that is not a member is refused. */
+export const READINESS = { method: "GET", path: "/readyz", timeoutMs: 2_000 } as const;
 /** How long a claimant is not accepted while the other managers name no leader: they may be electing one. */
 const PATIENCE_MS = 10_000;
 
 /** A manager that answers as if it were the leader. */
-export interface Claimant {
-  /** Node id in its certificate. */
-  readonly id: Id;
+export interface Claimant extends ShownKey {
   /** Address at which it answers. */
   readonly address: string;
   /** Whether it says that this node is not a member. If accepted, the node takes its networks down. */
@@ -21,48 +19,65 @@ export interface Claimant {
 /**
  * What the other managers say of a claimant:
  *
- * - `confirmed`: one of them says that it leads, or this node knows of no other;
+ * - `confirmed`: more of them say that it leads than object, or this node knows of no other;
  * - `unopposed`: none of them confirms or objects;
- * - `disputed`: one of them names a different leader, or they may be electing one.
+ * - `disputed`: they name a different leader, do not know its key, or may be electing one.
  */
 export type ClaimVerdict = "confirmed" | "unopposed" | "disputed";
+
+/** The leader's address, as a manager on record has named it. */
+export interface NamedLeader {
+  readonly address: string;
+  readonly by: Id;
+}
 
 /** Result of a check. */
 export interface Finding {
   readonly verdict: ClaimVerdict;
-  /** The leader that a different manager names, and which one does. */
-  readonly named: { readonly address: string; readonly by: Id } | null;
+  /** The leader that a different manager names. */
+  readonly named: NamedLeader | null;
 }
 
 /** Answer of one manager. `absent`: there is no other manager at the address. */
 interface Reply {
-  readonly says: "yes" | "no" | "unclear" | "absent";
+  /** `stranger`: the claimant is not even a manager. `refuses`: it refuses this node, too. */
+  readonly says: "yes" | "no" | "stranger" | "refuses" | "unclear" | "absent";
+  /** The manager that has answered, if its key is on record. */
+  readonly witness?: Id;
   readonly named?: Finding["named"];
-  /** Only with `unclear`: the manager has answered. */
-  readonly isHeard?: true;
+}
+
+/** Ports of {@linkcode LeaderCheck}. */
+export interface LeaderCheckOptions {
+  readonly dialer: Dialer;
+  readonly keys: ManagerKeys;
+  readonly clock: Clock;
+  /** Sent with each request: they tell a leader of an earlier incarnation that it is outdated. */
+  readonly headers: () => Readonly<Record<string, string>>;
 }
 
 /**
- * Asks the other managers whether a claimant leads. A removed manager still has a valid certificate and its
- * address, and nodes that were off at the time still have it on their list. Such a manager alone must not
- * make a node take its networks down.
+ * Asks the other managers whether a claimant leads. A node that was off during a removal still has the removed
+ * manager on record. That manager can forge any number of certificates, but only one of its keys is on record.
+ * So each manager on record has one voice, and other voices count only while no such manager answers.
  */
 export class LeaderCheck {
-  readonly #dialer: Dialer;
-  readonly #clock: Clock;
-  readonly #headers: () => Readonly<Record<string, string>>;
+  readonly #options: LeaderCheckOptions;
   /** Monotonic time at which each address first claimed to lead. */
   readonly #sinceMs = new Map<string, number>();
 
-  /** Sends `headers` with each request: they tell a leader of an earlier incarnation that it is outdated. */
-  constructor(dialer: Dialer, clock: Clock, headers: () => Readonly<Record<string, string>>) {
-    this.#dialer = dialer;
-    this.#clock = clock;
-    this.#headers = headers;
+  constructor(options: LeaderCheckOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a redirect alone confirms the claimant, so that no manager has to be asked. */
+  isConfirmedBy({ address, by }: NamedLeader, claimant: Claimant): boolean {
+    return address === claimant.address && this.#suffice(claimant, [by]) &&
+      !this.#options.keys.isDisownedBy(by, claimant);
   }
 
   /**
-   * Resolves as soon as one manager confirms, otherwise when all have answered.
+   * Resolves as soon as a majority of the managers on record confirms, otherwise when all have answered.
    *
    * @param known managers that this node has heard of from a leader
    * @param unknown addresses of possible managers: they can confirm, but not object
@@ -73,34 +88,46 @@ export class LeaderCheck {
     unknown: readonly string[],
   ): Promise<Finding> {
     if (known.length === 0) return { verdict: "confirmed", named: null };
-    const replies = known.map((address) => this.#ask(address, claimant));
-    if (!claimant.refuses) {
-      const all = [...replies, ...unknown.map((address) => this.#ask(address, claimant))];
-      const isConfirmed = await new Promise<boolean>((resolve) => {
-        for (const reply of all) void reply.then(({ says }) => says === "yes" && resolve(true));
-        void Promise.all(all).then(() => resolve(false));
-      });
-      if (isConfirmed) {
-        this.#sinceMs.clear();
-        return { verdict: "confirmed", named: null };
+    const replies: Reply[] = [];
+    const enough = Promise.withResolvers<void>();
+    const asked = [...known, ...unknown].map(async (address) => {
+      const reply = await this.#ask(address, claimant);
+      if (reply.says === "yes" || known.includes(address)) replies.push(reply);
+      if (this.#suffice(claimant, witnessesOf(replies, "yes"))) {
+        enough.resolve();
       }
-    }
-    const answers = await Promise.all(replies);
-    const named = answers.find((reply) => reply.named)?.named ?? null;
-    return { verdict: this.#judge(claimant, answers.map(({ says }) => says)), named };
+    });
+    await Promise.race([enough.promise, Promise.all(asked)]);
+    const verdict = this.#judge(claimant, replies);
+    if (verdict === "confirmed") this.#sinceMs.clear();
+    const named = replies.find(({ says, named }) => says !== "yes" && named)?.named ?? null;
+    return { verdict, named };
   }
 
-  #judge(claimant: Claimant, answers: readonly Reply["says"][]): ClaimVerdict {
-    if (answers.includes("no")) return "disputed";
-    if (answers.includes("yes")) return "confirmed";
-    const nowMs = this.#clock.monotonicMs();
+  #suffice(claimant: Claimant, witnesses: readonly Id[]): boolean {
+    return this.#voicesFor(claimant, witnesses) >= Math.max(2, this.#options.keys.majority);
+  }
+
+  #voicesFor(claimant: Claimant, witnesses: readonly Id[]): number {
+    return new Set([...witnesses, ...(this.#options.keys.has(claimant) ? [claimant.id] : [])]).size;
+  }
+
+  #judge(claimant: Claimant, replies: readonly Reply[]): ClaimVerdict {
+    const ayes = this.#voicesFor(claimant, witnessesOf(replies, "yes"));
+    const noes = witnessesOf(replies, "no", "stranger").length;
+    if (ayes >= 2 && ayes > noes) return "confirmed";
+    if (noes > 0) return "disputed";
+    if (this.#voicesFor(claimant, witnessesOf(replies, "refuses")) >= 2) return "confirmed";
+    const nowMs = this.#options.clock.monotonicMs();
     const sinceMs = this.#sinceMs.get(claimant.address) ?? nowMs;
     this.#sinceMs.set(claimant.address, sinceMs);
     const isEarly = nowMs - sinceMs < PATIENCE_MS;
-    const isUnclear = answers.includes("unclear");
+    const isUnclear = replies.some(({ says }) => says === "unclear");
     // A refusal cannot be undone. It counts only after `PATIENCE_MS`, and only if no other manager exists.
     if (claimant.refuses) return isEarly || isUnclear ? "disputed" : "unopposed";
-    return isEarly && isUnclear ? "disputed" : "unopposed";
+    if (isEarly && isUnclear) return "disputed";
+    const areOthersGone = witnessesOf(replies, "unclear").length === 0;
+    return areOthersGone && replies.some(({ says }) => says === "yes") ? "confirmed" : "unopposed";
   }
 
   async #ask(address: string, claimant: Claimant): Promise<Reply> {
@@ -108,34 +135,46 @@ export class LeaderCheck {
     if (claimant.refuses || reply.says !== "no" || !reply.named) return reply;
     // The named manager may have led before a recovery, and may know by now that it no longer leads: ask it.
     const own = await this.#askOnce(reply.named.address, claimant);
-    return own.says === "unclear" && own.isHeard === true ? own : reply;
+    return own.says === "unclear" && own.witness !== undefined ? own : reply;
   }
 
-  async #askOnce(
-    address: string,
-    { id, address: claimed, refuses }: Claimant,
-  ): Promise<Reply> {
+  async #askOnce(address: string, claimant: Claimant): Promise<Reply> {
+    const { dialer, keys, headers } = this.#options;
     try {
-      const { status, headers, peer } = await this.#dialer.request({
-        method: "GET",
-        path: PATH,
+      const answer = await dialer.request({
+        ...READINESS,
         address,
-        headers: this.#headers(),
-        timeoutMs: TIMEOUT_MS,
+        headers: headers(),
         // A node with an expired certificate is recognized by its key, which only a full handshake proves.
         freshConnection: true,
       });
+      const { peer } = answer;
       // The claimant may answer at several addresses, but it cannot confirm itself.
-      if (peer.id === id) return { says: "absent" };
-      const isRefused = status === 401 || status === 403;
-      const leader = headers.get(Header.leader);
+      if (peer.spkiHash === claimant.spkiHash) return { says: "absent" };
+      const says = this.#read(answer, claimant);
+      if (!keys.has(peer)) return { says: says === "yes" || says === "refuses" ? says : "unclear" };
+      const leader = answer.headers.get(Header.leader);
       const named = leader === null ? null : { address: leader, by: peer.id };
-      if (refuses) return { says: isRefused ? "yes" : "no", named };
-      if (isRefused || status === 503) return { says: "unclear", isHeard: true };
-      return { says: leader === claimed ? "yes" : "no", named };
+      return { says, witness: peer.id, named };
     } catch (error) {
       if (!(error instanceof TlsDialError)) throw error;
       return { says: error.code === "timeout" || error.code === "closed" ? "unclear" : "absent" };
     }
   }
+
+  #read(answer: DialResponse, claimant: Claimant): Reply["says"] {
+    const { keys } = this.#options;
+    const isRefused = answer.status === 401 || answer.status === 403;
+    if (isRefused) return claimant.refuses ? "refuses" : "unclear";
+    keys.hear(answer);
+    if (keys.isDisownedBy(answer.peer.id, claimant)) return "stranger";
+    if (answer.status === 503 && !claimant.refuses) return "unclear";
+    return answer.headers.get(Header.leader) === claimant.address ? "yes" : "no";
+  }
+}
+
+/** The managers on record that have given one of these answers, each once. */
+function witnessesOf(replies: readonly Reply[], ...answers: readonly Reply["says"][]): Id[] {
+  const found = replies.filter(({ says }) => answers.includes(says));
+  return [...new Set(found.flatMap(({ witness }) => witness ?? []))];
 }

@@ -41,7 +41,7 @@ export class LeaderChoice {
     return this.#named?.address ?? null;
   }
 
-  /** Takes note that the manager `by` has named the leader at this address. */
+  /** Takes note that the manager `by`, which is on record, has named the leader at this address. */
   name(address: string, by: Id): void {
     this.#named = { address, by };
   }
@@ -63,7 +63,8 @@ export class LeaderChoice {
       }
       return true;
     }
-    const isNamed = this.#named?.address === claimant.address && this.#named.by !== claimant.id;
+    const isNamed = this.#named !== null &&
+      this.#options.check.isConfirmedBy(this.#named, claimant);
     return this.#settle(claimant, isNamed ? null : await this.#look(claimant));
   }
 
@@ -100,5 +101,5 @@ export class LeaderChoice {
 }
 
 function isBy(left: Claimant, right: Claimant): boolean {
-  return left.id === right.id && left.address === right.address;
+  return left.spkiHash === right.spkiHash && left.address === right.address;
 }

@@ -12,6 +12,8 @@ import {
 import { pause } from "./abort.ts";
 import { LeaderChoice, type LeaderChoiceOptions } from "./leader_choice.ts";
 import { type Claimant, LeaderCheck } from "./leader_check.ts";
+import { LeaderWatch } from "./leader_watch.ts";
+import type { ManagerKeys } from "./manager_keys.ts";
 import { NodeError } from "./node_error.ts";
 
 /**
@@ -35,6 +37,8 @@ export interface LeaderLinkOptions {
   readonly dialer: Dialer;
   /** The managers that this node knows of, at least one. */
   readonly managers: readonly ManagerAddress[];
+  /** Tells which managers can be witnesses. The link closes it. */
+  readonly keys: ManagerKeys;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -55,7 +59,10 @@ export type LeaderRequest = Omit<DialRequest, "address" | "timeoutMs" | "body"> 
   readonly body?: Uint8Array | (() => Uint8Array);
   /** How long to look for a leader that answers, over all tries. */
   readonly deadlineMs: number;
-  /** Maximum pause between two tries; 1 s by default. Shorter where a person waits. */
+  /**
+   * Maximum pause between two tries, and how long a manager may be silent before the others are asked who
+   * leads; 1 s by default. Shorter where a person waits.
+   */
   readonly longestPauseMs?: number;
 };
 
@@ -82,6 +89,7 @@ export class LeaderLink {
   #managers: readonly ManagerAddress[];
   #leader: string | null = null;
   readonly #choice: LeaderChoice;
+  readonly #watch: LeaderWatch;
   /** The stream that was opened last. */
   #stream: DialStream | null = null;
   #unknown: readonly string[] = [];
@@ -93,9 +101,16 @@ export class LeaderLink {
   constructor(options: LeaderLinkOptions) {
     this.#options = options;
     this.#managers = options.managers;
-    const { dialer, clock, onConfirmed = () => {} } = options;
+    const { dialer, keys, clock, onConfirmed = () => {} } = options;
+    const ports = { dialer, keys, clock, headers: () => this.#headers() };
+    this.#watch = new LeaderWatch({
+      ...ports,
+      othersThan: (address) =>
+        this.#trusted().filter((other) => this.#idAt(other) !== this.#idAt(address)),
+      adopt: (claimant) => this.#adopt(claimant),
+    });
     this.#choice = new LeaderChoice({
-      check: new LeaderCheck(dialer, clock, () => this.#headers()),
+      check: new LeaderCheck(ports),
       clock,
       managersToAsk: (claimant) => this.#managersToAsk(claimant),
       onConfirmed,
@@ -182,6 +197,7 @@ export class LeaderLink {
   /** Aborts the requests that are under way. */
   close(): void {
     this.#closing.abort(new NodeError("unavailable", "The agent is stopping"));
+    this.#options.keys.close();
   }
 
   async #seek<Found extends Answer>(
@@ -190,7 +206,7 @@ export class LeaderLink {
     ask: (request: DialRequest) => Promise<Found>,
     discard: (found: Found) => void = () => {},
   ): Promise<Found> {
-    const { clock, random } = this.#options;
+    const { clock, random, keys } = this.#options;
     const closing = this.#closing.signal;
     const signal = request.signal ? AbortSignal.any([request.signal, closing]) : closing;
     const endMs = clock.monotonicMs() + deadlineMs;
@@ -210,18 +226,17 @@ export class LeaderLink {
         const sent = typeof body === "function" ? body() : body;
         const whole = sent === undefined ? request : { ...request, body: sent };
         const headers = { ...request.headers, ...this.#headers() };
-        const answer = await ask({ ...whole, headers, address, signal, timeoutMs });
+        const dialled = { ...whole, headers, address, signal, timeoutMs };
+        const answer = await this.#watch.during(dialled, longestPauseMs, ask);
         if (!NO_LEADER.includes(answer.status)) {
           const refuses = answer.status === 401 || answer.status === 403;
-          if (await this.#choice.accepts({ id: answer.peer.id, address, refuses })) {
-            this.#leader = address;
-            return answer;
-          }
+          if (await this.#adopt({ ...answer.peer, address, refuses })) return answer;
           discard(answer);
           rejection = rejectionOf(address, { refuses });
         }
         const said = answer.headers.get(Header.leader);
-        if (said !== null) this.#choice.name(said, answer.peer.id);
+        keys.hear(answer);
+        if (said !== null && keys.has(answer.peer)) this.#choice.name(said, answer.peer.id);
         // After a rejected claim, the managers that were asked may have named the leader.
         const leader = NO_LEADER.includes(answer.status) ? said : this.#choice.namedAddress;
         this.#leader = leader !== null && this.#avoided.has(leader) ? null : leader;
@@ -233,15 +248,32 @@ export class LeaderLink {
         // Follow a redirect at once, but not two in a row: during an election, managers may name each other.
         isRedirected = !isRedirected && this.#leader !== null && this.#leader !== address;
         if (isRedirected) continue;
+        // A former manager could keep this node from the others by redirects without end.
+        if (NO_LEADER.includes(answer.status)) this.#leader = null;
       } catch (error) {
         if (!(error instanceof TlsDialError)) throw error;
         if (this.#leader === address) this.#leader = null;
+        else if (this.#leader !== null) pauseMs = FIRST_PAUSE_MS;
         failure = error;
+        isRedirected = false;
       }
       if (clock.monotonicMs() + pauseMs >= endMs) throw noLeader(rejection ?? failure);
       await pause(clock, pauseMs / 2 + random.below(Math.ceil(pauseMs / 2)), signal);
       pauseMs = Math.min(pauseMs * 2, longestPauseMs);
     }
+  }
+
+  /** Takes the claimant as the leader, if this node accepts it. */
+  async #adopt(claimant: Claimant): Promise<boolean> {
+    if (!await this.#choice.accepts(claimant)) return false;
+    this.#leader = claimant.address;
+    // The stream of a leader that has died without a word would stay open for seconds.
+    if (this.#stream?.peer.id !== claimant.id) this.#stream?.close();
+    return true;
+  }
+
+  #idAt(address: string): Id | undefined {
+    return this.#managers.find((manager) => manager.address === address)?.id;
   }
 
   #headers(): Readonly<Record<string, string>> {

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { crank, HandClock } from "../base/testing_clock.ts";
 import { keepingLogger, testRandom } from "../cluster/testing_plane.ts";
+import { spkiHashOf } from "../ca/mod.ts";
+import type { ManagerRecord } from "../model/mod.ts";
 import { Dialer } from "../tls/mod.ts";
 import { eventually, listen, TestCluster } from "../tls/test_cluster.ts";
 import { LeaderLink } from "./leader_link.ts";
-import { NodeError } from "./mod.ts";
+import { ManagerKeys, NodeError } from "./mod.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 
@@ -18,31 +20,49 @@ async function setUp(count: number) {
   const asked: number[] = [];
   /** The leader that each manager names when a node verifies a claim. */
   const leads = Array.from({ length: count }, (): number | null => 0);
+  const cards = await Promise.all(leads.map(() => cluster.card("manager")));
   const listeners = await Promise.all(
-    Array.from({ length: count }, async (_, index) => {
+    cards.map(async (card, index) => {
       answers.push(() => new Response(`${index}`));
-      return await listen(cluster, (await cluster.card("manager")).identity, {
+      return await listen(cluster, card.identity, {
         handle: (request) => {
           if (new URL(request.url).pathname === "/readyz") return readiness(index);
+          if (new URL(request.url).pathname === "/v1/ca") return Response.json({});
           asked.push(index);
           return answers[index]?.() ?? new Response(null, { status: 500 });
         },
       });
     }),
   );
+  const managers = cards.map(({ id, certificate }, index) => ({
+    id,
+    address: listeners[index]?.address ?? "",
+    keys: [spkiHashOf(certificate)],
+  }));
+  let record: readonly ManagerRecord[] = managers;
+  const removed = new Set<number>();
   const refusing = new Set<number>();
   const readiness = (index: number): Response => {
     if (refusing.has(index)) return new Response(null, { status: 403 });
     const leader = leads[index] ?? null;
-    if (leader === null) return new Response(null, { status: 503 });
-    const headers = { "agent-leader": listeners[leader]?.address ?? "" };
+    const known = managers.filter((_, other) => other === index || !removed.has(other));
+    const keys = { "agent-manager-keys": known.flatMap(({ keys }) => keys).join(",") };
+    if (leader === null) return new Response(null, { status: 503, headers: keys });
+    const headers = { ...keys, "agent-leader": listeners[leader]?.address ?? "" };
     return leader === index ? new Response() : new Response(null, { status: 421, headers });
   };
   const clock = new HandClock();
-  const dialer = new Dialer({ identity, trust: cluster.trust, clock });
+  const keys = new ManagerKeys(() => record, clock);
+  const dialer = new Dialer({
+    identity,
+    trust: cluster.trust,
+    clock,
+    screen: keys.screen.bind(keys),
+  });
   const link = new LeaderLink({
     dialer,
-    managers: listeners.map(({ address }, index) => ({ id: `${index}`, address })),
+    managers,
+    keys,
     clock,
     random: { ...testRandom, below: (limit) => limit === count ? 0 : testRandom.below(limit) },
     logger: keepingLogger(),
@@ -54,6 +74,15 @@ async function setUp(count: number) {
     /** Makes all managers name this leader; null: none. */
     elect: (leader: number | null) => leads.fill(leader),
     leads,
+    managers,
+    /** Managers whose removal the others know of. */
+    removed,
+    setRecord: (managers: readonly ManagerRecord[]) => link.setManagers(record = managers),
+    /** Replaces a manager's certificate by one with its id and a different key. */
+    forge: async (index: number) => {
+      const forged = await cluster.card("manager", { id: cards[index]?.id ?? "" });
+      listeners[index]?.setIdentity(forged.identity);
+    },
     /** Managers that refuse this node. */
     refusing,
     addresses: listeners.map(({ address }) => address),
@@ -61,11 +90,12 @@ async function setUp(count: number) {
     stop: (index: number) => listeners[index]?.close(),
     /** Adds a manager that names this leader. */
     another: async (leader: () => string) => {
-      const listener = await listen(cluster, (await cluster.card("manager")).identity, {
+      const { id, identity, certificate } = await cluster.card("manager");
+      const listener = await listen(cluster, identity, {
         handle: () => new Response(null, { status: 421, headers: { "agent-leader": leader() } }),
       });
       listeners.push(listener);
-      return { id: "another", address: listener.address };
+      return { id, address: listener.address, keys: [spkiHashOf(certificate)] };
     },
     ask: (deadlineMs = 10_000, signal = new AbortController().signal) =>
       link.request({ method: "GET", path: "/", deadlineMs, signal }),
@@ -102,7 +132,10 @@ Deno.test(
   async () => {
     await using test = await setUp(1);
     test.answer(0, () => new Promise(() => {}));
-    await assert.rejects(during(test.clock, test.ask(5)), /no complete answer within 1 second;/);
+    await assert.rejects(
+      during(test.clock, test.ask(5)),
+      /no complete answer within 1 second; that manager is busy/,
+    );
   },
 );
 
@@ -265,7 +298,7 @@ Deno.test(
     assert(!test.link.isConfirmed);
     // A manager that this node did not know names a different leader.
     const other = await test.another(() => test.addresses[2] ?? "");
-    test.link.setManagers([{ id: "0", address: test.addresses[0] ?? "" }, other]);
+    test.setRecord([...test.managers.slice(0, 1), other]);
     test.clock.pass(10_000);
     await test.ask();
     let isOpen = true;
@@ -307,7 +340,7 @@ Deno.test(
     await using test = await setUp(3);
     const [, one = "", two = ""] = test.addresses;
     // This node knows only manager 0, which is gone; 1 and 2 have replaced it.
-    test.link.setManagers([{ id: "0", address: test.addresses[0] ?? "" }]);
+    test.setRecord(test.managers.slice(0, 1));
     await test.stop(0);
     test.elect(1);
     test.answer(2, elsewhere(one));
@@ -328,5 +361,75 @@ Deno.test(
     for (const index of [1, 2]) test.answer(index, () => new Response("", { status: 503 }));
     assert.equal((await during(test.clock, test.ask(20_000))).text(), "0");
     assert(!test.link.isConfirmed);
+  },
+);
+
+Deno.test(
+  "a server with a manager's id and a different key gets no request",
+  sanitized,
+  async () => {
+    await using test = await setUp(1);
+    await test.forge(0);
+    await assert.rejects(test.ask(1), /no manager with its key on record/);
+    assert.deepEqual(test.asked, []);
+  },
+);
+
+Deno.test(
+  "a removed manager gains nothing by witnesses that it has forged",
+  sanitized,
+  async () => {
+    await using test = await setUp(3);
+    test.removed.add(0);
+    const forged = await test.another(() => test.addresses[0] ?? "");
+    // The others have no leader, however long it takes.
+    test.leads.splice(0, 3, 0, null, null);
+    for (let tries = 0; tries < 3; tries++) {
+      test.link.setManagers(test.managers);
+      test.link.consider(forged.address);
+      await assert.rejects(test.ask(1), /no other manager confirms it/);
+      test.clock.pass(60_000);
+    }
+  },
+);
+
+Deno.test("a removed manager cannot hold a node by redirects to itself", sanitized, async () => {
+  await using test = await setUp(3);
+  test.answer(0, elsewhere(test.addresses[0]));
+  test.elect(1);
+  assert.equal((await during(test.clock, test.ask())).text(), "1");
+});
+
+Deno.test(
+  "a request waits at a silent leader only until a different one leads",
+  sanitized,
+  async () => {
+    await using test = await setUp(3);
+    test.answer(0, () => new Response(new ReadableStream()));
+    const request = { method: "GET", path: "/", deadlineMs: 10_000, longestPauseMs: 200 };
+    const { stream } = await test.link.openStream(request);
+    const answer = test.link.request(request);
+    await eventually(() => test.asked.length === 2);
+    const sentMs = test.clock.monotonicMs();
+    await crank(test.clock, () => test.clock.monotonicMs() > sentMs + 500);
+    assert.deepEqual(test.asked, [0, 0], "a busy leader gets the request once");
+    test.elect(2);
+    // The clock stops before the try at the silent leader would time out.
+    await eventually(() => {
+      if (test.clock.monotonicMs() < sentMs + 2_000) test.clock.pass(10);
+      return test.link.leaderAddress === test.addresses[2];
+    });
+    assert.equal((await during(test.clock, answer)).text(), "2");
+    assert.deepEqual(await Array.fromAsync(stream.chunks), [], "its stream has ended");
+  },
+);
+
+Deno.test(
+  "a refusal counts at once if the other managers name its sender as the leader",
+  sanitized,
+  async () => {
+    await using test = await setUp(5);
+    test.answer(0, () => new Response("", { status: 403 }));
+    assert.equal((await test.ask(1)).status, 403);
   },
 );

@@ -26,6 +26,7 @@ export { HostAgent, type HostAgentOptions } from "./host_agent.ts";
 export { HostError } from "./host_error.ts";
 export { IdentityStore, type NodeRecord, type PendingKey } from "./identity.ts";
 export { fetchPinnedTrust, joinCluster, type JoinClusterOptions } from "./join.ts";
+export { ManagerKeys, type ShownKey } from "./manager_keys.ts";
 export { JoinError, type JoinErrorCode, NodeError, type NodeErrorCode } from "./node_error.ts";
 export * from "./ports.ts";
 export type { PeerCounts } from "./rate_meter.ts";

@@ -1,5 +1,5 @@
 import { concatBytes, type Frame, PieceReader } from "../base/mod.ts";
-import type { ManagerAddress, Projection } from "../model/mod.ts";
+import type { ManagerRecord, Projection } from "../model/mod.ts";
 import { readProjection } from "../state/mod.ts";
 import { NodeError } from "./node_error.ts";
 
@@ -9,7 +9,7 @@ export interface ReceivedProjection {
   /** Revision of the state from which the leader made it. */
   readonly revision: number;
   /** All managers. */
-  readonly managers: readonly ManagerAddress[];
+  readonly managers: readonly ManagerRecord[];
 }
 
 /** Assembles the projections of one stream from their parts. */
@@ -47,10 +47,12 @@ export class ProjectionAssembly {
   }
 }
 
-function isManagerList(value: unknown): value is readonly ManagerAddress[] {
+/** Whether a value from the wire or the disk is a list of managers. */
+export function isManagerList(value: unknown): value is readonly ManagerRecord[] {
   return Array.isArray(value) &&
     value.every((item: unknown) =>
       item !== null && typeof item === "object" && "id" in item && "address" in item &&
-      typeof item.id === "string" && typeof item.address === "string"
+      typeof item.id === "string" && typeof item.address === "string" && "keys" in item &&
+      Array.isArray(item.keys)
     );
 }

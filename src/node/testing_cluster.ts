@@ -6,6 +6,7 @@ import { type Clock, type Id, type Principal } from "../base/mod.ts";
 import { certificateToPem } from "../ca/mod.ts";
 import { decodeBase64url } from "../base/mod.ts";
 import { realClock } from "../base/testing_clock.ts";
+import { managerAddresses } from "../cluster/mod.ts";
 import { commit, factsOf, keepingLogger, TestPlane } from "../cluster/testing_plane.ts";
 import { StateFiles } from "../machine/mod.ts";
 import type { Settings } from "../model/mod.ts";
@@ -34,6 +35,7 @@ export class JoinableManager implements AsyncDisposable {
   readonly #listenerClock: Clock;
   #listener: Listener | null = null;
   #identity: TlsIdentity;
+  #ownStore: IdentityStore | null = null;
 
   private constructor(cluster: TestPlane, listenerClock: Clock) {
     this.cluster = cluster;
@@ -99,7 +101,7 @@ export class JoinableManager implements AsyncDisposable {
       stateTimeMs: () => this.plane.stateTimeMs(),
       steadyMs: () => this.plane.steadyMs(),
       heard: (id, headers, address) => this.plane.heard(id, headers, address),
-      ca: () => this.plane.ca(),
+      ca: () => ({ ...this.plane.ca(), keyLinks: this.#ownStore?.readKeyLinks() ?? [] }),
       leader: () => this.plane.leader(),
     }, { logger: keepingLogger(this.cluster.lines), agentVersion: "0.0.0" });
     this.#listener = await startListener({
@@ -173,7 +175,7 @@ export class JoinableManager implements AsyncDisposable {
       role: "manager",
       controlAddress: this.address,
       vtepAddress: facts.vtepAddress,
-      managers: [{ id: nodeId, address: this.address }],
+      managers: managerAddresses(this.plane.state),
     };
     const store = new IdentityStore(new StateFiles(directory));
     store.writeTls(
@@ -182,6 +184,7 @@ export class JoinableManager implements AsyncDisposable {
       this.trust.roots.map((root) => new Uint8Array(root)),
     );
     store.writeRecord(record);
+    this.#ownStore = store;
     return this.#takeIn(
       new TestHost(directory, record, facts, {
         ownLeader: {

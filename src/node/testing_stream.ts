@@ -7,6 +7,7 @@ import { StreamFrame } from "../state/mod.ts";
 import { systemRandom } from "../sys/mod.ts";
 import { Dialer } from "../tls/mod.ts";
 import { LeaderLink } from "./leader_link.ts";
+import { ManagerKeys } from "./manager_keys.ts";
 import { type MembershipAnswer, ProjectionStream } from "./projection_stream.ts";
 import { type Interceptor, JoinableManager, type TestHost } from "./testing_cluster.ts";
 
@@ -74,7 +75,8 @@ export function listen(
   const { managers } = host.record;
   const logger = keepingLogger(host.lines);
   const ports = { clock: realClock, random: systemRandom, logger };
-  const link = new LeaderLink({ dialer, managers, ...ports });
+  const keys = new ManagerKeys(() => managers, realClock);
+  const link = new LeaderLink({ dialer, managers, keys, ...ports });
   const heard = { applied: [] as string[], received: 0, up: 0, down: 0, removed: 0, asked: 0 };
   const stream = new ProjectionStream({
     link,

@@ -104,7 +104,8 @@ export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate })
     commit: (revision) => {
       const certificates = [certificate, ...node.certificates.slice(0, 1)];
       tables.putNode({ ...node, certificates, revision });
-      return { value: { id, certificate: certificate.certificate }, touched: {} };
+      const touched = node.role === "manager" ? { managers: true as const } : {};
+      return { value: { id, certificate: certificate.certificate }, touched };
     },
   };
 };

@@ -108,15 +108,15 @@ Deno.test("the two newest certificates are kept, and each key has one", () => {
     > init host1
     <host1> | rev 1 | changed settings authority managers <host1>
     > certify host1 key=k2
-    <host1> k2 | rev 2
+    <host1> k2 | rev 2 | changed managers
     > certify host1 key=k2
     <host1> k2 | rev 2
     > certify host1 key=host1
     <host1> host1 | rev 2
     > certify host1 key=k3
-    <host1> k3 | rev 3
+    <host1> k3 | rev 3 | changed managers
     > certify host1 key=host1
-    <host1> host1 | rev 4
+    <host1> host1 | rev 4 | changed managers
     > certify host9 key=k4
     not-found /id: There is no node <host9>
   `);

@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from "../base/mod.ts";
-import { timeoutError } from "./dial_error.ts";
+import { lateAnswerError, timeoutError } from "./dial_error.ts";
 
 /** Options of {@linkcode Deadline}. */
 export interface DeadlineOptions {
@@ -8,6 +8,8 @@ export interface DeadlineOptions {
   readonly address: string;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
+  /** Whether the host has accepted the TCP connection; by default that is not known. */
+  readonly isConnected?: () => boolean;
 }
 
 /** Ends an exchange on a timeout or when its caller aborts it, whichever is first. */
@@ -19,10 +21,10 @@ export class Deadline {
   readonly #onAbort: () => void;
   #listeners: ((error: Error) => void)[] = [];
 
-  constructor({ clock, address, timeoutMs, signal }: DeadlineOptions) {
+  constructor({ clock, address, timeoutMs, signal, isConnected }: DeadlineOptions) {
     this.#cancelTimer = clock.schedule(
       timeoutMs,
-      () => this.#end(timeoutError(address, timeoutMs)),
+      () => this.#end((isConnected?.() ? lateAnswerError : timeoutError)(address, timeoutMs)),
     );
     this.#onAbort = () => {
       const reason: unknown = signal?.reason;

@@ -99,6 +99,18 @@ export function timeoutError(address: string, timeoutMs: number): TlsDialError {
   );
 }
 
+/** The host has accepted the connection, so address and firewall are right. */
+export function lateAnswerError(address: string, timeoutMs: number): TlsDialError {
+  return new TlsDialError(
+    "timeout",
+    address,
+    `${address} has accepted the connection, but gave no complete answer within ${
+      plainDuration(timeoutMs)
+    }; ` +
+      "that manager is busy, or has stopped since",
+  );
+}
+
 export function closedError(address: string, cause?: unknown): TlsDialError {
   const [code, why] = ["closed", "the connection ended before the answer was complete"] as const;
   return new TlsDialError(code, address, `Cannot talk to ${address}: ${why}`, { cause });

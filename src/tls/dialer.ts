@@ -11,7 +11,12 @@ import { outdatedPeerOf } from "./outdated.ts";
 import { exchangeUpgrade, type UpgradeRequest } from "./dial_upgrade.ts";
 import { type TlsIdentity } from "./peer.ts";
 import type { ByteStream } from "./upgrade.ts";
-import { type DialedConnection, VerifiedAgent, verifyManager } from "./verified_agent.ts";
+import {
+  type Connecting,
+  type DialedConnection,
+  VerifiedAgent,
+  verifyManager,
+} from "./verified_agent.ts";
 
 /** Options of {@linkcode Dialer}. */
 export interface DialerOptions {
@@ -21,6 +26,11 @@ export interface DialerOptions {
   readonly trust: Trust;
   /** For dates, timeouts and idle times. */
   readonly clock: Clock;
+  /**
+   * Decides about each server that has a manager's certificate, before it gets a byte of a request. Resolves
+   * with the reason to refuse it, or null; never rejects. By default the certificate is enough.
+   */
+  readonly screen?: (peer: PeerIdentity, address: string) => Promise<string | null>;
 }
 
 /** One request to a manager. */
@@ -109,11 +119,12 @@ const IDLE_TIMEOUT_MS = 30_000;
 /** Makes requests to managers of one cluster. */
 export class Dialer {
   readonly #clock: Clock;
+  readonly #screen: DialerOptions["screen"];
   readonly #verifier: PeerVerifier;
   readonly #links: ConnectionTable<DialedConnection>;
   #identity: TlsIdentity | null;
   #trust: Trust;
-  readonly #connecting = new Map<TLSSocket, VerifiedAgent>();
+  readonly #connecting = new Map<TLSSocket, Connecting>();
   #pooled: VerifiedAgent;
 
   /**
@@ -123,6 +134,7 @@ export class Dialer {
    */
   constructor(options: DialerOptions) {
     this.#clock = options.clock;
+    this.#screen = options.screen;
     this.#identity = options.identity;
     this.#trust = options.trust;
     this.#verifier = new PeerVerifier(options.trust);
@@ -259,7 +271,19 @@ export class Dialer {
     request: Pick<DialRequest, "address" | "signal" | "timeoutMs">,
   ): Deadline {
     const { address, signal, timeoutMs = DEFAULT_TIMEOUT_MS } = request;
-    return new Deadline({ clock: this.#clock, address, timeoutMs, ...(signal && { signal }) });
+    const isConnected = () => {
+      const dialled = parseSocketAddress(address).address;
+      return ![...this.#connecting].some(([socket, to]) =>
+        to.address === dialled && socket.connecting
+      );
+    };
+    return new Deadline({
+      clock: this.#clock,
+      address,
+      timeoutMs,
+      isConnected,
+      ...(signal && { signal }),
+    });
   }
 
   #newAgent(pooling: "keep" | "once", outdated: PeerIdentity | null = null): VerifiedAgent {
@@ -267,6 +291,7 @@ export class Dialer {
       identity: this.#identity,
       trust: this.#trust,
       verifier: this.#verifier,
+      screen: this.#screen,
       clock: this.#clock,
       links: this.#links,
       connecting: this.#connecting,

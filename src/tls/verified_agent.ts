@@ -20,11 +20,13 @@ import {
 import type { ConnectionTable, OpenConnection } from "./connection_table.ts";
 import {
   closedError,
+  lateAnswerError,
   notManagerError,
   rejectionError,
   timeoutError,
-  type TlsDialError,
+  TlsDialError,
 } from "./dial_error.ts";
+import type { DialerOptions } from "./dialer.ts";
 import { presentedCertificate } from "./guest.ts";
 import { OUTDATED_FOR_MS, outdatedPeerOf } from "./outdated.ts";
 import { type TlsIdentity } from "./peer.ts";
@@ -38,16 +40,22 @@ export interface DialedConnection extends OpenConnection {
   idleSinceMs: number | null;
 }
 
+/** A connection that is still being made. */
+export interface Connecting {
+  readonly agent: VerifiedAgent;
+  readonly address: string;
+}
+
 /** Options of {@linkcode VerifiedAgent}. */
 export interface VerifiedAgentOptions {
   readonly identity: TlsIdentity | null;
   readonly trust: Trust;
   /** Verifies against {@linkcode VerifiedAgentOptions.trust}. */
   readonly verifier: PeerVerifier;
+  readonly screen: DialerOptions["screen"];
   readonly clock: Clock;
   readonly links: ConnectionTable<DialedConnection>;
-  /** Connections that are still being made, with the agent that makes them. */
-  readonly connecting: Map<TLSSocket, VerifiedAgent>;
+  readonly connecting: Map<TLSSocket, Connecting>;
   /** A manager to accept although its certificate is outside its validity period; null if there is none. */
   readonly outdated: PeerIdentity | null;
   /** Whether connections are kept for the next request. */
@@ -116,7 +124,7 @@ export class VerifiedAgent extends Agent {
 
   /** Ends connections that this agent is still making. */
   closeConnecting(): void {
-    for (const [socket, agent] of this.#options.connecting) {
+    for (const [socket, { agent }] of this.#options.connecting) {
       if (agent === this) socket.destroy();
     }
   }
@@ -125,7 +133,7 @@ export class VerifiedAgent extends Agent {
     const { clock, links, connecting } = this.#options;
     const { address } = server;
     const socket = connect(this.#connectionOptions(server));
-    connecting.set(socket, this);
+    connecting.set(socket, { agent: this, address });
     let cancel: Cancel = () => {};
     const settle = (error: Error | null) => {
       if (!connecting.delete(socket)) return;
@@ -133,15 +141,22 @@ export class VerifiedAgent extends Agent {
       if (error !== null) socket.destroy();
       callback(error, socket);
     };
-    const onTimeout = () => settle(timeoutError(address, CONNECT_TIMEOUT_MS));
+    const onTimeout = () =>
+      settle((socket.connecting ? timeoutError : lateAnswerError)(address, CONNECT_TIMEOUT_MS));
     cancel = clock.schedule(CONNECT_TIMEOUT_MS, onTimeout);
     // Never removed: without it, an error on an idle connection would be unhandled.
     socket.on("error", settle);
     socket.once("close", () => settle(closedError(address)));
-    socket.once("secureConnect", () => {
+    socket.once("secureConnect", async () => {
       const certificate = presentedCertificate(socket) ?? new Uint8Array();
       const peer = this.#verify(address, certificate);
       if (peer instanceof Error) return settle(peer);
+      const refusal = await this.#options.screen?.(peer, address) ?? null;
+      if (refusal !== null) {
+        return settle(
+          new TlsDialError("peer-rejected", address, `Cannot trust ${address}: ${refusal}`),
+        );
+      }
       const { notAfterMs } = peer;
       links.add({ socket, server, certificate, peer, notAfterMs, idleSinceMs: null });
       settle(null);

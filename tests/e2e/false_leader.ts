@@ -35,7 +35,7 @@ const projection = encodeFrame({
     digest,
     part: 0,
     parts: 1,
-    managers: [{ id: "a".repeat(26), address }],
+    managers: [{ id: "a".repeat(26), address, keys: [] }],
   },
   body: encodeUtf8(JSON.stringify({ [digest]: [value] })),
 });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { TestLab } from "../lab/hosts.ts";
 import type { ManagersView } from "../../src/api/mod.ts";
+import type { ManagerAddress } from "../../src/model/mod.ts";
 import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
 import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "./managers.ts";
 import { Pinger } from "./pinger.ts";
@@ -281,7 +282,10 @@ async function beFalseLeader(removed: ClusterHost, worker: ClusterHost): Promise
   const record = Deno.readTextFileSync(path);
   const { managers, ...rest } = JSON.parse(record);
   const address = `${removed.address}:7443`;
-  const removedOnes = Array.from({ length: 20 }, () => ({ id: "a".repeat(26), address }));
+  const removedOnes = Array.from(
+    { length: 20 },
+    () => managers.find((one: ManagerAddress) => one.address === address),
+  );
   Deno.writeTextFileSync(
     path,
     JSON.stringify({ ...rest, managers: [...managers, ...removedOnes] }),

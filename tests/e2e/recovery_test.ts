@@ -36,10 +36,9 @@ async function sendTo(worker: ClusterHost, managers: readonly ClusterHost[]): Pr
   await worker.killAgent();
   const record: NodeRecord = {
     ...recordOf(worker),
-    managers: managers.map((host) => ({
-      id: recordOf(host).nodeId,
-      address: recordOf(host).controlAddress,
-    })),
+    managers: managers.map(recordOf).flatMap((own) =>
+      own.managers.filter(({ id }) => id === own.nodeId)
+    ),
   };
   Deno.writeTextFileSync(worker.lab.path(RECORD), JSON.stringify(record));
   worker.startAgent();

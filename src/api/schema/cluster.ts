@@ -62,6 +62,7 @@ export const caReply: z.ZodType<CaReply> = z.strictObject({
   v: z.literal(1),
   clusterId: id,
   roots: z.array(bytesText(16384)).max(16),
+  keyLinks: z.array(z.string()),
 });
 
 export const managersView: z.ZodType<ManagersView> = named(

@@ -142,7 +142,7 @@ export const joinReply: z.ZodType<JoinReply> = named(
     clusterId: id,
     certificate,
     roots,
-    managers: z.array(z.strictObject({ id, address: controlAddress })),
+    managers: z.array(z.strictObject({ id, address: controlAddress, keys: z.array(z.string()) })),
     incarnation: id,
     stateTimeMs: wholeNumber,
   }),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createSocket, type Socket } from "node:dgram";
 import { decodeBase64url, encodeBase32, encodeBase64url, equalBytes } from "../../base/mod.ts";
-import { createKeyAndCsr, verifyPeer } from "../../ca/mod.ts";
+import { checkCsr, createKeyAndCsr, verifyPeer } from "../../ca/mod.ts";
 import type { JoinRequest } from "../../model/mod.ts";
 import { RejectedError } from "../mod.ts";
 import { HandClock } from "../../base/testing_clock.ts";
@@ -86,6 +86,7 @@ Deno.test("a host with a token that answers the probe becomes a member", sanitiz
   assert.deepEqual(node?.facts, request.facts);
   assert.equal(node?.tokenId, tokenId);
   assert.deepEqual(reply.managers, [{
+    keys: [checkCsr(cluster.key.csr).spkiHash],
     id: cluster.founded.nodeId,
     address: factsOf("").controlAddress,
   }]);

@@ -1,12 +1,16 @@
 import type { Id } from "../../base/mod.ts";
-import type { ManagerAddress } from "../../model/mod.ts";
+import type { ManagerRecord } from "../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
-/** Where the managers of the cluster listen. */
-export function managerAddresses(state: ClusterState): ManagerAddress[] {
+/** Where the managers of the cluster listen, and their keys. */
+export function managerAddresses(state: ClusterState): ManagerRecord[] {
   return [...state.nodes.values()]
     .filter((node) => node.role === "manager")
-    .map((node) => ({ id: node.id, address: node.facts.controlAddress }));
+    .map((node) => ({
+      id: node.id,
+      address: node.facts.controlAddress,
+      keys: node.certificates.map(({ spkiHash }) => spkiHash),
+    }));
 }
 
 /** The hostname of a member, or its id. */
