@@ -1,12 +1,12 @@
-import { encodeBase64url } from "../base/mod.ts";
 import type { Settings } from "../model/mod.ts";
 import { valueOf } from "../state/mod.ts";
+import { backupResponse } from "./backup_response.ts";
 import { type ClusterContext, clusterRoute, submit } from "./cluster_context.ts";
 import type { View } from "./control.ts";
 import type { Answer, Route } from "./route.ts";
 import { backupView, caReply, clusterPatch, clusterView, healthView } from "./schema/cluster.ts";
 import { joinReply, joinRequest } from "./schema/node.ts";
-import { formatTime, noQuery, nothing } from "./schema/parts.ts";
+import { noQuery, nothing } from "./schema/parts.ts";
 import type { ClusterPatch, ClusterView } from "./types.ts";
 
 const getCluster = clusterRoute({
@@ -65,12 +65,7 @@ const backup = clusterRoute({
   body: nothing,
   query: noQuery,
   reply: backupView,
-  handle: async ({ context }) => {
-    const { key, bytes, clusterId, revision, writtenAtMs } = await context.control.leader()
-      .backup();
-    const file = encodeBase64url(bytes);
-    return { body: { key, clusterId, revision, writtenAt: formatTime(writtenAtMs), file } };
-  },
+  handle: async ({ context }) => backupResponse(await context.control.leader().backup()),
 });
 
 const getCa = clusterRoute({

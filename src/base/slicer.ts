@@ -1,3 +1,4 @@
+import type { Bytes } from "./bytes.ts";
 import type { Clock } from "./ports.ts";
 
 /**
@@ -17,6 +18,32 @@ export async function inTurns<Item>(
     work(item);
     if (++count % perTurn === 0) await pause();
   }
+}
+
+/**
+ * Cuts bytes anew into parts of `partBytes`; the last is shorter, and may be empty. It pauses after each slice that
+ * it reads, and after each whole part that the caller has handled.
+ */
+export async function* inParts(
+  slices: Iterable<Uint8Array>,
+  { partBytes, pause }: { readonly partBytes: number; readonly pause: () => Promise<void> },
+): AsyncGenerator<Bytes> {
+  let part = new Uint8Array(partBytes);
+  let length = 0;
+  for (let slice of slices) {
+    await pause();
+    while (length + slice.length >= partBytes) {
+      part.set(slice.subarray(0, partBytes - length), length);
+      slice = slice.subarray(partBytes - length);
+      yield part;
+      await pause();
+      part = new Uint8Array(partBytes);
+      length = 0;
+    }
+    part.set(slice, length);
+    length += slice.length;
+  }
+  yield part.subarray(0, length);
 }
 
 /** Cuts long work into slices, so that the rest of the program can run in between. */

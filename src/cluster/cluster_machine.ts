@@ -1,9 +1,9 @@
 import {
   type Applied,
+  captureSnapshot,
   ClusterState,
   decodeEntry,
   decodeSnapshot,
-  encodeSnapshot,
 } from "../state/mod.ts";
 import type { StateMachine } from "../store/mod.ts";
 
@@ -20,8 +20,8 @@ export class ClusterMachine implements StateMachine<Applied> {
     return this.#state.apply(decodeEntry(entry));
   }
 
-  encodeSnapshot(): Uint8Array {
-    return encodeSnapshot(this.#state);
+  captureSnapshot(): Iterable<Uint8Array> {
+    return captureSnapshot(this.#state);
   }
 
   restoreSnapshot(snapshot: Uint8Array): void {

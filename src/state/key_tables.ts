@@ -23,6 +23,11 @@ export class KeyTables {
   /** Networks of which a node is a holder, or was one and may have SAs. */
   readonly #held = new Map<Id, Set<Id>>();
 
+  /** Secrets of all networks, by epoch. */
+  get secrets(): ReadonlyMap<Id, ReadonlyMap<number, string>> {
+    return this.#secrets;
+  }
+
   /** Secrets of the live epochs. */
   secretsOf(networkId: Id): ReadonlyMap<number, string> {
     return present(this.#secrets.get(networkId), "The secrets of an encrypted network");

@@ -37,7 +37,7 @@ export { cutInstalled, type InstalledSource, NOTHING_INSTALLED } from "./project
 export * from "./protocol.ts";
 export { DEFAULT_SETTINGS } from "./settings.ts";
 export { defaultMac } from "./ipam.ts";
-export { decodeSnapshot, encodeSnapshot } from "./snapshot.ts";
+export { captureSnapshot, decodeSnapshot, encodeSnapshot } from "./snapshot.ts";
 export { nameServerIn } from "./subnet.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { refusalOfVtep } from "./underlay.ts";

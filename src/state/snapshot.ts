@@ -1,12 +1,10 @@
 import {
   assert,
   type Bytes,
-  canonicalJson,
-  encodeUtf8,
+  concatBytes,
   type Id,
   InvariantError,
   isObject,
-  type Json,
 } from "../base/mod.ts";
 import { SLOTS } from "../esp/mod.ts";
 import type {
@@ -38,6 +36,7 @@ import {
   secretsOf,
   waitingNumber,
 } from "./snapshot_keys.ts";
+import { jsonSlices, type Lazy } from "./snapshot_slices.ts";
 import { subnet } from "./subnet.ts";
 import { type Cluster, Tables } from "./tables.ts";
 import {
@@ -66,20 +65,31 @@ import {
 const VERSION = 2;
 const ANY = Number.MAX_SAFE_INTEGER;
 
-/** Encodes the state. Equal states give equal bytes. */
+/** Encodes the state at once. A manager that runs uses {@linkcode captureSnapshot} instead. */
 export function encodeSnapshot(state: ClusterState): Bytes {
+  return concatBytes(...captureSnapshot(state));
+}
+
+/**
+ * The state as it is now, in slices that are encoded while they are read. Entries may be applied in between. Equal
+ * logs give equal bytes.
+ *
+ * This call only copies references, which is enough because objects of the state never change. A new table does the
+ * same: it neither sorts nor converts here.
+ */
+export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const { tables, requests } = internalsOf(state);
-  const snapshot: Contents = {
+  const snapshot: Lazy<Contents> = {
     v: VERSION,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
     revision: tables.revision,
     cluster: tables.cluster,
-    nodes: byId(tables.nodes),
-    networks: byId(tables.networks),
-    endpoints: byId(tables.endpoints),
-    tokens: byId(tables.tokens),
-    operators: byId(tables.operators),
+    nodes: [...tables.nodes.values()],
+    networks: [...tables.networks.values()],
+    endpoints: [...tables.endpoints.values()],
+    tokens: [...tables.tokens.values()],
+    operators: [...tables.operators.values()],
     events: tables.events.all(),
     secrets: secretsOf(tables),
     waiting: [...tables.keys.waiting],
@@ -89,7 +99,7 @@ export function encodeSnapshot(state: ClusterState): Bytes {
     generated: [...requests.generated.values()],
     keyed: [...requests.keyed.values()],
   };
-  return encodeUtf8(canonicalJson(snapshot as unknown as Json));
+  return jsonSlices(snapshot);
 }
 
 /**
@@ -117,7 +127,7 @@ export function decodeSnapshot(bytes: Uint8Array): ClusterState {
   }
 }
 
-/** What a snapshot holds. Objects are ordered by id, requests by age, oldest first. */
+/** What a snapshot holds. Lists are ordered by age, oldest first. */
 interface Contents {
   readonly v: number;
   readonly timeMs: number;
@@ -268,11 +278,11 @@ function restore(from: Contents): ClusterState {
   tables.steadyMs = from.steadyMs;
   tables.revision = from.revision;
   tables.setCluster(from.cluster);
-  for (const one of ascending(from.nodes, "nodes")) tables.putNode(one);
-  for (const one of ascending(from.networks, "networks")) tables.putNetwork(one);
-  for (const one of ascending(from.endpoints, "endpoints")) tables.addEndpoint(one);
-  for (const one of ascending(from.tokens, "tokens")) tables.putToken(one);
-  for (const one of ascending(from.operators, "operators")) tables.operators.set(one.id, one);
+  for (const one of distinct(from.nodes, "nodes")) tables.putNode(one);
+  for (const one of distinct(from.networks, "networks")) tables.putNetwork(one);
+  for (const one of distinct(from.endpoints, "endpoints")) tables.addEndpoint(one);
+  for (const one of distinct(from.tokens, "tokens")) tables.putToken(one);
+  for (const one of distinct(from.operators, "operators")) tables.operators.set(one.id, one);
   for (const one of from.events) tables.events.add(one);
   restoreKeys(tables, from);
   tables.vnis.restore(from.vnis, from.networks.map(({ vni }) => vni));
@@ -282,15 +292,7 @@ function restore(from: Contents): ClusterState {
   return stateOf({ tables, requests });
 }
 
-function ascending<T extends { readonly id: Id }>(all: readonly T[], what: string): readonly T[] {
-  let previous = "";
-  for (const one of all) {
-    assert(previous < one.id, `the ${what} are not ordered by id`);
-    previous = one.id;
-  }
+function distinct<T extends { readonly id: Id }>(all: readonly T[], what: string): readonly T[] {
+  assert(new Set(all.map(({ id }) => id)).size === all.length, `two ${what} have one id`);
   return all;
-}
-
-function byId<T>(all: ReadonlyMap<Id, T>): T[] {
-  return [...all].sort(([left], [right]) => left < right ? -1 : 1).map(([, one]) => one);
 }

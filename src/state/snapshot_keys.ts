@@ -46,13 +46,12 @@ export const waitingNumber: Check<WaitingNumber> = object({
   nodes: array(id, 1, ANY),
 }, {});
 
-/** All secrets, ordered by network. */
-export function secretsOf(tables: Tables): NetworkSecrets[] {
-  return [...tables.networks.values()].filter((network) => network.keys !== null)
-    .map(({ id }) => id).sort().map((networkId) => ({
-      networkId,
-      epochs: [...tables.keys.secretsOf(networkId)].map(([epoch, secret]) => ({ epoch, secret })),
-    }));
+/** All secrets as they are now. They are converted while they are read. */
+export function secretsOf(tables: Tables): Iterable<NetworkSecrets> {
+  return [...tables.keys.secrets].values().map(([networkId, secrets]) => ({
+    networkId,
+    epochs: [...secrets].map(([epoch, secret]) => ({ epoch, secret })),
+  }));
 }
 
 /**

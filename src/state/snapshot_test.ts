@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { decodeUtf8, encodeUtf8, type Json } from "../base/mod.ts";
+import { concatBytes, decodeUtf8, encodeUtf8, type Json } from "../base/mod.ts";
 import type { CommandEntry } from "../model/mod.ts";
 import { idOf, StateConversation } from "./conversation_test.ts";
 import {
+  captureSnapshot,
   ClusterState,
   decodeEntry,
   decodeSnapshot,
@@ -188,4 +189,19 @@ Deno.test("an entry is read as it was written, and other bytes are refused", () 
   assert.equal(read({ ...good, requestId: "" }), "malformed");
   assert.equal(read({ ...good, more: 1 }), "malformed");
   assert.equal(read([]), "malformed");
+});
+
+Deno.test("a captured state comes in small slices, and later entries do not change it", () => {
+  const c = filled();
+  for (let count = 0; count < 300; count++) c.say(`network n${count} encrypted=e${count}`);
+  const whole = decodeUtf8(encodeSnapshot(c.state));
+  const captured = captureSnapshot(c.state);
+  c.say("remove host2");
+  const slices = Array.from(captured, (slice, count) => {
+    assert.match(c.say(`delete n${299 - count}`), /rev/);
+    assert.match(c.say(`endpoint n${200 + count}/e${count}@host1`), /rev/);
+    return slice;
+  });
+  assert(slices.length > 3 && slices.every(({ length }) => length < 64 * 1024));
+  assert.equal(decodeUtf8(concatBytes(...slices)), whole);
 });

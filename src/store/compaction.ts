@@ -1,4 +1,5 @@
 import { setTimeout } from "node:timers/promises";
+import { inParts } from "../base/mod.ts";
 import type { SnapshotMeta } from "../raft/mod.ts";
 import { type RaftDisk, SNAPSHOT_PART_BYTES } from "./disk.ts";
 
@@ -21,14 +22,14 @@ export interface Compacted {
   /** Index up to which the state machine has applied the log. */
   appliedIndex(): number;
   /** Position and bytes of the current state; `null` when no snapshot can be made now. */
-  encode(): { readonly meta: SnapshotMeta; readonly bytes: Uint8Array } | null;
+  capture(): { readonly meta: SnapshotMeta; readonly slices: Iterable<Uint8Array> } | null;
   /** Called when the disk has refused a write. */
   fail(cause: unknown): void;
 }
 
 /**
- * Keeps the log from growing for ever. The state is encoded in one turn of the event loop and written in
- * many, so that heartbeats pass in between.
+ * Keeps the log from growing for ever. The state is captured in one turn of the event loop. Encoding,
+ * sealing, writing and deleting take many turns, so that heartbeats pass in between.
  */
 export class Compaction {
   readonly #store: Compacted;
@@ -67,23 +68,28 @@ export class Compaction {
   }
 
   async #write(): Promise<void> {
-    const { disk, encode, fail } = this.#store;
+    const { disk, capture, fail } = this.#store;
     try {
-      const snapshot = encode();
+      const snapshot = capture();
       if (snapshot === null) return;
-      const { meta, bytes } = snapshot;
+      const { meta, slices } = snapshot;
       let offset = 0;
-      do {
-        const part = bytes.subarray(offset, offset + SNAPSHOT_PART_BYTES);
-        if (!disk.writePart(meta, offset, part)) return;
+      for await (const part of inParts(slices, { partBytes: SNAPSHOT_PART_BYTES, pause })) {
+        if (this.#stopped || !disk.writePart(meta, offset, part)) return;
         offset += part.length;
-        // `setImmediate` would be quicker, but it keeps sockets waiting: see `systemClock`.
-        await setTimeout(0);
-        if (this.#stopped) return;
-      } while (offset < bytes.length);
+        if (part.length < SNAPSHOT_PART_BYTES) break;
+        await pause();
+        if (!this.#stopped) disk.checkpoint();
+      }
       disk.finishSnapshot(meta, this.#keepEntries);
+      do await pause(); while (!this.#stopped && disk.sweep());
     } catch (cause) {
       fail(cause);
     }
   }
+}
+
+/** `setImmediate` would be quicker, but it keeps sockets waiting: see `systemClock`. */
+function pause(): Promise<void> {
+  return setTimeout(0);
 }

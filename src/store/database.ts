@@ -5,7 +5,7 @@ import { DataLostError } from "./errors.ts";
 import type { Sealer } from "./seal.ts";
 
 /** Version of the database format. A database of a different version is not opened. */
-const FORMAT_VERSION = 3;
+const FORMAT_VERSION = 4;
 const KINDS: readonly EntryKind[] = ["data", "noop", "membership"];
 
 /** The hard state, with the ends of the log as of that save: they reveal missing rows. */
@@ -57,7 +57,7 @@ export class LogDatabase {
         membership BLOB NOT NULL) STRICT;
       CREATE TABLE snapshot_part (
         position INTEGER NOT NULL, part INTEGER NOT NULL, sealed BLOB NOT NULL,
-        PRIMARY KEY (position, part)) STRICT, WITHOUT ROWID;
+        PRIMARY KEY (position, part)) STRICT;
       CREATE TABLE hard_state (id INTEGER PRIMARY KEY, sealed BLOB NOT NULL) STRICT;
     `);
     this.run("INSERT INTO format (version) VALUES (?)", FORMAT_VERSION);
@@ -101,8 +101,9 @@ export class LogDatabase {
     }
   }
 
-  run(sql: string, ...values: (number | Uint8Array)[]): void {
-    this.#prepare(sql).run(...values);
+  /** Returns the number of rows that have changed. */
+  run(sql: string, ...values: (number | Uint8Array)[]): number {
+    return Number(this.#prepare(sql).run(...values).changes);
   }
 
   insertEntry(entry: Entry): void {
@@ -178,7 +179,6 @@ export class LogDatabase {
       parts,
       this.#sealJson({ voters, learners }, this.#place(`membership/${parts}`, snapshot)),
     );
-    this.run("DELETE FROM snapshot_part WHERE position < ?", index);
   }
 
   /** The current snapshot; null when it is missing. */

@@ -16,6 +16,8 @@ import { LogTail } from "./tail.ts";
 
 /** Maximum size of a part of a snapshot. A larger row blocks the thread: one of 20 MiB does so for 110 ms. */
 export const SNAPSHOT_PART_BYTES = 256 * 1024;
+/** Maximum number of entries that one turn deletes. */
+const SWEPT_ENTRIES = 128;
 
 /** A snapshot whose parts are being written. */
 interface Unfinished {
@@ -183,6 +185,7 @@ export class RaftDisk implements Storage {
    * between: then discard this one.
    */
   writePart(place: Position, offset: number, data: Uint8Array): boolean {
+    if (place.index < this.#snapshot.index) return false;
     if (offset === 0) this.#own = unfinishedAt(place);
     const own = this.#own;
     if (own === null) return false;
@@ -192,7 +195,7 @@ export class RaftDisk implements Storage {
 
   /**
    * Makes the snapshot the current one, and drops the entries in it except for the last `keepEntries`.
-   * Returns false in the same case as {@linkcode writePart}.
+   * Their rows stay until {@linkcode sweep}. Returns false in the same case as {@linkcode writePart}.
    */
   finishSnapshot(meta: SnapshotMeta, keepEntries: number): boolean {
     const own = this.#own;
@@ -202,12 +205,33 @@ export class RaftDisk implements Storage {
     const base = { term: this.#tail.term(baseIndex), index: baseIndex };
     this.#database.transaction(() => {
       this.#database.writeSnapshot({ ...meta, parts: own.starts.length });
-      this.#database.run("DELETE FROM entry WHERE position <= ?", baseIndex);
       this.#database.writeHardState({ ...this.#hardState, base, last: this.#tail.last });
     });
     this.#tail.compactTo(baseIndex);
     this.#adopt(meta, own);
     return true;
+  }
+
+  /** Moves the parts that were written from SQLite's own log into the database, before megabytes gather there. */
+  checkpoint(): void {
+    this.#database.database.exec("PRAGMA wal_checkpoint(PASSIVE)");
+  }
+
+  /** Deletes a few of the rows that the snapshot has replaced. Returns false when there was none. */
+  sweep(): boolean {
+    const database = this.#database;
+    let deleted = 0;
+    database.transactionWithoutSync(() => {
+      deleted = database.run(
+        "DELETE FROM entry WHERE position IN (SELECT position FROM entry WHERE position <= ? LIMIT ?)",
+        this.#tail.base.index,
+        SWEPT_ENTRIES,
+      ) + database.run(
+        "DELETE FROM snapshot_part WHERE rowid IN (SELECT rowid FROM snapshot_part WHERE position < ? LIMIT 1)",
+        this.#snapshot.index,
+      );
+    });
+    return deleted > 0;
   }
 
   /** Saves the commit index for the next start, and closes the files. */
@@ -258,6 +282,7 @@ export class RaftDisk implements Storage {
     assert(received.place.index === meta.index, "the chunks are of this snapshot");
     this.#database.writeSnapshot({ ...meta, parts: received.starts.length });
     this.#database.run("DELETE FROM entry");
+    this.#database.run("DELETE FROM snapshot_part WHERE position < ?", meta.index);
     this.#tail.restart(meta);
     this.#received = null;
     this.#adopt(meta, received);

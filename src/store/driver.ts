@@ -78,9 +78,9 @@ export class Driver<Result> {
     this.#compaction = new Compaction({
       disk,
       appliedIndex: () => this.raft.status().applied,
-      encode: () => {
+      capture: () => {
         const meta = this.raft.snapshotMeta();
-        return meta === null ? null : { meta, bytes: machine.encodeSnapshot() };
+        return meta === null ? null : { meta, slices: machine.captureSnapshot() };
       },
       fail: (cause) => this.fail(cause),
     }, options);
@@ -187,6 +187,7 @@ export class Driver<Result> {
 
   #end(): void {
     this.#isOver = true;
+    void this.#compaction.stop();
     this.#cancelTick();
     this.#courier?.close();
   }

@@ -152,7 +152,9 @@ Deno.test(
     assert.ok(away !== undefined);
     await away.stop();
     const filler = "x".repeat(20_000);
-    for (let number = 0; number < 120; number++) await managers.write(`${number} ${filler}`);
+    for (let number = 0; number < 400 && leader.store.status().snapshotIndex <= 100; number++) {
+      await managers.write(`${number} ${filler}`);
+    }
     assert.ok(leader.store.status().snapshotIndex > 100);
     await away.start();
     await managers.converged();

@@ -6,8 +6,8 @@ import type { LeaderHint } from "./errors.ts";
 export interface StateMachine<Result> {
   /** Applies one committed entry. Total: it has a result for every sequence of bytes. */
   apply(entry: Uint8Array): Result;
-  /** Encodes the whole state. */
-  encodeSnapshot(): Uint8Array;
+  /** The whole state as it is now. The store reads one slice in a turn, and applies entries in between. */
+  captureSnapshot(): Iterable<Uint8Array>;
   /** Replaces the state with that of a snapshot. */
   restoreSnapshot(snapshot: Uint8Array): void;
 }

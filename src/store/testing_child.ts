@@ -19,7 +19,7 @@ const store = openSingleStore<void>({
   onFailure: () => Deno.exit(1),
   machine: {
     apply: (entry) => void entries.push(new TextDecoder().decode(entry)),
-    encodeSnapshot: () => encodeUtf8(JSON.stringify(entries)),
+    captureSnapshot: () => [encodeUtf8(JSON.stringify(entries))],
     restoreSnapshot: (bytes) => void entries.push(...JSON.parse(new TextDecoder().decode(bytes))),
   },
 });

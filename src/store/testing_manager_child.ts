@@ -161,8 +161,8 @@ class Counter extends Recorder {
     return ++this.#count;
   }
 
-  override encodeSnapshot(): Uint8Array<ArrayBuffer> {
-    return encodeUtf8(String(this.#count));
+  override captureSnapshot(): Iterable<Uint8Array> {
+    return [encodeUtf8(String(this.#count))];
   }
 
   override restoreSnapshot(snapshot: Uint8Array): void {

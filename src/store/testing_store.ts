@@ -17,8 +17,8 @@ export class Recorder implements StateMachine<number> {
     return this.entries.push(decodeUtf8(entry));
   }
 
-  encodeSnapshot(): Uint8Array {
-    return encodeUtf8(JSON.stringify(this.entries));
+  captureSnapshot(): Iterable<Uint8Array> {
+    return [encodeUtf8(JSON.stringify(this.entries))];
   }
 
   restoreSnapshot(snapshot: Uint8Array): void {

@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises";
 import {
   type Bytes,
   canonicalJson,
@@ -8,13 +9,15 @@ import {
   type Frame,
   FrameDecoder,
   FrameError,
+  inParts,
+  inTurns,
   type JsonObject,
   type Random,
   SecretBytes,
   sha256,
 } from "../../base/mod.ts";
 import type { Backup } from "../../model/mod.ts";
-import { type ClusterState, decodeSnapshot, encodeSnapshot } from "../../state/mod.ts";
+import { captureSnapshot, type ClusterState, decodeSnapshot } from "../../state/mod.ts";
 import { Sealer, UnsealError } from "../../store/mod.ts";
 import { BackupError } from "./backup_error.ts";
 import { formatRecoveryKey, recoveryKeyCheck } from "./recovery_key.ts";
@@ -22,14 +25,14 @@ import { formatRecoveryKey, recoveryKeyCheck } from "./recovery_key.ts";
 const FORMAT = "agent-backup";
 const VERSION = 1;
 /** Maximum size of a part before it is sealed: after that it must still fit into a frame. */
-const PART_BYTES = 512 * 1024;
+const PART_BYTES = 256 * 1024;
 const KEY_BYTES = 32;
 
 /** Kinds of frames in a backup: one head, then the parts in order. */
 const BackupFrame = { head: 1, part: 2 } as const;
 
 /**
- * Seals all of the state under a new key. The file consists of frames:
+ * Seals the state, as it is at the call, under a new key. It works in short turns. The file consists of frames:
  *
  * | kind | header | body |
  * |---|---|---|
@@ -39,12 +42,12 @@ const BackupFrame = { head: 1, part: 2 } as const;
  * The head is not encrypted. Each part is sealed for its place and for this head. So a file with a
  * changed head, or with parts that are missing, swapped or cut off, does not open.
  */
-export function makeBackup(state: ClusterState, random: Random): Backup {
+export async function makeBackup(state: ClusterState, random: Random): Promise<Backup> {
   const { clusterId, revision, timeMs: writtenAtMs } = state;
   const secret = random.bytes(KEY_BYTES);
   const key = new SecretBytes(secret);
-  const snapshot = encodeSnapshot(state);
-  const parts = Math.ceil(snapshot.length / PART_BYTES);
+  const turns = { partBytes: PART_BYTES, perTurn: 1, pause: () => setTimeout(0) };
+  const parts = await Array.fromAsync(inParts(captureSnapshot(state), turns));
   const head: JsonObject = {
     format: FORMAT,
     v: VERSION,
@@ -52,17 +55,21 @@ export function makeBackup(state: ClusterState, random: Random): Backup {
     revision,
     writtenAtMs,
     keyCheck: recoveryKeyCheck(key),
-    parts,
+    parts: parts.length,
   };
   const sealer = new Sealer(secret, random);
   const frames = [encodeFrame({ kind: BackupFrame.head, header: head, body: new Uint8Array() })];
-  for (let part = 0; part < parts; part++) {
-    const plain = snapshot.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
+  await inTurns(parts.entries(), turns, ([part, plain]) => {
     const body = sealer.seal(plain, placeOf(head, part));
     frames.push(encodeFrame({ kind: BackupFrame.part, header: { part }, body }));
-  }
-  const text = formatRecoveryKey(key);
-  return { key: text, bytes: concatBytes(...frames), clusterId, revision, writtenAtMs };
+  });
+  const bytes = new Uint8Array(frames.reduce((sum, { length }) => sum + length, 0));
+  let offset = 0;
+  await inTurns(frames, turns, (frame) => {
+    bytes.set(frame, offset);
+    offset += frame.length;
+  });
+  return { key: formatRecoveryKey(key), bytes, clusterId, revision, writtenAtMs };
 }
 
 /**

@@ -84,7 +84,7 @@ Deno.test(
     const found: string[] = [];
     const machine: StateMachine<void> = {
       apply: () => void found.push("an entry"),
-      encodeSnapshot: () => new Uint8Array(),
+      captureSnapshot: () => [],
       restoreSnapshot: (bytes) => void found.push(decodeUtf8(bytes)),
     };
     salvageStore({ directory: to, machine, random: testRandom });

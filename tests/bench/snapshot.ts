@@ -1,0 +1,109 @@
+// needs:
+/**
+ * How long a manager's thread is held while it writes a snapshot or makes a backup of a large state. The store, the
+ * seal and the disk are real. A timer asks for the thread all the time, and each wait counts as one hold. So the
+ * figures include the timer's own delay, garbage collection and fsync; `idle` shows the first.
+ *
+ * Usage: scripts/bench snapshot [--networks N] [--endpoints N] [--under DIRECTORY]
+ *
+ * @module
+ */
+import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { backupResponse } from "../../src/api/backup_response.ts";
+import { newId } from "../../src/base/mod.ts";
+import { createKeyAndCsr } from "../../src/ca/mod.ts";
+import { ClusterMachine, foundCluster, makeBackup } from "../../src/cluster/mod.ts";
+import { factsOf } from "../../src/cluster/testing_plane.ts";
+import type { Command } from "../../src/model/mod.ts";
+import { encodeEntry } from "../../src/state/mod.ts";
+import { openSingleStore } from "../../src/store/mod.ts";
+import { systemClock as clock, systemRandom as random } from "../../src/sys/mod.ts";
+
+const SNAPSHOT_EVERY = 20;
+const LIMIT_MS = 10;
+
+const { values } = parseArgs({
+  options: {
+    networks: { type: "string", default: "8000" },
+    endpoints: { type: "string", default: "100000" },
+    under: { type: "string", default: Deno.cwd() },
+  },
+});
+const machine = new ClusterMachine();
+const result: Record<string, number> = {};
+
+/** Entries are a second apart, so that few answers are kept. */
+function entryOf(command: Command): Uint8Array {
+  const at = machine.state.timeMs + 1000;
+  const envelope = { requestId: newId(random), principal: "leader", bodyHash: "-", from: at, at };
+  return encodeEntry({ v: 1, ...command, ...envelope });
+}
+
+/** Fills the state past the log, which would take a minute. */
+function fill(nodeId: string): void {
+  const apply = (command: Command) => assert(machine.apply(entryOf(command)).outcome.ok);
+  const { state } = machine;
+  for (let count = 1; count <= Number(values.networks); count++) {
+    const id = newId(random);
+    apply({ kind: "network.create", body: { id, name: `n${count}`, labels: {}, allowedNodes: "any" } });
+    while (state.endpoints.size < count * Number(values.endpoints) / Number(values.networks)) {
+      const endpoints = [{ id: newId(random), networkId: id, nodeId }];
+      apply({ kind: "endpoints.create", body: { endpoints } });
+    }
+  }
+}
+
+async function measure(name: string, work: () => Promise<unknown>): Promise<void> {
+  const holdsMs: number[] = [];
+  const beganMs = performance.now();
+  let lastMs = beganMs;
+  const timer = setInterval(() => {
+    holdsMs.push(performance.now() - lastMs);
+    lastMs = performance.now();
+  }, 0);
+  await work();
+  await setTimeout(2);
+  clearInterval(timer);
+  holdsMs.sort((left, right) => left - right);
+  const at = (share: number) => (holdsMs[Math.floor(share * (holdsMs.length - 1))] ?? 0).toFixed(1);
+  const over = holdsMs.filter((ms) => ms > LIMIT_MS).length;
+  result[`${name}_longest_ms`] = Number(at(1));
+  console.log(
+    `${name}: ${Math.round(lastMs - beganMs)} ms in ${holdsMs.length} holds; median ${at(0.5)} ms, ` +
+      `p99 ${at(0.99)} ms, longest ${at(1)} ms; ${over} over ${LIMIT_MS} ms`,
+  );
+}
+
+const parent = Deno.makeTempDirSync({ dir: values.under, prefix: "agent-bench-" });
+try {
+  const place = { directory: `${parent}/store`, random };
+  const founder = { csr: createKeyAndCsr().csr, facts: factsOf("host1"), settings: {} };
+  const { nodeId } = await foundCluster({ ...place, ...founder, clock });
+  const store = openSingleStore({ ...place, machine, snapshotEvery: SNAPSHOT_EVERY, onFailure: assert.ifError });
+  fill(nodeId);
+  console.log(`${machine.state.networks.size} networks, ${machine.state.endpoints.size} endpoints`);
+  await measure("idle", () => setTimeout(2000));
+  // The second one also deletes the first.
+  for (const name of ["first_snapshot", "second_snapshot"]) {
+    await measure(name, async () => {
+      const before = store.status().snapshotIndex;
+      while (store.status().appliedIndex < before + SNAPSHOT_EVERY) {
+        await store.propose(entryOf({ kind: "time.tick", body: {} }));
+        await setTimeout(2);
+      }
+      while (store.status().snapshotIndex === before) await setTimeout(20);
+      await setTimeout(1000);
+    });
+  }
+  await measure("backup", async () => {
+    const backup = await makeBackup(machine.state, random);
+    result.backup_bytes = backup.bytes.length;
+    await backupResponse(backup).body?.pipeTo(new WritableStream());
+  });
+  await store.close();
+} finally {
+  Deno.removeSync(parent, { recursive: true });
+}
+console.log(JSON.stringify(result));
