@@ -39,7 +39,7 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
       .flatMap((end) => end === undefined ? [] : Date.parse(end));
     return ends.length === 0 ? undefined : `Valid for ${plainDuration(Math.min(...ends) - nowMs)}`;
   }],
-  ["clock", () => undefined],
+  ["clock", (seen) => hearsLeader(seen) ? "No difference from the leader's was found" : undefined],
   ["disk", ({ host }) =>
     host?.resources?.directories
       .map(({ path, freeBytes }) => `${plainBytes(freeBytes)} free in ${path}`).join(", ")],

@@ -6,7 +6,7 @@
  * worker knows only itself, and an operator's machine knows only the cluster.
  *
  * - `wording.ts`: the words of each notice
- * - `host_notices.ts`, `cluster_notices.ts`: when a notice is due
+ * - `host_notices.ts`, `cluster_notices.ts`, `clock_notices.ts`: when a notice is due
  * - `checkup.ts`: a line for each subject, also for those that are well
  *
  * ```ts

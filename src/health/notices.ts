@@ -1,10 +1,13 @@
+import { clockNotices } from "./clock_notices.ts";
 import { clusterNotices } from "./cluster_notices.ts";
 import { hostNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 
 /** Everything that needs a look, each thing once, the bad ones first. */
 export function noticesOf(observation: Observation): readonly Notice[] {
-  const found = [...hostNotices(observation), ...clusterNotices(observation)];
+  // The leader's clock has dated all that the leader says.
+  const nowMs = observation.nowMs - (observation.host?.clockAheadMs ?? 0);
+  const found = [...clockNotices(observation), ...hostNotices(observation), ...clusterNotices({ ...observation, nowMs })];
   // A host and the leader know many of the same things, and so do both ends of a pair.
   const once = [...new Map(found.map((one) => [`${one.title}\n${one.text}`, one])).values()];
   return ["bad", "warn"].flatMap((tone) => once.filter((one) => one.tone === tone));

@@ -111,6 +111,27 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   ],
 
   // Clock
+  "a worker whose clock is behind": [
+    { host: host({ clockAheadMs: -600_000 }), nodes: undefined },
+    "warn: The clock of host1 is 10 minutes behind the leader's",
+  ],
+  "an observer whose clock is so far ahead that certificates seem to end": [
+    {
+      nowMs: WELL.nowMs + 20 * DAY_MS,
+      host: host({ clockAheadMs: 20 * DAY_MS }),
+      nodes: [node(1, { clockAheadMs: 20 * DAY_MS }), node(2, endsIn(19 * DAY_MS))],
+    },
+    "warn: The clock of host1 is 20 days ahead of the leader's",
+  ],
+  "a leader whose clock is outvoted": [
+    { nodes: [node(1), node(2, { clockAheadMs: -DAY_MS }), node(3, { clockAheadMs: -DAY_MS })] },
+    "warn: The clock of the leader host1 differs from that of most hosts",
+  ],
+  "a clock that is years off": [
+    { host: host({ connected: false, datesRefused: true, certificateNotAfter: after(-DAY_MS) }) },
+    "bad: By the clock of host1, a manager's certificate is not valid",
+    "bad: host1 has no contact to the leader",
+  ],
 
   // Disk, limits and versions
   "a host that is short of room and descriptors": [

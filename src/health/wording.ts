@@ -192,6 +192,31 @@ export const certificateEnded = (host: string, time: string): Notice => ({
 
 // Clock
 
+export const clockDiffers = (host: string, difference: string): Notice => ({
+  subject: "clock",
+  tone: "warn",
+  title: `The clock of ${host} is ${difference} the leader's`,
+  text: "Hosts may refuse each other's certificates. Set the clock that is wrong; the rest heals by itself.",
+  command: `ssh ${host} timedatectl`,
+});
+
+export const leaderClockDiffers = (leader: string): Notice => ({
+  subject: "clock",
+  tone: "warn",
+  title: `The clock of the leader ${leader} differs from that of most hosts`,
+  text: "It dates certificates and tokens. Set it if it is wrong; the rest heals by itself.",
+  command: `ssh ${leader} timedatectl`,
+});
+
+export const datesRefused = (host: string, time: string): Notice => ({
+  subject: "clock",
+  tone: "bad",
+  title: `By the clock of ${host}, a manager's certificate is not valid`,
+  text: `It says ${time}. If that is wrong, set it. Otherwise look at the managers' clocks. When all ` +
+    "are right, contact returns by itself.",
+  command: "timedatectl",
+});
+
 // Disk
 
 export const diskFull = (host: string, directory: string, free: string): Notice => ({

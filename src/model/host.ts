@@ -220,6 +220,8 @@ export interface HostStatus extends ClockSkew {
   readonly connected: boolean;
   /** `192.0.2.1:7443`; null when the leader is not known. */
   readonly leaderAddress: string | null;
+  /** Present when there is no contact because a manager's certificate is not valid by this host's clock. */
+  readonly datesRefused?: true;
   /** When the certificate expires; it is renewed before that. */
   readonly certificateNotAfter: Timestamp;
   /** Digest of the projection that the kernel has; null before the first one. */

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { StateConversation } from "./conversation_test.ts";
 
 Deno.test("a token has a lifetime and a number of uses", () => {
@@ -76,4 +77,21 @@ Deno.test("for a week, an expired token is distinguished from an unknown one", (
     > join host2
     token-unknown: The token is not known: it was deleted, or is of a different cluster. Make one on a manager: agent token create
   `);
+});
+
+Deno.test("a wrong clock does not make a token last longer, and ends none for good", () => {
+  const decadeMs = 3650 * 86_400_000;
+  const c = new StateConversation();
+  c.say("init host1");
+  c.say("token before seconds=60");
+  c.clockAheadMs = decadeMs;
+  c.say("token during seconds=60");
+  assert.match(c.say("join host2 token=before"), /^token-expired/);
+  c.clockAheadMs = 0;
+  assert.match(c.say("join host2 token=before"), /^<host2>/);
+  assert.match(c.say("join host3 token=during"), /^<host3>/);
+  c.say("wait 60");
+  assert.match(c.say("join host4 token=during"), /^token-expired/);
+  c.clockAheadMs = -decadeMs;
+  assert.match(c.say("join host4 token=before"), /^token-expired/);
 });

@@ -140,6 +140,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     connected: z.boolean(),
     leaderAddress: z.string().nullable(),
     clockAheadMs: z.number().exactOptional(),
+    datesRefused: z.literal(true).exactOptional(),
     certificateNotAfter: timestamp,
     applied: z.string().nullable(),
     ready: z.boolean(),
