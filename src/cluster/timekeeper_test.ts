@@ -35,7 +35,10 @@ Deno.test("a leader hands over only when most managers agree on a different time
   await report(0, HOUR_MS);
   await report(1, -HOUR_MS);
   const { liveness } = await plane.leader().read();
-  assert.deepEqual(others.map(({ id }) => Math.round((liveness(id).clockAheadMs ?? 0) / HOUR_MS)), [1, -1]);
+  assert.deepEqual(others.map(({ id }) => Math.round((liveness(id).clockAheadMs ?? 0) / HOUR_MS)), [
+    1,
+    -1,
+  ]);
   await plane.leader().read();
   await report(1, HOUR_MS);
   await eventually(() => !plane.leads);

@@ -3,7 +3,9 @@ import type { Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";
 
 /** Notices about clocks. No host knows the true time, so only a majority names the clock to look at first. */
-export function* clockNotices({ host, nodes = [], managers, nowMs }: Observation): Iterable<Notice> {
+export function* clockNotices(
+  { host, nodes = [], managers, nowMs }: Observation,
+): Iterable<Notice> {
   if (host?.datesRefused) yield say.datesRefused(host.hostname, plainTime(nowMs));
   const alive = nodes.filter(({ alive }) => alive);
   const differing = alive.filter(({ clockAheadMs }) => clockAheadMs !== undefined);

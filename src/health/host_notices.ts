@@ -18,7 +18,9 @@ export function* hostNotices({ host, attachments = [], nowMs }: Observation): It
   if (host.role === "manager" && manager === null) yield say.notManaging(hostname);
   if (manager?.leaderId === null) yield say.noLeader(`${manager.voters.length}`);
   const notAfterMs = Date.parse(host.certificateNotAfter);
-  if (notAfterMs < nowMs && !host.datesRefused) yield say.certificateEnded(hostname, plainTime(notAfterMs));
+  if (notAfterMs < nowMs && !host.datesRefused) {
+    yield say.certificateEnded(hostname, plainTime(notAfterMs));
+  }
   yield* packetNotices(host);
   yield* resourceNotices(host);
   yield* host.docker?.problems.map(say.dockerProblem) ?? [];

@@ -7,7 +7,11 @@ import type { Notice, Observation } from "./notice.ts";
 export function noticesOf(observation: Observation): readonly Notice[] {
   // The leader's clock has dated all that the leader says.
   const nowMs = observation.nowMs - (observation.host?.clockAheadMs ?? 0);
-  const found = [...clockNotices(observation), ...hostNotices(observation), ...clusterNotices({ ...observation, nowMs })];
+  const found = [
+    ...clockNotices(observation),
+    ...hostNotices(observation),
+    ...clusterNotices({ ...observation, nowMs }),
+  ];
   // A host and the leader know many of the same things, and so do both ends of a pair.
   const once = [...new Map(found.map((one) => [`${one.title}\n${one.text}`, one])).values()];
   return ["bad", "warn"].flatMap((tone) => once.filter((one) => one.tone === tone));

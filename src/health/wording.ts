@@ -196,7 +196,8 @@ export const clockDiffers = (host: string, difference: string): Notice => ({
   subject: "clock",
   tone: "warn",
   title: `The clock of ${host} is ${difference} the leader's`,
-  text: "Hosts may refuse each other's certificates. Set the clock that is wrong; the rest heals by itself.",
+  text:
+    "Hosts may refuse each other's certificates. Set the clock that is wrong; the rest heals by itself.",
   command: `ssh ${host} timedatectl`,
 });
 
@@ -212,7 +213,8 @@ export const datesRefused = (host: string, time: string): Notice => ({
   subject: "clock",
   tone: "bad",
   title: `By the clock of ${host}, a manager's certificate is not valid`,
-  text: `It says ${time}. If that is wrong, set it. Otherwise look at the managers' clocks. When all ` +
+  text:
+    `It says ${time}. If that is wrong, set it. Otherwise look at the managers' clocks. When all ` +
     "are right, contact returns by itself.",
   command: "timedatectl",
 });

@@ -308,7 +308,8 @@ export class HostAgent {
       leaderAddress: this.#link.leaderAddress,
       certificateNotAfter: new Date(this.#renewal.notAfterMs).toISOString(),
       ...(this.#stream.connected && this.#skew),
-      ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" && { datesRefused: true }),
+      ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
+        { datesRefused: true }),
       applied: status.applied,
       ready: this.#isApplied(status) && fault === null && !isCopy && this.#faults.length === 0,
       lastError: (isCopy ? null : fault) ?? failure?.message ?? lastErrorOf(status),

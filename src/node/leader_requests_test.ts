@@ -124,13 +124,17 @@ Deno.test("a request whose client disconnects fails as unavailable", sanitized, 
   resolve();
 });
 
-Deno.test("a write that is dated ahead of the cluster is dated anew, and done once", sanitized, async () => {
-  await using manager = await JoinableManager.start();
-  const clock = new HandClock();
-  const own = manager.own({ clock });
-  await own.agent.ready;
-  // The host has counted a day in which the cluster had no leader.
-  clock.jump(86_400_000);
-  assert.equal((await own.agent.forward(post("/v1/networks", NETWORK))).status, 201);
-  assert.equal(manager.plane.state.networks.size, 1);
-});
+Deno.test(
+  "a write that is dated ahead of the cluster is dated anew, and done once",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    const clock = new HandClock();
+    const own = manager.own({ clock });
+    await own.agent.ready;
+    // The host has counted a day in which the cluster had no leader.
+    clock.jump(86_400_000);
+    assert.equal((await own.agent.forward(post("/v1/networks", NETWORK))).status, 201);
+    assert.equal(manager.plane.state.networks.size, 1);
+  },
+);

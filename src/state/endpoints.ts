@@ -24,6 +24,8 @@ interface Draft {
   readonly macs: Set<MacText>;
   readonly names: Set<string>;
   readonly aliases: Set<string>;
+  /** The network's `lowestFree` after the command. */
+  lowestFree: number;
 }
 
 /** An endpoint of the command, as far as it is decided. */
@@ -39,13 +41,15 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   requireFreePorts(tables, body.endpoints);
   // Chosen addresses come first, so that no automatic one of the same command takes them.
   for (const one of planned) one.ip = chosenAddress(one);
-  for (const one of planned) one.ip ??= automaticAddress(one);
+  for (const one of planned) one.ip ??= formerAddress(tables, one);
+  for (const one of planned) one.ip ??= automaticAddress(tables, one);
   requireWithinQuota(tables, body.endpoints);
   const made = planned.map((one) => ({ ...one, mac: macOf(one) }));
   return {
     commit: (revision) => {
       const nodes = new Set<Id>();
-      const endpoints = made.map(({ asked, draft, ip, mac }): Endpoint => {
+      for (const { draft } of made) draft.index.lowestFree = draft.lowestFree;
+      const endpoints = made.map(({ asked, ip, mac }): Endpoint => {
         const endpoint: Endpoint = {
           id: asked.id,
           networkId: asked.networkId,
@@ -59,7 +63,6 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
           revision,
         };
         tables.addEndpoint(endpoint);
-        if (asked.ip === undefined) draft.index.lowestFree = ipv4Number(endpoint.ip) + 1;
         return endpoint;
       });
       for (const nodeId of nodesWithPortsOf(tables, endpoints)) nodes.add(nodeId);
@@ -153,6 +156,7 @@ function openDraft(tables: Tables, networkId: Id, field: string): Draft {
     macs: new Set(),
     names: new Set(),
     aliases: new Set(),
+    lowestFree: tables.networkIndex(networkId).lowestFree,
   };
 }
 
@@ -266,14 +270,28 @@ function chosenAddress({ asked, draft, field }: Planned): number | null {
   return ip;
 }
 
-function automaticAddress({ draft, field }: Planned): number {
+function formerAddress(
+  tables: Tables,
+  { asked: { networkId, name }, draft }: Planned,
+): number | null {
+  const ip = name === undefined ? undefined : tables.former.named(networkId, name)?.ip;
+  if (ip === undefined || draft.ips.has(ip)) return null;
+  draft.ips.add(ip);
+  return ip;
+}
+
+/** The lowest free address that no name waits for. Without one, the former address that has waited longest. */
+function automaticAddress(tables: Tables, { draft, field }: Planned): number {
   const { index, ips, network } = draft;
-  const ip = lowestFreeAddress(
+  const former = tables.former.of(network.id);
+  const lowest = lowestFreeAddress(
     index.prefix,
-    index.lowestFree,
-    (candidate) => index.byIp.has(candidate) || ips.has(candidate),
+    draft.lowestFree,
+    (candidate) => index.byIp.has(candidate) || ips.has(candidate) || former.has(candidate),
   );
-  if (ip === null) {
+  if (lowest !== null) draft.lowestFree = lowest + 1;
+  const ip = lowest ?? former.keys().find((candidate) => !ips.has(candidate));
+  if (ip === undefined) {
     reject(
       "subnet-exhausted",
       `All addresses of ${network.subnet} are taken in ${network.name}: delete endpoints, or ` +

@@ -15,10 +15,10 @@ Deno.test("an endpoint gets the lowest free address and the MAC that belongs to 
     x 10.64.0.5 02:00:0a:40:00:05 | rev 5 | changed <host1>
     > endpoint a/y@host1 a/z@host1
     y 10.64.0.4 02:00:0a:40:00:04, z 10.64.0.6 02:00:0a:40:00:06 | rev 6 | changed <host1>
-    > drop web
-    ids <web> | rev 7 | changed <host1>
+    > drop db
+    ids <db> | rev 7 | changed <host1>
     > endpoint a/new@host1
-    new 10.64.0.2 02:00:0a:40:00:02 | rev 8 | changed <host1>
+    new 10.64.0.3 02:00:0a:40:00:03 | rev 8 | changed <host1>
   `);
 });
 
@@ -243,7 +243,7 @@ Deno.test("several endpoints can share an alias, but not one that is a name", ()
     > drop web2
     ids <web2> | rev 7 | changed <host1>
     > endpoint a/www@host1 id=other
-    www 10.64.0.2 02:00:0a:40:00:02 | rev 8 | changed <host1>
+    www 10.64.0.4 02:00:0a:40:00:04 | rev 8 | changed <host1>
   `);
 });
 

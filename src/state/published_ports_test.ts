@@ -28,7 +28,7 @@ Deno.test("a host port leads to one endpoint", () => {
     > drop web
     ids <web> | rev 8 | changed <host1>
     > endpoint a/z@host1 ports=8080:80
-    z 10.64.0.2 02:00:0a:40:00:02 | rev 9 | changed <host1>
+    z 10.64.0.3 02:00:0a:40:00:03 | rev 9 | changed <host1>
   `);
 });
 

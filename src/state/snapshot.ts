@@ -1,11 +1,4 @@
-import {
-  assert,
-  type Bytes,
-  concatBytes,
-  type Id,
-  InvariantError,
-  isObject,
-} from "../base/mod.ts";
+import { assert, type Bytes, concatBytes, type Id, InvariantError, isObject } from "../base/mod.ts";
 import { SLOTS } from "../esp/mod.ts";
 import type {
   ClusterEvent,
@@ -23,6 +16,7 @@ import { type ClusterState, internalsOf, stateOf } from "./cluster_state.ts";
 import { StateDecodeError } from "./decode_error.ts";
 import { parseVersioned } from "./entry.ts";
 import { events } from "./event_list.ts";
+import { type FormerAddress, formerAddresses } from "./former_addresses.ts";
 import { Rejected, rejectValue } from "./rejected.ts";
 import { AnsweredRequests } from "./requests.ts";
 import type { RoundRobinState } from "./round_robin.ts";
@@ -88,6 +82,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     nodes: [...tables.nodes.values()],
     networks: [...tables.networks.values()],
     endpoints: [...tables.endpoints.values()],
+    formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
     events: tables.events.all(),
@@ -137,6 +132,7 @@ interface Contents {
   readonly nodes: readonly Node[];
   readonly networks: readonly Network[];
   readonly endpoints: readonly Endpoint[];
+  readonly formerAddresses: readonly FormerAddress[];
   readonly tokens: readonly Token[];
   readonly operators: readonly Operator[];
   readonly events: readonly ClusterEvent[];
@@ -260,6 +256,7 @@ const contents: Check<Contents> = object({
   nodes: array(node, 0, ANY),
   networks: array(network, 0, ANY),
   endpoints: array(endpoint, 0, ANY),
+  formerAddresses,
   tokens: array(token, 0, ANY),
   operators: array(operator, 0, ANY),
   events,
@@ -281,6 +278,7 @@ function restore(from: Contents): ClusterState {
   for (const one of distinct(from.nodes, "nodes")) tables.putNode(one);
   for (const one of distinct(from.networks, "networks")) tables.putNetwork(one);
   for (const one of distinct(from.endpoints, "endpoints")) tables.addEndpoint(one);
+  for (const one of from.formerAddresses) tables.former.add(one);
   for (const one of distinct(from.tokens, "tokens")) tables.putToken(one);
   for (const one of distinct(from.operators, "operators")) tables.operators.set(one.id, one);
   for (const one of from.events) tables.events.add(one);

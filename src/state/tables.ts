@@ -12,6 +12,7 @@ import type {
 import { EndpointSet } from "./endpoint_set.ts";
 import { EventList } from "./event_list.ts";
 import { hostPrefixes } from "./host_routes.ts";
+import { FormerAddresses } from "./former_addresses.ts";
 import { KeyTables } from "./key_tables.ts";
 import { PortIndex } from "./port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./prefix_index.ts";
@@ -47,7 +48,7 @@ export interface NetworkIndex {
   readonly aliases: Map<string, number>;
   /** Nodes with an endpoint, and how many each has. */
   readonly nodes: Map<Id, number>;
-  /** No address below it is free: where the search begins. */
+  /** Every address below it is taken, or is a former address: where the search begins. */
   lowestFree: number;
   /** A list with this network alone, as its members see it; null when it has changed since it was made. */
   projected: Piece | null;
@@ -83,6 +84,10 @@ export class Tables {
   readonly tokens: Map<Id, Token> = new Map();
   readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
+  readonly former: FormerAddresses = new FormerAddresses(({ networkId, ip }) => {
+    const index = this.networkIndex(networkId);
+    index.lowestFree = Math.min(index.lowestFree, ip);
+  });
   readonly keys: KeyTables = new KeyTables();
   readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);
 
@@ -184,6 +189,7 @@ export class Tables {
   deleteNetwork(network: Network): void {
     const index = this.networkIndex(network.id);
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
+    for (const former of this.former.of(network.id).values()) this.former.forget(former);
     this.subnets.remove(index.prefix, network.id);
     this.subnetSearch = null;
     this.networks.delete(network.id);
@@ -200,7 +206,11 @@ export class Tables {
     this.endpoints.set(endpoint.id, endpoint);
     network.projected = null;
     network.endpoints.add(endpoint);
-    network.byIp.set(ipv4Number(endpoint.ip), endpoint);
+    const { networkId, name } = endpoint;
+    const ip = ipv4Number(endpoint.ip);
+    this.former.forget(this.former.of(networkId).get(ip));
+    if (name !== null) this.former.forget(this.former.named(networkId, name));
+    network.byIp.set(ip, endpoint);
     network.byMac.set(endpoint.mac, endpoint);
     if (endpoint.name !== null) network.byName.set(endpoint.name, endpoint);
     for (const alias of endpoint.aliases) count(network.aliases, alias, 1);
@@ -221,7 +231,8 @@ export class Tables {
     network.byMac.delete(endpoint.mac);
     if (endpoint.name !== null) network.byName.delete(endpoint.name);
     for (const alias of endpoint.aliases) count(network.aliases, alias, -1);
-    network.lowestFree = Math.min(network.lowestFree, ip);
+    if (endpoint.name === null) network.lowestFree = Math.min(network.lowestFree, ip);
+    else this.former.add({ networkId: endpoint.networkId, name: endpoint.name, ip });
     count(network.nodes, endpoint.nodeId, -1);
     node.endpoints.delete(endpoint);
     this.ports.delete(endpoint);

@@ -47,7 +47,10 @@ function fill(nodeId: string): void {
   const { state } = machine;
   for (let count = 1; count <= Number(values.networks); count++) {
     const id = newId(random);
-    apply({ kind: "network.create", body: { id, name: `n${count}`, labels: {}, allowedNodes: "any" } });
+    apply({
+      kind: "network.create",
+      body: { id, name: `n${count}`, labels: {}, allowedNodes: "any" },
+    });
     while (state.endpoints.size < count * Number(values.endpoints) / Number(values.networks)) {
       const endpoints = [{ id: newId(random), networkId: id, nodeId }];
       apply({ kind: "endpoints.create", body: { endpoints } });
@@ -71,7 +74,9 @@ async function measure(name: string, work: () => Promise<unknown>): Promise<void
   const over = holdsMs.filter((ms) => ms > LIMIT_MS).length;
   result[`${name}_longest_ms`] = Number(at(1));
   console.log(
-    `${name}: ${Math.round(lastMs - beganMs)} ms in ${holdsMs.length} holds; median ${at(0.5)} ms, ` +
+    `${name}: ${Math.round(lastMs - beganMs)} ms in ${holdsMs.length} holds; median ${
+      at(0.5)
+    } ms, ` +
       `p99 ${at(0.99)} ms, longest ${at(1)} ms; ${over} over ${LIMIT_MS} ms`,
   );
 }
@@ -81,7 +86,12 @@ try {
   const place = { directory: `${parent}/store`, random };
   const founder = { csr: createKeyAndCsr().csr, facts: factsOf("host1"), settings: {} };
   const { nodeId } = await foundCluster({ ...place, ...founder, clock });
-  const store = openSingleStore({ ...place, machine, snapshotEvery: SNAPSHOT_EVERY, onFailure: assert.ifError });
+  const store = openSingleStore({
+    ...place,
+    machine,
+    snapshotEvery: SNAPSHOT_EVERY,
+    onFailure: assert.ifError,
+  });
   fill(nodeId);
   console.log(`${machine.state.networks.size} networks, ${machine.state.endpoints.size} endpoints`);
   await measure("idle", () => setTimeout(2000));

@@ -13,7 +13,8 @@ const HEALING_MS = 120_000;
 
 const statusOf = (host: ClusterHost) => host.socket.get<HostStatus>("/v1/self");
 const isNear = (date: string, ms: number) => Math.abs(Date.parse(date) - ms) < 600_000;
-const daysLeft = ({ certificateNotAfter }: HostStatus) => (Date.parse(certificateNotAfter) - Date.now()) / DAY_MS;
+const daysLeft = ({ certificateNotAfter }: HostStatus) =>
+  (Date.parse(certificateNotAfter) - Date.now()) / DAY_MS;
 
 /** Waits until each host has contact and a certificate of the present, and a write of it gets the present date. */
 async function healed(hosts: readonly ClusterHost[], daysAhead = 0): Promise<void> {
@@ -22,8 +23,12 @@ async function healed(hosts: readonly ClusterHost[], daysAhead = 0): Promise<voi
       const status = await statusOf(host);
       const left = daysLeft(status) - daysAhead;
       assert(status.connected && status.ready && left > 0 && left < 91, JSON.stringify(status));
-      const { createdAt } = await host.socket.post<{ createdAt: string }>("/v1/networks/shop/endpoints", {});
-      return status.clockAheadMs === undefined && isNear(createdAt, Date.now() + daysAhead * DAY_MS);
+      const { createdAt } = await host.socket.post<{ createdAt: string }>(
+        "/v1/networks/shop/endpoints",
+        {},
+      );
+      return status.clockAheadMs === undefined &&
+        isNear(createdAt, Date.now() + daysAhead * DAY_MS);
     }, HEALING_MS);
   }
 }
@@ -35,14 +40,20 @@ Deno.test("the only manager and its worker", (t) =>
     await one.createNetwork("shop");
     const [a, b] = [await one.addWorkload("a", ["shop"]), await two.addWorkload("b", ["shop"])];
     const before = await one.createToken();
-    const keyed = () => one.socket.request("POST", "/v1/networks", { name: "once" }, { "idempotency-key": "once" });
+    const keyed = () =>
+      one.socket.request("POST", "/v1/networks", { name: "once" }, { "idempotency-key": "once" });
     const first = await keyed();
     for (const offset of ["+2h", "-2h", "+100d", "+30y", "-56y"]) {
       await t.step(`the manager starts at ${offset}, and heals when its clock is set`, async () => {
         await restartWithClock([one], offset);
         const during = await waitFor("a write", () => one.createToken());
         assert(!isNear(during.createdAt, Date.now()));
-        if (offset === "+100d") await waitFor("a certificate of the future", async () => daysLeft(await statusOf(one)) > 100);
+        if (offset === "+100d") {
+          await waitFor(
+            "a certificate of the future",
+            async () => daysLeft(await statusOf(one)) > 100,
+          );
+        }
         assert(await a.reaches(b.ip));
         setClock(one, "+0");
         await healed(hosts);
@@ -54,7 +65,10 @@ Deno.test("the only manager and its worker", (t) =>
       assert.deepEqual((await keyed()).body, first.body);
       const short = await one.createToken({ lifetimeMs: 1000 });
       await waitFor("the token's end", () => Date.now() > Date.parse(short.expiresAt));
-      assert.match((await late.agent("join", one.address, "--token", short.token)).stderr, /expired/);
+      assert.match(
+        (await late.agent("join", one.address, "--token", short.token)).stderr,
+        /expired/,
+      );
       await late.must("join", one.address, "--token", before.token);
       await late.must("leave");
     });
@@ -83,21 +97,29 @@ Deno.test("three managers and a worker", (t) =>
     await restartWithClock(hosts, "+0");
     await healed(hosts);
     for (const offset of ["+3h", "+80d", "+2y", "-56y"]) {
-      await t.step(`a leader at ${offset} is replaced, and votes again when its clock is set`, async () => {
-        const leader = await leaderOf(managers);
-        setClock(leader, offset);
-        await healed([await leaderOf(managers.filter((host) => host !== leader))]);
-        setClock(leader, "+0");
-        await healed(hosts);
-        await voters(managers, 3);
-      });
+      await t.step(
+        `a leader at ${offset} is replaced, and votes again when its clock is set`,
+        async () => {
+          const leader = await leaderOf(managers);
+          setClock(leader, offset);
+          await healed([await leaderOf(managers.filter((host) => host !== leader))]);
+          setClock(leader, "+0");
+          await healed(hosts);
+          await voters(managers, 3);
+        },
+      );
     }
-    await t.step("all start beyond the root's life, and heal when their clocks are set", async () => {
-      await restartWithClock(hosts, "+30y");
-      for (const host of hosts) await waitFor("a refusal", async () => (await statusOf(host)).datesRefused);
-      for (const host of hosts) setClock(host, "+0");
-      await healed(hosts);
-    });
+    await t.step(
+      "all start beyond the root's life, and heal when their clocks are set",
+      async () => {
+        await restartWithClock(hosts, "+30y");
+        for (const host of hosts) {
+          await waitFor("a refusal", async () => (await statusOf(host)).datesRefused);
+        }
+        for (const host of hosts) setClock(host, "+0");
+        await healed(hosts);
+      },
+    );
     await t.step("all were off for a year", async () => {
       await restartWithClock(hosts, "+365d");
       await healed(hosts, 365);
@@ -106,7 +128,10 @@ Deno.test("three managers and a worker", (t) =>
       await restartWithClock(hosts, "+0");
       await healed(hosts);
       await voters(managers, 3);
-      await waitFor("all to be alive", async () => (await manager.list<NodeView>("nodes")).every(({ alive }) => alive));
+      await waitFor(
+        "all to be alive",
+        async () => (await manager.list<NodeView>("nodes")).every(({ alive }) => alive),
+      );
     });
   }, { managers: 3 }));
 

@@ -30,7 +30,10 @@ export function withClock(...args: readonly string[]): readonly string[] {
 }
 
 /** Kills the agents, and starts them with this clock; does not wait for them. */
-export async function restartWithClock(hosts: readonly ClusterHost[], offset: string): Promise<void> {
+export async function restartWithClock(
+  hosts: readonly ClusterHost[],
+  offset: string,
+): Promise<void> {
   await Promise.all(hosts.map((host) => host.killAgent()));
   const script = `exec "$@" >>${STATE_DIR}/agent.log 2>&1 </dev/null`;
   for (const host of hosts) {

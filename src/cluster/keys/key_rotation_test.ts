@@ -247,19 +247,23 @@ Deno.test(
   },
 );
 
-Deno.test("a wrong clock retires no key that is in use, and does not stop rotation", sanitized, async () => {
-  const { clock, cluster, live, report } = await setUp(60_000);
-  await using _ = cluster;
-  const yearMs = 365 * 24 * HOUR_MS;
-  await report([1]);
-  for (const epoch of [2, 3]) {
-    clock.jump(yearMs);
-    await crank(clock, () => live()[0] === epoch);
-  }
-  await idle(clock, 3_000);
-  assert(live().includes(1));
-  clock.jump(-2 * yearMs);
-  await cluster.restart();
-  clock.pass(60_000);
-  await crank(clock, () => live()[0] === 4);
-});
+Deno.test(
+  "a wrong clock retires no key that is in use, and does not stop rotation",
+  sanitized,
+  async () => {
+    const { clock, cluster, live, report } = await setUp(60_000);
+    await using _ = cluster;
+    const yearMs = 365 * 24 * HOUR_MS;
+    await report([1]);
+    for (const epoch of [2, 3]) {
+      clock.jump(yearMs);
+      await crank(clock, () => live()[0] === epoch);
+    }
+    await idle(clock, 3_000);
+    assert(live().includes(1));
+    clock.jump(-2 * yearMs);
+    await cluster.restart();
+    clock.pass(60_000);
+    await crank(clock, () => live()[0] === 4);
+  },
+);
