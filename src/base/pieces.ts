@@ -84,8 +84,8 @@ function innerOf(pieces: readonly Piece[], others: readonly Piece[]): readonly P
 
 /** Restores lists from the output of {@linkcode encodeNews}. */
 export class PieceReader {
-  /** Items of all pieces of the last tree, by digest, with names of pieces in place of lists. */
-  #known: ReadonlyMap<string, readonly unknown[]> = new Map();
+  /** All pieces of the last tree, by digest. */
+  #known: ReadonlyMap<string, ReadPiece> = new Map();
 
   /**
    * The items of the top piece, with lists as they were before they were cut. Null: the news are not of it, as
@@ -97,25 +97,46 @@ export class PieceReader {
   read(news: Uint8Array, digest: string): readonly unknown[] | null {
     const fresh: Readonly<Record<string, readonly unknown[]>> = JSON.parse(decodeUtf8(news));
     if (fresh[digest] === undefined && !this.#known.has(digest)) return null;
-    const used = new Map<string, readonly unknown[]>();
+    const used = new Map<string, ReadPiece>();
     const itemsOf = (name: string): readonly unknown[] => {
-      const items = fresh[name] ?? this.#known.get(name);
-      if (items === undefined) throw new TypeError(`The piece ${name} was never received`);
-      used.set(name, items);
-      return items.map(restore);
-    };
-    const restore = (value: unknown): unknown => {
-      if (value === null || typeof value !== "object") return value;
-      if (Array.isArray(value)) return value.map(restore);
-      if (isNames(value)) return value.pieces.flatMap(itemsOf);
-      const copy: Record<string, unknown> = { ...value };
-      for (const key in copy) copy[key] = restore(copy[key]);
-      return copy;
+      const known = this.#known.get(name);
+      known?.parts.forEach(itemsOf);
+      const piece = known ?? readPiece(name, fresh[name], itemsOf);
+      used.set(name, piece);
+      return piece.items;
     };
     const items = itemsOf(digest);
     this.#known = used;
     return items;
   }
+}
+
+/** A piece whose lists are whole again. */
+interface ReadPiece {
+  readonly items: readonly unknown[];
+  /** Digests of the pieces that it names. */
+  readonly parts: readonly string[];
+}
+
+function readPiece(
+  name: string,
+  sent: readonly unknown[] | undefined,
+  itemsOf: (name: string) => readonly unknown[],
+): ReadPiece {
+  if (sent === undefined) throw new TypeError(`The piece ${name} was never received`);
+  const parts: string[] = [];
+  const restore = (value: unknown): unknown => {
+    if (value === null || typeof value !== "object") return value;
+    if (Array.isArray(value)) return value.map(restore);
+    if (isNames(value)) {
+      parts.push(...value.pieces);
+      return value.pieces.flatMap(itemsOf);
+    }
+    const copy: Record<string, unknown> = { ...value };
+    for (const key in copy) copy[key] = restore(copy[key]);
+    return copy;
+  };
+  return { items: sent.map(restore), parts };
 }
 
 function isNames(value: object): value is PieceNames {

@@ -93,10 +93,9 @@ function subnetsOutside(
 function buildWorkload(joined: readonly Joined[]): GatewayWorkload | null {
   const [first] = joined;
   if (first === undefined) return null;
-  // A manager of an earlier version sends neither `internal` nor `ports`: then nothing is opened.
-  const isOpen = ({ network }: Joined) => network.internal === false;
+  const isOpen = ({ network }: Joined) => !network.internal;
   const ports = joined.flatMap(({ endpoint: { id: endpointId, ip }, projected }) =>
-    (projected.ports ?? []).map((port) => ({ ...port, endpointId, ip }))
+    projected.ports.map((port) => ({ ...port, endpointId, ip }))
   );
   const hasWayOut = joined.some(isOpen);
   if (!hasWayOut && ports.length === 0) return null;

@@ -8,8 +8,6 @@ import {
   present,
 } from "../base/mod.ts";
 import type {
-  IngressHost,
-  IngressPort,
   ProjectedEndpoint,
   ProjectedNetwork,
   Projection,
@@ -29,31 +27,15 @@ import { projectIngress } from "./project_ingress.ts";
 import type { Tables } from "./tables.ts";
 import { commonMtuBytes } from "./underlay.ts";
 
-const NONE = [] as const;
-
-/** An endpoint as it is sent: equal for all members of its network. */
-type SentEndpoint = Omit<ProjectedEndpoint, "ports">;
-
 /** Ports of the receiver that lead to one of its endpoints. They are sent apart from what all members get. */
 interface PublishedPorts {
   readonly endpointId: Id;
   readonly ports: readonly PublishedPort[];
 }
 
-/** A projection as it is sent. */
-interface SentProjection
-  extends Omit<Projection, "digest" | "networks" | "ingress" | "ingressHosts"> {
-  readonly networks: readonly SentNetwork[];
-  // The following are absent if a leader of an earlier version has sent it.
-  readonly ingress?: readonly (Omit<IngressPort, "standby"> & Partial<IngressPort>)[];
-  readonly ingressHosts?: readonly IngressHost[];
-  readonly published?: readonly PublishedPorts[];
-}
-
-/** A network as it is sent. A leader of an earlier version leaves out what is optional here. */
-interface SentNetwork extends Omit<ProjectedNetwork, "endpoints" | "internal"> {
-  readonly internal?: boolean;
-  readonly endpoints: readonly (Omit<SentEndpoint, "aliases"> & Partial<SentEndpoint>)[];
+/** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
+interface SentProjection extends Omit<Projection, "digest"> {
+  readonly published: readonly PublishedPorts[];
 }
 
 /** What a node should have, ready to be sent: a list with its {@linkcode Projection} alone, without digest. */
@@ -128,22 +110,15 @@ export function readProjection(
 ): Projection | null {
   const [content] = reader.read(news, digest) ?? [];
   if (!isContent(content)) return null;
-  const { networks, published = [], ingress = [], ...rest } = content;
+  const { networks, published, ...rest } = content;
   const portsOf = new Map(published.map(({ endpointId, ports }) => [endpointId, ports]));
+  const withPorts = (endpoint: ProjectedEndpoint) => {
+    const ports = portsOf.get(endpoint.id);
+    return ports === undefined ? endpoint : { ...endpoint, ports };
+  };
   return {
-    ingressHosts: [],
     ...rest,
-    ingress: ingress.map((port) => ({ standby: [], ...port })),
-    networks: networks.map((network) => ({
-      internal: true,
-      ...network,
-      // Field by field, because spreading is slow: this runs for every endpoint at every change.
-      endpoints: network.endpoints.map((
-        { id, name, aliases = NONE, ip, mac, nodeId, vtepAddress },
-      ) => (
-        { id, name, aliases, ip, mac, nodeId, vtepAddress, ports: portsOf.get(id) ?? NONE }
-      )),
-    })),
+    networks: networks.map((one) => ({ ...one, endpoints: one.endpoints.map(withPorts) })),
     digest,
   };
 }
@@ -175,9 +150,9 @@ function makeNetwork(tables: Tables, networkId: Id): Piece {
   );
   const shown = index.endpoints.ordered().map((
     { id, name, aliases, ip, mac, nodeId },
-  ): SentEndpoint => {
+  ): ProjectedEndpoint => {
     const vtepAddress = present(vteps.get(nodeId), "The node of an endpoint");
-    return { id, name, aliases, ip, mac, nodeId, vtepAddress };
+    return { id, name, aliases, ip, mac, nodeId, vtepAddress, ports: [] };
   });
   const endpoints = cutList(shown, ({ id }) => id);
   const holders = keys === null ? [] : keys.holders.map((holder) => projectHolder(tables, holder));

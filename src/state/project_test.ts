@@ -84,27 +84,6 @@ Deno.test("members learn all other members only while there is a port of every h
   assert.deepEqual(hosts(), ["192.0.2.1", "192.0.2.3", "192.0.2.5", "192.0.2.9"]);
 });
 
-Deno.test("a leader of an earlier version opens no network", () => {
-  const c = after("network shop internal=no", "endpoint shop/web@host1 aliases=www ports=8080:80");
-  const sent = project(c.state, idOf("host1"), NOTHING_INSTALLED);
-  assert.ok(sent !== null);
-  const text = decodeUtf8(encodeNews(sent, null));
-  const earlier = text.replace('"internal":false,', "").replace('"aliases":["www"],', "")
-    .replace(/"published":\[[^\]]*\][^\]]*\],/, "");
-  assert.ok(!/internal|aliases|published/.test(earlier), earlier);
-  const projection = readProjection(new PieceReader(), encodeUtf8(earlier), sent.digest);
-  const [network] = projection?.networks ?? [];
-  assert.deepEqual([
-    network?.internal,
-    network?.endpoints[0]?.aliases,
-    network?.endpoints[0]?.ports,
-  ], [
-    true,
-    [],
-    [],
-  ]);
-});
-
 Deno.test("a node sees nothing of a network on which it has no endpoint", () => {
   const c = after(
     "network shop",
