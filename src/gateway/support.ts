@@ -1,4 +1,4 @@
-import { findTableLack, type Namespace } from "../ipsec/mod.ts";
+import { findTableLack } from "../ipsec/mod.ts";
 import type { GatewayHost } from "./host.ts";
 import { gatewayTable, hostTable } from "./tables.ts";
 
@@ -23,18 +23,11 @@ const EXAMPLES = [
 export async function probeGateway(host: GatewayHost): Promise<string> {
   const namespace = host.openHostNamespace();
   try {
-    return await probe(host, namespace);
+    const lack = await findTableLack(host, namespace, EXAMPLES);
+    if (lack === null) return "ok";
+    return `the host's kernel does not support the nftables rules that translate addresses (${lack}): install ` +
+      "nf_tables and its NAT for this kernel (Linux 5.7 or newer)";
   } finally {
     namespace.close();
   }
-}
-
-async function probe(host: GatewayHost, namespace: Namespace): Promise<string> {
-  for (const table of EXAMPLES) {
-    const lack = await findTableLack(host, namespace, table);
-    if (lack === null) continue;
-    return `the host's kernel does not support the nftables rules that translate addresses (${lack}): install ` +
-      "nf_tables and its NAT for this kernel (Linux 5.7 or newer)";
-  }
-  return "ok";
 }

@@ -53,14 +53,14 @@ export function openNftSocket(
 }
 
 /**
- * Has the kernel check a table, without making it.
+ * Has the kernel check tables, without making them. A call takes tens of milliseconds, however many they are.
  *
- * @returns what the kernel lacks for it; null when it could have the table, or may have it later
+ * @returns what the kernel lacks for one of them; null when it could have them, or may have them later
  */
 export async function findTableLack(
   host: IpsecHost,
   namespace: Namespace,
-  table: NftTable,
+  tables: readonly NftTable[],
 ): Promise<string | null> {
   let connection: Connection;
   try {
@@ -70,7 +70,7 @@ export async function findTableLack(
   }
   try {
     // Under a different name, because the table itself may be in place.
-    const requests = replaceNftTable({ ...table, name: "agent_rehearsal" });
+    const requests = tables.flatMap((table, at) => replaceNftTable({ ...table, name: `agent_rehearsal${at}` }));
     await connection.rehearseOffThread(requests);
     return null;
   } catch (error) {

@@ -78,10 +78,11 @@ export class GuardSupport implements KernelPart {
   async look(): Promise<void> {
     if (!this.#isStale) return;
     const lacks = new Map<GuardKind["name"], string>();
-    for (const { name, table } of GUARDS) {
-      const reason = await this.#slicer.offThread(() =>
-        findTableLack(this.#host, this.#namespace, table)
-      );
+    const lackOf = (tables: readonly NftTable[]) =>
+      this.#slicer.offThread(() => findTableLack(this.#host, this.#namespace, tables));
+    const hasAll = await lackOf(GUARDS.map(({ table }) => table)) === null;
+    for (const { name, table } of hasAll ? [] : GUARDS) {
+      const reason = await lackOf([table]);
       if (reason !== null) lacks.set(name, reason);
     }
     this.#lacks = lacks;
