@@ -42,6 +42,7 @@ export const CONTAINER_FILTER: HostFilter = {
   table: TABLE,
   title: "the filter of containers' packets",
   build: containerTable,
+  guards: ({ isContainer }) => isContainer === true,
 };
 
 function containerTable({ networks, endpoints, gateway }: Desired): NftTable | null {

@@ -2,9 +2,10 @@ import { messageOf, type Slicer } from "../base/mod.ts";
 import type { Desired, DesiredEndpoint } from "./desired.ts";
 import type { EndpointKind, Endpoints } from "./endpoints.ts";
 import type { Host } from "./host.ts";
+import type { HostTable } from "./host_table.ts";
 import type { KernelPart, Round } from "./kernel_part.ts";
 import { linkNamed } from "./model.ts";
-import { BRIDGE, sandboxName } from "./names.ts";
+import { BRIDGE, portName, sandboxName } from "./names.ts";
 import { formatOperation } from "./operation.ts";
 import { deviceOf } from "./plan.ts";
 import type { ReconcileResult } from "./result.ts";
@@ -19,6 +20,8 @@ export interface EndpointPartOptions {
   readonly applier: SandboxApplier;
   readonly slicer: Slicer;
   readonly endpoints: Endpoints;
+  /** The host's filters. */
+  readonly tables: readonly HostTable[];
   /** Has the next round look at a sandbox. */
   readonly expect: (name: string) => void;
 }
@@ -78,7 +81,7 @@ export class EndpointPart implements KernelPart {
   }
 
   async #attach(name: string, endpoint: DesiredEndpoint, round: Round): Promise<void> {
-    const { sandboxes, applier, endpoints, expect } = this.#options;
+    const { sandboxes, applier, endpoints, tables, expect } = this.#options;
     const { problems } = round;
     const network = round.wanted.networks.get(name);
     const live = sandboxes.get(name);
@@ -88,7 +91,12 @@ export class EndpointPart implements KernelPart {
       return endpoints.noteUnusable(endpoint, live);
     }
     const { id, networkId, ip } = endpoint;
-    let failures: readonly string[];
+    const what = `endpoint ${ip} of network ${network.name}`;
+    let failures: readonly string[] = tables.flatMap((one) => one.refusal(endpoint, network) ?? []);
+    if (failures.length > 0 && linkNamed(live.sandbox.links, portName(id)) === null) {
+      endpoints.noteUnusable(endpoint, live);
+      return problems.set(id, what, failures, { networkId, endpointId: id });
+    }
     try {
       const context = applier.context(network);
       const done = await endpoints.round(context, live, deviceOf(bridge), endpoint);
@@ -103,7 +111,6 @@ export class EndpointPart implements KernelPart {
     } catch (error) {
       failures = [messageOf(error)];
     }
-    const what = `endpoint ${ip} of network ${network.name}`;
     problems.set(id, what, failures, { networkId, endpointId: id });
   }
 }

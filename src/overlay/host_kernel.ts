@@ -65,14 +65,15 @@ export class HostKernel {
         portsInUse: () => sandboxes.encryptedPorts,
       }),
     );
+    const tables = [VXLAN_FILTER, CONTAINER_FILTER]
+      .map((filter) => new HostTable(filter, { ...ofHost, support }));
     this.#parts = [
       support,
-      new HostTable(VXLAN_FILTER, { ...ofHost, support }),
-      new HostTable(CONTAINER_FILTER, { ...ofHost, support }),
+      ...tables,
       ipsec,
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
-      new EndpointPart({ host, sandboxes, applier, slicer, endpoints, expect }),
+      new EndpointPart({ host, sandboxes, applier, slicer, endpoints, tables, expect }),
       new GatewayPart(
         new HostGateway({
           ...ofHost,

@@ -8,7 +8,7 @@ import {
   type NftTableId,
   type Request,
 } from "../netlink/mod.ts";
-import type { Desired } from "./desired.ts";
+import type { Desired, DesiredEndpoint, DesiredNetwork } from "./desired.ts";
 import type { GuardSupport } from "./guard_support.ts";
 import type { Host, Namespace } from "./host.ts";
 import type { KernelPart, Round } from "./kernel_part.ts";
@@ -20,6 +20,8 @@ export interface HostFilter {
   readonly title: string;
   /** Null when nothing needs it. Pure. */
   build(desired: Desired): NftTable | null;
+  /** Whether an endpoint must not be attached without the table. Pure. */
+  guards(endpoint: DesiredEndpoint, network: DesiredNetwork): boolean;
 }
 
 /** What a {@linkcode HostTable} works with. */
@@ -44,6 +46,8 @@ export class HostTable implements KernelPart {
    */
   #desired: Desired | null = null;
   #stale = true;
+  /** Why the last attempt failed; null when it succeeded. */
+  #failure: string | null = null;
 
   constructor(filter: HostFilter, options: HostTableOptions) {
     this.#filter = filter;
@@ -53,6 +57,12 @@ export class HostTable implements KernelPart {
   /** Whether the table may have been changed. */
   get hasWork(): boolean {
     return this.#stale;
+  }
+
+  /** Why the endpoint must not be attached now; null when it may. */
+  refusal(endpoint: DesiredEndpoint, network: DesiredNetwork): string | null {
+    if (this.#failure === null || !this.#filter.guards(endpoint, network)) return null;
+    return `the kernel has refused ${this.#filter.title}: ${this.#failure}`;
   }
 
   /** Has the table read again. */
@@ -104,6 +114,7 @@ export class HostTable implements KernelPart {
     } catch (error) {
       failures.push(messageOf(error));
     }
+    this.#failure = failures[0] ?? null;
     round.problems.set(table.name, title, failures);
   }
 

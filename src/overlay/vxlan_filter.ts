@@ -114,4 +114,5 @@ export const VXLAN_FILTER: HostFilter = {
   title: "the filter of plain networks' packets",
   build: ({ networks, gateway: { tunnel } }) =>
     vxlanTable(tunnel === null ? networks : [...networks, asNetwork(tunnel)]),
+  guards: (_endpoint, { encryption }) => encryption === null,
 };

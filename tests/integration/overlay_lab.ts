@@ -59,6 +59,7 @@ export interface LabEndpoint {
   readonly target?: WorkloadTarget;
   /** By default `eth0`. */
   readonly interfaceName?: string;
+  readonly isContainer?: boolean;
   readonly ports?: readonly PublishedPort[];
 }
 
@@ -205,7 +206,8 @@ export class Lab {
             : { kind: "path" as const, path: this.path(endpoint.workload) });
         if (endpoint.host === host && target !== null) {
           const interfaceName = endpoint.interfaceName ?? "eth0";
-          attachments.push({ endpointId, networkId, target, interfaceName });
+          const { isContainer = false } = endpoint;
+          attachments.push({ endpointId, networkId, target, interfaceName, isContainer });
         }
         return {
           id: endpointId,

@@ -90,3 +90,29 @@ overlayTest("a plain network accepts packets only from its own members", 3, asyn
   assert.equal(await table(), "");
   await run("rm /run/saved");
 });
+
+for (const table of ["inet agent_vxlan", "ip agent_containers"]) {
+  overlayTest(`no workload is attached while the kernel refuses ${table}`, 1, async (lab) => {
+    // The kernel lets no other program change a table that has an owner.
+    const owner = new Deno.Command("ip", {
+      args: ["netns", "exec", lab.host(1), "nft", "--interactive"],
+      stdin: "piped",
+      stdout: "null",
+    }).spawn();
+    const input = owner.stdin.getWriter();
+    await input.write(new TextEncoder().encode(`add table ${table} { flags owner; }\n`));
+    const isTaken = async () => (await lab.in(lab.host(1), "nft list tables")).includes(table);
+    await until("the table is taken", isTaken);
+    await lab.addWorkload("web");
+    const endpoints = [{ host: 1, number: 2, workload: "web", isContainer: true }];
+    const reconciler = lab.reconciler(1);
+    reconciler.setDesired(lab.desired(1, [{ name: "shop", endpoints }]));
+    const { attached, problems } = await reconciler.settled();
+    await input.close();
+    await owner.status;
+    assert.deepEqual(attached, []);
+    const refusal = problems.find(({ endpointId }) => endpointId !== null);
+    assert.match(refusal?.message ?? "", /has refused the filter .*EPERM/);
+    await until("it is attached", () => Promise.resolve(reconciler.result.attached.length === 1));
+  });
+}
