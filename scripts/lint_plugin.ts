@@ -10,7 +10,7 @@
 
 /** The pure folders: the same arguments must give the same result at any time on any machine. */
 const pure =
-  /\/src\/(?:(?:base|raft|state|esp|names|health|netlink)\/|(?:overlay\/plan[^/]*|ipsec\/(?:plan[^/]*|round))(?:\.ts$|\/))/;
+  /\/src\/(?:(?:base|raft|state|esp|names|health|metrics|netlink)\/|(?:overlay\/plan[^/]*|ipsec\/(?:plan[^/]*|round))(?:\.ts$|\/))/;
 const product = /\/src\//;
 const test = /\/(?:test(?:ing)?_\w+|\w+_test)\.ts$/;
 

@@ -1,5 +1,5 @@
 import type { Logger, LogLevel } from "../base/mod.ts";
-import { createHostApp } from "../api/mod.ts";
+import { createHostApp, type HostApp } from "../api/mod.ts";
 import {
   DockerResolvers,
   hostResolver,
@@ -9,7 +9,7 @@ import {
   RunDirectory,
   StateFiles,
 } from "../machine/mod.ts";
-import type { Directories } from "../model/mod.ts";
+import type { Directories, HostStatus } from "../model/mod.ts";
 import {
   BootId,
   BootKeys,
@@ -38,6 +38,8 @@ import { EncryptionFile } from "./encryption_memory.ts";
 import { EncryptionProbe, inTime } from "./encryption_probe.ts";
 import { IpsecCounters } from "./ipsec_counters.ts";
 import { ManagerRole } from "./manager_role.ts";
+import type { MetricsInput } from "./metrics.ts";
+import { listenForScrapes } from "./metrics_listener.ts";
 import { OwnAddresses } from "./own_addresses.ts";
 import { ReconciledOverlay } from "./overlay_adapter.ts";
 import { checkAsOrdered } from "./pair_checks.ts";
@@ -45,6 +47,7 @@ import { PathWatch } from "./path_watch.ts";
 import { pathsOf, removeIfThere } from "./paths.ts";
 import { settleStore } from "./store_exchange.ts";
 import { ResolvConfWatch } from "./resolv_conf_watch.ts";
+import { readResources } from "./resources.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /**
@@ -52,10 +55,14 @@ import { AGENT_VERSION } from "./version.ts";
  * return, this takes 0.25 ms.
  */
 const TRIM_MS = 5_000;
+/** Default port of `--metrics`. */
+const METRICS_PORT = 7444;
 
 /** Options of {@linkcode runDaemon}. */
 export interface DaemonOptions extends Directories {
   readonly logLevel: LogLevel;
+  /** Where to serve metrics by plain HTTP. */
+  readonly metrics?: string | undefined;
   /** Called once, when the kernel has the newest projection for the first time. */
   readonly onReady: () => void;
 }
@@ -69,6 +76,9 @@ export class AlreadyRunningError extends Error {
 /** Runs a node until it is told to stop; resolves with the process's exit code. */
 export async function runDaemon(options: DaemonOptions): Promise<number> {
   const paths = pathsOf(options);
+  const scrapesAt = options.metrics === undefined
+    ? null
+    : parseGivenAddress(options.metrics, METRICS_PORT);
   const lock = lockFile(paths.lock);
   if (lock.kind === "held") {
     throw new AlreadyRunningError(
@@ -87,7 +97,18 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   });
 
   let agent: HostAgent | null = null;
+  // The control port is open before the rest of the host runs.
+  const started = Promise.withResolvers<{ host: RunningHost; app: HostApp }>();
+  const metrics = async (): Promise<string> => {
+    const [{ measure }, { host, app }] = await Promise.all([
+      import("./metrics.ts"),
+      started.promise,
+    ]);
+    const api = { socket: app.counters, ...manager.counters && { control: manager.counters } };
+    return measure({ ...host.measured(), status: await host.status(), api });
+  };
   const manager = new ManagerRole({
+    metrics,
     files,
     directory: paths.store,
     logger,
@@ -104,7 +125,10 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     (code) => stop.resolve(code),
   );
   agent = host.agent;
-  const server = serveSocket(host, paths.socket, options.runDir, logger, manager);
+  const app = hostApp(host, logger, metrics);
+  const server = serveSocket(app, paths.socket, options.runDir);
+  const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
+  started.resolve({ host, app });
   host.agent.ready.then(options.onReady);
 
   const onSignal = () => stop.resolve(0);
@@ -115,6 +139,8 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   // First, so that containers that are starting still get their answers.
   await host.docker.close();
   host.agent.close();
+  // Not awaited: a stranger can keep a connection open.
+  void scrapes?.shutdown();
   await server.shutdown();
   await manager.close();
   await host.close();
@@ -127,7 +153,9 @@ interface RunningHost {
   readonly agent: HostAgent;
   readonly docker: DockerSetting;
   /** Status with the present counters. */
-  status(): Promise<ReturnType<HostAgent["status"]>>;
+  status(): Promise<HostStatus>;
+  /** What metrics need beside the status. */
+  measured(): Omit<MetricsInput, "status" | "api">;
   close(): Promise<void>;
 }
 
@@ -228,10 +256,19 @@ async function startHost(
       return {
         ...agent.status(),
         ipsec: summary,
+        manager: manager.status(),
         docker: docker.status(),
+        resources: readResources(options),
         counters: { reconciler: { ...overlay.stats }, ipsecPeers: peers },
       };
     },
+    measured: () => ({
+      machine: host,
+      attachments: agent.attachments(),
+      projection: agent.projection(),
+      reconciler: overlay.stats,
+      runDir: options.runDir,
+    }),
     close: async () => {
       encryption.close();
       paths.close();
@@ -243,26 +280,28 @@ async function startHost(
   };
 }
 
-function serveSocket(
-  { agent, docker, status }: RunningHost,
-  path: string,
-  directory: string,
-  logger: Logger,
-  manager: ManagerRole,
-): Deno.HttpServer {
+function serveSocket(app: HostApp, path: string, directory: string): Deno.HttpServer {
   // Only root may enter the directory: ensure that before the socket is bound in it.
   Deno.mkdirSync(directory, { recursive: true, mode: 0o700 });
   Deno.chmodSync(directory, 0o700);
   // Every agent leaves its socket behind. The lock proves that no agent listens on it.
   removeIfThere(path);
-  const app = createHostApp({
+  return Deno.serve({ path, onListen: () => {} }, (request) => app.fetch(request));
+}
+
+function hostApp(
+  { agent, docker, status }: RunningHost,
+  logger: Logger,
+  metrics: () => Promise<string>,
+): HostApp {
+  return createHostApp({
     newId: () => agent.newId(),
     attach: (order) => agent.attach(order),
     openLease: (id) => agent.openLease(id),
     attachments: () => agent.attachments(),
     detach: (id) => agent.detach(id),
     plan: () => agent.plan(),
-    status: async () => ({ ...await status(), manager: manager.status() }),
+    status,
     projection: () => agent.projection(),
     follow: (address) => followAt(agent, address),
     docker,
@@ -272,8 +311,7 @@ function serveSocket(
       if (isChange && /\/v1\/networks(\/[^/]+)?$/.test(request.url)) await docker.networksChanged();
       return answer;
     },
-  }, { logger, agentVersion: AGENT_VERSION });
-  return Deno.serve({ path, onListen: () => {} }, (request) => app.fetch(request));
+  }, { logger, agentVersion: AGENT_VERSION, metrics });
 }
 
 async function followAt(agent: HostAgent, text: string): ReturnType<HostAgent["follow"]> {

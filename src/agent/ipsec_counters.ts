@@ -1,11 +1,12 @@
 import { type Clock, type JsonObject, messageOf, Slicer } from "../base/mod.ts";
 import { type GuardDrops, readGuardDrops } from "../ipsec/mod.ts";
-import type { Projection, ReportedIpsec, ReportedRefusal } from "../model/mod.ts";
+import type { Projection, ReportedIpsec } from "../model/mod.ts";
 import { Connection, dumpSas, type Sa, type Transport } from "../netlink/mod.ts";
 import type { PeerCounts } from "../node/mod.ts";
 import type { Host, Namespace } from "../overlay/mod.ts";
 import { SyscallError } from "../sys/mod.ts";
-import { guardCounters, peerCounters, type PeerRow, trafficOf } from "./ipsec_rows.ts";
+import { guardCounters, type PeerRow } from "./ipsec_rows.ts";
+import { IpsecTotals } from "./ipsec_totals.ts";
 import { XfrmCounters } from "./xfrm_counters.ts";
 
 /** Maximum age of counters in a status: a dump of many SAs is expensive. */
@@ -23,10 +24,8 @@ export type CountingHost = Pick<
 >;
 
 /** All counters of one read. */
-interface Counted {
+interface Counted extends ReportedIpsec {
   readonly peers: readonly PeerRow[];
-  readonly refused: readonly ReportedRefusal[];
-  readonly unreadable: string | null;
 }
 
 /** The counters for a status. */
@@ -42,6 +41,7 @@ export class IpsecCounters {
   readonly #host: CountingHost;
   readonly #clock: Clock;
   readonly #refusals: XfrmCounters;
+  readonly #totals = new IpsecTotals();
   #newest: { readonly atMs: number; readonly counting: Promise<Counted | null> } | null = null;
   #last: { readonly atMs: number; readonly tookMs: number; readonly counted: Counted | null } = {
     atMs: -Infinity,
@@ -86,7 +86,9 @@ export class IpsecCounters {
 
   #counting(projection: Projection | null, goodForMs: number): Promise<Counted | null> {
     const atMs = this.#clock.monotonicMs();
-    if (this.#newest === null || atMs - this.#newest.atMs > goodForMs) {
+    // Never two reads at once, because each adds to the totals.
+    const isDone = this.#newest?.atMs === this.#last.atMs;
+    if (this.#newest === null || (isDone && atMs - this.#newest.atMs > goodForMs)) {
       const counting = this.#count(projection).then((counted) => {
         this.#last = { atMs, tookMs: this.#clock.monotonicMs() - atMs, counted };
         return counted;
@@ -101,16 +103,18 @@ export class IpsecCounters {
     const encrypted = projection?.networks.filter(({ encryption }) => encryption !== null) ?? [];
     if (projection === null || encrypted.length === 0) return null;
     try {
-      const peers = peerCounters(
+      const totals = this.#totals.add(
         projection,
         await this.#read((host) => host.openXfrmTransport, sas),
       );
       const guard = guardCounters(encrypted, await this.#guardDrops());
-      return { peers, refused: [...guard, ...this.#refusals.refusals()], unreadable: null };
+      const counts = [...guard, ...this.#refusals.refusals()];
+      const refused = this.#totals.markRecent(counts, this.#clock.monotonicMs());
+      return { ...totals, refused, unreadable: null };
     } catch (error) {
       // The counters serve troubleshooting, so this fault has to be shown, too.
       const unreadable = messageOf(error);
-      return { peers: [], refused: [], unreadable };
+      return { peers: [], networks: [], refused: [], unreadable };
     }
   }
 
@@ -146,9 +150,9 @@ export class IpsecCounters {
 
 function summaryOf(counted: Counted | null): ReportedIpsec | null {
   if (counted === null) return null;
-  const { peers, refused, unreadable } = counted;
+  const { networks, refused, unreadable } = counted;
   const some = refused.slice(0, MAX_REFUSED);
-  return { networks: trafficOf(peers), refused: some, unreadable };
+  return { networks, refused: some, unreadable };
 }
 
 function sas(connection: Connection, pause: () => Promise<void>): Promise<Sa[]> {

@@ -38,8 +38,13 @@ export interface PeerRow {
   integrityFailures: number;
 }
 
-/** Sums the counters of the present SAs by network and peer. The counts of an epoch go with its SAs. Pure. */
-export function peerCounters(projection: Projection, sas: Iterable<Sa>): readonly PeerRow[] {
+/** The counters of an SA, and what identifies it. */
+export type CountedSa = Pick<Sa, "destination" | "spi" | "refused"> & {
+  readonly use: Pick<Sa["use"], "packets" | "bytes">;
+};
+
+/** Sums the counters of SAs by network and peer. Pure. */
+export function peerCounters(projection: Projection, sas: Iterable<CountedSa>): readonly PeerRow[] {
   const rows = new Map<string, PeerRow>();
   const bySlot = new Map<number, ProjectedNetwork>();
   for (const network of projection.networks) {
@@ -69,15 +74,22 @@ export function peerCounters(projection: Projection, sas: Iterable<Sa>): readonl
 /**
  * Sums the rows by network, and lists only peers with faults, so the result is small even with many SAs.
  * Networks with faults come first, then those with the most packets. Pure.
+ *
+ * @param former at most one row for each network, with the sum of the peers that have left
  */
-export function trafficOf(rows: Iterable<PeerRow>): readonly ReportedTraffic[] {
-  const totals = new Map<Id, PeerRow & { faulty: ReportedFault[] }>();
+export function trafficOf(
+  rows: Iterable<PeerRow>,
+  former: readonly PeerRow[] = [],
+): readonly ReportedTraffic[] {
+  const totals = new Map<Id, PeerRow & { faulty: ReportedFault[] }>(
+    former.map((row) => [row.networkId, { ...row, faulty: [] }]),
+  );
   for (const row of rows) {
     const { networkId, nodeId, replays, integrityFailures } = row;
     const total = totals.get(networkId);
     const faulty = total?.faulty ?? [];
     if (replays + integrityFailures > 0) faulty.push({ nodeId, replays, integrityFailures });
-    totals.set(networkId, { ...(total === undefined ? row : sum(total, row)), faulty });
+    totals.set(networkId, { ...sum(row, total), faulty });
   }
   const worstFirst = (left: ReportedFault, right: ReportedFault) =>
     faultsOf(right) - faultsOf(left);
@@ -122,14 +134,16 @@ function holderAt({ holders }: ProjectedEncryption, address: string) {
   return holders.find(({ vtepAddress }) => vtepAddress === address);
 }
 
-function add(row: PeerRow, { use, refused }: Sa, direction: "sent" | "received"): void {
+function add(row: PeerRow, { use, refused }: CountedSa, direction: "sent" | "received"): void {
   row[`${direction}Packets`] += Number(use.packets);
   row[`${direction}Bytes`] += Number(use.bytes);
   row.replays += refused.replayed + refused.late;
   row.integrityFailures += refused.integrity;
 }
 
-function sum(left: PeerRow, right: PeerRow): PeerRow {
+/** The left row with the counts of both. */
+export function sum(left: PeerRow, right: PeerRow | undefined): PeerRow {
+  if (right === undefined) return left;
   return {
     ...left,
     sentPackets: left.sentPackets + right.sentPackets,

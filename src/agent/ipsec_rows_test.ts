@@ -4,6 +4,7 @@ import { encodeSpi } from "../esp/mod.ts";
 import type { ProjectedHolder, ProjectedNetwork, Projection } from "../model/mod.ts";
 import type { Sa } from "../netlink/mod.ts";
 import { guardCounters, peerCounters, type PeerRow, trafficOf } from "./ipsec_rows.ts";
+import { IpsecTotals } from "./ipsec_totals.ts";
 
 const [OWN, OTHER, LEFT]: Id[] = [
   "aaaaaaaaaaaaaaaaaaaaaaaaae",
@@ -81,6 +82,29 @@ Deno.test("counters of SAs are summed by network and peer, over all epochs", () 
   assert.deepEqual([redLeft?.nodeId, redLeft?.sentPackets], [LEFT, 0]);
   assert.deepEqual([blue?.networkId, blue?.receivedPackets], ["blue", 0]);
   assert.equal(others.length, 1);
+});
+
+Deno.test("totals only rise: when keys change, when an SPI comes again, and when a peer leaves", () => {
+  const totals = new IpsecTotals();
+  const sent = (sas: readonly Sa[], of = projection) =>
+    totals.add(of, sas).networks[0]?.sentPackets;
+  assert.equal(sent([sa(1, 2, 1, 10), sa(1, 3, 1, 100)]), 110);
+  assert.equal(sent([sa(1, 2, 1, 12), sa(1, 2, 2, 5)]), 117);
+  assert.equal(sent([sa(1, 2, 2, 6)]), 118);
+  assert.equal(sent([sa(1, 2, 2, 2)]), 120);
+  const encryption = { slot: 5, epochs: [], holders: [holder(OWN, 1), holder(OTHER, 2)], upTo: 0 };
+  const fewer = { ...projection, networks: [{ ...network("red", 5), encryption }] };
+  assert.equal(sent([sa(1, 2, 2, 3)], fewer), 121);
+  assert.equal(sent([], { ...projection, networks: [] }), undefined);
+});
+
+Deno.test("refused packets are recent for an hour after the count has risen", () => {
+  const totals = new IpsecTotals();
+  const refusal = { name: "guard-egress", networkName: "red", meaning: "" };
+  const isRecent = (packets: number, minute: number) =>
+    totals.markRecent([{ ...refusal, packets }], minute * 60_000)[0]?.isRecent;
+  const seen = [isRecent(5, 0), isRecent(6, 1), isRecent(6, 60), isRecent(6, 62)];
+  assert.deepEqual(seen, [false, true, true, false]);
 });
 
 Deno.test("packets that the guard has dropped are reported by network and direction", () => {

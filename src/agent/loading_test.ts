@@ -53,6 +53,6 @@ Deno.test("a short command loads no module of Node and no large library", async 
     ["src/agent.ts", "src/sys/mod.ts", "src/netlink/mod.ts"].map(loadedBy),
   );
   const light =
-    /^src\/(agent|agent\/version)\.ts$|^src\/(base|cli|netlink|sys)\/|^deno\.json$|parseargs|ipaddr\.js/;
+    /^src\/(agent|agent\/version)\.ts$|^src\/(base|cli|health|netlink|sys)\/|^deno\.json$|parseargs|ipaddr\.js/;
   assert.deepEqual(loaded.flat().filter((specifier) => !light.test(specifier)), []);
 });

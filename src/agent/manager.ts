@@ -1,5 +1,5 @@
 import { hostOf, type Id, type Logger, parseSocketAddress, socketAddress } from "../base/mod.ts";
-import { type ClusterApp, loadClusterApp } from "../api/mod.ts";
+import { type AppCounters, type AppOptions, type ClusterApp, loadClusterApp } from "../api/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import { ClusterMachine, ControlPlane } from "../cluster/mod.ts";
 import type { StateFiles } from "../machine/mod.ts";
@@ -38,7 +38,7 @@ const GRACE_MS = 500;
 const NOT_MINE: readonly number[] = [421, 503];
 
 /** Ports and callbacks of {@linkcode Manager.start}. */
-export interface ManagerOptions {
+export interface ManagerOptions extends Pick<AppOptions, "metrics"> {
   readonly record: NodeRecord;
   readonly files: StateFiles;
   /** Directory of the store. */
@@ -139,7 +139,7 @@ export class Manager implements OwnLeader {
     };
     const manager = new Manager(parts);
     try {
-      await manager.#listen(identity, trust);
+      await manager.#listen(identity, trust, options.metrics);
     } catch (error) {
       await manager.close();
       throw error;
@@ -162,6 +162,11 @@ export class Manager implements OwnLeader {
     if (!NOT_MINE.includes(response.status)) return response;
     await response.body?.cancel();
     return null;
+  }
+
+  /** Those of the API on the control port. */
+  get counters(): AppCounters | undefined {
+    return this.#app?.counters;
   }
 
   /** Raft status of this manager. */
@@ -213,9 +218,13 @@ export class Manager implements OwnLeader {
     return { kind: "node", id: this.#parts.record.nodeId, role: "manager" } as const;
   }
 
-  async #listen(identity: TlsIdentity, trust: Trust): Promise<void> {
+  async #listen(
+    identity: TlsIdentity,
+    trust: Trust,
+    metrics: AppOptions["metrics"],
+  ): Promise<void> {
     const { record, logger, streams } = this.#parts;
-    const app = await loadClusterApp(this.#plane, { logger, agentVersion: AGENT_VERSION });
+    const app = await loadClusterApp(this.#plane, { logger, agentVersion: AGENT_VERSION, metrics });
     this.#app = app;
     this.#listener = await startListener({
       port: portOf(record),

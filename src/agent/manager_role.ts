@@ -1,4 +1,5 @@
 import { type Id, type Logger, messageOf } from "../base/mod.ts";
+import type { AppCounters, AppOptions } from "../api/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import type { StateFiles } from "../machine/mod.ts";
 import { IdentityStore, type OwnLeader } from "../node/mod.ts";
@@ -7,7 +8,7 @@ import type { Manager } from "./manager.ts";
 import { removeIfThere } from "./paths.ts";
 
 /** Ports and callbacks of {@linkcode ManagerRole}. */
-export interface ManagerRoleOptions {
+export interface ManagerRoleOptions extends Pick<AppOptions, "metrics"> {
   readonly files: StateFiles;
   /** Directory of the store. */
   readonly directory: string;
@@ -86,6 +87,11 @@ export class ManagerRole implements OwnLeader {
     return this.#manager?.fetch(request) ?? Promise.resolve(null);
   }
 
+  /** Those of the API on the control port; undefined while this host is not a manager. */
+  get counters(): AppCounters | undefined {
+    return this.#manager?.counters;
+  }
+
   /** Null while this host is not a manager. */
   status(): OwnManager | null {
     return this.#manager?.status() ?? null;
@@ -145,6 +151,7 @@ export class ManagerRole implements OwnLeader {
       directory,
       logger,
       onStranger,
+      metrics: this.#options.metrics,
       onFailure: (kind) => {
         if (kind === "failed") return stop(1);
         this.#isLost = true;

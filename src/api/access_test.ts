@@ -47,6 +47,7 @@ const EXPECTED: Readonly<Record<string, string>> = {
   "DELETE /v1/operators/{operator}": "manager",
   "POST /v1/login": "anonymous worker manager operator viewer",
   "GET /v1/events": READ,
+  "GET /metrics": READ,
   "GET /v1/self/projection": "worker manager",
   "POST /v1/self/report": "worker manager",
   "POST /v1/self/check": "worker manager",

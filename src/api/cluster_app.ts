@@ -8,6 +8,7 @@ import type { ClusterContext } from "./cluster_context.ts";
 import { documentRoute } from "./document_route.ts";
 import { endpointRoutes } from "./endpoint_routes.ts";
 import { eventRoutes } from "./event_routes.ts";
+import { metricsRoute } from "./metrics_route.ts";
 import { networkCheckRoutes } from "./network_check_routes.ts";
 import { networkRoutes } from "./network_routes.ts";
 import { nodeRoutes } from "./node_routes.ts";
@@ -40,7 +41,10 @@ export interface ClusterApp {
 const HOST_ONLY = /^\/v1\/(attachments|plan|self)(\/|$)/;
 
 /** Every route of the control port. */
-export function clusterAppRoutes(version: string): readonly Route<ClusterContext>[] {
+export function clusterAppRoutes(
+  version: string,
+  metrics?: AppOptions["metrics"],
+): readonly Route<ClusterContext>[] {
   const routes: readonly Route<ClusterContext>[] = [
     ...clusterRoutes,
     ...networkRoutes,
@@ -52,6 +56,7 @@ export function clusterAppRoutes(version: string): readonly Route<ClusterContext
     ...operatorRoutes,
     ...eventRoutes,
     ...selfRoutes,
+    metricsRoute("operator", metrics),
     documentRoute({
       access: "member",
       title: "agent, control port",
@@ -65,7 +70,7 @@ export function clusterAppRoutes(version: string): readonly Route<ClusterContext
 /** Makes the app that managers serve on the control port, also for calls that hosts forward. */
 export function createClusterApp(control: Control, options: AppOptions): ClusterApp {
   const app = new RouteApp<ClusterContext>({
-    routes: clusterAppRoutes(options.agentVersion),
+    routes: clusterAppRoutes(options.agentVersion, options.metrics),
     // A browser has no certificate of the cluster, and can do nothing without one.
     screen: () => null,
     admit: async ({ access, method, path }, { control, principal, headers, peerAddress }) => {

@@ -5,6 +5,7 @@ import { hostRoutes } from "./host_routes.ts";
 import type { HostContext } from "./host_context.ts";
 import { MAX_BODY_BYTES, readBody } from "./input.ts";
 import type { HostControl } from "./control.ts";
+import { metricsRoute } from "./metrics_route.ts";
 import { ApiProblem } from "./problem.ts";
 import type { Route } from "./route.ts";
 import { type AppCounters, type AppOptions, RouteApp } from "./route_app.ts";
@@ -21,8 +22,15 @@ export interface HostApp {
 const AGENTS_OWN = /^\/v1\/(self\/|join$)/;
 
 /** The routes that the host answers itself. */
-export function hostAppRoutes(version: string): readonly Route<HostContext>[] {
-  const own: readonly Route<HostContext>[] = [...attachmentRoutes, ...hostRoutes];
+export function hostAppRoutes(
+  version: string,
+  metrics?: AppOptions["metrics"],
+): readonly Route<HostContext>[] {
+  const own: readonly Route<HostContext>[] = [
+    ...attachmentRoutes,
+    ...hostRoutes,
+    metricsRoute("local-root", metrics),
+  ];
   const document: Route<HostContext> = documentRoute({
     access: "local-root",
     title: "agent, a host's own socket",
@@ -43,7 +51,7 @@ export function hostAppRoutes(version: string): readonly Route<HostContext>[] {
 /** Makes the app of a host's socket. It forwards all requests to the leader that have no route of its own. */
 export function createHostApp(host: HostControl, options: AppOptions): HostApp {
   const app = new RouteApp<HostContext>({
-    routes: hostAppRoutes(options.agentVersion),
+    routes: hostAppRoutes(options.agentVersion, options.metrics),
     screen: refusalOfPage,
     admit: () => {},
     callerOf: () => ({ principal: "local-root", peer: "local" }),

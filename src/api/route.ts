@@ -48,7 +48,7 @@ export interface RouteFacts {
   readonly repeats?: "by-content";
   /** Whether requests are logged with their caller; by default all except `GET`. */
   readonly audit?: "never";
-  /** Media type of an answer that is a stream. Such a route refuses HEAD. */
+  /** Media type of an answer that is a stream, or is not JSON. Such a route refuses HEAD. */
   readonly streamType?: string;
   readonly bodyLimitBytes?: number;
   /** Problems of this route, in addition to those of every route. */

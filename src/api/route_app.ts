@@ -17,6 +17,8 @@ export interface AppOptions {
   readonly logger: Logger;
   /** Version of this agent, for the OpenAPI document. */
   readonly agentVersion: string;
+  /** The answer of `GET /metrics`; by default it is empty. */
+  readonly metrics?: (() => Promise<string>) | undefined;
   /** Maximum number of requests in flight, by default 256; further ones get 429. */
   readonly maxInFlight?: number;
 }

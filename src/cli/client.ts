@@ -130,6 +130,11 @@ export class AgentClient {
     return this.#json({ method: "POST", target: "/v1/cluster/backup" });
   }
 
+  /** `GET /metrics` */
+  metrics(): Promise<string> {
+    return this.#request({ method: "GET", target: "/metrics" });
+  }
+
   /** `GET /v1/plan` */
   plan(): Promise<PlanView> {
     return this.#get("/v1/plan");

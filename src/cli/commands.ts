@@ -11,6 +11,7 @@ import { follow } from "./commands/follow.ts";
 import { leave } from "./commands/leave.ts";
 import { login, logout } from "./commands/login.ts";
 import { init, join } from "./commands/membership.ts";
+import { metrics } from "./commands/metrics.ts";
 import { network } from "./commands/network.ts";
 import { node } from "./commands/node.ts";
 import { operator } from "./commands/operator.ts";
@@ -27,7 +28,7 @@ export const commands: Command = group("agent", {
     "agent exec shop -- curl http://10.64.0.2/",
   ],
   commands: [
-    ...[init, join, run, leave, status, doctor, backup],
+    ...[init, join, run, leave, status, doctor, metrics, backup],
     ...[network, endpoint, exec, docker, cni, node, token, plan, follow],
     ...[events, operator, login, logout],
     completionsOf(() => commands),

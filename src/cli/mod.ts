@@ -30,5 +30,6 @@
  */
 export { endProcess, EXIT_CODES, type ExitCode } from "./exit.ts";
 export { main } from "./main.ts";
+export { observeSocket } from "./observe.ts";
 export type * from "./ports.ts";
 export { systemProcess } from "./process.ts";

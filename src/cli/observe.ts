@@ -1,6 +1,6 @@
 import type { Observation } from "../health/mod.ts";
 import type { HostStatus } from "../model/mod.ts";
-import type { AgentClient } from "./client.ts";
+import { AgentClient } from "./client.ts";
 import { RefusedError } from "./errors.ts";
 
 /** Reads this host and, on a manager, the other managers. Its cost does not grow with the cluster. */
@@ -23,6 +23,11 @@ export async function observe(agent: AgentClient): Promise<Observation> {
   const far = await Promise.all([agent.cluster(), agent.nodes(), agent.networks()])
     .then(([cluster, nodes, networks]) => ({ cluster, nodes, networks }), failureOf);
   return { ...near, ...far };
+}
+
+/** What `agent doctor` sees through the socket in this directory. */
+export function observeSocket(runDir: string): Promise<Observation> {
+  return observe(new AgentClient(runDir));
 }
 
 function failureOf(error: unknown): Pick<Observation, "failure"> {

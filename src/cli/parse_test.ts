@@ -40,6 +40,7 @@ Deno.test("all documented commands exist", () => {
     "leave",
     "login",
     "logout",
+    "metrics",
     "network",
     "network check",
     "network create",

@@ -45,6 +45,8 @@ export interface RestoreOptions extends BeginOptions {
 export interface RunOptions extends Directories {
   /** The least important level that is logged. */
   readonly logLevel: LogLevel;
+  /** Where to serve metrics by plain HTTP: `127.0.0.1`, or with a port; absent: nowhere. */
+  readonly metrics?: string | undefined;
   /**
    * Called after everything is loaded, and before the agent does anything. With "never" the agent ends with exit
    * code 0, and has done nothing.

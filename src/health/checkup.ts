@@ -1,4 +1,5 @@
 import { plainBytes, plainDuration } from "../base/mod.ts";
+import type { HostStatus } from "../model/mod.ts";
 import type { HealthSubject, Notice, Observation } from "./notice.ts";
 import { noticesOf } from "./notices.ts";
 
@@ -27,7 +28,7 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
   }],
   ["addresses", ({ host }) => host && `${host.controlAddress}; packets use ${host.vtepAddress}`],
   ["peers", (seen) => hearsLeader(seen) ? "The last checks found no fault" : undefined],
-  ["kernel", ({ host }) => host && `Encryption: ${host.encryption}. Gateway: ${host.gateway}`],
+  ["kernel", ({ host }) => host && abilitiesOf(host)],
   ["workloads", ({ attachments }) => attachments && `${attachments.length} on this host`],
   ["keys", ({ networks, host }) => {
     if (networks === undefined) return host && "No cleartext was dropped lately";
@@ -64,6 +65,13 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
     const state = notices[0]?.tone ?? (summary === null ? "unknown" : "ok");
     return { subject, state, summary, notices };
   });
+}
+
+/** A lack that a network feels has a notice, so this only names it. */
+function abilitiesOf(host: HostStatus): string {
+  const lacks = (["encryption", "gateway"] as const).filter((ability) => host[ability] !== "ok");
+  if (lacks.length === 0) return "It can encrypt, and publish ports";
+  return `It carries the networks here, but has no ${lacks.join(" and no ")}: see \`agent status\``;
 }
 
 function hearsLeader({ nodes, host }: Observation): boolean {

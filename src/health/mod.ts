@@ -7,6 +7,8 @@
  *
  * - `wording.ts`: the words of each notice
  * - `host_notices.ts`, `cluster_notices.ts`, `clock_notices.ts`: when a notice is due
+ * - `host_notices.ts`, `cluster_notices.ts`: when a notice is due
+ * - `alerts.ts`: the same for Prometheus
  * - `checkup.ts`: a line for each subject, also for those that are well
  *
  * ```ts
@@ -20,6 +22,7 @@
  *
  * @module
  */
+export { type Alert, alerts } from "./alerts.ts";
 export { type CheckupLine, checkupOf } from "./checkup.ts";
 export { lackingNotices } from "./cluster_notices.ts";
 export type { HealthSubject, Notice, Observation } from "./notice.ts";

@@ -88,6 +88,15 @@ export const hostError = (host: string, reason: string): Notice => ({
   text: sentence(reason),
 });
 
+/** For an alert, which knows only the subject of a notice. */
+export const seeDoctor = (tone: Notice["tone"], host: string, subject: string): Notice => ({
+  subject: "hosts",
+  tone,
+  title: `${host} has found something that needs a look: ${subject}`,
+  text: "The command says what it is, and what to do.",
+  command: `ssh ${host} agent doctor`,
+});
+
 export const notApplied = (host: string): Notice => ({
   subject: "hosts",
   tone: "warn",

@@ -70,7 +70,9 @@ export async function findTableLack(
   }
   try {
     // Under a different name, because the table itself may be in place.
-    const requests = tables.flatMap((table, at) => replaceNftTable({ ...table, name: `agent_rehearsal${at}` }));
+    const requests = tables.flatMap((table, at) =>
+      replaceNftTable({ ...table, name: `agent_rehearsal${at}` })
+    );
     await connection.rehearseOffThread(requests);
     return null;
   } catch (error) {

@@ -121,7 +121,7 @@ export interface ReportedTraffic {
   readonly networkId: Id;
   /** Its name, as the node knows it. */
   readonly networkName: string;
-  /** Counted by the SAs that exist now: the counts of an epoch are deleted with it. */
+  /** This and the other counts only rise, until the agent restarts. */
   readonly sentPackets: number;
   /** Before encryption. */
   readonly sentBytes: number;

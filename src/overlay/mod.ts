@@ -68,3 +68,4 @@ export {
   type SourceChoice,
   underlayMtu,
 } from "./route.ts";
+export { type NetworkTraffic, readTraffic } from "./traffic.ts";

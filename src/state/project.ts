@@ -7,12 +7,7 @@ import {
   type PieceReader,
   present,
 } from "../base/mod.ts";
-import type {
-  ProjectedEndpoint,
-  ProjectedNetwork,
-  Projection,
-  PublishedPort,
-} from "../model/mod.ts";
+import type { ProjectedEndpoint, Projection, PublishedPort } from "../model/mod.ts";
 import { type ClusterState, internalsOf } from "./cluster_state.ts";
 import { overlayMtuBytes } from "./encapsulation.ts";
 import {

@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
-import { decodeUtf8, encodeNews, encodeUtf8, PieceReader } from "../base/mod.ts";
 import { idOf } from "./conversation_test.ts";
-import { NOTHING_INSTALLED, project, readProjection } from "./mod.ts";
 import { after, projected, projectWhole } from "./testing_projection.ts";
 
 Deno.test("a member's projection has its complete networks", () => {

@@ -33,6 +33,7 @@ export {
   lockFile,
   writeFileDurably,
 } from "./file.ts";
+export { descriptorUse, freeBytes } from "./resources.ts";
 export type { FrameChannel, FrameFilter, FrameListener } from "./frame_socket.ts";
 export {
   connectTcp,

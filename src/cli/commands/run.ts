@@ -1,5 +1,5 @@
 import { command, option } from "../command.ts";
-import { choice, integer, logLevel, runDir, stateDir } from "../options.ts";
+import { choice, integer, logLevel, runDir, stateDir, text } from "../options.ts";
 
 /** `agent run` */
 export const run = command("run", {
@@ -11,6 +11,11 @@ export const run = command("run", {
     stateDir,
     runDir,
     logLevel,
+    metrics: option(
+      "--metrics",
+      text("ADDRESS"),
+      "Serve /metrics at this address by plain HTTP, to all who reach it; the port is 7444 by default.",
+    ),
     // Descriptor for one line to the process that starts the agent in the background: `ready`, or the error.
     readyFd: option("--ready-fd", integer("FD", 3)),
     // `stdin`: begin when standard input has data, and end at its end. So the starting process can let the agent

@@ -1,0 +1,67 @@
+# promtool test rules prometheus/agent.rules_test.yml
+rule_files: [agent.rules.yml]
+tests:
+  - name: short troubles, short certificates and a single manager raise no alert
+    interval: 1m
+    input_series:
+      - { series: 'up{job="agent"}', values: "1x60 0 1x60" }
+      - { series: agent_connected, values: "1x60 0 1x60" }
+      - { series: agent_ready, values: "1x60 0 0 0 1x60" }
+      - { series: agent_raft_voters, values: "1x120" }
+      - { series: agent_raft_has_leader, values: "1x60 0 1x60" }
+      - { series: agent_cluster_managers_spare, values: "0x120" }
+      - { series: agent_certificate_expiry_timestamp_seconds, values: "3600+60x120" }
+      - { series: agent_network_epoch_missing_nodes, values: "0x60 3 0x60" }
+      - { series: 'agent_notices{tone="bad"}', values: "0x60 1 1 0x60" }
+      - { series: 'agent_refused_packets_total{reason="guard-egress"}', values: "9x60 0x60" }
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[2h])
+        eval_time: 2h
+        exp_samples: []
+
+  - name: each lasting trouble raises its alert
+    interval: 1m
+    input_series:
+      - { series: 'up{job="agent",instance="host1:7444"}', values: "0x90" }
+      - { series: 'agent_connected{instance="host2"}', values: "0x90" }
+      - { series: 'agent_ready{instance="host2"}', values: "0x90" }
+      - { series: 'agent_connected{instance="host3"}', values: "1x90" }
+      - { series: 'agent_ready{instance="host3"}', values: "0x90" }
+      - { series: agent_raft_voters, values: "3x90" }
+      - { series: agent_raft_has_leader, values: "0x90" }
+      - { series: agent_cluster_managers_spare, values: "0x90" }
+      - { series: agent_certificate_expiry_timestamp_seconds, values: "86400x90" }
+      - { series: agent_network_epoch_missing_nodes, values: "2x90" }
+      - { series: 'agent_notices{tone="bad"}', values: "1x90" }
+      - { series: 'agent_notices{tone="warn"}', values: "1x90" }
+      - { series: 'agent_refused_packets_total{reason="guard-ingress"}', values: "0x60 1x30" }
+      - series: 'agent_refused_packets_total{reason="guard-egress",network="vault",instance="host4:7444"}'
+        values: "0x60 1x30"
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - { labels: '{alertname="AgentDown"}', value: 1 }
+          - { labels: '{alertname="AgentNoContact"}', value: 1 }
+          - { labels: '{alertname="AgentNotReady"}', value: 1 }
+          - { labels: '{alertname="AgentNoLeader"}', value: 1 }
+          - { labels: '{alertname="AgentNoSpareManager"}', value: 1 }
+          - { labels: '{alertname="AgentCertificateEnds"}', value: 1 }
+          - { labels: '{alertname="AgentCleartextStopped"}', value: 1 }
+          - { labels: '{alertname="AgentCleartextReceived"}', value: 1 }
+          - { labels: '{alertname="AgentKeyMissing"}', value: 1 }
+          - { labels: '{alertname="AgentFault"}', value: 1 }
+          - { labels: '{alertname="AgentWarning"}', value: 1 }
+    alert_rule_test:
+      - alertname: AgentCleartextStopped
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              reason: guard-egress
+              network: vault
+              instance: host4:7444
+            exp_annotations:
+              summary: host4 has stopped packets of vault that would have left in the clear
+              description: None has left. A person or a different program changes the IPsec policies there.
+              command: ssh host4 ip xfrm monitor policy

@@ -1,0 +1,46 @@
+import { Slicer } from "../base/mod.ts";
+import { observeSocket } from "../cli/mod.ts";
+import { formatMetrics, MAX_NETWORKS, type Measurements } from "../metrics/mod.ts";
+import type { Attachment, HostStatus, Projection } from "../model/mod.ts";
+import { type Host, type NetworkTraffic, readTraffic } from "../overlay/mod.ts";
+import { systemClock } from "../sys/mod.ts";
+
+/** What the running agent knows at one moment. */
+export interface MetricsInput extends Pick<Measurements, "reconciler" | "api"> {
+  readonly machine: Host;
+  readonly status: HostStatus;
+  readonly attachments: readonly Attachment[];
+  readonly projection: Projection | null;
+  /** Directory of the agent's socket. */
+  readonly runDir: string;
+}
+
+/** Measures the rest, and returns all metrics as text. */
+export async function measure(input: MetricsInput): Promise<string> {
+  const { status: host, attachments, reconciler, api } = input;
+  // The leader looks at the cluster as `agent doctor` does, so both count the same notices.
+  const cluster = host.manager?.role === "leader" ? await observeSocket(input.runDir) : {};
+  const { user, system } = process.cpuUsage();
+  return formatMetrics({
+    observation: { ...cluster, nowMs: systemClock.nowMs(), host, attachments },
+    traffic: await trafficOf(input),
+    reconciler,
+    api,
+    process: {
+      cpuSeconds: (user + system) / 1e6,
+      residentBytes: Deno.memoryUsage().rss,
+      startedAtMs: Math.round(performance.timeOrigin),
+    },
+  });
+}
+
+async function trafficOf({ machine, projection }: MetricsInput): Promise<NetworkTraffic[]> {
+  const slicer = new Slicer(systemClock);
+  const all: NetworkTraffic[] = [];
+  for (const { name } of projection?.networks.slice(0, MAX_NETWORKS) ?? []) {
+    const traffic = readTraffic(machine, name);
+    if (traffic !== null) all.push(traffic);
+    await slicer.pause();
+  }
+  return all;
+}

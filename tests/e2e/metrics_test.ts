@@ -1,0 +1,80 @@
+// needs: root netns vxlan
+import assert from "node:assert/strict";
+import { ruleFile } from "../../scripts/alert_rules.ts";
+import { formatMetrics } from "../../src/metrics/mod.ts";
+import { OF_LEADER } from "../../src/metrics/testing_measurements.ts";
+import { agentCommand, type ClusterHost, withCluster } from "./cluster.ts";
+import { waitFor } from "./wait.ts";
+
+const ROOT = new URL("../..", import.meta.url).pathname;
+const RULES = `${ROOT}prometheus/agent.rules.yml`;
+
+/** Runs a program of this machine, which must succeed. */
+async function run([program = "", ...args]: readonly string[], input = ""): Promise<string> {
+  const piped = { stdin: "piped", stdout: "piped", stderr: "piped" } as const;
+  const child = new Deno.Command(program, { args, ...piped }).spawn();
+  await new Blob([input]).stream().pipeTo(child.stdin);
+  const { code, stdout, stderr } = await child.output();
+  const text = await new Blob([stdout, stderr]).text();
+  assert.equal(code, 0, text);
+  return text.trim();
+}
+
+const program = (name: "prometheus" | "promtool") =>
+  run([`${ROOT}scripts/setup`, "--program", "prometheus", `usr/bin/${name}`]);
+
+const checkMetrics = async (text: string) =>
+  await run([await program("promtool"), "check", "metrics"], text);
+
+Deno.test("`promtool check metrics` accepts every family", async () => {
+  await checkMetrics(formatMetrics(OF_LEADER));
+});
+
+Deno.test("`promtool test rules` passes, and the rules have the agent's words and metrics", async () => {
+  assert.equal(Deno.readTextFileSync(RULES), `${ruleFile()}\n`, "see the first line of the file");
+  for (const name of ruleFile().match(/\bagent_\w+/g) ?? []) {
+    assert(formatMetrics(OF_LEADER).includes(`# TYPE ${name} `), name);
+  }
+  await run([await program("promtool"), "test", "rules", `${ROOT}prometheus/agent.rules_test.yml`]);
+});
+
+async function sentPackets(host: ClusterHost): Promise<number> {
+  const series = /^agent_network_sent_packets_total\{network="shop"\} (\d+)$/m;
+  return Number(series.exec(await host.must("metrics"))?.[1]);
+}
+
+Deno.test("metrics of a live cluster", (t) =>
+  withCluster(2, async (cluster) => {
+    const [manager, worker] = [cluster.host(1), cluster.host(2)];
+    await manager.createNetwork("shop");
+    const near = await worker.addWorkload("near", ["shop"]);
+    const far = await manager.addWorkload("far", ["shop"]);
+
+    await t.step(
+      "`agent doctor` finds all well, and promtool accepts `agent metrics`",
+      async () => {
+        for (const host of [manager, worker]) {
+          await host.ready();
+          assert.match(await host.must("doctor"), /^([✓?] .*\n)+\nAll is well\.\n$/);
+          await checkMetrics(await host.must("metrics"));
+        }
+      },
+    );
+
+    await t.step("a plain network is counted, also while no agent runs", async () => {
+      await waitFor("packets", () => near.reaches(far.ip));
+      const before = await sentPackets(worker);
+      await worker.killAgent();
+      await near.sh(`ping -f -c 1000 ${far.ip}`);
+      worker.start(agentCommand("run", "--metrics", `${worker.address}:7444`), { output: "null" });
+      await worker.ready();
+      // Checks send some frames, too.
+      const more = await sentPackets(worker) - before;
+      assert(more >= 1000 && more < 1500, `${more} packets`);
+    });
+
+    await t.step("the plain listener has nothing else of the API", async () => {
+      const said = await manager.sh(`curl --silent http://${worker.address}:7444/v1/self`);
+      assert.equal(said, "Only GET /metrics is here\n");
+    });
+  }));
