@@ -1,5 +1,13 @@
-import { hostOf, type Id, type Logger, parseSocketAddress, socketAddress } from "../base/mod.ts";
+import {
+  hostOf,
+  type Id,
+  type Logger,
+  parseSocketAddress,
+  RepeatingTask,
+  socketAddress,
+} from "../base/mod.ts";
 import { type AppCounters, type AppOptions, type ClusterApp, loadClusterApp } from "../api/mod.ts";
+import { digestOfRoots } from "../ca/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import { ClusterMachine, ControlPlane } from "../cluster/mod.ts";
 import type { StateFiles } from "../machine/mod.ts";
@@ -25,6 +33,7 @@ import {
   type Trust,
 } from "../tls/mod.ts";
 import { KnownManagers } from "./known_managers.ts";
+import { managerTrust } from "./manager_trust.ts";
 import { principalOf, standingOf, standingOfManager } from "./standing.ts";
 import { AGENT_VERSION } from "./version.ts";
 
@@ -34,6 +43,8 @@ import { AGENT_VERSION } from "./version.ts";
  */
 const LAST_WORDS_MS = 200;
 const GRACE_MS = 500;
+/** How long connections with a retired key may stay open. One check then covers many keys. */
+const RECHECK_MS = 1_000;
 /** Statuses that mean that this manager does not lead: ask a different one, or ask later. */
 const NOT_MINE: readonly number[] = [421, 503];
 
@@ -69,9 +80,15 @@ export class Manager implements OwnLeader {
   readonly #plane: ControlPlane;
   #app: ClusterApp | null = null;
   #listener: Listener | null = null;
+  /** The roots in this host's file. */
+  #hostTrust: Trust;
+  /** Identifies the roots in use. */
+  #trustDigest = "";
+  readonly #rechecks = new RepeatingTask(systemClock, () => this.#listener?.recheck());
 
-  private constructor(parts: Parts) {
+  private constructor(parts: Parts, trust: Trust) {
     this.#parts = parts;
+    this.#hostTrust = trust;
     const { store, machine, logger } = parts;
     this.#plane = new ControlPlane({
       store,
@@ -81,6 +98,16 @@ export class Manager implements OwnLeader {
       logger,
       keyLinks: () => new IdentityStore(parts.files).readKeyLinks(),
       onRemoved: (ids) => void systemClock.schedule(LAST_WORDS_MS, () => this.#endPeers(ids)),
+    });
+    let authority: unknown = null;
+    store.watch((results) => {
+      if (results.some(({ changed }) => changed.authority === "changed")) {
+        this.#rechecks.later(RECHECK_MS);
+      }
+      // A snapshot does not say what it has changed.
+      if (!machine.state.exists || authority === machine.state.authority) return;
+      authority = machine.state.authority;
+      this.#updateTrust();
     });
   }
 
@@ -95,6 +122,8 @@ export class Manager implements OwnLeader {
       identity,
       trust,
       clock: systemClock,
+      // Without a leader, this is the only way to learn the root of the other managers' certificates.
+      onLaterRoots: (later) => manager.#listener?.setTrust(later),
       screen: async (peer, address) =>
         await keys.prove(peer, address) ? null : "no manager has its key on record",
     });
@@ -137,9 +166,9 @@ export class Manager implements OwnLeader {
       streams,
       store,
     };
-    const manager = new Manager(parts);
+    const manager: Manager = new Manager(parts, trust);
     try {
-      await manager.#listen(identity, trust, options.metrics);
+      await manager.#listen(identity, options.metrics);
     } catch (error) {
       await manager.close();
       throw error;
@@ -196,9 +225,9 @@ export class Manager implements OwnLeader {
 
   setIdentity(identity: TlsIdentity, trust: Trust): void {
     const { dialer, streams } = this.#parts;
-    this.#listener?.setTrust(trust);
+    this.#hostTrust = trust;
+    this.#updateTrust();
     this.#listener?.setIdentity(identity);
-    dialer.setTrust(trust);
     dialer.setIdentity(identity);
     streams.renew();
   }
@@ -208,6 +237,7 @@ export class Manager implements OwnLeader {
     // Close the store first, while the streams are open: a leader hands over to a different manager.
     await store.close();
     this.#plane.close();
+    this.#rechecks.close();
     streams.close();
     await this.#listener?.close({ graceMs: GRACE_MS });
     dialer.closeAll();
@@ -218,18 +248,14 @@ export class Manager implements OwnLeader {
     return { kind: "node", id: this.#parts.record.nodeId, role: "manager" } as const;
   }
 
-  async #listen(
-    identity: TlsIdentity,
-    trust: Trust,
-    metrics: AppOptions["metrics"],
-  ): Promise<void> {
+  async #listen(identity: TlsIdentity, metrics: AppOptions["metrics"]): Promise<void> {
     const { record, logger, streams } = this.#parts;
     const app = await loadClusterApp(this.#plane, { logger, agentVersion: AGENT_VERSION, metrics });
     this.#app = app;
     this.#listener = await startListener({
       port: portOf(record),
       identity,
-      trust,
+      trust: managerTrust(this.#plane.state, this.#hostTrust),
       clock: systemClock,
       logger,
       authorize: (peer) => this.#authorize(peer),
@@ -240,6 +266,17 @@ export class Manager implements OwnLeader {
         }).then((response) => this.#withManagerKeys(response)),
       upgrade: streams.upgrade,
     });
+    this.#updateTrust();
+  }
+
+  #updateTrust(): void {
+    const trust = managerTrust(this.#plane.state, this.#hostTrust);
+    const digest = `${digestOfRoots(trust.roots)} ${trust.replacedRoots?.length}`;
+    // New roots make the listener verify all its connections again.
+    if (this.#listener === null || digest === this.#trustDigest) return;
+    this.#trustDigest = digest;
+    this.#listener.setTrust(trust);
+    this.#parts.dialer.setTrust(trust);
   }
 
   #authorize(peer: PeerInfo): ReturnType<typeof standingOf> {

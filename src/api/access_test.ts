@@ -13,6 +13,10 @@ const EXPECTED: Readonly<Record<string, string>> = {
   "PATCH /v1/cluster": WRITE,
   "POST /v1/cluster/backup": "manager",
   "GET /v1/ca": "anonymous worker manager operator viewer",
+  "GET /v1/ca/status": READ,
+  "POST /v1/ca/rotate": WRITE,
+  "POST /v1/ca/renew": WRITE,
+  "POST /v1/ca/give-up": WRITE,
   "POST /v1/join": "anonymous worker manager operator viewer",
   "GET /healthz": "anonymous worker manager operator viewer",
   "GET /readyz": "worker manager operator viewer recovering",
@@ -104,6 +108,9 @@ function requestFor(route: string, scene: Scene, whose: "own" | "other") {
     .replace("{token}", scene.tokenId);
   const bodies: Readonly<Record<string, Json>> = {
     "PATCH /v1/cluster": { settings: { keyRotationIntervalMs: 60_000 } },
+    "POST /v1/ca/rotate": {},
+    "POST /v1/ca/renew": { node },
+    "POST /v1/ca/give-up": { node },
     "POST /v1/join": {
       v: 1,
       secret: "unknown",

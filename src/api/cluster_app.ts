@@ -3,6 +3,7 @@ import { formatPrincipal } from "../base/mod.ts";
 import type { NodeHeaders } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import { assertAccess } from "./access.ts";
+import { authorityRoutes } from "./authority_routes.ts";
 import { clusterRoutes } from "./cluster_routes.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { documentRoute } from "./document_route.ts";
@@ -47,6 +48,7 @@ export function clusterAppRoutes(
 ): readonly Route<ClusterContext>[] {
   const routes: readonly Route<ClusterContext>[] = [
     ...clusterRoutes,
+    ...authorityRoutes,
     ...networkRoutes,
     ...networkCheckRoutes,
     ...trafficRoutes,

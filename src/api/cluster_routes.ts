@@ -94,6 +94,7 @@ const join = clusterRoute({
     "token-unknown",
     "token-expired",
     "token-used-up",
+    "token-dead",
     "node-exists",
     "csr-rejected",
     "address-unreachable",

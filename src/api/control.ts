@@ -8,6 +8,7 @@ import type {
   CheckReport,
   DirectionVerdict,
   DockerStatus,
+  ExternalRoot,
   HostStatus,
   JoinReply,
   JoinRequest,
@@ -24,6 +25,8 @@ import type {
   Projection,
   Quorum,
   ReportReply,
+  RequestOrigin,
+  RootFacts,
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
@@ -78,6 +81,8 @@ export interface LeaderControl {
   createNetwork(request: NetworkWriteRequest): Promise<Outcome>;
   /** Draws a secret, and writes `network.rotate`. It may take some seconds when keys change very often. */
   rotateNetwork(request: RotateRequest): Promise<Outcome>;
+  /** Makes a root or checks the one from outside, cross-signs it, and writes `ca.rotate`. */
+  rotateRoot(origin: RequestOrigin, external: ExternalRoot | null): Promise<Outcome>;
   /** Draws a secret, writes `token.create` with its hash, and returns the token's text. */
   createToken(request: TokenWriteRequest): Promise<TokenOutcome>;
   /**
@@ -122,6 +127,8 @@ export interface View {
   traffic(): readonly PairRate[];
   /** The faults that concern one node, a line each. */
   faultsOfNode(nodeId: Id): readonly string[];
+  /** The trusted roots; the first signs. */
+  roots(): readonly RootFacts[];
   /** State of the managers. */
   quorum(): Quorum;
 }

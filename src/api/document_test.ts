@@ -20,7 +20,7 @@ Deno.test("every route is in the document, with its rule, its parameters and its
       assert.equal(
         operation.requestBody !== undefined,
         (method === "post" || method === "patch") &&
-          !/\/(rotate|backup|networks\/\{network\}\/check)$/.test(path),
+          !/\/(backup|networks\/\{network\}\/(rotate|check))$/.test(path),
       );
       const good = Object.entries<never>(operation.responses).filter(([status]) => status < "300");
       assert.equal(good.length, 1);

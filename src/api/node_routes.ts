@@ -14,6 +14,7 @@ import { mergePatch } from "./merge_patch.ts";
 import { pageOf } from "./page.ts";
 import type { View } from "./control.ts";
 import type { Answer, Route } from "./route.ts";
+import { departureQuery } from "./schema/authority.ts";
 import { managersView } from "./schema/cluster.ts";
 import { nodePatch, nodeView, patchedNode } from "./schema/node.ts";
 import { formatTime, noQuery, nothing, pageOf as pageSchema, pageQuery } from "./schema/parts.ts";
@@ -66,7 +67,7 @@ const updateNode = clusterRoute({
   conditional: "if-match",
   problems: ["not-found", "revision-mismatch", "in-use", "last-manager", "quorum-at-risk"],
   body: nodePatch,
-  query: noQuery,
+  query: departureQuery,
   reply: nodeView,
   handle: async (call) => {
     const view = await call.context.control.leader().read();
@@ -79,7 +80,13 @@ const updateNode = clusterRoute({
     }
     const value = await submit(call, {
       kind: "node.update",
-      body: { id, labels: after.labels ?? {}, role: after.role, ...found.revisionFor(object) },
+      body: {
+        id,
+        labels: after.labels ?? {},
+        role: after.role,
+        ...keepRootOf(call.query),
+        ...found.revisionFor(object),
+      },
     }, { found, fieldOf: idFromPath });
     return answerOf(valueOf("node.update", value), view);
   },
@@ -95,7 +102,7 @@ const removeNode = clusterRoute({
   conditional: "if-match",
   problems: ["not-found", "revision-mismatch", "last-manager", "quorum-at-risk"],
   body: nothing,
-  query: noQuery,
+  query: departureQuery,
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
@@ -104,7 +111,7 @@ const removeNode = clusterRoute({
     if (object?.role === "manager") assertNoOperator(call.context.principal, "remove a manager");
     await submit(call, {
       kind: "node.remove",
-      body: { id, ...found.revisionAsked() },
+      body: { id, ...keepRootOf(call.query), ...found.revisionAsked() },
     }, { found, fieldOf: idFromPath });
     return { body: undefined };
   },
@@ -140,6 +147,12 @@ export const nodeRoutes: readonly Route<ClusterContext>[] = [
   updateNode,
   removeNode,
 ];
+
+function keepRootOf(
+  { rotate }: { readonly rotate?: string | undefined },
+): { readonly keepRoot?: true } {
+  return rotate === "false" ? { keepRoot: true } : {};
+}
 
 function managerOf({ id, facts }: Node, leaderId: string, members: Quorum["members"]): ManagerView {
   const { hostname, controlAddress } = facts;

@@ -101,6 +101,8 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "token-unknown": { status: 403, title: "The token is not known" },
   "token-expired": { status: 403, title: "The token has expired" },
   "token-used-up": { status: 403, title: "The token is used up" },
+  "token-dead": { status: 403, title: "The token is of a replaced root" },
+  "rotation-conflict": { status: 409, title: "A root rotation is beginning" },
   "node-exists": { status: 409, title: "The node exists" },
   "last-manager": { status: 409, title: "The last manager cannot be removed" },
   "revision-mismatch": { status: 412, title: "The object has changed" },

@@ -29,6 +29,7 @@ import type {
   Outcome,
   Quorum,
   ReportReply,
+  RequestOrigin,
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
@@ -152,6 +153,8 @@ export class TestControl implements Control, LeaderControl {
             attached: new Set(),
           },
       members: (networkId) => this.memberReports.get(networkId) ?? [],
+      roots: () =>
+        this.state.authority.roots.map((pin) => ({ pin, notAfterMs: Date.UTC(2100, 0) })),
       quorum: () => ({
         term: 7,
         leaderId: this.managerId,
@@ -200,6 +203,13 @@ export class TestControl implements Control, LeaderControl {
     },
     login: () => Promise.reject(refusal("token-unknown", "No such token")),
   };
+
+  rotateRoot(origin: RequestOrigin): Promise<Outcome> {
+    const rootNumber = this.state.rootHistory.rootNumber + 1;
+    const root = bytesText(`root ${rootNumber}`);
+    const body = { rootNumber, root, rootKey: this.#secret(), crossCertificate: root };
+    return this.write({ ...origin, command: { kind: "ca.rotate", body } });
+  }
 
   async createToken({ token, ...origin }: TokenWriteRequest): Promise<TokenOutcome> {
     const command: Command = {

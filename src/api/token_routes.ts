@@ -1,5 +1,5 @@
 import type { Moment, Token } from "../model/mod.ts";
-import { dateMs, valueOf } from "../state/mod.ts";
+import { dateMs, isTokenDead, valueOf } from "../state/mod.ts";
 import { assertNoOperator } from "./access.ts";
 import {
   type ClusterContext,
@@ -11,6 +11,7 @@ import {
   sameFields,
   submit,
 } from "./cluster_context.ts";
+import type { View } from "./control.ts";
 import { pageOf } from "./page.ts";
 import { ApiProblem, problemOfRejection } from "./problem.ts";
 import type { Route } from "./route.ts";
@@ -77,7 +78,7 @@ const listTokens = clusterRoute({
   reply: pageSchema(tokenView),
   handle: async ({ context, query }) => {
     const { state } = await context.control.leader().read();
-    return { body: pageOf(state.tokens.values(), query, (token) => viewOf(token, state.now)) };
+    return { body: pageOf(state.tokens.values(), query, (token) => presentViewOf(token, state)) };
   },
 });
 
@@ -96,7 +97,7 @@ const getToken = clusterRoute({
     const { state } = await context.control.leader().read();
     const token = state.tokens.get(param);
     if (token === undefined) throw notFound("token", param, IN_PATH);
-    return { body: viewOf(token, state.now), revision: token.revision };
+    return { body: presentViewOf(token, state), revision: token.revision };
   },
 });
 
@@ -131,6 +132,10 @@ export const tokenRoutes: readonly Route<ClusterContext>[] = [
   getToken,
   deleteToken,
 ];
+
+function presentViewOf(token: Token, { now, rootHistory }: View["state"]): TokenView {
+  return { ...viewOf(token, now), ...(isTokenDead(token, rootHistory) && { dead: true }) };
+}
 
 /** The token without the hash of its secret, which no client may see. */
 function viewOf(token: Token, now: Moment): TokenView {

@@ -8,6 +8,7 @@ import type {
   PairRate,
   PublishedPort,
   PublishRequest,
+  ReplacedRoot,
   ReportedIpsec,
   Settings,
   Timestamp,
@@ -315,6 +316,8 @@ export interface TokenView {
   readonly role: "manager" | "worker";
   /** How many further nodes may join with it. */
   readonly usesLeft: number;
+  /** True when its root was replaced: no node can join with it. Otherwise absent. */
+  readonly dead?: true | undefined;
   /** By the state's time. */
   readonly createdAt: Timestamp;
   /** From then on no node can join with it. */
@@ -406,6 +409,8 @@ export interface CaReply {
   readonly roots: readonly string[];
   /** The keys of the manager that answers, each signed by the one before it. */
   readonly keyLinks: readonly string[];
+  /** The roots that no longer sign, oldest first. Absent before the first rotation. */
+  readonly replaced?: readonly ReplacedRoot[] | undefined;
 }
 
 /** Answer of `GET /healthz` and `GET /readyz`. */

@@ -9,6 +9,7 @@ import type { PeerIdentity } from "./verify.ts";
  * - `wrong-algorithm`: not signed by ECDSA with SHA-256;
  * - `bad-extension`: an extension is malformed, duplicate, missing, or critical and unknown;
  * - `unknown-issuer`: neither a trusted root nor a certificate of the chain has its issuer's name;
+ * - `replaced-root`: a root signed it that the cluster no longer trusts;
  * - `bad-chain`: the issuer that the peer sent is not an intermediate of this cluster;
  * - `bad-signature`: its issuer's key did not sign it;
  * - `is-ca`: it may sign others, so it identifies no member;
@@ -24,6 +25,7 @@ export type PeerRejectedCode =
   | "wrong-algorithm"
   | "bad-extension"
   | "unknown-issuer"
+  | "replaced-root"
   | "bad-chain"
   | "bad-signature"
   | "is-ca"
@@ -35,7 +37,7 @@ export type PeerRejectedCode =
 
 /** Options of {@linkcode PeerRejectedError}. */
 export interface PeerRejectedOptions extends ErrorOptions {
-  /** The identity in the certificate, if only the certificate's own dates are wrong. */
+  /** The identity in the certificate, if only its own dates are wrong or its root was replaced. */
   readonly outdated?: PeerIdentity;
 }
 
@@ -45,7 +47,7 @@ export class PeerRejectedError extends Error {
   override name = "PeerRejectedError";
   /** Which of the reasons it is. */
   readonly code: PeerRejectedCode;
-  /** The identity in the certificate, if only the certificate's own dates are wrong; otherwise null. */
+  /** As in the options, or null. Believe it only if its key is on record: a replaced root proves nothing. */
   readonly outdated: PeerIdentity | null;
 
   /** `message` is one sentence for a person. */
@@ -61,6 +63,7 @@ export type RootRejectedCode =
   | "not-a-certificate"
   | "not-a-root"
   | "wrong-name"
+  | "wrong-key"
   | "wrong-cluster"
   | "bad-signature"
   | "not-yet-valid"

@@ -5,7 +5,7 @@ import { formatMemberUri, managerServerName } from "./identity.ts";
 import { formatSerial, isP256 } from "./profile.ts";
 import { BACKDATE_MS, SECOND_MS, wholeSecond } from "./renewal.ts";
 import { readRoot } from "./root.ts";
-import { derOf, loadX509, nameOf, P256, P256_SHA256 } from "./signing.ts";
+import { derOf, importRootKey, keyIdOf, loadX509, nameOf, P256_SHA256 } from "./signing.ts";
 import { verifyPeer } from "./verify.ts";
 
 /** Options of {@linkcode issue}. */
@@ -75,7 +75,7 @@ export async function issue(options: IssueOptions): Promise<Bytes> {
       ),
       new x509.SubjectAlternativeNameExtension(alternativeNames(options)),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
-      await x509.AuthorityKeyIdentifierExtension.create(root.publicKey),
+      new x509.AuthorityKeyIdentifierExtension(keyIdOf(x509, root)),
     ],
   });
   return checked(derOf(written), options);
@@ -124,13 +124,4 @@ function alternativeNames(options: IssueOptions): JsonGeneralName[] {
     names.push({ type: "ip", value: address.toString() });
   }
   return names;
-}
-
-async function importRootKey(pkcs8: Uint8Array): Promise<CryptoKey> {
-  try {
-    return await crypto.subtle.importKey("pkcs8", Uint8Array.from(pkcs8), P256, false, ["sign"]);
-  } catch {
-    // Without its cause: an error must hold nothing that has seen a private key.
-    throw new TypeError("Cannot issue certificate: the root key is not a P-256 key in PKCS #8");
-  }
 }

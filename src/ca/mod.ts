@@ -50,6 +50,7 @@ export {
   type TokenRejectedCode,
   TokenRejectedError,
 } from "./errors.ts";
+export { externalRootCommand, readExternalRoot } from "./external_root.ts";
 export { managerServerName, type Member, parseMemberUri } from "./identity.ts";
 export { issue, type IssueOptions } from "./issue.ts";
 
@@ -57,6 +58,13 @@ export { certificateToPem, pemToCertificates, pemToPrivateKey, privateKeyToPem }
 export { BACKDATE_MS, renewalTime, type RenewalTimeOptions } from "./renewal.ts";
 export { clusterIdOfRoot, createRoot, type CreateRootOptions, type Root } from "./root.ts";
 export { isLaterKey, MAX_KEY_LINKS, signNextKey } from "./key_succession.ts";
+export {
+  crossSign,
+  describeRoot,
+  digestOfRoots,
+  type ShownRoots,
+  successorsOf,
+} from "./succession.ts";
 export {
   hashSecret,
   type JoinToken,

@@ -9,6 +9,7 @@ import { isSignedBy } from "./signature.ts";
 export interface Anchors {
   readonly clusterId: Id;
   readonly roots: readonly Certificate[];
+  readonly replacedRoots: readonly Certificate[];
 }
 
 /** Maximum length of a chain. Ours have at most one intermediate. */

@@ -1,3 +1,4 @@
+import type { Extension } from "@peculiar/x509";
 import {
   assert,
   type Bytes,
@@ -20,13 +21,21 @@ import {
 } from "./profile.ts";
 import { wholeSecond } from "./renewal.ts";
 import { isSignedBy } from "./signature.ts";
-import { derOf, exportPrivateKey, generateKeys, loadX509, nameOf, P256_SHA256 } from "./signing.ts";
+import {
+  derOf,
+  exportPrivateKey,
+  generateKeys,
+  loadX509,
+  nameOf,
+  P256_SHA256,
+  type X509Library,
+} from "./signing.ts";
 
 /** How long a root is valid after it is made: 10 years of 365.25 days. */
 const ROOT_LIFETIME_MS = 87_660 * 3_600_000;
 /**
  * The notBefore of every root. It is not the time at which the root is made: if the clock was ahead then, no
- * host could trust the cluster's certificates until that date, and a root cannot be renewed. A clock that
+ * host could trust the cluster's certificates until that date. A clock that
  * shows an earlier date is wrong.
  */
 const ROOT_NOT_BEFORE_MS = Date.UTC(2025, 0, 1);
@@ -72,12 +81,7 @@ export async function createRoot(options: CreateRootOptions): Promise<Root> {
     keys,
     signingAlgorithm: P256_SHA256,
     extensions: [
-      new x509.BasicConstraintsExtension(true, 1, true),
-      new x509.KeyUsagesExtension(
-        x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign,
-        true,
-      ),
-      new x509.Extension(NAME_CONSTRAINTS_OID, true, nameConstraints(clusterId)),
+      ...caExtensions(x509, clusterId, 1),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
@@ -87,8 +91,17 @@ export async function createRoot(options: CreateRootOptions): Promise<Root> {
   return { certificate, privateKey: await exportPrivateKey(keys.privateKey) };
 }
 
+/** The constraints of an authority of this cluster, below which `pathLength` more may follow. */
+export function caExtensions(x509: X509Library, clusterId: Id, pathLength: 0 | 1): Extension[] {
+  return [
+    new x509.BasicConstraintsExtension(true, pathLength, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+    new x509.Extension(NAME_CONSTRAINTS_OID, true, nameConstraints(clusterId)),
+  ];
+}
+
 /**
- * The cluster of a root certificate. The certificate is checked to be one that {@linkcode createRoot} makes,
+ * The cluster of a root certificate. The certificate is checked to have the profile of {@linkcode createRoot},
  * its own signature included. Only the pin of a token proves that it is the *right* root, and
  * {@linkcode verifyPeer} checks its dates.
  *
@@ -114,10 +127,9 @@ export function readRoot(der: Uint8Array): ReadRoot {
   const fault = caFault(certificate, VALUE.rootCa);
   if (fault !== null) throw new RootRejectedError("not-a-root", `Not a root: ${fault}`);
   const clusterId = organizationOf(certificate.subject);
-  const name = clusterId === null ? null : rootName(clusterId, certificate.serial);
   if (
-    clusterId === null || name === null || !equalBytes(certificate.subject, name) ||
-    !equalBytes(certificate.issuer, name) || !constrainedTo(certificate, clusterId)
+    clusterId === null || !isNamedRight(certificate, clusterId) ||
+    !equalBytes(certificate.issuer, certificate.subject) || !constrainedTo(certificate, clusterId)
   ) {
     throw new RootRejectedError(
       "wrong-name",
@@ -125,6 +137,12 @@ export function readRoot(der: Uint8Array): ReadRoot {
     );
   }
   return { certificate, clusterId };
+}
+
+/** A root from outside may have any name after the cluster's id, but not that of a different root of ours. */
+function isNamedRight({ subject, serial }: Certificate, clusterId: Id): boolean {
+  return equalBytes(subject, rootName(clusterId, serial)) ||
+    !new TextDecoder().decode(subject).includes(rootCommonName(""));
 }
 
 function read(der: Uint8Array): Certificate {
@@ -172,7 +190,7 @@ export function constrainedTo(certificate: Certificate, clusterId: Id): boolean 
     equalBytes(constraint.value, nameConstraints(clusterId));
 }
 
-/** The id in the first attribute of a name. The caller then compares the whole name. */
+/** The id in the first attribute of a name. */
 function organizationOf(name: Uint8Array): Id | null {
   try {
     const attribute = new DerReader(name).enter(TAG.sequence).enter(TAG.set).enter(TAG.sequence);

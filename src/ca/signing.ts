@@ -1,5 +1,5 @@
 import type { Name, X509Certificate } from "@peculiar/x509";
-import type { Bytes, Id } from "../base/mod.ts";
+import { type Bytes, type Id, present } from "../base/mod.ts";
 
 /** The library that writes certificates and requests. */
 export type X509Library = typeof import("@peculiar/x509");
@@ -36,4 +36,20 @@ export function nameOf(x509: X509Library, clusterId: Id, commonName: string): Na
 /** DER of a certificate that the library made. */
 export function derOf(certificate: X509Certificate): Bytes {
   return new Uint8Array(certificate.rawData);
+}
+
+/** A root's key identifier, hexadecimal. It is read, because other programs compute it in other ways. */
+export function keyIdOf(x509: X509Library, root: X509Certificate): string {
+  const extension = root.getExtension(x509.SubjectKeyIdentifierExtension);
+  return present(extension?.keyId, "the root's key identifier");
+}
+
+/** @throws {TypeError} when it is not a P-256 key in PKCS #8 */
+export async function importRootKey(pkcs8: Uint8Array): Promise<CryptoKey> {
+  try {
+    return await crypto.subtle.importKey("pkcs8", Uint8Array.from(pkcs8), P256, false, ["sign"]);
+  } catch {
+    // Without its cause: an error must hold nothing that has seen a private key.
+    throw new TypeError("Cannot issue certificate: the root key is not a P-256 key in PKCS #8");
+  }
 }

@@ -1,9 +1,18 @@
-import { assert, encodeBase64url, type Id, plainTime, type Role, sha256 } from "../base/mod.ts";
+import {
+  assert,
+  encodeBase64url,
+  equalBytes,
+  type Id,
+  plainTime,
+  type Role,
+  sha256,
+} from "../base/mod.ts";
 import { type Certificate, CertificateError, readCertificate } from "./certificate.ts";
 import { PeerRejectedError, RootRejectedError } from "./errors.ts";
 import { memberOf } from "./leaf.ts";
 import { type Anchors, findPath } from "./path.ts";
 import { readRoot } from "./root.ts";
+import { isSignedBy } from "./signature.ts";
 
 /** The cluster and the roots to trust. */
 export interface Trust {
@@ -11,6 +20,8 @@ export interface Trust {
   readonly clusterId: Id;
   /** DER of each root. More than one while a root is being replaced. */
   readonly roots: readonly Uint8Array[];
+  /** Roots that are no longer trusted. Their certificates are refused with the code `replaced-root`. */
+  readonly replacedRoots?: readonly Uint8Array[];
 }
 
 /** A peer's identity, proved by its certificate and by TLS's proof that it holds the key. */
@@ -139,12 +150,13 @@ function readTrust(trust: Trust): Anchors {
   if (trust.roots.length === 0) {
     throw new RootRejectedError("not-a-root", "There is no root to trust");
   }
-  const roots = trust.roots.map((der) => {
+  const readOne = (der: Uint8Array) => {
     const { certificate, clusterId } = readRoot(der);
     if (clusterId === trust.clusterId) return certificate;
     throw new RootRejectedError("wrong-cluster", "A trusted root is of a different cluster");
-  });
-  return { clusterId: trust.clusterId, roots };
+  };
+  const { clusterId, roots, replacedRoots = [] } = trust;
+  return { clusterId, roots: roots.map(readOne), replacedRoots: replacedRoots.map(readOne) };
 }
 
 function read(der: Uint8Array): Certificate {
@@ -163,18 +175,21 @@ function verifyUndated(
 ): Verified {
   const leaf = read(der);
   // The signature comes first, so that all later errors are about a certificate that the cluster made.
-  const authorities = findPath(leaf, anchors, chain);
-  return {
-    authorities,
-    identity: {
-      ...memberOf(leaf, anchors.clusterId),
-      serial: leaf.serial,
-      spkiHash: encodeBase64url(sha256(leaf.spki)),
-      notBeforeMs: leaf.notBeforeMs,
-      notAfterMs: leaf.notAfterMs,
-      fingerprint: encodeBase64url(sha256(der)),
-    },
+  const isReplaced = anchors.replacedRoots.some(({ subject, spki }) =>
+    equalBytes(subject, leaf.issuer) && isSignedBy(leaf, spki)
+  );
+  const authorities = isReplaced ? [] : findPath(leaf, anchors, chain);
+  const identity = {
+    ...memberOf(leaf, anchors.clusterId),
+    serial: leaf.serial,
+    spkiHash: encodeBase64url(sha256(leaf.spki)),
+    notBeforeMs: leaf.notBeforeMs,
+    notAfterMs: leaf.notAfterMs,
+    fingerprint: encodeBase64url(sha256(der)),
   };
+  if (!isReplaced) return { authorities, identity };
+  const message = "Its certificate is from a root that the cluster has replaced";
+  throw new PeerRejectedError("replaced-root", message, { outdated: identity });
 }
 
 function checkDates({ identity, authorities }: Verified, nowMs: number): void {

@@ -1,4 +1,5 @@
 import type {
+  AuthorityView,
   BackupView,
   ClusterView,
   EndpointRequest,
@@ -17,6 +18,7 @@ import type {
   OperatorView,
   Page,
   PlanView,
+  RootRotationRequest,
   TokenCreated,
   TokenRequest,
   TokenView,
@@ -229,13 +231,34 @@ export class AgentClient {
   }
 
   /** `PATCH /v1/nodes/{node}` */
-  updateNode(node: string, body: NodePatch): Promise<NodeView> {
-    return this.#send("PATCH", `/v1/nodes/${encodeURIComponent(node)}`, body);
+  updateNode(node: string, body: NodePatch, departure: Departure = {}): Promise<NodeView> {
+    return this.#send("PATCH", `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`, body);
   }
 
   /** `DELETE /v1/nodes/{node}` */
-  async removeNode(node: string): Promise<void> {
-    await this.#request({ method: "DELETE", target: `/v1/nodes/${encodeURIComponent(node)}` });
+  async removeNode(node: string, departure: Departure = {}): Promise<void> {
+    const target = `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`;
+    await this.#request({ method: "DELETE", target });
+  }
+
+  /** `GET /v1/ca/status` */
+  authority(): Promise<AuthorityView> {
+    return this.#get("/v1/ca/status");
+  }
+
+  /** `POST /v1/ca/rotate` */
+  rotateRoot(body: RootRotationRequest): Promise<Pick<AuthorityView, "rootNumber">> {
+    return this.#send("POST", "/v1/ca/rotate", body);
+  }
+
+  /** `POST /v1/ca/renew`; without a node, for all. */
+  async renewCertificates(node: string | undefined): Promise<void> {
+    await this.#send("POST", "/v1/ca/renew", { node });
+  }
+
+  /** `POST /v1/ca/give-up` */
+  async giveUpNode(node: string): Promise<void> {
+    await this.#request({ method: "POST", target: "/v1/ca/give-up", body: { node } });
   }
 
   /** `POST /v1/tokens` */
@@ -322,6 +345,16 @@ export class AgentClient {
       throw connectError(this.#path, error);
     }
   }
+}
+
+/** What follows when a node stops being a manager. */
+interface Departure {
+  /** True: no root rotation. */
+  readonly keepRoot?: boolean;
+}
+
+function queryOf({ keepRoot }: Departure): string {
+  return keepRoot ? "?rotate=false" : "";
 }
 
 /** Path of the socket of the agent with this run directory. */

@@ -1,5 +1,6 @@
 import { type Command, group } from "./command.ts";
 import { backup } from "./commands/backup.ts";
+import { ca } from "./commands/ca.ts";
 import { cni } from "./commands/cni.ts";
 import { completionsOf } from "./commands/completions.ts";
 import { docker } from "./commands/docker.ts";
@@ -29,7 +30,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, metrics, backup],
-    ...[network, endpoint, exec, docker, cni, node, token, plan, follow],
+    ...[network, endpoint, exec, docker, cni, node, token, ca, plan, follow],
     ...[events, operator, login, logout],
     completionsOf(() => commands),
   ],

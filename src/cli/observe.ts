@@ -20,8 +20,16 @@ export async function observe(agent: AgentClient): Promise<Observation> {
     ? { nowMs: Date.now(), managers: await agent.managers() }
     : await observeHost(agent);
   if (near.managers === undefined) return near;
-  const far = await Promise.all([agent.cluster(), agent.nodes(), agent.networks()])
-    .then(([cluster, nodes, networks]) => ({ cluster, nodes, networks }), failureOf);
+  const far = await Promise.all([
+    agent.cluster(),
+    agent.nodes(),
+    agent.networks(),
+    agent.authority(),
+  ])
+    .then(
+      ([cluster, nodes, networks, authority]) => ({ cluster, nodes, networks, authority }),
+      failureOf,
+    );
   return { ...near, ...far };
 }
 

@@ -19,6 +19,11 @@ Deno.test("all documented commands exist", () => {
   const lines = PATHS.map((path) => path.join(" "));
   assert.deepEqual(lines.toSorted(), [
     "backup",
+    "ca",
+    "ca give-up",
+    "ca renew",
+    "ca rotate",
+    "ca status",
     "cni",
     "cni install",
     "cni network",

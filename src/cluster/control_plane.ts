@@ -95,8 +95,9 @@ export class ControlPlane implements Control {
         "This manager is joining, and has not heard from a leader yet: ask a different manager";
       throw new RejectedError({ code: "no-cluster", message });
     }
+    const { clusterId, authority: { roots }, rootHistory: { replaced } } = this.state;
     const keyLinks = this.#options.keyLinks?.() ?? [];
-    return { v: 1, clusterId: this.state.clusterId, keyLinks, roots: this.state.authority.roots };
+    return { v: 1, clusterId, keyLinks, roots, ...(replaced.length > 0 && { replaced }) };
   }
 
   /**

@@ -1,10 +1,20 @@
-import { type Bytes, type Clock, type Id, type Logger, newId, type Random } from "../base/mod.ts";
+import {
+  type Bytes,
+  type Clock,
+  decodeBase64url,
+  type Id,
+  type Logger,
+  newId,
+  type Random,
+} from "../base/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
+import { describeRoot } from "../ca/mod.ts";
 import type {
   Backup,
   CertifyReply,
   CertifyRequest,
   CheckReport,
+  ExternalRoot,
   JoinReply,
   JoinRequest,
   Moment,
@@ -16,6 +26,7 @@ import type {
   NodeReport,
   Outcome,
   ReportReply,
+  RequestOrigin,
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
@@ -23,6 +34,8 @@ import type {
 } from "../model/mod.ts";
 import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
+import { Renewals } from "./authority/renewals.ts";
+import { RootRotation } from "./authority/root_rotation.ts";
 import { CheckSchedule } from "./check/check_schedule.ts";
 import { NetworkChecks } from "./check/network_checks.ts";
 import { MemberAdmission } from "./join/admission.ts";
@@ -69,6 +82,8 @@ export class Leader implements LeaderControl {
   readonly #streams: NodeStreams;
   readonly #admission: MemberAdmission;
   readonly #certifier: Certifier;
+  readonly #renewals: Renewals;
+  readonly #rotation: RootRotation;
   readonly #reports: NodeReports;
   readonly #keys: EncryptionKeys;
   readonly #checks: NetworkChecks;
@@ -127,6 +142,8 @@ export class Leader implements LeaderControl {
     this.#admission = new MemberAdmission(log, issuer, options);
     this.#certifier = new Certifier(log, issuer, clock);
     this.operators = new OperatorAdmission(log, issuer, random);
+    this.#renewals = new Renewals(log, clock);
+    this.#rotation = new RootRotation(log, options);
     this.#reports = new NodeReports(log, options);
     this.#voters = new Voters(options);
   }
@@ -155,6 +172,7 @@ export class Leader implements LeaderControl {
       faults: (networkId) => this.#checks.faults.of(networkId),
       traffic: () => this.#traffic.ask(this.#log.state),
       faultsOfNode: (nodeId) => this.#checks.faults.linesFor(nodeId),
+      roots: () => this.#log.state.authority.roots.map(decodeBase64url).map(describeRoot),
       quorum: () => {
         const { id: leaderId, term, commitIndex, members, mayLose } = this.#options.store.status();
         return { leaderId, term, commitIndex, members, mayLose: mayLose ?? 0 };
@@ -185,8 +203,14 @@ export class Leader implements LeaderControl {
     return await this.#keys.rotate(request);
   }
 
-  createToken(request: TokenWriteRequest): Promise<TokenOutcome> {
-    return createToken(this.#log, request);
+  async rotateRoot(origin: RequestOrigin, external: ExternalRoot | null): Promise<Outcome> {
+    await this.#log.read();
+    return await this.#rotation.rotate(origin, external);
+  }
+
+  async createToken(request: TokenWriteRequest): Promise<TokenOutcome> {
+    await this.#rotation.begun();
+    return await createToken(this.#log, request);
   }
 
   async join(request: JoinRequest, peerAddress: string): Promise<JoinReply> {
@@ -235,12 +259,18 @@ export class Leader implements LeaderControl {
     await this.#reports.take(node, report);
     await this.#keys.take(nodeId, report);
     this.#traffic.take(nodeId, report.peerRates);
-    return this.#traffic.isWatched ? { ...reply, wantsRates: true } : reply;
+    const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
+    return {
+      ...reply,
+      ...(credentials && { credentials }),
+      ...(this.#traffic.isWatched && { wantsRates: true }),
+    };
   }
 
   /** Entries were applied: sends nodes what concerns them. */
   onApplied(results: readonly Applied[]): void {
     this.#serving.begin();
+    this.#rotation.look();
     for (const applied of results) {
       const { changed } = applied;
       this.#keys.onApplied(applied);
@@ -252,6 +282,7 @@ export class Leader implements LeaderControl {
         this.#presence.forget(nodeId);
         this.#reports.forget(nodeId);
         this.#copies.forget(nodeId);
+        this.#renewals.forget(nodeId);
         this.#certifier.forget(nodeId);
       }
       // The node connects again, and is told to ask for a certificate of its new role.
@@ -268,6 +299,7 @@ export class Leader implements LeaderControl {
     this.#log.close();
     this.#voters.close();
     this.#keys.close();
+    this.#rotation.close();
     this.#schedule.close();
     this.#checks.close();
     this.#serving.close();

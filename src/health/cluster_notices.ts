@@ -10,6 +10,10 @@ export const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 const CERTIFICATE_WARNING_SHARE = 0.1;
 /** How long a new key may take to reach all hosts that are alive. */
 export const KEY_DELAY_MS = 60_000;
+/** How long a root rotation may wait for a host that is alive. 1,000 hosts need about a minute. */
+const ROTATION_DELAY_MS = 300_000;
+/** Maximum time before its end at which the root needs a look. */
+const ROOT_WARNING_MS = 60 * 86_400_000;
 
 /** Notices about the cluster, from what the leader knows. */
 export function* clusterNotices(observation: Observation): Iterable<Notice> {
@@ -19,6 +23,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* managerNotices(observation);
   yield* abilityNotices(observation);
   yield* keyNotices(observation);
+  yield* authorityNotices(observation);
   const versions = new Set(nodes.map(({ agentVersion }) => agentVersion));
   if (versions.size > 1) yield say.mixedVersions(say.listed([...versions].sort()));
 }
@@ -66,6 +71,19 @@ export function lackingNotices(
   return [...Map.groupBy(nodes, (node) => node[ability])]
     .filter(([reason]) => reason !== "ok")
     .map(([reason, some]) => word(say.listed(some.map(({ hostname }) => hostname)), reason));
+}
+
+function* authorityNotices({ authority, nowMs }: Observation): Iterable<Notice> {
+  if (authority === undefined || authority.rotation === "due") return;
+  const { since, pending, knownTo, roots: [root] } = authority;
+  const isLate = nowMs - Date.parse(since) >= ROTATION_DELAY_MS;
+  const awaited = pending.filter(({ reason, alive }) =>
+    reason === "rotation" && (isLate || !alive)
+  );
+  if (awaited.length > 0) yield say.rotationWaits(awaited.map(({ hostname }) => hostname));
+  if (knownTo.length > 0) yield say.rootKeyKnown(say.listed(knownTo));
+  const endMs = Date.parse(root?.notAfter ?? "");
+  if (endMs - nowMs < ROOT_WARNING_MS) yield say.rootEnds(plainTime(endMs));
 }
 
 function* keyNotices({ nodes = [], networks = [], nowMs }: Observation): Iterable<Notice> {

@@ -27,3 +27,4 @@ export { type CheckupLine, checkupOf } from "./checkup.ts";
 export { lackingNotices } from "./cluster_notices.ts";
 export type { HealthSubject, Notice, Observation } from "./notice.ts";
 export { headlineOf, noticesOf } from "./notices.ts";
+export { listed } from "./wording.ts";

@@ -1,4 +1,10 @@
-import type { ClusterView, ManagersView, NetworkView, NodeView } from "../api/mod.ts";
+import type {
+  AuthorityView,
+  ClusterView,
+  ManagersView,
+  NetworkView,
+  NodeView,
+} from "../api/mod.ts";
 import type { Attachment, HostStatus } from "../model/mod.ts";
 
 /** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
@@ -13,6 +19,8 @@ export interface Observation {
   readonly cluster?: ClusterView | undefined;
   /** The managers, as the leader knows them. */
   readonly managers?: ManagersView | undefined;
+  /** The roots, and how far their rotation is. */
+  readonly authority?: AuthorityView | undefined;
   /** All nodes. */
   readonly nodes?: readonly NodeView[] | undefined;
   /** All networks. */

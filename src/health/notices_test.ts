@@ -1,9 +1,23 @@
 import assert from "node:assert/strict";
 import type { ReportedIpsec } from "../model/mod.ts";
 import { checkupOf, headlineOf, noticesOf, type Observation } from "./mod.ts";
-import { after, DAY_MS, host, managers, node, vault, WELL } from "./testing_observation.ts";
+import {
+  after,
+  authority,
+  DAY_MS,
+  host,
+  managers,
+  node,
+  vault,
+  WELL,
+} from "./testing_observation.ts";
 
 const LOST = "vault, host1 to host2: no route";
+const PENDING = [
+  { id: "id1", hostname: "host1", alive: true, reason: "rotation" },
+  { id: "id2", hostname: "host2", alive: false, reason: "rotation" },
+  { id: "id3", hostname: "host3", alive: false, reason: "given-up" },
+] as const;
 
 function dropped(name: string, age: "recent" | "old"): ReportedIpsec {
   const refusal = { name, networkName: "vault", packets: 3, meaning: "" };
@@ -99,6 +113,25 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   "cleartext long ago": [{ host: host({ ipsec: dropped("guard-egress", "old") }) }],
 
   // Certificates
+  "a root rotation that has just begun": [
+    { authority: authority({ rotation: "under-way", pending: PENDING }) },
+    "warn: The root rotation waits for host2",
+  ],
+  "a root rotation of yesterday": [
+    { authority: authority({ rotation: "under-way", pending: PENDING, since: after(-DAY_MS) }) },
+    "warn: The root rotation waits for host1 and host2",
+  ],
+  "a manager that has just departed": [{
+    authority: authority({ rotation: "due", knownTo: ["host4"] }),
+  }],
+  "a manager that has departed without a rotation": [
+    { authority: authority({ knownTo: ["host4"] }) },
+    "warn: Former managers have had the root's key: host4",
+  ],
+  "a root near its end": [
+    { authority: authority({ roots: [{ pin: "pin", notAfter: after(DAY_MS) }] }) },
+    "warn: The root is valid only until 2026-02-01 12:00:00 UTC",
+  ],
   "a certificate that is about to be renewed": [{ nodes: [node(2, endsIn(18 * DAY_MS))] }],
   "a certificate that was not renewed": [
     { nodes: [node(2, endsIn(3 * DAY_MS))] },

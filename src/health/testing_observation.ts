@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ManagersView, NetworkView, NodeView } from "../api/mod.ts";
+import type { AuthorityView, ManagersView, NetworkView, NodeView } from "../api/mod.ts";
 import type { HostStatus } from "../model/mod.ts";
 import { DEFAULT_SETTINGS } from "../state/mod.ts";
 import type { Observation } from "./notice.ts";
@@ -129,3 +129,18 @@ export const WELL: Observation = {
   nodes: [node(1), node(2), node(3)],
   networks: [vault()],
 };
+
+/** An authority whose root has just begun to sign. */
+export function authority(changes: Partial<AuthorityView>): AuthorityView {
+  const roots = [{ pin: "pin", notAfter: after(3650 * DAY_MS) }];
+  return {
+    rootNumber: 1,
+    since: after(0),
+    roots,
+    rotation: "none",
+    knownTo: [],
+    nodes: 3,
+    pending: [],
+    ...changes,
+  };
+}

@@ -184,6 +184,32 @@ export const cleartextReceived = (host: string, network: string): Notice => ({
 
 // Certificates
 
+export const rotationWaits = (hosts: readonly string[]): Notice => ({
+  subject: "certificates",
+  tone: "warn",
+  title: `The root rotation waits for ${listed(hosts)}`,
+  text:
+    "Until it ends, hosts still trust the old root. A host that is given up stays a member, and renews when it is back.",
+  command: `agent ca give-up ${hosts.join(" ")}`,
+});
+
+export const rootKeyKnown = (hosts: string): Notice => ({
+  subject: "certificates",
+  tone: "warn",
+  title: `Former managers have had the root's key: ${hosts}`,
+  text:
+    "With it, a person can sign certificates and work out join tokens. Replace the root, then make a new backup.",
+  command: "agent ca rotate --wait",
+});
+
+export const rootEnds = (time: string): Notice => ({
+  subject: "certificates",
+  tone: "warn",
+  title: `The root is valid only until ${time}`,
+  text: "After that, no host reaches a manager. Replace the root, then make a new backup.",
+  command: "agent ca rotate --wait",
+});
+
 export const certificateEnds = (host: string, duration: string): Notice => ({
   subject: "certificates",
   tone: "warn",

@@ -61,7 +61,7 @@ async function ask(
   address: string,
   body: Uint8Array,
 ): Promise<DialResponse | TlsDialError> {
-  const dialer = new Dialer({ identity: null, trust, clock });
+  const dialer = new Dialer({ identity: null, trust, clock, onLaterRoots: () => {} });
   const headers = { "content-type": "application/json" };
   try {
     return await dialer.request({

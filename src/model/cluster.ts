@@ -78,6 +78,8 @@ export interface Token {
   readonly operatorId?: Id;
   /** How many more nodes may join with it. */
   readonly usesLeft: number;
+  /** Number of the root that it pins; absent: 0. */
+  readonly rootNumber?: number;
   /** Revision of the last change: a join is one. */
   readonly revision: number;
 }
@@ -92,6 +94,10 @@ export interface CertificateRecord {
   readonly notAfterMs: number;
   /** DER, base64url: a lost reply is sent again, never signed again. */
   readonly certificate: string;
+  /** Number of the root that signed it; absent: 0. */
+  readonly rootNumber?: number;
+  /** True when a person has asked to replace it. */
+  readonly isDue?: boolean;
 }
 
 /** What a node says about its host. It changes seldom, so it is in the log. */
@@ -353,6 +359,8 @@ export type RejectionCode =
   | "token-unknown"
   | "token-expired"
   | "token-used-up"
+  | "token-dead"
+  | "rotation-conflict"
   | "node-exists"
   | "last-manager"
   | "revision-mismatch"

@@ -1,4 +1,5 @@
 import type { Id } from "../base/mod.ts";
+import type { AuthorityCommands } from "./authority.ts";
 import type {
   AllowedNodes,
   Authority,
@@ -57,7 +58,7 @@ export interface NewNode {
  * All commands: their names in the log, and their bodies. The leader has already put random values (ids,
  * serials) and signatures into the body. `ifRevision` makes a command conditional on the object's revision.
  */
-export interface CommandBodies {
+export interface CommandBodies extends AuthorityCommands {
   /** Always the first command, and never a later one. The node is the first manager. */
   readonly "cluster.create": {
     readonly clusterId: Id;
@@ -76,6 +77,8 @@ export interface CommandBodies {
     readonly lifetimeMs: number;
     readonly uses: number;
     readonly operatorId?: Id;
+    /** Number of the root that it pins; absent: 0. */
+    readonly rootNumber?: number;
   };
   /** Nodes that joined with it remain members. */
   readonly "token.delete": { readonly id: Id; readonly ifRevision?: number };
@@ -84,7 +87,7 @@ export interface CommandBodies {
    * time, and no use of the token is counted.
    */
   readonly "node.join": { readonly secretHash: string; readonly node: NewNode };
-  /** A key that is on record keeps its certificate, and the outcome has that one. */
+  /** A key that is on record keeps its certificate, unless the root has changed. The outcome has the kept one. */
   readonly "node.certify": { readonly id: Id; readonly certificate: CertificateRecord };
   /** The host's facts have changed. */
   readonly "node.describe": { readonly id: Id; readonly facts: NodeFacts };
@@ -96,10 +99,16 @@ export interface CommandBodies {
     readonly id: Id;
     readonly labels?: Labels;
     readonly role?: "manager" | "worker";
+    /** A demotion makes a root rotation due, unless this is true. */
+    readonly keepRoot?: boolean;
     readonly ifRevision?: number;
   };
-  /** Its endpoints are deleted, too. */
-  readonly "node.remove": { readonly id: Id; readonly ifRevision?: number };
+  /** Its endpoints are deleted, too. For a manager, a root rotation is due unless `keepRoot` is true. */
+  readonly "node.remove": {
+    readonly id: Id;
+    readonly keepRoot?: boolean;
+    readonly ifRevision?: number;
+  };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
   readonly "network.create": {
     readonly id: Id;

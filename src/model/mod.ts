@@ -3,6 +3,7 @@
  * a folder that works with the data has the functions, and declares the interfaces of functions that it needs.
  *
  * - `cluster.ts`: what the managers keep in the replicated state
+ * - `authority.ts`: how roots and certificates are replaced
  * - `command.ts`: how that state changes
  * - `event.ts`: who has changed what
  * - `host.ts`: one host, as its own agent knows it
@@ -24,6 +25,7 @@
  *
  * @module
  */
+export type * from "./authority.ts";
 export type * from "./cluster.ts";
 export type * from "./command.ts";
 export type * from "./event.ts";

@@ -1,4 +1,5 @@
 import type { Id } from "../base/mod.ts";
+import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
 import type { CheckOrder } from "./pair_check.ts";
 import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
 import type { PeerRate } from "./traffic.ts";
@@ -189,6 +190,8 @@ export interface ReportReply {
   readonly steadyMs?: number;
   /** The highest number of a report of this node that managers had seen before this one. */
   readonly seenBefore: number;
+  /** Absent when the node's certificate and roots are as they should be. */
+  readonly credentials?: CredentialsOrder | undefined;
   /** Faults between this host and others, one line each, for people. */
   readonly faults: readonly string[];
   /** True while a client watches the traffic: the next report should have `peerRates`. */
@@ -222,6 +225,8 @@ export interface NodeReport {
   readonly ipsec: ReportedIpsec | null;
   /** The 16 highest rates; absent unless the leader wants them. */
   readonly peerRates?: readonly PeerRate[] | undefined;
+  /** Its certificate and roots. */
+  readonly credentials?: ReportedCredentials | undefined;
   /** Grouped by what the kernel lacks. */
   readonly unguarded: readonly UnguardedNetworks[];
   /**

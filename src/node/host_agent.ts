@@ -78,7 +78,7 @@ export interface HostAgentOptions {
   readonly pathRevision: () => number;
   /** Probes the peers of a network. */
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
-  /** Called with a renewed certificate, for other connections of this process. */
+  /** Called with a renewed certificate or different roots, for other connections of this process. */
   readonly onIdentity: (identity: TlsIdentity, trust: Trust) => void;
   /**
    * The leader has accepted the newest certificate, whose role may differ from this host's earlier one.
@@ -129,7 +129,13 @@ export class HostAgent {
     const { identity, trust, role } = this.#identity.readTls();
     this.#role = role;
     const keys = new ManagerKeys(() => this.#incarnation.managers, clock);
-    this.#dialer = new Dialer({ identity, trust, clock, screen: keys.screen.bind(keys) });
+    this.#dialer = new Dialer({
+      identity,
+      trust,
+      clock,
+      screen: keys.screen.bind(keys),
+      onLaterRoots: () => {},
+    });
     const headers = () => {
       const incarnation = this.#incarnation.text;
       const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
@@ -153,7 +159,11 @@ export class HostAgent {
       ownLeader: options.ownLeader,
       clock,
       logger,
-      report: () => ({ ...this.#report(), nowMs: clock.nowMs() }),
+      report: () => ({
+        ...this.#report(),
+        nowMs: clock.nowMs(),
+        credentials: this.#renewal.credentials,
+      }),
       peerCounts: options.peerCounts,
       onTaken: (report, reply) => this.#onTaken(report, reply),
     });
@@ -172,6 +182,10 @@ export class HostAgent {
       random,
       logger,
       onRenewed: (fresh, roots) => this.#onRenewed(fresh, roots),
+      onRoots: (roots) => {
+        this.#dialer.setTrust(roots);
+        options.onIdentity(this.#identity.readTls().identity, roots);
+      },
     });
     this.#stream = this.#openStream();
   }
@@ -268,7 +282,11 @@ export class HostAgent {
    */
   async follow(address: string): Promise<ManagerAddress> {
     // A person vouches for this address, so the key there need not be on record.
-    const dialer = new Dialer({ ...this.#identity.readTls(), clock: this.#options.clock });
+    const dialer = new Dialer({
+      ...this.#identity.readTls(),
+      clock: this.#options.clock,
+      onLaterRoots: () => {},
+    });
     const { peer: { id, spkiHash } } = await dialer
       .request({ method: "GET", path: "/v1/ca", address, timeoutMs: FOLLOW_TIMEOUT_MS })
       .catch((cause: unknown) => {
@@ -402,6 +420,9 @@ export class HostAgent {
     const before = bootKeys.pair;
     this.#faults = reply.faults;
     if (reply.steadyMs !== undefined) this.#requests.setSteadyTime(reply.steadyMs);
+    if (reply.credentials !== undefined) {
+      this.#renewal.obey(reply.credentials, report.credentials);
+    }
     const key = bootKeys.answered(report.number, reply);
     if (report.number > reply.seenBefore) {
       this.#isHeard = true;

@@ -132,7 +132,7 @@ export class IdentityStore {
     if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKeyPem))) {
       throw new NodeError("damaged", "The certificate in the answer is for a different key");
     }
-    this.#files.write(ROOTS_FILE, encodeUtf8(roots.map(certificateToPem).join("")));
+    this.writeRoots(roots);
     if (this.exists()) this.#signNextKey(certificate);
     this.#files.write(IDENTITY_FILE, encodeUtf8(privateKeyPem + certificateToPem(certificate)));
     this.#files.remove(PENDING_FILE);
@@ -142,6 +142,11 @@ export class IdentityStore {
   readKeyLinks(): readonly string[] {
     const text = new TextDecoder().decode(this.#files.read(KEY_LINKS_FILE) ?? new Uint8Array());
     return text.split("\n").filter((link) => link !== "");
+  }
+
+  /** Replaces the trusted roots. Durable when it returns. */
+  writeRoots(roots: readonly Uint8Array[]): void {
+    this.#files.write(ROOTS_FILE, encodeUtf8(roots.map(certificateToPem).join("")));
   }
 
   /**

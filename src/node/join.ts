@@ -15,15 +15,18 @@ import {
   PeerRejectedError,
   rootMatchesPin,
   RootRejectedError,
+  type ShownRoots,
   TokenRejectedError,
   verifyPeer,
 } from "../ca/mod.ts";
 import type { JoinReply, JoinRequest, NodeFacts } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import {
+  decodeShownRoots,
   Dialer,
   type DialResponse,
   fetchRootUnverified,
+  isUnknownRoot,
   type PeerIdentity,
   TlsDialError,
   type Trust,
@@ -95,7 +98,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   const trust = { clusterId, roots: [root] };
   const dialer = new Dialer({ identity: null, trust, clock: options.clock });
   try {
-    return await keep(await postJoin(dialer, request, options), privateKey, options);
+    return await keep(await postJoin(dialer, request, options, shown), privateKey, options);
   } finally {
     responder.close();
     dialer.closeAll();
@@ -124,7 +127,7 @@ function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Array } {
   }
 }
 
-async function fetchRoots(options: FirstManager): Promise<Bytes[]> {
+async function fetchRoots(options: FirstManager): Promise<ShownRoots> {
   let body: Bytes;
   try {
     ({ body } = await fetchRootUnverified({
@@ -136,17 +139,8 @@ async function fetchRoots(options: FirstManager): Promise<Bytes[]> {
     if (!(error instanceof TlsDialError)) throw error;
     throw new JoinError("no-answer", error.message, { cause: error });
   }
-  try {
-    const answer: unknown = JSON.parse(new TextDecoder().decode(body));
-    if (
-      answer !== null && typeof answer === "object" && "roots" in answer &&
-      Array.isArray(answer.roots)
-    ) {
-      return answer.roots.map((root) => decodeBase64url(String(root)));
-    }
-  } catch {
-    // The error below reports it.
-  }
+  const shown = decodeShownRoots(body);
+  if (shown !== null) return shown;
   throw new JoinError(
     "no-answer",
     `The server at ${options.address} is not a manager of an agent cluster`,
@@ -154,12 +148,19 @@ async function fetchRoots(options: FirstManager): Promise<Bytes[]> {
 }
 
 function checkPin(
-  shown: readonly Bytes[],
+  shown: ShownRoots,
   pin: Uint8Array,
   options: FirstManager,
 ): { readonly root: Bytes; readonly clusterId: Id } {
   try {
-    const root = shown.find((one) => rootMatchesPin(one, pin));
+    if (shown.replaced.some(({ root }) => rootMatchesPin(root, pin))) {
+      throw new JoinError(
+        "refused",
+        `The token is dead: ${options.address} says that the cluster's root was replaced. Nothing secret was ` +
+          "sent. Make a new token on a manager",
+      );
+    }
+    const root = shown.roots.find((one) => rootMatchesPin(one, pin));
     if (root !== undefined) return { root, clusterId: clusterIdOfRoot(root) };
   } catch (error) {
     if (!(error instanceof RootRejectedError)) throw error;
@@ -176,18 +177,23 @@ async function postJoin(
   dialer: Dialer,
   request: JoinRequest,
   { address: firstAddress, clock }: JoinClusterOptions,
+  { roots }: ShownRoots,
 ): Promise<JoinReply> {
   let address = firstAddress;
   let triesLeft = MAX_TRIES;
   const endMs = clock.monotonicMs() + TIMEOUT_MS;
   for (let hop = 0; hop < MAX_HOPS;) {
     const answer = await postOnce(dialer, request, address);
-    if (answer instanceof TlsDialError) {
-      if (--triesLeft === 0 || !isLost(answer)) throw dialFailure(answer);
+    // In the first seconds of a root rotation, managers still show certificates of the old root.
+    const isEarly = answer instanceof TlsDialError
+      ? roots.length > 1 && isUnknownRoot(answer)
+      : answer.status === 503;
+    if (isEarly && clock.monotonicMs() < endMs) {
+      await new Promise<void>((resolve) => void clock.schedule(ELECTION_PAUSE_MS, resolve));
       continue;
     }
-    if (answer.status === 503 && clock.monotonicMs() < endMs) {
-      await new Promise<void>((resolve) => void clock.schedule(ELECTION_PAUSE_MS, resolve));
+    if (answer instanceof TlsDialError) {
+      if (--triesLeft === 0 || !isLost(answer)) throw dialFailure(answer);
       continue;
     }
     const leader = answer.headers.get(Header.leader);

@@ -5,13 +5,20 @@ import {
   decodeBase64url,
   encodeBase64url,
   encodeUtf8,
+  equalBytes,
   type Logger,
   messageOf,
   type Random,
   RepeatingTask,
 } from "../base/mod.ts";
-import { certificateToPem, createKeyAndCsr, renewalTime, verifyPeer } from "../ca/mod.ts";
-import type { CertifyRequest } from "../model/mod.ts";
+import {
+  certificateToPem,
+  createKeyAndCsr,
+  digestOfRoots,
+  renewalTime,
+  verifyPeer,
+} from "../ca/mod.ts";
+import type { CertifyRequest, CredentialsOrder, ReportedCredentials } from "../model/mod.ts";
 import type { TlsIdentity, Trust } from "../tls/mod.ts";
 import type { IdentityStore, PendingKey } from "./identity.ts";
 import type { LeaderLink } from "./leader_link.ts";
@@ -19,6 +26,8 @@ import type { OwnLeader } from "./ports.ts";
 import { NodeError } from "./node_error.ts";
 import type { MembershipAnswer } from "./projection_stream.ts";
 
+/** Maximum number of roots that unconfirmed leaders can pile up. */
+const MAX_ROOTS = 64;
 const RETRY_FIRST_MS = 1_000;
 const RETRY_LONGEST_MS = 60_000;
 /** How long to look for a leader. A manager asks itself first each time, and may be elected meanwhile. */
@@ -40,6 +49,8 @@ export interface RenewalOptions {
   readonly logger: Logger;
   /** The new key and certificate are on disk: use them from now on. */
   readonly onRenewed: (identity: TlsIdentity, trust: Trust) => void;
+  /** Different roots are on disk: trust only them from now on. */
+  readonly onRoots: (trust: Trust) => void;
 }
 
 interface Validity {
@@ -57,6 +68,7 @@ export class Renewal {
   readonly #options: RenewalOptions;
   readonly #looks: RepeatingTask;
   #validity: Validity = { notBeforeMs: 0, notAfterMs: 0 };
+  #credentials: ReportedCredentials = { serial: "", rootsDigest: "" };
   #renewAtMs = 0;
   #retryMs = RETRY_FIRST_MS;
   /** Earliest monotonic time of the next try after a failure. */
@@ -77,6 +89,31 @@ export class Renewal {
     return this.#validity.notAfterMs;
   }
 
+  /** What is on disk, for the next report. */
+  get credentials(): ReportedCredentials {
+    return this.#credentials;
+  }
+
+  /** Does what the leader has answered to a report of `reported`. The leader repeats it until it is done. */
+  obey(order: CredentialsOrder, reported: ReportedCredentials | undefined): void {
+    const { store, clock, logger, onRoots } = this.#options;
+    if (reported !== this.#credentials || this.#running !== null) return;
+    try {
+      const roots = this.#rootsFrom(order.roots.map(decodeBase64url));
+      if (digestOfRoots(roots) !== reported.rootsDigest) {
+        // A deposed leader may not know the root of this node's certificate yet.
+        const trust = this.#verify(store.readTls().certificate, roots);
+        store.writeRoots(roots);
+        this.#plan();
+        onRoots(trust);
+        logger.info("The trusted roots have changed", { roots: roots.length });
+      }
+    } catch (error) {
+      logger.warn("The leader's roots were not taken", { reason: messageOf(error) });
+    }
+    if (order.renew && clock.monotonicMs() >= this.#retryAtMs) void this.renew();
+  }
+
   /** Renews the certificate now, or waits for the renewal that is under way. Never rejects. */
   renew(): Promise<MembershipAnswer> {
     this.#running ??= this.#renew().finally(() => this.#running = null);
@@ -91,7 +128,10 @@ export class Renewal {
   /** Draws a random renewal time for the certificate on disk. */
   #plan(): void {
     const { store, random } = this.#options;
-    const validity = validityOf(store.readTls().certificate);
+    const { certificate, trust } = store.readTls();
+    const serial = new X509Certificate(certificate).serialNumber.toLowerCase();
+    this.#credentials = { serial, rootsDigest: digestOfRoots(trust.roots) };
+    const validity = validityOf(certificate);
     this.#validity = validity;
     this.#renewAtMs = renewalTime({ ...validity, fraction: 0.5 + random.below(3001) / 10_000 });
   }
@@ -167,7 +207,8 @@ export class Renewal {
     const { privateKey, csr } = this.#pendingKey();
     const { status, body } = await this.#ask({ v: 1, csr });
     if (saysRemoved(status, body)) return "removed";
-    const { certificate, roots } = parseReply(status, body);
+    const { certificate, roots: named } = parseReply(status, body);
+    const roots = this.#rootsFrom(named);
     const trust = this.#verify(certificate, roots);
     store.writeTls(privateKey, certificate, roots);
     this.#plan();
@@ -196,6 +237,15 @@ export class Renewal {
       deadlineMs: REQUEST_DEADLINE_MS,
     });
     return { status: answer.status, body: answer.json() };
+  }
+
+  /** A leader that no other manager confirms may be a former manager. It can add roots, but take none away. */
+  #rootsFrom(named: readonly Bytes[]): readonly Bytes[] {
+    const { link, ownLeader, store } = this.#options;
+    if (link.isConfirmed || (ownLeader?.stateTimeMs() ?? null) !== null) return named;
+    const own = store.readTls().trust.roots.map((root) => new Uint8Array(root));
+    const added = named.filter((root) => !own.some((other) => equalBytes(root, other)));
+    return [...added, ...own].slice(-MAX_ROOTS);
   }
 
   #pendingKey(): PendingKey {

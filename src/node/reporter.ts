@@ -1,5 +1,5 @@
 import { type Clock, encodeUtf8, type Logger, messageOf, RepeatingTask } from "../base/mod.ts";
-import type { NodeReport, ReportReply } from "../model/mod.ts";
+import type { CredentialsOrder, NodeReport, ReportReply } from "../model/mod.ts";
 import type { LeaderLink } from "./leader_link.ts";
 import type { OwnLeader } from "./ports.ts";
 import { type PeerCounts, RateMeter } from "./rate_meter.ts";
@@ -109,6 +109,18 @@ function replyOf(value: unknown): ReportReply {
     throw new TypeError("The leader's answer to a report cannot be read");
   }
   const wantsRates = reply?.wantsRates === true;
-  const steady = typeof steadyMs === "number" && { steadyMs };
-  return { v: 1, stateTimeMs, ...steady, seenBefore: Number(seenBefore), faults, wantsRates };
+  return {
+    v: 1,
+    stateTimeMs,
+    ...(typeof steadyMs === "number" && { steadyMs }),
+    seenBefore: Number(seenBefore),
+    faults,
+    wantsRates,
+    credentials: credentialsOf(reply?.credentials),
+  };
+}
+
+function credentialsOf(value: unknown): CredentialsOrder | undefined {
+  const { roots, renew } = (value ?? {}) as Partial<Record<keyof CredentialsOrder, unknown>>;
+  return Array.isArray(roots) ? { roots: roots.map(String), renew: renew === true } : undefined;
 }

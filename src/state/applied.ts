@@ -12,7 +12,7 @@ export interface ChangeSet {
   readonly reroledNodes: ReadonlySet<Id>;
   /** Any setting. */
   readonly settings: "changed" | "same";
-  /** Roots or their key. */
+  /** Roots, their key, or a member's key that was retired. */
   readonly authority: "changed" | "same";
   /** The set of managers, or the address of a manager. */
   readonly managers: "changed" | "same";

@@ -3,6 +3,7 @@ import type { Settings } from "../model/mod.ts";
 import type { Decide } from "./decision.ts";
 import { newMember } from "./nodes.ts";
 import { reject, requireRevision } from "./rejected.ts";
+import { firstRoot } from "./root_history.ts";
 import { requireConsistent } from "./settings.ts";
 import type { Tables } from "./tables.ts";
 
@@ -23,6 +24,7 @@ export const createCluster: Decide<"cluster.create"> = (tables, body) => {
         incarnation,
         generation: 0,
         authority,
+        rootHistory: firstRoot(tables.timeMs),
         settings,
         settingsRevision: revision,
       });

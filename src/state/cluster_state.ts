@@ -9,11 +9,13 @@ import type {
   Network,
   Node,
   Operator,
+  RootHistory,
   Settings,
   Token,
   WaitingNumber,
 } from "../model/mod.ts";
 import { type Applied, changeSetOf, NOTHING_CHANGED } from "./applied.ts";
+import { askForRenewal, finishRotation, giveUpMember, retireKey, rotateRoot } from "./authority.ts";
 import { checkBody, isCommandKind } from "./bodies.ts";
 import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
@@ -41,6 +43,11 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "node.describe": describeNode,
   "node.update": updateNode,
   "node.remove": removeNode,
+  "node.retire-key": retireKey,
+  "ca.rotate": rotateRoot,
+  "ca.finish": finishRotation,
+  "ca.give-up": giveUpMember,
+  "ca.renew": askForRenewal,
   "network.create": createNetwork,
   "network.update": updateNetwork,
   "network.delete": deleteNetwork,
@@ -126,6 +133,11 @@ export class ClusterState {
    */
   get authority(): Authority {
     return this.#tables.requireCluster().authority;
+  }
+
+  /** How the authority came to its present root. @throws {InvariantError} before the cluster exists */
+  get rootHistory(): RootHistory {
+    return this.#tables.requireCluster().rootHistory;
   }
 
   /**

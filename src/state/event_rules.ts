@@ -41,6 +41,14 @@ export const EVENT_RULES: {
   "node.update": { action: "changed", show: showNode },
   "node.remove": { action: "removed", show: showNode },
   "node.publish-key": null,
+  "node.retire-key": null,
+  "ca.rotate": { action: "rotated", show: showAuthority },
+  "ca.finish": { action: "changed", show: showAuthority },
+  "ca.give-up": { action: "changed", show: showAuthority },
+  "ca.renew": {
+    action: "renewed",
+    show: (tables, { id }) => id === undefined ? showCluster(tables, {}) : showNode(tables, { id }),
+  },
   "network.create": { action: "created", show: showNetwork },
   "network.update": { action: "changed", show: showNetwork },
   "network.delete": { action: "removed", show: showNetwork },
@@ -88,6 +96,16 @@ function showManagers(tables: Tables): Shown | undefined {
     managers: hostnames(tables, managers.map(({ id }) => id)),
     generation: tables.cluster?.generation || null,
   });
+}
+
+function showAuthority(tables: Tables): Shown {
+  const { clusterId, authority, rootHistory } = tables.requireCluster();
+  const fields = {
+    root: rootHistory.rootNumber,
+    trustedRoots: authority.roots.length,
+    givenUp: hostnames(tables, rootHistory.givenUp),
+  };
+  return { kind: "authority", id: clusterId, name: "", fields };
 }
 
 function showToken(tables: Tables, { id }: Identified): Shown | undefined {

@@ -35,6 +35,7 @@ export { type PiecedProjection, project, readProjection } from "./project.ts";
 export { ingressEndpoints } from "./project_ingress.ts";
 export { cutInstalled, type InstalledSource, NOTHING_INSTALLED } from "./project_keys.ts";
 export * from "./protocol.ts";
+export { hasMoved, holdsRotation, isRenewalDue, isTokenDead } from "./root_history.ts";
 export { DEFAULT_SETTINGS } from "./settings.ts";
 export { defaultMac } from "./ipam.ts";
 export { captureSnapshot, decodeSnapshot, encodeSnapshot } from "./snapshot.ts";

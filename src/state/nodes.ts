@@ -7,6 +7,7 @@ import { claimHostname, requireFreeHostname } from "./hostnames.ts";
 import { withSharedNetworks } from "./keys.ts";
 import { nodesWithIngress } from "./published_ports.ts";
 import { reject, rejectValue, requireRevision } from "./rejected.ts";
+import { isTokenDead, noteDeparture } from "./root_history.ts";
 import type { Tables } from "./tables.ts";
 import { ageMs } from "./time.ts";
 import { requireUsableVtep } from "./underlay.ts";
@@ -31,6 +32,12 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
   }
   if (token.usesLeft <= 0) {
     reject("token-used-up", "The token is used up. Make one on a manager: agent token create");
+  }
+  if (isTokenDead(token, tables.requireCluster().rootHistory)) {
+    reject(
+      "token-dead",
+      "The token is dead, because the cluster's root was replaced. Make one on a manager: agent token create",
+    );
   }
   if (token.role !== node.role) {
     rejectValue("/node/role", `The token is for a ${token.role}, not a ${node.role}`);
@@ -98,11 +105,14 @@ export function newMember(
 export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate }) => {
   const node = findNode(tables, id);
   const recorded = certificateOf(node, certificate.spkiHash);
-  if (recorded !== null) return { value: { id, certificate: recorded.certificate } };
-  requireUnusedKey(tables, certificate, "/certificate/spkiHash");
+  if (recorded === null) requireUnusedKey(tables, certificate, "/certificate/spkiHash");
+  else if ((recorded.rootNumber ?? 0) >= (certificate.rootNumber ?? 0)) {
+    return { value: { id, certificate: recorded.certificate } };
+  }
   return {
     commit: (revision) => {
-      const certificates = [certificate, ...node.certificates.slice(0, 1)];
+      const others = node.certificates.filter((other) => other !== recorded);
+      const certificates = [{ ...recorded, ...certificate }, ...others.slice(0, 1)];
       tables.putNode({ ...node, certificates, revision });
       const touched = node.role === "manager" ? { managers: true as const } : {};
       return { value: { id, certificate: certificate.certificate }, touched };
@@ -148,6 +158,7 @@ export const updateNode: Decide<"node.update"> = (tables, body) => {
     commit: (revision) => {
       const updated: Node = { ...node, labels, role, revision };
       tables.putNode(updated);
+      if (isReroled) noteDeparture(tables, node, body);
       const touched = isReroled ? { reroledNodes: [node.id], managers: true as const } : {};
       return { value: updated, touched };
     },
@@ -160,6 +171,7 @@ export const removeNode: Decide<"node.remove"> = (tables, body) => {
   requireOtherManager(tables, node);
   return {
     commit: (revision) => {
+      noteDeparture(tables, node, body);
       const { others, endpoints } = dropMember(tables, node, revision);
       return {
         value: { id: node.id, endpoints },
@@ -205,7 +217,7 @@ export function dropMember(
 }
 
 /** The node of that id. */
-function findNode(tables: Tables, id: Id): Node {
+export function findNode(tables: Tables, id: Id): Node {
   const node = tables.nodes.get(id);
   if (node === undefined) reject("not-found", `There is no node ${id}`, { field: "/id" });
   return node;

@@ -29,6 +29,16 @@ export interface CommandValues {
   readonly "node.update": Node;
   /** The removed node, and the number of its endpoints, which were deleted with it. */
   readonly "node.remove": { readonly id: Id; readonly endpoints: number };
+  /** Which node it was. */
+  readonly "node.retire-key": { readonly id: Id };
+  /** Number of the new root. */
+  readonly "ca.rotate": { readonly rootNumber: number };
+  /** Number of the root that signs. */
+  readonly "ca.finish": { readonly rootNumber: number };
+  /** Which node it was. */
+  readonly "ca.give-up": { readonly id: Id };
+  /** Number of nodes that were asked. */
+  readonly "ca.renew": { readonly nodes: number };
   /** With all that `apply` has chosen. */
   readonly "network.create": Network;
   /** The network as changed. */

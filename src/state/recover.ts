@@ -4,6 +4,7 @@ import type { Decide } from "./decision.ts";
 import { beginEpoch, newestEpoch, retire } from "./holders.ts";
 import { dropMember, newMember } from "./nodes.ts";
 import { reject, rejectValue } from "./rejected.ts";
+import { noteDeparture } from "./root_history.ts";
 import type { Tables } from "./tables.ts";
 
 /**
@@ -44,6 +45,8 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
       }
       const generation = cluster.generation + 1;
       tables.setCluster({ ...cluster, incarnation, generation });
+      // A rotation would make the backup useless while a person may still need it for a second try.
+      for (const manager of leaving) noteDeparture(tables, manager, { keepRoot: true });
       const removed = leaving.map(({ id }) => id);
       return {
         value: {

@@ -31,6 +31,7 @@ import {
   waitingNumber,
 } from "./snapshot_keys.ts";
 import { jsonSlices, type Lazy } from "./snapshot_slices.ts";
+import { rootHistory } from "./root_history.ts";
 import { subnet } from "./subnet.ts";
 import { type Cluster, Tables } from "./tables.ts";
 import {
@@ -151,6 +152,7 @@ const cluster: Check<Cluster> = object({
   incarnation: id,
   generation: integer(0, ANY),
   authority,
+  rootHistory,
   settings,
   settingsRevision: revision,
 }, {});
@@ -212,7 +214,7 @@ const token: Check<Token> = object({
   lifetimeMs: integer(0, ANY),
   usesLeft: integer(0, 100_000),
   revision,
-}, { operatorId: id });
+}, { operatorId: id, rootNumber: revision });
 
 const operator: Check<Operator> = object({
   id,

@@ -6,6 +6,7 @@ import type {
   Network,
   Node,
   Operator,
+  RootHistory,
   Settings,
   Token,
 } from "../model/mod.ts";
@@ -25,6 +26,7 @@ export interface Cluster {
   /** How often it was restored or recovered: orders incarnations. */
   readonly generation: number;
   readonly authority: Authority;
+  readonly rootHistory: RootHistory;
   readonly settings: Settings;
   /** Revision of the last change of settings. */
   readonly settingsRevision: number;

@@ -30,6 +30,7 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         ...(operatorId !== undefined && { operatorId }),
         usesLeft: body.uses,
         revision,
+        ...(body.rootNumber !== undefined && { rootNumber: body.rootNumber }),
       };
       tables.putToken(token);
       return { value: token, touched: {} };

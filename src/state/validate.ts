@@ -21,7 +21,17 @@ import type {
   NodeFacts,
   PublishedPort,
 } from "../model/mod.ts";
-import { array, type Check, integer, nullable, object, oneOf, pattern, text } from "./check.ts";
+import {
+  array,
+  type Check,
+  flag,
+  integer,
+  nullable,
+  object,
+  oneOf,
+  pattern,
+  text,
+} from "./check.ts";
 import { pointer } from "./check.ts";
 import { quote, rejectValue } from "./rejected.ts";
 
@@ -229,7 +239,7 @@ export const certificateRecord: Check<CertificateRecord> = object({
   spkiHash: sha256Text,
   notAfterMs: time,
   certificate: der,
-}, {});
+}, { rootNumber: revision, isDue: flag });
 
 /** What the cluster's own authority holds. */
 export const authority: Check<Authority> = object({ roots: array(der, 1, 16), rootKey: der }, {});

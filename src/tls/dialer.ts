@@ -7,6 +7,7 @@ import { Deadline } from "./deadline.ts";
 import { type Begun, exchangeHeaders, headersOf, readBody } from "./dial_exchange.ts";
 import { diagnose } from "./diagnose.ts";
 import { closedError, tooLargeError } from "./dial_error.ts";
+import { isUnknownRoot, LaterRoots } from "./later_roots.ts";
 import { outdatedPeerOf } from "./outdated.ts";
 import { exchangeUpgrade, type UpgradeRequest } from "./dial_upgrade.ts";
 import { type TlsIdentity } from "./peer.ts";
@@ -31,6 +32,11 @@ export interface DialerOptions {
    * with the reason to refuse it, or null; never rejects. By default the certificate is enough.
    */
   readonly screen?: (peer: PeerIdentity, address: string) => Promise<string | null>;
+  /**
+   * Lets it reach managers after root rotations that it has missed. It then also trusts the cross-signed successors
+   * of its roots, until the next {@linkcode Dialer.setTrust}. It calls this function with all that it trusts.
+   */
+  readonly onLaterRoots?: (trust: Trust) => void;
 }
 
 /** One request to a manager. */
@@ -124,6 +130,9 @@ export class Dialer {
   readonly #links: ConnectionTable<DialedConnection>;
   #identity: TlsIdentity | null;
   #trust: Trust;
+  #laterRoots: LaterRoots;
+  readonly #onLaterRoots: DialerOptions["onLaterRoots"];
+  #asking = new AbortController();
   readonly #connecting = new Map<TLSSocket, Connecting>();
   #pooled: VerifiedAgent;
 
@@ -137,6 +146,8 @@ export class Dialer {
     this.#screen = options.screen;
     this.#identity = options.identity;
     this.#trust = options.trust;
+    this.#laterRoots = new LaterRoots(options.trust, options.clock);
+    this.#onLaterRoots = options.onLaterRoots;
     this.#verifier = new PeerVerifier(options.trust);
     this.#links = new ConnectionTable(options.clock, () => this.#closeIdle());
     this.#pooled = this.#newAgent("keep");
@@ -150,6 +161,11 @@ export class Dialer {
 
   /** Trusts only these roots from now on, and ends connections to servers that they do not cover. */
   setTrust(trust: Trust): void {
+    this.#useTrust(trust);
+    this.#laterRoots = new LaterRoots(trust, this.#clock);
+  }
+
+  #useTrust(trust: Trust): void {
     this.#verifier.setTrust(trust);
     this.#trust = trust;
     this.#replacePool();
@@ -165,7 +181,11 @@ export class Dialer {
    *
    * @throws {TlsDialError} when there is no complete answer; the signal's reason when it aborts
    */
-  async request(request: DialRequest): Promise<DialResponse> {
+  request(request: DialRequest): Promise<DialResponse> {
+    return this.#withLaterRoots(() => this.#request(request));
+  }
+
+  async #request(request: DialRequest): Promise<DialResponse> {
     const { address, freshConnection = false } = request;
     const deadline = this.#deadlineOf(request);
     const agent = freshConnection ? this.#newAgent("once") : this.#pooled;
@@ -186,7 +206,11 @@ export class Dialer {
    *
    * @throws {TlsDialError} when no answer begins; the signal's reason when it aborts
    */
-  async openStream(request: DialRequest): Promise<DialStream> {
+  openStream(request: DialRequest): Promise<DialStream> {
+    return this.#withLaterRoots(() => this.#openStream(request));
+  }
+
+  async #openStream(request: DialRequest): Promise<DialStream> {
     const agent = this.#newAgent("once");
     const deadline = this.#deadlineOf(request);
     let answer: Answer;
@@ -226,7 +250,7 @@ export class Dialer {
    */
   async openUpgrade(request: UpgradeRequest): Promise<ByteStream> {
     try {
-      return await this.#openUpgrade(request, null);
+      return await this.#withLaterRoots(() => this.#openUpgrade(request, null));
     } catch (error) {
       const outdated = outdatedPeerOf(error);
       if (outdated === null || request.acceptsOutdated?.(outdated) !== true) throw error;
@@ -265,6 +289,22 @@ export class Dialer {
   closeAll(): void {
     for (const socket of [...this.#connecting.keys()]) socket.destroy();
     this.#links.closeAll();
+    this.#asking.abort();
+    this.#asking = new AbortController();
+  }
+
+  /** A second try is safe: a server that is not trusted has got no byte of the request. */
+  async #withLaterRoots<Result>(dial: () => Promise<Result>): Promise<Result> {
+    const { signal } = this.#asking;
+    try {
+      return await dial();
+    } catch (error) {
+      if (this.#onLaterRoots === undefined || !isUnknownRoot(error)) throw error;
+      if (signal.aborted || !await this.#laterRoots.ask(error.address, signal)) throw error;
+      this.#useTrust(this.#laterRoots.trust);
+      this.#onLaterRoots(this.#trust);
+      return await dial();
+    }
   }
 
   #deadlineOf(

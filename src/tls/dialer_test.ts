@@ -394,7 +394,7 @@ test("a connection ends when the server's certificate expires", async () => {
   await listener.close();
 });
 
-test("the root of an unverified server is fetched without a certificate, up to 64 KiB", async () => {
+test("the root of an unverified server is fetched without a certificate, up to 192 KiB", async () => {
   const asked: string[] = [];
   let body = "the root";
   const listener = await listen(cluster, manager.identity, {
@@ -408,7 +408,7 @@ test("the root of an unverified server is fetched without a certificate, up to 6
   assert.equal(new TextDecoder().decode(fetched.body), "the root");
   assert.deepEqual(fetched.serverCertificate, manager.certificate);
   assert.deepEqual(asked, ["GET /v1/ca undefined"]);
-  body = "x".repeat(64 * 1024 + 1);
+  body = "x".repeat(192 * 1024 + 1);
   await failsWith("response-too-large", fetchRootUnverified({ address, timeoutMs: 1000, clock }));
   await listener.close();
   await failsWith("connection-refused", fetchRootUnverified({ address, timeoutMs: 1000, clock }));

@@ -62,7 +62,8 @@ export function assess(evidence: Evidence, verifier: PeerVerifier, nowMs: number
     if (!(error instanceof PeerRejectedError)) throw error;
     const presentedSpkiHash = readSpkiHash(certificate);
     const outdated = error.outdated === null ? {} : { outdated: error.outdated };
-    const peer = { address, identity: null, presentedSpkiHash, ...outdated };
+    const replaced = error.code === "replaced-root" && { isOfReplacedRoot: true as const };
+    const peer = { address, identity: null, presentedSpkiHash, ...outdated, ...replaced };
     return { peer, reason: error.message };
   }
 }

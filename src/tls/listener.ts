@@ -220,8 +220,8 @@ export class Listener {
       const open = this.#guests.values().filter((other) => idOf(other.peer) === idOf(peer));
       return open.length < this.#limits.connectionsPerMember ? null : "it has too many connections";
     }
-    // A peer with a verified certificate gets an answer (403). Any other refusal ends the connection.
-    if (standing === "refused" && peer.identity === null) {
+    // A removed node gets an answer (403), also after a root rotation. Any other refusal ends the connection.
+    if (standing === "refused" && peer.identity === null && !peer.isOfReplacedRoot) {
       return reason ?? "it may not connect";
     }
     return this.#quota.takeStranger(socket) ? null : "too many strangers are connected";

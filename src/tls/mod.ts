@@ -54,8 +54,14 @@ export {
 } from "./dialer.ts";
 export type { UpgradeRequest } from "./dial_upgrade.ts";
 export { TlsDialError, type TlsDialErrorCode } from "./dial_error.ts";
-export { fetchRootUnverified, type RootFetchOptions, type UnverifiedRoot } from "./root_fetch.ts";
+export {
+  decodeShownRoots,
+  fetchRootUnverified,
+  type RootFetchOptions,
+  type UnverifiedRoot,
+} from "./root_fetch.ts";
 export type { Lane, ManagerStreams, ManagerStreamsOptions } from "./manager_streams.ts";
 export type { StreamStats } from "./outgoing_stream.ts";
 export type { StreamLimits } from "./stream_limits.ts";
 export type { ByteReceiver, ByteStream, Upgrade } from "./upgrade.ts";
+export { isUnknownRoot } from "./later_roots.ts";

@@ -6,6 +6,9 @@
  * 1. its key is on record in the state of the other end, and
  * 2. the clocks of both ends agree. If they do not, a clock is wrong and not the certificate. A manager with
  *    a wrong clock must not lead, because other hosts would reject the certificates that it signs.
+ *
+ * The same holds for a certificate of a replaced root: the others may need the vote of a manager that has missed
+ * a root rotation.
  */
 import { plainDuration } from "../base/mod.ts";
 import { BACKDATE_MS, type PeerIdentity, PeerRejectedError } from "../ca/mod.ts";

@@ -20,8 +20,10 @@ export interface PeerInfo {
    * expired.
    */
   readonly presentedSpkiHash: string | null;
-  /** The identity in the certificate, if only its dates are wrong. */
+  /** The identity in the certificate, if only its dates are wrong or its root was replaced. */
   readonly outdated?: PeerIdentity;
+  /** Present when its root was replaced. A former manager can forge such a certificate. */
+  readonly isOfReplacedRoot?: true;
 }
 
 /**

@@ -1,7 +1,15 @@
 import { Buffer } from "node:buffer";
 import { request as httpsRequest } from "node:https";
 import { TLSSocket } from "node:tls";
-import { type Bytes, type Clock, parseSocketAddress } from "../base/mod.ts";
+import {
+  type Bytes,
+  type Clock,
+  decodeBase64url,
+  decodeUtf8,
+  parseSocketAddress,
+} from "../base/mod.ts";
+import type { ShownRoots } from "../ca/mod.ts";
+import type { ReplacedRoot } from "../model/mod.ts";
 import { Deadline } from "./deadline.ts";
 import { closedError, connectionError, protocolError, tooLargeError } from "./dial_error.ts";
 import { presentedCertificate } from "./guest.ts";
@@ -22,13 +30,14 @@ export interface RootFetchOptions {
 export interface UnverifiedRoot {
   /** The HTTP status. */
   readonly status: number;
-  /** The body of its answer, at most 64 KiB. */
+  /** The body of its answer, at most 192 KiB. */
   readonly body: Bytes;
   /** DER of the certificate that the server showed. */
   readonly serverCertificate: Bytes;
 }
 
-const MAX_BODY_BYTES = 64 * 1024;
+/** Maximum size of the answer. It has room for 32 replaced roots of 1 KiB, each with its cross-certificate. */
+const MAX_BODY_BYTES = 192 * 1024;
 
 /**
  * Asks a server for its root certificate, without trusting it: the request is `GET /v1/ca` and holds no
@@ -81,4 +90,23 @@ export function fetchRootUnverified(options: RootFetchOptions): Promise<Unverifi
     sent.once("close", () => reject(closedError(address)));
     sent.end();
   }).finally(() => deadline.cancel());
+}
+
+/** Decodes the answer to `GET /v1/ca`; null when it is something else. */
+export function decodeShownRoots(body: Bytes): ShownRoots | null {
+  try {
+    const { roots, replaced = [] } = JSON.parse(decodeUtf8(body)) as {
+      readonly roots: readonly string[];
+      readonly replaced?: readonly ReplacedRoot[];
+    };
+    return {
+      roots: roots.map((root) => decodeBase64url(String(root))),
+      replaced: replaced.map(({ root, crossCertificate }) => ({
+        root: decodeBase64url(String(root)),
+        crossCertificate: decodeBase64url(String(crossCertificate)),
+      })),
+    };
+  } catch {
+    return null;
+  }
 }

@@ -63,6 +63,8 @@ export const caReply: z.ZodType<CaReply> = z.strictObject({
   clusterId: id,
   roots: z.array(bytesText(16384)).max(16),
   keyLinks: z.array(z.string()),
+  replaced: z.array(z.strictObject({ root: bytesText(16384), crossCertificate: bytesText(16384) }))
+    .optional(),
 });
 
 export const managersView: z.ZodType<ManagersView> = named(
@@ -99,6 +101,7 @@ const tokenFields = {
   id,
   role,
   usesLeft: wholeNumber,
+  dead: z.literal(true).optional(),
   createdAt: timestamp,
   expiresAt: timestamp,
   revision: wholeNumber,

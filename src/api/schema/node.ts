@@ -198,6 +198,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     unguarded: unguardedNetworks,
     peerRates: z.array(z.strictObject({ networkId: id, nodeId: id, bytesPerSecond: wholeNumber }))
       .max(16).optional(),
+    credentials: z.strictObject({ serial: z.string().max(64), rootsDigest: digest }).optional(),
     pathRevision: wholeNumber,
     nowMs: wholeNumber.exactOptional(),
     facts,
@@ -209,6 +210,7 @@ export const reportReply: z.ZodType<ReportReply> = z.strictObject({
   stateTimeMs: wholeNumber,
   steadyMs: wholeNumber.exactOptional(),
   seenBefore: wholeNumber,
+  credentials: z.strictObject({ roots, renew: z.boolean() }).optional(),
   faults: z.array(z.string()),
   wantsRates: z.boolean().optional(),
 });

@@ -371,8 +371,11 @@ const CASES: readonly Case[] = [
   },
   {
     line: "node demote host2",
-    answers: { "PATCH /v1/nodes/host2": HOST2 },
-    sends: [{ line: "PATCH /v1/nodes/host2", body: { role: "worker" } }],
+    answers: { "GET /v1/nodes/host2": HOST2, "PATCH /v1/nodes/host2": HOST2 },
+    sends: [{ line: "GET /v1/nodes/host2", body: null }, {
+      line: "PATCH /v1/nodes/host2",
+      body: { role: "worker" },
+    }],
     json: HOST2,
     text: /^Node +host2\n/,
   },

@@ -3,9 +3,9 @@ import { command, flag } from "../command.ts";
 import { CommandError, RefusedError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { format, runDir, stateDir } from "../options.ts";
-import type { Say } from "../ports.ts";
+import type { Ports, Say } from "../ports.ts";
 import { note, print } from "../print.ts";
-
+import { keepRoot, noteDeparture } from "./ca_text.ts";
 /** `agent leave` */
 export const leave = command("leave", {
   brief: "Remove this host from the cluster, and everything of the agent from this host.",
@@ -14,30 +14,39 @@ export const leave = command("leave", {
     stateDir,
     runDir,
     format,
+    keepRoot,
     force: flag(
       "--force",
       "Clean up this host even if no manager can be reached, or if it is the last manager; then the cluster is lost.",
     ),
   },
-  run: async (ports, { stateDir, runDir, format, force }) => {
+  run: async (ports, { stateDir, runDir, format, keepRoot, force }) => {
     const say: Say = (step) => note(ports, step);
     // Load it first, so that the node does not leave the cluster if this program cannot clean up the host.
     const lifecycle = await ports.lifecycle();
-    const isTold = await tellCluster(new AgentClient(runDir), say).then(() => true, (error) => {
-      if (!force || !(error instanceof CommandError)) throw withWayOut(error);
-      note(ports, `Going on without the cluster: ${error.message}`);
-      return false;
-    });
+    const isTold = await tellCluster(new AgentClient(runDir), ports, { keepRoot }).then(
+      () => true,
+      (error) => {
+        if (!force || !(error instanceof CommandError)) throw withWayOut(error);
+        note(ports, `Going on without the cluster: ${error.message}`);
+        return false;
+      },
+    );
     await lifecycle.leave({ stateDir, runDir }, say);
     print(ports, format, { left: true, clusterTold: isTold }, () => "This host has left.\n");
     return EXIT_CODES.ok;
   },
 });
 
-async function tellCluster(agent: AgentClient, say: Say): Promise<void> {
-  const { nodeId } = await agent.status();
-  say("Telling the cluster that this node leaves");
-  await agent.removeNode(nodeId);
+async function tellCluster(
+  agent: AgentClient,
+  ports: Ports,
+  departure: { readonly keepRoot: boolean },
+): Promise<void> {
+  const { nodeId, role, hostname } = await agent.status();
+  note(ports, "Telling the cluster that this node leaves");
+  await agent.removeNode(nodeId, departure);
+  if (role === "manager") noteDeparture(ports, hostname, departure);
 }
 
 /** Adds to the error how `--force` helps. */

@@ -2,15 +2,13 @@ import type { EncryptionView, NetworkView } from "../../api/mod.ts";
 import type { AgentClient } from "../client.ts";
 import { clusterClient } from "../cluster_client.ts";
 import { argument, command, flag, map } from "../command.ts";
-import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, reference } from "../options.ts";
+import { poll } from "../poll.ts";
 import type { Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { AWAY_MEANS, formatNames, formatNetwork } from "./network_text.ts";
-
-const POLL_MS = 250;
 
 /** `agent network rotate NETWORK` */
 export const rotate = command("rotate", {
@@ -45,39 +43,26 @@ export const rotate = command("rotate", {
 });
 
 /** Polls the network until all hosts have moved. Prints the missing hosts on stderr whenever they change. */
-async function waitFor(
+function waitFor(
   agent: AgentClient,
   { id, name }: NetworkView,
   { epoch, ports }: { readonly epoch: number; readonly ports: Ports },
 ): Promise<{ readonly reached: NetworkView; readonly names: ReadonlyMap<string, string> }> {
   let names: ReadonlyMap<string, string> = new Map();
-  let said = "";
-  const say = (text: string) => {
-    if (text !== said) note(ports, `${name}: ${text}`);
-    said = text;
-  };
-  for (;;) {
-    try {
-      const network = await agent.network(id);
-      const missing = network.encryption === null ? [] : stillMissing(network.encryption, epoch);
-      const away = network.encryption?.away ?? [];
-      if ([...missing.flatMap(({ ids }) => ids), ...away].some((one) => !names.has(one))) {
-        names = namesOf([], await agent.nodes());
-      }
-      if (missing.length === 0) {
-        if (away.length > 0) say(`away: ${formatNames(away, names)}: ${AWAY_MEANS}`);
-        return { reached: network, names };
-      }
-      say(missing.map(({ what, ids }) => `${what}: ${formatNames(ids, names)}`).join("; "));
-    } catch (error) {
-      // The managers may be electing a leader. Go on waiting, because the new epoch is already committed.
-      if (!(error instanceof CommandError) || error.exitCode !== EXIT_CODES.unavailable) {
-        throw error;
-      }
-      say(`still waiting; no manager answers now: ${error.message}`);
+  return poll(ports, name, async (say) => {
+    const network = await agent.network(id);
+    const missing = network.encryption === null ? [] : stillMissing(network.encryption, epoch);
+    const away = network.encryption?.away ?? [];
+    if ([...missing.flatMap(({ ids }) => ids), ...away].some((one) => !names.has(one))) {
+      names = namesOf([], await agent.nodes());
     }
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
+    if (missing.length === 0) {
+      if (away.length > 0) say(`away: ${formatNames(away, names)}: ${AWAY_MEANS}`);
+      return { reached: network, names };
+    }
+    say(missing.map(({ what, ids }) => `${what}: ${formatNames(ids, names)}`).join("; "));
+    return null;
+  });
 }
 
 /**

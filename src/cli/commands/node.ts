@@ -1,12 +1,15 @@
 import type { NodeView } from "../../api/mod.ts";
 import { lackingNotices } from "../../health/mod.ts";
+import type { AgentClient } from "../client.ts";
 import { clusterClient } from "../cluster_client.ts";
 import { argument, command, group, repeatedOption, severalArguments } from "../command.ts";
+import { RefusedError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, labelOptions, reference, text } from "../options.ts";
 import { note, print } from "../print.ts";
 import { removeEach } from "../remove.ts";
 import { formatFacts, formatLabels, formatTable } from "../table.ts";
+import { keepRoot, noteDeparture } from "./ca_text.ts";
 import { formatIpsec } from "./ipsec_text.ts";
 import { formatNotices } from "./notice_text.ts";
 import { formatUnguarded } from "./unguarded_text.ts";
@@ -38,12 +41,20 @@ const inspect = command("inspect", {
 const rm = command("rm", {
   brief: "Remove nodes from the cluster, with their endpoints.",
   description:
-    "Removes nodes, with their endpoints, and ends their connections at once. On the node itself, agent leave does this and cleans up too.",
+    "Removes nodes, with their endpoints, and ends their connections at once. Removing a manager also replaces the root. On the node itself, agent leave does this and cleans up too.",
   examples: ["agent node rm host2"],
-  parameters: { ...client, nodes: severalArguments(reference("NODE"), "Ids or hostnames.") },
-  run: async (ports, { runDir, format, nodes }) => {
+  parameters: {
+    ...client,
+    keepRoot,
+    nodes: severalArguments(reference("NODE"), "Ids or hostnames."),
+  },
+  run: async (ports, { runDir, format, keepRoot, nodes }) => {
     const agent = await clusterClient(ports, runDir);
-    return removeEach(ports, format, nodes, (node) => agent.removeNode(node));
+    return removeEach(ports, format, nodes, async (node) => {
+      const wasManager = await isManager(agent, node);
+      await agent.removeNode(node, { keepRoot });
+      if (wasManager) noteDeparture(ports, node, { keepRoot });
+    });
   },
 });
 
@@ -91,12 +102,14 @@ const promote = command("promote", {
 const demote = command("demote", {
   brief: "Make a manager a worker.",
   description:
-    "Makes a manager a worker. Its workloads and their networks continue. This is refused if the remaining managers would not have a majority.",
+    "Makes a manager a worker. Its workloads and their networks continue. The root is replaced. This is refused if the remaining managers would not have a majority.",
   examples: ["agent node demote host2"],
-  parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
-  run: async (ports, { runDir, format, node }) => {
+  parameters: { ...client, keepRoot, node: argument(reference("NODE"), "Id or hostname.") },
+  run: async (ports, { runDir, format, keepRoot, node }) => {
     const agent = await clusterClient(ports, runDir);
-    const view = await agent.updateNode(node, { role: "worker" });
+    const wasManager = await isManager(agent, node);
+    const view = await agent.updateNode(node, { role: "worker" }, { keepRoot });
+    if (wasManager) noteDeparture(ports, node, { keepRoot });
     print(ports, format, view, () => formatNode(view));
     return EXIT_CODES.ok;
   },
@@ -108,6 +121,16 @@ export const node = group("node", {
   examples: ["agent node ls"],
   commands: [ls, inspect, rm, update, promote, demote],
 });
+
+/** False also when this host may not read nodes: a worker may still remove itself. */
+async function isManager(agent: AgentClient, node: string): Promise<boolean> {
+  try {
+    return (await agent.node(node)).role === "manager";
+  } catch (error) {
+    if (error instanceof RefusedError && error.exitCode === EXIT_CODES.failed) return false;
+    throw error;
+  }
+}
 
 function formatNodes(nodes: readonly NodeView[]): string {
   const table = formatTable(

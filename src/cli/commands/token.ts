@@ -41,7 +41,9 @@ const ls = command("ls", {
     print(ports, format, { items: tokens, next: null }, () =>
       formatTable(
         ["ID", "ROLE", "USES LEFT", "EXPIRES"],
-        tokens.map(({ id, role, usesLeft, expiresAt }) => [id, role, String(usesLeft), expiresAt]),
+        tokens.map((
+          { id, role, usesLeft, expiresAt, dead },
+        ) => [id, role, String(usesLeft), dead ? "dead: its root was replaced" : expiresAt]),
       ));
     return EXIT_CODES.ok;
   },

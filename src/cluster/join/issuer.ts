@@ -56,6 +56,7 @@ export class Issuer {
     },
   ): Promise<CertificateRecord> {
     const { roots, rootKey } = state.authority;
+    const { rootNumber } = state.rootHistory;
     const root = decodeBase64url(present(roots[0], "the root certificate"));
     const nowMs = this.#clock.nowMs();
     const signed = issue({
@@ -73,7 +74,8 @@ export class Issuer {
       if (!(error instanceof RootRejectedError)) throw error;
       throw new RejectedError({ code: "clock-skewed", message: error.message });
     });
-    return recordOf(certificate, { clusterId: state.clusterId, roots: [root] }, nowMs);
+    const record = recordOf(certificate, { clusterId: state.clusterId, roots: [root] }, nowMs);
+    return { ...record, rootNumber };
   }
 }
 

@@ -23,9 +23,9 @@ export async function createToken(
   log: LeaderLog,
   { token, ...origin }: TokenWriteRequest,
 ): Promise<TokenOutcome> {
-  const { authority } = log.state;
+  const { authority, rootHistory: { rootNumber } } = log.state;
   const secretHash = hashSecret(secretOf(token.id, authority));
-  const command: Command = { kind: "token.create", body: { ...token, secretHash } };
+  const command: Command = { kind: "token.create", body: { ...token, secretHash, rootNumber } };
   const outcome = await log.write({ ...origin, command });
   if (!outcome.ok) return { outcome, text: null };
   const made = valueOf("token.create", outcome.value);

@@ -36,18 +36,23 @@ export class RoleChanges {
    * @throws {NotLeaderError} when a different manager leads now
    */
   write(command: Command, propose: () => Promise<Outcome>): Promise<Outcome> {
+    // The entry has the new root's key, which must not reach a former manager.
+    if (command.kind === "ca.rotate") return this.#inTurn(() => this.#settle().then(propose));
     const changesRole = command.kind === "node.remove" ||
       (command.kind === "node.update" && command.body.role !== undefined);
     if (!changesRole) return propose();
     const { id } = command.body;
     const wanted = command.kind === "node.update" ? command.body.role : null;
-    const work = async () => {
+    return this.#inTurn(async () => {
       const node = this.#options.state().nodes.get(id);
       if (node !== undefined && node.role !== wanted) {
         await this.#prepare(node, wanted === "manager");
       }
       return await propose();
-    };
+    });
+  }
+
+  #inTurn(work: () => Promise<Outcome>): Promise<Outcome> {
     const done = this.#turn.then(work);
     this.#turn = done.catch(() => {});
     return done;
@@ -60,13 +65,14 @@ export class RoleChanges {
     await requireQuorumWithout(node, this.#options.store, this.#options.state());
   }
 
-  /** Waits until no former manager has a vote. */
+  /** Waits until no former manager has a vote or gets the log. */
   async #settle(): Promise<void> {
     const { store, state, clock } = this.#options;
     const endMs = clock.monotonicMs() + PATIENCE_MS;
     for (;;) {
       const { nodes } = state();
-      const former = store.status().voters.find((id) => nodes.get(id)?.role !== "manager");
+      const { voters, learners } = store.status();
+      const former = [...voters, ...learners].find((id) => nodes.get(id)?.role !== "manager");
       if (former === undefined) return;
       if (clock.monotonicMs() >= endMs) {
         throw stillVotes(hostnameOf(state(), former));
