@@ -86,7 +86,7 @@ export class EndpointPart implements KernelPart {
     const network = round.wanted.networks.get(name);
     const live = sandboxes.get(name);
     const bridge = live === null ? null : linkNamed(live.sandbox.links, BRIDGE);
-    if (network === undefined || live === null || bridge === null || problems.has(name)) {
+    if (network === undefined || live === null || bridge === null || problems.isDown(name)) {
       // The problem of its network is reported already.
       return endpoints.noteUnusable(endpoint, live);
     }

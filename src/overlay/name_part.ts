@@ -25,7 +25,7 @@ export class NamePart implements KernelPart {
     for (const name of names) {
       const live = this.#sandboxes.get(name);
       const network = wanted.networks.get(name);
-      if (live === null || network === undefined || problems.has(name)) continue;
+      if (live === null || network === undefined || problems.isDown(name)) continue;
       if (this.#answered.has(live)) continue;
       const failures: string[] = [];
       try {

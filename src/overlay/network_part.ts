@@ -9,7 +9,7 @@ import type { LiveSandbox } from "./live_sandbox.ts";
 import { formatOperation } from "./operation.ts";
 import { planSandbox, type SandboxPlan } from "./plan.ts";
 import { previewSandbox } from "./preview.ts";
-import type { SandboxApplier } from "./sandbox_applier.ts";
+import type { SandboxApplier, SandboxFailures } from "./sandbox_applier.ts";
 import type { Sandboxes } from "./sandboxes.ts";
 
 /** What a {@linkcode NetworkPart} works with. */
@@ -83,25 +83,26 @@ export class NetworkPart implements KernelPart {
 
   async #setUp(name: string, round: Round): Promise<void> {
     const network = round.wanted.networks.get(name) ?? null;
-    let failures = await this.#trySetUp(name, network, round);
-    if (failures.length > 0 && this.#settled.has(name)) {
+    let tried = await this.#trySetUp(name, network, round);
+    if (tried.failures.length > 0 && this.#settled.has(name)) {
       // The notification of a recent change may not have arrived yet: look again.
       this.#options.sandboxes.get(name)?.readAgain();
-      failures = await this.#trySetUp(name, network, round);
+      tried = await this.#trySetUp(name, network, round);
     }
+    const { failures, areOfPeers } = tried;
     if (network !== null && failures.length === 0) this.#settled.add(name);
     else this.#settled.delete(name);
     const what = network === null ? `the end of namespace ${name}` : `network ${network.name}`;
     const subject = { networkId: network?.id ?? null, endpointId: null };
     round.problems.set(name, what, failures, subject);
+    if (areOfPeers) round.problems.limitToPeers(name);
   }
 
-  /** @returns the reasons why the sandbox is not as it should be */
   async #trySetUp(
     name: string,
     network: DesiredNetwork | null,
     round: Round,
-  ): Promise<readonly string[]> {
+  ): Promise<SandboxFailures> {
     const { sandboxes, applier, support, ipsec: { ipsec } } = this.#options;
     const endpoints = round.wanted.endpoints.get(name) ?? [];
     let live: LiveSandbox | null = null;
@@ -112,7 +113,7 @@ export class NetworkPart implements KernelPart {
       const steps = isEncrypted ? ipsec.setUp(network, note) : null;
       if (network !== null) {
         const failures = await this.#holdBack(network, live, steps);
-        if (failures.length > 0) return failures;
+        if (failures.length > 0) return { failures };
       }
       const plan = planSandbox(network, endpoints, live?.sandbox ?? null, support);
       this.#note(name, plan, round);
@@ -122,7 +123,7 @@ export class NetworkPart implements KernelPart {
       });
     } catch (error) {
       live?.readAgain();
-      return [messageOf(error)];
+      return { failures: [messageOf(error)] };
     } finally {
       this.#releaseForeign(live);
     }

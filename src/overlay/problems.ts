@@ -13,6 +13,8 @@ const HOST: Subject = { networkId: null, endpointId: null };
  */
 export class Problems {
   readonly #all = new Map<string, Problem>();
+  /** Problems of networks that work, except with some peers. */
+  readonly #ofPeers = new WeakSet<Problem>();
 
   /** All of them. */
   get all(): readonly Problem[] {
@@ -22,6 +24,18 @@ export class Problems {
   /** Whether the last attempt failed. */
   has(key: string): boolean {
     return this.#all.has(key);
+  }
+
+  /** Whether the last attempt failed so that nothing may be built on its result. */
+  isDown(key: string): boolean {
+    const problem = this.#all.get(key);
+    return problem !== undefined && !this.#ofPeers.has(problem);
+  }
+
+  /** Notes that the problem of a network concerns only peers, so that the network is not down. */
+  limitToPeers(key: string): void {
+    const problem = this.#all.get(key);
+    if (problem !== undefined) this.#ofPeers.add(problem);
   }
 
   /** Notes the result of an attempt to set something up: a problem, or none without failures. */

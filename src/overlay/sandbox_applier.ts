@@ -19,6 +19,14 @@ export interface Gate {
   readonly beforeEnd: (port: number | null) => Promise<readonly string[]>;
 }
 
+/** Why a sandbox is not as it should be. */
+export interface SandboxFailures {
+  /** Empty when it is. */
+  readonly failures: readonly string[];
+  /** Only SAs, policies or entries of peers are missing. Packets for these peers are dropped, and the rest works. */
+  readonly areOfPeers?: true;
+}
+
 /** Applies the plan of a sandbox, including its creation and its removal. */
 export class SandboxApplier {
   readonly #host: Host;
@@ -45,7 +53,7 @@ export class SandboxApplier {
 
   /**
    * @param found the sandbox that the plan was made for
-   * @returns why it is not as it should be; nothing was done after the step that failed
+   * @returns why it is not as it should be; a failed step ends the work, unless it is about peers
    */
   async apply(
     name: string,
@@ -53,26 +61,25 @@ export class SandboxApplier {
     found: LiveSandbox | null,
     plan: SandboxPlan,
     gate: Gate,
-  ): Promise<readonly string[]> {
-    if (plan.refusal !== null) return [plan.refusal];
+  ): Promise<SandboxFailures> {
+    if (plan.refusal !== null) return { failures: [plan.refusal] };
     const ends = plan.removals.some(({ kind }) => kind === "remove-sandbox");
     if (ends && found !== null) {
       const failures = await this.#end(found, plan.removals, gate);
-      if (failures.length > 0) return failures;
+      if (failures.length > 0) return { failures };
     }
-    if (network === null) return [];
+    if (network === null) return { failures: [] };
     const live = ends || found === null ? this.#make(name, network.id) : found;
-    const steps = [
-      () => this.#do(network, live, ends ? [] : plan.removals),
-      () => this.#do(network, live, plan.devices),
-      gate.beforeEntries,
-      () => this.#do(network, live, plan.entries),
-    ];
-    for (const step of steps) {
-      const failures = await step();
-      if (failures.length > 0) return failures;
+    for (const step of [ends ? [] : plan.removals, plan.devices]) {
+      const failures = await this.#do(network, live, step);
+      if (failures.length > 0) return { failures };
     }
-    return [];
+    // The port of an encrypted network is blocked by now, so an entry without an SA lets nothing out.
+    const failures = [
+      ...await gate.beforeEntries(),
+      ...await this.#do(network, live, plan.entries),
+    ];
+    return { failures, areOfPeers: true };
   }
 
   /**

@@ -65,7 +65,8 @@ export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | nul
   const [first] = plain;
   if (first === undefined) return null;
   // A host has one VTEP address for all its networks.
-  const { nfproto, address } = SOURCES[IpAddress.parse(first.vtepAddress).family];
+  const { family } = IpAddress.parse(first.vtepAddress);
+  const { nfproto, address } = SOURCES[family];
   const fields = [address, packetField.vxlanVni];
   const members: NftSet = {
     name: "members",
@@ -73,10 +74,10 @@ export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | nul
     typeOf: fields,
     counting: false,
     elements: plain.flatMap(({ vni, remotes }) =>
-      [...new Set(remotes.map(({ vtepAddress }) => vtepAddress))].map((vtepAddress) => [
-        IpAddress.parse(vtepAddress),
-        vni,
-      ])
+      [...new Set(remotes.map(({ vtepAddress }) => vtepAddress))]
+        .map((vtepAddress) => IpAddress.parse(vtepAddress))
+        // One element of a different family would make the whole table fail.
+        .filter((peer) => peer.family === family).map((peer) => [peer, vni])
     ),
   };
   const vni = [packetField.vxlanVni];
