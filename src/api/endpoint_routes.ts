@@ -1,7 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type { Endpoint, NewEndpoint, PublishedPort, PublishRequest } from "../model/mod.ts";
 import { valueOf } from "../state/mod.ts";
-import { assertOwn } from "./access.ts";
+import { assertOwn, callerOf } from "./access.ts";
 import {
   type ClusterCall,
   type ClusterContext,
@@ -59,7 +59,7 @@ const createEndpoint = clusterRoute({
     const endpoint = newEndpoint({ call, found, asked: call.body, networkId, field: "" });
     const value = await submit(call, {
       kind: "endpoints.create",
-      body: { endpoints: [endpoint] },
+      body: { endpoints: [endpoint], byWorker: callerOf(call.context.principal) === "worker" },
     }, { found, fieldOf: fieldOfOne });
     const [created] = valueOf("endpoints.create", value).endpoints.map(newViewOf);
     if (created === undefined) throw new TypeError("The state made no endpoint");
@@ -92,7 +92,7 @@ const createEndpoints = clusterRoute({
     });
     const value = await submit(call, {
       kind: "endpoints.create",
-      body: { endpoints },
+      body: { endpoints, byWorker: callerOf(call.context.principal) === "worker" },
     }, { found, fieldOf: fieldOfSeveral });
     return { body: { endpoints: valueOf("endpoints.create", value).endpoints.map(newViewOf) } };
   },

@@ -182,7 +182,11 @@ export interface CommandBodies extends AuthorityCommands {
   /** Rejected while the network has endpoints. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Makes all of them or none. */
-  readonly "endpoints.create": { readonly endpoints: readonly NewEndpoint[] };
+  readonly "endpoints.create": {
+    readonly endpoints: readonly NewEndpoint[];
+    /** A worker asks for them itself, so its quota applies. */
+    readonly byWorker?: boolean;
+  };
   /** Replaces the name and all aliases. */
   readonly "endpoint.rename": EndpointNames & { readonly id: Id; readonly ifRevision?: number };
   /** Deletes those that exist. A missing one is no error, because a host retries until it gets an answer. */

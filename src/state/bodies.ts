@@ -121,7 +121,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.delete": identified,
   "network.delete": identified,
-  "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {}),
+  "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, { byWorker: flag }),
   "endpoint.rename": object({ id, name: nullable(endpointName), aliases }, {
     ifRevision: revision,
   }),

@@ -231,7 +231,10 @@ export class StateConversation {
       case "delete":
         return { kind: "network.delete", body: { id, ...ifRevision } };
       case "endpoint":
-        return { kind: "endpoints.create", body: { endpoints: this.#endpoints(words) } };
+        return {
+          kind: "endpoints.create",
+          body: { endpoints: this.#endpoints(words), byWorker: options.by === "worker" },
+        };
       case "drop": {
         const ids = words.filter((word) => !word.includes("=")).map((word) => this.id(word));
         return { kind: "endpoints.delete", body: { ids, ...ifRevision } };
@@ -314,7 +317,7 @@ export class StateConversation {
           nodeId: this.id(node),
           ...(unnamed === "-" ? {} : { name }),
         });
-      } else {
+      } else if (word !== "by=worker") {
         const [key = "", value = ""] = word.split("=");
         const last = endpoints.at(-1) ?? {};
         last[key] = this.#endpointField(key, value);

@@ -43,7 +43,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   for (const one of planned) one.ip = chosenAddress(one);
   for (const one of planned) one.ip ??= formerAddress(tables, one);
   for (const one of planned) one.ip ??= automaticAddress(tables, one);
-  requireWithinQuota(tables, body.endpoints);
+  if (body.byWorker === true) requireWithinQuota(tables, body.endpoints);
   const made = planned.map((one) => ({ ...one, mac: macOf(one) }));
   return {
     commit: (revision) => {

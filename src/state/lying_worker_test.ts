@@ -75,11 +75,14 @@ Deno.test("a boot key with which no peer can agree is refused", () => {
 
 Deno.test("a worker cannot take all addresses of a network", () => {
   const c = after("network a");
-  for (let count = 0; count < 228; count++) c.say(`endpoint a/x${count}@host2`);
-  assert.match(c.say("endpoint a/y@host2"), /^quota-exceeded.* at most 228 addresses of a/);
-  assert.match(c.say("endpoint a/y@host3"), /^y 10\.64\.0\.230/);
+  for (let count = 0; count < 228; count++) c.say(`endpoint a/x${count}@host2 by=worker`);
+  assert.match(
+    c.say("endpoint a/y@host2 by=worker"),
+    /^quota-exceeded.* at most 228 addresses of a/,
+  );
+  assert.match(c.say("endpoint a/y@host3 by=worker"), /^y 10\.64\.0\.230/);
   c.say("set workerSubnetPercent=100");
-  assert.match(c.say("endpoint a/z@host2"), /^z 10/);
+  assert.match(c.say("endpoint a/z@host2 by=worker"), /^z 10/);
 });
 
 Deno.test("a worker has a limited number of endpoints", () => {
@@ -90,7 +93,7 @@ Deno.test("a worker has a limited number of endpoints", () => {
       { length: 16 },
       () => ({ id: idOf(`${count++}`), networkId, nodeId }),
     );
-    c.apply({ kind: "endpoints.create", body: { endpoints } });
+    c.apply({ kind: "endpoints.create", body: { endpoints, byWorker: true } });
   }
   assert.equal(c.state.endpoints.size, MAX_WORKER_ENDPOINTS);
 });
@@ -98,11 +101,14 @@ Deno.test("a worker has a limited number of endpoints", () => {
 Deno.test("a worker takes few ports of every host, and none that the cluster needs", () => {
   const c = after("network a", "describe host1 control=192.0.2.1:8443");
   for (const port of ["7443:80", "8443:80", "19999:80/udp", "20000:80/udp", "28191:80/udp"]) {
-    assert.match(c.say(`endpoint a/x@host2 ports=${port}/ingress`), /The cluster itself needs/);
+    assert.match(
+      c.say(`endpoint a/x@host2 by=worker ports=${port}/ingress`),
+      /The cluster itself needs/,
+    );
   }
   for (let port = 1; port <= MAX_WORKER_INGRESS_PORTS; port++) {
-    assert.match(c.say(`endpoint a/x${port}@host2 ports=${port}:80/ingress`), /\| rev /);
+    assert.match(c.say(`endpoint a/x${port}@host2 by=worker ports=${port}:80/ingress`), /\| rev /);
   }
-  assert.match(c.say("endpoint a/y@host2 ports=999:80/ingress"), /^quota-exceeded/);
-  assert.match(c.say("endpoint a/y@host3 ports=999:80/ingress"), /^y 10/);
+  assert.match(c.say("endpoint a/y@host2 by=worker ports=999:80/ingress"), /^quota-exceeded/);
+  assert.match(c.say("endpoint a/y@host3 by=worker ports=999:80/ingress"), /^y 10/);
 });

@@ -17,7 +17,6 @@ export const MAX_WORKER_INGRESS_PORTS = 128;
 export function requireWithinQuota(tables: Tables, asked: readonly NewEndpoint[]): void {
   for (const [nodeId, own] of Map.groupBy(asked, ({ nodeId }) => nodeId)) {
     const node = present(tables.nodes.get(nodeId), "The node of an endpoint");
-    if (node.role === "manager") continue;
     const { endpoints } = tables.nodeIndex(nodeId);
     if (endpoints.size + own.length > MAX_WORKER_ENDPOINTS) {
       rejectOver(node, `${MAX_WORKER_ENDPOINTS} endpoints: use a further host`);
