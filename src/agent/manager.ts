@@ -3,6 +3,7 @@ import {
   type Id,
   type Logger,
   parseSocketAddress,
+  RefusalLog,
   RepeatingTask,
   socketAddress,
 } from "../base/mod.ts";
@@ -250,7 +251,13 @@ export class Manager implements OwnLeader {
 
   async #listen(identity: TlsIdentity, metrics: AppOptions["metrics"]): Promise<void> {
     const { record, logger, streams } = this.#parts;
-    const app = await loadClusterApp(this.#plane, { logger, agentVersion: AGENT_VERSION, metrics });
+    const denials = new RefusalLog(systemClock, logger);
+    const app = await loadClusterApp(this.#plane, {
+      logger,
+      denials,
+      agentVersion: AGENT_VERSION,
+      metrics,
+    });
     this.#app = app;
     this.#listener = await startListener({
       port: portOf(record),
@@ -258,6 +265,7 @@ export class Manager implements OwnLeader {
       trust: managerTrust(this.#plane.state, this.#hostTrust),
       clock: systemClock,
       logger,
+      isMemberAddress: (address) => this.#plane.state.isMemberAddress(address),
       authorize: (peer) => this.#authorize(peer),
       handle: (request, peer) =>
         app.fetch(request, {

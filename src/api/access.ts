@@ -1,8 +1,18 @@
 import { formatPrincipal, type Id, IpAddress, type Principal } from "../base/mod.ts";
+import type { Node } from "../model/mod.ts";
 import { ApiProblem } from "./problem.ts";
 
 /** Kinds of principal with different rights. */
 export type Caller = "anonymous" | "worker" | "manager" | "operator" | "viewer" | "recovering";
+
+const CALLER_NAMES: Readonly<Record<Caller, string>> = {
+  anonymous: "A stranger",
+  worker: "A worker",
+  manager: "A manager",
+  operator: "An operator",
+  viewer: "A viewer",
+  recovering: "A host that needs a new certificate",
+};
 
 /**
  * Access rules; every route has one of them. A rule with `own` lets a worker act on its own node and endpoints,
@@ -49,25 +59,32 @@ export function callerOf(principal: Principal): Caller {
   return "role" in principal ? principal.role : principal.kind;
 }
 
-/**
- * Enforces an access rule.
- *
- * @throws {ApiProblem} 401 for an anonymous caller, 403 for a known one
- */
-export function assertAccess(
-  rule: AccessRule,
-  principal: Principal,
-  method: string,
-  path: string,
-): void {
+/** Whether an access rule lets a principal call a route with this method. */
+export function hasAccess(rule: AccessRule, principal: Principal, method: string): boolean {
   const callers: readonly Caller[] = ACCESS[rule].callers;
   const caller = callerOf(principal);
-  if (callers.includes(caller === "viewer" && method === "GET" ? "operator" : caller)) return;
-  const detail = `${formatPrincipal(principal)} may not ${method} ${path}: it is for ${
-    ACCESS[rule].audience
-  }`;
-  if (principal.kind !== "anonymous") throw new ApiProblem("not-permitted", detail);
-  throw new ApiProblem("not-authenticated", `${detail}. Show a certificate of this cluster`, {
+  return callers.includes(caller === "viewer" && method === "GET" ? "operator" : caller);
+}
+
+/**
+ * The answer to a principal without access: 401 for an anonymous caller, 403 for a known one. It names no route,
+ * because most callers have typed a command.
+ */
+export function denialOf(
+  rule: AccessRule,
+  principal: Principal,
+  nodes: Iterable<Node>,
+): ApiProblem {
+  const caller = callerOf(principal);
+  const detail = `${CALLER_NAMES[caller]} may not do this: it is for ${ACCESS[rule].audience}`;
+  if (caller === "worker") {
+    const managers = [...nodes].filter(({ role }) => role === "manager").map(({ facts }) =>
+      facts.hostname
+    );
+    return new ApiProblem("not-permitted", `${detail}. Do it on ${managers.sort().join(" or ")}`);
+  }
+  if (caller !== "anonymous") return new ApiProblem("not-permitted", detail);
+  return new ApiProblem("not-authenticated", `${detail}. Show a certificate of this cluster`, {
     // RFC 9110 section 11.6.1 asks for a challenge; there is no registered scheme for mutual TLS.
     headers: { "www-authenticate": 'Certificate realm="agent"' },
   });
@@ -83,10 +100,7 @@ export function assertOwn(principal: Principal, nodeId: Id, operation: string): 
   if (principal.kind === "node" && principal.id === nodeId) return;
   throw new ApiProblem(
     "not-permitted",
-    `${
-      formatPrincipal(principal)
-    } may not ${operation} of node ${nodeId}: a worker acts on itself ` +
-      "only. Ask a manager",
+    `A worker may not ${operation} of a different node. Do it on a manager`,
   );
 }
 

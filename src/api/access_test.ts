@@ -193,7 +193,7 @@ for (const [route, allowed] of Object.entries(EXPECTED)) {
           caller === "anonymous" ? "not-authenticated" : "not-permitted",
         );
         assert.equal(answer.headers.has("www-authenticate"), caller === "anonymous");
-        assert.ok(answer.json.detail.startsWith(`${formatPrincipal(principal)} may not `));
+        assert.match(answer.json.detail, /^An? [a-z ]+ may not [^/]*$/);
         assert.equal(client.control.state.revision, revision, "nothing has changed");
         assert.equal(client.app.counters.denied, 1);
         const [line] = client.lines;

@@ -2,7 +2,7 @@ import type { Principal } from "../base/mod.ts";
 import { formatPrincipal } from "../base/mod.ts";
 import type { NodeHeaders } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
-import { assertAccess } from "./access.ts";
+import { denialOf, hasAccess } from "./access.ts";
 import { authorityRoutes } from "./authority_routes.ts";
 import { clusterRoutes } from "./cluster_routes.ts";
 import type { ClusterContext } from "./cluster_context.ts";
@@ -75,19 +75,16 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
     routes: clusterAppRoutes(options.agentVersion, options.metrics),
     // A browser has no certificate of the cluster, and can do nothing without one.
     screen: () => null,
-    admit: async ({ access, method, path }, { control, principal, headers, peerAddress }) => {
+    admit: async ({ access, method }, { control, principal, headers, peerAddress }) => {
       if (access === "local-root") return;
       if (principal.kind === "node" || principal.kind === "recovering") {
         control.heard(principal.id, headers, peerAddress);
       }
-      try {
-        assertAccess(access, principal, method, path);
-      } catch (denial) {
-        // A node that is told that it is no member takes its networks down. Only the leader can be sure
-        // of that: a manager that is behind, or was deposed, may not know the node yet.
-        await control.leader().read();
-        throw denial;
-      }
+      if (hasAccess(access, principal, method)) return;
+      // A node that is told that it is no member takes its networks down. Only the leader can be sure
+      // of that: a manager that is behind, or was deposed, may not know the node yet.
+      const { state } = await control.leader().read();
+      throw denialOf(access, principal, state.nodes.values());
     },
     callerOf: ({ principal, peerAddress }) => ({
       principal: formatPrincipal(principal),

@@ -1,5 +1,5 @@
 import { type Context as HonoContext, Hono } from "hono";
-import type { LogFields, Logger } from "../base/mod.ts";
+import type { LogFields, Logger, RefusalLog } from "../base/mod.ts";
 import { InFlightLimit } from "./limit.ts";
 import {
   ApiProblem,
@@ -15,6 +15,8 @@ import type { Route, RouteFacts, RouteInput } from "./route.ts";
 export interface AppOptions {
   /** Gets a line for each write, each denial and each defect. */
   readonly logger: Logger;
+  /** Gets the denials and the refused requests of strangers instead, so that they cannot flood the log. */
+  readonly denials?: RefusalLog;
   /** Version of this agent, for the OpenAPI document. */
   readonly agentVersion: string;
   /** The answer of `GET /metrics`; by default it is empty. */
@@ -154,13 +156,20 @@ export class RouteApp<Context extends object> {
     if (answer.status === 401 || answer.status === 403) {
       this.#logDenial(fields);
     } else if (route.method !== "GET" && route.audit !== "never") {
+      if (route.access === "anyone" && answer.code !== undefined) return this.#logRefusal(fields);
       this.#options.logger.info("A request for a change was answered", fields);
     }
   }
 
   #logDenial(fields: LogFields): void {
     this.#denied++;
-    this.#options.logger.warn("A request was refused", fields);
+    this.#logRefusal(fields);
+  }
+
+  #logRefusal(fields: LogFields): void {
+    const { denials, logger } = this.#options;
+    if (denials === undefined) logger.warn("A request was refused", fields);
+    else denials.note("A request was refused", fields);
   }
 
   #problemOf(error: unknown, operation: string): PortError {

@@ -11,4 +11,8 @@ export function joinCommand(address: string, token: string): string {
 export function noteToken(ports: Ports, { role, usesLeft, expiresAt }: TokenCreated): void {
   const hosts = usesLeft === 1 ? "one host" : `up to ${usesLeft} hosts`;
   note(ports, `It is valid for ${hosts}, each as a ${role}, until ${expiresAt}.`);
+  note(
+    ports,
+    "On a host with other users, put the token into a file and use --token-file instead.",
+  );
 }

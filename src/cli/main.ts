@@ -1,3 +1,4 @@
+import { oneLine } from "../base/mod.ts";
 import { CommandError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { parseCommandLine } from "./parse.ts";
@@ -27,14 +28,10 @@ function describe(error: unknown): string {
     error instanceof ReferenceError || error.name === "InvariantError";
   return isDefect
     ? `A defect of the agent: ${error.stack ?? error.message}`
-    : oneLine(error.message);
+    : oneLine(error.message).trim();
 }
 
 /** Removes secrets that an error quotes, for example after the mistake `agent join ADDRESS AGTKN-1-…`. */
 function withoutTokens(text: string): string {
   return text.replace(/(AGTKN|AGTBAK|AGTOP)-[\w-]+/g, "$1-…");
-}
-
-function oneLine(text: string): string {
-  return text.replace(/\s*\n\s*/g, " ").trim();
 }

@@ -164,6 +164,8 @@ export interface Process {
   environment(): Readonly<Record<string, string>>;
   /** Reads a secret from the environment and deletes it there, so that no process started later inherits it. */
   takeVariable(name: string): string | undefined;
+  /** Overwrites a secret in its arguments, so that `ps` no longer shows it. */
+  hideArgument(secret: string): void;
   /** For results. */
   readonly stdout: TextOutput;
   /** For everything else. */

@@ -1,5 +1,5 @@
+import { visible } from "../base/mod.ts";
 import type { Process, TextOutput } from "./ports.ts";
-import { visible } from "./visible.ts";
 
 /** The real process. */
 export const systemProcess: Process = {
@@ -20,6 +20,7 @@ export const systemProcess: Process = {
     Deno.env.delete(name);
     return value;
   },
+  hideArgument,
   writeNewFile,
   inputComes: async () => await Deno.stdin.read(new Uint8Array(64)) !== null,
   writeLast: async (fd, text) => {
@@ -42,6 +43,22 @@ function outputTo(stream: typeof Deno.stdout): TextOutput {
       }
     },
   };
+}
+
+/** `ps` reads the arguments from the memory of the process. Field 48 of `stat` says where they are: proc(5). */
+function hideArgument(secret: string): void {
+  try {
+    const offset = Deno.readFileSync("/proc/self/cmdline")
+      .reduce((text, byte) => text + String.fromCharCode(byte), "").indexOf(secret);
+    if (offset < 0) return;
+    const stat = Deno.readTextFileSync("/proc/self/stat");
+    const fromThird = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    using memory = Deno.openSync("/proc/self/mem", { write: true });
+    memory.seekSync(Number(fromThird[48 - 3]) + offset, Deno.SeekMode.Start);
+    memory.writeSync(new TextEncoder().encode("*".repeat(secret.length)));
+  } catch {
+    // A security module may forbid it. The argument then stays as the user has given it.
+  }
 }
 
 /** First makes an empty file with the final name, so that the rename cannot replace a file of a different program. */

@@ -47,6 +47,7 @@ export function portsOf(given: Given): { ports: Ports; said: { stdout: string; s
         return text;
       },
       takeVariable: (name) => given.environment?.[name],
+      hideArgument: () => {},
       writeNewFile: (path, bytes) => {
         if (given.onFile === undefined) throw new TypeError("no file is expected here");
         given.onFile(path, bytes);

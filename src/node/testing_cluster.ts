@@ -111,7 +111,7 @@ export class JoinableManager implements AsyncDisposable {
       trust: this.trust,
       clock: this.#listenerClock,
       logger: keepingLogger(this.cluster.lines),
-      limits: { strangersPerAddress: 64 },
+      limits: { handshakeBurst: 1000 },
       authorize: (peer) => standingOf(principalOf(this.plane.state, peer), peer),
       handle: (request, peer) => {
         const principal = principalOf(this.plane.state, peer);

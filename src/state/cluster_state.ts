@@ -219,6 +219,11 @@ export class ClusterState {
     return this.#tables.nodeBySpki.get(spkiHash);
   }
 
+  /** Whether a member has this control or VTEP address, in canonical text and without a port. */
+  isMemberAddress(address: string): boolean {
+    return this.#tables.memberAddresses.has(address);
+  }
+
   /** The network of that name. */
   networkByName(name: string): Network | undefined {
     return this.#tables.networkByName.get(name);

@@ -23,7 +23,7 @@ export function isSummaryRoute(destination: Cidr): boolean {
 
 /** The routes and addresses of a node that a new subnet avoids if it can. */
 export function hostPrefixes(node: Node): Ipv4Prefix[] {
-  return [...routesOf(node), ...addressesOf(node)];
+  return [...routesOf(node), ...ownPrefixesOf(node)];
 }
 
 /** The routes and addresses of these nodes that no new subnet overlaps. */
@@ -31,7 +31,7 @@ export function bindingPrefixes(nodes: Iterable<Node>, settings: Settings): Pref
   const index = new PrefixIndex();
   const poolSize = Number(Cidr.parse(settings.addressPool).size);
   for (const node of nodes) {
-    for (const address of addressesOf(node)) index.add(address, node.id);
+    for (const address of ownPrefixesOf(node)) index.add(address, node.id);
     let left = node.role === "manager" ? Infinity : poolSize * WORKER_SHARE;
     for (const route of routesOf(node).sort((one, other) => other.length - one.length)) {
       // A route of one address takes a whole subnet out of the pool.
@@ -47,7 +47,12 @@ function routesOf({ facts }: Node): Ipv4Prefix[] {
     .filter((route) => route.family === 4 && !isSummaryRoute(route)).map(toIpv4Prefix);
 }
 
-function addressesOf({ facts }: Node): Ipv4Prefix[] {
-  return [facts.vtepAddress, hostOf(facts.controlAddress)].filter((text) => !text.includes(":"))
+/** The VTEP address and the control address of a node, without a port. */
+export function addressesOf({ facts }: Node): string[] {
+  return [facts.vtepAddress, hostOf(facts.controlAddress)];
+}
+
+function ownPrefixesOf(node: Node): Ipv4Prefix[] {
+  return addressesOf(node).filter((text) => !text.includes(":"))
     .map((text) => toIpv4Prefix(Cidr.parse(`${text}/32`)));
 }

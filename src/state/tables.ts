@@ -12,7 +12,7 @@ import type {
 } from "../model/mod.ts";
 import { EndpointSet } from "./endpoint_set.ts";
 import { EventList } from "./event_list.ts";
-import { hostPrefixes } from "./host_routes.ts";
+import { addressesOf, hostPrefixes } from "./host_routes.ts";
 import { FormerAddresses } from "./former_addresses.ts";
 import { KeyTables } from "./key_tables.ts";
 import { PortIndex } from "./port_index.ts";
@@ -95,6 +95,8 @@ export class Tables {
 
   readonly nodeByName: Map<string, Node> = new Map();
   readonly nodeBySpki: Map<string, Node> = new Map();
+  /** Control and VTEP addresses of members, and how often each is used. */
+  readonly memberAddresses: Map<string, number> = new Map();
   readonly networkByName: Map<string, Network> = new Map();
   readonly tokenBySecret: Map<string, Token> = new Map();
   /** Subnets of networks. */
@@ -146,6 +148,7 @@ export class Tables {
     this.nodes.set(node.id, node);
     this.nodeByName.set(node.facts.hostname.toLowerCase(), node);
     for (const { spkiHash } of node.certificates) this.nodeBySpki.set(spkiHash, node);
+    for (const address of addressesOf(node)) count(this.memberAddresses, address, 1);
     if (node.role === "manager") this.managerCount++;
     if (old?.bootKey !== node.bootKey || old?.facts !== node.facts) this.#projectAnew(node.id);
     if (old?.facts === node.facts) return;
@@ -268,6 +271,7 @@ export class Tables {
   #unindexNode(node: Node): void {
     this.nodeByName.delete(node.facts.hostname.toLowerCase());
     for (const { spkiHash } of node.certificates) this.nodeBySpki.delete(spkiHash);
+    for (const address of addressesOf(node)) count(this.memberAddresses, address, -1);
     if (node.role === "manager") this.managerCount--;
   }
 }

@@ -1,4 +1,4 @@
-import { encodeUtf8, type LogLevel } from "../base/mod.ts";
+import { encodeUtf8, type LogLevel, visible } from "../base/mod.ts";
 import type { Bytes, LogFields, Logger } from "../base/mod.ts";
 
 const LEVELS: readonly LogLevel[] = ["error", "warn", "info", "debug"];
@@ -75,7 +75,7 @@ class LineSink {
   write(line: LogFields): void {
     const droppedLines = this.#dropped === 0 ? undefined : this.#dropped;
     try {
-      this.#write(encodeUtf8(JSON.stringify({ ...line, droppedLines }) + "\n"));
+      this.#write(encodeUtf8(visible(JSON.stringify({ ...line, droppedLines })) + "\n"));
       this.#dropped = 0;
     } catch {
       this.#dropped++;

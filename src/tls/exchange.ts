@@ -7,6 +7,8 @@ import type { Guest } from "./guest.ts";
 /** Options of {@linkcode createExchange}. */
 export interface ExchangeOptions {
   readonly logger: Logger;
+  /** Resolves when a body may be handled. `share` is its size as a share of the limit. */
+  awaitTurn(guest: Guest, share: number): Promise<void>;
   handle(request: Request, guest: Guest): Response | Promise<Response>;
 }
 
@@ -55,8 +57,14 @@ export function createExchange(options: ExchangeOptions): ServeExchange {
       if (body === "too-large") {
         refusal = tooLarge(bodyLimitBytes);
         discardRest(incoming);
-      } // Where @hono/node-server looks for a body that has been read already.
-      else Object.assign(incoming, { rawBody: body });
+      } else {
+        if (body.length > 0) {
+          await options.awaitTurn(guest, body.length / bodyLimitBytes);
+          if (guest.socket.destroyed) return;
+        }
+        // Where @hono/node-server looks for a body that has been read already.
+        Object.assign(incoming, { rawBody: body });
+      }
     }
     exchanges.set(incoming, { guest, refusal });
     await respond(incoming, outgoing);

@@ -1,15 +1,15 @@
 /** Limits on the listener's clients. A cluster runs with the defaults. */
 export interface ListenerLimits {
-  /** Maximum number of connections with an unfinished TLS handshake. One more ends the oldest of them. */
+  /** Maximum number of connections that have not begun their TLS handshake. */
+  readonly waiting: number;
+  /** Maximum number of connections with an unfinished TLS handshake. */
   readonly handshakes: number;
-  /** The same, per IP address. */
-  readonly handshakesPerAddress: number;
-  /** How long a TLS handshake may take. */
+  /** Maximum number of handshakes that strangers of one source begin at once. After that they get ten a second. */
+  readonly handshakeBurst: number;
+  /** How long the first byte may take. The wait for a turn and the TLS handshake may each take as long. */
   readonly handshakeTimeoutMs: number;
-  /** Maximum number of connections of strangers, recovering and refused peers. Further ones are closed. */
+  /** Maximum number of connections of strangers, recovering and refused peers. */
   readonly strangers: number;
-  /** The same, per IP address. */
-  readonly strangersPerAddress: number;
   /** How long a stranger's connection may last, however busy it is. */
   readonly strangerLifetimeMs: number;
   /** Maximum size of the body of a stranger's request. */
@@ -29,16 +29,15 @@ export interface ListenerLimits {
 }
 
 /**
- * A member's handshake takes milliseconds. So even under a flood of 700 handshakes a second, the oldest of
- * 128 unfinished ones is not a member's. Dialers end idle connections before `idleTimeoutMs`, so that the
+ * Strangers hold at most 448 descriptors in all. Dialers end idle connections before `idleTimeoutMs`, so that the
  * server never ends one just when it is used again.
  */
 export const DEFAULT_LIMITS: ListenerLimits = {
+  waiting: 256,
   handshakes: 128,
-  handshakesPerAddress: 32,
+  handshakeBurst: 32,
   handshakeTimeoutMs: 5_000,
   strangers: 64,
-  strangersPerAddress: 8,
   strangerLifetimeMs: 5_000,
   strangerBodyBytes: 64 * 1024,
   connectionsPerMember: 64,

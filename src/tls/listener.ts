@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
-import { Socket } from "node:net";
+import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { type Clock, type Id, type Logger, socketAddress } from "../base/mod.ts";
+import { type Clock, type Id, type Logger, RefusalLog, socketAddress } from "../base/mod.ts";
 import { PeerVerifier, type Trust } from "../ca/mod.ts";
 import { ConnectionQuota } from "./connection_quota.ts";
 import { ConnectionTable } from "./connection_table.ts";
@@ -11,7 +11,6 @@ import { assess, evidenceOf, type Guest, idOf, standingOf } from "./guest.ts";
 import { DEFAULT_LIMITS, type ListenerLimits } from "./limits.ts";
 import { OUTDATED_FOR_MS } from "./outdated.ts";
 import { type PeerInfo, type Standing, type TlsIdentity } from "./peer.ts";
-import { RefusalLog } from "./refusal_log.ts";
 import { answerUpgrade, type Upgrade } from "./upgrade.ts";
 
 /** Options of {@linkcode Listener.start}. */
@@ -30,6 +29,8 @@ export interface ListenerOptions {
   readonly logger: Logger;
   /** Limits that differ from the defaults. */
   readonly limits?: Partial<ListenerLimits>;
+  /** Whether a member has this IPv6 address; by default none has. Called on every connection, so it must be cheap. */
+  readonly isMemberAddress?: (address: string) => boolean;
   /**
    * Decides the standing of a peer, by its certificate and the state: neither alone is enough. Called on
    * every connection, before every request and by {@linkcode Listener.recheck}, so it must be cheap.
@@ -49,6 +50,8 @@ export interface ListenerOptions {
 
 /** How often the runtime checks for requests that take too long. */
 const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
+/** Maximum number of connections that the kernel keeps while the thread is busy. It drops further ones, of members too. */
+const BACKLOG = 4096;
 const MAX_HEADER_BYTES = 16 * 1024;
 
 /** The cluster's TCP port. */
@@ -67,11 +70,14 @@ export class Listener {
     this.#options = options;
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.#verifier = new PeerVerifier(options.trust);
-    this.#quota = new ConnectionQuota(this.#limits);
+    const { clock, isMemberAddress = () => false } = options;
+    this.#quota = new ConnectionQuota({ limits: this.#limits, clock, isMemberAddress });
     this.#guests = new ConnectionTable(options.clock);
     this.#refusals = new RefusalLog(options.clock, options.logger);
     this.#exchange = createExchange({
       logger: options.logger,
+      awaitTurn: ({ socket, peer, standing }, share) =>
+        this.#quota.awaitTurn(socket, share, standing === "member" ? idOf(peer) : undefined),
       handle: (request, guest) => options.handle(request, guest.peer, guest.standing),
     });
     this.#server = createServer({
@@ -86,8 +92,10 @@ export class Listener {
       connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
       maxHeaderSize: MAX_HEADER_BYTES,
     });
-    this.#server.on("connection", (socket) => {
-      if (socket instanceof Socket) this.#quota.handshakeStarted(socket);
+    // The server's own handler would begin TLS at once.
+    const [startTls] = this.#server.listeners("connection");
+    this.#server.removeAllListeners("connection").on("connection", (socket: Socket) => {
+      this.#quota.accept(socket, () => startTls?.call(this.#server, socket));
     });
     this.#server.on("tlsClientError", (error, socket) => {
       this.#quota.handshakeDone(socket);
@@ -111,7 +119,11 @@ export class Listener {
     const server = listener.#server;
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject);
-      server.listen({ port: options.port, ...(options.host && { host: options.host }) }, () => {
+      server.listen({
+        port: options.port,
+        backlog: BACKLOG,
+        ...(options.host && { host: options.host }),
+      }, () => {
         server.off("error", reject).on("error", (error) => {
           options.logger.error("The listener failed", { error: error.message });
         });
@@ -207,7 +219,7 @@ export class Listener {
     const refusal = this.#refusalOf(guest, reason);
     if (refusal !== null) return this.#end(guest, refusal);
     this.#guests.add(guest);
-    if (standing === "member" || standing === "outdated") return;
+    if (standing === "member" || standing === "outdated") return this.#quota.noteMember(socket);
     const cancel = clock.schedule(this.#limits.strangerLifetimeMs, () => socket.destroy());
     socket.once("close", cancel);
   }
@@ -224,7 +236,10 @@ export class Listener {
     if (standing === "refused" && peer.identity === null && !peer.isOfReplacedRoot) {
       return reason ?? "it may not connect";
     }
-    return this.#quota.takeStranger(socket) ? null : "too many strangers are connected";
+    const key = standing === "recovering" ? peer.presentedSpkiHash : null;
+    return this.#quota.takeStranger(socket, key ?? undefined)
+      ? null
+      : "too many strangers are connected";
   }
 
   #serve(incoming: IncomingMessage, outgoing: ServerResponse): void {

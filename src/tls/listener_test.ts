@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { connect, type Socket } from "node:net";
 import { Dialer, type PeerInfo, type Standing } from "./mod.ts";
 import {
   type Card,
@@ -86,52 +85,6 @@ test("a stranger's time is limited, from the first byte to the last", async () =
   await Promise.all([idle.rest(), busy.rest()]);
   await listener.close();
 });
-
-test("strangers cannot keep a member out", async () => {
-  const limits = { strangers: 4, strangersPerAddress: 2, handshakes: 6, handshakesPerAddress: 3 };
-  const listener = await listen(cluster, manager.identity, {
-    limits: { ...limits, strangerLifetimeMs: 60_000, handshakeTimeoutMs: 60_000 },
-  });
-  const held: RawClient[] = [];
-  const ips = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
-  // Each address gets two places, and all together get four.
-  for (const ip of ips) {
-    for (let count = 0; count < 4; count++) {
-      const client = new RawClient(listener, undefined, ip);
-      await client.connected();
-      held.push(client);
-    }
-  }
-  const live = () =>
-    ips.map((_ip, index) =>
-      held.slice(4 * index, 4 * index + 4).filter((client) => !client.socket.destroyed).length
-    );
-  await eventually(() => String(live()) === "2,2,0");
-  // Silent connections take every place for handshakes.
-  const silent: Socket[] = [];
-  for (const hostname of ips) {
-    for (let count = 0; count < 4; count++) {
-      silent.push(await connectSilently(listener.port, hostname));
-    }
-  }
-  await eventually(() => silent.filter((socket) => !socket.destroyed).length === 6);
-  for (const ip of ["127.0.0.1", "127.0.0.2"]) {
-    const member = new RawClient(listener, worker.identity, ip);
-    member.send(GET);
-    assert.match(await member.until("hello"), /^HTTP\/1\.1 200 /);
-    await member.close();
-  }
-  for (const client of held) await client.close();
-  for (const socket of silent) socket.destroy();
-  await listener.close();
-});
-
-async function connectSilently(port: number, localAddress: string): Promise<Socket> {
-  const socket = connect({ host: "127.0.0.1", port, localAddress });
-  socket.on("error", () => {}).resume();
-  await new Promise<void>((resolve) => socket.once("connect", () => resolve()));
-  return socket;
-}
 
 test("a body over the limit is answered 413 before any handler runs", async () => {
   let handled = 0;

@@ -295,7 +295,7 @@ export class RawClient {
   readonly #closed: Promise<void>;
   readonly #connected: Promise<boolean>;
 
-  constructor(listener: Listener, identity?: TlsIdentity, localAddress?: string) {
+  constructor(listener: Pick<Listener, "port">, identity?: TlsIdentity, localAddress?: string) {
     this.socket = connect({
       host: "127.0.0.1",
       port: listener.port,

@@ -128,6 +128,10 @@ Deno.test(
         unchanged(cluster, async () => {
           const answer = await worker.socket.request("POST", "/v1/networks", { name: "mine" });
           assert.equal(problemOf(answer, "a network from a worker").code, "not-permitted");
+          assert.match(
+            (await worker.agent("network", "ls")).stderr,
+            /A worker may not .* Do it on host1/,
+          );
         }));
     }),
 );

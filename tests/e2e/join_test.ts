@@ -233,6 +233,11 @@ async function killed({ joiner, token }: Scene): Promise<void> {
     { output: "null" },
   );
   await waitFor("the agent that waits for the join", async () => await agents() >= 2);
+  assert.match(
+    await joiner.sh("ps -eww -o args"),
+    /join 192\.0\.2\.77 --token \*+$/m,
+    "ps shows no token",
+  );
   await command.kill("SIGKILL");
   await waitFor("every process to end", async () => await agents() === 0);
   await joiner.sh("ip neigh del 192.0.2.77 dev eth0");

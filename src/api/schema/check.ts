@@ -2,11 +2,11 @@ import * as z from "zod";
 import type { CheckedPeer, CheckReport, DirectionVerdict, ProbeVerdict } from "../../model/mod.ts";
 import type { NetworkCheckView } from "../types.ts";
 import { reportedRefusal } from "./node.ts";
-import { id, named, timestamp, wholeNumber } from "./parts.ts";
+import { id, lineOfText, listOf, named, timestamp, wholeNumber } from "./parts.ts";
 
 const share = z.enum(["all", "some", "none"]);
 const shares = z.strictObject({ small: share, full: share });
-const epochs = z.array(z.int().min(1).max(Number.MAX_SAFE_INTEGER)).max(8);
+const epochs = listOf(z.int().min(1).max(Number.MAX_SAFE_INTEGER), 0, 8);
 
 const checkedPeer: z.ZodType<CheckedPeer> = z.strictObject({
   nodeId: id,
@@ -32,11 +32,11 @@ export const checkReport: z.ZodType<CheckReport> = named(
     v: z.literal(1),
     networkId: id,
     checkId: id,
-    problem: z.string().max(4096).nullable(),
+    problem: lineOfText(0, 4096).nullable(),
     neededMtuBytes: wholeNumber,
-    refused: z.array(reportedRefusal).max(128),
+    refused: listOf(reportedRefusal, 0, 128),
     // Maximum number of nodes; the limit of the body is reached before.
-    peers: z.array(checkedPeer).max(65_535),
+    peers: listOf(checkedPeer, 0, 65_535),
   }),
 );
 

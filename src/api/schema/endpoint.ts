@@ -12,6 +12,7 @@ import {
   addressText,
   endpointName,
   id,
+  listOf,
   named,
   reference,
   timestamp,
@@ -25,7 +26,7 @@ const mode = z.enum(["host", "ingress"]);
 export const protocol = z.enum(["tcp", "udp"]);
 export const port = z.int().min(1).max(65_535);
 
-export const publishRequests: z.ZodType<readonly PublishRequest[]> = z.array(
+export const publishRequests: z.ZodType<readonly PublishRequest[]> = listOf(
   named(
     "PublishRequest",
     z.strictObject({
@@ -36,7 +37,9 @@ export const publishRequests: z.ZodType<readonly PublishRequest[]> = z.array(
       port,
     }),
   ),
-).max(32);
+  0,
+  32,
+);
 
 export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
   named(
@@ -45,7 +48,7 @@ export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
   ),
 );
 
-export const aliases: z.ZodType<readonly string[]> = z.array(endpointName).max(MAX_ALIASES);
+export const aliases: z.ZodType<readonly string[]> = listOf(endpointName, 0, MAX_ALIASES);
 
 const chosen = {
   node: reference.optional(),
@@ -64,8 +67,11 @@ export const endpointRequest: z.ZodType<EndpointRequest> = named(
 export const endpointsRequest: z.ZodType<EndpointsRequest> = named(
   "EndpointsRequest",
   z.strictObject({
-    endpoints: z.array(z.strictObject({ network: reference, id: id.optional(), ...chosen })).min(1)
-      .max(MAX_ENDPOINTS),
+    endpoints: listOf(
+      z.strictObject({ network: reference, id: id.optional(), ...chosen }),
+      1,
+      MAX_ENDPOINTS,
+    ),
   }),
 );
 

@@ -20,17 +20,19 @@ import {
   id,
   labels,
   labelsPatch,
+  lineOfText,
+  listOf,
   named,
   role,
   timestamp,
   wholeNumber,
 } from "./parts.ts";
 
-const shortText = z.string().max(256);
+const shortText = lineOfText(0, 256);
 /** A reason in the kernel's own words. */
-const longText = z.string().max(4096);
-const controlAddress = z.string().max(64);
-const hostRoutes = z.array(addressText).max(256);
+const longText = lineOfText(0, 4096);
+const controlAddress = lineOfText(0, 64);
+const hostRoutes = listOf(addressText, 0, 256);
 /** A certificate signing request; with a P-256 key it has about 250 bytes. */
 const csr = bytesText(8192);
 const certificate = bytesText(16384);
@@ -47,7 +49,7 @@ export const patchedNode: z.ZodType<
 > = z.strictObject({ labels: z.record(z.string(), z.string()).optional(), role });
 
 const factFields = {
-  hostname: z.string().min(1).max(253),
+  hostname: lineOfText(1, 253),
   controlAddress,
   vtepAddress: addressText,
   underlayMtuBytes: wholeNumber,
@@ -63,6 +65,8 @@ const facts: z.ZodType<NodeFacts> = z.strictObject({
   gateway: longText.default(GATEWAY_UNREPORTED),
 });
 
+/** Maximum number of endpoints or networks of one host. More do not fit into a report. */
+const MAX_IDS = 36_000;
 /** Maximum number of encrypted networks: the number of slots. */
 const MAX_ENCRYPTED = 8192;
 const packets = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
@@ -81,25 +85,31 @@ export const reportedRefusal: z.ZodType<ReportedRefusal> = z.strictObject({
 export const reportedIpsec: z.ZodType<ReportedIpsec> = named(
   "IpsecCounters",
   z.strictObject({
-    networks: z.array(z.strictObject({
-      networkId: id,
-      networkName: shortText,
-      sentPackets: packets,
-      sentBytes: packets,
-      receivedPackets: packets,
-      receivedBytes: packets,
-      ...faults,
-      faulty: z.array(z.strictObject({ nodeId: id, ...faults })).max(16),
-    })).max(256),
-    refused: z.array(reportedRefusal).max(128),
+    networks: listOf(
+      z.strictObject({
+        networkId: id,
+        networkName: shortText,
+        sentPackets: packets,
+        sentBytes: packets,
+        receivedPackets: packets,
+        receivedBytes: packets,
+        ...faults,
+        faulty: listOf(z.strictObject({ nodeId: id, ...faults }), 0, 16),
+      }),
+      0,
+      256,
+    ),
+    refused: listOf(reportedRefusal, 0, 128),
     unreadable: longText.nullable(),
   }),
 );
 
 /** Networks that are on a host although its kernel cannot guard them. */
-export const unguardedNetworks: z.ZodType<readonly UnguardedNetworks[]> = z.array(
-  z.strictObject({ networkNames: z.array(shortText), reason: longText }),
-).max(8);
+export const unguardedNetworks: z.ZodType<readonly UnguardedNetworks[]> = listOf(
+  z.strictObject({ networkNames: listOf(shortText, 0, MAX_IDS), reason: longText }),
+  0,
+  8,
+);
 
 export const nodeView: z.ZodType<NodeView> = named(
   "Node",
@@ -126,7 +136,7 @@ export const joinRequest: z.ZodType<JoinRequest> = named(
   "JoinRequest",
   z.strictObject({
     v: z.literal(1),
-    secret: z.string().max(64),
+    secret: lineOfText(0, 64),
     csr,
     facts,
     probe: bytesText(64),
@@ -162,8 +172,7 @@ export const certifyReply: z.ZodType<CertifyReply> = named(
   }),
 );
 
-/** The limit of the body also limits the number of a host's endpoints. */
-const ids = z.array(id);
+const ids = listOf(id, 0, MAX_IDS);
 const digest = bytesText(43);
 
 const epoch = z.int().min(1).max(Number.MAX_SAFE_INTEGER);
@@ -171,7 +180,7 @@ const epoch = z.int().min(1).max(Number.MAX_SAFE_INTEGER);
 const reportedEpochs: z.ZodType<ReportedEpochs> = z.strictObject({
   networkId: id,
   // There are seven tags, but a host that was away may have old epochs with some peers and new ones with others.
-  installed: z.array(epoch).max(64),
+  installed: listOf(epoch, 0, 64),
   upTo: wholeNumber,
   oldestSending: epoch.nullable(),
   wantsAfter: epoch.nullable(),
@@ -189,16 +198,19 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     number: wholeNumber,
     bootKey: z.strictObject({
       publicKey: bytesText(43),
-      bootId: z.string().min(1).max(64),
+      bootId: lineOfText(1, 64),
       incarnation: id,
     })
       .nullable(),
-    epochs: z.array(reportedEpochs).max(MAX_ENCRYPTED).nullable(),
+    epochs: listOf(reportedEpochs, 0, MAX_ENCRYPTED).nullable(),
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
-    peerRates: z.array(z.strictObject({ networkId: id, nodeId: id, bytesPerSecond: wholeNumber }))
-      .max(16).optional(),
-    credentials: z.strictObject({ serial: z.string().max(64), rootsDigest: digest }).optional(),
+    peerRates: listOf(
+      z.strictObject({ networkId: id, nodeId: id, bytesPerSecond: wholeNumber }),
+      0,
+      16,
+    ).optional(),
+    credentials: z.strictObject({ serial: lineOfText(0, 64), rootsDigest: digest }).optional(),
     pathRevision: wholeNumber,
     nowMs: wholeNumber.exactOptional(),
     facts,

@@ -1,6 +1,6 @@
 // Import the namespace, not its export `z`, which would add error texts in fifty languages to the program.
 import * as z from "zod";
-import type { Id, JsonObject } from "../../base/mod.ts";
+import { type Id, type JsonObject, oneLine } from "../../base/mod.ts";
 import type { Labels, Timestamp } from "../../model/mod.ts";
 import type { LabelsPatch, Page } from "../types.ts";
 
@@ -13,6 +13,26 @@ export const schemaNames: z.core.$ZodRegistry<{ id: string }> = z.registry<{ id:
 /** Names a schema, so that the document contains it only once. */
 export function named<T>(id: string, schema: z.ZodType<T>): z.ZodType<T> {
   return schema.register(schemaNames, { id });
+}
+
+/** Text of `min` … `max` characters. It becomes one line, so that a member cannot forge a row of a table or a log. */
+export function lineOfText(min: number, max: number): z.ZodType<string> {
+  return z.string().min(min).max(max).overwrite(oneLine);
+}
+
+/** Maximum length of a list in which all faults are looked for. */
+const SHORT_LIST = 16;
+
+/**
+ * A list of `min` … `max` items. A long one is read only up to its first fault: half a million faults fit into one
+ * body, and to describe them would hold the leader's thread for seconds.
+ */
+export function listOf<Item>(item: z.ZodType<Item>, min: number, max: number): z.ZodType<Item[]> {
+  return z.preprocess((list) => {
+    if (!Array.isArray(list) || list.length <= SHORT_LIST) return list;
+    const fault = list.findIndex((one, at) => at === max || !item.safeParse(one).success);
+    return fault < 0 ? list : list.slice(0, fault + 1);
+  }, z.array(item).min(min).max(max));
 }
 
 /** No body, or no query. */
@@ -49,10 +69,10 @@ export const endpointName: z.ZodType<string> = z.string().regex(
 );
 
 /** Id or name of an existing object. */
-export const reference: z.ZodType<string> = z.string().min(1).max(253);
+export const reference: z.ZodType<string> = lineOfText(1, 253);
 
 /** An address, prefix or MAC address. The state parses it, and reports what is wrong with it. */
-export const addressText: z.ZodType<string> = z.string().min(1).max(64);
+export const addressText: z.ZodType<string> = lineOfText(1, 64);
 
 export const role: z.ZodType<"manager" | "worker"> = z.enum(["manager", "worker"]);
 

@@ -76,10 +76,11 @@ export const join = command("join", {
     tokenFile: option(
       "--token-file",
       text("PATH"),
-      "A file with the token, or - for standard input; unlike --token, this does not show in ps.",
+      "A file with the token, or - for standard input; unlike --token, this never shows in ps.",
     ),
   },
   run: async (ports, { address, token, tokenFile, ...options }) => {
+    if (token !== undefined) ports.process.hideArgument(token);
     const secret = readToken(ports, token, tokenFile);
     const lifecycle = await ports.lifecycle();
     const membership = await lifecycle.join(
