@@ -30,44 +30,17 @@ function withoutOwnVariables(env: Readonly<Record<string, string>>): Record<stri
   return Object.fromEntries(Object.entries(env).filter(([name]) => !OWN_VARIABLES.has(name)));
 }
 
-/**
- * Settings that make a workload a host, not a router: a new namespace inherits IPv4 forwarding from the
- * machine. A workload also ignores router advertisements, so others on its networks cannot give it a default
- * route. Interfaces that are added later begin with these settings.
- */
-const HOST_SETTINGS = [
-  ["net/ipv4/ip_forward", "0"],
-  ["net/ipv4/conf/all/proxy_arp", "0"],
-  ["net/ipv4/conf/default/proxy_arp", "0"],
-  ["net/ipv6/conf/all/forwarding", "0"],
-  ["net/ipv6/conf/default/accept_ra", "0"],
-] as const;
-
 async function loadExecHost(): Promise<ExecHost> {
-  const { becomeCommand, BlockingUnixStream, openCurrentNamespace, openNetlinkSocket, ...sys } =
-    await import("./sys/mod.ts");
-  const { Connection, setLink } = await import("./netlink/mod.ts");
-  // In a new namespace the loopback interface is down, and few programs expect that.
-  const setLoopbackUp = () => {
-    const connection = new Connection(openNetlinkSocket({ family: "route" }));
-    connection.request(setLink("lo", { up: true }));
-    connection.close();
-  };
-  const makeHost = () => {
-    using namespace = openCurrentNamespace();
-    const found = sys.readSysctls(namespace, HOST_SETTINGS.map(([name]) => name));
-    for (const [name, value] of HOST_SETTINGS) {
-      if (found.has(name)) sys.writeSysctl(namespace, name, value);
-    }
-  };
+  const { becomeCommand, BlockingUnixStream, ...sys } = await import("./sys/mod.ts");
+  const { prepareWorkload } = await import("./agent/workload_namespace.ts");
   return {
     becomeCommand: (options) =>
       becomeCommand({
         ...options,
         env: withoutOwnVariables(options.env),
         prepare: () => {
-          makeHost();
-          setLoopbackUp();
+          using namespace = sys.openCurrentNamespace();
+          prepareWorkload(namespace);
           options.prepare();
         },
       }),

@@ -19,6 +19,9 @@ export const lifecycle: Lifecycle = {
   restore: async (options, say, tell) =>
     (await import("./restore.ts")).restoreBackup(options, say, tell),
   ownCommand: async () => (await import("./background.ts")).ownCommand(),
+  install: async (prefix) => (await import("./install.ts")).installProgram(prefix),
+  uninstall: async (prefix) => (await import("./install.ts")).uninstallProgram(prefix),
+  namedNamespace: async (name) => (await import("./workload_namespace.ts")).namedNamespace(name),
   run: runAndTell,
   leave: async (directories, say) => (await import("./leave.ts")).leaveHost(directories, say),
 };

@@ -50,9 +50,9 @@ Deno.test("a joining host loads neither the agent's code nor that of the manager
 Deno.test("a short command loads no module of Node and no large library", async () => {
   // `exec` loads the last two. Loading a module of Node takes up to 30 ms.
   const loaded = await Promise.all(
-    ["src/agent.ts", "src/sys/mod.ts", "src/netlink/mod.ts"].map(loadedBy),
+    ["src/agent.ts", "src/sys/mod.ts", "src/agent/workload_namespace.ts"].map(loadedBy),
   );
   const light =
-    /^src\/(agent|agent\/version)\.ts$|^src\/(base|cli|health|netlink|sys)\/|^deno\.json$|parseargs|ipaddr\.js/;
+    /^src\/(agent|agent\/(version|paths|workload_namespace))\.ts$|^src\/(base|cli|health|netlink|sys)\/|^deno\.json$|parseargs|ipaddr\.js/;
   assert.deepEqual(loaded.flat().filter((specifier) => !light.test(specifier)), []);
 });

@@ -34,6 +34,16 @@ export const MEMBERSHIP_ENTRIES = [
 /** Files of the run directory that belong to a membership, except the socket. */
 export const RUN_ENTRIES = ["boot.id", "boot.key", "journal"] as const;
 
+/** The text of a file; null when it does not exist. */
+export function readIfThere(path: string): string | null {
+  try {
+    return Deno.readTextFileSync(path);
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return null;
+    throw error;
+  }
+}
+
 /** Removes a file, or a directory with all that is in it. */
 export function removeIfThere(path: string): void {
   try {

@@ -1,6 +1,6 @@
 import type { BeginOptions, Membership, Say } from "../cli/mod.ts";
 import type { Directories } from "../model/mod.ts";
-import { BackgroundAgent, ownCommand } from "./background.ts";
+import { BackgroundAgent } from "./background.ts";
 import { Service } from "./service.ts";
 import { systemd } from "./systemd.ts";
 
@@ -31,8 +31,9 @@ export class AgentStart {
   async begin(say: Say): Promise<Membership["runs"]> {
     if (this.#options.start === "none") return "not";
     if (this.#process === null) {
+      const command = (await import("./install.ts")).lastingCommand(say);
       say("Installing and starting agent.service");
-      await this.#service.start(ownCommand());
+      await this.#service.start(command);
       return "as-service";
     }
     say("Starting the agent");

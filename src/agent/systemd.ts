@@ -1,7 +1,13 @@
-import { openCurrentNamespace, openNamespaceOfPid, sameNamespace } from "../sys/mod.ts";
+import { encodeUtf8 } from "../base/mod.ts";
+import {
+  openCurrentNamespace,
+  openNamespaceOfPid,
+  sameNamespace,
+  writeFileDurably,
+} from "../sys/mod.ts";
 import type { CommandResult, ServiceMachine } from "./service.ts";
 import { UNIT } from "./service_unit.ts";
-import { removeIfThere } from "./paths.ts";
+import { readIfThere, removeIfThere } from "./paths.ts";
 
 /** Path of the agent's unit, in the directory for an administrator's units. */
 const UNIT_PATH = `/etc/systemd/system/${UNIT}`;
@@ -9,15 +15,8 @@ const UNIT_PATH = `/etc/systemd/system/${UNIT}`;
 /** The machine's systemd. */
 export const systemd: ServiceMachine = {
   hasSystemd: () => isDirectory("/run/systemd/system") && isWithFirstProcess(),
-  readUnit() {
-    try {
-      return Deno.readTextFileSync(UNIT_PATH);
-    } catch (error) {
-      if (error instanceof Deno.errors.NotFound) return null;
-      throw error;
-    }
-  },
-  writeUnit: (text) => Deno.writeTextFileSync(UNIT_PATH, text, { mode: 0o644 }),
+  readUnit: () => readIfThere(UNIT_PATH),
+  writeUnit: (text) => writeFileDurably(UNIT_PATH, encodeUtf8(text), 0o644),
   removeUnit: () => removeIfThere(UNIT_PATH),
   async systemctl(...args): Promise<CommandResult> {
     const command = new Deno.Command("systemctl", {

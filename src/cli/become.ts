@@ -73,9 +73,9 @@ function useNames(
 }
 
 /** resolv.conf(5). */
-function resolvConf({ nameservers, options }: Attachment["dns"]): string {
+export function resolvConf({ nameservers, options }: Attachment["dns"]): string {
   const lines = nameservers.map((address) => `nameserver ${address}`);
-  return ["# Written by `agent exec`.", ...lines, `options ${options.join(" ")}`, ""].join("\n");
+  return ["# Written by `agent`.", ...lines, `options ${options.join(" ")}`, ""].join("\n");
 }
 
 /** Returns the attachment when it is made. No data follows it in the answer. */

@@ -122,7 +122,7 @@ Deno.test(
     const own = await run([...line, "--", "cat", "/etc/resolv.conf"]);
     assert.equal(
       own.stdout,
-      "# Written by `agent exec`.\nnameserver 10.64.0.1\noptions ndots:0\n",
+      "# Written by `agent`.\nnameserver 10.64.0.1\noptions ndots:0\n",
     );
     const host = await run([...line, "--no-dns", "--", "cat", "/etc/resolv.conf"]);
     assert.equal(host.stdout, Deno.readTextFileSync("/etc/resolv.conf"));

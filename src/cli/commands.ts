@@ -9,10 +9,12 @@ import { endpoint } from "./commands/endpoint.ts";
 import { events } from "./commands/events.ts";
 import { exec } from "./commands/exec.ts";
 import { follow } from "./commands/follow.ts";
+import { install, uninstall } from "./commands/install.ts";
 import { leave } from "./commands/leave.ts";
 import { login, logout } from "./commands/login.ts";
 import { init, join } from "./commands/membership.ts";
 import { metrics } from "./commands/metrics.ts";
+import { netns } from "./commands/netns.ts";
 import { network } from "./commands/network.ts";
 import { node } from "./commands/node.ts";
 import { operator } from "./commands/operator.ts";
@@ -30,8 +32,9 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, metrics, backup],
-    ...[network, endpoint, exec, docker, cni, node, token, ca, plan, follow],
+    ...[network, endpoint, exec, netns, docker, cni, node, token, ca, plan, follow],
     ...[events, operator, login, logout],
+    ...[install, uninstall],
     completionsOf(() => commands),
   ],
 });

@@ -17,13 +17,9 @@ const OPTIONS_OF_PROGRAM = [
  */
 export function formatHelp(command: Command, words: string, columns: number): string {
   const width = Math.min(columns, MAX_COLUMNS);
-  const { brief, description, examples, commands, parameters } = command;
+  const { brief, description, examples, commands } = command;
   const isProgram = words === command.name;
-  const all = Object.values(parameters).filter((parameter) => parameter.brief !== undefined);
-  const shown = [
-    ...all.filter(({ option }) => option !== undefined),
-    ...all.filter(({ option }) => option === undefined),
-  ];
+  const shown = shownParameters(command);
   const rows = [
     ...commands.map((one) => [one.name, one.brief] as const),
     ...shown.map((parameter) => [labelOf(parameter), parameter.brief ?? ""] as const),
@@ -46,15 +42,24 @@ export function formatHelp(command: Command, words: string, columns: number): st
   ].map((lines) => lines.map((line) => `${line}\n`).join("")).join("\n");
 }
 
+/** The parameters that help shows: options first, then arguments. */
+export function shownParameters({ parameters }: Command): readonly Parameter<unknown>[] {
+  const all = Object.values(parameters).filter((parameter) => parameter.brief !== undefined);
+  return [
+    ...all.filter(({ option }) => option !== undefined),
+    ...all.filter(({ option }) => option === undefined),
+  ];
+}
+
 /** `--mtu BYTES`, `--json`, `-p, --publish PORT` or `NETWORK`. */
-function labelOf({ option, short, value }: Parameter<unknown>): string {
+export function labelOf({ option, short, value }: Parameter<unknown>): string {
   return [short && `-${short},`, option, value?.metavar].filter((part) => part !== undefined).join(
     " ",
   );
 }
 
 /** `[--mtu BYTES]`, `[--label KEY=VALUE]...`, `NETWORK` or `NETWORK...`. */
-function formOf(parameter: Parameter<unknown>): string {
+export function formOf(parameter: Parameter<unknown>): string {
   const label = labelOf(parameter);
   return { optional: `[${label}]`, once: label, any: `[${label}]...`, some: `${label}...` }[
     parameter.times

@@ -28,8 +28,10 @@
  *
  * @module
  */
+export { companionFiles } from "./companions.ts";
 export { endProcess, EXIT_CODES, type ExitCode } from "./exit.ts";
 export { main } from "./main.ts";
 export { observeSocket } from "./observe.ts";
+export { DEFAULT_PREFIX } from "./options.ts";
 export type * from "./ports.ts";
 export { systemProcess } from "./process.ts";

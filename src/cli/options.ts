@@ -12,6 +12,9 @@ export const DEFAULT_DIRECTORIES: Directories = {
   runDir: "/run/agent",
 };
 
+/** Where the program is installed by default. */
+export const DEFAULT_PREFIX = "/usr/local";
+
 /** Any text, which the agent validates. */
 export function text(metavar: string): Value<string> {
   return { metavar, read: (text) => text };

@@ -41,11 +41,15 @@ Deno.test("all documented commands exist", () => {
     "exec",
     "follow",
     "init",
+    "install",
     "join",
     "leave",
     "login",
     "logout",
     "metrics",
+    "netns",
+    "netns add",
+    "netns rm",
     "network",
     "network check",
     "network create",
@@ -72,6 +76,7 @@ Deno.test("all documented commands exist", () => {
     "token create",
     "token ls",
     "token rm",
+    "uninstall",
   ]);
 });
 

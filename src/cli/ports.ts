@@ -107,6 +107,26 @@ export interface Lifecycle {
   leave(directories: Directories, say: Say): Promise<void>;
   /** The command line that starts this program again, by an absolute path. */
   ownCommand(): Promise<readonly string[]>;
+  /** Copies this program and its companion files below a prefix. Resolves with their paths. */
+  install(prefix: string): Promise<readonly string[]>;
+  /** Removes these files. Resolves with their paths. */
+  uninstall(prefix: string): Promise<readonly string[]>;
+  /** The namespace of this name, whether it exists or not. Rejects when a different program has the name. */
+  namedNamespace(name: string): Promise<NamedNamespace>;
+}
+
+/** A network namespace with a name, for a workload. */
+export interface NamedNamespace {
+  /** `/run/netns/web`. */
+  readonly path: string;
+  /** Whether it exists now. A reboot ends it. */
+  exists(): boolean;
+  /** Makes it, without interfaces. @throws when it exists */
+  create(): void;
+  /** Writes the `resolv.conf` for its programs. */
+  setResolvConf(text: string): void;
+  /** Removes its name and its `resolv.conf`, if they exist. */
+  remove(): void;
 }
 
 /** A connection that blocks the thread while it waits. */

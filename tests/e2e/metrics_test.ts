@@ -4,6 +4,7 @@ import { ruleFile } from "../../scripts/alert_rules.ts";
 import { formatMetrics } from "../../src/metrics/mod.ts";
 import { OF_LEADER } from "../../src/metrics/testing_measurements.ts";
 import { agentCommand, type ClusterHost, withCluster } from "./cluster.ts";
+import { User } from "./operator.ts";
 import { waitFor } from "./wait.ts";
 
 const ROOT = new URL("../..", import.meta.url).pathname;
@@ -77,4 +78,30 @@ Deno.test("metrics of a live cluster", (t) =>
       const said = await manager.sh(`curl --silent http://${worker.address}:7444/v1/self`);
       assert.equal(said, "Only GET /metrics is here\n");
     });
+
+    await t.step("a real Prometheus scrapes the manager and the worker", () =>
+      scrapes(manager, worker));
   }));
+
+async function scrapes(manager: ClusterHost, worker: ClusterHost): Promise<void> {
+  await User.prepare(worker);
+  const { directory, serverName } = await new User(worker, "prometheus").logIn(manager, "viewer");
+  const [documented = ""] =
+    /^scrape_configs:[^`]+/m.exec(Deno.readTextFileSync(`${ROOT}docs/monitoring.md`)) ?? [];
+  const configuration = [
+    documented.replace("SERVER_NAME", serverName).replaceAll("DIRECTORY", directory),
+    `  - { job_name: plain, static_configs: [{ targets: ["${worker.address}:7444"] }] }`,
+    "global: { scrape_interval: 2s }",
+    `rule_files: [${RULES}]`,
+  ];
+  Deno.writeTextFileSync(worker.lab.path("/run/prometheus.yml"), configuration.join("\n"));
+  const options = ["--config.file=/run/prometheus.yml", "--storage.tsdb.path=/run/series"];
+  worker.start([await program("prometheus"), ...options], { output: "null" });
+  const ask = [await program("promtool"), "query", "instant", "http://127.0.0.1:9090"];
+  // Only the leader counts the nodes.
+  const query = 'sum(agent_ready) == 2 and sum(agent_cluster_nodes{state="alive"}) == 2';
+  await waitFor(
+    query,
+    async () => /=> 2 @/.test((await worker.lab.output([...ask, query])).stdout),
+  );
+}

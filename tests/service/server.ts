@@ -36,7 +36,8 @@ export interface ServerOptions {
 /** One server of a lab. */
 export class Server {
   readonly name: string;
-  readonly address: string;
+  /** Changes when it moves. */
+  address: string;
   readonly #lab: TestLab;
   readonly #options: ServerOptions;
   /** Directory of the initial disk of all servers, and of their SSH key. */
@@ -70,7 +71,7 @@ export class Server {
     const { cpu, directory, number } = this.#options;
     const options = [
       ...[`mem=${MEMORY_MIB}M`, `umid=${this.name}`, `uml_dir=${directory}/`, "noreboot"],
-      `ubd0=${directory}/${this.name}.disk,${this.#image}/disk`,
+      `ubd0=${this.#disk},${this.#image}/disk`,
       ...["root=/dev/ubda", "rootfstype=ext4", "rw"],
       `vec0:transport=tap,ifname=${this.port},depth=64,gro=1,mac=52:54:00:00:02:0${number}`,
       `ip=${this.address}::192.0.2.254:255.255.255.0::vec0:off`,
@@ -95,6 +96,43 @@ export class Server {
     // The connection may not have noticed the end of the server.
     await this.#lab.underlay.output(this.#ssh(["-O", "exit"]));
     await this.start();
+  }
+
+  /** Switches it off at once. What it has not written to its disk is lost. */
+  async cutPower(): Promise<void> {
+    await this.#lab.underlay.output(this.#ssh(["-O", "exit"]));
+    const pid = Deno.readTextFileSync(`${this.#options.directory}/${this.name}/pid`).trim();
+    // The guest's kernel leads a process group, which has all its processes.
+    await this.#lab.underlay.exec("kill", "-KILL", "--", `-${pid}`);
+    await this.#machine?.status;
+  }
+
+  /** Gives it a different address while it runs, as DHCP can. It keeps that address after a reboot. */
+  async move(address: string): Promise<void> {
+    const change = `sed -i 's,=${this.address}/,=${address}/,' /run/systemd/network/*.network`;
+    await this.sh(`${change} && systemd-run --quiet sh -c 'sleep 1; networkctl reload'`);
+    await this.#lab.underlay.output(this.#ssh(["-O", "exit"]));
+    this.address = address;
+    await waitFor(`a login at ${address}`, () => this.#logIn(), START_MS);
+  }
+
+  /** Makes this server, which is off, a clone of one that runs. */
+  async takeDiskOf(original: Server): Promise<void> {
+    await original.sh("sync");
+    await this.#lab.underlay.exec("cp", "--sparse=always", original.#disk, this.#disk);
+  }
+
+  /** From the next boot on, its clock begins this many seconds ahead. */
+  async shiftClockAtBoot(seconds: number): Promise<void> {
+    // Generators are the first programs that systemd runs, and it runs them again at each reload.
+    const path = "/etc/systemd/system-generators/clock";
+    await this.write(path, `#!/bin/sh\nmkdir /run/clock && date --set '${seconds} seconds'\n`);
+    await this.sh(`mkdir -p /run/clock && chmod 755 ${path} && sync ${path}`);
+  }
+
+  /** Writes a file, and its directory. The text ends with a line feed. */
+  async write(path: string, text: string): Promise<void> {
+    await this.sh(`mkdir -p $(dirname ${path}) && cat >${path} <<'EOF'\n${text}EOF`);
   }
 
   /** Runs a shell command as root, which may fail. */
@@ -125,9 +163,13 @@ export class Server {
   async log(): Promise<string> {
     const console = Deno.readTextFileSync(this.#console).slice(-1500);
     const { stdout } = await this.output(
-      "journalctl --no-pager --lines 40 --unit agent --unit web",
+      "journalctl --no-pager --lines 40 --unit agent --unit web --unit 'nginx*'",
     );
     return `${console}\n${stdout}`;
+  }
+
+  get #disk(): string {
+    return `${this.#options.directory}/${this.name}.disk`;
   }
 
   get #console(): string {

@@ -10,8 +10,6 @@ import { TestLab } from "../lab/hosts.ts";
 import { Server } from "./server.ts";
 
 const PROGRAM = "/usr/local/bin/agent";
-/** Address of the service in README.md. */
-const WEB = "10.64.0.10";
 /** Address of a workload on the encrypted network. */
 const VAULT = "10.64.1.10";
 
@@ -82,14 +80,14 @@ async function installsService({ one, two }: Scene): Promise<void> {
 async function runsWeb({ one, two }: Scene): Promise<void> {
   await one.sh("agent network create shop");
   const readme = Deno.readTextFileSync(new URL("../../README.md", import.meta.url));
-  const [unit] = /^\[Unit\]\n[^`]+/m.exec(readme) ?? [];
-  await one.sh(`cat >/etc/systemd/system/web.service <<'EOF'\n${unit}EOF`);
+  const [unit = ""] = /^\[Unit\]\n[^`]+/m.exec(readme) ?? [];
+  await one.write("/etc/systemd/system/web.service", unit);
   await one.sh("systemctl enable --now web");
   for (const server of [one, two]) await reachesWeb(server);
 }
 
 async function reachesWeb(server: Server): Promise<void> {
-  const ask = `agent exec shop -- curl --silent --fail --max-time 5 http://${WEB}/`;
+  const ask = `agent exec shop -- curl --silent --fail --max-time 5 http://web/`;
   await waitFor(
     `the service to answer ${server.name}`,
     async () => (await server.output(ask)).stdout.includes("nginx"),

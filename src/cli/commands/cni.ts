@@ -2,9 +2,8 @@ import { AgentClient } from "../client.ts";
 import { argument, command, flag, group, option } from "../command.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
-import { client, directory, type Format, integer, reference, stateDir } from "../options.ts";
-import type { Ports } from "../ports.ts";
-import { print } from "../print.ts";
+import { client, directory, integer, reference, stateDir } from "../options.ts";
+import { reportFiles } from "../print.ts";
 
 const load = () => import("../../cni/mod.ts");
 
@@ -25,7 +24,12 @@ const install = command("install", {
     await new AgentClient(directories.runDir).status();
     const { CniFiles } = await load();
     const program = await (await ports.lifecycle()).ownCommand();
-    return report(ports, format, "Wrote", new CniFiles(directories).install(program, directory));
+    return reportFiles(
+      ports,
+      format,
+      "Wrote",
+      new CniFiles(directories).install(program, directory),
+    );
   },
 });
 
@@ -49,7 +53,7 @@ const network = command("network", {
   run: async (ports, { format, stateDir, runDir, network, remove, ...options }) => {
     const { CniFiles, findNetwork } = await load();
     const files = new CniFiles({ stateDir, runDir });
-    if (remove) return report(ports, format, "Removed", files.removeNetwork(network));
+    if (remove) return reportFiles(ports, format, "Removed", files.removeNetwork(network));
     const { name } = await findNetwork(new AgentClient(runDir), network);
     if (!files.hasPlugin()) {
       throw new CommandError(
@@ -57,7 +61,7 @@ const network = command("network", {
         "The plugin is not installed: run `agent cni install` first",
       );
     }
-    return report(ports, format, "Wrote", files.addNetwork(name, options));
+    return reportFiles(ports, format, "Wrote", files.addNetwork(name, options));
   },
 });
 
@@ -67,19 +71,9 @@ const uninstall = command("uninstall", {
   parameters: { ...client, stateDir },
   run: async (ports, { format, ...directories }) => {
     const { CniFiles } = await load();
-    return report(ports, format, "Removed", new CniFiles(directories).removeAll());
+    return reportFiles(ports, format, "Removed", new CniFiles(directories).removeAll());
   },
 });
-
-function report(ports: Ports, format: Format, verb: string, files: readonly string[]): number {
-  print(
-    ports,
-    format,
-    { files },
-    () => files.map((file) => `${verb} ${file}\n`).join("") || `${verb} nothing\n`,
-  );
-  return EXIT_CODES.ok;
-}
 
 /** `agent cni …` */
 export const cni = group("cni", {

@@ -3,7 +3,7 @@ import { EXIT_CODES } from "../exit.ts";
 import { choice, text } from "../options.ts";
 
 /** For each shell, the script that asks this program for completions. */
-const SCRIPTS = {
+export const COMPLETION_SCRIPTS = {
   bash: `_agent() {
   local words=("\${COMP_WORDS[@]:1:COMP_CWORD}")
   mapfile -t COMPREPLY < <(agent completions bash -- "\${words[@]}" 2>/dev/null)
@@ -45,7 +45,7 @@ export function completionsOf(program: () => Command): Command {
     },
     run: ({ process }, { shell, words }) => {
       const found = completionsFor(program(), words).map(FORMATS[shell]).join("");
-      process.stdout.write(words.length === 0 ? SCRIPTS[shell] : found);
+      process.stdout.write(words.length === 0 ? COMPLETION_SCRIPTS[shell] : found);
       return Promise.resolve(EXIT_CODES.ok);
     },
   });

@@ -1,34 +1,7 @@
-import type { AttachmentNetworkRequest } from "../../model/mod.ts";
 import { becomeWorkload } from "../become.ts";
-import {
-  argument,
-  command,
-  flag,
-  option,
-  repeatedOption,
-  severalArguments,
-  type Value,
-} from "../command.ts";
-import { reference, runDir, text } from "../options.ts";
-import { aliases, publish } from "../published_port.ts";
-
-/** `NETWORK[,ip=ADDRESS][,interface=NAME]` */
-const furtherNetwork: Value<AttachmentNetworkRequest> = {
-  metavar: "NETWORK[,ip=…][,interface=…]",
-  read: (text) => {
-    const [first = "", ...rest] = text.split(",");
-    const chosen: { ip?: string; interface?: string } = {};
-    for (const part of rest) {
-      const [, key, value] = /^(ip|interface)=(.+)$/.exec(part) ?? [];
-      if (value === undefined) {
-        throw new SyntaxError(`"${part}" is neither ip=ADDRESS nor interface=NAME`);
-      }
-      if (key === "ip") chosen.ip = value;
-      else chosen.interface = value;
-    }
-    return { network: reference("NETWORK").read(first), ...chosen };
-  },
-};
+import { command, flag, severalArguments } from "../command.ts";
+import { runDir, text } from "../options.ts";
+import { requestOf, workloadOptions } from "../workload_options.ts";
 
 /** `agent exec` */
 export const exec = command("exec", {
@@ -42,21 +15,7 @@ export const exec = command("exec", {
   ],
   parameters: {
     runDir,
-    network: argument(reference("NETWORK"), "Id or name."),
-    more: repeatedOption(
-      "--network",
-      furtherNetwork,
-      "A further network to be on; can be given several times.",
-    ),
-    name: option("--name", text("NAME"), "Its name on each network."),
-    aliases,
-    publish,
-    ip: option("--ip", text("ADDRESS"), "Its address on NETWORK; by default a free one."),
-    interface: option(
-      "--interface",
-      text("NAME"),
-      "Name of the interface to NETWORK; by default the first free ethN.",
-    ),
+    ...workloadOptions,
     noDns: flag(
       "--no-dns",
       "Keep the host's /etc/resolv.conf. The command then does not find workloads by their names.",
@@ -67,10 +26,11 @@ export const exec = command("exec", {
       "Say what to run: agent exec NETWORK -- CMD",
     ),
   },
-  run: (ports, { network, more, ip, interface: interfaceName, noDns, ...workload }) =>
+  run: (ports, { runDir, argv, noDns, ...workload }) =>
     becomeWorkload(ports, {
-      ...workload,
+      runDir,
+      argv,
       names: noDns ? "host" : "workloads",
-      networks: [{ network, ip, interface: interfaceName }, ...more],
+      ...requestOf(workload),
     }),
 });

@@ -1,0 +1,99 @@
+import type { AttachmentRequest } from "../../model/mod.ts";
+import { resolvConf } from "../become.ts";
+import { AgentClient } from "../client.ts";
+import { argument, command, flag, group, type Value } from "../command.ts";
+import { CommandError, NotRunningError } from "../errors.ts";
+import { EXIT_CODES } from "../exit.ts";
+import { client, runDir } from "../options.ts";
+import type { NamedNamespace, Ports } from "../ports.ts";
+import { note, print } from "../print.ts";
+import { requestOf, workloadOptions } from "../workload_options.ts";
+
+/** How long `--wait` pauses between two attempts. */
+const RETRY_MS = 1_000;
+
+const namespaceName: Value<string> = {
+  metavar: "NAMESPACE",
+  read: (text) => {
+    if (/^(?!agent[-_])\w[\w.-]{0,63}$/.test(text)) return text;
+    throw new SyntaxError(`"${text}" is not a name such as web; agent-… is for the agent itself`);
+  },
+};
+
+const namespace = argument(namespaceName, "Its name in /run/netns.");
+
+const add = command("add", {
+  brief: "Make a named network namespace that is on a network.",
+  description:
+    "Makes /run/netns/NAMESPACE and /etc/netns/NAMESPACE/resolv.conf, for `ip netns exec` or for NetworkNamespacePath= of a systemd unit. After a reboot, run it again.",
+  examples: ["agent netns add web shop --name web --publish 8080:80"],
+  parameters: {
+    ...client,
+    namespace,
+    ...workloadOptions,
+    wait: flag("--wait", "Wait for the agent and a leader, however long that takes."),
+  },
+  run: async (ports, { runDir, format, namespace, wait, ...workload }) => {
+    const named = await (await ports.lifecycle()).namedNamespace(namespace);
+    const attempt = () => attach(new AgentClient(runDir), named, requestOf(workload));
+    const made = await (wait ? untilAvailable(ports, attempt) : attempt());
+    print(ports, format, made, () => made.interfaces.map(({ ip }) => `${ip}\n`).join(""));
+    return EXIT_CODES.ok;
+  },
+});
+
+const remove = command("rm", {
+  brief: "Remove a namespace that `agent netns add` has made.",
+  examples: ["agent netns rm web"],
+  parameters: { runDir, namespace },
+  run: async (ports, { runDir, namespace }) => {
+    const named = await (await ports.lifecycle()).namedNamespace(namespace);
+    await detach(new AgentClient(runDir), named).catch((error: unknown) => {
+      if (!(error instanceof NotRunningError)) throw error;
+      note(ports, "No agent runs, so the endpoint stays until this command is run again.");
+    });
+    named.remove();
+    return EXIT_CODES.ok;
+  },
+});
+
+/** `agent netns …` */
+export const netns = group("netns", {
+  brief: "Put named network namespaces on networks, for instance for systemd units.",
+  examples: ["agent netns add web shop --name web"],
+  commands: [add, remove],
+});
+
+async function attach(agent: AgentClient, named: NamedNamespace, request: AttachmentRequest) {
+  // After a power cut, the attachment of the last boot still waits for this path.
+  if (!named.exists()) await detach(agent, named);
+  named.create();
+  try {
+    const made = await agent.attach({ ...request, netns: named.path });
+    named.setResolvConf(resolvConf(made.dns));
+    return made;
+  } catch (error) {
+    named.remove();
+    throw error;
+  }
+}
+
+async function detach(agent: AgentClient, { path }: NamedNamespace): Promise<void> {
+  for (const { id, netns } of await agent.attachments()) if (netns === path) await agent.detach(id);
+}
+
+async function untilAvailable<Result>(
+  ports: Ports,
+  attempt: () => Promise<Result>,
+): Promise<Result> {
+  const passing: readonly number[] = [EXIT_CODES.notRunning, EXIT_CODES.unavailable];
+  for (let said = "";; await new Promise((resolve) => setTimeout(resolve, RETRY_MS))) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof CommandError && passing.includes(error.exitCode))) throw error;
+      if (error.message !== said) note(ports, `Waiting: ${error.message}`);
+      said = error.message;
+    }
+  }
+}

@@ -1,0 +1,66 @@
+// needs: root netns vxlan
+import assert from "node:assert/strict";
+import { type ClusterHost, withCluster } from "./cluster.ts";
+import { waitFor } from "./wait.ts";
+
+Deno.test("what services need of a host", (t) =>
+  withCluster(1, async ({ manager: host }) => {
+    await host.sh(`mkdir /run/upper /run/work
+      mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work none /etc`);
+    await host.createNetwork("shop");
+    await t.step("a named namespace is on its network, also after a power cut", () => adds(host));
+    await t.step("a refused namespace changes nothing", () => refuses(host));
+    await t.step("the program installs itself, but not over a different one", () => installs(host));
+  }));
+
+async function adds(host: ClusterHost): Promise<void> {
+  await host.must("netns", "add", "near", "shop");
+  const add = () => host.must("netns", "add", "web", "shop", "--name", "web", "--wait");
+  const ask = () => host.sh("ip netns exec near ping -c 1 -w 10 web");
+  const ip = await add();
+  await ask();
+  await host.killAgent();
+  await host.sh("ip netns delete web");
+  const adding = add();
+  host.startAgent();
+  assert.equal(await adding, ip);
+  await ask();
+  await host.must("netns", "rm", "web");
+  assert.doesNotMatch(await host.sh("ls /run/netns /etc/netns"), /web/);
+  await waitFor("the endpoint to go", async () => !/ web /.test(await host.must("endpoint", "ls")));
+}
+
+async function refuses(host: ClusterHost): Promise<void> {
+  await host.sh("ip netns add foreign");
+  const traces = () => host.sh("ls /run/netns; cat /etc/netns/*/*; ip -n near -4 -brief address");
+  const before = await traces();
+  const refusals = {
+    "add near shop": /exists already/,
+    "add other nowhere --wait": /no network "nowhere"/,
+    "add foreign shop": /has not made it/,
+    "rm foreign": /has not made it/,
+    "rm agent-shop": /for the agent itself/,
+  };
+  for (const [line, said] of Object.entries(refusals)) {
+    assert.match((await host.agent("netns", ...line.split(" "))).stderr, said);
+    assert.equal(await traces(), before, line);
+  }
+}
+
+async function installs(host: ClusterHost): Promise<void> {
+  const prefix = ["--prefix", "/run/local"];
+  await host.sh("mkdir -p /run/local/bin && cp /bin/true /run/local/bin/agent");
+  for (const command of ["install", "uninstall"]) {
+    assert.match((await host.agent(command, ...prefix)).stderr, /may be a different program/);
+  }
+  await host.sh("rm /run/local/bin/agent");
+  await host.must("install", ...prefix);
+  // The second time is an upgrade.
+  await host.must("install", ...prefix);
+  assert.match(await host.sh("/run/local/bin/agent network ls"), /shop/);
+  const page = "/run/local/share/man/man8/agent.8";
+  assert.equal(await host.sh(`groff -man -Tutf8 -ww -z ${page} 2>&1`), "");
+  assert.match(await host.sh(`groff -man -Tutf8 ${page}`), /-- nginx -g 'daemon off;'/);
+  await host.must("uninstall", ...prefix);
+  assert.equal(await host.sh("find /run/local -type f"), "");
+}
