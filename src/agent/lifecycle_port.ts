@@ -21,7 +21,7 @@ export const lifecycle: Lifecycle = {
   ownCommand: async () => (await import("./background.ts")).ownCommand(),
   install: async (prefix) => (await import("./install.ts")).installProgram(prefix),
   uninstall: async (prefix) => (await import("./install.ts")).uninstallProgram(prefix),
-  namedNamespace: async (name) => (await import("./workload_namespace.ts")).namedNamespace(name),
+  namedWorkload: async (name) => (await import("./workload_namespace.ts")).namedWorkload(name),
   run: runAndTell,
   leave: async (directories, say) => (await import("./leave.ts")).leaveHost(directories, say),
 };

@@ -1,4 +1,4 @@
-import type { NamedNamespace } from "../cli/mod.ts";
+import type { NamedWorkload } from "../cli/mod.ts";
 import { Connection, setLink } from "../netlink/mod.ts";
 import {
   createNamedNamespace,
@@ -41,7 +41,7 @@ export function prepareWorkload(namespace: NetworkNamespace): void {
 }
 
 /** The namespace of this name, in the places of ip-netns(8). @throws when a different program has the name */
-export function namedNamespace(name: string): NamedNamespace {
+export function namedWorkload(name: string): NamedWorkload {
   const path = namedNamespacePath(name);
   const directory = `/etc/netns/${name}`;
   const file = `${directory}/resolv.conf`;

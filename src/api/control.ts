@@ -22,6 +22,7 @@ import type {
   NodeReport,
   Outcome,
   PairRate,
+  PeerFault,
   Projection,
   Quorum,
   ReportReply,
@@ -126,7 +127,7 @@ export interface View {
   /** The busiest pairs of hosts, at most 1,000. Hosts report them only for 30 s after a call. */
   traffic(): readonly PairRate[];
   /** The faults that concern one node, a line each. */
-  faultsOfNode(nodeId: Id): readonly string[];
+  faultsOfNode(nodeId: Id): readonly PeerFault[];
   /** The trusted roots; the first signs. */
   roots(): readonly RootFacts[];
   /** State of the managers. */

@@ -6,6 +6,7 @@ import type {
   DirectionVerdict,
   Labels,
   PairRate,
+  PeerFault,
   PublishedPort,
   PublishRequest,
   ReplacedRoot,
@@ -291,7 +292,7 @@ export interface NodeView extends ClockSkew {
   /** Why its kernel does not have all of its projection. */
   readonly lastError: string | null;
   /** Faults that checks have found between it and other hosts, one line each. */
-  readonly faults: readonly string[];
+  readonly faults: readonly PeerFault[];
   /** Packets that its IPsec has carried and refused; null when it is on no encrypted network, or has not reported. */
   readonly ipsec: ReportedIpsec | null;
   /** Networks that are on the node although its kernel cannot guard them, because an operator has allowed it. */

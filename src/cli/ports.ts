@@ -112,11 +112,11 @@ export interface Lifecycle {
   /** Removes these files. Resolves with their paths. */
   uninstall(prefix: string): Promise<readonly string[]>;
   /** The namespace of this name, whether it exists or not. Rejects when a different program has the name. */
-  namedNamespace(name: string): Promise<NamedNamespace>;
+  namedWorkload(name: string): Promise<NamedWorkload>;
 }
 
 /** A network namespace with a name, for a workload. */
-export interface NamedNamespace {
+export interface NamedWorkload {
   /** `/run/netns/web`. */
   readonly path: string;
   /** Whether it exists now. A reboot ends it. */

@@ -75,7 +75,7 @@ const nothingLives: Lifecycle = {
   run: () => Promise.reject(new TypeError("run is not expected here")),
   install: () => Promise.reject(new TypeError("install is not expected here")),
   uninstall: () => Promise.reject(new TypeError("uninstall is not expected here")),
-  namedNamespace: () => Promise.reject(new TypeError("namedNamespace is not expected here")),
+  namedWorkload: () => Promise.reject(new TypeError("namedWorkload is not expected here")),
   ownCommand: () => Promise.reject(new TypeError("ownCommand is not expected here")),
   leave: () => Promise.reject(new TypeError("leave is not expected here")),
 };

@@ -27,7 +27,9 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
     return host?.ready ? "This host has all that the cluster wants here" : undefined;
   }],
   ["addresses", ({ host }) => host && `${host.controlAddress}; packets use ${host.vtepAddress}`],
-  ["peers", (seen) => hearsLeader(seen) ? "The last checks found no fault" : undefined],
+  ["peers", ifChecked("No check of a plain or an encrypted network has failed")],
+  ["ports", ifChecked("No check has met a firewall")],
+  ["mtu", ifChecked("No check has lost packets of full size")],
   ["kernel", ({ host }) => host && abilitiesOf(host)],
   ["workloads", ({ attachments }) => attachments && `${attachments.length} on this host`],
   ["keys", ({ networks, host }) => {
@@ -72,6 +74,14 @@ function abilitiesOf(host: HostStatus): string {
   const lacks = (["encryption", "gateway"] as const).filter((ability) => host[ability] !== "ok");
   if (lacks.length === 0) return "It can encrypt, and publish ports";
   return `It carries the networks here, but has no ${lacks.join(" and no ")}: see \`agent status\``;
+}
+
+/** The leader has the results of checks. Where one fault stops the packets, a second one may be behind it. */
+function ifChecked(summary: string): (observation: Observation) => string | undefined {
+  return ({ nodes, host }) => {
+    const known = nodes ?? (host?.connected ? [host] : undefined);
+    return known?.every(({ faults }) => faults.length === 0) ? summary : undefined;
+  };
 }
 
 function hearsLeader({ nodes, host }: Observation): boolean {

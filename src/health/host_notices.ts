@@ -32,7 +32,10 @@ export function* packetNotices(
   host: Pick<HostStatus, "hostname" | "faults" | "unguarded" | "ipsec">,
 ): Iterable<Notice> {
   const { hostname } = host;
-  yield* host.faults.map(say.packetsLost);
+  for (const { outcome, text } of host.faults) {
+    const isFiltered = outcome === "firewall" || outcome === "esp";
+    yield say.packetsLost(isFiltered ? "ports" : outcome === "mtu" ? "mtu" : "peers", text);
+  }
   for (const { networkNames, reason } of host.unguarded) {
     yield say.unguarded(hostname, say.listed(networkNames), reason);
   }

@@ -35,6 +35,8 @@ export type HealthSubject =
   | "hosts"
   | "addresses"
   | "peers"
+  | "ports"
+  | "mtu"
   | "kernel"
   | "workloads"
   | "keys"

@@ -12,7 +12,7 @@ import {
   WELL,
 } from "./testing_observation.ts";
 
-const LOST = "vault, host1 to host2: no route";
+const LOST = { outcome: "esp", text: "vault, host1 to host2: ESP is dropped" } as const;
 const PENDING = [
   { id: "id1", hostname: "host1", alive: true, reason: "rotation" },
   { id: "id2", hostname: "host2", alive: false, reason: "rotation" },
@@ -204,4 +204,10 @@ Deno.test("a checkup calls nothing well that it has not seen", () => {
   for (const { state } of checkupOf({ nowMs: 0 })) assert.equal(state, "unknown");
   const alone = checkupOf({ nowMs: WELL.nowMs, host: host({ connected: false }) });
   assert.equal(alone.find(({ subject }) => subject === "peers")?.state, "unknown");
+});
+
+Deno.test("a closed port leaves open whether large packets pass", () => {
+  const lines = checkupOf({ ...WELL, nodes: [node(1, { faults: [LOST] })] });
+  const states = Object.fromEntries(lines.map(({ subject, state }) => [subject, state]));
+  assert.deepEqual([states.ports, states.mtu, states.hosts], ["bad", "unknown", "ok"]);
 });

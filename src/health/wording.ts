@@ -109,8 +109,8 @@ export const notApplied = (host: string): Notice => ({
 
 // Peers
 
-export const packetsLost = (reason: string): Notice => ({
-  subject: "peers",
+export const packetsLost = (subject: "peers" | "ports" | "mtu", reason: string): Notice => ({
+  subject,
   tone: "bad",
   title: "Packets do not arrive",
   text: sentence(reason),

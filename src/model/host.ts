@@ -1,5 +1,6 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
 import type { ClockSkew, Incarnation, PublishedPort } from "./cluster.ts";
+import type { PeerFault } from "./pair_check.ts";
 import type { ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
 
 /** Directories of an agent. */
@@ -233,7 +234,7 @@ export interface HostStatus extends ClockSkew {
   /** Null when this host is not a manager, or has lost the data that it needs to be one. */
   readonly manager: OwnManager | null;
   /** Faults between this host and others, one line each, as last received from the leader. */
-  readonly faults: readonly string[];
+  readonly faults: readonly PeerFault[];
   /** Packets that IPsec has carried and refused; null when this host is on no encrypted network. */
   readonly ipsec: ReportedIpsec | null;
   /** Networks that are on this host although its kernel cannot guard them. */

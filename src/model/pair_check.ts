@@ -85,6 +85,14 @@ export interface ProbeVerdict {
   readonly reason: string | null;
 }
 
+/** A fault between a host and one of its peers. */
+export interface PeerFault {
+  /** Its cause. */
+  readonly outcome: ProbeOutcome;
+  /** Names the network and both hosts, and says what to do; one line. */
+  readonly text: string;
+}
+
 /** The result of the probes from one host to a different one. */
 export interface DirectionVerdict {
   /** The sender. */

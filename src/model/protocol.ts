@@ -1,6 +1,6 @@
 import type { Id } from "../base/mod.ts";
 import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
-import type { CheckOrder } from "./pair_check.ts";
+import type { CheckOrder, PeerFault } from "./pair_check.ts";
 import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
 import type { PeerRate } from "./traffic.ts";
 
@@ -193,7 +193,7 @@ export interface ReportReply {
   /** Absent when the node's certificate and roots are as they should be. */
   readonly credentials?: CredentialsOrder | undefined;
   /** Faults between this host and others, one line each, for people. */
-  readonly faults: readonly string[];
+  readonly faults: readonly PeerFault[];
   /** True while a client watches the traffic: the next report should have `peerRates`. */
   readonly wantsRates?: boolean | undefined;
 }

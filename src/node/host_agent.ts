@@ -12,6 +12,7 @@ import type {
   ManagerAddress,
   NodeFacts,
   NodeReport,
+  PeerFault,
   Projection,
   ReportedIpsec,
   ReportReply,
@@ -116,7 +117,7 @@ export class HostAgent {
   /** As of the last frame of the stream. */
   #skew: ClockSkew = {};
   /** Faults between this host and others, as the leader last reported them. */
-  #faults: readonly string[] = [];
+  #faults: readonly PeerFault[] = [];
 
   /** Reads the node's identity from disk, and begins to work. */
   constructor(options: HostAgentOptions) {

@@ -104,7 +104,7 @@ function replyOf(value: unknown): ReportReply {
   const { stateTimeMs, steadyMs, seenBefore, faults } = reply ?? {};
   if (
     typeof stateTimeMs !== "number" || !Number.isSafeInteger(seenBefore) ||
-    !Array.isArray(faults) || !faults.every((line) => typeof line === "string")
+    !Array.isArray(faults) || !faults.every((fault) => typeof fault?.text === "string")
   ) {
     throw new TypeError("The leader's answer to a report cannot be read");
   }

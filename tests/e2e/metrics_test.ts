@@ -56,7 +56,7 @@ Deno.test("metrics of a live cluster", (t) =>
       async () => {
         for (const host of [manager, worker]) {
           await host.ready();
-          assert.match(await host.must("doctor"), /^([✓?] .*\n)+\nAll is well\.\n$/);
+          assert.match(await host.must("doctor"), /^(✓ .*\n)+\nAll is well\.\n$/);
           await checkMetrics(await host.must("metrics"));
         }
       },

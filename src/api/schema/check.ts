@@ -1,7 +1,7 @@
 import * as z from "zod";
 import type { CheckedPeer, CheckReport, DirectionVerdict, ProbeVerdict } from "../../model/mod.ts";
 import type { NetworkCheckView } from "../types.ts";
-import { reportedRefusal } from "./node.ts";
+import { probeOutcome, reportedRefusal } from "./node.ts";
 import { id, lineOfText, listOf, named, timestamp, wholeNumber } from "./parts.ts";
 
 const share = z.enum(["all", "some", "none"]);
@@ -41,7 +41,7 @@ export const checkReport: z.ZodType<CheckReport> = named(
 );
 
 const verdict: z.ZodType<ProbeVerdict> = z.strictObject({
-  outcome: z.enum(["ok", "route", "firewall", "mtu", "esp", "key", "not-checked"]),
+  outcome: probeOutcome,
   reason: z.string().nullable(),
 });
 

@@ -21,7 +21,7 @@ import {
   publishedPorts,
   publishRequests,
 } from "./endpoint.ts";
-import { reportedIpsec, unguardedNetworks } from "./node.ts";
+import { peerFaults, reportedIpsec, unguardedNetworks } from "./node.ts";
 import {
   addressText,
   bytesText,
@@ -155,7 +155,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
       voters: z.array(id),
       learners: z.array(id),
     }).nullable(),
-    faults: z.array(z.string()),
+    faults: peerFaults,
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
     docker: dockerStatus.optional(),

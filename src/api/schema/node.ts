@@ -6,6 +6,7 @@ import type {
   JoinRequest,
   NodeFacts,
   NodeReport,
+  PeerFault,
   ReportedEpochs,
   ReportedIpsec,
   ReportedRefusal,
@@ -111,6 +112,14 @@ export const unguardedNetworks: z.ZodType<readonly UnguardedNetworks[]> = listOf
   8,
 );
 
+/** Why a probe did not come through. */
+export const probeOutcome = z.enum(["ok", "route", "firewall", "mtu", "esp", "key", "not-checked"]);
+
+/** Faults between a host and its peers. */
+export const peerFaults: z.ZodType<readonly PeerFault[]> = z.array(
+  z.strictObject({ outcome: probeOutcome, text: z.string() }),
+);
+
 export const nodeView: z.ZodType<NodeView> = named(
   "Node",
   z.strictObject({
@@ -126,7 +135,7 @@ export const nodeView: z.ZodType<NodeView> = named(
     clockAheadMs: z.number().exactOptional(),
     lastSeenAt: timestamp.nullable(),
     lastError: longText.nullable(),
-    faults: z.array(z.string()),
+    faults: peerFaults,
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
   }),
@@ -223,6 +232,6 @@ export const reportReply: z.ZodType<ReportReply> = z.strictObject({
   steadyMs: wholeNumber.exactOptional(),
   seenBefore: wholeNumber,
   credentials: z.strictObject({ roots, renew: z.boolean() }).optional(),
-  faults: z.array(z.string()),
+  faults: peerFaults,
   wantsRates: z.boolean().optional(),
 });

@@ -449,10 +449,13 @@ const CASES: readonly Case[] = [
   {
     line: "status",
     answers: {
-      "GET /v1/self": { ...STATUS, faults: ["shop, host1 to host2: no route"] },
+      "GET /v1/self": {
+        ...STATUS,
+        faults: [{ outcome: "route", text: "shop, host1 to host2: no route" }],
+      },
       "GET /v1/attachments": NO_ATTACHMENTS,
     },
-    json: { ...STATUS, faults: ["shop, host1 to host2: no route"] },
+    json: { ...STATUS, faults: [{ outcome: "route", text: "shop, host1 to host2: no route" }] },
     text: /^✗ Packets do not arrive: shop, host1 to host2: no route\.\n/m,
   },
   {

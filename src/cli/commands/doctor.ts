@@ -29,7 +29,7 @@ export const doctor = command("doctor", {
 });
 
 function rowsOf({ subject, state, summary, notices }: CheckupLine): [string, string][] {
-  if (notices.length === 0) return [[`${MARKS[state]} ${subject}`, summary ?? "Not known here"]];
+  if (notices.length === 0) return [[`${MARKS[state]} ${subject}`, summary ?? "Not known"]];
   const rows = notices.slice(0, MAX_SHOWN)
     .map((one): [string, string] => [`${MARKS[one.tone]} ${subject}`, formatNotice(one)]);
   const more = notices.length - rows.length;

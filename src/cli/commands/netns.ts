@@ -5,7 +5,7 @@ import { argument, command, flag, group, type Value } from "../command.ts";
 import { CommandError, NotRunningError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, runDir } from "../options.ts";
-import type { NamedNamespace, Ports } from "../ports.ts";
+import type { NamedWorkload, Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 import { requestOf, workloadOptions } from "../workload_options.ts";
 
@@ -34,7 +34,7 @@ const add = command("add", {
     wait: flag("--wait", "Wait for the agent and a leader, however long that takes."),
   },
   run: async (ports, { runDir, format, namespace, wait, ...workload }) => {
-    const named = await (await ports.lifecycle()).namedNamespace(namespace);
+    const named = await (await ports.lifecycle()).namedWorkload(namespace);
     const attempt = () => attach(new AgentClient(runDir), named, requestOf(workload));
     const made = await (wait ? untilAvailable(ports, attempt) : attempt());
     print(ports, format, made, () => made.interfaces.map(({ ip }) => `${ip}\n`).join(""));
@@ -47,7 +47,7 @@ const remove = command("rm", {
   examples: ["agent netns rm web"],
   parameters: { runDir, namespace },
   run: async (ports, { runDir, namespace }) => {
-    const named = await (await ports.lifecycle()).namedNamespace(namespace);
+    const named = await (await ports.lifecycle()).namedWorkload(namespace);
     await detach(new AgentClient(runDir), named).catch((error: unknown) => {
       if (!(error instanceof NotRunningError)) throw error;
       note(ports, "No agent runs, so the endpoint stays until this command is run again.");
@@ -64,7 +64,7 @@ export const netns = group("netns", {
   commands: [add, remove],
 });
 
-async function attach(agent: AgentClient, named: NamedNamespace, request: AttachmentRequest) {
+async function attach(agent: AgentClient, named: NamedWorkload, request: AttachmentRequest) {
   // After a power cut, the attachment of the last boot still waits for this path.
   if (!named.exists()) await detach(agent, named);
   named.create();
@@ -78,7 +78,7 @@ async function attach(agent: AgentClient, named: NamedNamespace, request: Attach
   }
 }
 
-async function detach(agent: AgentClient, { path }: NamedNamespace): Promise<void> {
+async function detach(agent: AgentClient, { path }: NamedWorkload): Promise<void> {
   for (const { id, netns } of await agent.attachments()) if (netns === path) await agent.detach(id);
 }
 

@@ -1,5 +1,5 @@
 import type { Id, Logger } from "../../base/mod.ts";
-import type { DirectionVerdict } from "../../model/mod.ts";
+import type { DirectionVerdict, PeerFault } from "../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 
@@ -27,7 +27,7 @@ export class Faults {
   /** By network, then by sender and receiver. */
   readonly #faults = new Map<Id, Map<string, DirectionVerdict>>();
   /** By host: what its `agent status` shows. */
-  #lines = new Map<Id, readonly string[]>();
+  #lines = new Map<Id, readonly PeerFault[]>();
   /** Lines that the current check has written into the log. */
   #logged = 0;
 
@@ -41,7 +41,7 @@ export class Faults {
   }
 
   /** One line for each fault between this host and a peer. */
-  linesFor(nodeId: Id): readonly string[] {
+  linesFor(nodeId: Id): readonly PeerFault[] {
     return this.#lines.get(nodeId) ?? [];
   }
 
@@ -106,7 +106,7 @@ export class Faults {
   }
 
   #updateLines(): void {
-    const byNode = new Map<Id, string[]>();
+    const byNode = new Map<Id, PeerFault[]>();
     for (const [networkId, faults] of this.#faults) {
       const network = this.#options.state().networks.get(networkId)?.name ?? networkId;
       for (const verdict of faults.values()) {
@@ -115,7 +115,8 @@ export class Faults {
           hostnameOf(this.#options.state(), from),
           hostnameOf(this.#options.state(), to),
         ];
-        const line = `${network}, ${near} to ${far}: ${faultOf(verdict).reason}`;
+        const { outcome, reason } = faultOf(verdict);
+        const line = { outcome, text: `${network}, ${near} to ${far}: ${reason}` };
         for (const nodeId of [from, to]) {
           const lines = byNode.get(nodeId);
           if (lines === undefined) byNode.set(nodeId, [line]);
@@ -132,8 +133,10 @@ function faultOf({ small, full }: DirectionVerdict): DirectionVerdict["small"] {
   return small.outcome === "ok" ? full : small;
 }
 
-function shortened(lines: readonly string[]): readonly string[] {
-  if (lines.length <= MAX_LINES) return lines;
-  const more = lines.length - MAX_LINES;
-  return [...lines.slice(0, MAX_LINES), `and ${more} more: see agent network inspect on a manager`];
+function shortened(lines: readonly PeerFault[]): readonly PeerFault[] {
+  const rest = Map.groupBy(lines.slice(MAX_LINES), ({ outcome }) => outcome);
+  const more = [...rest].map(([outcome, { length }]) => (
+    { outcome, text: `${length} more of this kind: see agent network inspect on a manager` }
+  ));
+  return [...lines.slice(0, MAX_LINES), ...more];
 }

@@ -36,11 +36,14 @@ Deno.test("a fault is logged once, reported to both hosts, and forgotten when it
   find("one", "two", "firewall");
   assert.deepEqual(logged(), ["warn firewall"]);
   for (const host of ["one", "two"]) {
-    assert.deepEqual(faults.linesFor(host), ["shop, one to two: firewall"]);
+    assert.deepEqual(faults.linesFor(host), [{
+      outcome: "firewall",
+      text: "shop, one to two: firewall",
+    }]);
   }
   assert.deepEqual(faults.linesFor("three"), []);
   find("one", "two", "ok", "mtu");
-  assert.deepEqual(faults.linesFor("one"), ["shop, one to two: mtu"]);
+  assert.deepEqual(faults.linesFor("one"), [{ outcome: "mtu", text: "shop, one to two: mtu" }]);
   find("one", "two", "ok");
   assert.deepEqual(logged(), ["warn mtu", "info undefined"]);
   assert.deepEqual([faults.of(SHOP), faults.linesFor("one")], [[], []]);

@@ -101,7 +101,8 @@ Deno.test("a check asks all hosts, and compares the reports of both ends", sanit
     cluster.lines.filter(({ message }) => /reach the other host/.test(message))
       .map(({ level, fields }) => [level, fields.from, fields.to, fields.blame]);
   assert.deepEqual(logged(), [["warn", "host1", "host2", "esp"]]);
-  const faultsOf = async (member: KeyMember) => (await member.report([reported(id, [1])])).faults;
+  const faultsOf = async (member: KeyMember) =>
+    (await member.report([reported(id, [1])])).faults.map(({ text }) => text);
   for (const member of [one, two]) {
     const [line, ...more] = await faultsOf(member);
     assert.match(line ?? "", /^bank, host1 to host2: ESP leaves host1/);
