@@ -69,6 +69,10 @@ export function onVote(core: Core, message: Vote): void {
   if (granted) {
     core.grantVote(from);
     core.electionElapsed = 0;
+  } else if (term === core.term && core.role.kind === "candidate" && outranks(core, message)) {
+    // The votes may be split. Only the best of the rivals tries again early, so the next round is not split.
+    const soon = core.electionElapsed + 2 * core.limits.heartbeatTicks;
+    core.electionTimeout = Math.min(core.electionTimeout, soon);
   }
   core.send(from, { kind: "vote-reply", term: core.term, granted });
 }
@@ -81,6 +85,11 @@ export function onVoteReply(core: Core, message: VoteReply): void {
 /** The election restriction: only a candidate with all committed entries can win (paper, 5.4.1). */
 function isUpToDate(core: Core, last: Position): boolean {
   return !isBefore(last, core.log.last);
+}
+
+/** Orders rival candidates by their logs, then by their ids. */
+function outranks({ id, log }: Core, { from, last }: Vote): boolean {
+  return isBefore(last, log.last) || (!isBefore(log.last, last) && id < from);
 }
 
 function answer(core: Core, from: string, verdict: "granted" | "refused"): void {

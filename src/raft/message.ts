@@ -1,4 +1,4 @@
-import type { Entry, MemberId, Position, SnapshotMeta } from "./types.ts";
+import type { Entry, MemberId, Membership, Position, SnapshotMeta } from "./types.ts";
 
 /** Fields of every message. */
 export interface Envelope {
@@ -134,6 +134,22 @@ export interface TimeoutNow extends Envelope {
   readonly kind: "timeout-now";
 }
 
+/** Asks who the members are. It changes nothing at the receiver, whatever its term. */
+export interface RollCallRequest extends Envelope {
+  /** Discriminates {@linkcode Message}. */
+  readonly kind: "roll-call";
+}
+
+/** Answer to a {@linkcode RollCallRequest}. */
+export interface RollCallReply extends Envelope {
+  /** Discriminates {@linkcode Message}. */
+  readonly kind: "roll-call-reply";
+  /** The sender's commit index. */
+  readonly commit: number;
+  /** The membership as of that index. */
+  readonly membership: Membership;
+}
+
 /**
  * Messages between members. They may be lost, doubled, delayed and reordered. Those of kind `snapshot-part`
  * are large and may use a separate connection.
@@ -150,4 +166,6 @@ export type Message =
   | HeartbeatReply
   | SnapshotPart
   | SnapshotProgress
-  | TimeoutNow;
+  | TimeoutNow
+  | RollCallRequest
+  | RollCallReply;

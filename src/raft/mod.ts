@@ -12,6 +12,7 @@
  * - pipelined and batched replication with bounded windows, and snapshots in pieces;
  * - membership changes of one member at a time, learners first, each effective as soon as it is in the log;
  * - leadership transfer;
+ * - a roll call, by which a member that was away learns of removals before it believes a sender;
  * - linearizable reads by ReadIndex, which trust no clock.
  *
  * Messages go to and from the leader only: a follower refuses proposals and reads, and names the leader.

@@ -7,6 +7,7 @@ import { MembershipHistory } from "./membership.ts";
 import type { Message } from "./message.ts";
 import type { Ready } from "./ready.ts";
 import { propose, proposeChange, requestRead, transferLeadership } from "./requests.ts";
+import { RollCall } from "./roll_call.ts";
 import { step } from "./step.ts";
 import type { Storage } from "./storage.ts";
 import {
@@ -39,11 +40,17 @@ export interface RaftOptions {
    * was away while others joined needs this: they are not in its log yet. The default is that no id is.
    */
   readonly isNewMember?: (id: MemberId) => boolean;
+  /**
+   * `hostile`: after a start or an absence, this member asks the others who the members are before it believes
+   * one. The default is `honest`, as in the paper.
+   */
+  readonly formerMembers?: "honest" | "hostile";
 }
 
 /** One member. The contract is in `mod.ts`. */
 export class Raft {
   readonly #core: Core;
+  readonly #rollCall: RollCall | null;
   #saved: HardState;
   #outstanding: Ready | null = null;
   #reads = 0;
@@ -62,6 +69,7 @@ export class Raft {
       history: new MembershipHistory(log),
       isNewMember,
     });
+    this.#rollCall = options.formerMembers === "hostile" ? new RollCall(this.#core) : null;
     const lost = lostData(this.#saved, log, floor);
     if (lost !== null) this.#core.becomeDamaged(lost);
   }
@@ -118,10 +126,16 @@ export class Raft {
     return { term, index, membership: history.at(index) };
   }
 
-  /** A unit of time passes. */
-  tick(): void {
+  /**
+   * A unit of time passes.
+   *
+   * @param missed ticks for which the process has stood still before. They do not count as a leader's silence.
+   */
+  tick(missed = 0): void {
     const core = this.#core;
     if (core.damage !== null) return;
+    this.#rollCall?.skip(missed);
+    this.#rollCall?.tick();
     if (core.role.kind === "leader") core.role.tick();
     else if (++core.electionElapsed >= core.electionTimeout) campaign(core);
   }
@@ -159,7 +173,7 @@ export class Raft {
 
   /** Handles a peer's message. Returns a complaint if an honest member cannot have sent it. */
   step(message: Message): Complaint | null {
-    return this.#core.damage === null ? step(this.#core, message) : null;
+    return this.#core.damage === null ? step(this.#core, message, this.#rollCall) : null;
   }
 
   /**

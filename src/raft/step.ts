@@ -3,6 +3,7 @@ import { onPreVote, onPreVoteReply, onVote, onVoteReply } from "./election.ts";
 import { onAppend, onHeartbeat, onSnapshotPart, onTimeoutNow } from "./follower.ts";
 import type { Message } from "./message.ts";
 import { onReply } from "./replies.ts";
+import { onRollCall, type RollCall } from "./roll_call.ts";
 import type { Complaint } from "./types.ts";
 import { faultOf } from "./validate.ts";
 
@@ -15,7 +16,7 @@ import { faultOf } from "./validate.ts";
 const MAX_TERMS_AHEAD = 1_000_000_000;
 
 /** Handles a peer's message, or says what is wrong with it. */
-export function step(core: Core, message: Message): Complaint | null {
+export function step(core: Core, message: Message, rollCall: RollCall | null): Complaint | null {
   if (message.to !== core.id || message.from === core.id) {
     return { code: "malformed", reason: `A message from ${message.from} is for ${message.to}` };
   }
@@ -28,6 +29,12 @@ export function step(core: Core, message: Message): Complaint | null {
   const isOutgoingLeader = message.from === core.leader && message.term === core.term &&
     core.history.currentIndex > core.log.commit;
   if (!core.isMember(message.from) && !isOutgoingLeader) return null;
+  if (message.kind === "roll-call" || message.kind === "roll-call-reply") {
+    if (message.kind === "roll-call") onRollCall(core, message.from);
+    else rollCall?.take(message);
+    return null;
+  }
+  if (rollCall?.admits(message.from) === false) return null;
   const ahead = message.term - core.log.last.term;
   if (ahead > MAX_TERMS_AHEAD && core.history.current.voters.length > 0) {
     const reason =
@@ -55,7 +62,7 @@ export function step(core: Core, message: Message): Complaint | null {
  */
 function stepInTerm(
   core: Core,
-  message: Exclude<Message, { kind: "pre-vote" | "pre-vote-reply" | "vote" }>,
+  message: Exclude<Message, { kind: "pre-vote" | "pre-vote-reply" | "vote" | `roll-call${string}` }>,
 ): Complaint | null {
   const { from, term } = message;
   const fromLeader = message.kind === "append" || message.kind === "heartbeat" ||

@@ -45,6 +45,10 @@ export function faultOf(message: Message): string | null {
       return isNumber(message.offset)
         ? positionFault(message.snapshot, message.term)
         : "its offset is no number";
+    case "roll-call-reply":
+      if (!isNumber(message.commit)) return "its commit index is no number";
+      return checkMembership(message.membership) === null ? "it names no membership" : null;
+    case "roll-call":
     case "timeout-now":
       return null;
     default:

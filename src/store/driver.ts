@@ -70,6 +70,7 @@ export class Driver<Result> {
       random,
       floor: disk.floor,
       limits,
+      formerMembers: "hostile",
       ...(isNewMember === undefined ? {} : { isNewMember }),
     });
     if (this.raft.damage !== null) throw lossOf(this.raft.damage);
@@ -193,10 +194,12 @@ export class Driver<Result> {
   }
 
   #planTick(network: RaftNetwork): void {
+    const dueMs = network.clock.monotonicMs() + this.timing.tickMs;
     this.#cancelTick = network.clock.schedule(this.timing.tickMs, () => {
       // One tick, however late: the time in which a process was paused does not count as the leader's
       // silence.
-      this.#guarded(() => this.raft.tick());
+      const missed = (network.clock.monotonicMs() - dueMs) / this.timing.tickMs;
+      this.#guarded(() => this.raft.tick(missed));
       if (this.#isOver) return;
       this.schedule();
       this.#planTick(network);

@@ -15,6 +15,8 @@ const FRAME_KINDS = {
   "snapshot-part": 10,
   "snapshot-progress": 11,
   "timeout-now": 12,
+  "roll-call": 13,
+  "roll-call-reply": 14,
 } as const satisfies Record<Message["kind"], number>;
 const MESSAGE_KINDS = new Map<number, Message["kind"]>(
   Object.entries(FRAME_KINDS).map(([kind, number]) => [number, kind as Message["kind"]]),
@@ -86,6 +88,9 @@ function fieldsOf(message: Message): [JsonObject, Uint8Array?] {
     }
     case "snapshot-progress":
       return [{ snapshot: placeOf(message.snapshot), offset: message.offset }];
+    case "roll-call-reply":
+      return [{ commit: message.commit, ...message.membership }];
+    case "roll-call":
     case "timeout-now":
       return [{}];
   }
@@ -149,6 +154,9 @@ export function decodeMessage(
       const snapshot = header.place("snapshot");
       return { kind, ...envelope, snapshot, offset: header.number("offset") };
     }
+    case "roll-call-reply":
+      return { kind, ...envelope, commit: header.number("commit"), membership: header.membership() };
+    case "roll-call":
     case "timeout-now":
       return { kind, ...envelope };
   }

@@ -67,6 +67,9 @@ function content(message: Message): string {
     }
     case "snapshot-progress":
       return `snapshot ${place(message.snapshot)} in term ${term}, next byte ${message.offset}`;
+    case "roll-call":
+    case "roll-call-reply":
+      return kind;
     case "timeout-now":
       return `stand for election now, in term ${term}`;
   }

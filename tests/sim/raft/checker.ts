@@ -46,6 +46,11 @@ export class Checker {
     return this.#applied.length;
   }
 
+  /** Index of the newest committed membership; 0: none was committed yet. */
+  get membershipIndex(): number {
+    return this.#applied.findLastIndex(({ entry }) => entry.kind === "membership") + 1;
+  }
+
   /** Whether the newest committed membership has this member; `null`: none was committed yet. */
   isMember(id: MemberId): boolean | null {
     const newest = this.#applied.findLast(({ entry }) => entry.kind === "membership");

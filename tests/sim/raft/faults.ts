@@ -1,4 +1,5 @@
 import type { MemberId } from "../../../src/raft/mod.ts";
+import { ambush } from "./ambush.ts";
 import { drawStage, type Manager, type World } from "./manager.ts";
 import type { Network } from "./network.ts";
 import type { Operator } from "./operator.ts";
@@ -28,6 +29,8 @@ export const FAULTS = [
   "contested change",
   "removal after a death",
   "hostile former member",
+  "removal while one is off",
+  "all want to go",
 ] as const;
 export type Fault = typeof FAULTS[number];
 
@@ -138,6 +141,16 @@ export class Faults {
         return this.#removeAfterDeath();
       case "hostile former member":
         return this.#operator.turnHostile();
+      case "removal while one is off":
+        return ambush(this.#world, victim, {
+          remove: () => this.#over || this.#operator.removeAtOnce(),
+          wake: () => this.#restore(victim),
+        });
+      case "all want to go":
+        return this.#operator.removeAll(victim, {
+          isOver: () => this.#over,
+          restore: (manager) => this.#restore(manager),
+        });
       default:
         return this.#disturbNetwork(fault, victim);
     }

@@ -25,6 +25,8 @@ export function forgeries(prng: Prng, from: MemberId, to: Status): readonly Mess
     { kind: "append-accepted", ...envelope, match: to.last.index },
     { kind: "append-accepted", ...envelope, match: 1e9 },
     { kind: "heartbeat-reply", ...envelope, round: 1e9 },
+    { kind: "roll-call", ...envelope },
+    { kind: "roll-call-reply", ...envelope, commit: 1e9, membership: meta.membership },
     { kind: "timeout-now", ...envelope },
   ]);
 }

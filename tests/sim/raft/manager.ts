@@ -21,8 +21,10 @@ export interface World {
   readonly prng: Prng;
   readonly checker: Checker;
   readonly send: (message: Message) => void;
+  readonly isNetworkWell: () => boolean;
   readonly managers: () => readonly Manager[];
   readonly limits: Partial<Limits>;
+  readonly formerMembers: "honest" | "hostile";
   readonly trace: (line: () => string) => void;
   /** Snapshots of the state by index, so that equal states are encoded only once. */
   readonly snapshots: Map<number, Uint8Array>;
@@ -98,6 +100,11 @@ export class Manager {
     return this.#raft !== null;
   }
 
+  /** Whether it answers without delay. */
+  get isWell(): boolean {
+    return this.runs && this.damage === null && this.syncMs === 0 && this.pausedUntilMs <= this.#world.timeline.nowMs;
+  }
+
   /** Whether it believes that it leads. */
   get leads(): boolean {
     return this.#raft?.role === "leader";
@@ -129,6 +136,7 @@ export class Manager {
       random: prng,
       floor: this.disk.floor(),
       limits: this.#world.limits,
+ formerMembers: this.#world.formerMembers,
       // The leader tells managers about new members outside the log, too.
       isNewMember: (id) => this.#world.checker.isMember(id) === true,
     });

@@ -22,6 +22,11 @@ export class Network {
     this.#deliver = deliver;
   }
 
+  /** Whether all messages arrive, and soon. */
+  get isWell(): boolean {
+    return this.#cut.size === 0 && this.loss === 0 && this.maxDelayMs <= 20;
+  }
+
   /** Cuts the direction from one member to the other. */
   cut(from: MemberId, to: MemberId): void {
     this.#cut.add(`${from}>${to}`);

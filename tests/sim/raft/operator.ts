@@ -2,7 +2,7 @@ import type { MembershipChange, Raft } from "../../../src/raft/mod.ts";
 import { Violation } from "./checker.ts";
 import { Disk } from "./disk.ts";
 import { forgeries } from "./forgeries.ts";
-import { Manager, type World } from "./manager.ts";
+import { drawStage, Manager, type World } from "./manager.ts";
 
 /** Changes the membership like a person: step by step, and repeats each step until it is done. */
 export class Operator {
@@ -47,6 +47,33 @@ export class Operator {
     if (leader === undefined || others.length === 0) return;
     const id = this.#world.prng.pick(others);
     leader.operate((raft) => this.#change(leader, raft, { kind: "remove", id }));
+  }
+
+  /**
+   * One manager may die. Then every leader is asked again and again to remove each voter, itself included, and
+   * may die in the middle of it. Whatever it permits, the managers must work again when all are back.
+   */
+  removeAll(
+    victim: Manager,
+    faults: { readonly isOver: () => boolean; readonly restore: (manager: Manager) => void },
+  ): boolean {
+    const { prng, timeline } = this.#world;
+    if (prng.chance(0.5)) victim.crash("all others want to go");
+    for (let after = 0; after < 800; after += 100) {
+      timeline.after(after, () => {
+        const leader = this.#managers.find((manager) => manager.leads);
+        // A manager that has lost its disk never comes back.
+        const isOneLost = this.#managers.some(({ disk }) => disk.hasLostData);
+        if (leader === undefined || isOneLost || faults.isOver()) return;
+        if (prng.chance(0.3)) leader.dieAt = drawStage(prng);
+        for (const id of prng.shuffle(leader.status?.membership.voters ?? [])) {
+          leader.operate((raft) => this.#change(leader, raft, { kind: "remove", id }));
+        }
+        timeline.after(prng.between(50, 500), () => faults.restore(leader));
+      });
+    }
+    timeline.after(prng.between(800, 1500), () => faults.restore(victim));
+    return true;
   }
 
   /** A removed manager sends forged messages to the others, under its old name. */
@@ -141,9 +168,9 @@ export class Operator {
     });
   }
 
-  /** A removal must leave a majority that has answered since the leader was elected. */
+  /** A removal or a promotion must leave a majority that has answered since the leader was elected. */
   #change(leader: Manager, raft: Raft, change: MembershipChange): void {
-    if (!raft.changeMembership(change).ok || change.kind !== "remove") return;
+    if (!raft.changeMembership(change).ok || change.kind === "add-learner") return;
     const { voters } = raft.status().membership;
     const alive = voters.filter((id) =>
       (this.#managers.find((manager) => manager.id === id)?.diedAtMs ?? Infinity) >
@@ -151,7 +178,7 @@ export class Operator {
     );
     if (alive.length > voters.length / 2) return;
     throw new Violation(
-      `${leader.id} takes ${change.id} out, and of ${voters.join(" ")} only ${
+      `${leader.id} permits to ${change.kind} ${change.id}, and of ${voters.join(" ")} only ${
         alive.join(" ")
       } have ` +
         "lived since it leads",

@@ -255,6 +255,46 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     withinSeeds: 100,
   },
   {
+    name: "a member that was off believes the members in its old log",
+    edits: [{
+      file: "raft/step.ts",
+      before: "if (rollCall?.admits(message.from) === false) return null;",
+      after: "",
+    }],
+    faults: ["join", "removal while one is off"],
+    withinSeeds: 100,
+  },
+  {
+    name: "a member that was off trusts its log as soon as it hears a leader",
+    edits: [{
+      file: "raft/roll_call.ts",
+      before: "if (leader === id || this.#isInTouch) return true;",
+      after: "return true;",
+    }],
+    faults: ["join", "removal while one is off"],
+    withinSeeds: 100,
+  },
+  {
+    name: "a voter may go although too few of the others are heard",
+    edits: [{
+      file: "raft/requests.ts",
+      before: "if (!leadership.hearsMajorityOf(changed.next)) {",
+      after: "if (changed.next === null) {",
+    }],
+    faults: ["all want to go"],
+    withinSeeds: 100,
+  },
+  {
+    name: "the leader of two voters removes itself",
+    edits: [{
+      file: "raft/requests.ts",
+      before: "changed.next.voters.length === 1",
+      after: "changed.next.voters.length === 0",
+    }],
+    faults: ["all want to go", "loss and doubles", "leader cut off"],
+    withinSeeds: 200,
+  },
+  {
     name: "a repeated request is done twice",
     edits: [{
       file: "state/cluster_state.ts",

@@ -93,7 +93,10 @@ class Simulation {
       prng,
       checker: this.#checker,
       limits: drawLimits(prng),
+      // The roll call delays a restarted member, which hides some planted mistakes.
+      formerMembers: faults?.includes("removal while one is off") === false ? "honest" : "hostile",
       send: (message) => network.send(message),
+      isNetworkWell: () => network.isWell,
       managers: () => this.#managers,
       trace: trace === "none" ? () => {} : (line) => {
         this.trace.push(`${timeline.nowMs} ms ${line()}`);
