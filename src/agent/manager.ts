@@ -271,7 +271,7 @@ export class Manager implements OwnLeader {
         app.fetch(request, {
           principal: principalOf(this.#plane.state, peer),
           address: peer.address,
-        }).then((response) => this.#withManagerKeys(response)),
+        }).then((response) => this.#withManagerKeys(request, response)),
       upgrade: streams.upgrade,
     });
     this.#updateTrust();
@@ -303,8 +303,8 @@ export class Manager implements OwnLeader {
   }
 
   /** A node that looks for the leader learns from any manager which keys it may believe. */
-  #withManagerKeys(response: Response): Response {
-    if (!NOT_MINE.includes(response.status)) return response;
+  #withManagerKeys({ method }: Request, response: Response): Response {
+    if (method !== "GET" && !NOT_MINE.includes(response.status)) return response;
     const keys = this.#parts.known.list().flatMap(({ keys }) => keys);
     response.headers.set(Header.managerKeys, keys.join(","));
     return response;

@@ -114,7 +114,11 @@ export class LeaderCheck {
 
   #judge(claimant: Claimant, replies: readonly Reply[]): ClaimVerdict {
     const ayes = this.#voicesFor(claimant, witnessesOf(replies, "yes"));
-    const noes = witnessesOf(replies, "no", "stranger").length;
+    // An honest manager calls each false claimant a stranger, so slander cannot take its voice.
+    const rivals = witnessesOf(replies, "no").filter((id) =>
+      !this.#options.keys.isCalledFormer(id)
+    );
+    const noes = new Set([...rivals, ...witnessesOf(replies, "stranger")]).size;
     if (ayes >= 2 && ayes > noes) return "confirmed";
     if (noes > 0) return "disputed";
     if (this.#voicesFor(claimant, witnessesOf(replies, "refuses")) >= 2) return "confirmed";
@@ -173,8 +177,8 @@ export class LeaderCheck {
   }
 }
 
-/** The managers on record that have given one of these answers, each once. */
-function witnessesOf(replies: readonly Reply[], ...answers: readonly Reply["says"][]): Id[] {
-  const found = replies.filter(({ says }) => answers.includes(says));
+/** The managers on record that have given this answer, each once. */
+function witnessesOf(replies: readonly Reply[], answer: Reply["says"]): Id[] {
+  const found = replies.filter(({ says }) => says === answer);
   return [...new Set(found.flatMap(({ witness }) => witness ?? []))];
 }

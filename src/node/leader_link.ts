@@ -228,6 +228,7 @@ export class LeaderLink {
         const headers = { ...request.headers, ...this.#headers() };
         const dialled = { ...whole, headers, address, signal, timeoutMs };
         const answer = await this.#watch.during(dialled, longestPauseMs, ask);
+        keys.hear(answer);
         if (!NO_LEADER.includes(answer.status)) {
           const refuses = answer.status === 401 || answer.status === 403;
           if (await this.#adopt({ ...answer.peer, address, refuses })) return answer;
@@ -235,7 +236,6 @@ export class LeaderLink {
           rejection = rejectionOf(address, { refuses });
         }
         const said = answer.headers.get(Header.leader);
-        keys.hear(answer);
         if (said !== null && keys.has(answer.peer)) this.#choice.name(said, answer.peer.id);
         // After a rejected claim, the managers that were asked may have named the leader.
         const leader = NO_LEADER.includes(answer.status) ? said : this.#choice.namedAddress;

@@ -49,7 +49,9 @@ async function setUp(count: number) {
     const keys = { "agent-manager-keys": known.flatMap(({ keys }) => keys).join(",") };
     if (leader === null) return new Response(null, { status: 503, headers: keys });
     const headers = { ...keys, "agent-leader": listeners[leader]?.address ?? "" };
-    return leader === index ? new Response() : new Response(null, { status: 421, headers });
+    return leader === index
+      ? new Response(null, { headers: keys })
+      : new Response(null, { status: 421, headers });
   };
   const clock = new HandClock();
   const keys = new ManagerKeys(() => record, clock);

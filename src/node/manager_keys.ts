@@ -74,6 +74,12 @@ export class ManagerKeys {
     return this.#named.get(witness)?.some((key) => own.includes(key)) === false;
   }
 
+  /** Whether a manager on record has named the managers' keys, and none of them is this manager's. */
+  isCalledFormer(id: Id): boolean {
+    const peer = { id, spkiHash: this.#proved.get(id)?.to ?? this.of(id)[0] ?? "" };
+    return this.#record().some((witness) => this.isDisownedBy(witness.id, peer));
+  }
+
   /** Whether a manager on record has named this key. It is one manager's word, so the key is no witness. */
   isNamed({ spkiHash }: ShownKey): boolean {
     return this.#record().some(({ id }) => this.#named.get(id)?.includes(spkiHash));

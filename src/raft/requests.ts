@@ -49,7 +49,10 @@ export function proposeChange(core: Core, change: MembershipChange): Proposed {
   if (change.id === core.id && changed.next.voters.length === 1) {
     // If this leader failed with the entry on its disk alone, it would not stand for election, and the other
     // voter would not get its vote (thesis, figure 4.6).
-    return refused("quorum-at-risk", "The leader of two voters cannot remove itself: hand over first");
+    return refused(
+      "quorum-at-risk",
+      "The leader of two voters cannot remove itself: hand over first",
+    );
   }
   if (change.kind === "promote") {
     const peer = leadership.peers.get(change.id);

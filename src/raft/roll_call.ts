@@ -53,7 +53,9 @@ export class RollCall {
 
   /** The member has stood still for this many ticks. */
   skip(ticks: number): void {
-    if (this.#others.length === 0 || ticks < GRACE_TIMEOUTS * this.#core.limits.electionTicks) return;
+    if (this.#others.length === 0 || ticks < GRACE_TIMEOUTS * this.#core.limits.electionTicks) {
+      return;
+    }
     this.#inTouchUntil = 0;
     this.#speakers.clear();
     this.#core.becomeFollower(this.#core.term, null);
@@ -74,10 +76,11 @@ export class RollCall {
     if (!voters.includes(from) && !learners.includes(from)) return true;
     const replies = this.#others.filter((id) => id !== from)
       .flatMap((id) => this.#speakers.get(id)?.reply ?? []);
-    const against = replies.filter(({ commit, membership }) =>
-      commit > log.commit && commit >= history.currentIndex &&
-      ![...membership.voters, ...membership.learners].includes(from)
-    ).length;
+    const against =
+      replies.filter(({ commit, membership }) =>
+        commit > log.commit && commit >= history.currentIndex &&
+        ![...membership.voters, ...membership.learners].includes(from)
+      ).length;
     const inFavour = 1 + replies.length - against;
     if (inFavour > new Set([from, ...this.#others]).size / 2) return true;
     return inFavour > against && this.#now - since >= PATIENCE_TIMEOUTS * limits.electionTicks;

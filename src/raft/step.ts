@@ -62,7 +62,10 @@ export function step(core: Core, message: Message, rollCall: RollCall | null): C
  */
 function stepInTerm(
   core: Core,
-  message: Exclude<Message, { kind: "pre-vote" | "pre-vote-reply" | "vote" | `roll-call${string}` }>,
+  message: Exclude<
+    Message,
+    { kind: "pre-vote" | "pre-vote-reply" | "vote" | `roll-call${string}` }
+  >,
 ): Complaint | null {
   const { from, term } = message;
   const fromLeader = message.kind === "append" || message.kind === "heartbeat" ||

@@ -15,7 +15,7 @@ export const StreamFrame = {
 export const Header = {
   /** In answers of managers that do not lead: the leader's address. */
   leader: "agent-leader",
-  /** In answers of managers that do not lead: the keys of all managers that they know, with commas. */
+  /** In answers to reads, and of managers that do not lead: the keys of all managers, with commas. */
   managerKeys: "agent-manager-keys",
   /**
    * `<id>;from=<ms>`, in requests that a node forwards: the id by which a repeated request is recognized, and the

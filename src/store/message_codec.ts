@@ -155,7 +155,12 @@ export function decodeMessage(
       return { kind, ...envelope, snapshot, offset: header.number("offset") };
     }
     case "roll-call-reply":
-      return { kind, ...envelope, commit: header.number("commit"), membership: header.membership() };
+      return {
+        kind,
+        ...envelope,
+        commit: header.number("commit"),
+        membership: header.membership(),
+      };
     case "roll-call":
     case "timeout-now":
       return { kind, ...envelope };

@@ -37,7 +37,9 @@ function attack(world: World, sleeper: Manager, former: MemberId, left: number):
   );
   const isWitness = (other: Manager) =>
     other.isWell && (other.status?.commit ?? 0) >= world.checker.membershipIndex;
-  if (!world.isNetworkWell() || !sleeper.isWell || others.length === 0 || !others.every(isWitness)) return;
+  if (
+    !world.isNetworkWell() || !sleeper.isWell || others.length === 0 || !others.every(isWitness)
+  ) return;
   for (const message of forgeries(world.prng, former, status)) sleeper.receive(message);
   world.timeline.after(TICK_MS, () => attack(world, sleeper, former, left - 1));
 }

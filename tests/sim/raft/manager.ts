@@ -102,7 +102,8 @@ export class Manager {
 
   /** Whether it answers without delay. */
   get isWell(): boolean {
-    return this.runs && this.damage === null && this.syncMs === 0 && this.pausedUntilMs <= this.#world.timeline.nowMs;
+    return this.runs && this.damage === null && this.syncMs === 0 &&
+      this.pausedUntilMs <= this.#world.timeline.nowMs;
   }
 
   /** Whether it believes that it leads. */
@@ -136,7 +137,7 @@ export class Manager {
       random: prng,
       floor: this.disk.floor(),
       limits: this.#world.limits,
- formerMembers: this.#world.formerMembers,
+      formerMembers: this.#world.formerMembers,
       // The leader tells managers about new members outside the log, too.
       isNewMember: (id) => this.#world.checker.isMember(id) === true,
     });
