@@ -10,16 +10,10 @@ import {
   StateFiles,
 } from "../machine/mod.ts";
 import type { Directories, HostStatus } from "../model/mod.ts";
-import {
-  BootId,
-  BootKeys,
-  HostAgent,
-  HostError,
-  IdentityStore,
-  type NodeRecord,
-} from "../node/mod.ts";
+import { BootId, BootKeys, HostAgent, HostError, IdentityStore } from "../node/mod.ts";
 import { GATEWAY_UNTRIED, probeGateway } from "../gateway/mod.ts";
 import { probeEncryption } from "../ipsec/mod.ts";
+import { hostInterfaces, missingAddresses } from "../overlay/mod.ts";
 import { NameServer } from "../names/mod.ts";
 import {
   bootId,
@@ -31,6 +25,8 @@ import {
   Watcher,
 } from "../sys/mod.ts";
 import { DEFAULT_SETTINGS } from "../state/mod.ts";
+import { AddressWatch } from "./address_watch.ts";
+import { Announcements } from "./announcements.ts";
 import { AddressError, parseGivenAddress } from "./addresses.ts";
 import { HostDescription } from "./describe.ts";
 import { DockerSetting } from "./docker_setting.ts";
@@ -107,7 +103,9 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     const api = { socket: app.counters, ...manager.counters && { control: manager.counters } };
     return measure({ ...host.measured(), status: await host.status(), api });
   };
+  const machine = openMachine(files);
   const manager = new ManagerRole({
+    address: machine.addresses.usableControlAddress,
     metrics,
     files,
     directory: paths.store,
@@ -118,14 +116,14 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   await manager.start();
   const host = await startHost(
     options,
-    record,
+    machine,
     files,
     logger,
     manager,
     (code) => stop.resolve(code),
   );
   agent = host.agent;
-  const app = hostApp(host, logger, metrics);
+  const app = hostApp(host, manager, logger, metrics);
   const server = serveSocket(app, paths.socket, options.runDir);
   const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
   started.resolve({ host, app });
@@ -138,6 +136,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.removeSignalListener(signal, onSignal);
   // First, so that containers that are starting still get their answers.
   await host.docker.close();
+  host.addressWatch.close();
   host.agent.close();
   // Not awaited: a stranger can keep a connection open.
   void scrapes?.shutdown();
@@ -148,10 +147,23 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   return code;
 }
 
+function openMachine(files: StateFiles) {
+  const watcher = new Watcher();
+  const workloads = new MachineWorkloads(watcher);
+  const host = new MachineHost(watcher, workloads);
+  const addresses = new OwnAddresses({
+    identity: new IdentityStore(files),
+    missing: (ips) => missingAddresses(host, ips),
+    interfaces: () => hostInterfaces(host),
+  });
+  return { watcher, workloads, host, addresses };
+}
+
 /** A running host agent. */
 interface RunningHost {
   readonly agent: HostAgent;
   readonly docker: DockerSetting;
+  readonly addressWatch: AddressWatch;
   /** Status with the present counters. */
   status(): Promise<HostStatus>;
   /** What metrics need beside the status. */
@@ -161,15 +173,12 @@ interface RunningHost {
 
 async function startHost(
   options: DaemonOptions,
-  record: NodeRecord,
+  { watcher, workloads, host, addresses }: ReturnType<typeof openMachine>,
   files: StateFiles,
   logger: Logger,
   manager: ManagerRole,
   stop: (code: number) => void,
 ): Promise<RunningHost> {
-  const watcher = new Watcher();
-  const workloads = new MachineWorkloads(watcher);
-  const host = new MachineHost(watcher, workloads);
   const ports = { clock: systemClock, random: systemRandom, logger };
   const runFiles = new RunDirectory(options.runDir);
   const boot = new BootId({ files: runFiles, kernel: bootId(), random: systemRandom });
@@ -197,12 +206,20 @@ async function startHost(
   const trimming = setInterval(returnFreeMemory, TRIM_MS);
   const description = new HostDescription({
     host,
-    addresses: record,
+    addresses: () => addresses.current,
+    addressPool: () => agent.addressPool,
     encryption: () => encryption.answer,
     gateway: () => overlay.status.gateway ?? gateway,
     agentVersion: AGENT_VERSION,
   });
-  const addresses = new OwnAddresses({ host, addresses: record, logger });
+  const addressWatch = new AddressWatch({
+    host,
+    addresses,
+    boot,
+    manager,
+    agent: () => agent,
+    ...ports,
+  });
   const ipsec = new IpsecCounters(host, systemClock);
   const checkPorts = {
     host,
@@ -230,7 +247,7 @@ async function startHost(
     ownLeader: manager,
     ...ports,
     facts: () => description.facts(),
-    addressFault: () => addresses.fault(),
+    addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     ipsec: () => ipsec.summary(agent.projection()),
     peerCounts: () => ipsec.peerCounts,
@@ -246,11 +263,13 @@ async function startHost(
       });
     },
   });
+  const announcements = new Announcements({ addresses, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
   return {
     agent,
     docker,
+    addressWatch,
     status: async () => {
       const { summary, peers } = await ipsec.count(agent.projection());
       return {
@@ -271,6 +290,7 @@ async function startHost(
     }),
     close: async () => {
       encryption.close();
+      announcements.close();
       paths.close();
       resolvConf.close();
       await overlay.close();
@@ -290,7 +310,8 @@ function serveSocket(app: HostApp, path: string, directory: string): Deno.HttpSe
 }
 
 function hostApp(
-  { agent, docker, status }: RunningHost,
+  { agent, docker, addressWatch, status }: RunningHost,
+  manager: ManagerRole,
   logger: Logger,
   metrics: () => Promise<string>,
 ): HostApp {
@@ -303,7 +324,8 @@ function hostApp(
     plan: () => agent.plan(),
     status,
     projection: () => agent.projection(),
-    follow: (address) => followAt(agent, address),
+    follow: (address, options) => followAt(agent, manager, address, options).catch(refuseAddress),
+    advertise: (choice) => addressWatch.advertise(choice).catch(refuseAddress),
     docker,
     forward: async (request) => {
       const answer = await agent.forward(request);
@@ -314,13 +336,19 @@ function hostApp(
   }, { logger, agentVersion: AGENT_VERSION, metrics });
 }
 
-async function followAt(agent: HostAgent, text: string): ReturnType<HostAgent["follow"]> {
-  let address: string;
-  try {
-    ({ address } = parseGivenAddress(text, DEFAULT_SETTINGS.controlPort));
-  } catch (cause) {
-    if (!(cause instanceof AddressError)) throw cause;
-    throw new HostError("invalid-value", cause.message, { field: "/address", cause });
-  }
-  return await agent.follow(address);
+async function followAt(
+  agent: HostAgent,
+  manager: ManagerRole,
+  text: string,
+  options: { readonly force: boolean },
+): ReturnType<HostAgent["follow"]> {
+  const { address } = parseGivenAddress(text, DEFAULT_SETTINGS.controlPort);
+  const found = await agent.follow(address, options);
+  manager.running?.relocate(found.id, address);
+  return found;
+}
+
+function refuseAddress(cause: unknown): never {
+  if (!(cause instanceof AddressError)) throw cause;
+  throw new HostError("invalid-value", cause.message, { cause });
 }

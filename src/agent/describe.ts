@@ -1,8 +1,6 @@
 import { Cidr } from "../base/mod.ts";
-import type { NodeFacts } from "../model/mod.ts";
-import type { NodeRecord } from "../node/mod.ts";
+import type { NodeAddresses, NodeFacts } from "../model/mod.ts";
 import { type Host, hostRoutes, underlayMtu } from "../overlay/mod.ts";
-import { DEFAULT_SETTINGS } from "../state/mod.ts";
 import { hostname } from "../sys/mod.ts";
 
 /** Level of the formats and commands that this agent knows. */
@@ -15,7 +13,9 @@ export interface HostDescriptionOptions {
   /** This machine. */
   readonly host: Host;
   /** Addresses of the node. */
-  readonly addresses: Pick<NodeRecord, "controlAddress" | "vtepAddress">;
+  readonly addresses: () => NodeAddresses;
+  /** The cluster's pool: only routes into it are reported. */
+  readonly addressPool: () => string;
   /** `ok`, or why this host cannot have encrypted networks. */
   readonly encryption: () => string;
   /** `ok`, or why this host cannot have published ports and a way out. */
@@ -28,6 +28,7 @@ export class HostDescription {
   readonly #options: HostDescriptionOptions;
   #facts: Omit<NodeFacts, "encryption" | "gateway"> | null = null;
   #madeAtMs = 0;
+  #madeFor = "";
 
   /** Describes this machine as a node with these addresses. */
   constructor(options: HostDescriptionOptions) {
@@ -37,22 +38,25 @@ export class HostDescription {
   /** The facts, at most 10 s old. */
   facts(): NodeFacts {
     const nowMs = performance.now();
-    if (this.#facts === null || nowMs - this.#madeAtMs > REFRESH_MS) {
+    const inputs = JSON.stringify([this.#options.addresses(), this.#options.addressPool()]);
+    if (this.#facts === null || inputs !== this.#madeFor || nowMs - this.#madeAtMs > REFRESH_MS) {
       this.#facts = this.#describe();
       this.#madeAtMs = nowMs;
+      this.#madeFor = inputs;
     }
     const { encryption, gateway } = this.#options;
     return { ...this.#facts, encryption: encryption(), gateway: gateway() };
   }
 
   #describe(): Omit<NodeFacts, "encryption" | "gateway"> {
-    const { host, addresses: { controlAddress, vtepAddress }, agentVersion } = this.#options;
+    const { host, addresses, addressPool, agentVersion } = this.#options;
+    const { controlAddress, vtepAddress } = addresses();
     return {
       hostname: hostname(),
       controlAddress,
       vtepAddress,
       underlayMtuBytes: underlayMtu(host, vtepAddress, []),
-      hostRoutes: hostRoutes(host, Cidr.parse(DEFAULT_SETTINGS.addressPool)),
+      hostRoutes: hostRoutes(host, Cidr.parse(addressPool())),
       agentVersion,
       featureLevel: FEATURE_LEVEL,
     };

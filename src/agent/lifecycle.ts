@@ -13,7 +13,7 @@ import {
   systemRandom,
   Watcher,
 } from "../sys/mod.ts";
-import { chooseAddresses, parseGivenAddress } from "./addresses.ts";
+import { chooseAddresses, noteOnChoice, parseGivenAddress } from "./addresses.ts";
 import { GATEWAY_UNTRIED } from "../gateway/mod.ts";
 import { HostDescription } from "./describe.ts";
 import { ENCRYPTION_UNTRIED } from "./encryption_probe.ts";
@@ -33,7 +33,7 @@ type Joined = Pick<Membership, "clusterId" | "nodeId" | "controlAddress">;
 /** Founds a cluster with this host as its first manager. */
 export function initCluster(options: InitOptions, say: Say): Promise<Membership> {
   return becomeMember(options, say, async (store) => {
-    const facts = await describeHost(options, null);
+    const facts = await describeHost(options, null, say);
     say("Making the cluster's certificate authority and this host's certificate");
     const { privateKey, csr } = createKeyAndCsr();
     // Loaded here because a host that joins does not need it.
@@ -92,8 +92,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
     return await joinCluster({
       address,
       token: options.token,
-      facts: await describeHost(options, host),
-      probePort: DEFAULT_SETTINGS.plainVxlanPort,
+      facts: await describeHost(options, host, say),
       store,
       clock: systemClock,
       random: systemRandom,
@@ -162,21 +161,32 @@ export async function becomeMember(
 }
 
 /** Facts about this host before an agent runs on it. */
-export async function describeHost(
+export function describeHost(
   options: BeginOptions,
   leader: string | null,
+  say: Say,
 ): Promise<NodeFacts> {
-  const watcher = new Watcher();
-  try {
-    const host = new MachineHost(watcher, new MachineWorkloads(watcher));
+  return withHost((host) => {
     const addresses = chooseAddresses(host, options, leader, DEFAULT_SETTINGS.controlPort);
+    const note = options.advertise === undefined ? noteOnChoice(host, addresses) : null;
+    if (note !== null) say(note);
     return new HostDescription({
       host,
-      addresses,
+      addresses: () => addresses,
+      // The running agent reports the routes into the cluster's own pool.
+      addressPool: () => DEFAULT_SETTINGS.addressPool,
       encryption: () => ENCRYPTION_UNTRIED,
       gateway: () => GATEWAY_UNTRIED,
       agentVersion: AGENT_VERSION,
     }).facts();
+  });
+}
+
+/** Looks at this machine while no agent runs on it. */
+export async function withHost<T>(look: (host: MachineHost) => T): Promise<T> {
+  const watcher = new Watcher();
+  try {
+    return look(new MachineHost(watcher, new MachineWorkloads(watcher)));
   } finally {
     await watcher.close();
   }

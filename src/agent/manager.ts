@@ -216,6 +216,21 @@ export class Manager implements OwnLeader {
     };
   }
 
+  /** A different manager has answered at this address, which the state may lack. */
+  relocate(id: Id, address: string): void {
+    this.#parts.streams.relocate(id, address);
+  }
+
+  /** Control addresses of all members; with `silent`, of those that may have no leader. */
+  async memberAddresses(which: "all" | "silent"): Promise<readonly string[]> {
+    let nodes = [...this.#plane.state.nodes.values()];
+    if (which === "silent" && this.#parts.store.leader !== null) {
+      const view = this.#plane.leads ? await this.#plane.leader().read() : null;
+      nodes = nodes.filter(({ id }) => view?.liveness(id).alive === false);
+    }
+    return nodes.map(({ facts }) => facts.controlAddress);
+  }
+
   /** The managers in this host's record have changed. */
   setRecord(record: NodeRecord): void {
     const { known, streams } = this.#parts;
@@ -318,7 +333,7 @@ export class Manager implements OwnLeader {
   }
 }
 
-/** Control port, which is the same on all managers. */
+/** Control port of this manager. */
 function portOf({ controlAddress }: NodeRecord): number {
   return parseSocketAddress(controlAddress).port;
 }

@@ -13,6 +13,8 @@ export interface ManagerRoleOptions extends Pick<AppOptions, "metrics"> {
   /** Directory of the store. */
   readonly directory: string;
   readonly logger: Logger;
+  /** As for {@linkcode ManagerRole.setAddress}. */
+  readonly address: string | null;
   /** There may be an unknown manager at this address. */
   readonly onStranger: (address: string) => void;
   /** Ends the process, because the disk no longer works. */
@@ -29,9 +31,12 @@ export class ManagerRole implements OwnLeader {
   #isClosed = false;
   /** The disk has lost acknowledged data: this host is no manager, whatever its certificate says. */
   #isLost = false;
+  /** Control address of this host; null while this machine must not act as a manager. */
+  #address: string | null;
 
   constructor(options: ManagerRoleOptions) {
     this.#options = options;
+    this.#address = options.address;
     this.#identity = new IdentityStore(options.files);
   }
 
@@ -72,6 +77,27 @@ export class ManagerRole implements OwnLeader {
         reason: messageOf(error),
       });
     });
+  }
+
+  /**
+   * Starts the manager again with a changed control address. Null stops it: this machine may be a copy.
+   *
+   * @throws when it cannot start, for example because its port is in use
+   */
+  setAddress(address: string | null): Promise<void> {
+    const done = this.#turn.then(async () => {
+      if (address === this.#address || this.#isClosed) return;
+      await this.#end();
+      this.#address = address;
+      if (!this.#isLost) await this.start();
+    });
+    this.#turn = done.catch(() => {});
+    return done;
+  }
+
+  /** Null while this host does not act as a manager. */
+  get running(): Pick<Manager, "relocate" | "memberAddresses"> | null {
+    return this.#manager;
   }
 
   certify(...[request]: Parameters<OwnLeader["certify"]>): ReturnType<OwnLeader["certify"]> {
@@ -144,9 +170,11 @@ export class ManagerRole implements OwnLeader {
 
   async #begin(): Promise<void> {
     const { files, directory, logger, onStranger, stop } = this.#options;
+    const controlAddress = this.#address;
+    if (controlAddress === null) return;
     const { Manager } = await import("./manager.ts");
     this.#manager = await Manager.start({
-      record: this.#identity.readRecord(),
+      record: { ...this.#identity.readRecord(), controlAddress },
       files,
       directory,
       logger,

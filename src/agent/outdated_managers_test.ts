@@ -80,7 +80,6 @@ class ManagerHost {
       address: other.address,
       token,
       facts: this.#facts,
-      probePort: PORT,
       store: this.store,
       clock: systemClock,
       random: systemRandom,

@@ -1,51 +1,146 @@
-import { hostOf, type Logger } from "../base/mod.ts";
-import type { NodeRecord } from "../node/mod.ts";
-import { type Host, missingAddresses } from "../overlay/mod.ts";
+import { hostOf, IpAddress } from "../base/mod.ts";
+import type { MachineChange, NodeAddresses } from "../model/mod.ts";
+import type { IdentityStore } from "../node/mod.ts";
+import type { HostInterface } from "../overlay/mod.ts";
+import { sameAddresses } from "../state/mod.ts";
+import { findMove, interfacesOf, ipsOf, type KnownAddresses } from "./find_move.ts";
 
-/** Ports of {@linkcode OwnAddresses}, and the addresses to look for. */
+/** Maximum number of addresses that a message offers. */
+const MAX_CHOICES = 8;
+
+/** Ports of {@linkcode OwnAddresses}. */
 export interface OwnAddressesOptions {
-  /** This machine. */
-  readonly host: Host;
-  /** The addresses that the cluster has of this host. */
-  readonly addresses: Pick<NodeRecord, "controlAddress" | "vtepAddress">;
-  /** Gets a line when an address is lost, and when it is back. */
-  readonly logger: Logger;
+  readonly identity: Pick<IdentityStore, "readRecord" | "writeRecord">;
+  /** Which of these addresses the machine lacks. It is asked often, and much cheaper than `interfaces`. */
+  readonly missing: (ips: readonly string[]) => readonly string[];
+  readonly interfaces: () => readonly HostInterface[];
 }
 
 /**
- * Whether this host still has the addresses under which it joined. DHCP or an administrator may have given it
- * a different one; the others then send their packets to an unused address, or to a different host.
+ * The addresses of this node, compared with those that the machine has. A move stays in memory until it is
+ * confirmed, so a copy of the machine never makes the node's record its own.
  */
 export class OwnAddresses {
   readonly #options: OwnAddressesOptions;
-  readonly #wanted: readonly string[];
-  #fault: string | null = null;
+  #known: KnownAddresses;
+  #hasMoved: boolean;
+  #isForeign = false;
+  /** What the last look has found. */
+  #candidate: NodeAddresses | null = null;
+  /** The new addresses that the cluster is asked to take. */
+  move: NodeAddresses | null = null;
 
-  /** Does not check the addresses yet. */
+  /** Reads the record, and looks at the machine. */
   constructor(options: OwnAddressesOptions) {
     this.#options = options;
-    const { controlAddress, vtepAddress } = options.addresses;
-    this.#wanted = [...new Set([vtepAddress, hostOf(controlAddress)])];
+    const record = options.identity.readRecord();
+    this.#known = record;
+    this.#hasMoved = record.hasMoved === true;
+    this.look();
   }
 
-  /** The present fault and its remedy, or null. Each call dumps the host's addresses. */
-  fault(): string | null {
-    const { host, logger } = this.#options;
-    const missing = missingAddresses(host, this.#wanted);
-    const fault = missing.length === 0 ? null : faultOf(missing);
-    if (fault !== this.#fault) {
-      if (fault !== null) logger.error(fault);
-      else logger.info("This host has its address again", { addresses: this.#wanted.join(", ") });
+  /** The addresses to use and to report. */
+  get current(): NodeAddresses {
+    const { controlAddress, vtepAddress } = this.move ?? this.#known;
+    return { controlAddress, vtepAddress };
+  }
+
+  /** What the leader has to know of this machine. */
+  get change(): MachineChange | null {
+    if (this.move !== null) return "moved";
+    return this.#isForeign ? "foreign" : null;
+  }
+
+  /** Whether some members may know only earlier addresses of this node. */
+  get hasMoved(): boolean {
+    return this.#hasMoved || this.move !== null;
+  }
+
+  /** The control address, if the machine has it. */
+  get usableControlAddress(): string | null {
+    const { controlAddress } = this.current;
+    return this.#options.missing([hostOf(controlAddress)]).length === 0 ? controlAddress : null;
+  }
+
+  /** Looks at the machine. Returns new addresses when two looks in a row have found the same ones. */
+  look(): NodeAddresses | null {
+    const { missing, interfaces } = this.#options;
+    if (this.move !== null && missing(ipsOf(this.move)).length > 0) this.move = null;
+    const found = missing(ipsOf(this.current)).length === 0
+      ? "home"
+      : findMove(this.#known, interfaces());
+    const before = this.#candidate;
+    this.#isForeign = found === "foreign";
+    this.#candidate = typeof found === "string" ? null : found;
+    return before !== null && this.#candidate !== null && sameAddresses(before, this.#candidate)
+      ? before
+      : null;
+  }
+
+  /** This machine is the node: writes its addresses and interfaces into the record, if they have changed. */
+  confirm(): void {
+    const { missing, interfaces } = this.#options;
+    if (missing(ipsOf(this.current)).length > 0) return;
+    const now = interfacesOf({ ...this.#known, ...this.current }, interfaces());
+    if (this.move === null && JSON.stringify(now) === JSON.stringify(this.#known.interfaces)) {
+      return;
     }
-    this.#fault = fault;
-    return fault;
+    this.#hasMoved = this.hasMoved;
+    this.#write({ ...this.current, interfaces: now });
+    this.move = null;
   }
-}
 
-function faultOf(missing: readonly string[]): string {
-  return `This host no longer has its address ${
-    missing.join(" and ")
-  }, so the other hosts do not reach ` +
-    "it. Give it that address again, if no other machine has it now; or, on a worker, run `agent leave`, " +
-    "then `agent join`";
+  /** This machine is a copy. It is foreign from now on, also while the original is off. */
+  disown(): void {
+    this.move = null;
+    this.#write({ ...this.current, interfaces: [] });
+    this.look();
+  }
+
+  /** The present fault and its remedy, or null. */
+  fault(): string | null {
+    if (this.move !== null) {
+      return `This host has the new address ${
+        ipsOf(this.move).join(" and ")
+      }, and waits for the leader to ` +
+        "confirm it. If the managers have moved, too, and this lasts: `agent follow ADDRESS`";
+    }
+    const missing = this.#options.missing(ipsOf(this.#known));
+    if (missing.length === 0) return null;
+    const lost = `This host no longer has its address ${
+      missing.join(" and ")
+    }, so the other hosts do not reach it`;
+    const command = this.#command(missing);
+    if (command === null) return `${lost}. It has no other address either`;
+    return this.#isForeign
+      ? `${lost}. If it is a copy of a host, run \`agent leave --force\`, then \`agent join\`. If not, run ${command}`
+      : `${lost}. Give it that address again, or run ${command}`;
+  }
+
+  /** The command with which a person chooses an address; null when there is none to choose. */
+  #command(missing: readonly string[]): string | null {
+    const { controlAddress, vtepAddress } = this.#known;
+    const { family } = IpAddress.parse(vtepAddress);
+    const choices = this.#options.interfaces().flatMap(({ addresses }) => addresses)
+      .map(({ address }) => address).filter((ip) => IpAddress.parse(ip).family === family);
+    if (choices.length === 0) return null;
+    const words = ipsOf({ controlAddress, vtepAddress }).map((ip) => {
+      if (!missing.includes(ip)) return ip;
+      return choices.length === 1 ? choices[0] : "ADDRESS";
+    });
+    const command = `\`agent advertise ${words.join(" --vtep ")}\``;
+    return choices.length === 1
+      ? command
+      : `${command} with one of ${choices.slice(0, MAX_CHOICES).join(", ")}`;
+  }
+
+  #write(known: KnownAddresses): void {
+    const { identity } = this.#options;
+    identity.writeRecord({
+      ...identity.readRecord(),
+      ...known,
+      ...(this.#hasMoved && { hasMoved: true }),
+    });
+    this.#known = known;
+  }
 }

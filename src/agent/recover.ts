@@ -1,10 +1,11 @@
 import type { Membership, RecoverOptions, Say } from "../cli/mod.ts";
 import { recoverStore, type RecoverStoreOptions } from "../cluster/mod.ts";
-import { StateFiles } from "../machine/mod.ts";
+import { type MachineHost, StateFiles } from "../machine/mod.ts";
 import type { RecoveryReport } from "../model/mod.ts";
 import { IdentityStore, type NodeRecord } from "../node/mod.ts";
 import { isRoot, lockFile, systemClock, systemRandom } from "../sys/mod.ts";
-import { LifecycleError } from "./lifecycle.ts";
+import { changeAddresses } from "./addresses.ts";
+import { LifecycleError, withHost } from "./lifecycle.ts";
 import { pathsOf } from "./paths.ts";
 import { AgentStart } from "./start.ts";
 import { StoreExchange } from "./store_exchange.ts";
@@ -21,7 +22,7 @@ export async function recoverCluster(
   tell: (report: RecoveryReport) => void,
 ): Promise<Membership | null> {
   if (!isRoot()) throw new LifecycleError("Run this as root, for example with sudo");
-  const record = exchangeStore(options, say, tell);
+  const record = await withHost((host) => exchangeStore(host, options, say, tell));
   if (options.mode === "look") return null;
   const { clusterId, nodeId, controlAddress } = record;
   const runs = await new AgentStart(options).begin(say);
@@ -29,6 +30,7 @@ export async function recoverCluster(
 }
 
 function exchangeStore(
+  host: MachineHost,
   options: RecoverOptions,
   say: Say,
   tell: (report: RecoveryReport) => void,
@@ -41,6 +43,10 @@ function exchangeStore(
         "backup on a fresh host with `agent init --restore FILE`",
     );
   }
+  const isChosen = options.advertise !== undefined || options.vtep !== undefined;
+  const moved = isChosen
+    ? { ...changeAddresses(host, options, record), hasMoved: true } as const
+    : null;
   const paths = pathsOf(options);
   const answer = lockFile(paths.lock);
   if (answer.kind === "held") {
@@ -57,12 +63,15 @@ function exchangeStore(
     say("Reading this manager's disk");
     const to = options.mode === "look" ? null : exchange.newStore;
     const recovery = makeStore(exchange, { from: paths.store, to, nodeId: record.nodeId });
-    if (options.mode === "recover") exchange.exchange();
+    if (options.mode === "recover") {
+      exchange.exchange();
+      if (moved !== null) store.writeRecord({ ...store.readRecord(), ...moved });
+    }
     tell(recovery);
   } finally {
     answer.lock.release();
   }
-  return record;
+  return { ...record, ...moved };
 }
 
 function makeStore(

@@ -20,7 +20,7 @@ export function restoreBackup(
   return becomeMember(options, say, async (store) => {
     const key = parseRecoveryKey(options.key);
     const backup = readBackup(options.file);
-    const facts = await describeHost(options, null);
+    const facts = await describeHost(options, null, say);
     say("Opening the backup, and making this host its cluster's only manager");
     const { privateKey, csr } = createKeyAndCsr();
     const { store: directory } = pathsOf(options);

@@ -106,8 +106,9 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
   };
 }
 
-/** Reads the headers that a node sends to its leader: `agent-incarnation: 1.<id>`, `agent-boot`. */
+/** Reads the headers that a node sends to its leader. */
 function headersOf({ headers }: Request): NodeHeaders {
+  const machine = headers.get(Header.machine);
   const text = headers.get(Header.incarnation) ?? "";
   const [, generation, id] = /^([0-9]{1,15})\.([a-z2-7]{26})$/.exec(text) ?? [];
   return {
@@ -115,6 +116,7 @@ function headersOf({ headers }: Request): NodeHeaders {
       ? null
       : { generation: Number(generation), id },
     bootId: headers.get(Header.boot),
+    machine: machine === "moved" || machine === "foreign" ? machine : null,
   };
 }
 

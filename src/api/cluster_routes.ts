@@ -79,7 +79,9 @@ const getCa = clusterRoute({
   body: nothing,
   query: noQuery,
   reply: caReply,
-  handle: ({ context }) => ({ body: context.control.ca() }),
+  handle: ({ context: { control, principal } }) => ({
+    body: { ...control.ca(), ...(principal.kind === "anonymous" && { incarnation: undefined }) },
+  }),
 });
 
 const join = clusterRoute({

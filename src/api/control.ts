@@ -1,5 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type {
+  AddressChoice,
+  AdvertisedAddresses,
   Attachment,
   AttachRequest,
   Backup,
@@ -173,7 +175,9 @@ export interface HostControl {
    * `invalid-value` when it is not an address, and with `unavailable` when no manager of this host's cluster
    * answers there. Then nothing has changed.
    */
-  follow(address: string): Promise<ManagerAddress>;
+  follow(address: string, options: { readonly force: boolean }): Promise<ManagerAddress>;
+  /** Gives this node different addresses. Rejects with `invalid-value` or `node-copied`; then nothing changes. */
+  advertise(choice: AddressChoice): Promise<AdvertisedAddresses>;
   /** The newest projection from a leader; null when none has arrived. */
   projection(): Projection | null;
   /**

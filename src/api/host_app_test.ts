@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { keepingLogger, type LogLine } from "../base/testing_logger.ts";
 import { decodeUtf8, type Id, type Json } from "../base/mod.ts";
 import type {
+  AddressChoice,
+  AdvertisedAddresses,
   Attachment,
   AttachRequest,
   HostStatus,
@@ -130,6 +132,10 @@ class TestHost implements HostControl {
 
   projection(): Projection | null {
     return this.newest;
+  }
+
+  advertise({ advertise = "", vtep = "" }: AddressChoice): Promise<AdvertisedAddresses> {
+    return Promise.resolve({ controlAddress: advertise, vtepAddress: vtep, confirmed: true });
   }
 
   follow(address: string): Promise<ManagerAddress> {

@@ -4,6 +4,8 @@ import type { ProjectionView } from "./host_types.ts";
 import { ApiProblem } from "./problem.ts";
 import type { Route } from "./route.ts";
 import {
+  addressChoice,
+  advertisedAddresses,
   dockerRequest,
   dockerStatus,
   followRequest,
@@ -73,7 +75,24 @@ const follow = hostRoute({
   body: followRequest,
   query: noQuery,
   reply: managerFollowed,
-  handle: async ({ context, body }) => ({ body: await context.host.follow(body.address) }),
+  handle: async ({ context, body }) => ({
+    body: await context.host.follow(body.address, { force: body.force === true }),
+  }),
+});
+
+const advertise = hostRoute({
+  method: "POST",
+  path: "/v1/self/addresses",
+  operationId: "advertiseAddresses",
+  repeats: "by-content",
+  summary: "Use these addresses of this host from now on",
+  access: "local-root",
+  status: 200,
+  problems: ["node-copied"],
+  body: addressChoice,
+  query: noQuery,
+  reply: advertisedAddresses,
+  handle: async ({ context, body }) => ({ body: await context.host.advertise(body) }),
 });
 
 const enableDocker = hostRoute({
@@ -139,6 +158,7 @@ export const hostRoutes: readonly Route<HostContext>[] = [
   getPlan,
   getProjection,
   follow,
+  advertise,
   enableDocker,
   disableDocker,
   getHealth,

@@ -4,6 +4,8 @@ import type { ProjectedEncryption, ProjectedNetwork, Projection } from "../model
 export interface FollowRequest {
   /** A manager's address: `192.0.2.1`, or with a port. */
   readonly address: string;
+  /** Whether to follow a manager of an earlier generation of the cluster, too. */
+  readonly force?: boolean | undefined;
 }
 
 /** Body of `POST /v1/self/docker`. */

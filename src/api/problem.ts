@@ -59,6 +59,8 @@ export interface PortError extends Error {
   readonly details?: JsonObject | undefined;
   /** With `not-leader`: the leader's address, if it is known. */
   readonly leaderAddress?: string | null | undefined;
+  /** The manager's incarnation, when it refuses a node of a different one. */
+  readonly incarnation?: string | undefined;
 }
 
 interface ProblemKind {
@@ -211,6 +213,7 @@ export function problemResponse(error: PortError): Response {
   });
   if (retryAfterSeconds !== undefined) headers.set("retry-after", String(retryAfterSeconds));
   if (leaderAddress !== undefined) headers.set(Header.leader, leaderAddress);
+  if (error.incarnation !== undefined) headers.set(Header.incarnation, error.incarnation);
   if (error instanceof ApiProblem) {
     for (const [name, value] of Object.entries(error.headers)) headers.set(name, value);
   }

@@ -135,6 +135,7 @@ export class TestControl implements Control, LeaderControl {
       clusterId: this.state.clusterId,
       roots: this.state.authority.roots,
       keyLinks: [],
+      plainVxlanPort: this.state.settings.plainVxlanPort,
     };
   }
 

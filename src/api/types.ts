@@ -4,6 +4,7 @@ import type {
   CheckCause,
   ClockSkew,
   DirectionVerdict,
+  Incarnation,
   Labels,
   PairRate,
   PeerFault,
@@ -412,6 +413,10 @@ export interface CaReply {
   readonly keyLinks: readonly string[];
   /** The roots that no longer sign, oldest first. Absent before the first rotation. */
   readonly replaced?: readonly ReplacedRoot[] | undefined;
+  /** UDP port at which a joining host has to answer the probe of its address. */
+  readonly plainVxlanPort: number;
+  /** The incarnation of this manager; only members get it. */
+  readonly incarnation?: Incarnation | undefined;
 }
 
 /** Answer of `GET /healthz` and `GET /readyz`. */

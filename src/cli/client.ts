@@ -26,6 +26,8 @@ import type {
 } from "../api/mod.ts";
 import { isUserName } from "../base/mod.ts";
 import type {
+  AddressChoice,
+  AdvertisedAddresses,
   Attachment,
   AttachmentRequest,
   DockerStatus,
@@ -112,9 +114,14 @@ export class AgentClient {
     return this.#get("/v1/managers");
   }
 
+  /** `POST /v1/self/addresses` */
+  advertise(choice: AddressChoice): Promise<AdvertisedAddresses> {
+    return this.#send("POST", "/v1/self/addresses", choice);
+  }
+
   /** `POST /v1/self/managers` */
-  follow(address: string): Promise<ManagerAddress> {
-    return this.#send("POST", "/v1/self/managers", { address });
+  follow(address: string, { force }: { readonly force: boolean }): Promise<ManagerAddress> {
+    return this.#send("POST", "/v1/self/managers", { address, ...(force && { force }) });
   }
 
   /** `POST /v1/self/docker` */

@@ -1,4 +1,5 @@
 import { type Command, group } from "./command.ts";
+import { advertise } from "./commands/advertise.ts";
 import { backup } from "./commands/backup.ts";
 import { ca } from "./commands/ca.ts";
 import { cni } from "./commands/cni.ts";
@@ -32,7 +33,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, metrics, backup],
-    ...[network, endpoint, exec, netns, docker, cni, node, token, ca, plan, follow],
+    ...[network, endpoint, exec, netns, docker, cni, node, token, ca, plan, advertise, follow],
     ...[events, operator, login, logout],
     ...[install, uninstall],
     completionsOf(() => commands),

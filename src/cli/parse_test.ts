@@ -18,6 +18,7 @@ const PATHS = pathsBelow(commands);
 Deno.test("all documented commands exist", () => {
   const lines = PATHS.map((path) => path.join(" "));
   assert.deepEqual(lines.toSorted(), [
+    "advertise",
     "backup",
     "ca",
     "ca give-up",

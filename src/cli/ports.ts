@@ -28,7 +28,7 @@ export interface JoinOptions extends BeginOptions {
 }
 
 /** Options for recovering the cluster of this manager after the loss of its quorum. */
-export interface RecoverOptions extends Directories, Pick<BeginOptions, "start" | "service"> {
+export interface RecoverOptions extends BeginOptions {
   /** `look`: only report what would be kept and discarded. */
   readonly mode: "recover" | "look";
 }

@@ -97,7 +97,15 @@ export class ControlPlane implements Control {
     }
     const { clusterId, authority: { roots }, rootHistory: { replaced } } = this.state;
     const keyLinks = this.#options.keyLinks?.() ?? [];
-    return { v: 1, clusterId, keyLinks, roots, ...(replaced.length > 0 && { replaced }) };
+    return {
+      v: 1,
+      clusterId,
+      keyLinks,
+      roots,
+      ...(replaced.length > 0 && { replaced }),
+      plainVxlanPort: this.state.settings.plainVxlanPort,
+      incarnation: { generation: this.state.generation, id: this.state.incarnation },
+    };
   }
 
   /**

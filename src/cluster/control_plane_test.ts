@@ -17,7 +17,14 @@ Deno.test("a founded cluster still exists after a restart", sanitized, async () 
   await cluster.restart();
   const { state } = await cluster.plane.leader().read();
   assert.equal(state.clusterId, clusterId);
-  assert.deepEqual(cluster.plane.ca(), { v: 1, clusterId, keyLinks: [], roots: [root] });
+  assert.deepEqual(cluster.plane.ca(), {
+    v: 1,
+    clusterId,
+    keyLinks: [],
+    roots: [root],
+    plainVxlanPort: cluster.plane.state.settings.plainVxlanPort,
+    incarnation: { generation: 0, id: cluster.plane.state.incarnation },
+  });
   const trust = { clusterId, roots: [decodeBase64url(root)] };
   const { role, id } = verifyPeer(decodeBase64url(certificate), trust, Date.now());
   assert.deepEqual({ role, id }, { role: "manager", id: nodeId });

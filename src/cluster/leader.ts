@@ -32,7 +32,7 @@ import type {
   TokenWriteRequest,
   WriteRequest,
 } from "../model/mod.ts";
-import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
+import { type Applied, type ClusterState, ingressEndpoints, sameAddresses } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
 import { Renewals } from "./authority/renewals.ts";
 import { RootRotation } from "./authority/root_rotation.ts";
@@ -149,9 +149,9 @@ export class Leader implements LeaderControl {
   }
 
   /** @throws {UnavailableError | RejectedError} when the node must get no answer */
-  heard(nodeId: Id, { incarnation, bootId }: NodeHeaders, peer: string): void {
+  heard(nodeId: Id, { incarnation, bootId, machine }: NodeHeaders, peer: string): void {
     if (incarnation !== null) this.#incarnations.check(this.#log.state, incarnation);
-    if (bootId !== null) this.#copies.heard(nodeId, bootId, peer);
+    if (bootId !== null) this.#copies.heard(nodeId, bootId, peer, machine);
   }
 
   async read(): Promise<View> {
@@ -161,7 +161,11 @@ export class Leader implements LeaderControl {
       state: this.#log.state,
       liveness: (nodeId) => {
         const known = liveness(nodeId);
-        return { ...known, lastError: this.#copies.faultOf(nodeId) ?? known.lastError };
+        return {
+          ...known,
+          lastError: this.#copies.faultOf(nodeId) ?? known.lastError ??
+            this.#reports.refusalOf(nodeId),
+        };
       },
       members: (networkId) =>
         this.#keys.members(networkId).map((member) => ({
@@ -260,8 +264,12 @@ export class Leader implements LeaderControl {
     await this.#keys.take(nodeId, report);
     this.#traffic.take(nodeId, report.peerRates);
     const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
+    const objection = this.#reports.refusalOf(nodeId) ?? this.#copies.faultOf(nodeId);
+    const { facts } = this.#log.state.nodes.get(nodeId) ?? node;
     return {
       ...reply,
+      ...(objection !== null && { objection }),
+      ...(!sameAddresses(facts, report.facts) && { keepsOldAddresses: true }),
       ...(credentials && { credentials }),
       ...(this.#traffic.isWatched && { wantsRates: true }),
     };

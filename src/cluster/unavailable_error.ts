@@ -9,15 +9,18 @@ export class UnavailableError extends Error {
   readonly code: "not-leader" | "unavailable" | "body-too-large" | "quorum-at-risk";
   /** With `not-leader`: the leader's address, to ask there instead. */
   readonly leaderAddress: string | null;
+  /** This manager's incarnation, `<generation>.<id>`, when it differs from the caller's. */
+  readonly incarnation: string | undefined;
 
   /** `message` says what to do next. */
   constructor(
     code: UnavailableError["code"],
     message: string,
-    options: ErrorOptions & { readonly leaderAddress?: string } = {},
+    options: ErrorOptions & { readonly leaderAddress?: string; readonly incarnation?: string } = {},
   ) {
     super(message, options);
     this.code = code;
+    this.incarnation = options.incarnation;
     this.leaderAddress = options.leaderAddress ?? null;
   }
 }

@@ -9,11 +9,13 @@ export interface Installation {
   readonly direction: SaDirection;
   /** The other host. */
   readonly peer: Id;
+  /** Underlay address of the receiver. An address may pass from one peer to a different one. */
+  readonly destination: string;
   /** The network. */
   readonly network: Id;
   /** The counter itself, not its tag. */
   readonly epoch: number;
-  /** With the peer and the direction, it identifies the SA's place in the kernel. It contains the slot. */
+  /** With the destination, it identifies the SA's place in the kernel. It contains the slot. */
   readonly spi: number;
   /** Digest of the key's context, both boot keys included, by `contextDigest`. */
   readonly context: string;
@@ -53,7 +55,7 @@ export class Journal {
   }
 
   /** The last installation at this place: our SA, if the kernel has one there. Null when there was none. */
-  latest(place: Pick<Installation, "direction" | "peer" | "spi">): Installation | null {
+  latest(place: Pick<Installation, "destination" | "spi">): Installation | null {
     return this.#latest.get(placeOf(place)) ?? null;
   }
 
@@ -92,9 +94,9 @@ export class Journal {
 }
 
 function placeOf(
-  { direction, peer, spi }: Pick<Installation, "direction" | "peer" | "spi">,
+  { destination, spi }: Pick<Installation, "destination" | "spi">,
 ): string {
-  return `${direction} ${peer} ${spi}`;
+  return `${destination} ${spi}`;
 }
 
 /**
@@ -106,11 +108,11 @@ export function encodeJournalHeader(bootKey: string): string {
   return `${VERSION} ${bootKey}\n`;
 }
 
-/** `install out <peer> <network> 12 0xa0050001 <digest>`, with the line's end. */
+/** `install out <peer> <network> 12 0xa0050001 192.0.2.2 <digest>`, with the line's end. */
 export function encodeJournalRecord(installation: Installation): string {
-  const { direction, peer, network, epoch, spi, context } = installation;
+  const { direction, peer, network, epoch, spi, context, destination } = installation;
   const hex = spi.toString(16).padStart(8, "0");
-  return `install ${direction} ${peer} ${network} ${epoch} 0x${hex} ${context}\n`;
+  return `install ${direction} ${peer} ${network} ${epoch} 0x${hex} ${destination} ${context}\n`;
 }
 
 /**
@@ -138,13 +140,29 @@ function readLine(journal: Journal, line: string): boolean {
     journal.close(network, Number(epoch));
     return true;
   }
-  const [direction = "", peer = "", network = "", epoch = "", spi = "", context = ""] = fields;
+  const [
+    direction = "",
+    peer = "",
+    network = "",
+    epoch = "",
+    spi = "",
+    destination = "",
+    context = "",
+  ] = fields;
   if (
-    verb !== "install" || fields.length !== 6 || (direction !== "out" && direction !== "in") ||
+    verb !== "install" || fields.length !== 7 || (direction !== "out" && direction !== "in") ||
     !isId(peer) || !isId(network) || !isEpoch(epoch) || !/^0x[0-9a-f]{8}$/.test(spi) ||
-    !DIGEST.test(context)
+    !DIGEST.test(context) || destination === ""
   ) return false;
-  journal.add({ direction, peer, network, epoch: Number(epoch), spi: Number(spi), context });
+  journal.add({
+    direction,
+    peer,
+    network,
+    epoch: Number(epoch),
+    spi: Number(spi),
+    context,
+    destination,
+  });
   return true;
 }
 

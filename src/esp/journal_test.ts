@@ -18,6 +18,7 @@ const KEY = digest(0);
 const record: Installation = {
   direction: "out",
   peer: id(1),
+  destination: "192.0.2.2",
   network: id(2),
   epoch: 5,
   spi: 0xa0010001,
@@ -35,7 +36,7 @@ function written(...records: readonly Installation[]): Journal {
 Deno.test("a record is one readable line", () => {
   assert.equal(
     encodeJournalRecord(record),
-    `install out ${id(1)} ${id(2)} 5 0xa0010001 ${digest(3)}\n`,
+    `install out ${id(1)} ${id(2)} 5 0xa0010001 192.0.2.2 ${digest(3)}\n`,
   );
   assert.equal(encodeJournalHeader(KEY), `agent-journal 1 ${KEY}\n`);
 });

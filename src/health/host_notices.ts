@@ -12,6 +12,8 @@ export const MAX_DESCRIPTOR_SHARE = 0.8;
 export function* hostNotices({ host, attachments = [], nowMs }: Observation): Iterable<Notice> {
   if (host === undefined) return;
   const { hostname, connected, lastError, manager } = host;
+  // This is the cause of all else that is wrong, and other advice would mislead.
+  if (host.addressFault !== undefined) return yield say.wrongAddress(hostname, host.addressFault);
   if (!connected) yield say.noContact(hostname, lastError);
   else if (lastError !== null) yield say.hostError(hostname, lastError);
   else if (!host.ready && host.faults.length === 0) yield say.notApplied(hostname);

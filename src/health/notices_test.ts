@@ -62,6 +62,10 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   "a change on its way": [{ host: host({ ready: false }) }, "warn: host1 is not ready"],
 
   // Addresses
+  "a manager without its address": [
+    { host: host({ role: "manager", connected: false, lastError: "gone", addressFault: "gone" }) },
+    "bad: The cluster does not know host1 at its present address",
+  ],
 
   // Peers
   "a fault that both ends know": [

@@ -107,6 +107,13 @@ export const notApplied = (host: string): Notice => ({
 
 // Addresses
 
+export const wrongAddress = (host: string, reason: string): Notice => ({
+  subject: "addresses",
+  tone: "bad",
+  title: `The cluster does not know ${host} at its present address`,
+  text: sentence(reason),
+});
+
 // Peers
 
 export const packetsLost = (subject: "peers" | "ports" | "mtu", reason: string): Notice => ({

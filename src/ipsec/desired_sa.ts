@@ -54,7 +54,16 @@ export class DesiredSa implements SaToMake {
     if (known !== null) {
       const { direction, peer, epoch, spi } = this;
       const context = contextDigest(known);
-      this.#installation = { direction, peer, network: this.#network, epoch, spi, context };
+      const destination = `${this.destination}`;
+      this.#installation = {
+        direction,
+        peer,
+        destination,
+        network: this.#network,
+        epoch,
+        spi,
+        context,
+      };
     }
     return this.#installation;
   }

@@ -112,7 +112,7 @@ class JournalCopy extends Journal {
     return super.has(installation) || this.#original.has(installation);
   }
 
-  override latest(place: Pick<Installation, "direction" | "peer" | "spi">): Installation | null {
+  override latest(place: Pick<Installation, "destination" | "spi">): Installation | null {
     return super.latest(place) ?? this.#original.latest(place);
   }
 }

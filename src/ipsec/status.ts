@@ -98,11 +98,8 @@ function retiredEpochs(desired: DesiredSlot, picture: IpsecPicture, journal: Jou
   for (const { spi, destination } of picture.sas(desired.slot).values()) {
     const tag = decodeSpi(spi)?.tag ?? 0;
     if (tag === 0 || desired.tags.has(tag)) continue;
-    const direction = destination.equals(desired.self.address) ? "in" : "out";
-    const recorded = [...desired.peers].map(({ nodeId: peer }) =>
-      journal.latest({ direction, peer, spi })
-    );
-    epochs.push(recorded.find((found) => found !== null)?.epoch ?? lastWithTag(desired, tag));
+    const recorded = journal.latest({ destination: `${destination}`, spi });
+    epochs.push(recorded?.epoch ?? lastWithTag(desired, tag));
   }
   return epochs;
 }

@@ -1,7 +1,7 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
 import type { ClockSkew, Incarnation, PublishedPort } from "./cluster.ts";
 import type { PeerFault } from "./pair_check.ts";
-import type { ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
+import type { NodeAddresses, ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
 
 /** Directories of an agent. */
 export interface Directories {
@@ -192,6 +192,20 @@ export interface HostResources {
   readonly maxOpenFiles: number;
 }
 
+/** Addresses that a person has chosen for a host. */
+export interface AddressChoice {
+  /** Control address, with or without a port. */
+  readonly advertise?: string | undefined;
+  /** Underlay address of the VXLAN devices. */
+  readonly vtep?: string | undefined;
+}
+
+/** Answer of `POST /v1/self/addresses`: the addresses of this host from now on. */
+export interface AdvertisedAddresses extends NodeAddresses {
+  /** False when no leader has answered: the host tells the next one. */
+  readonly confirmed: boolean;
+}
+
 /** Answer of `GET /v1/self`: the state of this host. It needs no manager. */
 export interface HostStatus extends ClockSkew {
   /** This node. */
@@ -231,6 +245,8 @@ export interface HostStatus extends ClockSkew {
   readonly ready: boolean;
   /** Why the kernel does not have all of it, in the kernel's own words. */
   readonly lastError: string | null;
+  /** Present, and equal to `lastError`, when the cluster does not know this machine at its present address. */
+  readonly addressFault?: string | undefined;
   /** Null when this host is not a manager, or has lost the data that it needs to be one. */
   readonly manager: OwnManager | null;
   /** Faults between this host and others, one line each, as last received from the leader. */

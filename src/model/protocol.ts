@@ -18,12 +18,25 @@ export interface ManagerRecord extends ManagerAddress {
   readonly keys: readonly string[];
 }
 
+/** The two addresses of a node. */
+export type NodeAddresses = Pick<NodeFacts, "controlAddress" | "vtepAddress">;
+
+/**
+ * How a machine differs from the one that the cluster knows as the node:
+ *
+ * - `moved`: it has a new address, which the cluster has not confirmed yet;
+ * - `foreign`: it has neither an address nor an interface of the node. It is a copy, or new hardware.
+ */
+export type MachineChange = "moved" | "foreign";
+
 /** What a node says of itself in headers of each request; null: the header is absent. */
 export interface NodeHeaders {
   /** `agent-incarnation`: the newest incarnation of the cluster that it knows. */
   readonly incarnation: Incarnation | null;
   /** `agent-boot`: names this boot of this machine. A copy of the machine has the same certificate. */
   readonly bootId: string | null;
+  /** `agent-machine` */
+  readonly machine: MachineChange | null;
 }
 
 /** `POST /v1/join`, from a host that has a token and no certificate yet. */
@@ -194,6 +207,10 @@ export interface ReportReply {
   readonly credentials?: CredentialsOrder | undefined;
   /** Faults between this host and others, one line each, for people. */
   readonly faults: readonly PeerFault[];
+  /** For people: why the report's facts were refused, or that a copy of the node runs. */
+  readonly objection?: string | undefined;
+  /** True when the cluster has not taken the addresses in the report's facts. */
+  readonly keepsOldAddresses?: boolean | undefined;
   /** True while a client watches the traffic: the next report should have `peerRates`. */
   readonly wantsRates?: boolean | undefined;
 }

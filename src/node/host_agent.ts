@@ -17,7 +17,7 @@ import type {
   ReportedIpsec,
   ReportReply,
 } from "../model/mod.ts";
-import { clockSkew, Header } from "../state/mod.ts";
+import { clockSkew, DEFAULT_SETTINGS, Header } from "../state/mod.ts";
 import { Dialer, TlsDialError, type TlsIdentity, type Trust } from "../tls/mod.ts";
 import type { OpenLease } from "./attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore } from "./attachment_store.ts";
@@ -26,6 +26,7 @@ import type { BootId } from "./boot_id.ts";
 import type { BootKeys } from "./boot_keys.ts";
 import { Checker } from "./checker.ts";
 import { viewAttachment } from "./host_views.ts";
+import { greetManager } from "./greet_manager.ts";
 import { HostError } from "./host_error.ts";
 import { IdentityStore, type NodeRecord } from "./identity.ts";
 import { KnownIncarnation } from "./known_incarnation.ts";
@@ -35,7 +36,14 @@ import { LeaderRequests } from "./leader_requests.ts";
 import { ManagerKeys } from "./manager_keys.ts";
 import { NewestProjection } from "./newest_projection.ts";
 import { NodeError } from "./node_error.ts";
-import type { NodeFiles, Overlay, OverlayStatus, OwnLeader, Workloads } from "./ports.ts";
+import type {
+  AddressState,
+  NodeFiles,
+  Overlay,
+  OverlayStatus,
+  OwnLeader,
+  Workloads,
+} from "./ports.ts";
 import { ProjectionStream } from "./projection_stream.ts";
 import type { PeerCounts } from "./rate_meter.ts";
 import { Renewal } from "./renewal.ts";
@@ -44,6 +52,8 @@ import { Reporter } from "./reporter.ts";
 
 /** Maximum time for the new manager to answer: a person is waiting. */
 const FOLLOW_TIMEOUT_MS = 5_000;
+/** The kernel gives up on an unused address of its link after this time, too. */
+const FIND_TIMEOUT_MS = 3_000;
 
 /** Ports and callbacks of {@linkcode HostAgent}. */
 export interface HostAgentOptions {
@@ -69,8 +79,8 @@ export interface HostAgentOptions {
   readonly logger: Logger;
   /** Present facts about the host. */
   readonly facts: () => NodeFacts;
-  /** Why the other hosts cannot reach this one at the addresses that they know, or null. */
-  readonly addressFault: () => string | null;
+  /** Whether this machine is where the cluster knows the node. */
+  readonly addresses: AddressState;
   /** IPsec traffic and errors, a few seconds old. */
   readonly ipsec: () => ReportedIpsec | null;
   /** The same reading, by peer. */
@@ -118,6 +128,8 @@ export class HostAgent {
   #skew: ClockSkew = {};
   /** Faults between this host and others, as the leader last reported them. */
   #faults: readonly PeerFault[] = [];
+  /** What the leader has last objected to. */
+  #objection: string | null = null;
 
   /** Reads the node's identity from disk, and begins to work. */
   constructor(options: HostAgentOptions) {
@@ -140,7 +152,12 @@ export class HostAgent {
     const headers = () => {
       const incarnation = this.#incarnation.text;
       const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
-      return { ...known, [Header.boot]: options.boot.text };
+      const { change } = options.addresses;
+      return {
+        ...known,
+        ...(change !== null && { [Header.machine]: change }),
+        [Header.boot]: options.boot.text,
+      };
     };
     const ports = { clock, random, logger };
     const link = new LeaderLink({
@@ -199,6 +216,42 @@ export class HostAgent {
   /** Resolves when the kernel first has the newest projection, and the leader has accepted a report. */
   get ready(): Promise<void> {
     return this.#ready.promise;
+  }
+
+  /** The cluster's pool of addresses, as far as this node knows. */
+  get addressPool(): string {
+    return this.#projection.value?.addressPool ?? this.record.addressPool ??
+      DEFAULT_SETTINGS.addressPool;
+  }
+
+  /** Whether the stream from the leader is up. */
+  get connected(): boolean {
+    return this.#stream.connected;
+  }
+
+  /** The leader's words while it refuses this machine as a copy, or null. */
+  get refusalAsCopy(): string | null {
+    const { failure } = this.#stream;
+    return failure instanceof NodeError && failure.code === "copied" ? failure.message : null;
+  }
+
+  /** Makes all connections anew after a change of address: the old ones would only time out. */
+  reconnect(): void {
+    this.#stream.reopen();
+    this.#dialer.closeAll();
+    void this.#reporter.send();
+  }
+
+  /** A known manager, perhaps this host, has a new address. Ends the tries at the old one. */
+  relocate(manager: ManagerAddress): void {
+    if (this.#link.relocate(manager)) this.#dialer.closeAll();
+  }
+
+  /** Whether this known manager answers at this address within 3 s. */
+  async finds({ id, address }: ManagerAddress): Promise<boolean> {
+    if (!this.#incarnation.managers.some((manager) => manager.id === id)) return false;
+    const found = await greetManager(this.#dialer, address, FIND_TIMEOUT_MS);
+    return !(found instanceof Error) && found.peer.id === id;
   }
 
   /** The overlay's status has changed. */
@@ -281,37 +334,36 @@ export class HostAgent {
    *
    * @throws {HostError} `unavailable` when no manager of this cluster answers there; then nothing changes
    */
-  async follow(address: string): Promise<ManagerAddress> {
+  async follow(address: string, options: { readonly force: boolean }): Promise<ManagerAddress> {
     // A person vouches for this address, so the key there need not be on record.
     const dialer = new Dialer({
       ...this.#identity.readTls(),
       clock: this.#options.clock,
       onLaterRoots: () => {},
     });
-    const { peer: { id, spkiHash } } = await dialer
-      .request({ method: "GET", path: "/v1/ca", address, timeoutMs: FOLLOW_TIMEOUT_MS })
-      .catch((cause: unknown) => {
-        if (!(cause instanceof TlsDialError)) throw cause;
-        throw new HostError("unavailable", cause.message, { cause });
-      })
-      .finally(() => dialer.closeAll());
+    const found = await greetManager(dialer, address, FOLLOW_TIMEOUT_MS).finally(() =>
+      dialer.closeAll()
+    );
+    if (found instanceof Error) throw new HostError("unavailable", found.message, { cause: found });
+    const { id, spkiHash } = found.peer;
     const managers = [{ id, address, keys: [spkiHash] }];
-    this.#incarnation.follow(managers);
+    this.#incarnation.follow(managers, found.incarnation, options);
     this.#link.setManagers(managers);
     this.#link.forgetLeader();
+    this.reconnect();
     return { id, address };
   }
 
   /** Status of this host. `counters` is empty: the caller adds them. */
   status(): Omit<HostStatus, "manager"> {
-    const { nodeId, clusterId, controlAddress, vtepAddress } = this.record;
+    const { nodeId, clusterId } = this.record;
     const { role } = this;
-    const { hostname, agentVersion, encryption, gateway } = this.#options.facts();
-    const { overlay: { status }, addressFault } = this.#options;
-    const fault = addressFault();
+    const { hostname, agentVersion, encryption, gateway, controlAddress, vtepAddress } = this
+      .#options.facts();
+    const { overlay: { status }, addresses } = this.#options;
     const { failure } = this.#stream;
     // On a copy, hide the address fault: a copy with the original's address would do more harm.
-    const isCopy = failure instanceof NodeError && failure.code === "copied";
+    const fault = this.refusalAsCopy ?? addresses.fault();
     return {
       nodeId,
       clusterId,
@@ -330,8 +382,9 @@ export class HostAgent {
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
       applied: status.applied,
-      ready: this.#isApplied(status) && fault === null && !isCopy && this.#faults.length === 0,
-      lastError: (isCopy ? null : fault) ?? failure?.message ?? lastErrorOf(status),
+      ready: this.#isApplied(status) && fault === null && this.#faults.length === 0,
+      lastError: fault ?? failure?.message ?? lastErrorOf(status) ?? this.#objection,
+      ...(fault !== null && { addressFault: fault }),
       faults: this.#faults,
       ipsec: this.#options.ipsec(),
       unguarded: status.unguarded,
@@ -373,6 +426,10 @@ export class HostAgent {
       random,
       logger,
       onProjection: (projection) => {
+        const { addressPool } = projection;
+        if (addressPool !== this.addressPool) {
+          this.#identity.writeRecord({ ...this.#identity.readRecord(), addressPool });
+        }
         this.#projection.set(projection);
         this.#options.bootKeys.projected(projection);
         this.#attachments.projectionChanged();
@@ -427,6 +484,8 @@ export class HostAgent {
     const key = bootKeys.answered(report.number, reply);
     if (report.number > reply.seenBefore) {
       this.#isHeard = true;
+      this.#objection = reply.objection ?? null;
+      this.#options.addresses.answered(report.facts, reply);
       if (this.#isApplied(this.#options.overlay.status)) this.#ready.resolve();
       this.#attachments.forget(report.gone);
     }
@@ -437,9 +496,9 @@ export class HostAgent {
   }
 
   #report(): NodeReport {
-    const { overlay: { status }, bootKeys, ipsec, pathRevision, facts, addressFault } = this
+    const { overlay: { status }, bootKeys, ipsec, pathRevision, facts, addresses } = this
       .#options;
-    const fault = addressFault();
+    const fault = addresses.fault();
     return reportOf({
       received: this.#stream.received,
       status,

@@ -21,6 +21,20 @@ const ROOTS_FILE = "tls/roots.pem";
 const KEY_LINKS_FILE = "tls/key_links.txt";
 const PENDING_FILE = "tls/pending.json";
 
+/** The interface on which an address of the node was last seen. A copy of the machine has a different MAC. */
+export interface KnownInterface {
+  /** The node's address. */
+  readonly address: string;
+  /** Its prefix length, in bits. */
+  readonly prefixLength: number;
+  /** Name of the interface. */
+  readonly name: string;
+  /** Its hardware address; tunnels have none. */
+  readonly mac: string | null;
+  /** Addresses that the interface also had when this one was chosen. */
+  readonly others: readonly string[];
+}
+
 /** What a node knows of itself without a leader. */
 export interface NodeRecord {
   /** Version of the format. */
@@ -35,6 +49,12 @@ export interface NodeRecord {
   readonly controlAddress: string;
   /** Underlay address of its VXLAN devices. */
   readonly vtepAddress: string;
+  /** Where the two addresses are; absent before a leader has accepted this machine, empty on a known copy. */
+  readonly interfaces?: readonly KnownInterface[];
+  /** Present when the addresses have changed since the join: some members may know only earlier ones. */
+  readonly hasMoved?: true;
+  /** The cluster's pool of addresses; absent: the default. */
+  readonly addressPool?: string;
   /** The managers that a leader or a person has named last. */
   readonly managers: readonly ManagerRecord[];
   /** Revision of the state from which the leader named them; absent: a person or the join did. */
@@ -216,12 +236,13 @@ function isNodeRecord(value: unknown): value is NodeRecord {
   return record.v === 1 && typeof record.clusterId === "string" &&
     typeof record.nodeId === "string" && (record.role === "manager" || record.role === "worker") &&
     typeof record.controlAddress === "string" && typeof record.vtepAddress === "string" &&
-    isManagerList(record.managers) &&
+    isManagerList(record.managers) && Array.isArray(record.interfaces ?? []) &&
     (record.managersAt === undefined || Number.isSafeInteger(record.managersAt)) &&
     (record.incarnation === undefined || isIncarnation(record.incarnation));
 }
 
-function isIncarnation(value: unknown): value is Incarnation {
+/** Whether a value from outside is an incarnation. */
+export function isIncarnation(value: unknown): value is Incarnation {
   if (value === null || typeof value !== "object") return false;
   const { generation, id } = value as Partial<Record<keyof Incarnation, unknown>>;
   return Number.isSafeInteger(generation) && Number(generation) >= 0 && typeof id === "string";

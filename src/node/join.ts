@@ -20,7 +20,7 @@ import {
   verifyPeer,
 } from "../ca/mod.ts";
 import type { JoinReply, JoinRequest, NodeFacts } from "../model/mod.ts";
-import { Header } from "../state/mod.ts";
+import { DEFAULT_SETTINGS, Header } from "../state/mod.ts";
 import {
   decodeShownRoots,
   Dialer,
@@ -51,8 +51,6 @@ export interface JoinClusterOptions {
   readonly token: string;
   /** Facts about the host. */
   readonly facts: NodeFacts;
-  /** UDP port at which the manager probes this host: the port of plain networks. */
-  readonly probePort: number;
   /** Where the membership is kept. */
   readonly store: IdentityStore;
   /** Time. */
@@ -80,7 +78,7 @@ export interface JoinClusterOptions {
 export async function joinCluster(options: JoinClusterOptions): Promise<NodeRecord> {
   const token = parseTokenText(options.token);
   options.onStep(`Fetching the cluster's root certificate from ${options.address}`);
-  const shown = await fetchRoots(options);
+  const { shown, probePort } = await fetchRoots(options);
   options.onStep("Checking it against the pin in the token");
   const { root, clusterId } = checkPin(shown, token.pin, options);
   options.onStep("Asking for a certificate");
@@ -94,7 +92,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
     probe: encodeBase64url(probe),
     nowMs: options.clock.nowMs(),
   };
-  const responder = await ProbeResponder.start(options.facts, options.probePort, probe);
+  const responder = await ProbeResponder.start(options.facts, probePort, probe);
   const trust = { clusterId, roots: [root] };
   const dialer = new Dialer({ identity: null, trust, clock: options.clock });
   try {
@@ -113,7 +111,7 @@ export async function fetchPinnedTrust(
   manager: Pick<JoinClusterOptions, "address" | "clock">,
   pin: Uint8Array,
 ): Promise<Trust> {
-  const { root, clusterId } = checkPin(await fetchRoots(manager), pin, manager);
+  const { root, clusterId } = checkPin((await fetchRoots(manager)).shown, pin, manager);
   return { clusterId, roots: [root] };
 }
 
@@ -127,7 +125,10 @@ function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Array } {
   }
 }
 
-async function fetchRoots(options: FirstManager): Promise<ShownRoots> {
+/** Nothing in the answer is verified. A forged port only makes the probe fail. */
+async function fetchRoots(
+  options: FirstManager,
+): Promise<{ readonly shown: ShownRoots; readonly probePort: number }> {
   let body: Bytes;
   try {
     ({ body } = await fetchRootUnverified({
@@ -140,7 +141,10 @@ async function fetchRoots(options: FirstManager): Promise<ShownRoots> {
     throw new JoinError("no-answer", error.message, { cause: error });
   }
   const shown = decodeShownRoots(body);
-  if (shown !== null) return shown;
+  if (shown !== null) {
+    const { plainVxlanPort } = JSON.parse(new TextDecoder().decode(body));
+    return { shown, probePort: Number(plainVxlanPort ?? DEFAULT_SETTINGS.plainVxlanPort) };
+  }
   throw new JoinError(
     "no-answer",
     `The server at ${options.address} is not a manager of an agent cluster`,

@@ -28,7 +28,7 @@ class Candidate implements Disposable {
   readonly steps: string[] = [];
   readonly store = new IdentityStore(new StateFiles(this.directory));
 
-  join(address: string, token: string, probePort = 19_999, clock = realClock) {
+  join(address: string, token: string, clock = realClock) {
     return joinCluster({
       address,
       token,
@@ -36,7 +36,6 @@ class Candidate implements Disposable {
         controlAddress: `${this.address}:7443`,
         vtepAddress: this.address,
       }),
-      probePort,
       store: this.store,
       clock,
       random: systemRandom,
@@ -70,8 +69,7 @@ Deno.test(
     await using manager = await JoinableManager.start();
     using host = new Candidate();
     const { text } = await manager.cluster.token();
-    const port = manager.plane.state.settings.plainVxlanPort;
-    const record = await host.join(manager.address, text, port);
+    const record = await host.join(manager.address, text);
     assert.deepEqual(host.store.readRecord(), record);
     assert.equal(record.role, "worker");
     assert.deepEqual(record.managers, [{
@@ -102,8 +100,7 @@ Deno.test(
         { status: answer.status },
       );
     };
-    const port = manager.plane.state.settings.plainVxlanPort;
-    const { nodeId } = await host.join(manager.address, text, port);
+    const { nodeId } = await host.join(manager.address, text);
     assert.equal(asked, 2);
     assert.deepEqual(
       [...manager.plane.state.nodes.keys()].sort(),
@@ -128,21 +125,19 @@ Deno.test("a join ends with an error if all answers are lost", sanitized, async 
       new ReadableStream<Uint8Array>({ pull: (control) => control.error(new Error()) }),
     );
   };
-  const port = manager.plane.state.settings.plainVxlanPort;
-  await host.fails(host.join(manager.address, text, port), "no-answer", /before the answer/);
+  await host.fails(host.join(manager.address, text), "no-answer", /before the answer/);
   assert.equal(asked, 2);
 });
 
 Deno.test("a refused join gives the cluster's reason", sanitized, async () => {
   await using manager = await JoinableManager.start();
   using host = new Candidate();
-  const port = manager.plane.state.settings.plainVxlanPort;
   const { text } = await manager.cluster.token();
   const { rootSpkiPin } = parseToken(text);
   const guess = makeToken({ rootSpkiPin, secret: systemRandom.bytes(16) });
-  await host.fails(host.join(manager.address, guess, port), "refused", /token/);
+  await host.fails(host.join(manager.address, guess), "refused", /token/);
   await manager.cluster.member("one");
-  await host.fails(host.join(manager.address, text, port), "refused", /called "one" already/);
+  await host.fails(host.join(manager.address, text), "refused", /called "one" already/);
 });
 
 Deno.test("a malformed token never leaves the host", sanitized, async () => {
@@ -230,7 +225,7 @@ Deno.test("an error names a clock that is a day off", sanitized, async () => {
   const { text } = await manager.cluster.token();
   for (const days of [-1, 100]) {
     const clock = { ...realClock, nowMs: () => Date.now() + days * 86_400_000 };
-    await host.fails(host.join(manager.address, text, 19_999, clock), "clock", /clock/);
+    await host.fails(host.join(manager.address, text, clock), "clock", /clock/);
   }
 });
 
@@ -239,9 +234,11 @@ Deno.test("an error names a UDP port in use, before the token is sent", sanitize
   using host = new Candidate();
   const { text } = await manager.cluster.token();
   const socket = createSocket("udp4");
-  await new Promise<void>((resolve) => socket.bind(0, host.address, resolve));
+  await new Promise<void>((resolve) =>
+    socket.bind(manager.plane.state.settings.plainVxlanPort, host.address, resolve)
+  );
   const { port } = socket.address();
-  await host.fails(host.join(manager.address, text, port), "port-busy", new RegExp(`${port}`));
+  await host.fails(host.join(manager.address, text), "port-busy", new RegExp(`${port}`));
   await new Promise<void>((resolve) => void socket.close(() => resolve()));
   assert.equal(manager.plane.state.nodes.size, 1);
 });

@@ -1,4 +1,5 @@
 import type { Incarnation, ManagerRecord, Projection } from "../model/mod.ts";
+import { HostError } from "./host_error.ts";
 import type { IdentityStore } from "./identity.ts";
 import { NodeError } from "./node_error.ts";
 import type { ReceivedProjection } from "./projection_assembly.ts";
@@ -67,10 +68,31 @@ export class KnownIncarnation {
     );
   }
 
-  /** Replaces the managers in the record by those that a person has named. */
-  follow(managers: readonly ManagerRecord[]): void {
+  /**
+   * Replaces the managers in the record by those that a person has named. The person also decides between
+   * incarnations: a backup that is restored twice gives two with one generation, and an older backup a lower one.
+   *
+   * @param theirs null when it is not known
+   * @throws {HostError} when theirs has a lower generation, unless `force` is set; then nothing changes
+   */
+  follow(
+    managers: readonly ManagerRecord[],
+    theirs: Incarnation | null,
+    { force }: { readonly force: boolean },
+  ): void {
+    const ours = this.#known?.generation ?? 0;
+    if (theirs !== null && theirs.generation < ours && !force) {
+      throw new HostError(
+        "invalid-value",
+        `That manager is in generation ${theirs.generation} of the cluster, and this host in ${ours}. It may be one ` +
+          "that a recovery has replaced. If you have restored an older backup there, add --force",
+      );
+    }
+    // A later generation is taken with its first projection.
+    const incarnation = theirs !== null && theirs.generation <= ours ? theirs : this.#known;
     const { managersAt: _, ...record } = this.#store.readRecord();
-    this.#store.writeRecord({ ...record, managers });
+    this.#store.writeRecord({ ...record, managers, ...(incarnation !== null && { incarnation }) });
+    this.#known = incarnation;
     this.#managers = managers;
     this.#isDated = false;
     this.#onManagers();

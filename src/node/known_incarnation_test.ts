@@ -174,3 +174,15 @@ Deno.test(
     await host.stop();
   },
 );
+
+Deno.test("a person chooses between two restores, and has to insist on an earlier generation", () => {
+  const { known } = onDisk({ incarnation: { generation: 2, id: "first" } });
+  known().follow(RECORD.managers, { generation: 2, id: "second" }, { force: false });
+  assert(!superseded(() => known().check(of(2, "second"))));
+  assert(superseded(() => known().check(of(2, "first"))));
+  const older = { generation: 1, id: "older" };
+  assert.throws(() => known().follow([], older, { force: false }), /add --force/);
+  assert.deepEqual([known().text, known().managers], ["2.second", RECORD.managers]);
+  known().follow(RECORD.managers, older, { force: true });
+  assert(!superseded(() => known().check(of(1, "older"))));
+});

@@ -144,6 +144,15 @@ export class LeaderLink {
     );
   }
 
+  /** A known manager has a new address. Returns whether that is news. */
+  relocate({ id, address }: ManagerAddress): boolean {
+    const old = this.#managers.find((manager) => manager.id === id);
+    if (old === undefined || old.address === address) return false;
+    this.#managers = this.#managers.map((one) => one === old ? { ...one, address } : one);
+    if (this.#leader === old.address) this.#leader = address;
+    return true;
+  }
+
   /** Replaces the known managers, for example when a leader has named them. */
   setManagers(managers: readonly ManagerAddress[]): void {
     if (managers.length > 0) this.#managers = managers;
@@ -245,6 +254,7 @@ export class LeaderLink {
             ? `${address} does not lead`
             : `${address} has no quorum, or is busy`,
         );
+        if (answer.headers.has(Header.incarnation)) rejection = otherIncarnation(address);
         // Follow a redirect at once, but not two in a row: during an election, managers may name each other.
         isRedirected = !isRedirected && this.#leader !== null && this.#leader !== address;
         if (isRedirected) continue;
@@ -318,6 +328,13 @@ function rejectionOf(address: string, { refuses }: { readonly refuses: boolean }
         "agent leave --force"
       : `${address} says that it leads, and no other manager confirms it. If it does lead: agent follow ` +
         address,
+  );
+}
+
+function otherIncarnation(address: string): Error {
+  return new Error(
+    `${address} comes from a different restore or recovery than this host. If it is the manager that ` +
+      `counts: agent follow ${address}`,
   );
 }
 

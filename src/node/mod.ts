@@ -24,7 +24,12 @@ export { BootId } from "./boot_id.ts";
 export { BootKeys, type BootKeysOptions, type ReportedKey } from "./boot_keys.ts";
 export { HostAgent, type HostAgentOptions } from "./host_agent.ts";
 export { HostError } from "./host_error.ts";
-export { IdentityStore, type NodeRecord, type PendingKey } from "./identity.ts";
+export {
+  IdentityStore,
+  type KnownInterface,
+  type NodeRecord,
+  type PendingKey,
+} from "./identity.ts";
 export { fetchPinnedTrust, joinCluster, type JoinClusterOptions } from "./join.ts";
 export { ManagerKeys, type ShownKey } from "./manager_keys.ts";
 export { JoinError, type JoinErrorCode, NodeError, type NodeErrorCode } from "./node_error.ts";

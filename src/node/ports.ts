@@ -6,7 +6,10 @@ import type {
   CertifyRequest,
   EncryptionStatus,
   LocalEndpoint,
+  MachineChange,
+  NodeAddresses,
   Projection,
+  ReportReply,
   UnguardedNetworks,
   WorkloadTarget,
 } from "../model/mod.ts";
@@ -131,4 +134,17 @@ export interface Overlay {
   readonly status: OverlayStatus;
   /** The operations that are due now, one line each; does none of them. */
   plan(): Promise<readonly string[]>;
+}
+
+/** Whether this machine is where the cluster knows the node. */
+export interface AddressState {
+  /** What the leader has to know of this machine; null: nothing. */
+  readonly change: MachineChange | null;
+  /** Why the other hosts cannot reach this one at the addresses that they know, and the remedy; or null. */
+  fault(): string | null;
+  /** The leader has answered a report with these addresses. */
+  answered(
+    reported: NodeAddresses,
+    reply: Pick<ReportReply, "keepsOldAddresses" | "objection">,
+  ): void;
 }

@@ -121,9 +121,12 @@ export class ProjectionStream {
     if (this.connected) await this.#openReplacement();
   }
 
-  /** Ends the stream; the next one is opened with this machine's new boot id. */
+  /** Ends the stream; the next one is opened with this machine's new boot id or address. */
   reopen(): void {
-    for (const session of this.#sessions) session.close("This machine has a new boot id");
+    this.#failure = null;
+    for (const session of this.#sessions) {
+      session.close("This machine has a new boot id or address");
+    }
   }
 
   /** Opens one stream at a time: a node may have one stream and one that replaces it. */

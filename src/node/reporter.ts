@@ -115,6 +115,8 @@ function replyOf(value: unknown): ReportReply {
     ...(typeof steadyMs === "number" && { steadyMs }),
     seenBefore: Number(seenBefore),
     faults,
+    objection: typeof reply?.objection === "string" ? reply.objection : undefined,
+    keepsOldAddresses: reply?.keepsOldAddresses === true,
     wantsRates,
     credentials: credentialsOf(reply?.credentials),
   };

@@ -116,7 +116,15 @@ export function projection(bootKey: string | null, incarnation = FIRST_INCARNATI
 
 export function installation(spi: number, epoch = 1): Installation {
   const context = encodeBase64url(new Uint8Array(32).fill(spi));
-  return { direction: "out", peer: PEER, network: NETWORK, epoch, spi, context };
+  return {
+    direction: "out",
+    peer: PEER,
+    destination: "192.0.2.2",
+    network: NETWORK,
+    epoch,
+    spi,
+    context,
+  };
 }
 
 /** The reasons for which keys were made, in order. */

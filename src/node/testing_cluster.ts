@@ -153,7 +153,6 @@ export class JoinableManager implements AsyncDisposable {
       address: this.address,
       token: text,
       facts,
-      probePort: this.plane.state.settings.plainVxlanPort,
       store,
       clock: options.joinClock ?? realClock,
       random: systemRandom,

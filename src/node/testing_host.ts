@@ -44,7 +44,6 @@ export class TestHost {
   readonly record: NodeRecord;
   facts: NodeFacts;
   /** Why other hosts cannot reach it, or null. */
-  addressFault: string | null = null;
   peerCounts: () => PeerCounts = () => ({ atMs: 0, peers: [] });
   boot: BootId;
   bootKeys: BootKeys;
@@ -176,7 +175,7 @@ export class TestHost {
       random: systemRandom,
       logger: keepingLogger(this.lines),
       facts: () => this.facts,
-      addressFault: () => this.addressFault,
+      addresses: { change: null, fault: () => null, answered: () => {} },
       ipsec: () => null,
       peerCounts: () => this.peerCounts(),
       pathRevision: () => 0,

@@ -61,6 +61,8 @@ export { SANDBOX_PREFIX } from "./names.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./result.ts";
 export {
+  type HostInterface,
+  hostInterfaces,
   hostRoutes,
   missingAddresses,
   type SourceAddress,

@@ -30,6 +30,16 @@ export interface SourceChoice {
   readonly interfaceName: string;
 }
 
+/** A network interface of the host. */
+export interface HostInterface {
+  /** `eth0`. */
+  readonly name: string;
+  /** Its hardware address; tunnels have none. */
+  readonly mac: string | null;
+  /** Its addresses that are valid beyond the link; prefix lengths are in bits. */
+  readonly addresses: readonly { readonly address: string; readonly prefixLength: number }[];
+}
+
 /** Maximum number of routes of a host: every node's are in the cluster's state, and more are of no use. */
 const MAX_HOST_ROUTES = 256;
 
@@ -118,9 +128,26 @@ export function underlayMtu(host: Host, vtepAddress: string, peers: readonly str
 
 /** Which of these addresses the host has on none of its interfaces. */
 export function missingAddresses(host: Host, wanted: readonly string[]): readonly string[] {
-  return inHost(host, (connection) => {
+  return connected(host, (connection) => {
     const present = new Set(connection.dump(dumpAddresses()).map(({ address }) => `${address}`));
     return wanted.filter((text) => !present.has(`${IpAddress.parse(text)}`));
+  });
+}
+
+/** The interfaces of the host. */
+export function hostInterfaces(host: Host): readonly HostInterface[] {
+  return inHost(host, (connection, links) => {
+    const usable = connection.dump(dumpAddresses()).filter(({ address, scope, tentative }) =>
+      scope === SCOPE_UNIVERSE && !tentative && !`${address}`.startsWith("169.254.")
+    );
+    const byLink = Map.groupBy(usable, ({ index }) => index);
+    return [...links.values()].map(({ index, name, address: mac }) => ({
+      name,
+      mac,
+      addresses: (byLink.get(index) ?? []).map(({ address, prefixLength }) => (
+        { address: `${address}`, prefixLength }
+      )),
+    }));
   });
 }
 
@@ -128,12 +155,18 @@ function inHost<T>(
   host: Host,
   action: (connection: Connection, links: ReadonlyMap<number, Link>) => T,
 ): T {
+  return connected(host, (connection) => {
+    const links = connection.dump(dumpLinks());
+    return action(connection, new Map(links.map((link) => [link.index, link])));
+  });
+}
+
+function connected<T>(host: Host, action: (connection: Connection) => T): T {
   const namespace = host.openHostNamespace();
   try {
     const connection = new Connection(host.openTransport(namespace));
     try {
-      const links = connection.dump(dumpLinks());
-      return action(connection, new Map(links.map((link) => [link.index, link])));
+      return action(connection);
     } finally {
       connection.close();
     }

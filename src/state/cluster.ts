@@ -2,7 +2,7 @@ import { canonicalJson } from "../base/mod.ts";
 import type { Settings } from "../model/mod.ts";
 import type { Decide } from "./decision.ts";
 import { newMember } from "./nodes.ts";
-import { reject, requireRevision } from "./rejected.ts";
+import { reject, rejectValue, requireRevision } from "./rejected.ts";
 import { firstRoot } from "./root_history.ts";
 import { requireConsistent } from "./settings.ts";
 import type { Tables } from "./tables.ts";
@@ -45,11 +45,18 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
   if (canonicalJson({ ...settings }) === canonicalJson({ ...cluster.settings })) {
     return { value: { settings, settingsRevision: cluster.settingsRevision } };
   }
+  if (settings.controlPort !== cluster.settings.controlPort) {
+    rejectValue(
+      "/settings/controlPort",
+      "Each manager has its own control port: run `agent advertise ADDRESS:PORT` on it",
+    );
+  }
   requirePortsUnused(tables, settings);
   return {
     commit: (revision) => {
       tables.setCluster({ ...cluster, settings, settingsRevision: revision });
       const projected = settings.plainVxlanPort !== cluster.settings.plainVxlanPort ||
+        settings.addressPool !== cluster.settings.addressPool ||
         settings.minUnderlayMtuBytes !== cluster.settings.minUnderlayMtuBytes;
       return {
         value: { settings, settingsRevision: revision },

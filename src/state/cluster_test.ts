@@ -76,6 +76,8 @@ Deno.test("settings that contradict each other are refused", () => {
     invalid-value /settings/plainVxlanPort: Port 28192 is among those of encrypted networks, 28000 to 36191
     > set encryptedVxlanPortBase=7443
     invalid-value /settings/encryptedVxlanPortBase: Port 7443 is the control port
+    > set controlPort=8443
+    invalid-value /settings/controlPort: Each manager has its own control port: run \`agent advertise ADDRESS:PORT\` on it
     > set controlPort=28192
     invalid-value /settings/plainVxlanPort: Port 28192 is the control port
     > init host2
@@ -89,13 +91,13 @@ Deno.test("settings change only at the expected revision, and equal settings mak
     <host1> | rev 1 | changed settings authority managers <host1>
     > set controlPort=7443
     settings 1 | rev 1
-    > set controlPort=7444 if=2
+    > set subnetPrefixLength=25 if=2
     revision-mismatch: The object has changed: its revision is 1, not 2. Read it again and repeat the change | {"revision":1}
-    > set controlPort=7444 if=1
+    > set subnetPrefixLength=25 if=1
     settings 2 | rev 2 | changed settings
-    > set controlPort=7445 if=1
+    > set subnetPrefixLength=26 if=1
     revision-mismatch: The object has changed: its revision is 2, not 1. Read it again and repeat the change | {"revision":2}
-    > set controlPort=7445 if=2
+    > set subnetPrefixLength=26 if=2
     settings 3 | rev 3 | changed settings
     > set
     settings 3 | rev 3
@@ -109,7 +111,7 @@ Deno.test("a new address pool applies only to new networks", () => {
     > network a
     a 10.64.0.0/24 vni 4096 | rev 2
     > set addressPool=10.1.0.0/16 subnetPrefixLength=20
-    settings 3 | rev 3 | changed settings
+    settings 3 | rev 3 | changed settings <host1>
     > network b
     b 10.1.0.0/20 vni 4097 | rev 4
     > network c

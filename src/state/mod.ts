@@ -43,3 +43,4 @@ export { nameServerIn } from "./subnet.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { refusalOfVtep } from "./underlay.ts";
 export { GATEWAY_UNREPORTED } from "./validate.ts";
+export { sameAddresses } from "./nodes.ts";

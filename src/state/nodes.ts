@@ -1,5 +1,12 @@
 import { canonicalJson, type Id, present } from "../base/mod.ts";
-import type { CertificateRecord, Labels, NewNode, Node, NodeFacts } from "../model/mod.ts";
+import type {
+  CertificateRecord,
+  Labels,
+  NewNode,
+  Node,
+  NodeAddresses,
+  NodeFacts,
+} from "../model/mod.ts";
 import { isAllowed, rejectInUse } from "./allowed.ts";
 import type { Decide } from "./decision.ts";
 import { remove } from "./holders.ts";
@@ -299,6 +306,11 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
     for (const other of tables.networkIndex(networkId).nodes.keys()) nodes.add(other);
   }
   return nodes;
+}
+
+/** Whether both addresses are equal. */
+export function sameAddresses(left: NodeAddresses, right: NodeAddresses): boolean {
+  return left.controlAddress === right.controlAddress && left.vtepAddress === right.vtepAddress;
 }
 
 function sameFacts(left: NodeFacts, right: NodeFacts): boolean {

@@ -28,4 +28,6 @@ export const Header = {
   incarnation: "agent-incarnation",
   /** In all requests of a node: names this boot of this machine. */
   boot: "agent-boot",
+  /** In all requests of a machine that differs from the known one: a {@linkcode MachineChange}. */
+  machine: "agent-machine",
 } as const;

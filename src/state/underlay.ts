@@ -32,8 +32,8 @@ export function requireUsableVtep(
   const { hostname } = holder.facts;
   reject(
     "node-exists",
-    `The member ${hostname} has the overlay address ${vtepAddress}. If that host is gone, or no longer has ` +
-      `this address: agent node rm ${hostname}`,
+    `The member ${hostname} has the overlay address ${vtepAddress}. If that host has moved, start its agent. ` +
+      `If it is gone: agent node rm ${hostname}`,
     { field, details: { node: holder.id } },
   );
 }

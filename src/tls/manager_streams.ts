@@ -4,6 +4,7 @@ import {
   type Frame,
   type Id,
   type Logger,
+  newId,
   parseSocketAddress,
   type Random,
 } from "../base/mod.ts";
@@ -44,6 +45,8 @@ const PROTOCOL = "agent-raft/1";
 const PATH = "/v1/raft";
 const LANE_HEADER = "agent-lane";
 const ADDRESS_HEADER = "agent-control-address";
+/** A random id of the sending process. A copy of a manager has the same certificate, but a different id. */
+const INSTANCE_HEADER = "agent-instance";
 /** Maximum number of incoming streams per manager and lane: the current one and its replacement. */
 const MAX_INCOMING_PER_LANE = 2;
 
@@ -64,6 +67,7 @@ interface Peer {
 export class ManagerStreams {
   readonly #options: ManagerStreamsOptions;
   readonly #limits: StreamLimits;
+  readonly #instance: Id;
   readonly #peers = new Map<Id, Peer>();
   readonly #incoming = new Set<IncomingStream>();
   /** Addresses on which managers say they listen. Each manager reports only its own. */
@@ -77,6 +81,7 @@ export class ManagerStreams {
   /** Makes no connection yet. */
   constructor(options: ManagerStreamsOptions) {
     this.#options = options;
+    this.#instance = newId(options.random);
     this.#limits = { ...DEFAULT_STREAM_LIMITS, ...options.limits };
   }
 
@@ -114,6 +119,12 @@ export class ManagerStreams {
       log.renew();
       snapshot.renew();
     }
+  }
+
+  /** A manager has answered at this address, which the state may lack. */
+  relocate(id: Id, address: string): void {
+    this.#remember(id, address);
+    this.#peers.get(id)?.log.connectNow();
   }
 
   /** Ends all streams with a manager that is no longer a member. */
@@ -163,7 +174,7 @@ export class ManagerStreams {
       logger,
       limits: this.#limits,
       addresses: () => {
-        const known = [addressOf(to), this.#told.get(to) ?? null].filter((one) => one !== null);
+        const known = [this.#told.get(to) ?? null, addressOf(to)].filter((one) => one !== null);
         return [...new Set(known)];
       },
       dial: (address, signal) => {
@@ -172,7 +183,11 @@ export class ManagerStreams {
           address,
           path: PATH,
           protocol: PROTOCOL,
-          headers: { [LANE_HEADER]: lane, ...(own !== null && { [ADDRESS_HEADER]: own }) },
+          headers: {
+            [LANE_HEADER]: lane,
+            [INSTANCE_HEADER]: this.#instance,
+            ...(own !== null && { [ADDRESS_HEADER]: own }),
+          },
           signal,
           timeoutMs: this.#limits.connectTimeoutMs,
           ...(isOnRecord && { acceptsOutdated: isOnRecord }),
@@ -186,6 +201,7 @@ export class ManagerStreams {
     const { id } = stream.peer;
     const lane = stream.headers.get(LANE_HEADER) ?? "";
     if (this.#isClosed || id === selfId || !LANES.includes(lane)) return stream.close();
+    if (this.#isFromCopy(stream)) return stream.close();
     this.#remember(id, stream.headers.get(ADDRESS_HEADER));
     const others = [...this.#incoming].filter((other) =>
       other.stream.peer.id === id && other.lane === lane
@@ -207,6 +223,14 @@ export class ManagerStreams {
     this.#planCheck();
     incoming.start();
     this.#peers.get(id)?.log.connectNow();
+  }
+
+  /** Whether a different process still speaks as this manager. Two of them could vote twice in a term. */
+  #isFromCopy({ peer, headers }: ByteStream): boolean {
+    return [...this.#incoming].some(({ stream }) =>
+      stream.peer.id === peer.id &&
+      stream.headers.get(INSTANCE_HEADER) !== headers.get(INSTANCE_HEADER)
+    );
   }
 
   #remember(id: Id, address: string | null): void {

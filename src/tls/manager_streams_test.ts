@@ -119,6 +119,26 @@ Deno.test(
   },
 );
 
+Deno.test("a copy of a manager is not heard while the original is", sanitized, async () => {
+  const [cluster, book] = [await TestCluster.create(), new Map<Id, string>()];
+  await using one = await End.open(cluster, book);
+  await using two = await End.open(cluster, book);
+  await using copy = await End.open(cluster, book, { card: one.card, tell: true });
+  one.streams.send(two.card.id, [frame("original")], "log");
+  await eventually(() => two.received.length === 1);
+  copy.streams.send(two.card.id, [frame("copy")], "log");
+  // The stream ends either before the copy has seen it open, or after it has sent its frame.
+  await eventually(() =>
+    copy.streams.stats(two.card.id)?.log.pendingBytes === 0 || copy.lines.length > 0
+  );
+  assert.deepEqual(two.received, ["original"]);
+  one.streams.close();
+  await eventually(() => {
+    copy.streams.send(two.card.id, [frame("restarted")], "log");
+    return two.received.includes("restarted");
+  });
+});
+
 Deno.test(
   "a manager that is not in the state yet is answered at the address that it announces",
   sanitized,

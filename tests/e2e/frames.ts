@@ -94,6 +94,10 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
     case TCP:
       return ports.includes(allowance.controlPort) ? "control" : "cleartext";
     case UDP:
+      // The announcement of a manager that has moved.
+      if (ports[1] === allowance.controlPort && contains(payload, "agent-manager ")) {
+        return "control";
+      }
       return allowance.plainPorts.includes(ports[1] ?? 0) ? "vxlan" : "cleartext";
     case ICMPV6:
       return NEIGHBOUR_TYPES.includes(payload[0] ?? 0) ? "neighbours" : "cleartext";

@@ -1,14 +1,15 @@
-// needs: root vxlan
+// needs: root vxlan nft
 import assert from "node:assert/strict";
 import type { HostStatus } from "../../src/model/mod.ts";
 import { AGENT, Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
+import { allReach, arrives, cloneDisk, complains, setAddresses } from "./moves.ts";
 import { pause, waitFor } from "./wait.ts";
 
 /** Duration of several rounds of reports. In this time, an accepted copy would disturb the original. */
 const ROUNDS_MS = 5_000;
 
 Deno.test(
-  "a copy of a host is refused, and a host that has lost its address reports it",
+  "a copy of a host is refused, and hosts follow their new addresses",
   { sanitizeOps: true, sanitizeResources: true },
   () =>
     withHosts(3, async (_lab, hosts) => {
@@ -16,7 +17,8 @@ Deno.test(
       assert(one !== undefined && two !== undefined && copy !== undefined);
       await Cluster.form([one, two]);
       await refuseCopy(one, two, copy);
-      await loseAddresses(one, two);
+      await renumber(one, two);
+      await letPersonChoose(one, two);
     }),
 );
 
@@ -50,6 +52,8 @@ async function refuseCopy(one: ClusterHost, two: ClusterHost, copy: ClusterHost)
   assert.equal(two.log(1000).length, before, "the original logs nothing");
   assert(copy.log(1000).split("\n").length < 12, copy.log(1000));
 
+  assert((await complains(two, /Two machines run as host2/)).ready);
+
   const left = await copy.agent("leave");
   assert.notEqual(left.status, 0);
   assert.match(left.stderr, /On the one that is the copy, run `agent leave --force`/);
@@ -58,35 +62,40 @@ async function refuseCopy(one: ClusterHost, two: ClusterHost, copy: ClusterHost)
   assert(await a.reaches("10.64.0.50"));
 }
 
-/** First a worker loses its address, then the only manager. */
-async function loseAddresses(one: ClusterHost, two: ClusterHost): Promise<void> {
-  const setAddress = (address: string, host = two) =>
-    host.sh(`ip address flush dev eth0; ip address add ${address}/24 dev eth0`);
-  await setAddress("192.0.2.22");
-  const said = /This host no longer has its address 192\.0\.2\.2,.*agent leave/;
+/** Both hosts get an address in a different subnet, so neither knows where the other is. */
+async function renumber(one: ClusterHost, two: ClusterHost): Promise<void> {
+  const publish = [{ mode: "ingress", hostPort: 8080, port: 80 }] as const;
+  const near = await one.addWorkload("near", ["red"]);
+  const far = await two.addWorkload("far", ["red"], { aliases: ["far"], publish });
+  await Promise.all([setAddresses(one, "198.51.100.1"), setAddresses(two, "198.51.100.2")]);
+  await Promise.all([arrives(one, "198.51.100.1"), arrives(two, "198.51.100.2")]);
+  await allReach([near, far]);
+  assert(await near.reaches("10.64.0.50"));
+  assert.match(await one.must("token", "create"), /agent join 198\.51\.100\.1/);
+  for (const host of [one, two]) {
+    const kernel = await host.sh(`nft list ruleset; ip -all netns exec sh -c \\
+      'nft list ruleset; ip -d link; ip route show table all; ip neighbour; bridge fdb'`);
+    assert.match(kernel, /vxlan id 4095 local 198\.51\.100\./, "the gateways' tunnel");
+    assert.doesNotMatch(kernel, /192\.0\.2\./);
+  }
+}
+
+/** A worker has two new addresses, and a name that is taken. */
+async function letPersonChoose(one: ClusterHost, two: ClusterHost): Promise<void> {
+  await two.sh("hostname host1");
+  await setAddresses(two, "198.51.100.22", "198.51.100.23");
+  const said = /This host no longer has its address 198\.51\.100\.2,.*agent advertise ADDRESS/;
   const status = await two.agent("status");
   assert.equal(status.status, 5);
   assert.match(status.stdout, /Ready +no/);
   assert.match(status.stdout, said);
   await waitFor("the cluster to know it", async () => said.test(await one.must("node", "ls")));
   assert.match(two.log(100), said);
-  await setAddress(two.address);
-  await two.ready();
-  await waitFor("the cluster to forget it", async () => !said.test(await one.must("node", "ls")));
-  // The only manager cannot even reach itself.
-  await setAddress("192.0.2.11", one);
-  const own = /\nhost1: This host no longer has its address 192\.0\.2\.1,/;
-  await waitFor("the manager to report it", async () => own.test(await one.must("node", "ls")));
-}
-
-/**
- * Copies the files of an agent like a backup of the machine, but without its log. The unpacked runtime stays
- * out: the hosts of a lab share it, and other tests run it meanwhile.
- */
-async function cloneDisk(from: ClusterHost, to: ClusterHost): Promise<void> {
-  const script = `tar -C "$0" -c --exclude='./runtime*' --exclude=./lock --exclude=./agent.log . |
-    tar -C "$1" -x`;
-  const args = ["-ec", script, from.lab.path(STATE_DIR), to.lab.path(STATE_DIR)];
-  const { success } = await new Deno.Command("sh", { args }).output();
-  assert(success);
+  assert.match(
+    (await two.agent("advertise", "198.51.100.99")).stderr,
+    /not an address of this host/,
+  );
+  await two.must("advertise", "198.51.100.23");
+  assert.match(await one.must("node", "ls"), /host2 .* 198\.51\.100\.23:7443/);
+  await complains(two, /keeps the name host2 .* called "host1" already/);
 }

@@ -16,6 +16,7 @@
  * @module
  */
 
+import { createHash } from "node:crypto";
 import { type HostKind, hostKindAsked, realHostScript, realLabScript } from "./real_hosts.ts";
 import {
   type CommandOptions,
@@ -179,13 +180,18 @@ link add underlay type bridge forward_delay 0 mcast_snooping 0
 link set underlay up
 BATCH`;
 
+/** A host keeps its MAC address when it is switched off and on, as real ones do. */
+function macOf(name: string): string {
+  return `02${createHash("sha256").update(name).digest("hex").slice(0, 10).replace(/../g, ":$&")}`;
+}
+
 function hostScript(name: string, options: HostOptions, lab: number): string {
   const mtu = options.mtuBytes ?? 1500;
   const routes = options.routes ?? ["default dev eth0"];
   return `
 ${ownPid}
 nsenter --net=/proc/${lab}/ns/net ip link add ${portOf(name)} mtu ${mtu} master underlay up \
-  type veth peer name eth0 mtu ${mtu} netns /proc/$pid/ns/net
+  type veth peer name eth0 address ${macOf(name)} mtu ${mtu} netns /proc/$pid/ns/net
 ip -batch - <<BATCH
 link set lo up
 address add ${options.address} dev eth0

@@ -65,6 +65,8 @@ export const caReply: z.ZodType<CaReply> = z.strictObject({
   keyLinks: z.array(z.string()),
   replaced: z.array(z.strictObject({ root: bytesText(16384), crossCertificate: bytesText(16384) }))
     .optional(),
+  plainVxlanPort: wholeNumber,
+  incarnation: z.strictObject({ generation: wholeNumber, id }).optional(),
 });
 
 export const managersView: z.ZodType<ManagersView> = named(

@@ -1,5 +1,7 @@
 import * as z from "zod";
 import type {
+  AddressChoice,
+  AdvertisedAddresses,
   Attachment,
   AttachmentRequest,
   DockerStatus,
@@ -145,6 +147,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     applied: z.string().nullable(),
     ready: z.boolean(),
     lastError: z.string().nullable(),
+    addressFault: z.string().optional(),
     manager: z.strictObject({
       role: z.enum(["leader", "follower", "candidate"]),
       term: wholeNumber,
@@ -253,7 +256,17 @@ export const projection: z.ZodType<ProjectionView> = named(
 
 export const followRequest: z.ZodType<FollowRequest> = named(
   "FollowRequest",
-  z.strictObject({ address: z.string().min(1).max(64) }),
+  z.strictObject({ address: z.string().min(1).max(64), force: z.boolean().optional() }),
+);
+
+export const addressChoice: z.ZodType<AddressChoice> = named(
+  "AddressChoice",
+  z.strictObject({ advertise: z.string().max(64).optional(), vtep: z.string().max(64).optional() }),
+);
+
+export const advertisedAddresses: z.ZodType<AdvertisedAddresses> = named(
+  "AdvertisedAddresses",
+  z.strictObject({ controlAddress: z.string(), vtepAddress: z.string(), confirmed: z.boolean() }),
 );
 
 export const managerFollowed: z.ZodType<ManagerAddress> = named(

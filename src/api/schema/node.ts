@@ -233,5 +233,7 @@ export const reportReply: z.ZodType<ReportReply> = z.strictObject({
   seenBefore: wholeNumber,
   credentials: z.strictObject({ roots, renew: z.boolean() }).optional(),
   faults: peerFaults,
+  objection: z.string().optional(),
+  keepsOldAddresses: z.boolean().optional(),
   wantsRates: z.boolean().optional(),
 });

@@ -1,5 +1,5 @@
 import { AgentClient } from "../client.ts";
-import { argument, command } from "../command.ts";
+import { argument, command, flag } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, text } from "../options.ts";
 import { print } from "../print.ts";
@@ -8,14 +8,18 @@ import { print } from "../print.ts";
 export const follow = command("follow", {
   brief: "Tell this host where a manager of its cluster is now.",
   description:
-    "For a host that no longer reaches any manager, because the cluster was restored at a different address or all managers have moved. The agent first checks that the address is a manager of the same cluster. In all other cases a host learns of new managers by itself.",
+    "For a host that no longer reaches any manager, because the cluster was restored at a different address or a second time, or because no announcement of a moved manager arrives. The agent first checks that the address is a manager of the same cluster. In all other cases a host learns of new managers by itself.",
   examples: ["agent follow 192.0.2.9"],
   parameters: {
     ...client,
     address: argument(text("ADDRESS"), "Address of a manager, with or without a port."),
+    force: flag(
+      "--force",
+      "Also if it is of an earlier generation, because an older backup was restored there.",
+    ),
   },
-  run: async (ports, { runDir, format, address }) => {
-    const manager = await new AgentClient(runDir).follow(address);
+  run: async (ports, { runDir, format, address, force }) => {
+    const manager = await new AgentClient(runDir).follow(address, { force });
     print(
       ports,
       format,

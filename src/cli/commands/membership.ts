@@ -112,7 +112,7 @@ export function readToken(
   if ((token === undefined) === (path === undefined)) {
     throw new CommandError(EXIT_CODES.usage, "Give the token by --token or by --token-file");
   }
-  if (path === undefined) return token ?? "";
+  if (path === undefined) return token?.trim() ?? "";
   let text: string;
   try {
     text = ports.process.readText(path);

@@ -82,13 +82,11 @@ export async function recoverHere(
   requireNone("--recover", {
     "--pool": pool,
     "--restore": restore,
-    "--advertise": advertise,
-    "--vtep": vtep,
   });
   const lifecycle = await ports.lifecycle();
   const { start, service } = beginOptions(options);
   const membership = await lifecycle.recover(
-    { stateDir, runDir, start, service, mode: dryRun ? "look" : "recover" },
+    { stateDir, runDir, advertise, vtep, start, service, mode: dryRun ? "look" : "recover" },
     sayTo(ports),
     (report) => ports.process.stdout.write(reportOf(report, format, dryRun ? "look" : "done")),
   );

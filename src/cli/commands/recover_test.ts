@@ -38,6 +38,8 @@ Deno.test(
     assert.deepEqual(told, [{
       stateDir: "/var/lib/agent",
       runDir: "/run/agent",
+      advertise: undefined,
+      vtep: undefined,
       start: "background",
       service: "if-available",
       mode: "recover",
@@ -98,7 +100,6 @@ Deno.test("a failed recovery is one line with the agent's reason", CLEAN, async 
 for (
   const [line, wrong] of [
     ["init --recover --pool 10.0.0.0/8", "--pool means nothing with --recover"],
-    ["init --recover --advertise 192.0.2.1", "--advertise means nothing with --recover"],
     ["init --dry-run", "--dry-run means nothing with a new cluster"],
   ] as const
 ) {

@@ -120,7 +120,8 @@ export class MemberAdmission {
     if (refusal !== null) throw refuseValue("/facts/vtepAddress", refusal);
     const control = controlHost(request.facts);
     const ways = [{ source: parseAddress(self.vtepAddress), address: vtep }];
-    if (!control.equals(vtep)) ways.push({ source: controlHost(self), address: control });
+    const isSeparate = !control.equals(vtep) || hostOf(self.controlAddress) !== self.vtepAddress;
+    if (isSeparate) ways.push({ source: controlHost(self), address: control });
     const answers = await Promise.all(
       ways.map((way) => answersProbe({ ...way, port, payload, clock: this.#clock })),
     );
@@ -131,7 +132,8 @@ export class MemberAdmission {
       code: "address-unreachable",
       message:
         `This manager cannot reach ${address} by UDP on port ${port} from its address ${source}: give an ` +
-        "address of the joining host that the others can reach (--advertise, --vtep), or open that port",
+        "address of the joining host that the others can reach (--advertise, --vtep), or open that port. " +
+        `If ${source} is the address that other hosts cannot reach, run \`agent advertise ADDRESS\` on ${self.hostname}`,
     });
   }
 }

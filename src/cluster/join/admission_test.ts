@@ -68,7 +68,10 @@ function refusal(code: string, text = /./): (error: unknown) => boolean {
 
 async function setUp(answer?: (probe: Uint8Array) => Uint8Array | null) {
   const joiner = await Joiner.start(answer);
-  const cluster = await TestPlane.found({ settings: { plainVxlanPort: joiner.port } });
+  const cluster = await TestPlane.found({
+    settings: { plainVxlanPort: joiner.port },
+    facts: factsOf("first", { vtepAddress: "127.0.0.1" }),
+  });
   return { joiner, cluster };
 }
 
@@ -222,7 +225,7 @@ Deno.test(
     });
     const { secret } = await cluster.token();
     await cluster.plane.leader().join(joiner.request(secret), "192.0.2.7");
-    assert.deepEqual(joiner.senders, ["127.79.0.1"]);
+    assert.deepEqual([...new Set(joiner.senders)].sort(), ["127.0.0.1", "127.79.0.1"]);
   },
 );
 

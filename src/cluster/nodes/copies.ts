@@ -1,11 +1,13 @@
 import { type Clock, hostOf, type Id, type Logger } from "../../base/mod.ts";
-import type { Node } from "../../model/mod.ts";
+import type { MachineChange, Node } from "../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { UnavailableError } from "../unavailable_error.ts";
 
 /** How long a machine may be silent before it is taken to be off: a node reports every three seconds. */
 const SILENCE_MS = 10_000;
+/** The same when the caller has the node's own interface: it is very likely the same machine. */
+const MOVED_SILENCE_MS = 5_000;
 /** How long requests of an earlier boot may arrive after the first one of the next boot. */
 const UNDER_WAY_MS = 5_000;
 /** How long the node has to be silent before a known copy of it takes its place. */
@@ -51,10 +53,14 @@ export interface CopiesOptions {
  * 1. the machine that is the node remains the node as long as it is heard;
  * 2. a different one replaces it when it is silent, or when only the different one has the node's address;
  * 3. if both have been heard, the refused one is a copy. This is logged once, and `agent node ls` shows it.
+ *
+ * A machine that calls itself `foreign` is never the node, whatever its boot id, and however long the node is off.
  */
 export class Copies {
   readonly #options: CopiesOptions;
   readonly #nodes = new Map<Id, Machines>();
+  /** The foreign machine that has last called as each node. */
+  readonly #foreign = new Map<Id, Pick<Machine, "address" | "heardMs">>();
   readonly #beganMs: number;
 
   /** Begins with a leadership, and ends with it. */
@@ -69,16 +75,18 @@ export class Copies {
    * @throws {UnavailableError} when it has to wait until it is clear that no other machine is the node
    * @throws {RejectedError} `node-copied`
    */
-  heard(nodeId: Id, bootId: string, peer: string): void {
+  heard(nodeId: Id, bootId: string, peer: string, change: MachineChange | null): void {
     const node = this.#options.state().nodes.get(nodeId);
     if (node === undefined) return;
+    if (change === "foreign") throw this.#refuseForeign(node, hostOf(peer));
+    const silenceMs = change === "moved" ? MOVED_SILENCE_MS : SILENCE_MS;
     const machines = this.#nodes.get(nodeId);
     const caller = this.#see(node, machines, bootId, hostOf(peer));
     if (machines === undefined) {
-      if (!this.#mayBegin(node, caller)) throw tooSoon(node);
+      if (!this.#mayBegin(node, caller, silenceMs)) throw tooSoon(node);
       this.#nodes.set(nodeId, { current: caller, refused: new Map() });
     } else if (machines.current !== caller) {
-      this.#judge(node, machines, caller);
+      this.#judge(node, machines, caller, silenceMs);
     }
   }
 
@@ -86,8 +94,13 @@ export class Copies {
   faultOf(nodeId: Id): string | null {
     const node = this.#options.state().nodes.get(nodeId);
     const machines = this.#nodes.get(nodeId);
-    if (node === undefined || machines === undefined) return null;
+    if (node === undefined) return null;
     const sinceMs = this.#options.clock.monotonicMs() - SILENCE_MS;
+    const foreign = this.#foreign.get(nodeId);
+    if (foreign !== undefined && foreign.heardMs > sinceMs) {
+      return this.#describeForeign(node, foreign);
+    }
+    if (machines === undefined) return null;
     const copy = [...machines.refused.values()].findLast(({ isCopy, heardMs }) =>
       isCopy && heardMs > sinceMs
     );
@@ -97,6 +110,27 @@ export class Copies {
   /** The node is no longer a member. */
   forget(nodeId: Id): void {
     this.#nodes.delete(nodeId);
+    this.#foreign.delete(nodeId);
+  }
+
+  #refuseForeign(node: Node, address: string): RejectedError {
+    const { clock, logger } = this.#options;
+    const foreign = { address, heardMs: clock.monotonicMs() };
+    const message = this.#describeForeign(node, foreign);
+    if (this.faultOf(node.id) === null) logger.error(message, { node: node.id });
+    this.#foreign.set(node.id, foreign);
+    return new RejectedError({ code: "node-copied", message });
+  }
+
+  #describeForeign(node: Node, foreign: Pick<Machine, "address" | "heardMs">): string {
+    const current = this.#nodes.get(node.id)?.current;
+    if (current !== undefined && foreign.heardMs - current.heardMs < SILENCE_MS) {
+      return describe(node, current, foreign);
+    }
+    const { hostname } = node.facts;
+    return `A different machine, at ${foreign.address}, runs as ${hostname} and is refused. If it is a copy, run ` +
+      `\`agent leave --force\` on it, then \`agent join\`. If it replaces ${hostname} for good, run ` +
+      `\`agent advertise ${foreign.address}\` on it`;
   }
 
   /** Notes that this machine was heard now. */
@@ -113,13 +147,13 @@ export class Copies {
   }
 
   /** A new leader has not heard any node yet. It knows the node's boot id and addresses from the state. */
-  #mayBegin({ bootKey }: Node, { bootId, isAtHome, heardMs }: Machine): boolean {
+  #mayBegin({ bootKey }: Node, { bootId, isAtHome, heardMs }: Machine, silenceMs: number): boolean {
     return bootKey === null || bootKey.bootId === bootId || isAtHome ||
-      heardMs - this.#beganMs >= SILENCE_MS;
+      heardMs - this.#beganMs >= silenceMs;
   }
 
   /** @throws when the caller is refused */
-  #judge(node: Node, machines: Machines, caller: Machine): void {
+  #judge(node: Node, machines: Machines, caller: Machine, silenceMs: number): void {
     const { logger, isConnected, onReplaced } = this.#options;
     const { current, refused } = machines;
     const silentMs = caller.heardMs - current.heardMs;
@@ -127,7 +161,7 @@ export class Copies {
     const isReboot = caller.isAtHome === current.isAtHome && !isConnected(node.id);
     const isSilent = caller.isCopy
       ? silentMs >= COPY_PATIENCE_MS
-      : silentMs >= SILENCE_MS || isReboot;
+      : silentMs >= silenceMs || isReboot;
     if (isSilent || (caller.isAtHome && !current.isAtHome)) {
       refused.delete(caller.bootId);
       machines.current = Object.assign(caller, { isCopy: false });
@@ -146,7 +180,11 @@ export class Copies {
   }
 }
 
-function describe({ facts: { hostname } }: Node, current: Machine, copy: Machine): string {
+function describe(
+  { facts: { hostname } }: Node,
+  current: Machine,
+  copy: Pick<Machine, "address">,
+): string {
   return `Two machines run as ${hostname}: the one at ${current.address} is in the cluster, the one at ` +
     `${copy.address} is refused. On the one that is the copy, run \`agent leave --force\`, then \`agent join\``;
 }

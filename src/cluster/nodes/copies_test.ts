@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Id } from "../../base/mod.ts";
 import { HandClock } from "../../base/testing_clock.ts";
+import type { MachineChange } from "../../model/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { commit, keepingLogger, type LogLine, TestPlane } from "../testing_plane.ts";
 import { UnavailableError } from "../unavailable_error.ts";
@@ -35,7 +36,7 @@ class Scene implements AsyncDisposable {
     const facts = { controlAddress: `${HOME}:7443`, vtepAddress: HOME };
     const { id } = await cluster.member("host2", "worker", facts);
     const { incarnation } = cluster.plane.state;
-    const bootKey = { publicKey: "A".repeat(43), bootId, reportNumber: 1 };
+    const bootKey = { publicKey: "E".repeat(43), bootId, reportNumber: 1 };
     await commit(cluster.plane, { kind: "node", id, role: "worker" }, {
       kind: "node.publish-key",
       body: { id, incarnation, bootKey },
@@ -57,9 +58,9 @@ class Scene implements AsyncDisposable {
   }
 
   /** A machine sends a request; one that is taken opens a stream. */
-  ask(bootId: string, address: string): Answer {
+  ask(bootId: string, address: string, change: MachineChange | null = null): Answer {
     try {
-      this.#copies.heard(this.id, bootId, `${address}:50000`);
+      this.#copies.heard(this.id, bootId, `${address}:50000`, change);
       this.connected = true;
       return "taken";
     } catch (error) {
@@ -70,11 +71,11 @@ class Scene implements AsyncDisposable {
   }
 
   /** Each of these machines asks every three seconds. Returns the last answer to each. */
-  pass(ms: number, ...machines: readonly (readonly [string, string])[]): Answer[] {
+  pass(ms: number, ...machines: readonly (Parameters<Scene["ask"]>)[]): Answer[] {
     let answers: Answer[] = [];
     for (let leftMs = ms; leftMs > 0; leftMs -= 3_000) {
       this.clock.pass(Math.min(leftMs, 3_000));
-      answers = machines.map(([bootId, address]) => this.ask(bootId, address));
+      answers = machines.map((machine) => this.ask(...machine));
     }
     return answers;
   }
@@ -142,4 +143,27 @@ Deno.test("a new leader first waits for the machine that the state names", async
   // Restored on a new machine with a new address; the old one is gone.
   assert.deepEqual(scene.pass(9_000, ["restored", AWAY]), ["wait"]);
   assert.deepEqual(scene.pass(1_000, ["restored", AWAY]), ["taken"]);
+});
+
+Deno.test("a foreign machine is refused at once and for ever, also with the node's boot id", async () => {
+  await using scene = await Scene.set();
+  scene.ask("original", HOME);
+  assert.equal(scene.ask("original", AWAY, "foreign"), "copied");
+  assert.match(scene.fault ?? "", /^Two machines run as host2/);
+  assert.deepEqual(scene.pass(600_000, ["original", AWAY, "foreign"]), ["copied"]);
+  assert.match(scene.fault ?? "", /agent advertise 192\.0\.2\.3/);
+  assert.deepEqual([scene.replaced, scene.lines.length], [0, 1]);
+  scene.elect();
+  assert.deepEqual(scene.pass(60_000, ["original", AWAY, "foreign"]), ["copied"]);
+});
+
+Deno.test("a machine with a new address is the node only if the old address has fallen silent", async () => {
+  await using scene = await Scene.set();
+  scene.ask("original", HOME);
+  assert.deepEqual(scene.pass(12_000, ["copy", AWAY, "moved"], ["original", HOME]), [
+    "copied",
+    "taken",
+  ]);
+  assert.deepEqual(scene.pass(4_000, ["later", AWAY, "moved"]), ["wait"]);
+  assert.deepEqual(scene.pass(1_000, ["later", AWAY, "moved"]), ["taken"]);
 });

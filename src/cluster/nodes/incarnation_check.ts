@@ -26,15 +26,19 @@ export class IncarnationCheck {
   ): void {
     if (!state.exists || heard.generation < state.generation) return;
     if (heard.generation === state.generation && heard.id === state.incarnation) return;
-    const message = "This manager is in an earlier incarnation of the cluster " +
+    const which = heard.generation === state.generation ? "a different" : "an earlier";
+    const message = `This manager is in ${which} incarnation of the cluster ` +
       `(${state.incarnation}, generation ${state.generation}), which was recovered or restored without ` +
-      `it (${heard.id}, generation ${heard.generation}): stop it, run \`agent leave --force\` on it, and ` +
-      "join again";
+      `it (${heard.id}, generation ${heard.generation}). If the managers of that one are lost, run ` +
+      "`agent follow` with this manager's address on each host. Only if they still exist, run " +
+      "`agent leave --force` here, and join them";
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#loggedAtMs >= LOG_INTERVAL_MS) {
       this.#loggedAtMs = nowMs;
       this.#logger.error(message);
     }
-    throw new UnavailableError("unavailable", message);
+    throw new UnavailableError("unavailable", message, {
+      incarnation: `${state.generation}.${state.incarnation}`,
+    });
   }
 }

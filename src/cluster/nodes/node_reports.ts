@@ -7,10 +7,14 @@ import { RejectedError } from "../rejected_error.ts";
 const MAX_IDS = 1024;
 /** How long refused facts are not proposed again. They may become valid, as when a hostname becomes free. */
 const ASK_AGAIN_MS = 60_000;
+const HOSTNAME = "/facts/hostname";
 
 interface RefusedFacts {
   readonly digest: string;
   readonly askAgainAtMs: number;
+  /** The member that had the name or the address. When it changes, the facts are proposed again at once. */
+  readonly holder: Node | undefined;
+  readonly message: string;
 }
 
 /** Writes into the log what nodes report and the state needs: changed facts, and endpoints that are gone. */
@@ -42,6 +46,11 @@ export class NodeReports {
     }
   }
 
+  /** Why the facts that the node reports are refused, for people; null: they are not. */
+  refusalOf(nodeId: Id): string | null {
+    return this.#refused.get(nodeId)?.message ?? null;
+  }
+
   /** The node is no longer a member. */
   forget(nodeId: Id): void {
     this.#refused.delete(nodeId);
@@ -56,19 +65,39 @@ export class NodeReports {
     if (digest === jsonDigest({ ...node.facts })) return this.forget(node.id);
     const refused = this.#refused.get(node.id);
     const nowMs = this.#clock.monotonicMs();
-    if (refused?.digest === digest && nowMs < refused.askAgainAtMs) return;
+    const isHeld = refused?.holder === undefined ||
+      this.#log.state.nodes.get(refused.holder.id)?.facts === refused.holder.facts;
+    if (refused?.digest === digest && isHeld && nowMs < refused.askAgainAtMs) return;
+    let error = await this.#propose(node.id, facts, principal);
+    if (error === null) return this.forget(node.id);
+    // A refused name must not hold back a new address or MTU.
+    const rest = { ...facts, hostname: node.facts.hostname };
+    if (error.field === HOSTNAME && jsonDigest(rest) !== jsonDigest({ ...node.facts })) {
+      error = await this.#propose(node.id, rest, principal) ?? error;
+    }
+    const what = error.field === HOSTNAME
+      ? `name ${node.facts.hostname}`
+      : "earlier addresses and facts";
+    this.#refused.set(node.id, {
+      digest,
+      askAgainAtMs: nowMs + ASK_AGAIN_MS,
+      holder: this.#log.state.nodes.get(`${error.details?.node}`),
+      message: `The cluster keeps the ${what} of this host. ${error.message}`,
+    });
+    this.#logger.warn("The new facts of a host are refused", {
+      node: node.id,
+      reason: error.message,
+    });
+  }
+
+  /** Returns why the state has refused the facts, or null. */
+  async #propose(id: Id, facts: NodeFacts, principal: Principal): Promise<RejectedError | null> {
     try {
-      await this.#log.commit(principal, {
-        kind: "node.describe",
-        body: { id: node.id, facts },
-      });
+      await this.#log.commit(principal, { kind: "node.describe", body: { id, facts } });
+      return null;
     } catch (error) {
-      if (!(error instanceof RejectedError)) throw error;
-      this.#refused.set(node.id, { digest, askAgainAtMs: nowMs + ASK_AGAIN_MS });
-      this.#logger.warn("The new facts of a host are refused", {
-        node: node.id,
-        reason: error.message,
-      });
+      if (error instanceof RejectedError) return error;
+      throw error;
     }
   }
 }

@@ -393,6 +393,7 @@ export class Cluster {
     const wanted: esp.Installation = {
       direction,
       peer: peer.id,
+      destination: (direction === "out" ? peer : host).id,
       network: network.id,
       epoch,
       spi,

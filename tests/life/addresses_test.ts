@@ -1,0 +1,80 @@
+// needs: root vxlan nft
+import assert from "node:assert/strict";
+import { Cluster, withCluster, withHosts } from "../e2e/cluster.ts";
+import { leaderOf, voters } from "../e2e/managers.ts";
+import { allReach, arrives, complains, populate, setAddresses } from "../e2e/moves.ts";
+import { powerCycle } from "../e2e/power.ts";
+
+Deno.test("a cluster with one manager follows new addresses", (t) =>
+  withHosts(3, async (lab, hosts) => {
+    const cluster = await Cluster.form(hosts);
+    const [one, two, three] = [cluster.host(1), cluster.host(2), cluster.host(3)];
+    const workloads = await populate(hosts);
+    const step = async (name: string, change: () => Promise<void>) =>
+      assert(await t.step(name, () => change().then(() => allReach(workloads))));
+
+    await step("a worker moves", async () => {
+      await setAddresses(two, "192.0.2.22");
+      await arrives(two, "192.0.2.22");
+    });
+    await step(
+      "an address of a different member is taken only when that one has moved on",
+      async () => {
+        await three.killAgent();
+        await setAddresses(three, "192.0.2.33");
+        await setAddresses(two, "192.0.2.3");
+        await one.sh("ip neighbour flush all");
+        assert(!(await complains(two, /host3 has the overlay address 192.0.2.3/)).ready);
+        three.startAgent();
+        await Promise.all([arrives(two, "192.0.2.3"), arrives(three, "192.0.2.33")]);
+      },
+    );
+    await step(
+      "the manager moves across a reboot, and a worker is off until the next restart",
+      async () => {
+        await three.killAgent();
+        await powerCycle(lab, one);
+        await setAddresses(one, "192.0.2.11");
+        await one.sh("ip netns add w");
+        one.startAgent();
+        await arrives(one, "192.0.2.11");
+        await one.killAgent("TERM");
+        await Promise.all([one.restartAgent(), three.restartAgent()]);
+      },
+    );
+    await step("the manager gets a different port", async () => {
+      await one.must("advertise", "192.0.2.11:8443");
+      for (const host of hosts) assert.equal((await host.ready()).leaderAddress, "192.0.2.11:8443");
+    });
+    await step("the manager is recovered on new hardware", async () => {
+      await one.killAgent("TERM");
+      await one.sh("ip link set eth0 address 02:00:00:00:00:01");
+      await setAddresses(one, "192.0.2.12");
+      await one.must("init", "--recover", "--advertise", "192.0.2.12");
+    });
+  }));
+
+Deno.test("three managers follow new addresses", (t) =>
+  withCluster(4, async ({ hosts }) => {
+    await voters(hosts, 3);
+    const workloads = await populate(hosts);
+    const leader = await leaderOf(hosts);
+    for (
+      const [name, moving, prefix] of [["the leader", [leader], "192.0.2.1"], [
+        "all hosts",
+        hosts,
+        "198.51.100.",
+      ]] as const
+    ) {
+      assert(
+        await t.step(name, async () => {
+          await Promise.all(moving.map(async (host, place) => {
+            await setAddresses(host, `${prefix}${place + 1}`);
+            await arrives(host, `${prefix}${place + 1}`);
+          }));
+          await voters(hosts, 3);
+          await allReach(workloads);
+        }),
+      );
+    }
+  }, { managers: 3 }));

@@ -1,0 +1,24 @@
+// needs: root netns vxlan esp nft
+import { at, EncryptedScene, sanitized } from "../e2e/encrypted_scene.ts";
+import { allReach, arrives, setAddresses } from "../e2e/moves.ts";
+import { MARKER_HEX } from "../e2e/pinger.ts";
+
+Deno.test(
+  "hosts get new addresses under traffic: nothing leaves in the clear, and no key is used twice",
+  sanitized,
+  () =>
+    EncryptedScene.run(2, async (scene) => {
+      const { workloads } = await scene.add("vault");
+      const [near, far] = [at(workloads, 0), at(workloads, 1)];
+      for (const [from, to] of [[near, far], [far, near]] as const) {
+        await from.sh(`ping -q -c 3000 -i 0.05 -p ${MARKER_HEX} ${to.ip} >/dev/null 2>&1 &`);
+      }
+      // The worker draws a new boot key. The manager keeps its own, and takes the worker's old address.
+      for (const [{ host }, address] of [[far, "192.0.2.22"], [near, "192.0.2.2"]] as const) {
+        await setAddresses(host, address);
+        await arrives(host, address);
+        await allReach(workloads);
+      }
+      for (const host of scene.hosts) await scene.repaired(host);
+    }),
+);

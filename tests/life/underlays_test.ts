@@ -1,0 +1,109 @@
+// needs: root vxlan nft
+import assert from "node:assert/strict";
+import type { NodeView } from "../../src/api/mod.ts";
+import { type ClusterHost, withHosts } from "../e2e/cluster.ts";
+import { allReach, populate } from "../e2e/moves.ts";
+import { waitFor } from "../e2e/wait.ts";
+
+/** Runs a test with two hosts that are not members yet. */
+function test(name: string, run: (one: ClusterHost, two: ClusterHost) => Promise<void>): void {
+  Deno.test(name, () =>
+    withHosts(2, (_lab, [one, two]) => {
+      assert(one !== undefined && two !== undefined);
+      return run(one, two);
+    }));
+}
+
+async function refused(
+  host: ClusterHost,
+  words: RegExp,
+  ...args: readonly string[]
+): Promise<void> {
+  const { status, stderr } = await host.agent(...args);
+  assert.notEqual(status, 0);
+  assert.match(stderr, words);
+}
+
+test("the choice of a VPN's address is shown, and one command corrects it", async (one, two) => {
+  await one.sh(`ip link add tun0 up type veth peer name tun1; ip link set tun1 up
+    ip address add 10.8.0.6/24 dev tun0; ip route replace default via 10.8.0.1`);
+  await two.sh("ip route add unreachable 10.8.0.0/24");
+  assert.match((await one.agent("init")).stderr, /at 10.8.0.6. It also has 192.0.2.1 \(eth0\)/);
+  const { token } = await one.createToken();
+  await refused(
+    two,
+    /If 10.8.0.6 .* `agent advertise ADDRESS` on host1/,
+    "join",
+    one.address,
+    "--token",
+    token,
+  );
+  await one.must("advertise", one.address);
+  await refused(
+    two,
+    /not a URL: 192.0.2.1:7443\n/,
+    "join",
+    "https://192.0.2.1:7443",
+    "--token",
+    token,
+  );
+  await two.must("join", one.address, "--token", ` ${token} `);
+  await allReach(await populate([one, two]));
+});
+
+test(
+  "a join by a second network is refused when a strict rp_filter would drop its packets",
+  async (one, two) => {
+    for (const [place, host] of [one, two].entries()) {
+      await host.sh(`ip link add eth1 up type vxlan id 1 dstport 4789 remote 192.0.2.${2 - place}
+      ip address add 198.51.100.${place + 1}/24 dev eth1; sysctl -w net.ipv4.conf.all.rp_filter=1`);
+    }
+    await one.must("init");
+    const join = ["join", "198.51.100.1", "--token", (await one.createToken()).token];
+    await refused(two, /cannot reach 198.51.100.2 .* from its address 192.0.2.1/, ...join);
+    await two.must(...join, "--advertise", two.address);
+    await allReach(await populate([one, two]));
+  },
+);
+
+test("addresses before and behind a NAT are refused", async (one, two) => {
+  await refused(one, /not an address of this host.* NAT/, "init", "--advertise", "203.0.113.1");
+  await one.must("init");
+  await one.sh("ip route add unreachable 10.1.1.0/24");
+  await two.sh(`ip address add 10.1.1.2/32 dev lo; ip route add 192.0.2.1 dev eth0 src 10.1.1.2
+    nft 'table ip n { chain post { type nat hook postrouting priority 100; oif eth0 masquerade; }; }'`);
+  await refused(
+    two,
+    /cannot reach 10.1.1.2/,
+    "join",
+    one.address,
+    "--token",
+    (await one.createToken()).token,
+  );
+});
+
+test("hosts use the pool and the VXLAN port of their cluster", async (one, two) => {
+  await one.sh("ip route add 172.16.0.0/16 dev eth0");
+  await two.sh("ip route add 172.17.0.0/16 dev eth0; ip route add 10.200.0.0/24 dev eth0");
+  await one.must("init", "--pool", "172.16.0.0/12");
+  const set = async (settings: object) => {
+    const type = { "content-type": "application/merge-patch+json" };
+    assert.equal(
+      (await one.socket.request("PATCH", "/v1/cluster", { settings }, type)).status,
+      200,
+    );
+  };
+  const reported = (route: string) =>
+    waitFor(
+      route,
+      async () =>
+        (await one.list<NodeView>("nodes")).some(({ hostRoutes }) => hostRoutes.includes(route)),
+    );
+  await set({ plainVxlanPort: 14789 });
+  await two.must("join", one.address, "--token", (await one.createToken()).token);
+  await reported("172.17.0.0/16");
+  assert.equal((await one.createNetwork("first")).subnet, "172.18.0.0/24");
+  await set({ addressPool: "10.200.0.0/16" });
+  await reported("10.200.0.0/24");
+  await allReach(await populate([one, two]));
+});
