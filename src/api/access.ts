@@ -83,6 +83,10 @@ export function denialOf(
     );
     return new ApiProblem("not-permitted", `${detail}. Do it on ${managers.sort().join(" or ")}`);
   }
+  // The node renews its certificate by itself, and its agent then repeats the request.
+  if (caller === "recovering") {
+    return new ApiProblem("not-permitted", detail, { headers: { "retry-after": "1" } });
+  }
   if (caller !== "anonymous") return new ApiProblem("not-permitted", detail);
   return new ApiProblem("not-authenticated", `${detail}. Show a certificate of this cluster`, {
     // RFC 9110 section 11.6.1 asks for a challenge; there is no registered scheme for mutual TLS.

@@ -6,6 +6,7 @@ import { denialOf, hasAccess } from "./access.ts";
 import { authorityRoutes } from "./authority_routes.ts";
 import { clusterRoutes } from "./cluster_routes.ts";
 import type { ClusterContext } from "./cluster_context.ts";
+import { serveDespiteDemotion } from "./demoted.ts";
 import { documentRoute } from "./document_route.ts";
 import { endpointRoutes } from "./endpoint_routes.ts";
 import { eventRoutes } from "./event_routes.ts";
@@ -94,12 +95,12 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
   }, options);
   return {
     fetch: (request, { principal, address }) =>
-      app.fetch(request, {
+      serveDespiteDemotion(request, {
         control,
         principal,
         peerAddress: address,
         headers: headersOf(request),
-      }),
+      }, app.fetch.bind(app)),
     get counters() {
       return app.counters;
     },

@@ -20,6 +20,8 @@ export interface ClusterContext {
   readonly peerAddress: string;
   /** Headers with which a node describes itself. */
   readonly headers: NodeHeaders;
+  /** Only while the answer to an earlier request is made again: its outcome. */
+  readonly answered?: Outcome;
 }
 
 /** A request on the control port. */
@@ -39,14 +41,20 @@ export function clusterRoute<Body, Query, Reply>(
 
 /** The caller that requests a change, and the id of its request. */
 export function originOf({ context, request, mark }: AnyClusterCall): RequestOrigin {
-  const { control, principal } = context;
+  const { control, principal, answered } = context;
   const { bodyHash } = mark;
   const user = request.headers.get(Header.user) ?? "";
   const caller = principal.kind === "node" && isUserName(user)
     ? { principal, user }
     : { principal };
   if (mark.requestId !== null) {
-    return { ...caller, requestId: mark.requestId, from: mark.from, bodyHash };
+    return {
+      ...caller,
+      requestId: mark.requestId,
+      from: mark.from,
+      bodyHash,
+      ...(answered && { answered }),
+    };
   }
   return { ...caller, requestId: control.newId(), from: control.steadyMs(), bodyHash };
 }

@@ -103,7 +103,7 @@ function parametersOf(route: Described): JsonObject[] {
       name: "Idempotency-Key",
       in: "header",
       description: "A retry with the same key within a day gets the same " +
-        "answer, and changes nothing.",
+        "answer, and changes nothing. For the cluster's routes, it may come by the socket of a different host.",
       schema: { type: "string", pattern: "^[!-~]{1,64}$" },
     });
   }

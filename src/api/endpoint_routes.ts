@@ -1,4 +1,4 @@
-import type { Id } from "../base/mod.ts";
+import { type Id, jsonDigest } from "../base/mod.ts";
 import type { Endpoint, NewEndpoint, PublishedPort, PublishRequest } from "../model/mod.ts";
 import { valueOf } from "../state/mod.ts";
 import { assertOwn, callerOf } from "./access.ts";
@@ -57,7 +57,7 @@ const createEndpoint = clusterRoute({
     const found = new Found(await call.context.control.leader().read(), call);
     const networkId = found.network(call.param, NETWORK_IN_PATH).id;
     const endpoint = newEndpoint({ call, found, asked: call.body, networkId, field: "" });
-    const value = await submit(call, {
+    const value = await submit(withCaller(call, [call.body]), {
       kind: "endpoints.create",
       body: { endpoints: [endpoint], byWorker: callerOf(call.context.principal) === "worker" },
     }, { found, fieldOf: fieldOfOne });
@@ -90,7 +90,7 @@ const createEndpoints = clusterRoute({
       const endpoint = newEndpoint({ call, found, asked, networkId, field });
       return { ...endpoint, id: asked.id ?? endpoint.id };
     });
-    const value = await submit(call, {
+    const value = await submit(withCaller(call, call.body.endpoints), {
       kind: "endpoints.create",
       body: { endpoints, byWorker: callerOf(call.context.principal) === "worker" },
     }, { found, fieldOf: fieldOfSeveral });
@@ -255,6 +255,16 @@ function newEndpoint(
     ...(ip === undefined ? {} : { ip }),
     ...(mac === undefined ? {} : { mac }),
   };
+}
+
+/** An endpoint without a node is for the caller's host. From a different host, the same text is a different request. */
+function withCaller(
+  call: ClusterCall<unknown, unknown>,
+  asked: readonly EndpointRequest[],
+): ClusterCall<unknown, unknown> {
+  const { context: { principal }, mark } = call;
+  if (principal.kind !== "node" || asked.every(({ node }) => node !== undefined)) return call;
+  return { ...call, mark: { ...mark, bodyHash: jsonDigest([mark.bodyHash, principal.id]) } };
 }
 
 function portOf({ mode, protocol, hostAddress, hostPort, port }: PublishRequest): PublishedPort {

@@ -15,6 +15,11 @@ export interface RequestMark {
   readonly bodyHash: string;
 }
 
+/** Whether the sender has given the request an id. */
+export function isMarked({ headers }: Request): boolean {
+  return headers.has(KEY_HEADER) || headers.has(Header.request);
+}
+
 /**
  * Reads the id of a request.
  *

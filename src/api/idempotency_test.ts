@@ -111,6 +111,12 @@ for (const { what, method, path, body, between } of CASES) {
       assert.equal(second.status, first.status, second.text);
       assert.equal(second.text, first.text);
       assert.deepEqual([...second.headers], [...first.headers]);
+      const as = { kind: "node", id: control.managerId, role: "worker" } as const;
+      assert.equal(
+        (await client.ask(method, path, { body, headers, as })).text,
+        first.text,
+        "after a demotion",
+      );
       assert.equal(control.state.revision, revision, "nothing is done again");
     });
   }
@@ -233,4 +239,35 @@ Deno.test("a write that the leader cannot commit is not answered as done", async
   client.control.refusal = refusal("unavailable", "no quorum");
   const answer = await client.ask("POST", "/v1/networks", { body: { name: "shop" } });
   assert.equal(answer.status, 503);
+});
+
+Deno.test("a key gives a worker only the answer to the very request that it has made as a manager", async () => {
+  const client = new TestClient();
+  const headers = { "idempotency-key": "mine" };
+  await client.ask("POST", "/v1/tokens", { body: {}, headers });
+  const as = { kind: "node", id: client.control.managerId, role: "worker" } as const;
+  const answers = [
+    await client.ask("POST", "/v1/tokens", { body: {}, headers, as: client.worker }),
+    await client.ask("POST", "/v1/tokens", { body: { role: "manager" }, headers, as }),
+    await client.ask("GET", "/v1/tokens", { headers, as }),
+    await client.ask("POST", "/v1/cluster/backup", { headers, as }),
+  ];
+  assert.deepEqual(answers.map(({ status }) => status), [403, 403, 403, 403]);
+});
+
+Deno.test("a request is done once by whichever host it comes, unless it means the host that sends it", async () => {
+  const client = new TestClient();
+  await client.ask("POST", "/v1/networks", { body: { name: "shop" } });
+  const made = async (key: string, body: Json) => {
+    const ids = new Set<string>();
+    for (const as of [client.worker, client.manager]) {
+      const headers = { "idempotency-key": key };
+      const answer = await client.ask("POST", "/v1/networks/shop/endpoints", { body, headers, as });
+      assert.equal(answer.status, 201);
+      ids.add(answer.json.id);
+    }
+    return ids.size;
+  };
+  assert.equal(await made("named", { node: client.control.workerId }), 1);
+  assert.equal(await made("own", {}), 2);
 });

@@ -171,6 +171,7 @@ export class TestControl implements Control, LeaderControl {
   }
 
   async write(request: WriteRequest): Promise<Outcome> {
+    if (request.answered !== undefined) return Promise.resolve(request.answered);
     await this.#lead();
     this.written.push(request);
     const { command, principal, from, ...origin } = request;

@@ -94,7 +94,8 @@ export class Leader implements LeaderControl {
   constructor(options: LeaderOptions) {
     this.#options = options;
     const { clock, random, state } = options;
-    const log = new LeaderLog(options);
+    this.#voters = new Voters(options);
+    const log = new LeaderLog({ ...options, voters: this.#voters });
     this.#log = log;
     this.#presence = new Presence(clock);
     this.#traffic = new TrafficWatch(clock);
@@ -145,7 +146,6 @@ export class Leader implements LeaderControl {
     this.#renewals = new Renewals(log, clock);
     this.#rotation = new RootRotation(log, options);
     this.#reports = new NodeReports(log, options);
-    this.#voters = new Voters(options);
   }
 
   /** @throws {UnavailableError | RejectedError} when the node must get no answer */

@@ -1,4 +1,4 @@
-import { type Clock, formatPrincipal, newId, type Principal, type Random } from "../base/mod.ts";
+import { formatPrincipal, newId, type Principal, type Random } from "../base/mod.ts";
 import type {
   Command,
   CommandEntry,
@@ -7,24 +7,15 @@ import type {
   Outcome,
   WriteRequest,
 } from "../model/mod.ts";
-import {
-  type Applied,
-  type ClusterState,
-  type CommandValues,
-  encodeEntry,
-  valueOf,
-} from "../state/mod.ts";
-import { type Leadership, NotLeaderError, type Store } from "../store/mod.ts";
-import { RoleChanges } from "./managers/role_changes.ts";
+import { type ClusterState, type CommandValues, encodeEntry, valueOf } from "../state/mod.ts";
+import { type Leadership, NotLeaderError } from "../store/mod.ts";
+import { RoleChanges, type RoleChangesOptions } from "./managers/role_changes.ts";
 import { RejectedError } from "./rejected_error.ts";
-import { answerOf } from "./unavailable_error.ts";
+import { answerOf, UnavailableError } from "./unavailable_error.ts";
 
 /** What {@linkcode LeaderLog} needs. */
-export interface LeaderLogOptions {
-  readonly store: Store<Applied>;
+export interface LeaderLogOptions extends RoleChangesOptions {
   readonly leadership: Leadership;
-  readonly state: () => ClusterState;
-  readonly clock: Clock;
   readonly random: Random;
 }
 
@@ -74,8 +65,18 @@ export class LeaderLog {
   }
 
   /** Writes a client's command; resolves when it is durable and applied. */
-  async write({ principal, ...request }: WriteRequest): Promise<Outcome> {
-    return await this.#write({ ...request, principal: formatPrincipal(principal) });
+  async write({ principal, answered, ...request }: WriteRequest): Promise<Outcome> {
+    if (answered !== undefined) return answered;
+    const wasMember = principal.kind === "node" && this.state.nodes.has(principal.id);
+    // A command may wait behind the demotion or the removal of its own caller.
+    const requireRole = () => {
+      if (!wasMember || this.state.nodes.get(principal.id)?.role === principal.role) return;
+      throw new UnavailableError(
+        "unavailable",
+        "The role of this host has just changed: ask again",
+      );
+    };
+    return await this.#write({ ...request, principal: formatPrincipal(principal) }, requireRole);
   }
 
   /**
@@ -106,14 +107,20 @@ export class LeaderLog {
 
   async #write(
     { command, ...envelope }: Omit<WriteRequest, "principal"> & { readonly principal: string },
+    requireRole: () => void = () => {},
   ): Promise<Outcome> {
     const { store, leadership } = this.#options;
     const propose = async () => {
+      requireRole();
       const { timeMs: at, steadyMs } = this.now();
       const entry: CommandEntry = { v: 1, ...command, ...envelope, at, steadyMs };
       return (await store.propose(encodeEntry(entry), leadership)).outcome;
     };
-    return await this.#answered(() => this.#roleChanges.write(command, propose));
+    const isNew = () => {
+      requireRole();
+      return this.state.answered(envelope) === null;
+    };
+    return await this.#answered(() => this.#roleChanges.write(command, propose, isNew));
   }
 
   async #answered<Result>(work: () => Promise<Result>): Promise<Result> {

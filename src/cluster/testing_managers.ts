@@ -100,6 +100,10 @@ export class TestPlanes implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    // A leader that makes a new root cannot be interrupted.
+    while (this.all.some(({ plane }) => plane.leads && plane.state.rootHistory.isDue)) {
+      await new Promise((resolve) => setTimeout(resolve, 5));
+    }
     for (const { plane, store } of this.all) {
       await store.close();
       plane.close();

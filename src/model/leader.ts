@@ -15,6 +15,8 @@ export interface RequestOrigin {
   readonly from: number | null;
   /** Digest of method, path and body as the client sent them. */
   readonly bodyHash: string;
+  /** The answer that the request has got already. With it, nothing is written. */
+  readonly answered?: Outcome;
 }
 
 /** A request to execute a command. Its ids are drawn, and its names resolved. */

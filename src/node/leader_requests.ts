@@ -11,6 +11,7 @@ import {
 import type { EndpointNames, JoinableNetwork } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import type { DialResponse } from "../tls/mod.ts";
+import { pause } from "./abort.ts";
 import type { WantedEndpoint } from "./attachment_draft.ts";
 import { HostError } from "./host_error.ts";
 import type { LeaderLink, LeaderRequest } from "./leader_link.ts";
@@ -46,12 +47,14 @@ const ANSWERED_HEADERS = [
 /** Sends requests of this host's root to the leader. */
 export class LeaderRequests {
   readonly #link: LeaderLink;
+  readonly #clock: Clock;
   readonly #marks: RequestMarks;
   readonly #ownLeader: OwnLeader | null;
 
   /** Asks `ownLeader` first, which needs no network, then the leader over `link`. */
   constructor(link: LeaderLink, clock: Clock, random: Random, ownLeader: OwnLeader | null) {
     this.#link = link;
+    this.#clock = clock;
     this.#ownLeader = ownLeader;
     this.#marks = new RequestMarks(clock, random);
   }
@@ -168,7 +171,18 @@ export class LeaderRequests {
   ): Promise<DialResponse> {
     try {
       const longestPauseMs = LONGEST_PAUSE_MS;
-      return await this.#link.request({ ...request, deadlineMs: DEADLINE_MS, longestPauseMs });
+      const endMs = this.#clock.monotonicMs() + DEADLINE_MS;
+      for (
+        let deadlineMs = DEADLINE_MS;
+        deadlineMs > 0;
+        deadlineMs = endMs - this.#clock.monotonicMs()
+      ) {
+        const answer = await this.#link.request({ ...request, deadlineMs, longestPauseMs });
+        // Such a refusal concerns only the certificate, as after a change of role. An earlier try may have been done.
+        if (answer.status !== 403 || !answer.headers.has("retry-after")) return answer;
+        await pause(this.#clock, longestPauseMs, request.signal);
+      }
+      throw new NodeError("unavailable", "This host is waiting for a new certificate");
     } catch (cause) {
       if (request.signal.aborted) {
         throw new HostError("unavailable", "The client disconnected before there was an answer", {

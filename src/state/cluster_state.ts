@@ -9,6 +9,7 @@ import type {
   Network,
   Node,
   Operator,
+  RequestRecord,
   RootHistory,
   Settings,
   Token,
@@ -204,9 +205,11 @@ export class ClusterState {
     return this.#tables.keys.waiting;
   }
 
-  /** Whether the answer to a request is kept. A repeated request gets it, even if the state has changed. */
-  isAnswered(request: Pick<CommandEntry, "principal" | "requestId">): boolean {
-    return this.#requests.isKept(request, this.#tables.steadyMs);
+  /** The kept answer to a request, or null. A repeated request gets it, even if the state has changed. */
+  answered(
+    request: Pick<CommandEntry, "principal" | "requestId" | "bodyHash">,
+  ): RequestRecord | null {
+    return this.#requests.kept(request, this.#tables.steadyMs);
   }
 
   /** The member of that host name, in either case. */

@@ -15,6 +15,11 @@ export const MAX_AHEAD_MS = 10 * 60 * 1000;
 /** Maximum number of expired records that an entry drops, of each kind. It adds only one. */
 const MAX_DROPPED = 1000;
 
+/** The role in the principal of a node. */
+const NODE = /^(manager|worker):/;
+
+type RequestName = Pick<CommandEntry, "principal" | "requestId" | "bodyHash">;
+
 /** The fields of an entry by which a repeated request is recognized. */
 export type RequestFields = Pick<
   CommandEntry,
@@ -27,10 +32,17 @@ export type Verdict =
   | { readonly kind: "repeated"; readonly outcome: Outcome }
   | { readonly kind: "refused"; readonly outcome: Outcome };
 
-/** Keeps answers, oldest first, so that a repeated request is done only once. All times are steady time. */
+/**
+ * Keeps answers, oldest first, so that a repeated request is done only once. All times are steady time.
+ *
+ * An id belongs to its caller, whatever role that has by now. A client may also repeat its request at a different
+ * host's socket: there the same key with the same request gets the same answer.
+ */
 export class AnsweredRequests {
   readonly generated: Map<string, RequestRecord> = new Map();
   readonly keyed: Map<string, RequestRecord> = new Map();
+  /** The keyed records that answer for all nodes. */
+  readonly #shared = new Map<string, RequestRecord>();
   readonly #keyedCount = new Map<string, number>();
 
   /** Tells whether a request is new at this time. Call it before the request is done. */
@@ -55,7 +67,7 @@ export class AnsweredRequests {
       } as const;
       return { kind: "refused", outcome: { ok: false, rejection } };
     }
-    const record = this.#find(keyOf(envelope), timeMs);
+    const record = this.#find(keyOf(envelope), timeMs) ?? this.#findShared(envelope, timeMs);
     if (record !== undefined) {
       if (record.bodyHash === envelope.bodyHash) {
         return { kind: "repeated", outcome: record.outcome };
@@ -75,11 +87,12 @@ export class AnsweredRequests {
     return { kind: "new" };
   }
 
-  /** Whether the answer to a request is still kept. */
-  isKept(request: Pick<CommandEntry, "principal" | "requestId">, timeMs: number): boolean {
+  /** The record by which a request would be judged; null if it is new. Changes nothing. */
+  kept(request: RequestName, timeMs: number): RequestRecord | null {
     const key = keyOf(request);
     const record = this.generated.get(key) ?? this.keyed.get(key);
-    return record !== undefined && record.expiresAtMs >= timeMs;
+    if (record !== undefined && record.expiresAtMs >= timeMs) return record;
+    return this.#findShared(request, timeMs) ?? null;
   }
 
   /** Keeps the answer of a request that {@linkcode judge} found to be new. */
@@ -97,6 +110,11 @@ export class AnsweredRequests {
   restore(record: RequestRecord, records: Map<string, RequestRecord>): void {
     records.set(keyOf(record), record);
     if (records === this.keyed) {
+      // A worker that guesses a key must not make the request of a different host fail.
+      const isShared = record.outcome.ok
+        ? NODE.test(record.principal)
+        : record.principal.startsWith("manager:");
+      if (isShared) this.#shared.set(sharedKeyOf(record), record);
       this.#keyedCount.set(record.principal, (this.#keyedCount.get(record.principal) ?? 0) + 1);
     }
   }
@@ -121,9 +139,17 @@ export class AnsweredRequests {
     }
   }
 
+  #findShared(request: RequestName, timeMs: number): RequestRecord | undefined {
+    const record = NODE.test(request.principal)
+      ? this.#shared.get(sharedKeyOf(request))
+      : undefined;
+    return record !== undefined && record.expiresAtMs >= timeMs ? record : undefined;
+  }
+
   #forget(key: string, record: RequestRecord, records: Map<string, RequestRecord>): void {
     records.delete(key);
     if (records !== this.keyed) return;
+    if (this.#shared.get(sharedKeyOf(record)) === record) this.#shared.delete(sharedKeyOf(record));
     const left = (this.#keyedCount.get(record.principal) ?? 0) - 1;
     if (left > 0) this.#keyedCount.set(record.principal, left);
     else this.#keyedCount.delete(record.principal);
@@ -132,7 +158,12 @@ export class AnsweredRequests {
 
 /** The length makes the key unambiguous for any two texts. */
 function keyOf(of: { readonly principal: string; readonly requestId: string }): string {
-  return `${of.principal.length}:${of.principal}${of.requestId}`;
+  const caller = of.principal.replace(NODE, "node:");
+  return `${caller.length}:${caller}${of.requestId}`;
+}
+
+function sharedKeyOf({ bodyHash, requestId }: RequestName): string {
+  return `${bodyHash.length}:${bodyHash}${requestId}`;
 }
 
 function refuse(

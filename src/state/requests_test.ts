@@ -148,9 +148,9 @@ Deno.test("a wrong wall clock neither forgets an answer nor keeps it", () => {
     assert.equal(codeOf(network(c, "during", during)), "ok");
     c.clockAheadMs = 0;
     for (const mark of marks) assert(network(c, mark.requestId, mark).repeated);
-    assert(c.state.isAnswered(during));
+    assert(c.state.answered({ ...during, bodyHash: "" }));
     c.timeMs += MINUTE_MS + 1;
     assert.equal(codeOf(network(c, "after", {})), "ok");
-    assert(!c.state.isAnswered(during));
+    assert(!c.state.answered({ ...during, bodyHash: "" }));
   }
 });

@@ -83,10 +83,10 @@ export class RootRotation {
   async rotate(origin: RequestOrigin, external: ExternalRoot | null): Promise<Outcome> {
     await this.begun();
     // A repeated request gets its first answer, whatever the command has. Its root would be refused as used.
-    const isRepeated = this.#log.state.isAnswered({
+    const isRepeated = this.#log.state.answered({
       ...origin,
       principal: formatPrincipal(origin.principal),
-    });
+    }) !== null;
     const root = external === null || isRepeated
       ? await this.#createRoot()
       : this.#readRoot(external);

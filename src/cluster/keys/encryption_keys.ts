@@ -115,7 +115,7 @@ export class EncryptionKeys {
   async rotate({ networkId, ...origin }: RotateRequest): Promise<Outcome> {
     const { state } = this.#log;
     const principal = formatPrincipal(origin.principal);
-    const isAnswered = () => state.isAnswered({ ...origin, principal });
+    const isAnswered = () => state.answered({ ...origin, principal }) !== null;
     const asked = state.networks.get(networkId);
     if (asked !== undefined && !isAnswered()) await this.#rotation.waitForTurn(asked);
     return await this.#rotation.exclusively(async () => {

@@ -134,7 +134,7 @@ Deno.test(
     assert(!next.store.status().voters.includes(first.id));
     requireNoVote(node, next.store);
     const promotion = { kind: "node.update", body: { id: first.id, role: "manager" } } as const;
-    await commit(next.plane, principal, promotion);
+    await commit(next.plane, { ...principal, id: next.id }, promotion);
     await planes.voters(3);
   },
 );
@@ -191,3 +191,53 @@ Deno.test(
     planes.cut.clear();
   },
 );
+
+Deno.test("a manager has lost its vote before it loses its role", sanitized, async () => {
+  await using planes = await three();
+  const { leader: { store, machine }, others, demote } = await led(planes);
+  const withoutRole: string[] = [];
+  store.watch(() => {
+    const { nodes } = machine.state;
+    withoutRole.push(...store.status().voters.filter((id) => nodes.get(id)?.role !== "manager"));
+  });
+  await Promise.all(others.map((other) => demote(other)));
+  assert.deepEqual(withoutRole, []);
+});
+
+Deno.test(
+  "a manager cannot promote itself by a request that waits behind its demotion",
+  sanitized,
+  async () => {
+    await using planes = await three();
+    const { leader: { plane }, others: [other], demote } = await led(planes);
+    assert(other !== undefined);
+    const self = { id: other.id, role: "manager" } as const;
+    await Promise.all([
+      demote(other),
+      assert.rejects(
+        commit(plane, { kind: "node", ...self }, { kind: "node.update", body: self }),
+        /has just changed/,
+      ),
+    ]);
+    assert.equal(plane.state.nodes.get(other.id)?.role, "worker");
+  },
+);
+
+Deno.test("a demotion that comes again after a promotion takes no vote", sanitized, async () => {
+  await using planes = await three();
+  const { leader: { plane, store, id }, others: [other] } = await led(planes);
+  assert(other !== undefined);
+  const write = (role: "manager" | "worker") =>
+    plane.leader().write({
+      principal: { kind: "node", id, role: "manager" },
+      requestId: role,
+      from: null,
+      bodyHash: role,
+      command: { kind: "node.update", body: { id: other.id, role } },
+    });
+  const first = await write("worker");
+  await write("manager");
+  await planes.voters(3);
+  assert.deepEqual(await write("worker"), first);
+  assert.equal(store.status().voters.length, 3);
+});

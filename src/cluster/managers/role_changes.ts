@@ -1,25 +1,36 @@
 import type { Clock } from "../../base/mod.ts";
 import type { Command, Node, Outcome } from "../../model/mod.ts";
 import type { Applied, ClusterState } from "../../state/mod.ts";
-import { NotLeaderError, type Store } from "../../store/mod.ts";
+import { NotLeaderError, type Store, StoreRefusedError } from "../../store/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
+import type { Voters } from "./voters.ts";
 
 /** How long a change waits for the one before it. */
 const PATIENCE_MS = 5_000;
 const LOOK_AGAIN_MS = 20;
+/** The node is not in the membership of Raft, or it is the only manager, which the state refuses to remove. */
+const NOTHING_TO_TAKE: readonly StoreRefusedError["code"][] = [
+  "not-a-member",
+  "last-voter",
+  "alone",
+];
 
 /** What {@linkcode RoleChanges} needs. */
 export interface RoleChangesOptions {
   readonly store: Store<Applied>;
   readonly state: () => ClusterState;
   readonly clock: Clock;
+  readonly voters: Voters;
 }
 
 /**
  * Writes the commands that add or remove managers, one after the other. Whether a manager can be spared
  * depends on the previous change. So the check and the command are one step, and the next step begins when
  * the voters are the managers in the state.
+ *
+ * A manager loses its vote first, and its role second. The others refuse its streams as soon as it has lost its role.
+ * In the opposite order, a leader that died in between would leave a voter that no manager listens to.
  */
 export class RoleChanges {
   readonly #options: RoleChangesOptions;
@@ -32,22 +43,27 @@ export class RoleChanges {
   /**
    * Writes a command, at once if it changes no role.
    *
+   * @param isNew whether the state has no answer to the request yet
    * @throws {RejectedError} `quorum-at-risk`, with what to do instead
    * @throws {NotLeaderError} when a different manager leads now
    */
-  write(command: Command, propose: () => Promise<Outcome>): Promise<Outcome> {
+  write(command: Command, propose: () => Promise<Outcome>, isNew: () => boolean): Promise<Outcome> {
     // The entry has the new root's key, which must not reach a former manager.
     if (command.kind === "ca.rotate") return this.#inTurn(() => this.#settle().then(propose));
     const changesRole = command.kind === "node.remove" ||
       (command.kind === "node.update" && command.body.role !== undefined);
     if (!changesRole) return propose();
-    const { id } = command.body;
+    const { id, ifRevision } = command.body;
     const wanted = command.kind === "node.update" ? command.body.role : null;
     return this.#inTurn(async () => {
       const node = this.#options.state().nodes.get(id);
-      if (node !== undefined && node.role !== wanted) {
-        await this.#prepare(node, wanted === "manager");
+      const willChange = node !== undefined && node.role !== wanted &&
+        (ifRevision ?? node.revision) === node.revision && isNew();
+      if (willChange && node.role === "manager") {
+        await this.#settle();
+        return await this.#options.voters.pausedFor(() => this.#takeVote(node).then(propose));
       }
+      if (willChange && wanted === "manager") requireNoVote(node, this.#options.store);
       return await propose();
     });
   }
@@ -58,11 +74,20 @@ export class RoleChanges {
     return done;
   }
 
-  async #prepare(node: Node, becomesManager: boolean): Promise<void> {
-    if (becomesManager) return requireNoVote(node, this.#options.store);
-    if (node.role !== "manager") return;
-    await this.#settle();
-    await requireQuorumWithout(node, this.#options.store, this.#options.state());
+  async #takeVote(node: Node): Promise<void> {
+    const { store, state, clock } = this.#options;
+    const endMs = clock.monotonicMs() + PATIENCE_MS;
+    for (;;) {
+      await requireQuorumWithout(node, store, state());
+      try {
+        return await store.remove(node.id);
+      } catch (error) {
+        if (!(error instanceof StoreRefusedError)) throw error;
+        if (NOTHING_TO_TAKE.includes(error.code)) return;
+        if (error.code !== "change-pending" || clock.monotonicMs() >= endMs) throw error;
+      }
+      await new Promise<void>((resolve) => void clock.schedule(LOOK_AGAIN_MS, resolve));
+    }
   }
 
   /** Waits until no former manager has a vote or gets the log. */

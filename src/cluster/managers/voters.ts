@@ -22,6 +22,7 @@ export interface VotersOptions {
 export class Voters {
   readonly #options: VotersOptions;
   readonly #changes: RepeatingTask;
+  #isPaused = false;
   #trouble: string | null = null;
 
   constructor(options: VotersOptions) {
@@ -35,6 +36,17 @@ export class Voters {
     void this.#changes.want();
   }
 
+  /** Changes nothing while `work` runs. After it, a manager that it has left without a vote gets one again. */
+  async pausedFor<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#isPaused = true;
+    try {
+      return await work();
+    } finally {
+      this.#isPaused = false;
+      this.look();
+    }
+  }
+
   close(): void {
     this.#changes.close();
   }
@@ -42,6 +54,7 @@ export class Voters {
   /** Makes the first change that is due. */
   async #change(): Promise<void> {
     const { store, logger } = this.#options;
+    if (this.#isPaused) return;
     const change = this.#due();
     if (change === null) {
       this.#trouble = null;
