@@ -8,6 +8,7 @@ import { availableCpus, Child, onInterrupt } from "./child.ts";
 import { features, missingFeatures } from "./kernel_probe.ts";
 import { RunDirectory } from "./run_directory.ts";
 import {
+  casesOf,
   filesOf,
   namedOnly,
   planRuns,
@@ -29,7 +30,8 @@ with a firewall, tunnels and other things that hosts in use have.
 
 With --release, the suite containers uses Docker and Podman of that release of Debian.
 
-The last line is "N passed, N failed"; the exit status is 1 if any failed.`;
+The last line is "N passed, N failed"; the exit status is 1 if any failed. After a named suite with a table
+of generated cases, such as security, that line ends with their number.`;
 
 const limitSeconds = 1500;
 
@@ -186,11 +188,13 @@ const jobsPerCpu = 2;
  * CPU prefers guests, the others prefer jobs in this kernel; when none are left, each CPU takes the other
  * kind.
  */
-async function runJobs(jobs: readonly Job[]): Promise<{ passed: number; failed: number }> {
+async function runJobs(
+  jobs: readonly Job[],
+): Promise<{ passed: number; failed: number; cases: number }> {
   const cpus = availableCpus();
   const waiting = [...jobs];
   const running = new Map<number, Job[]>(cpus.map((cpu) => [cpu, []]));
-  const total = { passed: 0, failed: 0 };
+  const total = { passed: 0, failed: 0, cases: 0 };
   const { promise: ended, resolve: end, reject: fail } = Promise.withResolvers<void>();
   const next = (cpu: number): Job | undefined => {
     const here = running.get(cpu) ?? [];
@@ -217,6 +221,7 @@ async function runJobs(jobs: readonly Job[]): Promise<{ passed: number; failed: 
     const here = running.get(cpu) ?? [];
     here.splice(here.indexOf(job), 1);
     if (interrupted === undefined) {
+      total.cases += casesOf(result.output);
       total.passed += result.passed;
       total.failed += result.failed + result.problems.length;
       report(job, result, (performance.now() - began) / 1000);
@@ -285,7 +290,8 @@ async function main(): Promise<number> {
     for (const [suite, what] of Deno.args.length === 0 ? Object.entries(namedOnly) : []) {
       console.log(`Not run: ${suite} (${what}). To run it: ./scripts/test ${suite}`);
     }
-    console.log(`${passed} passed, ${failed} failed`);
+    const cases = Deno.args.length > 0 && rest.cases > 0 ? `, ${rest.cases} cases` : "";
+    console.log(`${passed} passed, ${failed} failed${cases}`);
     return failed > 0 ? 1 : 0;
   } finally {
     stopListening();

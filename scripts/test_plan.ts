@@ -115,6 +115,11 @@ export function readReport(
   return { passed, failed, problems };
 }
 
+/** How many generated cases the tests of a run have checked. A test says so by a line `2000 cases`. */
+export function casesOf(output: string): number {
+  return [...output.matchAll(/^(\d+) cases$/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
 interface TestCase {
   readonly file: string;
   readonly name: string;
