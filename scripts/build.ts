@@ -8,6 +8,7 @@ import { basename } from "node:path";
 import { parseArgs } from "node:util";
 import process from "node:process";
 import { onInterrupt } from "./child.ts";
+import { bundlePage, embedPage, pageFiles } from "./page_assets.ts";
 import { RunDirectory } from "./run_directory.ts";
 import { packSelfExtracting, type Runtime } from "./self_extracting.ts";
 
@@ -81,9 +82,10 @@ async function buildInfo(): Promise<BuildInfo> {
 async function inputsDigest(graph: string, info: BuildInfo): Promise<string> {
   const { modules } = JSON.parse(graph);
   const local: string[] = modules.flatMap((module: { local?: string }) => module.local ?? []);
-  const own = ["build.ts", "self_extracting.ts", "stub.sh", "runtimes.txt"];
+  const own = ["build.ts", "page_assets.ts", "self_extracting.ts", "stub.sh", "runtimes.txt"];
   const files = [
     ...local,
+    ...pageFiles(),
     ...own.map((name) => `${root}/scripts/${name}`),
     `${root}/deno.json`,
     `${root}/deno.lock`,
@@ -118,6 +120,7 @@ async function bundle(entry: string, info: BuildInfo, directory: string): Promis
     `--outdir=${program}`,
     entry,
   ]);
+  embedPage(program, await mustRun(bundlePage));
   const bundled = `${program}/${basename(entry, ".ts")}.js`;
   const banner = `globalThis.AGENT_BUILD=Object.freeze(${JSON.stringify(info)});\n`;
   const main = banner + Deno.readTextFileSync(bundled);

@@ -4,7 +4,7 @@ const root = new URL("../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, root));
 const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].concat(
   [...Deno.readDirSync(new URL("docs/", root))].map(({ name }) => `docs/${name}`),
-);
+).filter((path) => path.endsWith(".md"));
 
 /** The anchor of a heading, as GitHub makes it. */
 function anchorOf(heading: string): string {
@@ -35,3 +35,11 @@ for (const document of documents) {
     }
   });
 }
+
+Deno.test("the pictures of the documents have less than 300 KB in all", () => {
+  const folder = new URL("docs/pictures/", root);
+  const sizes = [...Deno.readDirSync(folder)].map(({ name }) =>
+    Deno.statSync(new URL(name, folder)).size
+  );
+  assert(sizes.reduce((sum, size) => sum + size) < 300_000, `${sizes}`);
+});

@@ -43,7 +43,8 @@ const allowed: Readonly<Record<string, string>> = {
   cni: "base",
   login: "base state ca tls node sys",
   health: "base state api:type",
-  cli: "base cni login health api:type",
+  dashboard: "base health sys api:type",
+  cli: "base cni dashboard login health api:type",
   metrics: "base health api:type overlay:type",
   // Part of the composition: implements with sys the ports that other folders declare.
   machine: "base docker:type gateway names netlink node overlay sys",

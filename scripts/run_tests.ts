@@ -102,6 +102,7 @@ function staticJobs(deno: string): Job[] {
     checkJob("static: format", [deno, "fmt", "--check"]),
     checkJob("static: lint", [deno, "lint"]),
     checkJob("static: types", [deno, "check", "--doc", ...code]),
+    checkJob("static: types of the page", [deno, "task", "check-page"]),
     checkJob("static: documentation", [deno, "doc", "--lint", ...documented]),
     checkJob("static: layers", [deno, "run", "-A", "scripts/check_layers.ts"]),
   ];

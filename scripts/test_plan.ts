@@ -37,6 +37,7 @@ export function suiteOf(path: string): string {
 
 /** Suites that run only when they are named, and what they need. */
 export const namedOnly: Readonly<Record<string, string>> = {
+  page: "the dashboard in a browser; installs Chromium, which takes 350 MB",
   service: "servers with systemd; needs 2 GB of memory, both CPUs and some minutes",
   life: "years in the life of a cluster: addresses, clocks, clones, power cuts; takes many minutes",
 };

@@ -1,13 +1,16 @@
 import type { DirectionVerdict, NetworkCheck } from "../model/mod.ts";
 import { type ClusterContext, clusterRoute, Found } from "./cluster_context.ts";
+import { pageOf } from "./page.ts";
 import { ApiProblem } from "./problem.ts";
 import type { Route } from "./route.ts";
-import { networkCheck } from "./schema/check.ts";
-import { formatTime, noQuery, nothing } from "./schema/parts.ts";
-import type { NetworkCheckView } from "./types.ts";
+import { checkDigest, networkCheck } from "./schema/check.ts";
+import { formatTime, noQuery, nothing, pageOf as pageSchema, pageQuery } from "./schema/parts.ts";
+import type { CheckDigestView, NetworkCheckView } from "./types.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
 const PATH = "/v1/networks/{network}/check";
+/** Maximum number of faults of each network in the list of all checks. */
+const MAX_LISTED_FAULTS = 4;
 
 const checkNetwork = clusterRoute({
   method: "POST",
@@ -55,8 +58,41 @@ const getCheck = clusterRoute({
   },
 });
 
-/** `/v1/networks/{network}/check`. */
-export const networkCheckRoutes: readonly Route<ClusterContext>[] = [checkNetwork, getCheck];
+const listChecks = clusterRoute({
+  method: "GET",
+  path: "/v1/checks",
+  operationId: "listChecks",
+  summary: "The newest check of each network that has one, in short, ordered by the network's id",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(checkDigest),
+  handle: async ({ context, query }) => {
+    const view = await context.control.leader().read();
+    const checked = [...view.state.networks.keys()].flatMap((id) => {
+      const check = view.check(id);
+      return check === null ? [] : { id, check };
+    });
+    return {
+      body: pageOf(checked, query, ({ id, check }) => digestOf(viewOf(check, view.faults(id)))),
+    };
+  },
+});
+
+/** `/v1/networks/{network}/check` and `/v1/checks`. */
+export const networkCheckRoutes: readonly Route<ClusterContext>[] = [
+  checkNetwork,
+  getCheck,
+  listChecks,
+];
+
+function digestOf(check: NetworkCheckView): CheckDigestView {
+  const { networkId, finishedAt, directions, passed } = check;
+  const faults = check.faults.slice(0, MAX_LISTED_FAULTS);
+  return { networkId, finishedAt, directions, passed, faultCount: check.faults.length, faults };
+}
 
 function viewOf(
   { checkId, startedAtMs, finishedAtMs, ...same }: NetworkCheck,

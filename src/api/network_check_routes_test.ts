@@ -99,3 +99,16 @@ Deno.test("results of a check count for the calling node only", async () => {
   }
   assert.equal(client.control.checkReports.length, 1);
 });
+
+Deno.test("the list of checks has each checked network, with the first four of its faults", async () => {
+  const client = await withNetworks();
+  const { networkId } = (await client.ask("POST", "/v1/networks/bank/check")).json;
+  const lost = { outcome: "firewall", reason: "closed" } as const;
+  const faults = Array(9).fill({ from: ID, to: ID, small: lost, full: lost });
+  client.control.faults.push(...faults);
+  const running = { networkId, finishedAt: null, directions: 0, passed: 0 };
+  assert.deepEqual((await client.ask("GET", "/v1/checks")).json, {
+    items: [{ ...running, faultCount: 9, faults: faults.slice(0, 4) }],
+    next: null,
+  });
+});

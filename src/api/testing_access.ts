@@ -35,6 +35,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/nodes/{node}/networks": "worker* manager operator viewer",
   "GET /v1/endpoints": READ,
   "GET /v1/traffic": READ,
+  "GET /v1/checks": READ,
   "GET /v1/managers": READ,
   "GET /v1/nodes": READ,
   "GET /v1/nodes/{node}": READ,

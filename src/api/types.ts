@@ -127,6 +127,15 @@ export interface NetworkCheckView {
   readonly faults: readonly DirectionVerdict[];
 }
 
+/** What checks have found on one network, in short: an item of `GET /v1/checks`. */
+export interface CheckDigestView
+  extends Pick<NetworkCheckView, "networkId" | "finishedAt" | "directions" | "passed"> {
+  /** Number of directions with a fault in their last check; at most 1,000. */
+  readonly faultCount: number;
+  /** The first four of them. */
+  readonly faults: readonly DirectionVerdict[];
+}
+
 /** Answer of `GET /v1/traffic`. */
 export interface TrafficView {
   /** The busiest pairs first, at most 1,000. The first ones appear about 15 s after the first request. */

@@ -1,6 +1,7 @@
 import type {
   AuthorityView,
   BackupView,
+  CheckDigestView,
   ClusterView,
   EndpointRequest,
   EndpointView,
@@ -212,6 +213,11 @@ export class AgentClient {
   /** All pages of `GET /v1/endpoints`. */
   allEndpoints(): Promise<EndpointView[]> {
     return this.#list("/v1/endpoints");
+  }
+
+  /** All pages of `GET /v1/checks`. */
+  checks(): Promise<CheckDigestView[]> {
+    return this.#list("/v1/checks");
   }
 
   /** `GET /v1/traffic` */

@@ -4,6 +4,7 @@ import { backup } from "./commands/backup.ts";
 import { ca } from "./commands/ca.ts";
 import { cni } from "./commands/cni.ts";
 import { completionsOf } from "./commands/completions.ts";
+import { dashboard } from "./commands/dashboard.ts";
 import { docker } from "./commands/docker.ts";
 import { doctor } from "./commands/doctor.ts";
 import { endpoint } from "./commands/endpoint.ts";
@@ -32,7 +33,7 @@ export const commands: Command = group("agent", {
     "agent exec shop -- curl http://10.64.0.2/",
   ],
   commands: [
-    ...[init, join, run, leave, status, doctor, metrics, backup],
+    ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
     ...[network, endpoint, exec, netns, docker, cni, node, token, ca, plan, advertise, follow],
     ...[events, operator, login, logout],
     ...[install, uninstall],

@@ -30,6 +30,7 @@ Deno.test("all documented commands exist", () => {
     "cni network",
     "cni uninstall",
     "completions",
+    "dashboard",
     "docker",
     "docker disable",
     "docker enable",

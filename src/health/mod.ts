@@ -26,5 +26,5 @@ export { type Alert, alerts } from "./alerts.ts";
 export { type CheckupLine, checkupOf } from "./checkup.ts";
 export { lackingNotices } from "./cluster_notices.ts";
 export type { HealthSubject, Notice, Observation } from "./notice.ts";
-export { headlineOf, noticesOf } from "./notices.ts";
+export { headlineOf, leaderTimeMs, noticesOf } from "./notices.ts";
 export { listed } from "./wording.ts";

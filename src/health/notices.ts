@@ -5,8 +5,7 @@ import type { Notice, Observation } from "./notice.ts";
 
 /** Everything that needs a look, each thing once, the bad ones first. */
 export function noticesOf(observation: Observation): readonly Notice[] {
-  // The leader's clock has dated all that the leader says.
-  const nowMs = observation.nowMs - (observation.host?.clockAheadMs ?? 0);
+  const nowMs = leaderTimeMs(observation);
   const found = [
     ...clockNotices(observation),
     ...hostNotices(observation),
@@ -15,6 +14,11 @@ export function noticesOf(observation: Observation): readonly Notice[] {
   // A host and the leader know many of the same things, and so do both ends of a pair.
   const once = [...new Map(found.map((one) => [`${one.title}\n${one.text}`, one])).values()];
   return ["bad", "warn"].flatMap((tone) => once.filter((one) => one.tone === tone));
+}
+
+/** The time of the observation by the leader's clock, which has dated all that the leader says. */
+export function leaderTimeMs({ nowMs, host }: Observation): number {
+  return nowMs - (host?.clockAheadMs ?? 0);
 }
 
 /** One sentence about all notices: `All is well.`, `2 things need a look.` */

@@ -1,6 +1,6 @@
 import * as z from "zod";
 import type { CheckedPeer, CheckReport, DirectionVerdict, ProbeVerdict } from "../../model/mod.ts";
-import type { NetworkCheckView } from "../types.ts";
+import type { CheckDigestView, NetworkCheckView } from "../types.ts";
 import { probeOutcome, reportedRefusal } from "./node.ts";
 import { id, lineOfText, listOf, named, timestamp, wholeNumber } from "./parts.ts";
 
@@ -63,6 +63,18 @@ export const networkCheck: z.ZodType<NetworkCheckView> = named(
     directions: wholeNumber,
     passed: wholeNumber,
     verdicts: z.array(direction),
+    faults: z.array(direction),
+  }),
+);
+
+export const checkDigest: z.ZodType<CheckDigestView> = named(
+  "CheckDigest",
+  z.strictObject({
+    networkId: id,
+    finishedAt: timestamp.nullable(),
+    directions: wholeNumber,
+    passed: wholeNumber,
+    faultCount: wholeNumber,
     faults: z.array(direction),
   }),
 );

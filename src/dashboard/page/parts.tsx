@@ -1,0 +1,79 @@
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useId } from "preact/hooks";
+import type { Excerpt, ShownTime } from "../summary.ts";
+
+/** Number of colours for networks in `page.css`. */
+const COLOURS = 6;
+
+/** Replaces the text of the search field. */
+export const SetSearch = createContext((_search: string) => {});
+
+/** The class of a network's colour. */
+export function colourClass(colour: number): string {
+  return `colour${colour % COLOURS}`;
+}
+
+/** A decoration in the colour of a tone or a network. */
+export function Dot({ kind }: { readonly kind: string }) {
+  return <span class={`dot ${kind}`} />;
+}
+
+/** Text with commands between backticks. */
+export function Prose({ text }: { readonly text: string }) {
+  return <>{text.split("`").map((part, at) => at % 2 ? <code key={at}>{part}</code> : part)}</>;
+}
+
+export function When({ text, exact }: ShownTime) {
+  return <span title={exact}>{text}</span>;
+}
+
+/** The name of a host or a network, as a button that searches for it. */
+export function Name({ name }: { readonly name: string }) {
+  const setSearch = useContext(SetSearch);
+  return (
+    <button
+      type="button"
+      class="name"
+      title="Show only this"
+      onClick={() => setSearch(`"${name}"`)}
+    >
+      {name}
+    </button>
+  );
+}
+
+/** Says how much of a list is left out. */
+export function More({ list, hint = "Search to find them." }: {
+  readonly list: Excerpt<unknown>;
+  readonly hint?: string;
+}) {
+  const more = list.total - list.items.length;
+  if (more === 0) return null;
+  return (
+    <p class="note">
+      {more.toLocaleString("en")} more. <Prose text={hint} />
+    </p>
+  );
+}
+
+/** A named region. It shows `empty` instead of an empty list. */
+export function Section({ title, total, empty, children }: {
+  readonly title: string;
+  readonly total: number;
+  readonly empty: string;
+  readonly children: ComponentChildren;
+}) {
+  const id = useId();
+  return (
+    <section aria-labelledby={id}>
+      <h2 id={id}>{title}</h2>
+      {total === 0
+        ? (
+          <p class="card empty quiet">
+            <Prose text={empty} />
+          </p>
+        )
+        : children}
+    </section>
+  );
+}

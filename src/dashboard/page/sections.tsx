@@ -1,0 +1,140 @@
+import type { EventRow, Excerpt, HostRow, NetworkCard, NoticeRow } from "../summary.ts";
+import { colourClass, Dot, More, Name, Prose, Section, When } from "./parts.tsx";
+
+/** Maximum number of notices that are shown without a click. */
+const OPEN_NOTICES = 4;
+
+export function Notices(notices: Excerpt<NoticeRow>) {
+  if (notices.total === 0) return null;
+  const rows = notices.items.map(({ tone, title, text, command }, at) => (
+    <li key={at} class="dotted">
+      <Dot kind={tone} />
+      <div>
+        <b>
+          <span class="spoken">{tone === "bad" ? "Fault: " : "Warning: "}</span>
+          {title}
+        </b>
+        <p class="quiet">
+          <Prose text={text} />
+        </p>
+        {command && <code class="command">{command}</code>}
+      </div>
+    </li>
+  ));
+  return (
+    <section aria-label="What needs a look" class="card notices">
+      <ul class="rows">{rows.slice(0, OPEN_NOTICES)}</ul>
+      {rows.length > OPEN_NOTICES && (
+        <details>
+          <summary>Show more</summary>
+          <ul class="rows">{rows.slice(OPEN_NOTICES)}</ul>
+          <More list={notices} hint="`agent doctor --json` lists all." />
+        </details>
+      )}
+    </section>
+  );
+}
+
+export function Hosts(hosts: Excerpt<HostRow>) {
+  return (
+    <Section title="Hosts" total={hosts.total} empty="No host matches.">
+      <table class="card" aria-label="Hosts">
+        <thead>
+          <tr>
+            {["Host", "State", "Role", "Endpoints", "Agent", "Certificate"].map((heading) => (
+              <th key={heading} scope="col">{heading}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {hosts.items.map(({ name, address, state, role, workloads, version, certificate }) => (
+            <tr key={name}>
+              <th scope="row">
+                <Name name={name} /> <small>{address}</small>
+              </th>
+              <td>
+                <span class="dotted">
+                  <Dot kind={state.tone} />
+                  {state.text}
+                </span>
+              </td>
+              <td>{role}</td>
+              <td>{workloads}</td>
+              <td class="quiet" data-label="agent">{version}</td>
+              <td class="quiet" data-label="certificate:">
+                {certificate && <When {...certificate} />}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <More list={hosts} />
+    </Section>
+  );
+}
+
+export function Networks(networks: Excerpt<NetworkCard>) {
+  const empty = "No network to show. `agent network create NAME` makes one.";
+  return (
+    <Section title="Networks" total={networks.total} empty={empty}>
+      <div class="networks">
+        {networks.items.map((card) => <Network key={card.name} {...card} />)}
+      </div>
+      <More list={networks} />
+    </Section>
+  );
+}
+
+function Network({ name, colour, traits, endpoints, remarks }: NetworkCard) {
+  return (
+    <article class="card" aria-label={name}>
+      <h3 class="dotted">
+        <Dot kind={colourClass(colour)} />
+        <Name name={name} />
+      </h3>
+      <small>{traits.join(" · ")}</small>
+      <ul class="endpoints" aria-label="Endpoints">
+        {endpoints.items.map(({ name, ip, host, notes }) => (
+          <li key={ip}>
+            <span>{name}</span> <small>{ip}</small> <small>{host}</small>
+            {notes.map((note) => <small key={note} class="wide">{note}</small>)}
+          </li>
+        ))}
+      </ul>
+      {endpoints.total === 0 && <p class="note">No endpoints yet.</p>}
+      <More list={endpoints} />
+      {remarks.length > 0 && (
+        <ul class="remarks" aria-label="Keys and checks">
+          {remarks.map(({ tone, text }, at) => (
+            <li key={at} class="dotted">
+              <Dot kind={tone} />
+              {text}
+            </li>
+          ))}
+        </ul>
+      )}
+    </article>
+  );
+}
+
+export function Events({ items, total }: Excerpt<EventRow>) {
+  return (
+    <Section title="Lately" total={total} empty="No event to show.">
+      <ol class="card rows">
+        {items.map(({ revision, text, when }) => (
+          <li key={revision} class="split">
+            <span>{text}</span>{" "}
+            <small>
+              <When {...when} />
+            </small>
+          </li>
+        ))}
+      </ol>
+      {total > items.length && (
+        <p class="note">
+          <code>agent events</code> shows earlier ones.
+        </p>
+      )}
+    </Section>
+  );
+}

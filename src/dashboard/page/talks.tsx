@@ -1,0 +1,106 @@
+import type { Talk, TalkMap } from "../summary.ts";
+import { colourClass, Dot, More, Section } from "./parts.tsx";
+
+/** Half the width and half the height of the ring, in units of the drawing. */
+const RING = { x: 128, y: 112 };
+/** Maximum length of a name in the drawing. The list beside it has whole names. */
+const MAX_LABEL = 11;
+/** Distance between the control points of lines that join the same two hosts. */
+const LINE_GAP = 24;
+
+interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+export function Talks(map: TalkMap) {
+  const empty = "No traffic between hosts to show. The first rates take about 15 seconds.";
+  return (
+    <Section title="Who talks to whom" total={map.talks.total} empty={empty}>
+      <div class="card talks">
+        <Ring {...map} />
+        <ul>
+          {map.talks.items.map((talk, at) => (
+            <li key={at} class="dotted">
+              <Dot kind={classOf(talk)} />
+              <div class="split">
+                <span>
+                  {talk.who} <small>on {talk.network}</small>
+                </span>{" "}
+                <span class={talk.kind === "rate" ? "" : "quiet"}>{talk.what}</span>
+              </div>
+            </li>
+          ))}
+        </ul>
+      </div>
+      <More list={map.talks} />
+      <p class="note">
+        Only encrypted networks count packets by peer. Dotted lines join hosts that share a plain
+        network.
+      </p>
+    </Section>
+  );
+}
+
+function classOf({ kind, colour }: Talk): string {
+  return `${kind} ${kind === "fault" ? "bad" : colourClass(colour)}`;
+}
+
+function Ring({ hosts, talks }: TalkMap) {
+  const placed = hosts.map((host, at) => {
+    // Two hosts are side by side. Of more, the first is at the top.
+    const angle = 2 * Math.PI * (at / hosts.length - (hosts.length === 2 ? 0.25 : 0));
+    return {
+      ...host,
+      x: Math.round(RING.x * Math.sin(angle)),
+      y: Math.round(-RING.y * Math.cos(angle)),
+    };
+  });
+  const lines = placed.flatMap((from, at) =>
+    placed.slice(at + 1).flatMap((to) =>
+      talks.items.filter(({ hosts }) => hosts.includes(from.name) && hosts.includes(to.name))
+        // A dotted line is drawn only where there is no other line.
+        .filter(({ kind }, lane) => kind !== "shared" || lane === 0)
+        .map((talk, lane) => ({ talk, path: curve(from, to, lane) }))
+    )
+  );
+  return (
+    <svg viewBox="-230 -160 460 320" role="img" aria-label="A drawing of the list that follows">
+      {lines.map(({ talk, path }) => (
+        <path
+          key={path}
+          d={path}
+          class={classOf(talk)}
+          stroke-width={1.5 + 4 * Math.sqrt(talk.weight)}
+        />
+      ))}
+      {placed.map(({ name, state, x, y }) => (
+        <g key={name} class={state.tone} transform={`translate(${x} ${y})`}>
+          <title>{`${name}: ${state.text}`}</title>
+          <circle r="7" />
+          <text
+            x={15 * Math.sign(x)}
+            y={x === 0 ? 22 * Math.sign(y) : y / 16}
+            text-anchor={x === 0 ? "middle" : x > 0 ? "start" : "end"}
+          >
+            {labelOf(name)}
+          </text>
+        </g>
+      ))}
+    </svg>
+  );
+}
+
+/** Keeps both ends of the name before its domain, because hosts often differ only in a number. */
+function labelOf(hostname: string): string {
+  const [name = ""] = hostname.split(".");
+  return name.length > MAX_LABEL ? `${name.slice(0, 5)}…${name.slice(-5)}` : name;
+}
+
+/** A line that bends towards the centre. Each further lane lies beside the one before. */
+function curve(from: Point, to: Point, lane: number): string {
+  const shift = LINE_GAP * lane / Math.hypot(to.x - from.x, to.y - from.y);
+  const x = 0.33 * (from.x + to.x) + shift * (to.y - from.y);
+  const y = 0.33 * (from.y + to.y) - shift * (to.x - from.x);
+  return `M${from.x} ${from.y}Q${x} ${y} ${to.x} ${to.y}`;
+}

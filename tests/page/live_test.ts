@@ -1,0 +1,87 @@
+// needs: root vxlan
+import assert from "node:assert/strict";
+import type { Browser } from "playwright-core";
+import { present } from "../../src/base/mod.ts";
+import { Cluster, type ClusterHost, withHosts } from "../e2e/cluster.ts";
+import { voters } from "../e2e/managers.ts";
+import { User } from "../e2e/operator.ts";
+import { launchBrowser, shows, Tab } from "./browser.ts";
+import { startDashboard } from "./dashboard.ts";
+
+const FIREWALL = "INPUT -p udp --dport 19999 -j DROP";
+
+Deno.test("the page of a live cluster", (t) =>
+  withHosts(3, async (_lab, hosts) => {
+    const cluster = await Cluster.form(hosts.slice(0, 2));
+    const [one, two, laptop] = [cluster.host(1), cluster.host(2), present(hosts[2], "a laptop")];
+    using dashboard = await startDashboard(one);
+    await using browser = await launchBrowser();
+    const tab = await Tab.open(browser, dashboard.link);
+    const notices = tab.find("region", "What needs a look");
+    const shop = tab.find("article", "shop");
+
+    await t.step("a new network appears with its workloads, its check and its event", async () => {
+      await shows(tab.find("main"), /^All is well\. 2 of 2 hosts answer\..* agent network create/);
+      await one.must("network", "create", "shop");
+      await one.addWorkload("web", ["shop"], {
+        name: "web",
+        publish: [{ hostPort: 8080, port: 80 }],
+      });
+      await two.addWorkload("db", ["shop"], { name: "db" });
+      await shows(
+        shop,
+        /web \S+ host1 publishes 80\/tcp as 8080 db \S+ host2 .* 2 of 2 directions passed/,
+      );
+      await shows(tab.find("region", "Who talks to whom"), /host1 and host2 on shop not measured/);
+      await shows(tab.find("region", "Lately"), /created network shop/);
+      await tab.assertFlawless();
+    });
+    await t.step("a closed firewall is shown until it is open again", async () => {
+      await two.sh(`iptables-legacy -w -I ${FIREWALL}`);
+      await one.agent("network", "check", "shop");
+      await shows(shop, /host1 to host2: packets lost \(firewall\)/);
+      await shows(notices, /the firewall of host2/);
+      await two.sh(`iptables-legacy -w -D ${FIREWALL}`);
+      await shows(tab.headline, /All is well/);
+    });
+    await t.step("a viewer without root sees the cluster until the login is removed", () =>
+      viewer(browser, one, laptop));
+    await t.step("a worker shows itself, and says when it has no leader", async () => {
+      using own = await startDashboard(two);
+      await using worker = await Tab.open(browser, own.link);
+      await shows(
+        worker.find("main"),
+        /^All is well\. This is only what host2 knows.* shop .* db 10\./,
+      );
+      await one.killAgent();
+      await shows(worker.find("main"), /host2 has no contact to the leader/);
+      await worker.assertFlawless();
+    });
+    await t.step("the page outlives its agent, and shows a host that has died", async () => {
+      await shows(notices, /No agent runs here/);
+      await one.restartAgent();
+      await shows(tab.headline, /All is well/);
+      await two.killAgent();
+      await shows(notices, /host2 is silent/);
+      await tab.assertFlawless();
+    });
+    await t.step("a manager without a quorum says so, and shows its own workloads", async () => {
+      await two.restartAgent();
+      await one.must("node", "promote", "host2");
+      await voters([one, two], 2);
+      await two.killAgent();
+      await shows(tab.find("main"), /when the leader answers.* No leader is known.* web 10\./);
+    });
+  }));
+
+async function viewer(browser: Browser, manager: ClusterHost, laptop: ClusterHost): Promise<void> {
+  await User.prepare(laptop);
+  const vera = new User(laptop, "vera");
+  await vera.logIn(manager, "viewer");
+  using dashboard = await startDashboard(laptop, vera.command("dashboard"));
+  await using tab = await Tab.open(browser, dashboard.link);
+  await shows(tab.find("main"), /^All is well\. 2 of 2 hosts answer\..* publishes .* vera/);
+  await manager.must("operator", "rm", "vera");
+  await shows(tab.headline, /needs a look/);
+  assert.doesNotMatch(await tab.find("main").innerText(), /shop/);
+}

@@ -1,0 +1,169 @@
+// needs: root
+import assert from "node:assert/strict";
+import type { Browser } from "playwright-core";
+import { present } from "../../src/base/mod.ts";
+import { crowd } from "../../src/dashboard/testing_sight.ts";
+import { type ClusterHost, withHosts } from "../e2e/cluster.ts";
+import { launchBrowser, REBOUND, shows, Tab } from "./browser.ts";
+import { startDashboard } from "./dashboard.ts";
+import { readRecording, type Recording, replay } from "./recording.ts";
+
+Deno.test("the page of a recorded cluster", (t) =>
+  withHosts(1, async (_lab, hosts) => {
+    const host = present(hosts[0], "a host");
+    assert.match((await host.agent("dashboard")).stderr, /No agent runs here/);
+    let recording = readRecording("well");
+    await using _agent = replay(host, () => recording);
+    using dashboard = await startDashboard(host);
+    const { link } = dashboard;
+    await using browser = await launchBrowser();
+    await t.step("a rebinding page gets nothing, even with the unused link", () =>
+      rebind(browser, link));
+    const tab = await Tab.open(browser, link);
+    // If the API has outgrown the recording, the page says what is missing.
+    await shows(tab.find("main"), /^All is well/);
+    await t.step("well: hosts, traffic, networks and events have text and roles", () =>
+      well(tab));
+    await t.step("the session survives a reload, and is in no cookie and no address", async () => {
+      await tab.page.reload();
+      await shows(tab.headline, /All is well/);
+      assert.deepEqual([tab.page.url(), await tab.page.context().cookies()], [
+        `${link.origin}/`,
+        [],
+      ]);
+    });
+    await t.step("the keyboard pauses, searches and chooses a host", () => keyboard(tab));
+    await t.step(
+      "a used link and a request without the session get nothing",
+      () => strangers(browser, link),
+    );
+    await t.step("it listens on 127.0.0.1 only, and says when its port is taken", () => port(host));
+    recording = readRecording("ill");
+    await t.step("ill: the page changes by itself, and faults come first", () => ill(tab));
+    recording = hostile();
+    await t.step("markup and very long names are shown as text", async () => {
+      await shows(tab.find("region", "What needs a look"), /<img src=x>/);
+      await tab.assertFlawless();
+    });
+    recording = large();
+    await t.step("1,000 hosts: a summary travels, and the field finds the rest", () => many(tab));
+    await t.step("when the dashboard ends, no old state stays on the page", async () => {
+      await dashboard.process.kill("SIGHUP");
+      await shows(tab.find("main"), /^The dashboard does not answer\..* keeps asking\.$/);
+    });
+    await t.step("the link of the next dashboard works in the same tab", async () => {
+      using next = await startDashboard(host);
+      await shows(tab.headline, /no longer valid/);
+      await tab.page.evaluate(`location.hash = "${next.link.hash}"`);
+      await shows(tab.headline, /a look/);
+    });
+  }));
+
+async function rebind(browser: Browser, { port, hash, origin }: URL): Promise<void> {
+  // The site's own page would have no policy.
+  await using page = await browser.newPage({ bypassCSP: true });
+  const site = `http://${REBOUND}:${port}/`;
+  assert.equal((await page.goto(site))?.status(), 421);
+  const redeem = (at: string) =>
+    page.evaluate(
+      `fetch("${at}session", { method: "POST", headers: { authorization: "Bearer ${
+        hash.slice(1)
+      }" } })
+      .then(({ status }) => status, () => "blocked")`,
+    );
+  assert.equal(await redeem(site), 421);
+  assert.equal(await redeem(`${origin}/`), "blocked");
+}
+
+async function well(tab: Tab): Promise<void> {
+  await shows(tab.find("main"), /^All is well\. 5 of 5 hosts answer\. 8 endpoints on 3 networks\./);
+  await shows(tab.page.locator("[aria-live]"), /^All is well\.$/);
+  const talks = tab.find("region", "Who talks to whom");
+  await shows(talks.getByRole("listitem").first(), /^host2 and host3 on shop \d+ kB\/s$/);
+  await shows(
+    talks.getByRole("listitem").last(),
+    /^host1, host2 and host4 on metrics not measured$/,
+  );
+  assert.equal(await talks.getByRole("img").locator("path.rate").count(), 4);
+  await shows(tab.find("row").last(), /^host5 192\.0\.2\.5 Well worker ledger \S+ 90 days left$/);
+  const shop = tab.find("article", "shop");
+  await shows(
+    shop,
+    /· encrypted web 10\.64\.0\.2 host2 publishes 80\/tcp as 8080 .* also called postgres/,
+  );
+  await shows(shop, /Key 2, .* is on all its hosts Checked .*: (\d) of \1 directions passed$/);
+  await shows(tab.find("region", "Lately"), /rekeyed network shop.* created network shop/);
+  await tab.assertFlawless();
+}
+
+async function keyboard(tab: Tab): Promise<void> {
+  const press = async (...keys: readonly string[]) => {
+    for (const key of keys) await tab.page.keyboard.press(key);
+  };
+  await press("Tab", "Enter");
+  await shows(tab.find("banner"), /Paused Resume$/);
+  await press("Enter", "Tab", ..."postgres");
+  await shows(tab.find("status"), /^Found 1 host and 1 network\.$/);
+  await press("Tab", "Enter");
+  await shows(tab.find("status"), /^Found 1 host and 2 networks\.$/);
+  await shows(tab.page.locator(":focus"), /^host4$/);
+  await press("Shift+Tab", "Escape");
+  await shows(tab.find("table"), /host1 .* host5 /);
+}
+
+async function strangers(browser: Browser, link: URL): Promise<void> {
+  await using second = await Tab.open(browser, link);
+  await shows(second.find("main"), /^This link is no longer valid\..* for a new one\.$/);
+  const answer = await second.page.evaluate(`fetch("/summary").then((answer) => answer.text())`);
+  assert.equal(answer, "No session.");
+  await assert.rejects(
+    second.page.addScriptTag({ content: "0" }),
+    /Trusted|Content Security Policy/,
+  );
+}
+
+async function port(host: ClusterHost): Promise<void> {
+  assert.equal(await host.sh("ss -Hltn | awk '{ print $4 }'"), "127.0.0.1:7480\n");
+  assert.match((await host.agent("dashboard")).stderr, /Port 7480 is in use.* --port/);
+}
+
+async function ill(tab: Tab): Promise<void> {
+  await shows(tab.headline, /^2 things need a look\.$/);
+  const notices = tab.find("region", "What needs a look");
+  await shows(notices, /Fault: host5 is silent .* ssh host5 /);
+  await shows(notices, /the firewall of host4/);
+  await shows(
+    tab.find("table"),
+    /host4 \S+ Packets do not arrive .* host5 \S+ Silent .* host2 \S+ Well/,
+  );
+  await shows(
+    tab.find("article").first(),
+    /^metrics .* host1 to host4: packets lost \(firewall\)$/,
+  );
+  await tab.assertFlawless();
+}
+
+async function many(tab: Tab): Promise<void> {
+  await shows(tab.find("main"), /999 of 1,000 hosts answer\. 12,000 endpoints on 4,000 networks\./);
+  await shows(tab.find("region", "Hosts"), /Certificate host777 .* 988 more\./);
+  const { length } = await (await tab.page.waitForResponse(/summary/)).body();
+  assert(length < 20_000, `${length} bytes`);
+  await tab.assertFlawless();
+  await tab.search.fill("postgres3640");
+  await shows(tab.find("article"), /^net3640 .* db3640 \S+ host642 /);
+}
+
+function hostile(): Recording {
+  const text = JSON.stringify(readRecording("ill"))
+    .replaceAll('"lastError":null', '"lastError":"<img src=x>"')
+    .replace(/\b(host\d|shop|web)\b/g, (name) => name.padStart(63, "w"));
+  return JSON.parse(text);
+}
+
+function large(): Recording {
+  const { nowMs, nodes, networks, managers, details } = crowd(1000, 4000);
+  const lists = Object.entries({ nodes, networks, ...details })
+    .map(([path, items]) => [path, { items, next: null }]);
+  const answers = { ...readRecording("well").answers, managers, ...Object.fromEntries(lists) };
+  return { atMs: nowMs, answers };
+}
