@@ -40,11 +40,12 @@ const allowed: Readonly<Record<string, string>> = {
   sys: "base netlink",
   // state's `valueOf` restores the type of an outcome.
   api: "base state",
+  autolock: "base esp",
   cni: "base",
   login: "base state ca tls node sys",
   health: "base state api:type",
   dashboard: "base health sys api:type",
-  cli: "base cni dashboard login health api:type",
+  cli: "base autolock cni dashboard login health api:type",
   metrics: "base health api:type overlay:type",
   // Part of the composition: implements with sys the ports that other folders declare.
   machine: "base docker:type gateway names netlink node overlay sys",

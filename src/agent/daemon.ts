@@ -1,5 +1,6 @@
 import type { Logger, LogLevel } from "../base/mod.ts";
 import { createHostApp, type HostApp } from "../api/mod.ts";
+import { LockableFiles } from "../autolock/mod.ts";
 import {
   DockerResolvers,
   hostResolver,
@@ -33,6 +34,7 @@ import { DockerSetting } from "./docker_setting.ts";
 import { EncryptionFile } from "./encryption_memory.ts";
 import { EncryptionProbe, inTime } from "./encryption_probe.ts";
 import { IpsecCounters } from "./ipsec_counters.ts";
+import { untilUnlocked } from "./locked.ts";
 import { ManagerRole } from "./manager_role.ts";
 import type { MetricsInput } from "./metrics.ts";
 import { listenForScrapes } from "./metrics_listener.ts";
@@ -40,7 +42,8 @@ import { OwnAddresses } from "./own_addresses.ts";
 import { ReconciledOverlay } from "./overlay_adapter.ts";
 import { checkAsOrdered } from "./pair_checks.ts";
 import { PathWatch } from "./path_watch.ts";
-import { pathsOf, removeIfThere } from "./paths.ts";
+import { pathsOf } from "./paths.ts";
+import { serveOnSocket } from "./socket.ts";
 import { settleStore } from "./store_exchange.ts";
 import { ResolvConfWatch } from "./resolv_conf_watch.ts";
 import { readResources } from "./resources.ts";
@@ -61,6 +64,8 @@ export interface DaemonOptions extends Directories {
   readonly metrics?: string | undefined;
   /** Called once, when the kernel has the newest projection for the first time. */
   readonly onReady: () => void;
+  /** Called when readiness depends on a person, who has to unlock this manager or others. */
+  readonly onWaiting?: (reason: string) => void;
 }
 
 /** A different agent runs with these directories. */
@@ -84,13 +89,14 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   settleStore(options);
   const logger = createLogger({ level: options.logLevel });
   const stop = Promise.withResolvers<number>();
-  const files = new StateFiles(options.stateDir);
+  const files = new LockableFiles(new StateFiles(options.stateDir), systemRandom);
   const record = new IdentityStore(files).readRecord();
   logger.info("The agent starts", {
     version: AGENT_VERSION,
     node: record.nodeId,
     role: record.role,
   });
+  if (await untilUnlocked(files, options, logger) === "stopped") return 0;
 
   let agent: HostAgent | null = null;
   // The control port is open before the rest of the host runs.
@@ -110,6 +116,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     files,
     directory: paths.store,
     logger,
+    onAutolock: () => agent?.factsChanged(),
     onStranger: (address) => agent?.consider(address),
     stop: (code) => stop.resolve(code),
   });
@@ -124,7 +131,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   );
   agent = host.agent;
   const app = hostApp(host, manager, logger, metrics);
-  const server = serveSocket(app, paths.socket, options.runDir);
+  const server = serveOnSocket(options, app);
   const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
   started.resolve({ host, app });
   host.agent.ready.then(options.onReady);
@@ -147,7 +154,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   return code;
 }
 
-function openMachine(files: StateFiles) {
+function openMachine(files: LockableFiles) {
   const watcher = new Watcher();
   const workloads = new MachineWorkloads(watcher);
   const host = new MachineHost(watcher, workloads);
@@ -174,7 +181,7 @@ interface RunningHost {
 async function startHost(
   options: DaemonOptions,
   { watcher, workloads, host, addresses }: ReturnType<typeof openMachine>,
-  files: StateFiles,
+  files: LockableFiles,
   logger: Logger,
   manager: ManagerRole,
   stop: (code: number) => void,
@@ -246,7 +253,7 @@ async function startHost(
     bootKeys,
     ownLeader: manager,
     ...ports,
-    facts: () => description.facts(),
+    facts: () => ({ ...description.facts(), autolockRevision: files.revision || undefined }),
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     ipsec: () => ipsec.summary(agent.projection()),
@@ -298,15 +305,6 @@ async function startHost(
       await watcher.close();
     },
   };
-}
-
-function serveSocket(app: HostApp, path: string, directory: string): Deno.HttpServer {
-  // Only root may enter the directory: ensure that before the socket is bound in it.
-  Deno.mkdirSync(directory, { recursive: true, mode: 0o700 });
-  Deno.chmodSync(directory, 0o700);
-  // Every agent leaves its socket behind. The lock proves that no agent listens on it.
-  removeIfThere(path);
-  return Deno.serve({ path, onListen: () => {} }, (request) => app.fetch(request));
 }
 
 function hostApp(

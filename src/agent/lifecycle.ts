@@ -1,4 +1,5 @@
 import { decodeBase64url } from "../base/mod.ts";
+import { AUTOLOCK_FILE } from "../autolock/mod.ts";
 import { createKeyAndCsr, spkiHashOf } from "../ca/mod.ts";
 import type { BeginOptions, InitOptions, JoinOptions, Membership, Say } from "../cli/mod.ts";
 import { MachineHost, MachineWorkloads, RunDirectory, StateFiles } from "../machine/mod.ts";
@@ -148,6 +149,8 @@ export async function becomeMember(
   const agent = new AgentStart(options);
   let joined: Joined;
   try {
+    // A killed `agent leave` may have left it, and it would take the place of the new keys.
+    new StateFiles(options.stateDir).remove(AUTOLOCK_FILE);
     joined = await become(store);
   } catch (error) {
     await agent.dismiss();

@@ -14,8 +14,7 @@ dropTrustEnvironment();
 export const lifecycle: Lifecycle = {
   init: async (options, say) => (await import("./lifecycle.ts")).initCluster(options, say),
   join: async (options, say) => (await import("./lifecycle.ts")).joinExisting(options, say),
-  recover: async (options, say, tell) =>
-    (await import("./recover.ts")).recoverCluster(options, say, tell),
+  recover: async (...args) => (await import("./recover.ts")).recoverCluster(...args),
   restore: async (options, say, tell) =>
     (await import("./restore.ts")).restoreBackup(options, say, tell),
   ownCommand: async () => (await import("./background.ts")).ownCommand(),
@@ -50,6 +49,11 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
     if (await mayBegin() === "never") return 0;
     return await runDaemon({
       ...options,
+      onWaiting: (reason) => {
+        // The boot must go on, or a person could not log in to unlock.
+        clearTimeout(timer);
+        tell(`READY=1\nSTATUS=${reason}`);
+      },
       onReady: () => {
         clearTimeout(timer);
         tell(`READY=1\nSTATUS=${READY_STATUS}`);

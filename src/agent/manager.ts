@@ -11,7 +11,7 @@ import { type AppCounters, type AppOptions, type ClusterApp, loadClusterApp } fr
 import { digestOfRoots } from "../ca/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import { ClusterMachine, ControlPlane } from "../cluster/mod.ts";
-import type { StateFiles } from "../machine/mod.ts";
+import type { LockableFiles } from "../autolock/mod.ts";
 import { IdentityStore, ManagerKeys, type NodeRecord, type OwnLeader } from "../node/mod.ts";
 import { type Applied, type ClusterState, Header } from "../state/mod.ts";
 import {
@@ -33,6 +33,7 @@ import {
   type TlsIdentity,
   type Trust,
 } from "../tls/mod.ts";
+import { followAutolock } from "./follow_autolock.ts";
 import { KnownManagers } from "./known_managers.ts";
 import { managerTrust } from "./manager_trust.ts";
 import { principalOf, standingOf, standingOfManager } from "./standing.ts";
@@ -52,7 +53,9 @@ const NOT_MINE: readonly number[] = [421, 503];
 /** Ports and callbacks of {@linkcode Manager.start}. */
 export interface ManagerOptions extends Pick<AppOptions, "metrics"> {
   readonly record: NodeRecord;
-  readonly files: StateFiles;
+  readonly files: LockableFiles;
+  /** The disk now follows a changed setting of autolock. */
+  readonly onAutolock?: (() => void) | undefined;
   /** Directory of the store. */
   readonly directory: string;
   readonly logger: Logger;
@@ -66,7 +69,7 @@ interface Parts {
   readonly record: NodeRecord;
   readonly known: KnownManagers;
   readonly keys: ManagerKeys;
-  readonly files: StateFiles;
+  readonly files: LockableFiles;
   readonly onStranger: (address: string) => void;
   readonly logger: Logger;
   readonly machine: ClusterMachine;
@@ -142,6 +145,7 @@ export class Manager implements OwnLeader {
     const store = openStore<Applied>({
       directory,
       machine,
+      lockedKeys: files.lockedKeys,
       memberId: record.nodeId,
       random: systemRandom,
       clock: systemClock,
@@ -155,6 +159,7 @@ export class Manager implements OwnLeader {
         onFailure(error instanceof DataLostError ? "lost" : "failed");
       },
     });
+    followAutolock(store, machine, options);
     const parts = {
       record,
       known,

@@ -1,7 +1,7 @@
 import { type Id, type Logger, messageOf } from "../base/mod.ts";
 import type { AppCounters, AppOptions } from "../api/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
-import type { StateFiles } from "../machine/mod.ts";
+import type { LockableFiles } from "../autolock/mod.ts";
 import { IdentityStore, type OwnLeader } from "../node/mod.ts";
 import type { TlsIdentity, Trust } from "../tls/mod.ts";
 import type { Manager } from "./manager.ts";
@@ -9,7 +9,9 @@ import { removeIfThere } from "./paths.ts";
 
 /** Ports and callbacks of {@linkcode ManagerRole}. */
 export interface ManagerRoleOptions extends Pick<AppOptions, "metrics"> {
-  readonly files: StateFiles;
+  readonly files: LockableFiles;
+  /** The disk now follows a changed setting of autolock. */
+  readonly onAutolock?: (() => void) | undefined;
   /** Directory of the store. */
   readonly directory: string;
   readonly logger: Logger;
@@ -179,6 +181,7 @@ export class ManagerRole implements OwnLeader {
       directory,
       logger,
       onStranger,
+      onAutolock: this.#options.onAutolock,
       metrics: this.#options.metrics,
       onFailure: (kind) => {
         if (kind === "failed") return stop(1);
@@ -197,6 +200,7 @@ export class ManagerRole implements OwnLeader {
   /** Deletes the store: a worker must not keep the authority's key and the networks' secrets. */
   #forget(): void {
     removeIfThere(this.#options.directory);
+    this.#options.files.forgetStore();
   }
 }
 

@@ -1,5 +1,6 @@
 // needs: root
 import assert from "node:assert/strict";
+import { LockableFiles } from "../autolock/mod.ts";
 import { decodeBase64url, type Id } from "../base/mod.ts";
 import { checkCsr, createKeyAndCsr } from "../ca/mod.ts";
 import { foundCluster } from "../cluster/mod.ts";
@@ -92,7 +93,7 @@ class ManagerHost {
     const record = this.store.readRecord();
     const manager = await Manager.start({
       record,
-      files: new StateFiles(this.#directory),
+      files: new LockableFiles(new StateFiles(this.#directory), systemRandom),
       directory: `${this.#directory}/store`,
       logger: keepingLogger([]),
       onStranger: (address) => assert.fail(address),

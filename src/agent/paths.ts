@@ -1,3 +1,4 @@
+import { AUTOLOCK_FILE } from "../autolock/mod.ts";
 import type { Directories } from "../model/mod.ts";
 
 /** Paths of an agent's files, by purpose. */
@@ -21,6 +22,8 @@ export function pathsOf({ stateDir, runDir }: Directories) {
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
   "tls",
+  AUTOLOCK_FILE,
+  `${AUTOLOCK_FILE}.new`,
   "store",
   "store.new",
   "store.old",

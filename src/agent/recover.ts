@@ -1,3 +1,4 @@
+import { LockableFiles } from "../autolock/mod.ts";
 import type { Membership, RecoverOptions, Say } from "../cli/mod.ts";
 import { recoverStore, type RecoverStoreOptions } from "../cluster/mod.ts";
 import { type MachineHost, StateFiles } from "../machine/mod.ts";
@@ -20,9 +21,10 @@ export async function recoverCluster(
   options: RecoverOptions,
   say: Say,
   tell: (report: RecoveryReport) => void,
+  unlockKey: () => string,
 ): Promise<Membership | null> {
   if (!isRoot()) throw new LifecycleError("Run this as root, for example with sudo");
-  const record = await withHost((host) => exchangeStore(host, options, say, tell));
+  const record = await withHost((host) => exchangeStore(host, options, say, tell, unlockKey));
   if (options.mode === "look") return null;
   const { clusterId, nodeId, controlAddress } = record;
   const runs = await new AgentStart(options).begin(say);
@@ -34,6 +36,7 @@ function exchangeStore(
   options: RecoverOptions,
   say: Say,
   tell: (report: RecoveryReport) => void,
+  unlockKey: () => string,
 ): NodeRecord {
   const store = new IdentityStore(new StateFiles(options.stateDir));
   const record = store.readRecord();
@@ -60,9 +63,16 @@ function exchangeStore(
   try {
     const exchange = new StoreExchange(options);
     exchange.finish();
+    const files = new LockableFiles(new StateFiles(options.stateDir), systemRandom);
+    if (files.neededKeyId !== null) files.unlock(unlockKey());
     say("Reading this manager's disk");
     const to = options.mode === "look" ? null : exchange.newStore;
-    const recovery = makeStore(exchange, { from: paths.store, to, nodeId: record.nodeId });
+    const recovery = makeStore(exchange, {
+      from: paths.store,
+      to,
+      nodeId: record.nodeId,
+      lockedKeys: files.lockedKeys,
+    });
     if (options.mode === "recover") {
       exchange.exchange();
       if (moved !== null) store.writeRecord({ ...store.readRecord(), ...moved });
@@ -76,7 +86,7 @@ function exchangeStore(
 
 function makeStore(
   exchange: StoreExchange,
-  options: Pick<RecoverStoreOptions, "from" | "to" | "nodeId">,
+  options: Pick<RecoverStoreOptions, "from" | "to" | "nodeId" | "lockedKeys">,
 ): RecoveryReport {
   try {
     const recovery = recoverStore({ ...options, clock: systemClock, random: systemRandom });

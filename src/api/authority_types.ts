@@ -9,7 +9,7 @@ export interface AuthorityView {
   readonly since: Timestamp;
   /** The trusted roots; the first signs. The pin is that in a join token. */
   readonly roots: readonly { readonly pin: string; readonly notAfter: Timestamp }[];
-  /** `due`: a manager has departed, and the new root is not made yet. */
+  /** `due`: a manager has departed or has locked its disk, and the new root is not made yet. */
   readonly rotation: "none" | "due" | "under-way";
   /** Hostnames of former managers that have had the key of the root that signs. */
   readonly knownTo: readonly string[];

@@ -4,6 +4,7 @@ import type { NodeHeaders } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import { denialOf, hasAccess } from "./access.ts";
 import { authorityRoutes } from "./authority_routes.ts";
+import { autolockRoutes } from "./autolock_routes.ts";
 import { clusterRoutes } from "./cluster_routes.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { serveDespiteDemotion } from "./demoted.ts";
@@ -56,6 +57,7 @@ export function clusterAppRoutes(
     ...endpointRoutes,
     ...nodeRoutes,
     ...tokenRoutes,
+    ...autolockRoutes,
     ...operatorRoutes,
     ...eventRoutes,
     ...selfRoutes,

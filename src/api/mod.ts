@@ -48,6 +48,7 @@ export type { ClusterApp, Peer } from "./cluster_app.ts";
 export { createHostApp, type HostApp } from "./host_app.ts";
 export { loadClusterApp } from "./load_cluster_app.ts";
 export type * from "./authority_types.ts";
+export { createLockedApp, type LockedControl } from "./locked_app.ts";
 export type * from "./control.ts";
 export type { ApiCode, PortError, ProblemCode, ProblemDocument } from "./problem.ts";
 export type { AppCounters, AppOptions } from "./route_app.ts";

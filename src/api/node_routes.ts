@@ -1,6 +1,7 @@
 import type { Node, Quorum } from "../model/mod.ts";
 import { valueOf } from "../state/mod.ts";
 import { assertNoOperator, assertOwn } from "./access.ts";
+import { autolockView } from "./autolock_routes.ts";
 import {
   asJson,
   type ClusterContext,
@@ -135,7 +136,7 @@ const listManagers = clusterRoute({
       .filter(({ role }) => role === "manager")
       .map((node) => managerOf(node, quorum.leaderId, members))
       .sort((left, right) => left.id < right.id ? -1 : 1);
-    return { body: { ...quorum, items } };
+    return { body: { ...quorum, autolock: autolockView(view.state), items } };
   },
 });
 

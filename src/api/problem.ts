@@ -17,6 +17,8 @@ export type ApiCode =
   | "busy"
   | "internal"
   | "token-already-shown"
+  | "locked"
+  | "unlock-refused"
   | "netns-not-found"
   | "process-not-found"
   | "already-attached"
@@ -131,6 +133,8 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "clock-skewed": { status: 422, title: "The clocks differ" },
   "recovering-too-often": { status: 429, title: "A certificate was issued a moment ago" },
   "token-already-shown": { status: 409, title: "The token was shown already" },
+  "locked": { status: 503, title: "The manager is locked" },
+  "unlock-refused": { status: 403, title: "The key does not open this disk" },
   "netns-not-found": { status: 422, title: "No such network namespace" },
   "process-not-found": { status: 422, title: "No such process" },
   "already-attached": { status: 409, title: "Attached already" },

@@ -45,6 +45,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/tokens": READ,
   "GET /v1/tokens/{token}": READ,
   "DELETE /v1/tokens/{token}": WRITE,
+  "PATCH /v1/autolock": "manager",
   "POST /v1/operators": "manager",
   "GET /v1/operators": READ,
   "DELETE /v1/operators/{operator}": "manager",
@@ -112,6 +113,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "PATCH /v1/endpoints/{endpoint}": { name: "web" },
     "POST /v1/tokens": {},
     "POST /v1/operators": { name: "bob" },
+    "PATCH /v1/autolock": { lockKey: null },
     "POST /v1/login": { csr: bytesText("csr") },
     "POST /v1/self/report": {
       v: 1,

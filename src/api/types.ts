@@ -1,6 +1,7 @@
 import type { Id, MacText } from "../base/mod.ts";
 import type {
   AllowedNodes,
+  Autolock,
   CheckCause,
   ClockSkew,
   DirectionVerdict,
@@ -398,6 +399,8 @@ export interface ManagerView {
 
 /** Answer of `GET /v1/managers`. */
 export interface ManagersView {
+  /** Absent if it was never set. */
+  readonly autolock?: AutolockView | undefined;
   /** The leader's term; each election begins a new one. */
   readonly term: number;
   /** The leader, which gives this answer. */
@@ -432,4 +435,10 @@ export interface CaReply {
 export interface HealthView {
   /** Always `ok`: otherwise the answer is a problem document. */
   readonly status: "ok";
+}
+
+/** Whether managers lock their disks. `PATCH /v1/autolock` changes it. */
+export interface AutolockView extends Autolock {
+  /** Hostnames of the managers whose disks are still as they were before, ordered. */
+  readonly pending: readonly string[];
 }

@@ -289,6 +289,16 @@ export class AgentClient {
     await this.#request({ method: "DELETE", target: `/v1/tokens/${encodeURIComponent(token)}` });
   }
 
+  /** `PATCH /v1/autolock`, unless the setting has changed since `ifRevision` */
+  async setAutolock(lockKey: string | null, ifRevision: number): Promise<void> {
+    await this.#request({ method: "PATCH", target: "/v1/autolock", body: { lockKey }, ifRevision });
+  }
+
+  /** `POST /v1/self/unlock`, which only a locked agent has. */
+  async unlock(key: string): Promise<void> {
+    await this.#request({ method: "POST", target: "/v1/self/unlock", body: { key } });
+  }
+
   /** `POST /v1/operators` */
   createOperator(body: OperatorRequest): Promise<OperatorCreated> {
     return this.#send("POST", "/v1/operators", body);

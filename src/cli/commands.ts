@@ -1,5 +1,6 @@
 import { type Command, group } from "./command.ts";
 import { advertise } from "./commands/advertise.ts";
+import { autolock } from "./commands/autolock.ts";
 import { backup } from "./commands/backup.ts";
 import { ca } from "./commands/ca.ts";
 import { cni } from "./commands/cni.ts";
@@ -23,6 +24,7 @@ import { operator } from "./commands/operator.ts";
 import { run } from "./commands/run.ts";
 import { plan, status } from "./commands/status.ts";
 import { token } from "./commands/token.ts";
+import { unlock } from "./commands/unlock.ts";
 
 /** The whole program: the group of all commands. */
 export const commands: Command = group("agent", {
@@ -35,7 +37,7 @@ export const commands: Command = group("agent", {
   commands: [
     ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
     ...[network, endpoint, exec, netns, docker, cni, node, token, ca, plan, advertise, follow],
-    ...[events, operator, login, logout],
+    ...[events, operator, login, logout, autolock, unlock],
     ...[install, uninstall],
     completionsOf(() => commands),
   ],

@@ -42,6 +42,7 @@ const TRY_AGAIN: ReadonlySet<string> = new Set<ProblemDocument["code"]>([
   "unavailable",
   "not-leader",
   "no-cluster",
+  "locked",
   "busy",
   "too-many-requests",
 ]);

@@ -33,5 +33,5 @@ function describe(error: unknown): string {
 
 /** Removes secrets that an error quotes, for example after the mistake `agent join ADDRESS AGTKN-1-…`. */
 function withoutTokens(text: string): string {
-  return text.replace(/(AGTKN|AGTBAK|AGTOP)-[\w-]+/g, "$1-…");
+  return text.replace(/(AGTKN|AGTBAK|AGTOP|AGTKEY)-[\w-]+/g, "$1-…");
 }

@@ -10,7 +10,7 @@
  * - exit codes are {@linkcode EXIT_CODES}, shown by `agent --help`;
  * - `--version`, `--help` and `exec` load nothing of the daemon;
  * - no secret is ever printed, except by the commands whose purpose it is: `init` and `token create` print a join
- *   token, `operator add` a login token, `backup` prints the recovery key.
+ *   token, `operator add` a login token, `backup` the recovery key, `autolock` a new unlock key.
  *
  * ```ts
  * import { endProcess, type ExecHost, type Lifecycle, main, systemProcess } from "./mod.ts";

@@ -19,6 +19,11 @@ Deno.test("all documented commands exist", () => {
   const lines = PATHS.map((path) => path.join(" "));
   assert.deepEqual(lines.toSorted(), [
     "advertise",
+    "autolock",
+    "autolock disable",
+    "autolock enable",
+    "autolock rotate",
+    "autolock status",
     "backup",
     "ca",
     "ca give-up",
@@ -79,6 +84,7 @@ Deno.test("all documented commands exist", () => {
     "token ls",
     "token rm",
     "uninstall",
+    "unlock",
   ]);
 });
 

@@ -84,12 +84,14 @@ export interface Lifecycle {
   join(options: JoinOptions, say: Say): Promise<Membership>;
   /**
    * Makes this manager the only one of its cluster. Calls `tell` with the report before it starts the agent.
-   * Resolves with null in the mode `look`.
+   * Resolves with null in the mode `look`. Calls `unlockKey` if the disk is locked; then the started agent is
+   * locked too.
    */
   recover(
     options: RecoverOptions,
     say: Say,
     tell: (report: RecoveryReport) => void,
+    unlockKey: () => string,
   ): Promise<Membership | null>;
   /** Makes this host the only manager of the cluster in a backup. Calls `tell` like `recover`. */
   restore(
@@ -194,6 +196,8 @@ export interface Process {
   columns(): number;
   /** Reads a text file; for `-`, standard input. */
   readText(path: string): string;
+  /** Reads standard input. A terminal shows the prompt, takes one line, and does not show it. */
+  readSecret(prompt: string): string;
   /**
    * Makes a file that only its owner may read. The file is complete and durable when this returns. Throws when the
    * file exists, and leaves no partial file when it fails.

@@ -15,6 +15,7 @@ export const systemProcess: Process = {
     }
   },
   readText: (path) => path === "-" ? readStandardInput() : Deno.readTextFileSync(path),
+  readSecret: (prompt) => Deno.stdin.isTerminal() ? readHiddenLine(prompt) : readStandardInput(),
   takeVariable: (name) => {
     const value = Deno.env.get(name);
     Deno.env.delete(name);
@@ -85,6 +86,25 @@ function writeNewFile(path: string, bytes: Uint8Array): void {
   const directory = Deno.openSync(/^(.*)\/[^/]*$/.exec(path)?.[1] || (path[0] === "/" ? "/" : "."));
   directory.syncSync();
   directory.close();
+}
+
+/** Empty after Ctrl-C or Ctrl-D. */
+function readHiddenLine(prompt: string): string {
+  Deno.stdin.setRaw(true);
+  systemProcess.stderr.write(prompt);
+  try {
+    const byte = new Uint8Array(1);
+    for (let line = ""; Deno.stdin.readSync(byte) !== null;) {
+      const key = String.fromCharCode(...byte);
+      if ("\r\n".includes(key)) return line;
+      if ("\x03\x04".includes(key)) break;
+      line = "\b\x7f".includes(key) ? line.slice(0, -1) : line + key;
+    }
+    return "";
+  } finally {
+    Deno.stdin.setRaw(false);
+    systemProcess.stderr.write("\n");
+  }
 }
 
 function readStandardInput(): string {

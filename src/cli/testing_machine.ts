@@ -46,6 +46,7 @@ export function portsOf(given: Given): { ports: Ports; said: { stdout: string; s
         if (text === undefined) throw new Deno.errors.NotFound(`${path} is not there`);
         return text;
       },
+      readSecret: () => given.files?.["-"] ?? "",
       takeVariable: (name) => given.environment?.[name],
       hideArgument: () => {},
       writeNewFile: (path, bytes) => {

@@ -142,7 +142,7 @@ export class Leader implements LeaderControl {
     const issuer = new Issuer(clock, random);
     this.#admission = new MemberAdmission(log, issuer, options);
     this.#certifier = new Certifier(log, issuer, clock);
-    this.operators = new OperatorAdmission(log, issuer, random);
+    this.operators = new OperatorAdmission(log, issuer, random, () => this.#rotation.begun());
     this.#renewals = new Renewals(log, clock);
     this.#rotation = new RootRotation(log, options);
     this.#reports = new NodeReports(log, options);

@@ -48,10 +48,13 @@ function* nodeNotices(node: NodeView, { nowMs, cluster }: Observation): Iterable
 
 function* managerNotices({ managers, nodes = [] }: Observation): Iterable<Notice> {
   if (managers === undefined) return;
+  const { lockKey = null, pending = [] } = managers.autolock ?? {};
   for (const { id, hostname, controlAddress, heard } of managers.items) {
     const isSilent = nodes.some((node) => node.id === id && !node.alive);
     if (!heard && !isSilent) yield say.managerUnheard(hostname, controlAddress);
+    if (!heard && lockKey !== null && !pending.includes(hostname)) yield say.mayBeLocked(hostname);
   }
+  if (pending.length > 0) yield say.autolockPending(say.listed(pending));
   // A single manager is a choice.
   if (managers.items.length > 1 && managers.mayLose === 0) yield say.noSpareManager();
 }

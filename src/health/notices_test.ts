@@ -34,6 +34,18 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
 
   // Managers
   "a single manager": [{ managers: managers(true) }],
+  "autolock, with a manager that lacks it and one that has restarted": [
+    {
+      managers: {
+        ...managers(true, true, false),
+        autolock: { lockKey: "k", revision: 9, pending: ["host2"] },
+      },
+    },
+    "warn: The manager host3 does not answer the leader",
+    "warn: The manager host3 may be locked",
+    "warn: The last change of autolock has not reached host2",
+    "warn: No manager may fail now",
+  ],
   "a host without contact": [
     { host: host({ connected: false, ready: false, lastError: "refused" }) },
     "bad: host1 has no contact to the leader",

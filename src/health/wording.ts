@@ -53,6 +53,23 @@ export const notManaging = (host: string): Notice => ({
     "`agent leave --force` and `agent join` on it.",
 });
 
+export const autolockPending = (hosts: string): Notice => ({
+  subject: "managers",
+  tone: "warn",
+  title: `The last change of autolock has not reached ${hosts}`,
+  text:
+    "Such a disk is as before: it is not locked, or needs an earlier key. Start the manager, or remove it.",
+  command: "agent autolock status",
+});
+
+export const mayBeLocked = (host: string): Notice => ({
+  subject: "managers",
+  tone: "warn",
+  title: `The manager ${host} may be locked`,
+  text: "Autolock is on, so it waits for the unlock key after each start.",
+  command: `ssh -t ${host} agent unlock`,
+});
+
 export const managerUnheard = (host: string, address: string): Notice => ({
   subject: "managers",
   tone: "warn",

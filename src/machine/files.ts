@@ -31,6 +31,18 @@ export class StateFiles implements NodeFiles {
     if (parent !== this.#directory) fsyncDirectory(this.#directory);
   }
 
+  /** Overwrites and removes the file, and what a killed write has left. The medium may still keep the bytes. */
+  wipe(name: string): void {
+    for (const one of [name, `${name}.new`]) {
+      const bytes = this.read(one);
+      if (bytes === null) continue;
+      using file = Deno.openSync(`${this.#directory}/${one}`, { write: true });
+      file.writeSync(bytes.fill(0));
+      file.syncSync();
+      this.remove(one);
+    }
+  }
+
   /** Removes the file; does nothing when there is none. */
   remove(name: string): void {
     const path = `${this.#directory}/${name}`;

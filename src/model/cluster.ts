@@ -62,6 +62,14 @@ export interface ClockSkew {
   readonly clockAheadMs?: number;
 }
 
+/** Whether managers lock their disks. */
+export interface Autolock {
+  /** The public half of the unlock key: X25519, 32 bytes in base64url. Null: they do not. */
+  readonly lockKey: string | null;
+  /** Revision at which this was set; 0: never. */
+  readonly revision: number;
+}
+
 /** A join token, without its secret. */
 export interface Token {
   /** Identifies it in the API, and reveals nothing of the secret. */
@@ -120,6 +128,8 @@ export interface NodeFacts {
   readonly agentVersion: string;
   /** The highest level of commands and formats that this node knows. */
   readonly featureLevel: number;
+  /** Revision of the {@linkcode Autolock} that its disk follows; absent: none. */
+  readonly autolockRevision?: number | undefined;
 }
 
 /** The public half of a host's boot key, as the node itself has reported it. */

@@ -173,6 +173,8 @@ export interface CommandBodies extends AuthorityCommands {
     /** The secret of each encrypted network's new epoch, in the order of the networks' ids. */
     readonly secrets: readonly string[];
   };
+  /** Each manager changes its own disk when it has applied this. The revision is that of the setting. */
+  readonly "autolock.set": { readonly lockKey: string | null; readonly ifRevision?: number };
   /** It has no rights before it has logged in. */
   readonly "operator.create": NewOperator & { readonly secretHash: string };
   /** Records the operator's key. The leader has checked its token, which is good for one key and one day. */

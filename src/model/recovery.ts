@@ -32,6 +32,8 @@ export interface RecoveryReport {
   };
   /** Number of encrypted networks that get new keys. */
   readonly rekeyed: number;
+  /** Present if autolock is on. It stays on. */
+  readonly hasAutolock?: true;
   /** Number of kept log entries that may never have been acknowledged to a client. */
   readonly uncommitted: number;
 }

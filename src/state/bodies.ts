@@ -111,6 +111,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     { incarnation: id, secrets: array(key32, 0, SLOTS) },
     { keep: id, node: newNode },
   ),
+  "autolock.set": object({ lockKey: nullable(key32) }, { ifRevision: revision }),
   "operator.create": object({
     id,
     name,

@@ -1,6 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type {
   Authority,
+  Autolock,
   ClusterEvent,
   CommandEntry,
   CommandKind,
@@ -17,6 +18,7 @@ import type {
 } from "../model/mod.ts";
 import { type Applied, changeSetOf, NOTHING_CHANGED } from "./applied.ts";
 import { askForRenewal, finishRotation, giveUpMember, retireKey, rotateRoot } from "./authority.ts";
+import { setAutolock } from "./autolock.ts";
 import { checkBody, isCommandKind } from "./bodies.ts";
 import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
@@ -58,6 +60,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "time.tick": () => ({ value: {} }),
   "numbers.free": freeNumbers,
   "cluster.recover": recoverCluster,
+  "autolock.set": setAutolock,
   "operator.create": createOperator,
   "operator.login": logInOperator,
   "operator.delete": deleteOperator,
@@ -188,6 +191,11 @@ export class ClusterState {
   /** All tokens. An expired one is kept for a week, so that it can be told from an unknown one. */
   get tokens(): ReadonlyMap<Id, Token> {
     return this.#tables.tokens;
+  }
+
+  /** Whether managers lock their disks. */
+  get autolock(): Autolock {
+    return this.#tables.autolock;
   }
 
   /** All operators. An expired one is kept until a person removes it. */

@@ -56,6 +56,7 @@ export const EVENT_RULES: {
   "network.retire": null,
   "time.tick": null,
   "numbers.free": null,
+  "autolock.set": { action: "changed", show: showAutolock },
   "operator.create": { action: "added", show: showOperator },
   "operator.login": { action: "logged in", show: showOperator },
   "operator.delete": { action: "removed", show: showOperator },
@@ -88,6 +89,11 @@ function showCluster({ cluster }: Tables, fields: Shown["fields"]): Shown | unde
 
 function showSettings(tables: Tables): Shown | undefined {
   return showCluster(tables, sorted("", { ...tables.cluster?.settings }));
+}
+
+function showAutolock(tables: Tables): Shown | undefined {
+  const { lockKey } = tables.autolock;
+  return showCluster(tables, { autolock: lockKey === null ? "off" : "on", lockKey });
 }
 
 function showManagers(tables: Tables): Shown | undefined {

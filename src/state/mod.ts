@@ -24,6 +24,7 @@
  */
 export { isAllowed } from "./allowed.ts";
 export type { Applied, ChangeSet } from "./applied.ts";
+export { awaitsAutolock } from "./autolock.ts";
 export { ClusterState } from "./cluster_state.ts";
 export { StateDecodeError, type StateDecodeErrorCode } from "./decode_error.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";

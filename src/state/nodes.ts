@@ -8,6 +8,7 @@ import type {
   NodeFacts,
 } from "../model/mod.ts";
 import { isAllowed, rejectInUse } from "./allowed.ts";
+import { noteLockedDisk } from "./autolock.ts";
 import type { Decide } from "./decision.ts";
 import { remove } from "./holders.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
@@ -141,6 +142,7 @@ export const describeNode: Decide<"node.describe"> = (tables, { id, facts }) => 
       const moved = facts.vtepAddress !== node.facts.vtepAddress;
       const underlayRevision = moved ? revision : node.underlayRevision;
       tables.putNode({ ...node, facts, underlayRevision, revision });
+      noteLockedDisk(tables, node, facts);
       const addressed = facts.controlAddress !== node.facts.controlAddress;
       return {
         value: { id },

@@ -1,5 +1,6 @@
 import type { Id, JsonObject } from "../base/mod.ts";
 import type {
+  Autolock,
   CommandKind,
   Endpoint,
   Network,
@@ -73,6 +74,8 @@ export interface CommandValues {
   readonly "operator.login": Operator;
   /** The deleted operator. */
   readonly "operator.delete": { readonly id: Id };
+  /** The setting. */
+  readonly "autolock.set": Autolock;
   /** The deleted network. */
   readonly "network.delete": { readonly id: Id };
   /** In the order of the command. */

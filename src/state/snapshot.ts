@@ -1,6 +1,7 @@
 import { assert, type Bytes, concatBytes, type Id, InvariantError, isObject } from "../base/mod.ts";
 import { SLOTS } from "../esp/mod.ts";
 import type {
+  Autolock,
   ClusterEvent,
   Endpoint,
   Network,
@@ -41,6 +42,7 @@ import {
   certificateRecord,
   endpointName,
   id,
+  key32,
   labels,
   mac,
   moment,
@@ -79,6 +81,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
     revision: tables.revision,
+    autolock: tables.autolock,
     cluster: tables.cluster,
     nodes: [...tables.nodes.values()],
     networks: [...tables.networks.values()],
@@ -129,6 +132,7 @@ interface Contents {
   readonly timeMs: number;
   readonly steadyMs: number;
   readonly revision: number;
+  readonly autolock: Autolock;
   readonly cluster: Cluster | null;
   readonly nodes: readonly Node[];
   readonly networks: readonly Network[];
@@ -254,6 +258,7 @@ const contents: Check<Contents> = object({
   timeMs: time,
   steadyMs: time,
   revision,
+  autolock: object({ lockKey: nullable(key32), revision }, {}),
   cluster: nullable(cluster),
   nodes: array(node, 0, ANY),
   networks: array(network, 0, ANY),
@@ -276,6 +281,7 @@ function restore(from: Contents): ClusterState {
   tables.timeMs = from.timeMs;
   tables.steadyMs = from.steadyMs;
   tables.revision = from.revision;
+  tables.autolock = from.autolock;
   tables.setCluster(from.cluster);
   for (const one of distinct(from.nodes, "nodes")) tables.putNode(one);
   for (const one of distinct(from.networks, "networks")) tables.putNetwork(one);

@@ -1,6 +1,7 @@
 import { assert, Cidr, type Id, IpAddress, type Piece, present } from "../base/mod.ts";
 import type {
   Authority,
+  Autolock,
   Endpoint,
   Moment,
   Network,
@@ -80,6 +81,7 @@ export class Tables {
   timeMs = 0;
   steadyMs = 0;
   revision = 0;
+  autolock: Autolock = { lockKey: null, revision: 0 };
   readonly nodes: Map<Id, Node> = new Map();
   readonly networks: Map<Id, Network> = new Map();
   readonly endpoints: Map<Id, Endpoint> = new Map();

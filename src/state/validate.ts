@@ -225,7 +225,7 @@ const reportedFacts = object({
   encryption: text(1, 1024),
   agentVersion: text(1, 64),
   featureLevel: integer(1, 1_000_000),
-}, { gateway: text(1, 1024) });
+}, { autolockRevision: revision, gateway: text(1, 1024) });
 
 /** What a node says of its host. */
 export const nodeFacts: Check<NodeFacts> = (value, at) => ({

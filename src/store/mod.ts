@@ -45,6 +45,7 @@ export {
 export {
   createStore,
   type CreateStoreOptions,
+  type DataKeySource,
   openSingleStore,
   openStore,
   type SingleStoreOptions,

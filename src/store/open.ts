@@ -12,8 +12,17 @@ import type { Timing } from "./timing.ts";
 /** SQLite's messages for errors that do not mean a damaged file. The runtime passes on no error codes. */
 const NOT_THE_FILE = /is locked|is full|readonly|unable to open/;
 
+/** Where a store gets the keys that seal its rows. */
+export interface DataKeySource {
+  /**
+   * The data keys, newest first, while autolock keeps them; otherwise null, and they are in the file `data.key`. A
+   * key that is added while the store runs seals from the next row on, so it must be durable.
+   */
+  readonly lockedKeys?: (() => Bytes | null) | undefined;
+}
+
 /** Options of {@linkcode createStore}. */
-export interface CreateStoreOptions {
+export interface CreateStoreOptions extends DataKeySource {
   /** Directory to create. */
   readonly directory: string;
   /** The cluster's incarnation: messages and rows of a different one are refused. */
@@ -30,7 +39,7 @@ export interface CreateStoreOptions {
 }
 
 /** Options of {@linkcode openSingleStore}. */
-export interface SingleStoreOptions<Result> {
+export interface SingleStoreOptions<Result> extends DataKeySource {
   /** Directory that {@linkcode createStore} has made. */
   readonly directory: string;
   /** Receives the committed entries; it must be empty. */
@@ -75,12 +84,7 @@ export interface StoreOptions<Result> extends SingleStoreOptions<Result> {
 export function createStore(options: CreateStoreOptions): void {
   const { directory, incarnation, random, founder, snapshot } = options;
   Deno.mkdirSync(directory, { mode: 0o700 });
-  const key = Deno.openSync(`${directory}/data.key`, { createNew: true, write: true, mode: 0o600 });
-  const dataKey = random.bytes(32);
-  let written = 0;
-  while (written < dataKey.length) written += key.writeSync(dataKey.subarray(written));
-  key.syncSync();
-  key.close();
+  const dataKey = options.lockedKeys?.() ?? writeDataKey(directory, random);
   Floor.create(`${directory}/floor`, incarnation).close();
   const database = new LogDatabase(
     `${directory}/log.db`,
@@ -125,13 +129,16 @@ export function openSingleStore<Result>(options: SingleStoreOptions<Result>): St
 
 /** @throws {DataLostError} when anything is missing or damaged */
 export function openDisk(
-  { directory, random }: { readonly directory: string; readonly random: Random },
+  { directory, random, lockedKeys }: DataKeySource & {
+    readonly directory: string;
+    readonly random: Random;
+  },
 ): RaftDisk {
-  const dataKey: Bytes = Deno.readFileSync(`${directory}/data.key`);
+  const dataKey: Bytes = lockedKeys?.() ?? Deno.readFileSync(`${directory}/data.key`);
   const floor = Floor.open(`${directory}/floor`);
   const closing: { close(): void }[] = [floor];
   try {
-    const sealer = new Sealer(dataKey, random);
+    const sealer = new Sealer(dataKey, random, lockedKeys);
     const database = new LogDatabase(`${directory}/log.db`, sealer, floor.incarnation);
     closing.push(database);
     database.requireFormat();
@@ -193,4 +200,14 @@ function syncDirectory(path: string): void {
   const handle = Deno.openSync(path);
   handle.syncSync();
   handle.close();
+}
+
+function writeDataKey(directory: string, random: Random): Bytes {
+  const key = Deno.openSync(`${directory}/data.key`, { createNew: true, write: true, mode: 0o600 });
+  const dataKey = random.bytes(32);
+  let written = 0;
+  while (written < dataKey.length) written += key.writeSync(dataKey.subarray(written));
+  key.syncSync();
+  key.close();
+  return dataKey;
 }

@@ -1,11 +1,11 @@
 import type { Id, Random } from "../base/mod.ts";
 import type { Position } from "../raft/mod.ts";
 import { DataLostError } from "./errors.ts";
-import { openDisk } from "./open.ts";
+import { type DataKeySource, openDisk } from "./open.ts";
 import type { StateMachine } from "./port.ts";
 
 /** Options of {@linkcode salvageStore}. */
-export interface SalvageOptions<Result> {
+export interface SalvageOptions<Result> extends DataKeySource {
   /** Directory of a store that no process has open. */
   readonly directory: string;
   /** Receives all entries; it must be empty. */

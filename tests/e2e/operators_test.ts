@@ -1,6 +1,6 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { TokenView } from "../../src/api/mod.ts";
+import type { AuthorityView, TokenView } from "../../src/api/mod.ts";
 import type { LoginFacts } from "../../src/login/mod.ts";
 import { AGENT, Cluster, type ClusterHost, withHosts } from "./cluster.ts";
 import { leaderOf, voters } from "./managers.ts";
@@ -20,6 +20,7 @@ const RIGHTS: readonly (readonly [line: string, least: "viewer" | "operator" | "
   ["node demote host3", "root"],
   ["node rm host3", "root"],
   ["backup stolen", "root"],
+  ["autolock enable", "root"],
   ["operator add mallory", "root"],
   ["operator rm vera", "root"],
 ];
@@ -128,8 +129,31 @@ Deno.test("operators", (t) =>
       await assertRefused(brief, "login", /not logged in/);
     });
 
+    await t.step("a login that was idle and read-only works after two root rotations", async () => {
+      const pipeline = user("pipeline");
+      const facts = await pipeline.logIn(cluster.manager, "operator");
+      await laptop.sh(`chmod -R a-w ${facts.directory}`);
+      const rotated = (number: number) =>
+        waitFor("the next root", async () => {
+          const { rootNumber, rotation } = await cluster.manager.socket.get<AuthorityView>(
+            "/v1/ca/status",
+          );
+          return rootNumber === number && rotation === "none";
+        });
+      await cluster.manager.must("node", "rm", "host3");
+      await rotated(1);
+      await cluster.manager.must("ca", "rotate");
+      await rotated(2);
+      await pipeline.must("network", "create", "later");
+      const withFiles = () => laptop.sh(`${openssl(facts, cluster.manager, "close")}; true`);
+      assert.doesNotMatch(await withFiles(), /HTTP.1.1 200/);
+      await laptop.sh(`chmod -R u+w ${facts.directory}`);
+      await pipeline.must("login");
+      assert.match(await withFiles(), /HTTP.1.1 200/);
+    });
+
     await t.step("events tell all of it, once each", async () => {
-      await waitFor("the last event", () => read("events").includes("removed operator olga"));
+      await waitFor("the last event", () => read("events").includes("created network later"));
       const lines = read("events").split("\n").filter((line) => line.includes("olga"));
       const expected = [
         /root on host2.* added operator olga: role operator, lifetime 90 days$/,

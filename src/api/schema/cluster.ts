@@ -76,6 +76,11 @@ export const managersView: z.ZodType<ManagersView> = named(
     leaderId: id,
     commitIndex: wholeNumber,
     mayLose: wholeNumber,
+    autolock: z.strictObject({
+      lockKey: z.string().nullable(),
+      revision: wholeNumber,
+      pending: z.array(z.string()),
+    }).optional(),
     items: z.array(z.strictObject({
       id,
       hostname: z.string(),

@@ -64,6 +64,7 @@ const factFields = {
 const facts: z.ZodType<NodeFacts> = z.strictObject({
   ...factFields,
   gateway: longText.default(GATEWAY_UNREPORTED),
+  autolockRevision: wholeNumber.optional(),
 });
 
 /** Maximum number of endpoints or networks of one host. More do not fit into a report. */

@@ -17,7 +17,7 @@ const FIRST_TOKEN = { role: "worker", uses: 100 } as const;
 export const init = command("init", {
   brief: "Found a cluster with this host as its first manager, or recover one.",
   description:
-    "Founds a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every join token, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every join token, and every write after the backup.",
+    "Founds a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every join token and operator, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every join token and operator, and every write after the backup.",
   examples: [
     "agent init",
     "agent init --advertise 192.0.2.1 --vtep 198.51.100.1",

@@ -1,10 +1,12 @@
 import type { RecoveryReport } from "../../model/mod.ts";
+import { AgentClient } from "../client.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import type { Format } from "../options.ts";
 import type { Lifecycle, Membership, Ports } from "../ports.ts";
 import { note } from "../print.ts";
 import { type Begin, beginOptions, noteHowItRuns, sayTo, stay } from "./begin.ts";
+import { readUnlockKey, whenStarted } from "./unlock.ts";
 
 /** Refuses options that do not apply together with `option`. @throws {CommandError} */
 export function requireNone(option: string, given: Readonly<Record<string, unknown>>): void {
@@ -49,6 +51,11 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
         discarded.operators.join(", ")
       }: \`agent operator add\` lets each in again.`,
     ]),
+    ...(report.hasAutolock
+      ? [
+        "Autolock stays on. If its key is lost, run `agent autolock rotate` before the agent stops.",
+      ]
+      : []),
     ...(rekeyed === 0
       ? []
       : [`New keys for ${count(rekeyed, "encrypted network")}, as soon as their hosts report.`]),
@@ -89,6 +96,12 @@ export async function recoverHere(
     { stateDir, runDir, advertise, vtep, start, service, mode: dryRun ? "look" : "recover" },
     sayTo(ports),
     (report) => ports.process.stdout.write(reportOf(report, format, dryRun ? "look" : "done")),
+    () => {
+      const key = readUnlockKey(ports);
+      // The recovered agent starts locked. If it does not start, the recovery reports that.
+      if (!dryRun) whenStarted(() => new AgentClient(runDir).unlock(key)).catch(() => {});
+      return key;
+    },
   );
   if (membership === null) return EXIT_CODES.ok;
   return await showRunning(ports, lifecycle, options, membership);

@@ -1,7 +1,8 @@
 /**
  * A root rotation has these steps. Each is in the state, so the next leader goes on where this one has stopped.
  *
- * 1. A person asks for it, or a manager departs. In the second case, all join tokens die at once.
+ * 1. A person asks for it, a manager departs, or the last manager locks its disk. In the last two
+ *    cases, all join tokens die at once.
  * 2. The leader waits until no former manager gets the log (`RoleChanges`), because the next entry has the new key.
  * 3. `ca.rotate`: the new root signs, and the old one is still trusted.
  * 4. Each node gets both roots, renews its certificate, and reports that it has it (`Renewals`).
@@ -70,8 +71,7 @@ export class RootRotation {
     await this.#steps.want();
     await this.#log.read();
     if (!this.#log.state.rootHistory.isDue) return;
-    const message =
-      "A manager has departed, and the root is about to be replaced: try again in a second";
+    const message = "The root is about to be replaced: try again in a second";
     throw new RejectedError({ code: "rotation-conflict", message });
   }
 
@@ -103,7 +103,7 @@ export class RootRotation {
     try {
       if (history.isDue) {
         await this.#log.commit("leader", await this.#commandFor(await this.#createRoot()));
-        logger.info("A root rotation has begun, because a manager has departed");
+        logger.info("A root rotation has begun, because a manager has departed or locked its disk");
       } else if (
         authority.roots.length > 1 && !nodes.values().some((node) => holdsRotation(node, history))
       ) {

@@ -24,19 +24,19 @@ export class OperatorAdmission implements OperatorControl {
   readonly #log: LeaderLog;
   readonly #issuer: Issuer;
   readonly #random: Random;
+  readonly #rootIsCurrent: () => Promise<void>;
 
-  constructor(
-    log: LeaderLog,
-    issuer: Issuer,
-    random: Random,
-  ) {
+  /** @param rootIsCurrent resolves when no root rotation is due */
+  constructor(log: LeaderLog, issuer: Issuer, random: Random, rootIsCurrent: () => Promise<void>) {
     this.#log = log;
     this.#issuer = issuer;
     this.#random = random;
+    this.#rootIsCurrent = rootIsCurrent;
   }
 
   /** The secret is random, so the disk of a former manager does not reveal it. A retry therefore gets no text. */
   async create(origin: RequestOrigin, operator: NewOperator): Promise<TokenOutcome> {
+    await this.#rootIsCurrent();
     const secret = this.#random.bytes(SECRET_BYTES);
     const body = { ...operator, secretHash: hashSecret(secret) };
     const outcome = await this.#log.write({

@@ -7,12 +7,12 @@ import {
   encodeSnapshot,
   valueOf,
 } from "../../state/mod.ts";
-import { createStore, salvageStore } from "../../store/mod.ts";
+import { createStore, type DataKeySource, salvageStore } from "../../store/mod.ts";
 import { ClusterMachine } from "../cluster_machine.ts";
 import { RejectedError } from "../rejected_error.ts";
 
 /** What {@linkcode recoverStore} needs. */
-export interface RecoverStoreOptions {
+export interface RecoverStoreOptions extends DataKeySource {
   /** The store of a manager whose cluster has lost its quorum for good; no process has it open. */
   readonly from: string;
   /** Where the new store is made; null: a dry run. */
@@ -33,22 +33,23 @@ export interface RecoverStoreOptions {
  * @throws {RejectedError} when this node is not a manager in it
  */
 export function recoverStore(options: RecoverStoreOptions): RecoveryReport {
-  const { from, to, nodeId, clock, random } = options;
+  const { from, to, nodeId, clock, random, lockedKeys } = options;
   const machine = new ClusterMachine();
-  const { uncommitted } = salvageStore({ directory: from, machine, random });
+  const { uncommitted } = salvageStore({ directory: from, machine, random, lockedKeys });
   if (!machine.state.exists) {
     const message =
       "This manager's disk has no state of the cluster: it had joined, and not heard " +
       "from a leader yet. Use a different manager, or a backup";
     throw new RejectedError({ code: "no-cluster", message });
   }
-  const begin = { to, memberId: nodeId, clock, random };
+  const begin = { to, memberId: nodeId, clock, random, lockedKeys };
   const recovery = beginAnew(machine.state, begin, { keep: nodeId });
   return { ...recovery, uncommitted };
 }
 
 /** What {@linkcode beginAnew} needs. */
-export interface BeginAnewOptions extends Pick<RecoverStoreOptions, "to" | "clock" | "random"> {
+export interface BeginAnewOptions
+  extends Pick<RecoverStoreOptions, "to" | "clock" | "random" | "lockedKeys"> {
   /** The only voter. */
   readonly memberId: Id;
 }
@@ -64,7 +65,7 @@ export interface BeginAnewOptions extends Pick<RecoverStoreOptions, "to" | "cloc
  */
 export function beginAnew(
   state: ClusterState,
-  { to, memberId, clock, random }: BeginAnewOptions,
+  { to, memberId, clock, random, lockedKeys }: BeginAnewOptions,
   manager: Pick<CommandBodies["cluster.recover"], "keep" | "node">,
 ): Omit<RecoveryReport, "uncommitted"> {
   const before = describe(state);
@@ -95,6 +96,7 @@ export function beginAnew(
       directory: to,
       incarnation,
       random,
+      lockedKeys,
       founder: memberId,
       snapshot: encodeSnapshot(state),
     });
@@ -116,6 +118,7 @@ export function beginAnew(
       ...(before.operators.length > 0 && { operators: before.operators }),
     },
     rekeyed,
+    ...(state.autolock.lockKey !== null && { hasAutolock: true }),
   };
 }
 

@@ -1,0 +1,41 @@
+import { createLockedApp } from "../api/mod.ts";
+import type { LockableFiles } from "../autolock/mod.ts";
+import type { Logger } from "../base/mod.ts";
+import type { Directories } from "../model/mod.ts";
+import { serveOnSocket } from "./socket.ts";
+import { AGENT_VERSION } from "./version.ts";
+
+const SIGNALS = ["SIGTERM", "SIGINT"] as const;
+
+/**
+ * Waits for `agent unlock` if the disk is locked. Until then nothing else of the agent can run, because the host's
+ * own TLS key is locked too.
+ */
+export async function untilUnlocked(
+  files: LockableFiles,
+  options: Directories & { readonly onWaiting?: (reason: string) => void },
+  logger: Logger,
+): Promise<"unlocked" | "stopped"> {
+  const { neededKeyId } = files;
+  if (neededKeyId === null) return "unlocked";
+  const reason = "This manager is locked: it does not vote, and changes do not reach this host. " +
+    `Run \`agent unlock\` with the key that ends with ${neededKeyId}`;
+  const end = Promise.withResolvers<"unlocked" | "stopped">();
+  const unlock = (key: string) => {
+    files.unlock(key);
+    options.onWaiting?.("Unlocked, and waits for a leader");
+    end.resolve("unlocked");
+  };
+  const stop = () => end.resolve("stopped");
+  for (const signal of SIGNALS) Deno.addSignalListener(signal, stop);
+  const server = serveOnSocket(
+    options,
+    createLockedApp({ reason, unlock }, { logger, agentVersion: AGENT_VERSION }),
+  );
+  logger.warn(reason);
+  options.onWaiting?.(reason);
+  await end.promise;
+  for (const signal of SIGNALS) Deno.removeSignalListener(signal, stop);
+  await server.shutdown();
+  return end.promise;
+}
