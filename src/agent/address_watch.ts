@@ -106,6 +106,7 @@ export class AddressWatch implements AddressState {
     if (this.#asked !== null) {
       throw new HostError("busy", "A different change of address is under way");
     }
+    addresses.look();
     const chosen = changeAddresses(host, choice, addresses.current);
     const asked = Promise.withResolvers<boolean | HostError>();
     this.#asked = asked;

@@ -25,6 +25,7 @@ export class OwnAddresses {
   #known: KnownAddresses;
   #hasMoved: boolean;
   #isForeign = false;
+  #lacksControlAddress = false;
   /** What the last look has found. */
   #candidate: NodeAddresses | null = null;
   /** The new addresses that the cluster is asked to take. */
@@ -48,7 +49,8 @@ export class OwnAddresses {
   /** What the leader has to know of this machine. */
   get change(): MachineChange | null {
     if (this.move !== null) return "moved";
-    return this.#isForeign ? "foreign" : null;
+    if (this.#isForeign) return "foreign";
+    return this.#lacksControlAddress ? "lost" : null;
   }
 
   /** Whether some members may know only earlier addresses of this node. */
@@ -56,19 +58,16 @@ export class OwnAddresses {
     return this.#hasMoved || this.move !== null;
   }
 
-  /** The control address, if the machine has it. */
+  /** The control address, if the machine had it at the last look. */
   get usableControlAddress(): string | null {
-    const { controlAddress } = this.current;
-    return this.#options.missing([hostOf(controlAddress)]).length === 0 ? controlAddress : null;
+    return this.#lacksControlAddress ? null : this.current.controlAddress;
   }
 
   /** Looks at the machine. Returns new addresses when two looks in a row have found the same ones. */
   look(): NodeAddresses | null {
     const { missing, interfaces } = this.#options;
     if (this.move !== null && missing(ipsOf(this.move)).length > 0) this.move = null;
-    const found = missing(ipsOf(this.current)).length === 0
-      ? "home"
-      : findMove(this.#known, interfaces());
+    const found = this.#findMissing().length === 0 ? "home" : findMove(this.#known, interfaces());
     const before = this.#candidate;
     this.#isForeign = found === "foreign";
     this.#candidate = typeof found === "string" ? null : found;
@@ -79,8 +78,8 @@ export class OwnAddresses {
 
   /** This machine is the node: writes its addresses and interfaces into the record, if they have changed. */
   confirm(): void {
-    const { missing, interfaces } = this.#options;
-    if (missing(ipsOf(this.current)).length > 0) return;
+    const { interfaces } = this.#options;
+    if (this.#findMissing().length > 0) return;
     const now = interfacesOf({ ...this.#known, ...this.current }, interfaces());
     if (this.move === null && JSON.stringify(now) === JSON.stringify(this.#known.interfaces)) {
       return;
@@ -105,7 +104,7 @@ export class OwnAddresses {
       }, and waits for the leader to ` +
         "confirm it. If the managers have moved, too, and this lasts: `agent follow ADDRESS`";
     }
-    const missing = this.#options.missing(ipsOf(this.#known));
+    const missing = this.#findMissing();
     if (missing.length === 0) return null;
     const lost = `This host no longer has its address ${
       missing.join(" and ")
@@ -115,6 +114,13 @@ export class OwnAddresses {
     return this.#isForeign
       ? `${lost}. If it is a copy of a host, run \`agent leave --force\`, then \`agent join\`. If not, run ${command}`
       : `${lost}. Give it that address again, or run ${command}`;
+  }
+
+  #findMissing(): readonly string[] {
+    const missing = this.#options.missing(ipsOf(this.current));
+    this.#lacksControlAddress = missing.includes(hostOf(this.current.controlAddress));
+    if (missing.length === 0) this.#isForeign = false;
+    return missing;
   }
 
   /** The command with which a person chooses an address; null when there is none to choose. */

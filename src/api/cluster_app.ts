@@ -119,7 +119,7 @@ function headersOf({ headers }: Request): NodeHeaders {
       ? null
       : { generation: Number(generation), id },
     bootId: headers.get(Header.boot),
-    machine: machine === "moved" || machine === "foreign" ? machine : null,
+    machine: machine === "lost" || machine === "moved" || machine === "foreign" ? machine : null,
   };
 }
 

@@ -28,10 +28,12 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   if (versions.size > 1) yield say.mixedVersions(say.listed([...versions].sort()));
 }
 
-function* nodeNotices(node: NodeView, { nowMs, cluster }: Observation): Iterable<Notice> {
+function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): Iterable<Notice> {
   const { hostname, lastSeenAt, lastError, certificates: [certificate] } = node;
   if (node.alive) {
-    if (lastError !== null) yield say.hostError(hostname, lastError);
+    if (lastError !== null && lastError !== host?.addressFault) {
+      yield say.hostError(hostname, lastError);
+    }
     yield* packetNotices(node);
   } else {
     const duration = lastSeenAt === null ? null : plainDuration(nowMs - Date.parse(lastSeenAt));

@@ -24,10 +24,11 @@ export type NodeAddresses = Pick<NodeFacts, "controlAddress" | "vtepAddress">;
 /**
  * How a machine differs from the one that the cluster knows as the node:
  *
+ * - `lost`: it lacks the node's control address, and has not taken a new one;
  * - `moved`: it has a new address, which the cluster has not confirmed yet;
  * - `foreign`: it has neither an address nor an interface of the node. It is a copy, or new hardware.
  */
-export type MachineChange = "moved" | "foreign";
+export type MachineChange = "lost" | "moved" | "foreign";
 
 /** What a node says of itself in headers of each request; null: the header is absent. */
 export interface NodeHeaders {

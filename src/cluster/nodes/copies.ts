@@ -81,6 +81,8 @@ export class Copies {
     if (change === "foreign") throw this.#refuseForeign(node, hostOf(peer));
     const silenceMs = change === "moved" ? MOVED_SILENCE_MS : SILENCE_MS;
     const machines = this.#nodes.get(nodeId);
+    // It may be a copy with the node's boot id, so it must not even count as heard.
+    if (change === "lost" && this.#isHeardElsewhere(machines, hostOf(peer))) throw tooSoon(node);
     const caller = this.#see(node, machines, bootId, hostOf(peer));
     if (machines === undefined) {
       if (!this.#mayBegin(node, caller, silenceMs)) throw tooSoon(node);
@@ -111,6 +113,12 @@ export class Copies {
   forget(nodeId: Id): void {
     this.#nodes.delete(nodeId);
     this.#foreign.delete(nodeId);
+  }
+
+  #isHeardElsewhere(machines: Machines | undefined, address: string): boolean {
+    return machines?.current.address !== address &&
+      this.#options.clock.monotonicMs() - (machines?.current.heardMs ?? this.#beganMs) <
+        MOVED_SILENCE_MS;
   }
 
   #refuseForeign(node: Node, address: string): RejectedError {

@@ -167,3 +167,10 @@ Deno.test("a machine with a new address is the node only if the old address has 
   assert.deepEqual(scene.pass(4_000, ["later", AWAY, "moved"]), ["wait"]);
   assert.deepEqual(scene.pass(1_000, ["later", AWAY, "moved"]), ["taken"]);
 });
+
+Deno.test("a machine without the node's address waits while its boot id is heard elsewhere", async () => {
+  await using scene = await Scene.set();
+  const lost = ["original", AWAY, "lost"] as const;
+  assert.deepEqual(scene.pass(12_000, ["original", HOME], [...lost]), ["taken", "wait"]);
+  assert.deepEqual(scene.pass(9_000, [...lost]), ["taken"]);
+});
