@@ -78,6 +78,16 @@ export class Demo {
     return output.stdout;
   }
 
+  /** As {@linkcode Demo.must}, but shows the output while the command runs. */
+  async watch(host: TestHost, ...argv: string[]): Promise<void> {
+    this.#narrator.command(host, argv);
+    const { stdout, stderr, status } = this.spawn(host, ...argv);
+    await Promise.all([stdout, stderr].map(async (stream) => {
+      for await (const text of stream.pipeThrough(new TextDecoderStream())) this.#narrator.output(text);
+    }));
+    if (await status !== 0) throw new Error(`${argv.join(" ")} has failed`);
+  }
+
   /** Starts a command and does not wait for it. */
   start(host: TestHost, ...argv: string[]): TestProcess {
     this.#narrator.command(host, [...argv, "&"]);

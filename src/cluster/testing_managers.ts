@@ -26,6 +26,8 @@ export class TestPlanes implements AsyncDisposable {
   readonly removed: Id[] = [];
   /** Managers that are cut off: their frames are neither sent nor received. */
   readonly cut = new Set<Id>();
+  /** Sees each frame that is sent. */
+  onFrame: (to: Id, frame: Frame) => void = () => {};
   readonly #receivers = new Map<Id, (from: Id, frame: Frame) => void>();
 
   static async found(): Promise<TestPlanes> {
@@ -148,6 +150,7 @@ export class TestPlanes implements AsyncDisposable {
         else this.#receivers.set(id, receiver);
       },
       send: (to, frames) => {
+        for (const frame of frames) this.onFrame(to, frame);
         queueMicrotask(() => {
           if (this.cut.has(id) || this.cut.has(to)) return;
           for (const frame of frames) this.#receivers.get(to)?.(id, frame);
