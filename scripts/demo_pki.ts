@@ -31,17 +31,28 @@ async function rotate({ demo, narrator, hosts: [one, two] }: Stage): Promise<voi
   await two.exec("cp", IDENTITY, "/run/old.pem");
   await demo.watch(one, "agent", "ca", "rotate", "--wait");
   await oneRootOn(two);
-  narrator.check("openssl accepts host2's new certificate", (await demo.type(two, ...VERIFY, IDENTITY)).status === 0);
-  narrator.check("and no longer its old one", (await demo.type(two, ...VERIFY, "/run/old.pem")).status !== 0);
+  narrator.check(
+    "openssl accepts host2's new certificate",
+    (await demo.type(two, ...VERIFY, IDENTITY)).status === 0,
+  );
+  narrator.check(
+    "and no longer its old one",
+    (await demo.type(two, ...VERIFY, "/run/old.pem")).status !== 0,
+  );
 }
 
 async function remove(stage: Stage): Promise<void> {
   const { demo, narrator, hosts: [one, two, three] } = stage;
   narrator.chapter("A manager is removed");
-  narrator.say("The owner of host3 keeps a token, the host's certificate, and the root's key from its disk.");
-  const join = (await demo.must(three, "agent", "token", "create", "--role", "manager")).trim().split(" ");
+  narrator.say(
+    "The owner of host3 keeps a token, the host's certificate, and the root's key from its disk.",
+  );
+  const join = (await demo.must(three, "agent", "token", "create", "--role", "manager")).trim()
+    .split(" ");
   await demo.must(three, "cp", IDENTITY, "/run/own.pem");
-  const forged = await forgeManager(await waitFor("a copy of the disk", () => stateOnDisk({ lab: three })));
+  const forged = await forgeManager(
+    await waitFor("a copy of the disk", () => stateOnDisk({ lab: three })),
+  );
   for (const host of [two, three]) Deno.writeTextFileSync(host.path("/run/forged.pem"), forged);
   narrator.say("With that key, the owner signs a certificate in the name of host1.");
   const isTrusted = async () => (await demo.type(two, ...VERIFY, "/run/forged.pem")).status === 0;
@@ -54,23 +65,51 @@ async function remove(stage: Stage): Promise<void> {
   narrator.check("host2's root no longer covers the forgery", !await isTrusted());
   for (const whose of ["own", "forged"]) await knock(stage, whose);
   await demo.must(three, "agent", "leave", "--force");
-  narrator.check("its token is dead", /token is dead/.test((await demo.type(three, ...join)).stderr));
-  narrator.say("Nothing. Only a new token from a manager lets the host in again, here as a worker.");
+  narrator.check(
+    "its token is dead",
+    /token is dead/.test((await demo.type(three, ...join)).stderr),
+  );
+  narrator.say(
+    "Nothing. Only a new token from a manager lets the host in again, here as a worker.",
+  );
   await demo.must(three, ...(await demo.must(one, "agent", "token", "create")).trim().split(" "));
 }
 
 /** Tries each door of host1 with a certificate that host3 has. */
-async function knock({ demo, narrator, hosts: [one, , three] }: Stage, whose: string): Promise<void> {
+async function knock(
+  { demo, narrator, hosts: [one, , three] }: Stage,
+  whose: string,
+): Promise<void> {
   const doors = {
     "/v1/nodes": [],
     "/v1/self/projection": [],
     "/v1/self/certificate": ["--json", "{}"],
-    "/v1/raft": ["-H", "Connection: Upgrade", "-H", "Upgrade: agent-raft/1", "-H", "agent-lane: log"],
+    "/v1/raft": [
+      "-H",
+      "Connection: Upgrade",
+      "-H",
+      "Upgrade: agent-raft/1",
+      "-H",
+      "agent-lane: log",
+    ],
   };
-  const curl = ["curl", "-sk", "-m", "10", "-o", "/dev/null", "-w", "%{http_code}", "--cert", `/run/${whose}.pem`];
+  const curl = [
+    "curl",
+    "-sk",
+    "-m",
+    "10",
+    "-o",
+    "/dev/null",
+    "-w",
+    "%{http_code}",
+    "--cert",
+    `/run/${whose}.pem`,
+  ];
   const statuses = [];
   for (const [path, more] of Object.entries(doors)) {
-    statuses.push((await demo.type(three, ...curl, ...more, `https://${one.address}:7443${path}`)).stdout);
+    statuses.push(
+      (await demo.type(three, ...curl, ...more, `https://${one.address}:7443${path}`)).stdout,
+    );
   }
   narrator.check(
     `its ${whose} certificate gets no API, no projection, no renewal and no Raft stream`,
@@ -98,7 +137,10 @@ async function forgeManager(state: ClusterState): Promise<string> {
 
 /** A host drops the old root at its first report after the rotation. */
 async function oneRootOn(host: TestHost): Promise<void> {
-  await waitFor(`one root on ${host.name}`, () => Deno.readTextFileSync(host.path(ROOTS)).match(/BEGIN/g)?.length === 1);
+  await waitFor(
+    `one root on ${host.name}`,
+    () => Deno.readTextFileSync(host.path(ROOTS)).match(/BEGIN/g)?.length === 1,
+  );
 }
 
 Deno.exit(

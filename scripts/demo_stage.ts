@@ -83,7 +83,9 @@ export class Demo {
     this.#narrator.command(host, argv);
     const { stdout, stderr, status } = this.spawn(host, ...argv);
     await Promise.all([stdout, stderr].map(async (stream) => {
-      for await (const text of stream.pipeThrough(new TextDecoderStream())) this.#narrator.output(text);
+      for await (const text of stream.pipeThrough(new TextDecoderStream())) {
+        this.#narrator.output(text);
+      }
     }));
     if (await status !== 0) throw new Error(`${argv.join(" ")} has failed`);
   }

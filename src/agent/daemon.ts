@@ -10,7 +10,7 @@ import {
   RunDirectory,
   StateFiles,
 } from "../machine/mod.ts";
-import type { Directories, HostStatus } from "../model/mod.ts";
+import type { Directories, FollowOptions, HostStatus } from "../model/mod.ts";
 import { BootId, BootKeys, HostAgent, HostError, IdentityStore } from "../node/mod.ts";
 import { GATEWAY_UNTRIED, probeGateway } from "../gateway/mod.ts";
 import { probeEncryption } from "../ipsec/mod.ts";
@@ -338,7 +338,7 @@ async function followAt(
   agent: HostAgent,
   manager: ManagerRole,
   text: string,
-  options: { readonly force: boolean },
+  options: FollowOptions,
 ): ReturnType<HostAgent["follow"]> {
   const { address } = parseGivenAddress(text, DEFAULT_SETTINGS.controlPort);
   const found = await agent.follow(address, options);

@@ -4,11 +4,9 @@ import {
   type Logger,
   parseSocketAddress,
   RefusalLog,
-  RepeatingTask,
   socketAddress,
 } from "../base/mod.ts";
 import { type AppCounters, type AppOptions, type ClusterApp, loadClusterApp } from "../api/mod.ts";
-import { digestOfRoots } from "../ca/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import { ClusterMachine, ControlPlane } from "../cluster/mod.ts";
 import type { LockableFiles } from "../autolock/mod.ts";
@@ -35,7 +33,7 @@ import {
 } from "../tls/mod.ts";
 import { followAutolock } from "./follow_autolock.ts";
 import { KnownManagers } from "./known_managers.ts";
-import { managerTrust } from "./manager_trust.ts";
+import { ManagerTrust } from "./manager_trust.ts";
 import { principalOf, standingOf, standingOfManager } from "./standing.ts";
 import { AGENT_VERSION } from "./version.ts";
 
@@ -45,8 +43,6 @@ import { AGENT_VERSION } from "./version.ts";
  */
 const LAST_WORDS_MS = 200;
 const GRACE_MS = 500;
-/** How long connections with a retired key may stay open. One check then covers many keys. */
-const RECHECK_MS = 1_000;
 /** Statuses that mean that this manager does not lead: ask a different one, or ask later. */
 const NOT_MINE: readonly number[] = [421, 503];
 
@@ -84,15 +80,11 @@ export class Manager implements OwnLeader {
   readonly #plane: ControlPlane;
   #app: ClusterApp | null = null;
   #listener: Listener | null = null;
-  /** The roots in this host's file. */
-  #hostTrust: Trust;
-  /** Identifies the roots in use. */
-  #trustDigest = "";
-  readonly #rechecks = new RepeatingTask(systemClock, () => this.#listener?.recheck());
+  readonly #trust: ManagerTrust;
 
   private constructor(parts: Parts, trust: Trust) {
     this.#parts = parts;
-    this.#hostTrust = trust;
+    this.#trust = new ManagerTrust(() => parts.machine.state, trust, parts.dialer);
     const { store, machine, logger } = parts;
     this.#plane = new ControlPlane({
       store,
@@ -103,16 +95,7 @@ export class Manager implements OwnLeader {
       keyLinks: () => new IdentityStore(parts.files).readKeyLinks(),
       onRemoved: (ids) => void systemClock.schedule(LAST_WORDS_MS, () => this.#endPeers(ids)),
     });
-    let authority: unknown = null;
-    store.watch((results) => {
-      if (results.some(({ changed }) => changed.authority === "changed")) {
-        this.#rechecks.later(RECHECK_MS);
-      }
-      // A snapshot does not say what it has changed.
-      if (!machine.state.exists || authority === machine.state.authority) return;
-      authority = machine.state.authority;
-      this.#updateTrust();
-    });
+    store.watch((results) => this.#trust.onApplied(results));
   }
 
   /** @throws {DataLostError} when the disk has lost acknowledged data */
@@ -246,8 +229,7 @@ export class Manager implements OwnLeader {
 
   setIdentity(identity: TlsIdentity, trust: Trust): void {
     const { dialer, streams } = this.#parts;
-    this.#hostTrust = trust;
-    this.#updateTrust();
+    this.#trust.setHostTrust(trust);
     this.#listener?.setIdentity(identity);
     dialer.setIdentity(identity);
     streams.renew();
@@ -257,8 +239,8 @@ export class Manager implements OwnLeader {
     const { store, streams, dialer } = this.#parts;
     // Close the store first, while the streams are open: a leader hands over to a different manager.
     await store.close();
-    this.#plane.close();
-    this.#rechecks.close();
+    await this.#plane.close();
+    this.#trust.close();
     streams.close();
     await this.#listener?.close({ graceMs: GRACE_MS });
     dialer.closeAll();
@@ -282,7 +264,7 @@ export class Manager implements OwnLeader {
     this.#listener = await startListener({
       port: portOf(record),
       identity,
-      trust: managerTrust(this.#plane.state, this.#hostTrust),
+      trust: this.#trust.present,
       clock: systemClock,
       logger,
       isMemberAddress: (address) => this.#plane.state.isMemberAddress(address),
@@ -294,17 +276,7 @@ export class Manager implements OwnLeader {
         }).then((response) => this.#withManagerKeys(request, response)),
       upgrade: streams.upgrade,
     });
-    this.#updateTrust();
-  }
-
-  #updateTrust(): void {
-    const trust = managerTrust(this.#plane.state, this.#hostTrust);
-    const digest = `${digestOfRoots(trust.roots)} ${trust.replacedRoots?.length}`;
-    // New roots make the listener verify all its connections again.
-    if (this.#listener === null || digest === this.#trustDigest) return;
-    this.#trustDigest = digest;
-    this.#listener.setTrust(trust);
-    this.#parts.dialer.setTrust(trust);
+    this.#trust.serve(this.#listener);
   }
 
   #authorize(peer: PeerInfo): ReturnType<typeof standingOf> {
@@ -312,6 +284,9 @@ export class Manager implements OwnLeader {
     const byState = standingOf(principalOf(this.#plane.state, peer), peer);
     const standing = standingOfManager(byState, peer, (shown) => keys.has(shown));
     const shown = peer.identity ?? peer.outdated;
+    if (store.leader === null && shown === undefined && peer.presentedSpkiHash !== null) {
+      this.#trust.askCaller(socketAddress(hostOf(peer.address), portOf(record)).address);
+    }
     const isStranger = store.leader === null && shown?.role === "manager" &&
       shown.id !== record.nodeId && !keys.has(shown);
     if (isStranger) {

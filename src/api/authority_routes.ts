@@ -20,6 +20,7 @@ import {
   rootRotationBegun,
   rootRotationRequest,
 } from "./schema/authority.ts";
+import { certifyReply, reclaimRequest } from "./schema/node.ts";
 import { formatTime, noQuery, nothing } from "./schema/parts.ts";
 
 const IN_BODY = { field: "/node" };
@@ -98,12 +99,29 @@ const giveUp = clusterRoute({
   },
 });
 
-/** The routes below `/v1/ca`. */
+const reclaim = clusterRoute({
+  method: "POST",
+  path: "/v1/reclaim",
+  operationId: "reclaim",
+  repeats: "by-content",
+  summary:
+    "A certificate for a member whose key on record has signed the new key, directly or by others",
+  access: "anyone",
+  status: 200,
+  problems: ["not-found", "csr-rejected", "clock-skewed", "recovering-too-often"],
+  body: reclaimRequest,
+  query: noQuery,
+  reply: certifyReply,
+  handle: async ({ context, body }) => ({ body: await context.control.leader().reclaim(body) }),
+});
+
+/** The routes below `/v1/ca`, and `/v1/reclaim`. */
 export const authorityRoutes: readonly Route<ClusterContext>[] = [
   getAuthority,
   rotateRoot,
   renew,
   giveUp,
+  reclaim,
 ];
 
 function viewOf(view: View): AuthorityView {

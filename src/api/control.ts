@@ -11,6 +11,7 @@ import type {
   DirectionVerdict,
   DockerStatus,
   ExternalRoot,
+  FollowOptions,
   HostStatus,
   JoinReply,
   JoinRequest,
@@ -27,6 +28,7 @@ import type {
   PeerFault,
   Projection,
   Quorum,
+  ReclaimRequest,
   ReportReply,
   RequestOrigin,
   RootFacts,
@@ -95,6 +97,8 @@ export interface LeaderControl {
   join(request: JoinRequest, peerAddress: string): Promise<JoinReply>;
   /** Issues a certificate for a new key, to a member or to a recovering one. */
   certify(principal: NodePrincipal, request: CertifyRequest): Promise<CertifyReply>;
+  /** The same for a caller without a certificate, if the links lead from a key on record to the new one. */
+  reclaim(request: ReclaimRequest): Promise<CertifyReply>;
   /**
    * Makes the hosts of a network probe each other, and does not wait for them. If a check is already running, it
    * returns that one.
@@ -175,7 +179,7 @@ export interface HostControl {
    * `invalid-value` when it is not an address, and with `unavailable` when no manager of this host's cluster
    * answers there. Then nothing has changed.
    */
-  follow(address: string, options: { readonly force: boolean }): Promise<ManagerAddress>;
+  follow(address: string, options: FollowOptions): Promise<ManagerAddress>;
   /** Gives this node different addresses. Rejects with `invalid-value` or `node-copied`; then nothing changes. */
   advertise(choice: AddressChoice): Promise<AdvertisedAddresses>;
   /** The newest projection from a leader; null when none has arrived. */

@@ -76,7 +76,7 @@ const follow = hostRoute({
   query: noQuery,
   reply: managerFollowed,
   handle: async ({ context, body }) => ({
-    body: await context.host.follow(body.address, { force: body.force === true }),
+    body: await context.host.follow(body.address, { force: body.force === true, root: body.root }),
   }),
 });
 

@@ -6,6 +6,8 @@ export interface FollowRequest {
   readonly address: string;
   /** Whether to follow a manager of an earlier generation of the cluster, too. */
   readonly force?: boolean | undefined;
+  /** Pin of that manager's root, if this host does not trust it: 52 characters of base32. */
+  readonly root?: string | undefined;
 }
 
 /** Body of `POST /v1/self/docker`. */

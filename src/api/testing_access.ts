@@ -15,6 +15,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/ca/rotate": WRITE,
   "POST /v1/ca/renew": WRITE,
   "POST /v1/ca/give-up": WRITE,
+  "POST /v1/reclaim": "anonymous worker manager operator viewer",
   "POST /v1/join": "anonymous worker manager operator viewer",
   "GET /healthz": "anonymous worker manager operator viewer",
   "GET /readyz": "worker manager operator viewer recovering",
@@ -94,6 +95,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     .replace("{token}", token);
   const bodies: Readonly<Record<string, Json>> = {
     "PATCH /v1/cluster": { settings: { keyRotationIntervalMs: 60_000 } },
+    "POST /v1/reclaim": { v: 1, nodeId: node, csr: bytesText("csr"), keyLinks: [] },
     "POST /v1/ca/rotate": {},
     "POST /v1/ca/renew": { node },
     "POST /v1/ca/give-up": { node },

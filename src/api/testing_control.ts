@@ -28,6 +28,7 @@ import type {
   NodeReport,
   Outcome,
   Quorum,
+  ReclaimRequest,
   ReportReply,
   RequestOrigin,
   RotateRequest,
@@ -205,6 +206,10 @@ export class TestControl implements Control, LeaderControl {
     },
     login: () => Promise.reject(refusal("token-unknown", "No such token")),
   };
+
+  reclaim(request: ReclaimRequest): Promise<CertifyReply> {
+    return this.certify({ kind: "recovering", id: request.nodeId }, request);
+  }
 
   rotateRoot(origin: RequestOrigin): Promise<Outcome> {
     const rootNumber = this.state.rootHistory.rootNumber + 1;

@@ -10,7 +10,8 @@ const COMMAND = externalRootCommand(CLUSTER);
 async function make(command: string): Promise<ExternalRoot> {
   const made = { certificate: "", key: "" };
   await withFiles({}, async (cwd) => {
-    const { success, stderr } = await new Deno.Command("sh", { args: ["-c", command], cwd }).output();
+    const { success, stderr } = await new Deno.Command("sh", { args: ["-c", command], cwd })
+      .output();
     assert(success, new TextDecoder().decode(stderr));
     made.certificate = Deno.readTextFileSync(`${cwd}/root.pem`);
     made.key = Deno.readTextFileSync(`${cwd}/root.key`);
@@ -22,7 +23,8 @@ const FITTING = {
   "as advised": COMMAND,
   "with a key in SEC 1": `${COMMAND} && openssl ec -in root.key -out sec1 && mv sec1 root.key`,
   "with a longer name": COMMAND.replace("/CN=root", "/C=DE/OU=net/CN=Example"),
-  "with a key identifier of its own": `${COMMAND} -addext subjectKeyIdentifier=0102 -addext authorityKeyIdentifier=none`,
+  "with a key identifier of its own":
+    `${COMMAND} -addext subjectKeyIdentifier=0102 -addext authorityKeyIdentifier=none`,
 };
 
 for (const [what, command] of Object.entries(FITTING)) {
@@ -30,11 +32,26 @@ for (const [what, command] of Object.entries(FITTING)) {
     const external = await make(command);
     const nowMs = Date.now();
     const { certificate: root, privateKey: rootKey } = readExternalRoot(external, trust, nowMs);
-    const member = { clusterId: CLUSTER, role: "manager", id: MEMBER, publicKey: key.spki } as const;
-    const leaf = await issue({ ...member, root, rootKey, serial: someBytes(16, 5), nowMs, lifetimeMs: 60_000 });
-    await withFiles({ root: external.certificate, leaf: certificateToPem(leaf) }, async (directory) => {
-      await opensslOk(directory, "verify", "-x509_strict", "-CAfile", "root", "leaf");
+    const member = {
+      clusterId: CLUSTER,
+      role: "manager",
+      id: MEMBER,
+      publicKey: key.spki,
+    } as const;
+    const leaf = await issue({
+      ...member,
+      root,
+      rootKey,
+      serial: someBytes(16, 5),
+      nowMs,
+      lifetimeMs: 60_000,
     });
+    await withFiles(
+      { root: external.certificate, leaf: certificateToPem(leaf) },
+      async (directory) => {
+        await opensslOk(directory, "verify", "-x509_strict", "-CAfile", "root", "leaf");
+      },
+    );
   });
 }
 
@@ -47,16 +64,25 @@ const UNFIT: Readonly<Record<string, readonly [string, RegExp]>> = {
   "P-384": [COMMAND.replace("P-256", "P-384"), /not P-256/],
   "a short life": [COMMAND.replace("-days 3650", "-days 89"), /must last/],
   "too large": [`${COMMAND} -addext nsComment=${"x".repeat(600)}`, /more than 1024 bytes/],
-  "no key identifier": [`${COMMAND} -addext subjectKeyIdentifier=none -addext authorityKeyIdentifier=none`, /key identifier/],
+  "no key identifier": [
+    `${COMMAND} -addext subjectKeyIdentifier=none -addext authorityKeyIdentifier=none`,
+    /key identifier/,
+  ],
   "a chain": [`${COMMAND} && cat root.pem root.pem >two && mv two root.pem`, /exactly one/],
-  "a different key": [`${COMMAND} && openssl ecparam -genkey -name prime256v1 >root.key`, /does not belong/],
+  "a different key": [
+    `${COMMAND} && openssl ecparam -genkey -name prime256v1 >root.key`,
+    /does not belong/,
+  ],
   "a passphrase": [COMMAND.replace("-nodes", "-passout pass:secret"), /without a passphrase/],
 };
 
 for (const [what, [command, message]] of Object.entries(UNFIT)) {
   Deno.test(`a root from outside is refused: ${what}`, async () => {
     const external = await make(command);
-    assert.throws(() => readExternalRoot(external, trust, Date.now()), { name: "RootRejectedError", message });
+    assert.throws(() => readExternalRoot(external, trust, Date.now()), {
+      name: "RootRejectedError",
+      message,
+    });
   });
 }
 
@@ -64,5 +90,8 @@ Deno.test("a root from outside is refused before its time, and a second time", a
   const external = await make(COMMAND);
   assert.throws(() => readExternalRoot(external, trust, Date.now() - 600_000), /not valid before/);
   const roots = [readExternalRoot(external, trust, Date.now()).certificate];
-  assert.throws(() => readExternalRoot(external, { ...trust, roots }, Date.now()), /this key already/);
+  assert.throws(
+    () => readExternalRoot(external, { ...trust, roots }, Date.now()),
+    /this key already/,
+  );
 });

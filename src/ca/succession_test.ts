@@ -5,10 +5,18 @@ import { rejects } from "./testing/fixture.ts";
 import { CLUSTER, makeRoot, MEMBER, NOW_MS, someBytes, someId } from "./testing/forge.ts";
 import { openssl, opensslOk, withFiles } from "./testing/openssl.ts";
 
-const [first, second, third, forged] = await Promise.all([makeRoot(1), makeRoot(2), makeRoot(3), makeRoot(4)]);
+const [first, second, third, forged] = await Promise.all([
+  makeRoot(1),
+  makeRoot(2),
+  makeRoot(3),
+  makeRoot(4),
+]);
 
 async function link(old: Root, next: Root) {
-  return { root: old.certificate, crossCertificate: await crossSign(old, next.certificate, someBytes(16, 9)) };
+  return {
+    root: old.certificate,
+    crossCertificate: await crossSign(old, next.certificate, someBytes(16, 9)),
+  };
 }
 
 /** A manager's certificate for the key of `forged`. */
@@ -31,7 +39,9 @@ const chain = [await link(first, second), await link(second, third)];
 
 Deno.test("cross-certificates lead from each earlier root to the present one", () => {
   const shown = { roots: [third.certificate], replaced: chain };
-  for (const old of [first, second]) assert.deepEqual(successorsOf(trusting(old), shown), shown.roots);
+  for (const old of [first, second]) {
+    assert.deepEqual(successorsOf(trusting(old), shown), shown.roots);
+  }
 });
 
 Deno.test("no other root counts as a successor", async () => {
@@ -43,7 +53,10 @@ Deno.test("no other root counts as a successor", async () => {
     "signed by a replaced root": [forged, [...chain, await link(first, forged)]],
     "signed by a different key under the right name": [forged, [await link(namesake, forged)]],
     "a gap in the chain": [forged, [await link(third, forged)]],
-    "a member's key": [forged, [{ root: second.certificate, crossCertificate: await leafOf(second) }]],
+    "a member's key": [forged, [{
+      root: second.certificate,
+      crossCertificate: await leafOf(second),
+    }]],
     "a different cluster": [foreign, [await link(second, foreign)]],
     "no certificate": [third, [{ root: second.certificate, crossCertificate: new Uint8Array(9) }]],
   } as const;

@@ -32,6 +32,7 @@ import type {
   Attachment,
   AttachmentRequest,
   DockerStatus,
+  FollowOptions,
   HostStatus,
   JoinableNetwork,
   ManagerAddress,
@@ -121,8 +122,8 @@ export class AgentClient {
   }
 
   /** `POST /v1/self/managers` */
-  follow(address: string, { force }: { readonly force: boolean }): Promise<ManagerAddress> {
-    return this.#send("POST", "/v1/self/managers", { address, ...(force && { force }) });
+  follow(address: string, { force, root }: FollowOptions): Promise<ManagerAddress> {
+    return this.#send("POST", "/v1/self/managers", { address, root, ...(force && { force }) });
   }
 
   /** `POST /v1/self/docker` */

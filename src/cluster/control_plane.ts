@@ -35,6 +35,7 @@ export class ControlPlane implements Control {
   readonly #options: ControlPlaneOptions;
   readonly #unwatch: readonly (() => void)[];
   #leader: Leader | null = null;
+  #leaderEnded: Promise<void> = Promise.resolve();
   #peers: ReadonlySet<Id>;
 
   /** Begins to serve; {@linkcode ControlPlane.close} ends it. */
@@ -119,14 +120,15 @@ export class ControlPlane implements Control {
     throw answerOf(new NotLeaderError(store.leader), store.status().id);
   }
 
-  /** Ends every stream. The caller closes the store. */
-  close(): void {
+  /** Ends every stream at once, and resolves when its work has ended. The caller closes the store. */
+  close(): Promise<void> {
     for (const end of this.#unwatch) end();
     this.#onLeadership(null);
+    return this.#leaderEnded;
   }
 
   #onLeadership(leadership: Leadership | null): void {
-    this.#leader?.close();
+    if (this.#leader !== null) this.#leaderEnded = this.#leader.close();
     this.#leader = leadership === null
       ? null
       : new Leader({ ...this.#options, state: () => this.state, leadership });

@@ -25,6 +25,7 @@ import type {
   NodePrincipal,
   NodeReport,
   Outcome,
+  ReclaimRequest,
   ReportReply,
   RequestOrigin,
   RotateRequest,
@@ -231,6 +232,11 @@ export class Leader implements LeaderControl {
     return await this.#certifier.certify(principal, member, request);
   }
 
+  async reclaim(request: ReclaimRequest): Promise<CertifyReply> {
+    await this.#log.read();
+    return await this.certify(this.#certifier.identify(request), request);
+  }
+
   async checkNetwork(networkId: Id): Promise<NetworkCheck> {
     await this.#log.read();
     return this.#checks.start(networkId, "asked", null);
@@ -302,16 +308,16 @@ export class Leader implements LeaderControl {
     }
   }
 
-  /** Ends every stream and every duty. */
-  close(): void {
+  /** Ends every stream and every duty at once. Resolves when no root is being made any more. */
+  close(): Promise<void> {
     this.#log.close();
     this.#voters.close();
     this.#keys.close();
-    this.#rotation.close();
     this.#schedule.close();
     this.#checks.close();
     this.#serving.close();
     this.#streams.closeAll();
+    return this.#rotation.close();
   }
 
   /** @throws {RejectedError} when the node is not a member */

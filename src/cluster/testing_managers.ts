@@ -108,7 +108,7 @@ export class TestPlanes implements AsyncDisposable {
     }
     for (const { plane, store } of this.all) {
       await store.close();
-      plane.close();
+      await plane.close();
     }
     Deno.removeSync(this.directory, { recursive: true });
   }

@@ -153,7 +153,7 @@ export class TestPlane implements AsyncDisposable {
 
   /** Like the end of the process, and the start of a new one. */
   async restart(): Promise<void> {
-    this.plane.close();
+    await this.plane.close();
     await this.store.close();
     this.machine = new ClusterMachine();
     [this.store, this.plane] = this.#open();
@@ -161,7 +161,7 @@ export class TestPlane implements AsyncDisposable {
 
   /** Like {@linkcode TestPlane.restart}, with a recovery of the disk in between. */
   async recover(): Promise<void> {
-    this.plane.close();
+    await this.plane.close();
     await this.store.close();
     const [from, to] = [`${this.directory}/store`, `${this.directory}/store.new`];
     const ports = { clock: this.clock, random: testRandom };
@@ -257,7 +257,7 @@ export class TestPlane implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.plane.close();
+    await this.plane.close();
     await this.store.close();
     Deno.removeSync(this.directory, { recursive: true });
   }

@@ -296,3 +296,11 @@ export interface LocalEndpoint {
   /** Whether a container runtime has made the workload. */
   readonly isContainer?: boolean;
 }
+
+/** What a person allows when they name a manager for this host. */
+export interface FollowOptions {
+  /** Whether to follow a manager of an earlier generation, too. */
+  readonly force: boolean;
+  /** Pin of a root, base32. The host takes that manager's roots in the place of its own. */
+  readonly root?: string | undefined;
+}

@@ -88,6 +88,14 @@ export interface CertifyRequest {
   readonly csr: string;
 }
 
+/** `POST /v1/reclaim`: a member asks for a certificate, after a restore has brought back one of its earlier keys. */
+export interface ReclaimRequest extends CertifyRequest {
+  /** The member. */
+  readonly nodeId: Id;
+  /** Its keys, oldest first, each signed by the one before it. The last is that of the CSR. */
+  readonly keyLinks: readonly string[];
+}
+
 /** Answer to a {@linkcode CertifyRequest}. */
 export interface CertifyReply {
   /** Version of the format. */

@@ -6,6 +6,7 @@ import type {
   CheckReport,
   ClockSkew,
   EndpointNames,
+  FollowOptions,
   HandoverClaim,
   HostStatus,
   JoinableNetwork,
@@ -27,13 +28,13 @@ import type { BootKeys } from "./boot_keys.ts";
 import { Checker } from "./checker.ts";
 import { viewAttachment } from "./host_views.ts";
 import { greetManager } from "./greet_manager.ts";
-import { HostError } from "./host_error.ts";
 import { IdentityStore, type NodeRecord } from "./identity.ts";
 import { KnownIncarnation } from "./known_incarnation.ts";
 import type { ReceivedProjection } from "./projection_assembly.ts";
 import { LeaderLink } from "./leader_link.ts";
 import { LeaderRequests } from "./leader_requests.ts";
 import { ManagerKeys } from "./manager_keys.ts";
+import { greetNamedManager } from "./named_manager.ts";
 import { NewestProjection } from "./newest_projection.ts";
 import { NodeError } from "./node_error.ts";
 import type {
@@ -50,8 +51,6 @@ import { Renewal } from "./renewal.ts";
 import { lastErrorOf, reportOf } from "./report.ts";
 import { Reporter } from "./reporter.ts";
 
-/** Maximum time for the new manager to answer: a person is waiting. */
-const FOLLOW_TIMEOUT_MS = 5_000;
 /** The kernel gives up on an unused address of its link after this time, too. */
 const FIND_TIMEOUT_MS = 3_000;
 
@@ -334,17 +333,9 @@ export class HostAgent {
    *
    * @throws {HostError} `unavailable` when no manager of this cluster answers there; then nothing changes
    */
-  async follow(address: string, options: { readonly force: boolean }): Promise<ManagerAddress> {
-    // A person vouches for this address, so the key there need not be on record.
-    const dialer = new Dialer({
-      ...this.#identity.readTls(),
-      clock: this.#options.clock,
-      onLaterRoots: () => {},
-    });
-    const found = await greetManager(dialer, address, FOLLOW_TIMEOUT_MS).finally(() =>
-      dialer.closeAll()
-    );
-    if (found instanceof Error) throw new HostError("unavailable", found.message, { cause: found });
+  async follow(address: string, options: FollowOptions): Promise<ManagerAddress> {
+    const parts = { store: this.#identity, renewal: this.#renewal, clock: this.#options.clock };
+    const found = await greetNamedManager(address, options, parts);
     const { id, spkiHash } = found.peer;
     const managers = [{ id, address, keys: [spkiHash] }];
     this.#incarnation.follow(managers, found.incarnation, options);

@@ -106,7 +106,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
 /** The manager that a token is used at. */
 type FirstManager = Pick<JoinClusterOptions, "address" | "clock">;
 
-/** Steps 1 and 2 of {@linkcode joinCluster}, for an operator's token. @throws {JoinError} */
+/** Steps 1 and 2 of {@linkcode joinCluster}, for other users of a pin. @throws {JoinError} */
 export async function fetchPinnedTrust(
   manager: Pick<JoinClusterOptions, "address" | "clock">,
   pin: Uint8Array,

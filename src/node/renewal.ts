@@ -25,6 +25,7 @@ import type { LeaderLink } from "./leader_link.ts";
 import type { OwnLeader } from "./ports.ts";
 import { NodeError } from "./node_error.ts";
 import type { MembershipAnswer } from "./projection_stream.ts";
+import { reclaim, type RestoredLeader } from "./reclaim.ts";
 
 /** Maximum number of roots that unconfirmed leaders can pile up. */
 const MAX_ROOTS = 64;
@@ -120,6 +121,19 @@ export class Renewal {
     return this.#running;
   }
 
+  /**
+   * Takes certificate and roots from a leader whose root a person has named.
+   *
+   * @throws {NodeError | TlsDialError} when it gives none; then certificate and roots stay as they are
+   */
+  async renewAt(leader: RestoredLeader): Promise<void> {
+    await this.#running;
+    const { privateKey, csr } = this.#pendingKey();
+    const answer = await reclaim(leader, csr, this.#options);
+    const { certificate, roots } = parseReply(answer.status, answer.json());
+    this.#keep(privateKey, certificate, roots);
+  }
+
   /** Stops renewing. */
   close(): void {
     this.#looks.close();
@@ -203,24 +217,27 @@ export class Renewal {
   }
 
   async #replaceCertificate(): Promise<MembershipAnswer> {
-    const { store, onRenewed } = this.#options;
     const { privateKey, csr } = this.#pendingKey();
     const { status, body } = await this.#ask({ v: 1, csr });
     if (saysRemoved(status, body)) return "removed";
-    const { certificate, roots: named } = parseReply(status, body);
-    const roots = this.#rootsFrom(named);
+    const { certificate, roots } = parseReply(status, body);
+    this.#keep(privateKey, certificate, this.#rootsFrom(roots));
+    return "member";
+  }
+
+  #keep(privateKey: string, certificate: Bytes, roots: readonly Bytes[]): void {
+    const { store, onRenewed } = this.#options;
     const trust = this.#verify(certificate, roots);
     store.writeTls(privateKey, certificate, roots);
     this.#plan();
     const identity = { privateKeyPem: privateKey, certificatePem: certificateToPem(certificate) };
     if (!this.#looks.isClosed) onRenewed(identity, trust);
-    return "member";
   }
 
   async #ask(
     request: CertifyRequest,
   ): Promise<{ readonly status: number; readonly body: unknown }> {
-    const { link, ownLeader, logger } = this.#options;
+    const { link, ownLeader, store, logger } = this.#options;
     try {
       if (ownLeader !== null) return { status: 200, body: await ownLeader.certify(request) };
     } catch (error) {
@@ -236,7 +253,24 @@ export class Renewal {
       freshConnection: true,
       deadlineMs: REQUEST_DEADLINE_MS,
     });
-    return { status: answer.status, body: answer.json() };
+    const address = link.leaderAddress;
+    // A node that has never renewed has no earlier key that a backup could have.
+    const mayBeRestored = saysRemoved(answer.status, answer.json()) &&
+      store.readKeyLinks().length > 0;
+    if (!mayBeRestored) return { status: answer.status, body: answer.json() };
+    if (address === null) throw new NodeError("unavailable", "The leader has changed");
+    const { status, json } = await reclaim(
+      {
+        address,
+        trust: store.readTls().trust,
+        onLaterRoots: () => {},
+        screen: ({ spkiHash }) =>
+          Promise.resolve(spkiHash === answer.peer.spkiHash ? null : "its key has changed"),
+      },
+      request.csr,
+      this.#options,
+    );
+    return { status, body: json() };
   }
 
   /** A leader that no other manager confirms may be a former manager. It can add roots, but take none away. */

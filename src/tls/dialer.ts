@@ -293,16 +293,24 @@ export class Dialer {
     this.#asking = new AbortController();
   }
 
+  /** Asks a server for later roots, if the options allow them. Resolves with whether it has shown any. */
+  async askForRoots(address: string): Promise<boolean> {
+    if (this.#onLaterRoots === undefined) return false;
+    if (!await this.#laterRoots.ask(address, this.#asking.signal)) return false;
+    this.#useTrust(this.#laterRoots.trust);
+    this.#onLaterRoots(this.#trust);
+    return true;
+  }
+
   /** A second try is safe: a server that is not trusted has got no byte of the request. */
   async #withLaterRoots<Result>(dial: () => Promise<Result>): Promise<Result> {
     const { signal } = this.#asking;
     try {
       return await dial();
     } catch (error) {
-      if (this.#onLaterRoots === undefined || !isUnknownRoot(error)) throw error;
-      if (signal.aborted || !await this.#laterRoots.ask(error.address, signal)) throw error;
-      this.#useTrust(this.#laterRoots.trust);
-      this.#onLaterRoots(this.#trust);
+      if (!isUnknownRoot(error) || signal.aborted || !await this.askForRoots(error.address)) {
+        throw error;
+      }
       return await dial();
     }
   }

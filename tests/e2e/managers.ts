@@ -125,7 +125,7 @@ export async function assertNothingLost(
 }
 
 /** The state that this manager's next start would find. Reads a copy. */
-async function stateOnDisk(host: ClusterHost): Promise<ClusterState> {
+export async function stateOnDisk(host: Pick<ClusterHost, "lab">): Promise<ClusterState> {
   const directory = Deno.makeTempDirSync({ prefix: "agent-disk-" });
   try {
     const from = host.lab.path(`${STATE_DIR}/store`);

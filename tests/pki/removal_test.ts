@@ -22,15 +22,27 @@ Deno.test(
       await waitFor("the removed manager to learn it", () => /was removed/.test(two.log(100)));
       await two.agent("leave", "--force");
       assert.match(await one.must("token", "ls"), new RegExp(`${old.id} .* dead`));
-      assert.match((await two.agent("join", one.address, "--token", old.token)).stderr, /token is dead/);
+      assert.match(
+        (await two.agent("join", one.address, "--token", old.token)).stderr,
+        /token is dead/,
+      );
 
-      const rotate = ["ca", "rotate", "--wait", "--external-cert", "/run/root.pem", "--external-key", "/run/root.key"];
+      const rotate = [
+        "ca",
+        "rotate",
+        "--wait",
+        "--external-cert",
+        "/run/root.pem",
+        "--external-key",
+        "/run/root.key",
+      ];
       await one.sh("cd /run; echo no | tee root.pem root.key");
       const [, advice] = /`(openssl .*)`/.exec((await one.agent(...rotate)).stderr) ?? [];
       assert.equal((await authorityOf(one)).rootNumber, 1);
       await one.sh(`cd /run; ${advice}`);
       const said = await one.must(...rotate);
-      const [, join = ""] = new RegExp(`${id} for workers is dead.*\n +agent (join .*)`).exec(said) ?? [];
+      const [, join = ""] =
+        new RegExp(`${id} for workers is dead.*\n +agent (join .*)`).exec(said) ?? [];
       await two.must(...join.split(" "));
       assert.equal(await movedFrom(second, [one, two, late]), readFile(one, "/run/root.pem"));
       const [, secret = ""] = readFile(one, "/run/root.key").split("\n");

@@ -23,8 +23,13 @@ Deno.test(
       using requests = new SteadyRequests(hosts);
       const stolen = readFile(cluster.host(2), IDENTITY);
       assert.equal(await statusWith(stolen, manager, "/readyz"), "200");
-      await manager.socket.patch("/v1/cluster", { settings: { certificateValidityMs: VALIDITY_MS } });
-      assert.match(await manager.must("ca", "renew"), /^host1 has a new key.*\nhost2 has a new key/);
+      await manager.socket.patch("/v1/cluster", {
+        settings: { certificateValidityMs: VALIDITY_MS },
+      });
+      assert.match(
+        await manager.must("ca", "renew"),
+        /^host1 has a new key.*\nhost2 has a new key/,
+      );
       assert.equal(await statusWith(stolen, manager, "/readyz"), "403");
 
       const endMs = Math.max(...hosts.map(notAfterMs));

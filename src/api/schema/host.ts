@@ -256,7 +256,12 @@ export const projection: z.ZodType<ProjectionView> = named(
 
 export const followRequest: z.ZodType<FollowRequest> = named(
   "FollowRequest",
-  z.strictObject({ address: z.string().min(1).max(64), force: z.boolean().optional() }),
+  z.strictObject({
+    address: z.string().min(1).max(64),
+    force: z.boolean().optional(),
+    root: z.string().regex(/^[a-z2-7]{51}[aq]$/, { error: "Copy the pin from `agent ca status`" })
+      .optional(),
+  }),
 );
 
 export const addressChoice: z.ZodType<AddressChoice> = named(

@@ -7,6 +7,7 @@ import type {
   NodeFacts,
   NodeReport,
   PeerFault,
+  ReclaimRequest,
   ReportedEpochs,
   ReportedIpsec,
   ReportedRefusal,
@@ -171,6 +172,16 @@ export const joinReply: z.ZodType<JoinReply> = named(
 export const certifyRequest: z.ZodType<CertifyRequest> = named(
   "CertifyRequest",
   z.strictObject({ v: z.literal(1), csr }),
+);
+
+export const reclaimRequest: z.ZodType<ReclaimRequest> = named(
+  "ReclaimRequest",
+  z.strictObject({
+    v: z.literal(1),
+    nodeId: id,
+    csr,
+    keyLinks: z.array(z.string().max(300)).max(128),
+  }),
 );
 
 export const certifyReply: z.ZodType<CertifyReply> = named(

@@ -1,5 +1,5 @@
 import { AgentClient } from "../client.ts";
-import { argument, command, flag } from "../command.ts";
+import { argument, command, flag, option } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, text } from "../options.ts";
 import { print } from "../print.ts";
@@ -17,9 +17,14 @@ export const follow = command("follow", {
       "--force",
       "Also if it is of an earlier generation, because an older backup was restored there.",
     ),
+    root: option(
+      "--root",
+      text("PIN"),
+      "Trust this root, which agent ca status shows there. For a backup from before a root rotation.",
+    ),
   },
-  run: async (ports, { runDir, format, address, force }) => {
-    const manager = await new AgentClient(runDir).follow(address, { force });
+  run: async (ports, { runDir, format, address, force, root }) => {
+    const manager = await new AgentClient(runDir).follow(address, { force, root });
     print(
       ports,
       format,

@@ -8,8 +8,8 @@ import type { LeaderLog } from "../leader_log.ts";
 export const BATCH_SIZE = 16;
 /** How long a batch lasts. It ends by time, so that a node that never renews does not hold up the others. */
 export const BATCH_MS = 1_000;
-/** Minimum time from the order until the old key is retired. The node replaces its connections meanwhile. */
-const OVERLAP_MS = 1_000;
+/** Minimum time for which a node reports its new key before the old one is retired: requests are under way. */
+const OVERLAP_MS = 2_000;
 
 /**
  * Brings each node's roots and certificate in line with the state, by the answers to its reports. After a renewal
@@ -18,8 +18,8 @@ const OVERLAP_MS = 1_000;
 export class Renewals {
   readonly #log: LeaderLog;
   readonly #clock: Clock;
-  /** Monotonic time at which each node was last told to renew. */
-  readonly #orderedAtMs = new Map<Id, number>();
+  /** The nodes that have had their turn, with the monotonic time at which each first reported its new key. */
+  readonly #renewedAtMs = new Map<Id, number | null>();
   #batch = { endMs: -Infinity, size: 0 };
 
   constructor(log: LeaderLog, clock: Clock) {
@@ -37,8 +37,7 @@ export class Renewals {
     const [newest] = certificates;
     // The answer with the newest certificate may have been lost. Then the node has to ask again.
     const hasRenewed = newest?.serial === serial && !due.includes(newest);
-    const sinceOrderMs = this.#clock.monotonicMs() - (this.#orderedAtMs.get(id) ?? -Infinity);
-    if (due.length > 0 && hasRenewed && sinceOrderMs >= OVERLAP_MS) {
+    if (due.length > 0 && hasRenewed && this.#hasOverlapped(id)) {
       await this.#log.commit("leader", { kind: "node.retire-key", body: { id, serial } });
       this.forget(id);
     }
@@ -51,17 +50,24 @@ export class Renewals {
 
   /** The node has renewed, or is no longer a member. */
   forget(id: Id): void {
-    this.#orderedAtMs.delete(id);
+    this.#renewedAtMs.delete(id);
+  }
+
+  #hasOverlapped(id: Id): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const sinceMs = this.#renewedAtMs.get(id) ?? nowMs;
+    this.#renewedAtMs.set(id, sinceMs);
+    return nowMs - sinceMs >= OVERLAP_MS;
   }
 
   /** Managers never wait: a host with a new token trusts only the new root. */
   #takeTurn({ id, role }: Node): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#batch.endMs) this.#batch = { endMs: nowMs + BATCH_MS, size: 0 };
-    if (role === "worker" && !this.#orderedAtMs.has(id) && this.#batch.size++ >= BATCH_SIZE) {
+    if (role === "worker" && !this.#renewedAtMs.has(id) && this.#batch.size++ >= BATCH_SIZE) {
       return false;
     }
-    this.#orderedAtMs.set(id, nowMs);
+    this.#renewedAtMs.set(id, null);
     return true;
   }
 }

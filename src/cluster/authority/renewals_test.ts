@@ -12,7 +12,11 @@ function serialsOf({ plane }: TestPlane, { id }: TestMember): string[] {
 }
 
 /** Reports a certificate, by default the newest. Returns whether the member is told to renew. */
-async function isTold(cluster: TestPlane, member: TestMember, serial = serialsOf(cluster, member)[0] ?? "") {
+async function isTold(
+  cluster: TestPlane,
+  member: TestMember,
+  serial = serialsOf(cluster, member)[0] ?? "",
+) {
   const report = reportOf(member.facts, { credentials: { serial, rootsDigest: "" } });
   return (await cluster.plane.leader().report(member.id, report)).credentials?.renew;
 }
@@ -21,18 +25,27 @@ function certify({ plane }: TestPlane, { id }: TestMember, csr: string) {
   return plane.leader().certify({ kind: "node", id, role: "worker" }, { v: 1, csr });
 }
 
-Deno.test("workers renew in batches, and those that never do hold up no other", sanitized, async () => {
-  const clock = new HandClock();
-  await using cluster = await TestPlane.found({ clock });
-  const members: TestMember[] = [];
-  while (members.length < BATCH_SIZE + 2) members.push(await cluster.member(`host${members.length}`));
-  const told = async () => (await Promise.all(members.map((one) => isTold(cluster, one)))).filter(Boolean).length;
-  assert.equal(await told(), 0);
-  await commit(cluster.plane, cluster.manager, { kind: "ca.renew", body: {} });
-  assert.equal(await told(), BATCH_SIZE);
-  clock.pass(BATCH_MS);
-  assert.equal(await told(), members.length);
-});
+Deno.test(
+  "workers renew in batches, and those that never do hold up no other",
+  sanitized,
+  async () => {
+    const clock = new HandClock();
+    await using cluster = await TestPlane.found({ clock });
+    const members: TestMember[] = [];
+    while (members.length < BATCH_SIZE + 2) {
+      members.push(
+        await cluster.member(`host${members.length}`),
+      );
+    }
+    const told = async () =>
+      (await Promise.all(members.map((one) => isTold(cluster, one)))).filter(Boolean).length;
+    assert.equal(await told(), 0);
+    await commit(cluster.plane, cluster.manager, { kind: "ca.renew", body: {} });
+    assert.equal(await told(), BATCH_SIZE);
+    clock.pass(BATCH_MS);
+    assert.equal(await told(), members.length);
+  },
+);
 
 Deno.test("the old key stays on record until the node reports the new one", sanitized, async () => {
   const clock = new HandClock();
@@ -43,38 +56,57 @@ Deno.test("the old key stays on record until the node reports the new one", sani
   await certify(cluster, member, newCsr());
   const [fresh, old] = serialsOf(cluster, member);
   assert.equal(await isTold(cluster, member, old), true, "the answer was lost");
+  clock.pass(2_000);
+  await isTold(cluster, member, fresh);
   assert.deepEqual(serialsOf(cluster, member), [fresh, old]);
-  clock.pass(1_000);
+  clock.pass(2_000);
   assert.equal(await isTold(cluster, member, fresh), false);
   assert.deepEqual(serialsOf(cluster, member), [fresh]);
 });
 
-Deno.test("a key whose answer was lost before a rotation gets a certificate of the new root", sanitized, async () => {
-  await using cluster = await TestPlane.found();
-  const member = await cluster.member("one");
-  const [inUse] = serialsOf(cluster, member);
-  const csr = newCsr();
-  await certify(cluster, member, csr);
-  await cluster.plane.leader().rotateRoot(cluster.origin(), null);
-  const { certificate, roots } = await certify(cluster, member, csr);
-  const trust = { clusterId: cluster.founded.clusterId, roots: roots.slice(0, 1).map(decodeBase64url) };
-  const { serial } = verifyPeer(decodeBase64url(certificate), trust, Date.now());
-  assert.deepEqual(serialsOf(cluster, member), [serial, inUse]);
-});
+Deno.test(
+  "a key whose answer was lost before a rotation gets a certificate of the new root",
+  sanitized,
+  async () => {
+    await using cluster = await TestPlane.found();
+    const member = await cluster.member("one");
+    const [inUse] = serialsOf(cluster, member);
+    const csr = newCsr();
+    await certify(cluster, member, csr);
+    await cluster.plane.leader().rotateRoot(cluster.origin(), null);
+    const { certificate, roots } = await certify(cluster, member, csr);
+    const trust = {
+      clusterId: cluster.founded.clusterId,
+      roots: roots.slice(0, 1).map(decodeBase64url),
+    };
+    const { serial } = verifyPeer(decodeBase64url(certificate), trust, Date.now());
+    assert.deepEqual(serialsOf(cluster, member), [serial, inUse]);
+  },
+);
 
-Deno.test("a node is reclaimed only by a key that descends from its key on record", sanitized, async () => {
-  await using cluster = await TestPlane.found();
-  const [member, other] = [await cluster.member("one"), await cluster.member("other")];
-  const [second, third] = [createKeyAndCsr(), createKeyAndCsr()];
-  const link = (from: typeof second, to: typeof second) => signNextKey(from.privateKey, checkCsr(to.csr).spkiHash);
-  const reclaim = (...keyLinks: string[]) =>
-    cluster.plane.leader().reclaim({ v: 1, nodeId: member.id, csr: encodeBase64url(third.csr), keyLinks });
-  const chain = [link(member.key, second), link(second, third)];
-  for (const links of [[], chain.slice(0, 1), chain.slice(1), [link(other.key, third)]]) {
-    await assert.rejects(reclaim(...links), { code: "not-found" });
-  }
-  await reclaim(...chain);
-  assert.equal(cluster.plane.state.nodeBySpki(checkCsr(third.csr).spkiHash)?.id, member.id);
-  await commit(cluster.plane, cluster.manager, { kind: "node.remove", body: { id: member.id } });
-  await assert.rejects(reclaim(...chain), { code: "not-found" });
-});
+Deno.test(
+  "a node is reclaimed only by a key that descends from its key on record",
+  sanitized,
+  async () => {
+    await using cluster = await TestPlane.found();
+    const [member, other] = [await cluster.member("one"), await cluster.member("other")];
+    const [second, third] = [createKeyAndCsr(), createKeyAndCsr()];
+    const link = (from: typeof second, to: typeof second) =>
+      signNextKey(from.privateKey, checkCsr(to.csr).spkiHash);
+    const reclaim = (...keyLinks: string[]) =>
+      cluster.plane.leader().reclaim({
+        v: 1,
+        nodeId: member.id,
+        csr: encodeBase64url(third.csr),
+        keyLinks,
+      });
+    const chain = [link(member.key, second), link(second, third)];
+    for (const links of [[], chain.slice(0, 1), chain.slice(1), [link(other.key, third)]]) {
+      await assert.rejects(reclaim(...links), { code: "not-found" });
+    }
+    await reclaim(...chain);
+    assert.equal(cluster.plane.state.nodeBySpki(checkCsr(third.csr).spkiHash)?.id, member.id);
+    await commit(cluster.plane, cluster.manager, { kind: "node.remove", body: { id: member.id } });
+    await assert.rejects(reclaim(...chain), { code: "not-found" });
+  },
+);

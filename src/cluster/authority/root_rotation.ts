@@ -45,11 +45,12 @@ export class RootRotation {
   readonly #log: LeaderLog;
   readonly #ports: Ports;
   readonly #steps: RepeatingTask;
+  #lastStep: Promise<void> = Promise.resolve();
 
   constructor(log: LeaderLog, ports: Ports) {
     this.#log = log;
     this.#ports = ports;
-    this.#steps = new RepeatingTask(ports.clock, () => this.#step());
+    this.#steps = new RepeatingTask(ports.clock, () => this.#lastStep = this.#step());
     this.look();
   }
 
@@ -93,8 +94,10 @@ export class RootRotation {
     return await this.#log.write({ ...origin, command: await this.#commandFor(root) });
   }
 
-  close(): void {
+  /** Resolves when the step that is under way has ended. */
+  close(): Promise<void> {
     this.#steps.close();
+    return this.#lastStep;
   }
 
   async #step(): Promise<void> {

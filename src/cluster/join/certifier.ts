@@ -1,5 +1,12 @@
 import type { Clock, Id } from "../../base/mod.ts";
-import type { CertifyReply, CertifyRequest, Node, NodePrincipal } from "../../model/mod.ts";
+import { isLaterKey } from "../../ca/mod.ts";
+import type {
+  CertifyReply,
+  CertifyRequest,
+  Node,
+  NodePrincipal,
+  ReclaimRequest,
+} from "../../model/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
 import type { Issuer } from "./issuer.ts";
@@ -49,6 +56,23 @@ export class Certifier {
       allowRecovery();
       throw error;
     }
+  }
+
+  /**
+   * Recognizes a member by a key that descends from one on record.
+   *
+   * @throws {RejectedError} `not-found` when there is no such member
+   */
+  identify({ nodeId, csr, keyLinks }: ReclaimRequest): NodePrincipal {
+    const { spkiHash } = this.#issuer.readRequest(csr);
+    // A manager's links are public. Repeating one must not make the leader check many signatures.
+    const links = [...new Set(keyLinks)];
+    const records = this.#log.state.nodes.get(nodeId)?.certificates ?? [];
+    if (records.some((record) => isLaterKey(links, record.spkiHash, spkiHash))) {
+      return { kind: "recovering", id: nodeId };
+    }
+    const message = "The cluster has no member with any key that this host has had";
+    throw new RejectedError({ code: "not-found", message });
   }
 
   /** The node is no longer a member, or has a different role. */
