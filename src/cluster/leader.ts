@@ -151,7 +151,7 @@ export class Leader implements LeaderControl {
 
   /** @throws {UnavailableError | RejectedError} when the node must get no answer */
   heard(nodeId: Id, { incarnation, bootId, machine }: NodeHeaders, peer: string): void {
-    if (incarnation !== null) this.#incarnations.check(this.#log.state, incarnation);
+    if (incarnation !== null) this.#incarnations.check(this.#log.state, nodeId, incarnation);
     if (bootId !== null) this.#copies.heard(nodeId, bootId, peer, machine);
   }
 

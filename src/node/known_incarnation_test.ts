@@ -169,7 +169,7 @@ Deno.test(
     await host.start();
     await eventually(() => answers.length >= 2);
     assert.deepEqual([seen[1], answers[1]], [`1.${later.id}`, 503]);
-    const [line] = manager.cluster.lines.filter(({ level }) => level === "error");
+    const [line] = manager.cluster.lines.filter(({ message }) => message.includes(" claims "));
     assert.match(String(line?.message), /earlier incarnation.*recovered or restored without it/);
     await host.stop();
   },

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { decodeHex, encodeBase64url } from "../base/mod.ts";
 import { idOf, StateConversation } from "./conversation_test.ts";
+import { AnsweredRequests, MAX_AHEAD_MS } from "./requests.ts";
 import { MAX_WORKER_ENDPOINTS, MAX_WORKER_INGRESS_PORTS } from "./worker_quota.ts";
 
 /** A manager, the worker `host2` that lies, and the honest worker `host3`. */
@@ -111,4 +112,26 @@ Deno.test("a worker takes few ports of every host, and none that the cluster nee
   }
   assert.match(c.say("endpoint a/y@host2 by=worker ports=999:80/ingress"), /^quota-exceeded/);
   assert.match(c.say("endpoint a/y@host3 by=worker ports=999:80/ingress"), /^y 10/);
+});
+
+Deno.test("the kept answers of a worker are limited, and keep no answers of others", () => {
+  const requests = new AnsweredRequests();
+  const outcome = { ok: true, revision: 1, value: { text: "x".repeat(100_000) } } as const;
+  let number = 0;
+  const accepted = (principal: string, from: number | null, at: number) =>
+    Array.from({ length: 100 }).filter(() => {
+      const request = { principal, from, at, requestId: `${number++}`, bodyHash: "" };
+      requests.drop(at);
+      if (requests.judge(request, at).kind !== "new") return false;
+      requests.keep(request, at, outcome);
+      return true;
+    }).length;
+  assert.equal(accepted("worker:liar", MAX_AHEAD_MS, 0), 40);
+  assert.equal(accepted("worker:liar", null, 0), 40);
+  assert.equal(accepted("worker:honest", 0, 0), 40);
+  assert.equal(accepted("manager:one", 0, 0), 100);
+  assert.equal(accepted("worker:honest", 61_000, 61_000), 40);
+  assert.equal(requests.generated.size, 80);
+  assert.equal(accepted("worker:liar", 61_000, 61_000), 0);
+  assert.equal(accepted("worker:liar", 2 * MAX_AHEAD_MS, 2 * MAX_AHEAD_MS), 40);
 });

@@ -14,6 +14,10 @@ export const MAX_KEYED = 10_000;
 export const MAX_AHEAD_MS = 10 * 60 * 1000;
 /** Maximum number of expired records that an entry drops, of each kind. It adds only one. */
 const MAX_DROPPED = 1000;
+/** Maximum number of records from ahead that an entry moves out of the way. */
+const MAX_MOVED = 4;
+/** Maximum size of the records of one worker, of each kind, in characters of JSON: about 7,000 new endpoints. */
+const MAX_WORKER_SIZE = 4_000_000;
 
 /** The role in the principal of a node. */
 const NODE = /^(manager|worker):/;
@@ -44,6 +48,8 @@ export class AnsweredRequests {
   /** The keyed records that answer for all nodes. */
   readonly #shared = new Map<string, RequestRecord>();
   readonly #keyedCount = new Map<string, number>();
+  /** Size of the records of each worker. */
+  readonly #sizes = { generated: new Map<string, number>(), keyed: new Map<string, number>() };
 
   /** Tells whether a request is new at this time. Call it before the request is done. */
   judge(envelope: RequestFields, timeMs: number): Verdict {
@@ -84,6 +90,14 @@ export class AnsweredRequests {
           "without a key of your own",
       );
     }
+    if (
+      (this.#sizes[from === null ? "keyed" : "generated"].get(principal) ?? 0) >= MAX_WORKER_SIZE
+    ) {
+      return refuse(
+        "too-many-requests",
+        "Too many answers to this worker are remembered: try again later",
+      );
+    }
     return { kind: "new" };
   }
 
@@ -109,6 +123,7 @@ export class AnsweredRequests {
   /** Adds a record as the newest. */
   restore(record: RequestRecord, records: Map<string, RequestRecord>): void {
     records.set(keyOf(record), record);
+    this.#weigh(record, records, 1);
     if (records === this.keyed) {
       // A worker that guesses a key must not make the request of a different host fail.
       const isShared = record.outcome.ok
@@ -121,6 +136,12 @@ export class AnsweredRequests {
 
   /** Forgets a limited number of expired records, oldest first. */
   drop(timeMs: number): void {
+    // A request that was dated ahead must not keep the expired records behind it.
+    for (const [key, record] of this.generated.entries().take(MAX_MOVED)) {
+      if (record.expiresAtMs <= timeMs + GENERATED_TTL_MS) break;
+      this.generated.delete(key);
+      this.generated.set(key, record);
+    }
     for (const records of [this.generated, this.keyed]) {
       let dropped = 0;
       for (const [key, record] of records) {
@@ -146,8 +167,17 @@ export class AnsweredRequests {
     return record !== undefined && record.expiresAtMs >= timeMs ? record : undefined;
   }
 
+  #weigh(record: RequestRecord, records: Map<string, RequestRecord>, sign: 1 | -1): void {
+    if (!record.principal.startsWith("worker:")) return;
+    const sizes = this.#sizes[records === this.keyed ? "keyed" : "generated"];
+    const size = (sizes.get(record.principal) ?? 0) + sign * JSON.stringify(record).length;
+    if (size > 0) sizes.set(record.principal, size);
+    else sizes.delete(record.principal);
+  }
+
   #forget(key: string, record: RequestRecord, records: Map<string, RequestRecord>): void {
     records.delete(key);
+    this.#weigh(record, records, -1);
     if (records !== this.keyed) return;
     if (this.#shared.get(sharedKeyOf(record)) === record) this.#shared.delete(sharedKeyOf(record));
     const left = (this.#keyedCount.get(record.principal) ?? 0) - 1;

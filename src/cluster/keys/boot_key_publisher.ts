@@ -1,4 +1,4 @@
-import { type Clock, type Id, type Logger } from "../../base/mod.ts";
+import { type Clock, type Id, type Logger, Pace } from "../../base/mod.ts";
 import type { NodeReport } from "../../model/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
@@ -6,6 +6,10 @@ import type { EpochChanges, EpochReports } from "./epoch_reports.ts";
 
 /** Minimum time before a refused key is proposed again: it is in every report. */
 const ASK_AGAIN_MS = 60_000;
+/** How long a node waits for each new key beyond a burst. A key costs every peer new SAs and room in its journal. */
+const KEY_MS = 5_000;
+/** Maximum number of new keys one right after the other. */
+const KEY_BURST = 30;
 
 interface RefusedKey {
   readonly publicKey: string;
@@ -23,6 +27,7 @@ export class BootKeyPublisher {
   readonly #epochs: EpochReports;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #pace: Pace;
   readonly #refused = new Map<Id, RefusedKey>();
 
   constructor(
@@ -34,6 +39,7 @@ export class BootKeyPublisher {
     this.#epochs = epochs;
     this.#clock = ports.clock;
     this.#logger = ports.logger;
+    this.#pace = new Pace(ports.clock, (KEY_BURST - 1) * KEY_MS);
   }
 
   /** Takes a member's report whose number is above all that were seen before. */
@@ -70,6 +76,8 @@ export class BootKeyPublisher {
     const refused = this.#refused.get(id);
     const nowMs = this.#clock.monotonicMs();
     if (refused?.publicKey === publicKey && nowMs < refused.askAgainAtMs) return;
+    if (this.#pace.waitMs(id) > 0) return;
+    this.#pace.charge(id, KEY_MS);
     try {
       await this.#log.commit({ kind: "node", id, role: node.role }, {
         kind: "node.publish-key",

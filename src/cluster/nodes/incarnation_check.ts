@@ -1,6 +1,7 @@
 import type { Clock, Id, Logger } from "../../base/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { UnavailableError } from "../unavailable_error.ts";
+import { hostnameOf } from "./lookup.ts";
 
 /** Minimum time between two log lines, because every request of every member has the same cause. */
 const LOG_INTERVAL_MS = 60_000;
@@ -22,6 +23,7 @@ export class IncarnationCheck {
   /** @throws {UnavailableError} when the member's incarnation is later, or differs at the same generation */
   check(
     state: ClusterState,
+    nodeId: Id,
     heard: { readonly generation: number; readonly id: Id },
   ): void {
     if (!state.exists || heard.generation < state.generation) return;
@@ -35,7 +37,17 @@ export class IncarnationCheck {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#loggedAtMs >= LOG_INTERVAL_MS) {
       this.#loggedAtMs = nowMs;
-      this.#logger.error(message);
+      // No manager can check the header, so the line says whose word it is, and advises nothing that destroys data.
+      const name = hostnameOf(state, nodeId);
+      this.#logger.warn(
+        `${name} claims that this manager is in ${which} incarnation, and that the cluster was recovered or ` +
+          `restored without it. ${name} is refused. If there was no recovery, do not trust that host`,
+        {
+          node: nodeId,
+          own: `${state.generation}.${state.incarnation}`,
+          claimed: `${heard.generation}.${heard.id}`,
+        },
+      );
     }
     throw new UnavailableError("unavailable", message, {
       incarnation: `${state.generation}.${state.incarnation}`,

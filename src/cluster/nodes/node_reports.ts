@@ -1,4 +1,11 @@
-import { type Clock, type Id, jsonDigest, type Logger, type Principal } from "../../base/mod.ts";
+import {
+  type Clock,
+  type Id,
+  jsonDigest,
+  type Logger,
+  Pace,
+  type Principal,
+} from "../../base/mod.ts";
 import type { Node, NodeFacts, NodeReport } from "../../model/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
@@ -7,6 +14,10 @@ import { RejectedError } from "../rejected_error.ts";
 const MAX_IDS = 1024;
 /** How long refused facts are not proposed again. They may become valid, as when a hostname becomes free. */
 const ASK_AGAIN_MS = 60_000;
+/** How long a node waits for each change of its facts beyond a burst. A change can make all peers rebuild devices. */
+const CHANGE_MS = 10_000;
+/** Maximum number of changes one right after the other. */
+const CHANGE_BURST = 20;
 const HOSTNAME = "/facts/hostname";
 
 interface RefusedFacts {
@@ -22,6 +33,7 @@ export class NodeReports {
   readonly #log: LeaderLog;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #pace: Pace;
   readonly #refused = new Map<Id, RefusedFacts>();
 
   constructor(
@@ -31,15 +43,18 @@ export class NodeReports {
     this.#log = log;
     this.#clock = ports.clock;
     this.#logger = ports.logger;
+    this.#pace = new Pace(ports.clock, (CHANGE_BURST - 1) * CHANGE_MS);
   }
 
   /** Resolves when all endpoints in `gone` are deleted, and changed facts are in the log or were refused. */
   async take(node: Node, report: NodeReport): Promise<void> {
     const principal: Principal = { kind: "node", id: node.id, role: node.role };
-    await this.#describe(node, report.facts, principal);
+    // The state keeps routes in this order. In a different one, each report would look like a change.
+    const hostRoutes = report.facts.hostRoutes.toSorted();
+    await this.#describe(node, { ...report.facts, hostRoutes }, principal);
     const { endpoints } = this.#log.state;
     // A node deletes no endpoint but its own, whatever it reports.
-    const gone = report.gone.filter((id) => endpoints.get(id)?.nodeId === node.id);
+    const gone = [...new Set(report.gone)].filter((id) => endpoints.get(id)?.nodeId === node.id);
     for (let start = 0; start < gone.length; start += MAX_IDS) {
       const ids = gone.slice(start, start + MAX_IDS);
       await this.#log.commit(principal, { kind: "endpoints.delete", body: { ids } });
@@ -68,6 +83,8 @@ export class NodeReports {
     const isHeld = refused?.holder === undefined ||
       this.#log.state.nodes.get(refused.holder.id)?.facts === refused.holder.facts;
     if (refused?.digest === digest && isHeld && nowMs < refused.askAgainAtMs) return;
+    if (this.#pace.waitMs(node.id) > 0) return;
+    this.#pace.charge(node.id, CHANGE_MS);
     let error = await this.#propose(node.id, facts, principal);
     if (error === null) return this.forget(node.id);
     // A refused name must not hold back a new address or MTU.
