@@ -59,6 +59,8 @@ export type LeaderRequest = Omit<DialRequest, "address" | "timeoutMs" | "body"> 
   readonly body?: Uint8Array | (() => Uint8Array);
   /** How long to look for a leader that answers, over all tries. */
   readonly deadlineMs: number;
+  /** Maximum time for one try, if the answer takes the leader seconds. */
+  readonly tryMs?: number;
   /**
    * Maximum pause between two tries, and how long a manager may be silent before the others are asked who
    * leads; 1 s by default. Shorter where a person waits.
@@ -210,7 +212,7 @@ export class LeaderLink {
   }
 
   async #seek<Found extends Answer>(
-    { deadlineMs, body, longestPauseMs = LONGEST_PAUSE_MS, ...request }: LeaderRequest,
+    { deadlineMs, tryMs, body, longestPauseMs = LONGEST_PAUSE_MS, ...request }: LeaderRequest,
     among: "trusted" | "all",
     ask: (request: DialRequest) => Promise<Found>,
     discard: (found: Found) => void = () => {},
@@ -231,7 +233,7 @@ export class LeaderLink {
       const leftMs = endMs - clock.monotonicMs();
       let failure: Error;
       try {
-        const timeoutMs = Math.max(SHORTEST_TRY_MS, Math.min(leftMs, TRY_TIMEOUT_MS));
+        const timeoutMs = tryMs ?? Math.max(SHORTEST_TRY_MS, Math.min(leftMs, TRY_TIMEOUT_MS));
         const sent = typeof body === "function" ? body() : body;
         const whole = sent === undefined ? request : { ...request, body: sent };
         const headers = { ...request.headers, ...this.#headers() };

@@ -19,9 +19,9 @@ import { NodeError } from "./node_error.ts";
 import type { OwnLeader } from "./ports.ts";
 import { RequestMarks } from "./request_marks.ts";
 
-/** The answer is the whole state, so it has a higher size limit. */
+/** The answer is the whole state, so it has higher limits of size and time. */
 const BACKUP_PATH = "/v1/cluster/backup";
-const MAX_BACKUP_BYTES = 256 * 1024 * 1024;
+const BACKUP_LIMITS = { maxResponseBytes: 256 * 1024 * 1024, tryMs: 120_000 };
 /** How long to look for a leader: longer than an election, shorter than a client's patience. */
 export const DEADLINE_MS = 10_000;
 /** Maximum pause between two tries. An election takes 1 to 2 s, and a client should not wait much longer. */
@@ -96,7 +96,7 @@ export class LeaderRequests {
     const { method, signal } = request;
     const content = body === undefined || body.length === 0 ? {} : { body };
     const isBackup = url.pathname === BACKUP_PATH;
-    const limit = isBackup ? { maxResponseBytes: MAX_BACKUP_BYTES } : {};
+    const limit = isBackup ? BACKUP_LIMITS : {};
     const own = await this.#ownLeader?.fetch(
       new Request(url, { method, headers, signal, ...content }),
     );
