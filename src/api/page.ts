@@ -15,10 +15,15 @@ export function pageOf<Item extends { readonly id: Id }, View>(
 ): Page<View> {
   const { limit, after } = query;
   const rest: Item[] = [];
+  const byId = (left: Item, right: Item) => left.id < right.id ? -1 : 1;
+  // Only the lowest ids are kept: to sort 100,000 objects would delay the leader's heartbeats.
+  let beyond: Id | undefined;
   for (const object of objects) {
-    if (after === undefined || object.id > after) rest.push(object);
+    if (after !== undefined && object.id <= after) continue;
+    if (beyond !== undefined && object.id > beyond) continue;
+    if (rest.push(object) > 2 * limit) beyond = rest.sort(byId).splice(limit + 1)[0]?.id;
   }
-  rest.sort((left, right) => left.id < right.id ? -1 : 1);
+  rest.sort(byId);
   const items = rest.slice(0, limit);
   const last = items.at(-1);
   return {

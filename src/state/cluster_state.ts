@@ -183,6 +183,16 @@ export class ClusterState {
     return this.#tables.networks;
   }
 
+  /** Whether a network has endpoints on several nodes. */
+  get hasSharedNetworks(): boolean {
+    return this.#tables.sharedNetworks.size > 0;
+  }
+
+  /** Whether a network is encrypted. */
+  get hasEncryptedNetworks(): boolean {
+    return this.#tables.keys.secrets.size > 0;
+  }
+
   /** All endpoints. */
   get endpoints(): ReadonlyMap<Id, Endpoint> {
     return this.#tables.endpoints;

@@ -1,7 +1,7 @@
-import { type Bytes, canonicalJson, encodeUtf8, type Json } from "../base/mod.ts";
+import { type Bytes, canonicalJson, type Json } from "../base/mod.ts";
 
-/** Minimum length of a slice in characters, except for the last. It takes about a millisecond to encode. */
-const SLICE_LENGTH = 48 * 1024;
+/** Maximum size of a slice. It takes about a millisecond to encode. */
+const SLICE_BYTES = 64 * 1024;
 
 /** An object whose lists may be made while they are read. */
 export type Lazy<Value> = {
@@ -11,14 +11,21 @@ export type Lazy<Value> = {
 
 /** The JSON text of an object, in slices that are encoded on demand. Its lists are cut between their items. */
 export function* jsonSlices(value: object): Generator<Bytes> {
-  let text = "";
-  for (const token of tokensOf(value)) {
-    text += token;
-    if (text.length < SLICE_LENGTH) continue;
-    yield encodeUtf8(text);
-    text = "";
+  const encoder = new TextEncoder();
+  const slice = new Uint8Array(SLICE_BYTES);
+  let length = 0;
+  // Each text is encoded at once. Texts that were gathered would grow old, and cause full garbage collections.
+  for (let text of tokensOf(value)) {
+    for (;;) {
+      const { read, written } = encoder.encodeInto(text, slice.subarray(length));
+      length += written;
+      if (read === text.length) break;
+      yield slice.slice(0, length);
+      text = text.slice(read);
+      length = 0;
+    }
   }
-  yield encodeUtf8(text);
+  yield slice.slice(0, length);
 }
 
 function* tokensOf(value: object): Generator<string> {

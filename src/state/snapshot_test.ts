@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { concatBytes, decodeUtf8, encodeUtf8, type Json } from "../base/mod.ts";
 import type { CommandEntry } from "../model/mod.ts";
+import { jsonSlices } from "./snapshot_slices.ts";
 import { idOf, StateConversation } from "./conversation_test.ts";
 import {
   captureSnapshot,
@@ -202,6 +203,13 @@ Deno.test("a captured state comes in small slices, and later entries do not chan
     assert.match(c.say(`endpoint n${200 + count}/e${count}@host1`), /rev/);
     return slice;
   });
-  assert(slices.length > 3 && slices.every(({ length }) => length < 64 * 1024));
+  assert(slices.length > 3 && slices.every(({ length }) => length <= 64 * 1024));
   assert.equal(decodeUtf8(concatBytes(...slices)), whole);
+});
+
+Deno.test("a character of several bytes is whole after the end of a slice", () => {
+  for (const start of ["", "a", "aa", "aaa"]) {
+    const value = { list: [start + "😀".repeat(40_000), start + "é".repeat(70_000)], none: null };
+    assert.equal(decodeUtf8(concatBytes(...jsonSlices(value))), JSON.stringify(value));
+  }
 });

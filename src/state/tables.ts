@@ -108,6 +108,8 @@ export class Tables {
   /** Published ports of all hosts. */
   readonly ports: PortIndex = new PortIndex();
   managerCount = 0;
+  /** Networks with endpoints on several nodes. */
+  readonly sharedNetworks: Set<Id> = new Set();
   /** The last search: until something is freed, the next one goes on from there. */
   subnetSearch: SubnetSearch | null = null;
   readonly #nodeIndex = new Map<Id, NodeIndex>();
@@ -222,6 +224,7 @@ export class Tables {
     if (endpoint.name !== null) network.byName.set(endpoint.name, endpoint);
     for (const alias of endpoint.aliases) count(network.aliases, alias, 1);
     count(network.nodes, endpoint.nodeId, 1);
+    if (network.nodes.size > 1) this.sharedNetworks.add(networkId);
     node.endpoints.add(endpoint);
     this.ports.add(endpoint);
     count(node.networks, endpoint.networkId, 1);
@@ -241,6 +244,7 @@ export class Tables {
     if (endpoint.name === null) network.lowestFree = Math.min(network.lowestFree, ip);
     else this.former.add({ networkId: endpoint.networkId, name: endpoint.name, ip });
     count(network.nodes, endpoint.nodeId, -1);
+    if (network.nodes.size < 2) this.sharedNetworks.delete(endpoint.networkId);
     node.endpoints.delete(endpoint);
     this.ports.delete(endpoint);
     count(node.networks, endpoint.networkId, -1);

@@ -135,6 +135,7 @@ class Twins {
       assert.ok(this.disk.writePart(meta, offset, part));
     }
     assert.ok(this.disk.finishSnapshot(meta, keepEntries));
+    this.disk.sweep();
     this.memory.saveSnapshot(meta, bytes, { keepEntries });
   }
 
@@ -263,6 +264,7 @@ Deno.test("a member's own snapshot and one from the leader can be written at the
     });
     assert.ok(!twins.disk.writePart({ ...own, index: 4 }, 50, new Uint8Array(50)));
     assert.ok(!twins.disk.finishSnapshot({ ...own, index: 4 }, 0));
+    assert.ok(!twins.disk.writePart({ ...own, index: 4 }, 0, new Uint8Array(50)));
     twins.reopen();
     assert.equal(twins.disk.snapshotBytes().length, 300);
     assert.deepEqual(twins.disk.base(), { term: 2, index: 40 });

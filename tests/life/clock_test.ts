@@ -43,12 +43,12 @@ Deno.test("the only manager and its worker", (t) =>
     const keyed = () =>
       one.socket.request("POST", "/v1/networks", { name: "once" }, { "idempotency-key": "once" });
     const first = await keyed();
-    for (const offset of ["+2h", "-2h", "+100d", "+30y", "-56y"]) {
+    for (const offset of ["+2h", "-2h", "+100d", "+3600d", "+30y", "-56y"]) {
       await t.step(`the manager starts at ${offset}, and heals when its clock is set`, async () => {
         await restartWithClock([one], offset);
         const during = await waitFor("a write", () => one.createToken());
         assert(!isNear(during.createdAt, Date.now()));
-        if (offset === "+100d") {
+        if (offset.endsWith("d")) {
           await waitFor(
             "a certificate of the future",
             async () => daysLeft(await statusOf(one)) > 100,

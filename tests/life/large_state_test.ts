@@ -32,9 +32,13 @@ Deno.test("snapshots and backups of 8,000 networks and 100,000 endpoints cost no
       return leader.socket.post("/v1/endpoints", { endpoints });
     });
     await repeat(FURTHER_WRITES, async (number) => {
-      const { status } = await leader.socket.request("PATCH", "/v1/networks/n0", {
-        labels: { number: `${number}` },
-      });
+      const { status } = await leader.socket.request(
+        "PATCH",
+        `/v1/networks/n${number % NETWORKS}`,
+        {
+          labels: { number: `${number}` },
+        },
+      );
       assert.equal(status, 200);
     });
     for (const host of managers) {

@@ -93,7 +93,7 @@ export class CheckSchedule {
   /** Looks each second, as long as two hosts share a network. */
   begin(): void {
     if (this.#ticks === 0) this.#look();
-    if (this.#isNeeded()) this.#looks.later(TICK_MS);
+    if (this.#options.state().hasSharedNetworks) this.#looks.later(TICK_MS);
   }
 
   /** A route, an IPsec policy or the agent itself has changed on a host. */
@@ -103,12 +103,6 @@ export class CheckSchedule {
 
   close(): void {
     this.#looks.close();
-  }
-
-  #isNeeded(): boolean {
-    const state = this.#options.state();
-    for (const id of state.networks.keys()) if (state.nodesOfNetwork(id).length > 1) return true;
-    return false;
   }
 
   #look(): void {

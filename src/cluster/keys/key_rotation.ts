@@ -113,8 +113,7 @@ export class KeyRotation {
   #isNeeded(): boolean {
     const { state } = this.#log;
     for (const _ of state.waitingNumbers) return true;
-    for (const { keys } of state.networks.values()) if (keys !== null) return true;
-    return false;
+    return state.hasEncryptedNetworks;
   }
 
   async #checkAll(): Promise<void> {
