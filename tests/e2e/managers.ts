@@ -13,7 +13,7 @@ import type { Applied, ClusterState } from "../../src/state/mod.ts";
 import { openStore } from "../../src/store/mod.ts";
 import { systemClock, systemRandom } from "../../src/sys/mod.ts";
 import { type ClusterHost, STATE_DIR } from "./cluster.ts";
-import { waitFor } from "./wait.ts";
+import { pause, waitFor } from "./wait.ts";
 
 const silent: Logger = {
   error: () => {},
@@ -59,12 +59,14 @@ export class Writer {
   readonly #host: ClusterHost;
   readonly #name: string;
   readonly #done: Promise<void>;
+  /** When each write was acknowledged, by `performance.now`. */
+  readonly #timesMs: number[] = [];
   #active = true;
 
-  constructor(host: ClusterHost, name: string) {
+  constructor(host: ClusterHost, name: string, { pauseMs = 0 } = {}) {
     this.#host = host;
     this.#name = name;
-    this.#done = this.#write();
+    this.#done = this.#write(pauseMs);
     // `stop` reports the failure, unless something else fails first.
     this.#done.catch(() => {});
   }
@@ -75,13 +77,19 @@ export class Writer {
     await waitFor(`${this.#name}'s writes to go on`, () => this.acknowledged.size > before);
   }
 
+  /** When a write is acknowledged that has begun after this call. The next answer may be on its way already. */
+  newWriteAtMs(): Promise<number> {
+    const second = this.#timesMs.length + 1;
+    return waitFor(`a new write of ${this.#name}`, () => this.#timesMs[second]);
+  }
+
   /** Resolves when the last one is acknowledged. */
   async stop(): Promise<void> {
     this.#active = false;
     await this.#done;
   }
 
-  async #write(): Promise<void> {
+  async #write(pauseMs: number): Promise<void> {
     for (let number = 0; this.#active; number++) {
       const key = `${this.#name}-${number}`;
       const headers = { "idempotency-key": key };
@@ -93,6 +101,8 @@ export class Writer {
         return answer.body as EndpointView;
       });
       this.acknowledged.set(key, endpoint);
+      this.#timesMs.push(performance.now());
+      if (pauseMs > 0) await pause(pauseMs);
     }
   }
 }
