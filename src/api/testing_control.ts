@@ -172,7 +172,7 @@ export class TestControl implements Control, LeaderControl {
   }
 
   async write(request: WriteRequest): Promise<Outcome> {
-    if (request.answered !== undefined) return Promise.resolve(request.answered);
+    if (request.answered !== undefined) return request.answered;
     await this.#lead();
     this.written.push(request);
     const { command, principal, from, ...origin } = request;

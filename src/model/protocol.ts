@@ -287,4 +287,6 @@ export interface ProjectionHeader extends StreamHeader {
   readonly parts: number;
   /** All managers. The node keeps them on disk. They are not part of the digest. */
   readonly managers: readonly ManagerRecord[];
+  /** Whether a former manager may have the key of a trusted root. The node keeps this with the managers. */
+  readonly isRootExposed: boolean;
 }

@@ -145,7 +145,7 @@ export class HostAgent {
       identity,
       trust,
       clock,
-      screen: keys.screen.bind(keys),
+      screen: (peer, address) => keys.screen(peer, address, this.#incarnation),
       onLaterRoots: () => {},
     });
     const headers = () => {

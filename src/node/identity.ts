@@ -59,6 +59,8 @@ export interface NodeRecord {
   readonly managers: readonly ManagerRecord[];
   /** Revision of the state from which the leader named them; absent: a person or the join did. */
   readonly managersAt?: number;
+  /** Present while a former manager may have the key of a trusted root. */
+  readonly isRootExposed?: true;
   /** Incarnation of the newest projection that the node has taken; absent before the first one. */
   readonly incarnation?: Incarnation;
 }

@@ -5,7 +5,8 @@ import { NodeError } from "./node_error.ts";
 import type { ReceivedProjection } from "./projection_assembly.ts";
 
 /** The managers that a projection names. */
-export interface NamedManagers extends Pick<ReceivedProjection, "managers" | "revision"> {
+export interface NamedManagers
+  extends Pick<ReceivedProjection, "managers" | "revision" | "isRootExposed"> {
   /** Incarnation of the cluster to which they belong. */
   readonly projection: Pick<Projection, "generation" | "incarnation">;
 }
@@ -20,6 +21,7 @@ export class KnownIncarnation {
   #known: Incarnation | null;
   /** The managers in the record. */
   #managers: readonly ManagerRecord[];
+  #isRootExposed: boolean;
   /** Whether this process has written the managers' revision to the record. */
   #isDated = false;
 
@@ -29,7 +31,8 @@ export class KnownIncarnation {
   constructor(store: IdentityStore, onManagers: () => void = () => {}) {
     this.#store = store;
     this.#onManagers = onManagers;
-    const { incarnation, managers } = store.readRecord();
+    const { incarnation, managers, isRootExposed = false } = store.readRecord();
+    this.#isRootExposed = isRootExposed;
     this.#known = incarnation ?? null;
     this.#managers = managers;
   }
@@ -42,6 +45,11 @@ export class KnownIncarnation {
   /** The managers in the record. */
   get managers(): readonly ManagerRecord[] {
     return this.#managers;
+  }
+
+  /** Whether a former manager may have the key of a trusted root, as the record says. */
+  get isRootExposed(): boolean {
+    return this.#isRootExposed;
   }
 
   /** For `Header.incarnation`; null before the first projection. */
@@ -106,7 +114,8 @@ export class KnownIncarnation {
    * @returns the managers to ask from now on
    */
   take(
-    { projection: { generation, incarnation }, managers, revision }: NamedManagers,
+    { projection: { generation, incarnation }, managers, revision, isRootExposed = false }:
+      NamedManagers,
     leader: "confirmed" | "unconfirmed",
   ): readonly ManagerRecord[] {
     const isNew = this.#known?.generation !== generation || this.#known.id !== incarnation;
@@ -114,11 +123,19 @@ export class KnownIncarnation {
       const named = new Set(managers.map(({ address }) => address));
       return [...managers, ...this.#managers.filter(({ address }) => !named.has(address))];
     }
-    const isSame = JSON.stringify(managers) === JSON.stringify(this.#managers);
+    const isSame = JSON.stringify(managers) === JSON.stringify(this.#managers) &&
+      isRootExposed === this.#isRootExposed;
     if (!isNew && isSame && this.#isDated) return managers;
     const known = { generation, id: incarnation };
-    const record = this.#store.readRecord();
-    this.#store.writeRecord({ ...record, managers, managersAt: revision, incarnation: known });
+    const { isRootExposed: _, ...record } = this.#store.readRecord();
+    this.#store.writeRecord({
+      ...record,
+      managers,
+      managersAt: revision,
+      incarnation: known,
+      ...(isRootExposed && { isRootExposed }),
+    });
+    this.#isRootExposed = isRootExposed;
     this.#known = known;
     this.#managers = managers;
     this.#isDated = true;

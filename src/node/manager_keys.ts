@@ -87,11 +87,15 @@ export class ManagerKeys {
 
   /**
    * Why a node must send no request to this server; null if it may. A server with an unknown id may have
-   * replaced all managers, or have restored a backup.
+   * replaced all managers, or have restored a backup. While the root is exposed, it may also be a former manager.
    */
-  async screen(peer: ShownKey, address: string): Promise<string | null> {
+  async screen(
+    peer: ShownKey,
+    address: string,
+    { isRootExposed = false }: { readonly isRootExposed?: boolean } = {},
+  ): Promise<string | null> {
     if (await this.prove(peer, address) || this.isNamed(peer)) return null;
-    if (this.of(peer.id).length === 0) return null;
+    if (this.of(peer.id).length === 0 && !isRootExposed) return null;
     return "this host has no manager with its key on record. If you are sure that it is one: " +
       `agent follow ${address}`;
   }

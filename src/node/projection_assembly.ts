@@ -10,6 +10,8 @@ export interface ReceivedProjection {
   readonly revision: number;
   /** All managers. */
   readonly managers: readonly ManagerRecord[];
+  /** Whether a former manager may have the key of a trusted root. */
+  readonly isRootExposed?: boolean;
 }
 
 /** Assembles the projections of one stream from their parts. */
@@ -43,7 +45,7 @@ export class ProjectionAssembly {
         "The leader sent a projection that this agent cannot read: upgrade the older of the two",
       );
     }
-    return { projection, revision, managers };
+    return { projection, revision, managers, isRootExposed: frame.header.isRootExposed === true };
   }
 }
 

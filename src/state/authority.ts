@@ -4,6 +4,9 @@ import { findNode } from "./nodes.ts";
 import { reject } from "./rejected.ts";
 import { changeHistory, firstRoot, holdsRotation, MAX_REPLACED } from "./root_history.ts";
 
+/** Nodes learn together with the managers whether an earlier root is still trusted. */
+const ROOTS_CHANGED = { authority: true, managers: true } as const;
+
 /** Maximum number of trusted roots, when rotations overlap. A member of an older root heals as if given up. */
 const MAX_TRUSTED = 8;
 
@@ -23,7 +26,7 @@ export const rotateRoot: Decide<"ca.rotate"> = (tables, body) => {
         authority: { roots: [root, ...roots].slice(0, MAX_TRUSTED), rootKey },
         rootHistory: { ...firstRoot(tables.timeMs), rootNumber, replaced },
       });
-      return { value: { rootNumber }, touched: { authority: true } };
+      return { value: { rootNumber }, touched: ROOTS_CHANGED };
     },
   };
 };
@@ -38,7 +41,7 @@ export const finishRotation: Decide<"ca.finish"> = (tables, { rootNumber }) => {
     commit: () => {
       const roots = authority.roots.slice(0, 1);
       tables.setCluster({ ...cluster, authority: { ...authority, roots } });
-      return { value, touched: { authority: true } };
+      return { value, touched: ROOTS_CHANGED };
     },
   };
 };

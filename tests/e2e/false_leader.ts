@@ -51,4 +51,5 @@ const server = createServer({ key: identity, cert: identity }, (request, respons
   response.setHeader("content-type", "application/json");
   response.end(JSON.stringify({ v: 1, stateTimeMs: Date.now(), seenBefore: 0 }));
 });
+server.on("connection", () => console.log("connected"));
 server.listen(7443, () => console.log("listening"));

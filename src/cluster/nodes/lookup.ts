@@ -17,3 +17,13 @@ export function managerAddresses(state: ClusterState): ManagerRecord[] {
 export function hostnameOf(state: ClusterState, nodeId: Id): string {
   return state.nodes.get(nodeId)?.facts.hostname ?? nodeId;
 }
+
+/**
+ * Whether a former manager may have the key of a trusted root. The managers that a recovery has discarded count only
+ * when the cluster has several managers again: until then a person may restore a backup once more.
+ */
+export function isRootExposed(state: ClusterState): boolean {
+  const { rootHistory: { knownTo, isDue }, authority, generation } = state;
+  if (isDue || authority.roots.length > 1) return true;
+  return knownTo.length > 0 && (generation === 0 || managerAddresses(state).length > 1);
+}

@@ -1,7 +1,7 @@
 import { type Bytes, type Cancel, encodeFrame, encodeNews, type Id } from "../../base/mod.ts";
 import type { CheckOrder, ProjectionHeader } from "../../model/mod.ts";
 import { type PiecedProjection, project, StreamFrame } from "../../state/mod.ts";
-import { managerAddresses } from "./lookup.ts";
+import { isRootExposed, managerAddresses } from "./lookup.ts";
 import type { NodeStreamsOptions } from "./node_streams.ts";
 
 const HEARTBEAT_MS = 2_000;
@@ -70,8 +70,8 @@ export class NodeStream {
     const { installed, serving } = this.#options;
     const projection = project(state, this.#nodeId, installed(), serving());
     if (projection === null) return this.close();
-    const managers = managerAddresses(state);
-    const managersText = JSON.stringify(managers);
+    const about = { managers: managerAddresses(state), isRootExposed: isRootExposed(state) };
+    const managersText = JSON.stringify(about);
     const before = this.#sent;
     if (projection.digest === before?.digest && managersText === this.#sentManagers) return;
     // Set these before a frame is enqueued: a read may call this function again.
@@ -83,7 +83,7 @@ export class NodeStream {
       revision: state.revision,
       stateTimeMs: this.#options.stateTimeMs(),
       digest: projection.digest,
-      managers,
+      ...about,
     };
     for (const frame of projectionFrames(encodeNews(projection, before), header)) {
       this.#controller?.enqueue(frame);
