@@ -14,6 +14,7 @@ export const FAULTS = [
   "partition",
   "one-way cut",
   "leader cut off",
+  "slow leader cut off",
   "loss and doubles",
   "delay",
   "pause",
@@ -173,10 +174,15 @@ export class Faults {
         }
         break;
       }
-      case "leader cut off": {
+      case "leader cut off":
+      case "slow leader cut off": {
         const leader = this.#world.managers().find((manager) => manager.leads);
         if (leader === undefined) return false;
         this.#separate([leader.id]);
+        if (fault === "leader cut off") break;
+        // It notices nothing until long after the next election.
+        leader.speed = 0.2;
+        this.#later(1000, 1500, () => leader.speed = 1);
         break;
       }
       case "loss and doubles":

@@ -154,7 +154,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       before: "this.#overVoters(this.reads.round, (peer) => peer.round)",
       after: "this.#overVoters(this.reads.round, () => this.reads.round)",
     }],
-    faults: ["leader cut off", "clock drift", "pause"],
+    faults: ["slow leader cut off", "clock jump", "transfer"],
     withinSeeds: 100,
   },
   {
