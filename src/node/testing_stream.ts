@@ -51,7 +51,15 @@ export class Script {
   ): void {
     const digest = `digest-${revision}`;
     const node = { id: "node", index: 1, vtepAddress: "127.0.0.1", bootKey: null };
-    const value = { v: 2, incarnation, generation, node, networks: [], retained: [] };
+    const value = {
+      v: 2,
+      incarnation,
+      generation,
+      node,
+      networks: [],
+      published: [],
+      retained: [],
+    };
     this.send(
       stream,
       encodeFrame({

@@ -8,6 +8,7 @@
  */
 import { createServer } from "node:https";
 import { encodeFrame, encodeUtf8 } from "../../src/base/mod.ts";
+import { ProjectionAssembly } from "../../src/node/projection_assembly.ts";
 import { StreamFrame } from "../../src/state/mod.ts";
 
 const [identityPath = "", address = "", record = "{}"] = Deno.args;
@@ -22,12 +23,13 @@ const value = {
   generation: incarnation.generation,
   node: { id: nodeId, index: 1, vtepAddress, bootKey: null },
   networks: nothing,
+  published: nothing,
   retained: nothing,
   installed: nothing,
   goneUpTo: 0,
 };
 const digest = "A".repeat(43);
-const projection = encodeFrame({
+const frame = {
   kind: StreamFrame.projection,
   header: {
     revision: 10 ** 9,
@@ -38,14 +40,16 @@ const projection = encodeFrame({
     managers: [{ id: "a".repeat(26), address, keys: [] }],
   },
   body: encodeUtf8(JSON.stringify({ [digest]: [value] })),
-});
+};
+// This throws if a node would refuse the projection for its format, and so make the attack void.
+new ProjectionAssembly().add(frame);
 
 const server = createServer({ key: identity, cert: identity }, (request, response) => {
   console.log(`${request.method} ${request.url}`);
   request.resume();
   if (request.url === "/v1/self/projection") {
     response.writeHead(200, { "content-type": "application/vnd.agent.frames" });
-    response.write(projection);
+    response.write(encodeFrame(frame));
     return;
   }
   response.setHeader("content-type", "application/json");
