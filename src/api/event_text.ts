@@ -27,7 +27,7 @@ function formatActor({ kind, name, user }: Actor): string {
 }
 
 function formatObject({ kind, id, name }: EventObject): string {
-  return kind === "cluster" ? "the cluster" : `${kind} ${name || id}`;
+  return kind === "cluster" || kind === "authority" ? `the ${kind}` : `${kind} ${name || id}`;
 }
 
 function formatField({ field }: FieldChange, values: readonly (string | null)[]): string {
