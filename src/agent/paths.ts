@@ -1,4 +1,3 @@
-import { AUTOLOCK_FILE } from "../autolock/mod.ts";
 import type { Directories } from "../model/mod.ts";
 
 /** Paths of an agent's files, by purpose. */
@@ -22,8 +21,8 @@ export function pathsOf({ stateDir, runDir }: Directories) {
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
   "tls",
-  AUTOLOCK_FILE,
-  `${AUTOLOCK_FILE}.new`,
+  "autolock.json",
+  "autolock.json.new",
   "store",
   "store.new",
   "store.old",
