@@ -23,6 +23,10 @@ export async function startDashboard(
   const printed = value ?? await new Response(process.stderr).text();
   assert.match(printed, /^http:\/\/127\.0\.0\.1:7480\/#[\w-]{24}\n$/);
   const link = new URL(printed);
+  // An error in making a summary is printed only there.
+  void process.stderr.pipeTo(
+    new WritableStream({ write: (part) => void Deno.stderr.writeSync(part) }),
+  );
 
   const path = `/run/${crypto.randomUUID()}.sock`;
   host.start(["socat", `UNIX-LISTEN:${path},fork`, `TCP:${link.host}`], { output: "null" });
