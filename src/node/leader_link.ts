@@ -241,7 +241,9 @@ export class LeaderLink {
         const answer = await this.#watch.during(dialled, longestPauseMs, ask);
         keys.hear(answer);
         if (!NO_LEADER.includes(answer.status)) {
-          const refuses = answer.status === 401 || answer.status === 403;
+          // A refused stream only makes this node ask for a certificate, and that answer decides.
+          const wantsRenewal = among === "all" && answer.headers.has("retry-after");
+          const refuses = (answer.status === 401 || answer.status === 403) && !wantsRenewal;
           if (await this.#adopt({ ...answer.peer, address, refuses })) return answer;
           discard(answer);
           rejection = rejectionOf(address, { refuses });

@@ -435,3 +435,20 @@ Deno.test(
     assert.equal((await test.ask(1)).status, 403);
   },
 );
+
+Deno.test(
+  "two demoted managers without a leader do not keep each other from new certificates",
+  sanitized,
+  async () => {
+    await using test = await setUp(2);
+    test.answer(0, () => new Response("", { status: 403, headers: { "retry-after": "1" } }));
+    test.leads.splice(0, 2, 0, null);
+    const open = () => test.link.openStream({ method: "GET", path: "/", deadlineMs: 1 });
+    await assert.rejects(open(), unavailable);
+    test.clock.pass(10_000);
+    const { stream } = await open();
+    stream.close();
+    assert.equal(stream.status, 403);
+    await assert.rejects(test.ask(1), /says that this host is not a member/);
+  },
+);
