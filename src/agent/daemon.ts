@@ -44,9 +44,10 @@ import { checkAsOrdered } from "./pair_checks.ts";
 import { PathWatch } from "./path_watch.ts";
 import { pathsOf } from "./paths.ts";
 import { serveOnSocket } from "./socket.ts";
+import { checkCredentials, protectDirectory, readCheckedRecord } from "./state_directory.ts";
 import { settleStore } from "./store_exchange.ts";
 import { ResolvConfWatch } from "./resolv_conf_watch.ts";
-import { readResources } from "./resources.ts";
+import { readResources, requireSpareDescriptors } from "./resources.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /**
@@ -90,13 +91,15 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   const logger = createLogger({ level: options.logLevel });
   const stop = Promise.withResolvers<number>();
   const files = new LockableFiles(new StateFiles(options.stateDir), systemRandom);
-  const record = new IdentityStore(files).readRecord();
+  const record = readCheckedRecord(options, files);
+  protectDirectory(options);
   logger.info("The agent starts", {
     version: AGENT_VERSION,
     node: record.nodeId,
     role: record.role,
   });
   if (await untilUnlocked(files, options, logger) === "stopped") return 0;
+  checkCredentials(options, files, record);
 
   let agent: HostAgent | null = null;
   // The control port is open before the rest of the host runs.
@@ -247,6 +250,7 @@ async function startHost(
   const agent: HostAgent = new HostAgent({
     files,
     attachmentsPath: pathsOf(options).attachments,
+    requireResources: requireSpareDescriptors,
     workloads,
     overlay,
     boot,
@@ -283,6 +287,7 @@ async function startHost(
         ...agent.status(),
         ipsec: summary,
         manager: manager.status(),
+        managerFault: manager.fault ?? undefined,
         docker: docker.status(),
         resources: readResources(options),
         counters: { reconciler: { ...overlay.stats }, ipsecPeers: peers },
@@ -326,7 +331,13 @@ function hostApp(
     advertise: (choice) => addressWatch.advertise(choice).catch(refuseAddress),
     docker,
     forward: async (request) => {
-      const answer = await agent.forward(request);
+      const answer = await agent.forward(request).catch((cause) => {
+        // On the only manager, this is why no leader answers.
+        if (manager.fault === null || !(cause instanceof HostError)) throw cause;
+        throw new HostError(cause.code, `No leader answers. On this manager: ${manager.fault}`, {
+          cause,
+        });
+      });
       const isChange = request.method !== "GET" && answer.ok;
       if (isChange && /\/v1\/networks(\/[^/]+)?$/.test(request.url)) await docker.networksChanged();
       return answer;

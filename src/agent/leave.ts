@@ -1,7 +1,6 @@
 import { CniFiles } from "../cni/mod.ts";
 import { MachineHost, MachineWorkloads, StateFiles } from "../machine/mod.ts";
 import type { Directories } from "../model/mod.ts";
-import { IdentityStore } from "../node/mod.ts";
 import { Reconciler } from "../overlay/mod.ts";
 import { createLogger, type FileLock, lockFile, systemClock, Watcher } from "../sys/mod.ts";
 import type { Say } from "../cli/mod.ts";
@@ -9,6 +8,7 @@ import { disableDocker } from "./docker_setting.ts";
 import { forgetMembership, LifecycleError } from "./lifecycle.ts";
 import { pathsOf, removeIfEmpty, removeIfThere } from "./paths.ts";
 import { Service } from "./service.ts";
+import { holdsMembership } from "./state_directory.ts";
 import { systemd } from "./systemd.ts";
 
 const STOP_DEADLINE_MS = 15_000;
@@ -21,7 +21,7 @@ const LOOK_AGAIN_MS = 20;
  * @throws {LifecycleError} when this host is not a member, or something cannot be removed
  */
 export async function leaveHost(directories: Directories, say: Say): Promise<void> {
-  if (!new IdentityStore(new StateFiles(directories.stateDir)).exists()) {
+  if (!holdsMembership(directories)) {
     throw new LifecycleError(
       `This host is not a member of a cluster: ${directories.stateDir} holds none`,
     );

@@ -19,7 +19,9 @@ import { GATEWAY_UNTRIED } from "../gateway/mod.ts";
 import { HostDescription } from "./describe.ts";
 import { ENCRYPTION_UNTRIED } from "./encryption_probe.ts";
 import { MEMBERSHIP_ENTRIES, pathsOf, removeIfEmpty, removeIfThere, RUN_ENTRIES } from "./paths.ts";
+import { requireRoom } from "./resources.ts";
 import { AgentStart } from "./start.ts";
+import { holdsMembership } from "./state_directory.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /** A host cannot become a node, or cannot stop being one. */
@@ -136,9 +138,11 @@ export async function becomeMember(
     );
   }
   Deno.mkdirSync(options.stateDir, { recursive: true, mode: 0o700 });
+  // Otherwise the cluster would have a member that cannot keep its certificate, and the token would be used.
+  requireRoom(options.stateDir);
   const answer = lockFile(pathsOf(options).lock);
   const store = new IdentityStore(new StateFiles(options.stateDir));
-  if (answer.kind === "held" || store.exists()) {
+  if (answer.kind === "held" || holdsMembership(options)) {
     if (answer.kind === "locked") answer.lock.release();
     throw new LifecycleError(
       `This host is a member of a cluster already (${options.stateDir}): run \`agent leave\` ` +

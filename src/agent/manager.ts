@@ -57,8 +57,8 @@ export interface ManagerOptions extends Pick<AppOptions, "metrics"> {
   readonly logger: Logger;
   /** A peer with a manager's certificate was refused: there may be a manager at this address. */
   readonly onStranger: (address: string) => void;
-  /** The store can no longer acknowledge anything. `lost`: the disk has lost acknowledged data. */
-  readonly onFailure: (kind: "failed" | "lost") => void;
+  /** The store can no longer acknowledge anything. `lost`: the disk has lost acknowledged data. `error` is the store's own. */
+  readonly onFailure: (kind: "failed" | "lost", error?: Error) => void;
 }
 
 interface Parts {
@@ -139,7 +139,7 @@ export class Manager implements OwnLeader {
       isNewMember: (id) => known.has(id),
       onFailure: (error: StoreFailedError | DataLostError) => {
         logger.error(error.message);
-        onFailure(error instanceof DataLostError ? "lost" : "failed");
+        onFailure(error instanceof DataLostError ? "lost" : "failed", error);
       },
     });
     followAutolock(store, machine, options);

@@ -1,11 +1,16 @@
-import { type Id, type Logger, messageOf } from "../base/mod.ts";
+import { type Id, type Logger, messageOf, RepeatingTask, shortageOf } from "../base/mod.ts";
 import type { AppCounters, AppOptions } from "../api/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import type { LockableFiles } from "../autolock/mod.ts";
 import { IdentityStore, type OwnLeader } from "../node/mod.ts";
+import { systemClock, systemRandom } from "../sys/mod.ts";
 import type { TlsIdentity, Trust } from "../tls/mod.ts";
 import type { Manager } from "./manager.ts";
 import { removeIfThere } from "./paths.ts";
+import { requireRoom } from "./resources.ts";
+
+/** How often a manager whose disk is full looks for room. */
+const RESUME_MS = 2_000;
 
 /** Ports and callbacks of {@linkcode ManagerRole}. */
 export interface ManagerRoleOptions extends Pick<AppOptions, "metrics"> {
@@ -33,6 +38,8 @@ export class ManagerRole implements OwnLeader {
   #isClosed = false;
   /** The disk has lost acknowledged data: this host is no manager, whatever its certificate says. */
   #isLost = false;
+  #fault: string | null = null;
+  readonly #resumption = new RepeatingTask(systemClock, () => this.#resume());
   /** Control address of this host; null while this machine must not act as a manager. */
   #address: string | null;
 
@@ -55,9 +62,11 @@ export class ManagerRole implements OwnLeader {
     try {
       await this.#begin();
     } catch (error) {
+      if (this.#pauseFor(error)) return;
       const others = managers.filter(({ id }) => id !== nodeId);
       if (!isDataLost(error) || others.length === 0) throw error;
       this.#isLost = true;
+      this.#fault = error.message;
       this.#options.logger.error(
         `${error.message}. The rest of this host goes on; the other managers decide without it`,
       );
@@ -72,7 +81,7 @@ export class ManagerRole implements OwnLeader {
   settle(incarnation: Id): void {
     const { role } = this.#identity.readTls();
     const isSettled = role === this.#identity.readRecord().role;
-    if (isSettled && (role === "worker" || this.#manager !== null || this.#isLost)) return;
+    if (isSettled && (role === "worker" || this.#manager !== null || this.#fault !== null)) return;
     // A failure here, for example a port that is in use, must not end the agent: its networks go on.
     this.#turn = this.#turn.then(() => this.#settle(incarnation)).catch((error: unknown) => {
       this.#options.logger.error("This host cannot take the role that the cluster has given it", {
@@ -95,6 +104,11 @@ export class ManagerRole implements OwnLeader {
     });
     this.#turn = done.catch(() => {});
     return done;
+  }
+
+  /** Why the disk keeps this host from working as a manager, and what to do; null when it does not. */
+  get fault(): string | null {
+    return this.#fault;
   }
 
   /** Null while this host does not act as a manager. */
@@ -136,6 +150,7 @@ export class ManagerRole implements OwnLeader {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#resumption.close();
     await this.#turn;
     await this.#end();
   }
@@ -160,10 +175,7 @@ export class ManagerRole implements OwnLeader {
     }
     // A store that is still here is from an earlier time as a manager.
     this.#forget();
-    const [{ createStore }, { systemRandom }] = await Promise.all([
-      import("../store/mod.ts"),
-      import("../sys/mod.ts"),
-    ]);
+    const { createStore } = await import("../store/mod.ts");
     createStore({ directory, incarnation, random: systemRandom });
     this.#identity.writeRecord({ ...record, role });
     this.#isLost = false;
@@ -175,6 +187,7 @@ export class ManagerRole implements OwnLeader {
     const controlAddress = this.#address;
     if (controlAddress === null) return;
     const { Manager } = await import("./manager.ts");
+    this.#fault = null;
     this.#manager = await Manager.start({
       record: { ...this.#identity.readRecord(), controlAddress },
       files,
@@ -183,11 +196,39 @@ export class ManagerRole implements OwnLeader {
       onStranger,
       onAutolock: this.#options.onAutolock,
       metrics: this.#options.metrics,
-      onFailure: (kind) => {
-        if (kind === "failed") return stop(1);
-        this.#isLost = true;
+      onFailure: (kind, error) => {
+        if (kind === "lost") {
+          this.#isLost = true;
+          this.#fault = messageOf(error);
+        } else if (!this.#pauseFor(error)) return stop(1);
         this.#turn = this.#turn.then(() => this.#end());
       },
+    });
+  }
+
+  /**
+   * Whether the error is a shortage. Then the manager reads its store anew when there is room, as after a restart. The
+   * rest of the agent goes on: it answers names, repairs the kernel, and can say what is wrong.
+   */
+  #pauseFor(error: unknown): boolean {
+    const shortage = shortageOf(error);
+    if (shortage === null) return false;
+    this.#fault = `${this.#options.directory}: ${shortage}. The manager then goes on by itself`;
+    this.#resumption.later(RESUME_MS);
+    return true;
+  }
+
+  #resume(): void {
+    const { directory, logger, stop } = this.#options;
+    this.#turn = this.#turn.then(async () => {
+      if (this.#isClosed || this.#fault === null) return;
+      await this.#end();
+      requireRoom(directory);
+      await this.start();
+    }).catch((error: unknown) => {
+      if (shortageOf(error) !== null) return this.#resumption.later(RESUME_MS);
+      logger.error(messageOf(error));
+      stop(1);
     });
   }
 
@@ -199,6 +240,7 @@ export class ManagerRole implements OwnLeader {
 
   /** Deletes the store: a worker must not keep the authority's key and the networks' secrets. */
   #forget(): void {
+    this.#fault = null;
     removeIfThere(this.#options.directory);
     this.#options.files.forgetStore();
   }

@@ -63,3 +63,14 @@ export function removeIfEmpty(directory: string): void {
     // The directory has files of other programs, or does not exist: both are fine.
   }
 }
+
+/** Whether a file or a directory exists. */
+export function isThere(path: string): boolean {
+  try {
+    Deno.statSync(path);
+    return true;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return false;
+    throw error;
+  }
+}

@@ -1,6 +1,26 @@
 import type { Directories, HostResources } from "../model/mod.ts";
 import { descriptorUse, freeBytes } from "../sys/mod.ts";
 
+/** Minimum of free space with which a membership begins, or a manager begins again. */
+const MIN_ROOM_BYTES = 1_000_000;
+/** Minimum number of descriptors that attachments leave, so that the agent can still answer, repair and detach. */
+const SPARE_DESCRIPTORS = 48;
+
+/** @throws {Error} a shortage, when the disk of this directory is as good as full */
+export function requireRoom(directory: string): void {
+  if (freeBytes(directory) < MIN_ROOM_BYTES) {
+    throw new Error(`There is no space left in ${directory}`);
+  }
+}
+
+/** @throws {Error} a shortage, when the agent is near its limit of descriptors */
+export function requireSpareDescriptors(): void {
+  const { openFiles, maxOpenFiles } = descriptorUse();
+  if (openFiles + SPARE_DESCRIPTORS > maxOpenFiles) {
+    throw new Error(`The agent has too many open files: ${openFiles} of ${maxOpenFiles}`);
+  }
+}
+
 /** What this agent can run out of; undefined when it cannot be read. */
 export function readResources({ stateDir, runDir }: Directories): HostResources | undefined {
   try {

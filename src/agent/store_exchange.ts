@@ -3,7 +3,7 @@ import { StateFiles } from "../machine/mod.ts";
 import type { Directories, RecoveryReport } from "../model/mod.ts";
 import { IdentityStore, type NodeRecord } from "../node/mod.ts";
 import { fsyncDirectory } from "../sys/mod.ts";
-import { pathsOf, removeIfThere } from "./paths.ts";
+import { isThere, pathsOf, removeIfThere } from "./paths.ts";
 
 /** File in a recovery's new store with the node's new record. It is written last. */
 const RECORD_FILE = "record.json";
@@ -85,14 +85,4 @@ export class StoreExchange {
 /** Finishes a recovery that was killed. Call it before the store is opened, with the lock held. */
 export function settleStore(directories: Directories): void {
   new StoreExchange(directories).finish();
-}
-
-function isThere(path: string): boolean {
-  try {
-    Deno.statSync(path);
-    return true;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return false;
-    throw error;
-  }
 }

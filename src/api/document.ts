@@ -14,6 +14,7 @@ const COMMON_PROBLEMS: readonly ProblemCode[] = [
   "not-leader",
   "unavailable",
   "internal",
+  "host-exhausted",
 ];
 const BODY_PROBLEMS: readonly ProblemCode[] = [
   "malformed-json",

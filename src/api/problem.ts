@@ -16,6 +16,7 @@ export type ApiCode =
   | "unavailable"
   | "busy"
   | "internal"
+  | "host-exhausted"
   | "token-already-shown"
   | "locked"
   | "unlock-refused"
@@ -127,6 +128,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "unavailable": { status: 503, title: "Not available now" },
   "busy": { status: 429, title: "Too many requests at once" },
   "internal": { status: 500, title: "A defect of the agent" },
+  "host-exhausted": { status: 507, title: "The host lacks room on a disk, or descriptors" },
   "quorum-at-risk": { status: 409, title: "The remaining managers would have no quorum" },
   "csr-rejected": { status: 422, title: "The certificate signing request was refused" },
   "address-unreachable": { status: 422, title: "The address does not answer" },

@@ -1,5 +1,5 @@
 import { type Context as HonoContext, Hono } from "hono";
-import type { LogFields, Logger, RefusalLog } from "../base/mod.ts";
+import { type LogFields, type Logger, type RefusalLog, shortageOf } from "../base/mod.ts";
 import { InFlightLimit } from "./limit.ts";
 import {
   ApiProblem,
@@ -174,6 +174,8 @@ export class RouteApp<Context extends object> {
 
   #problemOf(error: unknown, operation: string): PortError {
     if (isPortError(error)) return error;
+    const shortage = shortageOf(error);
+    if (shortage !== null) return new ApiProblem("host-exhausted", shortage);
     this.#failed++;
     this.#options.logger.error("A request met a defect of the agent", {
       operation,

@@ -28,6 +28,7 @@ export * from "./principal.ts";
 export * from "./refusal_log.ts";
 export * from "./repeating_task.ts";
 export * from "./secret.ts";
+export * from "./shortage.ts";
 export * from "./slicer.ts";
 export * from "./socket_address.ts";
 export * from "./visible.ts";

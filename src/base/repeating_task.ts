@@ -1,4 +1,8 @@
 import type { Cancel, Clock } from "./ports.ts";
+import { shortageOf } from "./shortage.ts";
+
+/** How long work waits that has failed for lack of room or of descriptors. */
+const SHORTAGE_MS = 1_000;
 
 /**
  * Work that is repeated when it is wanted and after a time, but never runs twice at once. After `close`, the
@@ -15,7 +19,7 @@ export class RepeatingTask {
   #isRunning = false;
   #isClosed = false;
 
-  /** Nothing runs yet. `work` must handle its own errors. */
+  /** Nothing runs yet. `work` must handle its own errors, except a shortage of the host: then it runs again. */
   constructor(clock: Clock, work: () => void | Promise<void>) {
     this.#clock = clock;
     this.#work = work;
@@ -62,9 +66,14 @@ export class RepeatingTask {
       this.#next = null;
       this.#cancel();
       this.#dueAtMs = Infinity;
-      const running = this.#work();
-      // Work that does not wait ends in the same turn.
-      if (running instanceof Promise) await running;
+      try {
+        const running = this.#work();
+        // Work that does not wait ends in the same turn.
+        if (running instanceof Promise) await running;
+      } catch (error) {
+        if (shortageOf(error) === null) throw error;
+        this.later(SHORTAGE_MS);
+      }
       resolve();
     }
     this.#isRunning = false;

@@ -51,7 +51,7 @@ export {
   TokenRejectedError,
 } from "./errors.ts";
 export { externalRootCommand, readExternalRoot } from "./external_root.ts";
-export { managerServerName, type Member, parseMemberUri } from "./identity.ts";
+export { formatMemberUri, managerServerName, type Member, parseMemberUri } from "./identity.ts";
 export { issue, type IssueOptions } from "./issue.ts";
 
 export { certificateToPem, pemToCertificates, pemToPrivateKey, privateKeyToPem } from "./pem.ts";

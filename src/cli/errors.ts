@@ -31,8 +31,8 @@ export class NotRunningError extends CommandError {
   constructor(path: string) {
     super(
       EXIT_CODES.notRunning,
-      `No agent runs here (${path}): start it with \`agent run\`, or make this host a member with ` +
-        "`agent init` or `agent join`",
+      `No agent runs here (${path}): \`systemctl status agent\` says why, and without systemd \`agent run\` starts it. ` +
+        "Only a host that was never a member needs `agent init` or `agent join`",
     );
   }
 }

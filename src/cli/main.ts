@@ -1,4 +1,4 @@
-import { oneLine } from "../base/mod.ts";
+import { oneLine, shortageOf } from "../base/mod.ts";
 import { CommandError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { parseCommandLine } from "./parse.ts";
@@ -28,7 +28,7 @@ function describe(error: unknown): string {
     error instanceof ReferenceError || error.name === "InvariantError";
   return isDefect
     ? `A defect of the agent: ${error.stack ?? error.message}`
-    : oneLine(error.message).trim();
+    : oneLine(shortageOf(error) ?? error.message).trim();
 }
 
 /** Removes secrets that an error quotes, for example after the mistake `agent join ADDRESS AGTKN-1-…`. */

@@ -1,4 +1,11 @@
-import { type Clock, type Logger, messageOf, RepeatingTask } from "../base/mod.ts";
+import {
+  type Clock,
+  keepServing,
+  type LastingServer,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+} from "../base/mod.ts";
 import type { DockerStatus } from "../model/mod.ts";
 import { Containers } from "./containers.ts";
 import { driverMethods } from "./driver.ts";
@@ -32,7 +39,7 @@ export class DockerPlugin {
   /** Names of the networks that Docker gets; none: all that this host may join. */
   chosen: readonly string[];
   readonly #options: DockerPluginOptions;
-  readonly #server: Deno.HttpServer;
+  readonly #server: LastingServer;
   readonly #containers: Containers;
   /** Two tasks, because the first waits for the leader, and the second for containers that start. */
   readonly #tasks: { readonly networks: RepeatingTask; readonly containers: RepeatingTask };
@@ -49,13 +56,14 @@ export class DockerPlugin {
       networks: this.#repeat(() => this.#keepNetworks()),
       containers: this.#repeat(() => this.#keepContainers()),
     };
-    this.#server = servePlugin(driverMethods(options.host, {
+    const methods = driverMethods(options.host, {
       onChange: () => {
         this.#keepResolvers();
         this.#tasks.containers.later(STARTING_MS);
       },
       onStranded: () => this.#mayHaveStranded = true,
-    }));
+    });
+    this.#server = keepServing(options.clock, () => servePlugin(methods));
     this.#keepResolvers();
     for (const task of Object.values(this.#tasks)) task.later(0);
   }

@@ -14,10 +14,14 @@ export function* hostNotices({ host, attachments = [], nowMs }: Observation): It
   const { hostname, connected, lastError, manager } = host;
   // This is the cause of all else that is wrong, and other advice would mislead.
   if (host.addressFault !== undefined) return yield say.wrongAddress(hostname, host.addressFault);
+  // First, because on the only manager it is the cause of the rest.
+  if (host.managerFault !== undefined) yield say.storeUnusable(hostname, host.managerFault);
   if (!connected) yield say.noContact(hostname, lastError);
   else if (lastError !== null) yield say.hostError(hostname, lastError);
   else if (!host.ready && host.faults.length === 0) yield say.notApplied(hostname);
-  if (host.role === "manager" && manager === null) yield say.notManaging(hostname);
+  if (host.role === "manager" && manager === null && host.managerFault === undefined) {
+    yield say.notManaging(hostname);
+  }
   if (manager?.leaderId === null) yield say.noLeader(`${manager.voters.length}`);
   const notAfterMs = Date.parse(host.certificateNotAfter);
   if (notAfterMs < nowMs && !host.datesRefused) {

@@ -54,6 +54,10 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
     { host: host({ role: "manager" }) },
     "bad: host1 is a manager but does not work as one",
   ],
+  "a manager with a full disk": [
+    { host: host({ role: "manager", managerFault: "No space left" }) },
+    "bad: The manager host1 cannot use its store",
+  ],
   "a cluster that cannot be read": [{ failure: "busy" }, "bad: The cluster does not answer"],
   "a manager that reports but does not vote": [
     { managers: managers(true, true, false) },

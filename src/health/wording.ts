@@ -48,9 +48,7 @@ export const notManaging = (host: string): Notice => ({
   subject: "managers",
   tone: "bad",
   title: `${host} is a manager but does not work as one`,
-  text: "Either it has only just started, or its disk has lost confirmed data; its log says " +
-    "which. If data is lost, remove it with `agent node rm` on a different manager. Then run " +
-    "`agent leave --force` and `agent join` on it.",
+  text: "After a start or a promotion, this passes within seconds. Otherwise its log says why.",
 });
 
 export const autolockPending = (hosts: string): Notice => ({
@@ -280,11 +278,18 @@ export const datesRefused = (host: string, time: string): Notice => ({
 
 // Disk
 
+export const storeUnusable = (host: string, reason: string): Notice => ({
+  subject: "disk",
+  tone: "bad",
+  title: `The manager ${host} cannot use its store`,
+  text: sentence(reason),
+});
+
 export const diskFull = (host: string, directory: string, free: string): Notice => ({
   subject: "disk",
   tone: "warn",
   title: `${host} has only ${free} free in ${directory}`,
-  text: "Without room, a manager stops and no workload can be attached. Make room there.",
+  text: "Without room, a manager pauses and no workload can be attached. Make room there.",
   command: `df -h ${directory}`,
 });
 

@@ -1,4 +1,4 @@
-import type { Cancel } from "../base/mod.ts";
+import { type Cancel, shortageOf } from "../base/mod.ts";
 import {
   type NetworkNamespace,
   openNamespaceOfPid,
@@ -54,6 +54,7 @@ export class EmptyWatch {
         this.#lookIn(0);
       }
     } catch (error) {
+      if (shortageOf(error) !== null) return this.#lookIn(RETRY_MS);
       if (!(error instanceof SyscallError)) throw error;
       // The process ended between the two calls, or some process cannot be inspected. That one may still be
       // in the namespace, so look again.

@@ -1,8 +1,8 @@
 import { createServer, type Socket } from "node:net";
-import type { Bytes, Cancel, Id } from "../base/mod.ts";
+import { type Bytes, type Cancel, type Id, keepAccepting } from "../base/mod.ts";
 import type { DnsTransport, NameServer } from "../names/mod.ts";
 import type { NameService, Namespace } from "../overlay/mod.ts";
-import { listenTcp, type LocalAddress, type Watcher } from "../sys/mod.ts";
+import { listenTcp, type LocalAddress, systemClock, type Watcher } from "../sys/mod.ts";
 import { DNS_PORT, MessageReader, withLength } from "./dns_stream.ts";
 import { own } from "./host.ts";
 
@@ -63,7 +63,9 @@ export function serveDns(watcher: Watcher, address: LocalAddress, answer: Answer
   // A connection that could not be accepted: the client asks again.
   listener.on("error", () => {});
   listener.listen({ fd });
+  const stopWaking = keepAccepting(systemClock, listener, CONNECTIONS);
   return () => {
+    stopWaking();
     datagrams.close();
     listener.close();
     for (const socket of sockets) socket.destroy();

@@ -1,4 +1,4 @@
-import type { Cancel } from "../base/mod.ts";
+import { type Cancel, shortageOf } from "../base/mod.ts";
 import type { AttachmentRequest, WorkloadTarget } from "../model/mod.ts";
 import { HostError, type LocatedWorkload, type Workloads } from "../node/mod.ts";
 import { GATEWAY } from "../gateway/mod.ts";
@@ -215,7 +215,7 @@ function openTarget(target: Exclude<WorkloadTarget, { kind: "handover" }>): Netw
       ? openNamespace(target.path)
       : openNamespaceOfPid(target.pid);
   } catch (cause) {
-    if (!(cause instanceof SyscallError)) throw cause;
+    if (!(cause instanceof SyscallError) || shortageOf(cause) !== null) throw cause;
     if (target.kind === "pid") throw hasEnded(target.pid, cause);
     throw new HostError(
       "netns-not-found",

@@ -257,6 +257,8 @@ export interface HostStatus extends ClockSkew {
   readonly unguarded: readonly UnguardedNetworks[];
   /** Absent unless `agent docker enable` was run on this host. */
   readonly docker?: DockerStatus | undefined;
+  /** Why the disk keeps this manager from working as one, and what to do; absent when it does not. */
+  readonly managerFault?: string | undefined;
   /** Absent when they cannot be read. */
   readonly resources?: HostResources | undefined;
   /** Counters of each part of the agent, for debugging. */

@@ -13,6 +13,7 @@ const ABANDONED_MS = 90_000;
 export class AttachmentRecords {
   readonly #store: AttachmentStore;
   readonly #byId = new Map<Id, AttachmentRecord>();
+  readonly #unsaved = new Set<Id>();
 
   /** Reads the records of an earlier process. */
   constructor(store: AttachmentStore) {
@@ -58,16 +59,42 @@ export class AttachmentRecords {
     });
   }
 
-  /** Adds or replaces; durable when it returns. */
+  /** Adds or replaces; durable when it returns. @throws {HostError} then nothing has changed */
   put(record: AttachmentRecord): void {
     this.#store.write(record);
     this.#byId.set(record.id, record);
   }
 
-  /** Deletes a record. */
+  /**
+   * Replaces a record after a change that has happened, whether the disk takes it or not: a workload or an endpoint has
+   * gone. If the process ends before the disk has it, the next one finds the same change.
+   */
+  note(record: AttachmentRecord): void {
+    this.#byId.set(record.id, record);
+    this.#unsaved.add(record.id);
+    this.save();
+  }
+
+  /** Deletes a record, in the way of {@linkcode AttachmentRecords.note}. */
   remove(id: Id): void {
-    this.#store.remove(id);
     this.#byId.delete(id);
+    this.#unsaved.add(id);
+    this.save();
+  }
+
+  /** Writes the changes that the disk lacks, as far as it takes them. */
+  save(): void {
+    for (const id of this.#unsaved) {
+      const record = this.#byId.get(id);
+      try {
+        if (record === undefined) this.#store.remove(id);
+        else this.#store.write(record);
+      } catch {
+        // The next attachment reports the reason, and the status shows a full disk.
+        return;
+      }
+      this.#unsaved.delete(id);
+    }
   }
 
   /** Endpoints that the leader should delete. */

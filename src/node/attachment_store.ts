@@ -1,5 +1,6 @@
 import { DatabaseSync } from "node:sqlite";
-import type { Id } from "../base/mod.ts";
+import { type Id, messageOf, shortageOf } from "../base/mod.ts";
+import { HostError } from "./host_error.ts";
 import type { LocatedWorkload } from "./ports.ts";
 
 /** One interface of an attachment. */
@@ -43,43 +44,73 @@ export interface AttachmentRecord {
 /**
  * Attachments on disk. A record is written before any request to the leader and any change to the kernel, so
  * a crash leaves no endpoint without a record.
+ *
+ * All methods throw a {@linkcode HostError} that names the file.
  */
 export class AttachmentStore {
+  readonly #path: string;
   readonly #database: DatabaseSync;
 
   /** Opens the file, or makes it. */
   constructor(path: string) {
-    this.#database = new DatabaseSync(path);
-    this.#database.exec(`
-      PRAGMA journal_mode = WAL;
-      PRAGMA synchronous = FULL;
-      CREATE TABLE IF NOT EXISTS attachment (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT;
-    `);
+    this.#path = path;
+    this.#database = this.#use(() => {
+      const database = new DatabaseSync(path);
+      // SQLite gives the write-ahead log the same mode.
+      Deno.chmodSync(path, 0o600);
+      return database;
+    });
+    // With an exclusive lock, SQLite needs no file for shared memory. So the database also opens on a full disk.
+    this.#use(() =>
+      this.#database.exec(`
+        PRAGMA locking_mode = EXCLUSIVE;
+        PRAGMA journal_mode = WAL;
+        PRAGMA synchronous = FULL;
+        CREATE TABLE IF NOT EXISTS attachment (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT;
+      `)
+    );
   }
 
   /** All of them, oldest first. */
   readAll(): AttachmentRecord[] {
-    const rows = this.#database.prepare("SELECT record FROM attachment ORDER BY rowid").all();
-    // Only this program writes the file; `v` is the version of the record's format.
-    return rows.map((row) => JSON.parse(String(row.record)) as AttachmentRecord);
+    return this.#use(() => {
+      const rows = this.#database.prepare("SELECT record FROM attachment ORDER BY rowid").all();
+      // Only this program writes the file; `v` is the version of the record's format.
+      return rows.map((row) => JSON.parse(String(row.record)) as AttachmentRecord);
+    });
   }
 
   /** Adds or replaces; durable when it returns. */
   write(record: AttachmentRecord): void {
     // A row keeps its number when it is updated, and so its place in the order.
-    this.#database.prepare(
-      "INSERT INTO attachment (id, record) VALUES (?, ?) " +
-        "ON CONFLICT (id) DO UPDATE SET record = excluded.record",
-    ).run(record.id, JSON.stringify(record));
+    const sql = "INSERT INTO attachment (id, record) VALUES (?, ?) " +
+      "ON CONFLICT (id) DO UPDATE SET record = excluded.record";
+    this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(record)));
   }
 
   /** Does nothing if there is no such record. */
   remove(id: Id): void {
-    this.#database.prepare("DELETE FROM attachment WHERE id = ?").run(id);
+    this.#use(() => this.#database.prepare("DELETE FROM attachment WHERE id = ?").run(id));
   }
 
   /** Closes the file. */
   close(): void {
     this.#database.close();
+  }
+
+  /** The messages of SQLite name no file. */
+  #use<Result>(work: () => Result): Result {
+    try {
+      return work();
+    } catch (cause) {
+      const reason = messageOf(cause);
+      const isDamaged = cause instanceof SyntaxError ||
+        /malformed|not a database|no such/.test(reason);
+      const message = isDamaged
+        ? `${this.#path} is damaged (${reason}). Put a good copy back, or delete ${this.#path}*. Without it, ` +
+          "workloads have to be attached again, and `agent endpoint rm` frees their old endpoints"
+        : `Cannot use ${this.#path}: ${shortageOf(cause) ?? reason}`;
+      throw new HostError("host-exhausted", message, { cause });
+    }
   }
 }

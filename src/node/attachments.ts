@@ -1,4 +1,4 @@
-import { assert, type Id, newId } from "../base/mod.ts";
+import { assert, type Id, newId, shortageOf } from "../base/mod.ts";
 import type { AttachmentRequest, HandoverClaim } from "../model/mod.ts";
 import { unlessAborted } from "./abort.ts";
 import {
@@ -47,6 +47,7 @@ export class Attachments {
   /** Deletes the records of removed attachments, now that the leader no longer has these endpoints. */
   forget(endpointIds: readonly Id[]): void {
     const nowMs = this.#options.clock.nowMs();
+    this.#records.save();
     for (const id of endpointIds) this.#deleted.add(id);
     for (const record of this.#records.finished(endpointIds, nowMs)) this.#remove(record);
   }
@@ -62,7 +63,7 @@ export class Attachments {
       if (left.length === record.endpoints.length) continue;
       // An endpoint was deleted at the leader.
       if (left.length === 0) this.#remove(record);
-      else this.#records.put({ ...record, endpoints: left });
+      else this.#records.note({ ...record, endpoints: left });
     }
     this.#refresh();
   }
@@ -101,7 +102,9 @@ export class Attachments {
    * @throws {HostError} `not-found`
    */
   async detach(id: Id): Promise<void> {
-    this.#leave(this.#require(id).id);
+    // The workload lives on, so without this on disk the next process could attach it again.
+    this.#options.store.write({ ...this.#require(id), phase: "leaving" });
+    this.#leave(id);
     await this.#options.overlay.settled();
   }
 
@@ -138,7 +141,7 @@ export class Attachments {
   }
 
   #takeUp(record: AttachmentRecord): void {
-    if (record.phase === "asking") return this.#records.put({ ...record, phase: "abandoned" });
+    if (record.phase === "asking") return this.#records.note({ ...record, phase: "abandoned" });
     if (record.phase !== "present") return;
     const { workloads } = this.#options;
     // After a reboot, a runtime attaches its containers again, in new namespaces.
@@ -146,7 +149,7 @@ export class Attachments {
     const workload = hasEnded ? null : workloads.adopt(record.workload);
     if (workload === null) return this.#letGo(record, "leaving");
     const adopted = { ...record, workload };
-    this.#records.put(adopted);
+    this.#records.note(adopted);
     this.#lives.resume(adopted);
   }
 
@@ -277,7 +280,8 @@ export class Attachments {
       // An interface alone is not enough: a published port may be taken.
       if (isPresent && attached.has(endpointId) && !problems.has(endpointId)) continue;
       const reason = problems.get(endpointId) ??
-        (networkId === null ? null : problems.get(networkId));
+        (networkId === null ? null : problems.get(networkId)) ??
+        (isPresent ? shortageOf(problems.get("")) : null);
       const ended = "The workload ended, or its endpoint was deleted, before it was attached";
       throw new HostError("kernel-refused", reason ?? ended);
     }
@@ -297,7 +301,7 @@ export class Attachments {
   #letGo(record: AttachmentRecord, phase: "leaving" | "abandoned"): void {
     this.#lives.end(record.id);
     const going: AttachmentRecord = { ...record, phase };
-    this.#records.put(going);
+    this.#records.note(going);
     if (record.endpoints.every((endpoint) => endpoint.reserved)) this.#remove(going);
   }
 

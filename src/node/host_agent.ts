@@ -60,6 +60,8 @@ export interface HostAgentOptions {
   readonly files: NodeFiles;
   /** Path of the file in which attachments are kept. */
   readonly attachmentsPath: string;
+  /** Called before each attachment; throws when the host cannot hold one more. */
+  readonly requireResources?: () => void;
   /** Processes and namespaces. */
   readonly workloads: Workloads;
   /** The data plane. */
@@ -272,6 +274,7 @@ export class HostAgent {
 
   /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
   async attach(request: AttachRequest): Promise<Attachment> {
+    this.#options.requireResources?.();
     const record = await this.#attachments.attach(request.request, request);
     return this.#view(record);
   }

@@ -15,9 +15,12 @@ import { NodeError } from "./node_error.ts";
 import type { NodeFiles } from "./ports.ts";
 import { isManagerList } from "./projection_assembly.ts";
 
-const NODE_FILE = "node.json";
-const IDENTITY_FILE = "tls/identity.pem";
-const ROOTS_FILE = "tls/roots.pem";
+/** The file of the state directory with the node's record. */
+export const NODE_FILE = "node.json";
+/** The file with its key and certificate. */
+export const IDENTITY_FILE = "tls/identity.pem";
+/** The file with the roots that it trusts. */
+export const ROOTS_FILE = "tls/roots.pem";
 const KEY_LINKS_FILE = "tls/key_links.txt";
 const PENDING_FILE = "tls/pending.json";
 
@@ -105,7 +108,7 @@ export class IdentityStore {
     }
     const record = parseJson(bytes);
     if (!isNodeRecord(record)) {
-      throw new NodeError("damaged", `${NODE_FILE} is not one that this agent can read`);
+      throw new NodeError("damaged", `${NODE_FILE} is damaged, or of a different version of agent`);
     }
     return record;
   }

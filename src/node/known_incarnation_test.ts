@@ -108,7 +108,7 @@ Deno.test("a single manager cannot remove others from the record", () => {
 
 Deno.test("a record with an incomplete incarnation is refused", () => {
   for (const incarnation of [{}, { generation: -1, id: "a" }, { generation: 1 }, null]) {
-    assert.throws(() => onDisk({ incarnation }).known(), /is not one that this agent can read/);
+    assert.throws(() => onDisk({ incarnation }).known(), /node\.json is damaged/);
   }
 });
 

@@ -25,10 +25,13 @@ export { BootKeys, type BootKeysOptions, type ReportedKey } from "./boot_keys.ts
 export { HostAgent, type HostAgentOptions } from "./host_agent.ts";
 export { HostError } from "./host_error.ts";
 export {
+  IDENTITY_FILE,
   IdentityStore,
   type KnownInterface,
+  NODE_FILE,
   type NodeRecord,
   type PendingKey,
+  ROOTS_FILE,
 } from "./identity.ts";
 export { fetchPinnedTrust, joinCluster, type JoinClusterOptions } from "./join.ts";
 export { ManagerKeys, type ShownKey } from "./manager_keys.ts";

@@ -1,4 +1,4 @@
-import type { Cancel, Clock, Logger } from "../base/mod.ts";
+import { type Cancel, type Clock, type Logger, shortageOf } from "../base/mod.ts";
 import { type KeyRing, NO_KEYS } from "../ipsec/mod.ts";
 import type { Desired } from "./desired.ts";
 import type { Host, NameService } from "./host.ts";
@@ -163,7 +163,7 @@ export class Reconciler {
     void this.#exclusively(async () => {
       while (this.#mayRound() && this.#state === "open" && this.#desired !== null) {
         this.#allowance--;
-        await this.#round(this.#desired, this.#version);
+        await this.#round(this.#desired, this.#version).catch((error) => this.#waitOut(error));
       }
     });
   }
@@ -199,6 +199,16 @@ export class Reconciler {
     this.#settledVersion = version;
     this.#publish({ ...NO_RESULT, ...this.#kernel.status(desired), desired });
     this.#resolveWaiters();
+  }
+
+  /** Reports a shortage of the host, and has the next tick read everything again. Throws every other error. */
+  #waitOut(error: unknown): void {
+    const message = shortageOf(error);
+    if (message === null) throw error;
+    this.#kernel.readAllAgain();
+    this.#allowance = 0;
+    this.#settledVersion = this.#version;
+    this.#publish({ ...this.#result, problems: [{ networkId: null, endpointId: null, message }] });
   }
 
   #resolveWaiters(): void {
@@ -238,7 +248,11 @@ export class Reconciler {
     const dueMs = this.#clock.monotonicMs() + TICK_MS;
     this.#cancelTick = this.#clock.schedule(TICK_MS, () => {
       this.#stats.eventLoopDelayMs = Math.max(0, this.#clock.monotonicMs() - dueMs);
-      this.#tick();
+      try {
+        this.#tick();
+      } catch (error) {
+        this.#waitOut(error);
+      }
       this.#tickLater();
     });
   }

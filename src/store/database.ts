@@ -36,6 +36,8 @@ export class LogDatabase {
 
   constructor(path: string, sealer: Sealer, incarnation: Id) {
     this.database = new DatabaseSync(path);
+    // SQLite gives the write-ahead log the same mode.
+    Deno.chmodSync(path, 0o600);
     this.#sealer = sealer;
     this.#incarnation = incarnation;
     this.database.exec(`
@@ -70,7 +72,7 @@ export class LogDatabase {
    */
   requireFormat(): void {
     const sql = "SELECT count(*) AS count FROM sqlite_schema WHERE name = 'format'";
-    if (this.#get(sql)?.count === 0) throw new DataLostError("The log is missing or empty");
+    if (this.#get(sql)?.count === 0) throw new DataLostError("log.db is missing or empty");
     const version = this.#get("SELECT version FROM format")?.version;
     if (version === FORMAT_VERSION) return;
     throw new Error(

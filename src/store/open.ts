@@ -6,7 +6,7 @@ import { DataLostError, type StoreFailedError } from "./errors.ts";
 import { Floor } from "./floor.ts";
 import type { RaftTransport, StateMachine, Store } from "./port.ts";
 import { RaftStore } from "./raft_store.ts";
-import { Sealer } from "./seal.ts";
+import { DATA_KEY_BYTES, Sealer } from "./seal.ts";
 import type { Timing } from "./timing.ts";
 
 /** SQLite's messages for errors that do not mean a damaged file. The runtime passes on no error codes. */
@@ -134,10 +134,11 @@ export function openDisk(
     readonly random: Random;
   },
 ): RaftDisk {
-  const dataKey: Bytes = lockedKeys?.() ?? Deno.readFileSync(`${directory}/data.key`);
-  const floor = Floor.open(`${directory}/floor`);
-  const closing: { close(): void }[] = [floor];
+  const closing: { close(): void }[] = [];
   try {
+    const dataKey = lockedKeys?.() ?? readDataKeys(directory);
+    const floor = Floor.open(`${directory}/floor`);
+    closing.push(floor);
     const sealer = new Sealer(dataKey, random, lockedKeys);
     const database = new LogDatabase(`${directory}/log.db`, sealer, floor.incarnation);
     closing.push(database);
@@ -163,9 +164,11 @@ function lossOf(cause: unknown, directory: string): unknown {
   if (!(cause instanceof Error)) return cause;
   const isUnreadable = "code" in cause && cause.code === "ERR_SQLITE_ERROR" &&
     !NOT_THE_FILE.test(cause.message);
-  if (!isUnreadable && !(cause instanceof DataLostError)) return cause;
+  const isLost = cause instanceof DataLostError || cause instanceof Deno.errors.NotFound;
+  if (!isUnreadable && !isLost) return cause;
+  const reason = isUnreadable ? `log.db: ${cause.message}` : cause.message;
   return new DataLostError(
-    `The store in ${directory} is damaged (${cause.message}): what was promised with it cannot be ` +
+    `The store in ${directory} is damaged (${reason}): what was promised with it cannot be ` +
       "kept. Nothing was changed. Remove this manager from the cluster and let the host join " +
       "again, or restore the file system or a backup where it is the only one",
     { cause },
@@ -200,6 +203,12 @@ function syncDirectory(path: string): void {
   const handle = Deno.openSync(path);
   handle.syncSync();
   handle.close();
+}
+
+function readDataKeys(directory: string): Bytes {
+  const keys = Deno.readFileSync(`${directory}/data.key`);
+  if (keys.length > 0 && keys.length % DATA_KEY_BYTES === 0) return keys;
+  throw new DataLostError("data.key is cut off");
 }
 
 function writeDataKey(directory: string, random: Random): Bytes {

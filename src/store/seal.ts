@@ -1,7 +1,8 @@
 import { createCipheriv, createDecipheriv, hkdfSync } from "node:crypto";
 import { type Bytes, concatBytes, equalBytes, type Random } from "../base/mod.ts";
 
-const DATA_KEY_BYTES = 32;
+/** Length of one data key. */
+export const DATA_KEY_BYTES = 32;
 const SALT_BYTES = 16;
 const COUNTER_BYTES = 12;
 const TAG_BYTES = 16;

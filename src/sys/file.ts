@@ -26,8 +26,10 @@ export function lockFile(path: string): LockAnswer {
   const fd = openDescriptor(path, O_RDWR | O_CREAT, 0o600);
   try {
     checkUninterrupted(() => libc.flock(fd, LOCK_EX | LOCK_NB), "flock", path);
-    check(libc.ftruncate(fd, 0n), "ftruncate", path);
-    writeDescriptor(fd, encodeUtf8(`${Deno.pid}\n`), path);
+    // In this order the file keeps its block, which a full disk would not give back.
+    const pid = encodeUtf8(`${Deno.pid}\n`);
+    writeDescriptor(fd, pid, path);
+    check(libc.ftruncate(fd, BigInt(pid.length)), "ftruncate", path);
     return { kind: "locked", lock: new DescriptorLock(fd) };
   } catch (error) {
     closeDescriptor(fd);

@@ -2,7 +2,14 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { type Clock, type Id, type Logger, RefusalLog, socketAddress } from "../base/mod.ts";
+import {
+  type Clock,
+  type Id,
+  keepAccepting,
+  type Logger,
+  RefusalLog,
+  socketAddress,
+} from "../base/mod.ts";
 import { PeerVerifier, type Trust } from "../ca/mod.ts";
 import { ConnectionQuota } from "./connection_quota.ts";
 import { ConnectionTable } from "./connection_table.ts";
@@ -130,6 +137,7 @@ export class Listener {
         resolve();
       });
     });
+    server.once("close", keepAccepting(options.clock, server, BACKLOG));
     return listener;
   }
 

@@ -210,7 +210,7 @@ Deno.test(
       assert.equal((await three.ready()).manager, null);
       assert.match(
         await three.agent("status").then(({ stdout }) => stdout),
-        /does not work as one/,
+        /cannot use its store/,
       );
       await Promise.all(writers.map((writer) => writer.goesOn()));
 

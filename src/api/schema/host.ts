@@ -162,6 +162,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks,
     docker: dockerStatus.optional(),
+    managerFault: z.string().optional(),
     resources: z.strictObject({
       directories: z.array(z.strictObject({
         purpose: z.enum(["state", "run"]),

@@ -619,7 +619,7 @@ Deno.test("a socket without a listener is not a running agent", CLEAN, async () 
     Deno.writeTextFileSync(`${runDir}/agent.sock`, "");
     const { code, stderr } = await runLine(`status --run-dir ${runDir}`);
     assert.equal(code, EXIT_CODES.notRunning);
-    assert.match(stderr, /start it with `agent run`.*`agent init`.*`agent join`/);
+    assert.match(stderr, /`agent run` starts it.* never a member needs `agent init`.*`agent join`/);
   } finally {
     Deno.removeSync(runDir, { recursive: true });
   }

@@ -1,0 +1,117 @@
+// needs: root vxlan
+import assert from "node:assert/strict";
+import type { NetworkView } from "../../src/api/mod.ts";
+import { Cluster, type ClusterHost, STATE_DIR, withHosts, type Workload } from "../e2e/cluster.ts";
+import { waitFor } from "../e2e/wait.ts";
+
+Deno.test("a full disk and too many open files are named, end no agent, and heal", (t) =>
+  withHosts(2, async (_lab, [manager, worker]) => {
+    assert.ok(manager && worker);
+    await Cluster.form([manager]);
+    await t.step("a join on a full disk uses no token", async () => {
+      const join = ["join", manager.address, "--token", (await manager.createToken()).token];
+      await fill(worker, { leftBytes: 4096 });
+      assert.match(
+        (await worker.agent(...join)).stderr,
+        /no space left in \/var\/lib\/agent\. Make room/,
+      );
+      await makeRoom(worker);
+      await worker.must(...join);
+    });
+    await manager.createNetwork("shop");
+    const [near, far] = [
+      await manager.addWorkload("near", ["shop"]),
+      await worker.addWorkload("far", ["shop"]),
+    ];
+    const steps = {
+      "a worker's disk is full": () => fullWorker(worker, manager),
+      "the only manager's disk is full": () => fullManager(manager),
+      "no file can be opened": () => noDescriptors(manager, far),
+    };
+    for (const [name, step] of Object.entries(steps)) {
+      await t.step(name, async () => {
+        await step();
+        for (const host of [manager, worker]) {
+          await host.ready();
+          await host.must("exec", "shop", "--", "true");
+          assert.doesNotMatch(host.log(1000), /defect|Uncaught/);
+        }
+        await waitFor("packets", () => near.reaches(far.ip));
+      });
+    }
+  }));
+
+async function fill(host: ClusterHost, { leftBytes = 0 } = {}): Promise<void> {
+  await host.sh(
+    `cd ${STATE_DIR}; mount -o remount,size=8m .; cat /dev/zero >ballast; truncate -s -${leftBytes} ballast`,
+  );
+}
+
+async function makeRoom(host: ClusterHost): Promise<void> {
+  await host.sh(`cd ${STATE_DIR}; rm ballast; mount -o remount,size=1g .`);
+}
+
+async function fullWorker(worker: ClusterHost, manager: ClusterHost): Promise<void> {
+  const ending = await worker.addWorkload("ending", ["shop"]);
+  await fill(worker);
+  const assertRefused = async () =>
+    assert.match(
+      (await worker.agent("exec", "shop", "--", "true")).stderr,
+      /\/var\/lib\/agent\/attachments\.db: .*full\. Make room/,
+    );
+  await assertRefused();
+  await worker.sh("ip netns delete ending");
+  await waitFor(
+    "the ended workload to lose its address",
+    async () => !(await manager.must("endpoint", "ls", "shop")).includes(ending.ip),
+  );
+  await worker.killAgent();
+  worker.startAgent();
+  await waitFor(
+    "the status to name the disk",
+    async () => /free in \/var\/lib\/agent/.test((await worker.agent("status")).stdout),
+  );
+  await assertRefused();
+  await makeRoom(worker);
+}
+
+async function fullManager(manager: ClusterHost): Promise<void> {
+  await fill(manager);
+  const advice = /\/var\/lib\/agent\/store: .*full.* Make room on that disk/;
+  assert.match((await manager.agent("network", "create", "refused")).stderr, advice);
+  assert.match((await manager.agent("status")).stdout.replace(/\s+/g, " "), advice);
+  await manager.killAgent();
+  manager.startAgent();
+  await waitFor(
+    "the next agent to say so, too",
+    async () => advice.test((await manager.agent("status")).stdout.replace(/\s+/g, " ")),
+  );
+  await makeRoom(manager);
+  await manager.ready();
+  assert.deepEqual((await manager.list<NetworkView>("networks")).map(({ name }) => name), ["shop"]);
+}
+
+async function noDescriptors(manager: ClusterHost, workload: Workload): Promise<void> {
+  const worker = workload.host;
+  const askByTcp = () => workload.tries("dig +tcp +tries=1 +time=3 @10.64.0.1 near.shop");
+  const limit = (host: ClusterHost, files: string) =>
+    host.sh(`prlimit --pid ${host.agentPid()} --nofile=${files}:`);
+  await limit(worker, `$(($(ls /proc/${worker.agentPid()}/fd | wc -l) + 20))`);
+  assert.match(
+    (await worker.agent("exec", "shop", "--", "true")).stderr,
+    /too many open files.*LimitNOFILE/,
+  );
+  await Promise.all([manager, worker].map(async (host) => {
+    // A limit below the number of watched descriptors would also make poll(2) fail.
+    await limit(host, "16");
+    // Each of these needs a descriptor: a repair, a client of the socket, a client of the control port.
+    await host.sh("ip -n agent-shop link delete vxlan0");
+    assert.notEqual((await host.agent("status")).status, 0);
+    // Meanwhile, all periodic work has its turn.
+    await host.sh(`! curl -sk -m 12 https://${manager.address}:7443/healthz`);
+  }));
+  assert.notEqual((await askByTcp()).status, 0);
+  for (const host of [manager, worker]) await limit(host, "4096");
+  await waitFor("names by TCP", async () => (await askByTcp()).status === 0);
+  await worker.sh(`curl -sSfk -m 30 https://${manager.address}:7443/healthz`);
+}
