@@ -79,15 +79,13 @@ const updateNode = clusterRoute({
     if (after.role !== before.role) {
       assertNoOperator(call.context.principal, "change the role of a node");
     }
+    // A new role alone is merged with nothing. So it holds even if the node renews meanwhile, as in a root rotation.
+    const merged = after.role !== before.role && call.body.labels === undefined
+      ? found.revisionAsked()
+      : { labels: after.labels ?? {}, ...found.revisionFor(object) };
     const value = await submit(call, {
       kind: "node.update",
-      body: {
-        id,
-        labels: after.labels ?? {},
-        role: after.role,
-        ...keepRootOf(call.query),
-        ...found.revisionFor(object),
-      },
+      body: { id, role: after.role, ...keepRootOf(call.query), ...merged },
     }, { found, fieldOf: idFromPath });
     return answerOf(valueOf("node.update", value), view);
   },

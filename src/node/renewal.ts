@@ -1,12 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import {
   type Bytes,
-  type Clock,
   decodeBase64url,
   encodeBase64url,
-  encodeUtf8,
   equalBytes,
-  type Logger,
   messageOf,
   type Random,
   RepeatingTask,
@@ -18,11 +15,15 @@ import {
   renewalTime,
   verifyPeer,
 } from "../ca/mod.ts";
-import type { CertifyRequest, CredentialsOrder, ReportedCredentials } from "../model/mod.ts";
+import type { CredentialsOrder, ReportedCredentials } from "../model/mod.ts";
 import type { TlsIdentity, Trust } from "../tls/mod.ts";
-import type { IdentityStore, PendingKey } from "./identity.ts";
-import type { LeaderLink } from "./leader_link.ts";
-import type { OwnLeader } from "./ports.ts";
+import {
+  askForCertificate,
+  type CertificateSources,
+  parseReply,
+  saysRemoved,
+} from "./certificate_request.ts";
+import type { PendingKey } from "./identity.ts";
 import { NodeError } from "./node_error.ts";
 import type { MembershipAnswer } from "./projection_stream.ts";
 import { reclaim, type RestoredLeader } from "./reclaim.ts";
@@ -31,8 +32,6 @@ import { reclaim, type RestoredLeader } from "./reclaim.ts";
 const MAX_ROOTS = 64;
 const RETRY_FIRST_MS = 1_000;
 const RETRY_LONGEST_MS = 60_000;
-/** How long to look for a leader. A manager asks itself first each time, and may be elected meanwhile. */
-const REQUEST_DEADLINE_MS = 5_000;
 /**
  * How often to compare the certificate's dates with the wall clock. The clock may be set at any time, and no
  * timer notices that.
@@ -40,14 +39,8 @@ const REQUEST_DEADLINE_MS = 5_000;
 const LOOK_INTERVAL_MS = 2_000;
 
 /** Ports and callbacks of {@linkcode Renewal}. */
-export interface RenewalOptions {
-  readonly link: LeaderLink;
-  /** The manager in this process; null: it can have none. */
-  readonly ownLeader: OwnLeader | null;
-  readonly store: IdentityStore;
-  readonly clock: Clock;
+export interface RenewalOptions extends CertificateSources {
   readonly random: Random;
-  readonly logger: Logger;
   /** The new key and certificate are on disk: use them from now on. */
   readonly onRenewed: (identity: TlsIdentity, trust: Trust) => void;
   /** Different roots are on disk: trust only them from now on. */
@@ -218,7 +211,7 @@ export class Renewal {
 
   async #replaceCertificate(): Promise<MembershipAnswer> {
     const { privateKey, csr } = this.#pendingKey();
-    const { status, body } = await this.#ask({ v: 1, csr });
+    const { status, body } = await askForCertificate({ v: 1, csr }, this.#options);
     if (saysRemoved(status, body)) return "removed";
     const { certificate, roots } = parseReply(status, body);
     this.#keep(privateKey, certificate, this.#rootsFrom(roots));
@@ -232,45 +225,6 @@ export class Renewal {
     this.#plan();
     const identity = { privateKeyPem: privateKey, certificatePem: certificateToPem(certificate) };
     if (!this.#looks.isClosed) onRenewed(identity, trust);
-  }
-
-  async #ask(
-    request: CertifyRequest,
-  ): Promise<{ readonly status: number; readonly body: unknown }> {
-    const { link, ownLeader, store, logger } = this.#options;
-    try {
-      if (ownLeader !== null) return { status: 200, body: await ownLeader.certify(request) };
-    } catch (error) {
-      logger.debug("This manager does not certify itself; asking the leader", {
-        reason: messageOf(error),
-      });
-    }
-    const answer = await link.request({
-      method: "POST",
-      path: "/v1/self/certificate",
-      headers: { "content-type": "application/json" },
-      body: encodeUtf8(JSON.stringify(request)),
-      freshConnection: true,
-      deadlineMs: REQUEST_DEADLINE_MS,
-    });
-    const address = link.leaderAddress;
-    // A node that has never renewed has no earlier key that a backup could have.
-    const mayBeRestored = saysRemoved(answer.status, answer.json()) &&
-      store.readKeyLinks().length > 0;
-    if (!mayBeRestored) return { status: answer.status, body: answer.json() };
-    if (address === null) throw new NodeError("unavailable", "The leader has changed");
-    const { status, json } = await reclaim(
-      {
-        address,
-        trust: store.readTls().trust,
-        onLaterRoots: () => {},
-        screen: ({ spkiHash }) =>
-          Promise.resolve(spkiHash === answer.peer.spkiHash ? null : "its key has changed"),
-      },
-      request.csr,
-      this.#options,
-    );
-    return { status, body: json() };
   }
 
   /** A leader that no other manager confirms may be a former manager. It can add roots, but take none away. */
@@ -313,24 +267,4 @@ export class Renewal {
 function validityOf(der: Bytes): Validity {
   const { validFrom, validTo } = new X509Certificate(der);
   return { notBeforeMs: Date.parse(validFrom), notAfterMs: Date.parse(validTo) };
-}
-
-/** Whether the answer says that this node was removed: a member never gets these codes. */
-function saysRemoved(status: number, body: unknown): boolean {
-  if (body === null || typeof body !== "object" || !("code" in body)) return false;
-  return (status === 401 && body.code === "not-authenticated") ||
-    (status === 403 && body.code === "not-permitted") ||
-    (status === 404 && body.code === "not-found");
-}
-
-function parseReply(status: number, body: unknown): { certificate: Bytes; roots: Bytes[] } {
-  if (
-    status !== 200 || body === null || typeof body !== "object" || !("certificate" in body) ||
-    typeof body.certificate !== "string" || !("roots" in body) || !Array.isArray(body.roots)
-  ) {
-    const detail = body !== null && typeof body === "object" && "detail" in body ? body.detail : "";
-    throw new NodeError("unavailable", `The leader answered ${status}: ${detail}`);
-  }
-  const roots = body.roots.map((root: unknown) => decodeBase64url(String(root)));
-  return { certificate: decodeBase64url(body.certificate), roots };
 }

@@ -237,7 +237,10 @@ export class Listener {
     const { peer, standing, socket } = guest;
     if (this.#closed !== null) return "the agent is stopping";
     if (standing === "member" || standing === "outdated") {
-      const open = this.#guests.values().filter((other) => idOf(other.peer) === idOf(peer));
+      // A former manager can forge this id, and must not use up the member's connections.
+      const open = this.#guests.values().filter((other) =>
+        other.standing !== "refused" && idOf(other.peer) === idOf(peer)
+      );
       return open.length < this.#limits.connectionsPerMember ? null : "it has too many connections";
     }
     // A removed node gets an answer (403), also after a root rotation. Any other refusal ends the connection.

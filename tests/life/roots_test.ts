@@ -47,7 +47,7 @@ Deno.test(
       }
       await movedFrom(first, [two, three, worker]);
       await onlyPending(two);
-      await operator("network", "create", "red");
+      await operator("ca", "status");
       await waitFor("the removed host to learn it", () =>
         /This node was removed/.test(removed.log(100)));
     }),

@@ -130,9 +130,8 @@ export const ca = group("ca", {
 function waitForRotation(ports: Ports, agent: AgentClient): Promise<AuthorityView> {
   return poll(ports, "Root rotation", async (say) => {
     const view = await agent.authority();
-    if (view.rotation === "none") return view;
     say(formatProgress(view));
-    return null;
+    return view.rotation === "none" ? view : null;
   });
 }
 

@@ -49,13 +49,14 @@ export function formatAuthority(view: AuthorityView): string {
 
 /** How far the root rotation is, in one line. */
 export function formatProgress({ rotation, rootNumber, nodes, pending }: AuthorityView): string {
-  if (rotation === "none") return `none under way; only root ${rootNumber} is trusted`;
-  if (rotation === "due") return "begins when the former manager no longer gets the log";
+  if (rotation === "none" && rootNumber === 0) return "none so far";
+  if (rotation === "due") return "about to begin";
   const moved = nodes - pending.filter(({ reason }) => reason !== "asked").length;
   const awaited = pending.filter(({ reason }) => reason === "rotation");
   const silent = awaited.filter(({ alive }) => !alive).map(({ hostname }) => hostname);
   return [
     `${moved} of ${nodes} hosts have moved`,
+    ...(rotation === "none" ? ["it has ended, and the old root is dropped"] : []),
     ...(awaited.length > 0 ? [formatWaiting(awaited)] : []),
     ...(silent.length > 0 && silent.length === awaited.length
       ? [`to end it now: agent ca give-up ${silent.join(" ")}`]
