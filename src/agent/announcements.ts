@@ -80,11 +80,11 @@ export class Announcements {
     if (!isNew && clock.monotonicMs() < this.#announced.nextAtMs) return;
     this.#announced.nextAtMs = clock.monotonicMs() + LATER_INTERVAL_MS;
     const members = await running.memberAddresses(isNew ? "all" : "silent");
+    if (members.length === 0) return;
     const targets = members.map((address) => parseSocketAddress(address));
     const broadcasts = [...new Set(targets.map(({ port }) => port))].map((port) =>
       socketAddress("255.255.255.255", port)
     );
-    if (targets.length === 0) return;
     await sendAll(own, `agent-manager ${agent.record.nodeId} ${own.port}`, [
       ...broadcasts,
       ...targets,

@@ -52,7 +52,8 @@ export interface JoinRequest {
   readonly facts: NodeFacts;
   /**
    * 16 random bytes, base64url. The manager sends them by UDP to the plain VXLAN port at the
-   * joiner's VTEP and control addresses, and expects them back. So an unreachable host is found now,
+   * joiner's VTEP and control addresses, and expects them back, followed by the source
+   * address that the joiner has seen. So an unreachable host is found now,
    * and not by lost packets later.
    */
   readonly probe: string;

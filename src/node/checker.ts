@@ -12,6 +12,8 @@ export interface CheckerOptions {
   readonly projection: () => Projection | null;
   /** Probes the peers of a network. If it cannot, the report says why. */
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
+  /** The leader has the result of a check. */
+  readonly onReported: () => void;
 }
 
 /** Runs the checks that the leader orders, and reports the results to it. */
@@ -56,6 +58,7 @@ export class Checker {
         deadlineMs: DEADLINE_MS,
       });
       if (status !== 204) throw new Error(`the leader answered ${status}`);
+      this.#options.onReported();
     } catch (error) {
       if (signal.aborted) return;
       logger.warn("The leader was not told what a check has found", {

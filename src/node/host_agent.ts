@@ -191,6 +191,8 @@ export class HostAgent {
       logger,
       projection: () => this.#projection.value,
       check: options.check,
+      // The leader's verdict comes with the answer to a report.
+      onReported: () => this.#reporter.sendSoon(),
     });
     this.#attachments = this.#openAttachments();
     this.#renewal = new Renewal({

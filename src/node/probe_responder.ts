@@ -1,5 +1,5 @@
 import { createSocket, type Socket } from "node:dgram";
-import { equalBytes, hostOf, IpAddress, messageOf } from "../base/mod.ts";
+import { concatBytes, encodeUtf8, equalBytes, hostOf, IpAddress, messageOf } from "../base/mod.ts";
 import type { NodeFacts } from "../model/mod.ts";
 import { JoinError } from "./node_error.ts";
 
@@ -15,7 +15,7 @@ export class ProbeResponder {
   }
 
   /**
-   * Answers only datagrams that equal `probe`.
+   * Answers only datagrams that equal `probe`. Appends their source address, by which the manager finds a NAT.
    *
    * @throws {JoinError} `port-busy` or `not-our-address`
    */
@@ -28,7 +28,8 @@ export class ProbeResponder {
       sockets.push(socket);
       socket.on("message", (message: Uint8Array, sender) => {
         if (!equalBytes(message, probe)) return;
-        socket.send(message, sender.port, sender.address, () => {});
+        const seen = encodeUtf8(`${IpAddress.parse(sender.address)}`);
+        socket.send(concatBytes(message, seen), sender.port, sender.address, () => {});
       });
       try {
         await bind(socket, port, text);

@@ -6,6 +6,7 @@ import { type PeerCounts, RateMeter } from "./rate_meter.ts";
 
 /** How often to report. The leader must notice a dead host within 10 s. */
 const INTERVAL_MS = 3_000;
+const SOON_MS = 250;
 const DEADLINE_MS = 5_000;
 const PATH = "/v1/self/report";
 
@@ -47,6 +48,11 @@ export class Reporter {
    */
   send(): Promise<void> {
     return this.#reports.want();
+  }
+
+  /** Sends a report in a moment, when other hosts have had the time to finish the same work. */
+  sendSoon(): void {
+    this.#reports.later(SOON_MS);
   }
 
   /** Sends nothing more. */

@@ -82,6 +82,21 @@ test("addresses before and behind a NAT are refused", async (one, two) => {
   );
 });
 
+test("a manager behind a NAT takes no host in", async (one, two) => {
+  await one.sh(`ip address add 10.1.1.1/32 dev lo
+    nft 'table ip n { chain post { type nat hook postrouting priority 100; oif eth0 masquerade; }; }'`);
+  await one.must("init", "--advertise", "10.1.1.1");
+  await refused(
+    two,
+    /A NAT hides/,
+    "join",
+    one.address,
+    "--token",
+    (await one.createToken()).token,
+  );
+  assert.equal((await one.list("nodes")).length, 1);
+});
+
 test("hosts use the pool and the VXLAN port of their cluster", async (one, two) => {
   await one.sh("ip route add 172.16.0.0/16 dev eth0");
   await two.sh("ip route add 172.17.0.0/16 dev eth0; ip route add 10.200.0.0/24 dev eth0");

@@ -17,7 +17,7 @@ import { type CommandValues, refusalOfVtep } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { managerAddresses } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
-import { answersProbe } from "./address_probe.ts";
+import { probeAddress } from "./address_probe.ts";
 import type { Issuer } from "./issuer.ts";
 
 const MAX_CLOCK_SKEW_MS = 5 * 60_000;
@@ -123,9 +123,17 @@ export class MemberAdmission {
     const isSeparate = !control.equals(vtep) || hostOf(self.controlAddress) !== self.vtepAddress;
     if (isSeparate) ways.push({ source: controlHost(self), address: control });
     const answers = await Promise.all(
-      ways.map((way) => answersProbe({ ...way, port, payload, clock: this.#clock })),
+      ways.map((way) => probeAddress({ ...way, port, payload, clock: this.#clock })),
     );
-    const silent = ways.find((_, index) => answers[index] === false);
+    if (answers.includes("translated")) {
+      throw new RejectedError({
+        code: "address-unreachable",
+        message:
+          `A NAT hides the address of the manager ${self.hostname} from the joining host. Hosts have to ` +
+          "reach each other at their own addresses: route between them, or connect them by a VPN",
+      });
+    }
+    const silent = ways.find((_, index) => answers[index] === "silent");
     if (silent === undefined) return;
     const { source, address } = silent;
     throw new RejectedError({
