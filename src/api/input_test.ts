@@ -404,5 +404,5 @@ Deno.test("a node whose agent is too old to report a gateway has none", () => {
     epochs: [],
     facts,
   });
-  assert.match(report.facts.gateway, /earlier version/);
+  assert.match(report.facts.gateway, /not reported/);
 });

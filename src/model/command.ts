@@ -119,7 +119,7 @@ export interface CommandBodies extends AuthorityCommands {
     readonly allowedNodes: AllowedNodes;
     /** Absent: none. */
     readonly unguardedNodes?: readonly Id[];
-    /** Absent: true. An entry of an earlier version has no such field, and an upgrade must not open a network. */
+    /** Absent: true. Only a command that says so opens a way out. */
     readonly internal?: boolean;
     /** Encrypts the network from its first packet on. Absent: it is plain. The secret is that of epoch 1. */
     readonly encryption?: {

@@ -176,7 +176,7 @@ const node: Check<Node> = object({
   revision,
 }, {});
 
-const storedNetwork = object({
+const network: Check<Network> = object({
   id,
   name,
   vni: integer(4096, 2 ** 24 - 1),
@@ -188,12 +188,10 @@ const storedNetwork = object({
   keys: nullable(keys),
   createdAtMs: time,
   revision,
-}, { internal: flag });
+  internal: flag,
+}, {});
 
-/** A network that is older than the ways out gets none: an upgrade must not open it. */
-const network: Check<Network> = (value, at) => ({ internal: true, ...storedNetwork(value, at) });
-
-const storedEndpoint = object({
+const endpoint: Check<Endpoint> = object({
   id,
   networkId: id,
   nodeId: id,
@@ -202,13 +200,9 @@ const storedEndpoint = object({
   mac,
   createdAtMs: time,
   revision,
-}, { aliases, ports });
-
-const endpoint: Check<Endpoint> = (value, at) => ({
-  aliases: [],
-  ports: [],
-  ...storedEndpoint(value, at),
-});
+  aliases,
+  ports,
+}, {});
 
 const token: Check<Token> = object({
   id,

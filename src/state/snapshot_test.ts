@@ -76,23 +76,6 @@ Deno.test("a state that is older than a setting has that setting's default", () 
   assert.equal(decodeSnapshot(encodeUtf8(older)).settings.managerTiming, "local");
 });
 
-Deno.test("a state of before there were ways out and published ports has none", () => {
-  const { state } = filled();
-  const saved = JSON.parse(decodeUtf8(encodeSnapshot(state)));
-  for (const { facts } of saved.nodes) delete facts.gateway;
-  for (const network of saved.networks) delete network.internal;
-  for (const endpoint of saved.endpoints) {
-    delete endpoint.aliases;
-    delete endpoint.ports;
-  }
-  const again = decodeSnapshot(encodeUtf8(JSON.stringify(saved)));
-  for (const { facts } of again.nodes.values()) assert.match(facts.gateway, /earlier version/);
-  for (const { internal } of again.networks.values()) assert.equal(internal, true);
-  for (const { aliases, ports } of again.endpoints.values()) {
-    assert.deepEqual([aliases, ports], [[], []]);
-  }
-});
-
 Deno.test("a request that was answered before a snapshot gets the same answer after it", () => {
   const conversation = filled();
   const { state } = conversation;

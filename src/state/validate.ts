@@ -212,9 +212,8 @@ const controlAddress: Check<string> = (value, at) => {
 
 const vtepAddress: Check<string> = (value, at) => parseHost(value, at).toString();
 
-/** `gateway` of a node whose agent is too old to report it. */
-export const GATEWAY_UNREPORTED =
-  "unavailable (this host has an earlier version of agent: upgrade it)";
+/** `gateway` of a node that does not report it. */
+export const GATEWAY_UNREPORTED = "unavailable (this host has not reported it)";
 
 const reportedFacts = object({
   hostname,
