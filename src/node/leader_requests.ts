@@ -109,7 +109,9 @@ export class LeaderRequests {
       if (value !== null) answered.set(name, value);
     }
     const bodyless = answer.status === 204 || answer.status === 304;
-    return new Response(bodyless ? null : answer.body, {
+    // `Response` copies bytes, but not the parts of a stream.
+    const passed = isBackup ? ReadableStream.from([answer.body]) : answer.body;
+    return new Response(bodyless ? null : passed, {
       status: answer.status,
       headers: answered,
     });

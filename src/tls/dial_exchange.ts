@@ -1,4 +1,3 @@
-import { Buffer } from "node:buffer";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { TLSSocket } from "node:tls";
@@ -72,7 +71,16 @@ export function readBody(
       message.destroy();
       reject(tooLargeError(address, limitBytes));
     });
-    message.once("end", () => resolve(new Uint8Array(Buffer.concat(parts))));
+    message.once("end", () => {
+      // One copy only: a backup has tens of megabytes.
+      const body = new Uint8Array(length);
+      let offset = 0;
+      for (const part of parts) {
+        body.set(part, offset);
+        offset += part.length;
+      }
+      resolve(body);
+    });
     message.on("error", (cause) => reject(closedError(address, cause)));
     message.once("close", () => reject(closedError(address)));
   });
