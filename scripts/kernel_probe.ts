@@ -55,12 +55,14 @@ export interface Needs {
   readonly root: boolean;
   /** `real-hosts`: runs a second time, on hosts that are set up like hosts in use. */
   readonly realHosts: boolean;
+  /** `all-cpus`: runs while nothing else does. */
+  readonly allCpus: boolean;
 }
 
 /** Reads a `// needs:` line; other lines need nothing. @throws {TypeError} for an unknown word */
 export function parseNeeds(line: string): Needs {
   const words = line.match(/^\/\/ needs:(.*)$/)?.[1]?.trim().split(/[\s,]+/).filter(Boolean) ?? [];
-  const others = ["root", "real-hosts"];
+  const others = ["root", "real-hosts", "all-cpus"];
   const named: Feature[] = [];
   for (const word of words) {
     const feature = features.find((name) => name === word);
@@ -74,5 +76,6 @@ export function parseNeeds(line: string): Needs {
     features: named,
     root: words.includes("root"),
     realHosts: words.includes("real-hosts"),
+    allCpus: words.includes("all-cpus"),
   };
 }

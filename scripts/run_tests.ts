@@ -138,8 +138,7 @@ function testJob(deno: string, work: string, run: TestRun, filter: string | unde
         ? await capture([...lab, ...command], { env })
         // Temporary files go to a directory that is removed even if the test is killed.
         : await capture(command, {
-          // A suite that runs alone has all CPUs.
-          ...(run.suite in namedOnly ? {} : { cpu }),
+          ...(run.place === "whole-host" ? {} : { cpu }),
           env: { ...env, TMPDIR: work, AGENT_LAB_RUNTIME: `${work}/runtime` },
           apart: "machine",
         });
@@ -187,7 +186,7 @@ const jobsPerCpu = 2;
 /**
  * Runs all jobs. A guest has a CPU for itself, because sharing one makes it fifteen times as slow. The last
  * CPU prefers guests, the others prefer jobs in this kernel; when none are left, each CPU takes the other
- * kind.
+ * kind. Jobs that need the whole host come last, one by one.
  */
 async function runJobs(
   jobs: readonly Job[],
@@ -214,7 +213,11 @@ async function runJobs(
         run(job, cpu).catch(fail);
       }
     }
-    if ([...running.values()].every((here) => here.length === 0)) end();
+    if ([...running.values()].some((here) => here.length > 0)) return;
+    const [job, [cpu = 0]] = [waiting.shift(), cpus];
+    if (job === undefined || interrupted !== undefined) return end();
+    running.get(cpu)?.push(job);
+    run(job, cpu).catch(fail);
   };
   const run = async (job: Job, cpu: number) => {
     const began = performance.now();

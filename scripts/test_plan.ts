@@ -12,8 +12,8 @@ export interface TestFile {
   readonly firstLine: string;
 }
 
-/** Where a file is run: in this kernel, or in the lab's guest. */
-export type Place = "host" | "guest";
+/** Where a file is run: in this kernel, in the lab's guest, or in this kernel while nothing else runs. */
+export type Place = "host" | "guest" | "whole-host";
 
 /** The files of one suite that one `deno test` runs. */
 export interface TestRun {
@@ -59,14 +59,18 @@ const longSuites = ["e2e", "pki", "containers", "life"];
 export function planRuns(files: readonly TestFile[], missingHere: ReadonlySet<Feature>): TestRun[] {
   const runs = new Map<string, TestRun & { files: string[] }>();
   for (const { path, firstLine } of files) {
-    const { features, realHosts } = parseNeeds(firstLine);
+    const { features, realHosts, allCpus } = parseNeeds(firstLine);
     const lacksSome = features.some((feature) => missingHere.has(feature));
     const suite = suiteOf(path);
     const file = path.slice(path.lastIndexOf("/") + 1).replace(/_test\.ts$/, "");
     for (const hostKind of realHosts ? ["bare", "real"] as const : ["bare"] as const) {
       // Real hosts need modules loaded, which would stay in this kernel.
-      const place: Place = lacksSome || hostKind === "real" ? "guest" : "host";
-      const isAlone = place === "guest" || longSuites.includes(suite);
+      const place: Place = lacksSome || hostKind === "real"
+        ? "guest"
+        : allCpus
+        ? "whole-host"
+        : "host";
+      const isAlone = place !== "host" || longSuites.includes(suite);
       const title = suite + (isAlone ? ` ${file}` : "") +
         (hostKind === "real" ? ", real hosts" : "") +
         (place === "guest" ? " (in the guest)" : "");

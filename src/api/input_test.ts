@@ -387,7 +387,7 @@ Deno.test("the schema of names and isName agree", () => {
   fc.assert(fc.property(texts, (text) => name.safeParse(text).success === isName(text)));
 });
 
-Deno.test("a node whose agent is too old to report a gateway has none", () => {
+Deno.test("a node that does not report a gateway has none", () => {
   const { gateway: _, ...facts } = factsOf("host2", 2);
   const report = nodeReport.parse({
     v: 1,

@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan all-cpus
 import assert from "node:assert/strict";
 import type { Browser } from "playwright-core";
 import { present } from "../../src/base/mod.ts";

@@ -1,4 +1,4 @@
-// needs: root
+// needs: root all-cpus
 import assert from "node:assert/strict";
 import type { Browser } from "playwright-core";
 import { present } from "../../src/base/mod.ts";

@@ -1,4 +1,4 @@
-// needs: root netns
+// needs: root netns all-cpus
 import assert from "node:assert/strict";
 import { availableCpus } from "../../scripts/child.ts";
 import { unitText } from "../../src/agent/service_unit.ts";
