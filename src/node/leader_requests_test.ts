@@ -1,6 +1,7 @@
 // needs: root
 import assert from "node:assert/strict";
 import { crank, eventually, HandClock } from "../base/testing_clock.ts";
+import { commit } from "../cluster/testing_plane.ts";
 import { HostError } from "./mod.ts";
 import { type Interceptor, JoinableManager } from "./testing_cluster.ts";
 
@@ -138,3 +139,14 @@ Deno.test(
     assert.equal(manager.plane.state.networks.size, 1);
   },
 );
+
+Deno.test("a request waits for the certificate of its host's new role", sanitized, async () => {
+  await using manager = await JoinableManager.start();
+  const { agent, record: { nodeId: id } } = await manager.join("one");
+  await commit(manager.plane, manager.cluster.manager, {
+    kind: "node.update",
+    body: { id, role: "manager" },
+  });
+  const made = await agent.forward(post("/v1/networks", NETWORK));
+  assert.equal(made.status, 201, await made.text());
+});
