@@ -23,6 +23,7 @@ export function Prose({ text }: { readonly text: string }) {
   return <>{text.split("`").map((part, at) => at % 2 ? <code key={at}>{part}</code> : part)}</>;
 }
 
+/** A time, with the exact one as its tooltip. */
 export function When({ text, exact }: ShownTime) {
   return <span title={exact}>{text}</span>;
 }

@@ -123,7 +123,7 @@ export function Events({ items, total }: Excerpt<EventRow>) {
       <ol class="card rows">
         {items.map(({ revision, text, when }) => (
           <li key={revision} class="split">
-            <span>{text}</span>{" "}
+            <EventText text={text} />{" "}
             <small>
               <When {...when} />
             </small>
@@ -136,5 +136,15 @@ export function Events({ items, total }: Excerpt<EventRow>) {
         </p>
       )}
     </Section>
+  );
+}
+
+/** The fields that follow the sentence get a quiet line of their own. */
+function EventText({ text }: Pick<EventRow, "text">) {
+  const [sentence, ...fields] = text.split(": ");
+  return (
+    <span>
+      {sentence} <small>{fields.join(": ")}</small>
+    </span>
   );
 }

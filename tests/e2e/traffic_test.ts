@@ -1,8 +1,8 @@
 // needs: root vxlan esp nft
 import assert from "node:assert/strict";
 import type { TrafficView } from "../../src/api/mod.ts";
-import { withCluster } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { withCluster } from "./cluster.ts";
+import { waitFor } from "./wait.ts";
 
 Deno.test("the leader learns the rate of a known flow on an encrypted network", () =>
   withCluster(2, async (cluster) => {
