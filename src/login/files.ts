@@ -5,6 +5,8 @@ import {
   pemToCertificates,
   pemToPrivateKey,
 } from "../ca/mod.ts";
+import type { ManagerRecord } from "../model/mod.ts";
+import { isManagerList } from "../node/mod.ts";
 import { lockFile, writeFileDurably } from "../sys/mod.ts";
 import type { TlsIdentity, Trust } from "../tls/mod.ts";
 import { LoginError } from "./login_error.ts";
@@ -20,8 +22,10 @@ export interface Login {
   readonly trust: Trust;
   /** The request for this key, base64url. Each renewal sends it again. */
   readonly csr: string;
-  /** Addresses with ports, the last known leader first. */
-  readonly managers: readonly string[];
+  /** Address and port that is asked first. */
+  readonly leader: string;
+  /** As that leader has named them. Empty: a person has given the address, and vouches for it. */
+  readonly managers: readonly ManagerRecord[];
   /** By this machine's clock, ms since 1970. */
   readonly renewedAtMs: number;
 }
@@ -30,7 +34,8 @@ export interface Login {
 export function readLogin(directory: string): Login {
   const read = (name: string) => Deno.readTextFileSync(`${directory}/${name}`);
   try {
-    const { csr, managers, renewedAtMs } = JSON.parse(read(RECORD_FILE));
+    const { csr, leader, managers, renewedAtMs } = JSON.parse(read(RECORD_FILE));
+    if (!isManagerList(managers)) throw new SyntaxError(`${RECORD_FILE} lists no managers`);
     const roots = pemToCertificates(read("roots.pem"));
     const identity = { privateKeyPem: read("key.pem"), certificatePem: read("certificate.pem") };
     pemToPrivateKey(identity.privateKeyPem);
@@ -39,7 +44,8 @@ export function readLogin(directory: string): Login {
       identity,
       trust: { clusterId: clusterIdOfRoot(present(roots[0], "a root")), roots },
       csr: String(csr),
-      managers: Array.from(managers, (one) => parseSocketAddress(String(one)).address),
+      leader: parseSocketAddress(String(leader)).address,
+      managers,
       renewedAtMs: Number(renewedAtMs),
     };
   } catch (cause) {

@@ -48,7 +48,8 @@ export class Logins {
       identity,
       trust,
       csr: encodeBase64url(csr),
-      managers: [address],
+      leader: address,
+      managers: [],
       renewedAtMs: 0,
     };
     return keep(directory, await renew(blank, encodeBase64url(secret)));
@@ -57,8 +58,8 @@ export class Logins {
   /** Renews the files of a login, from this manager or from the known ones. @throws {LoginError} */
   async renew(name: string, manager: string | undefined): Promise<LoginFacts> {
     const login = readLogin(this.#pathOf(name));
-    const managers = manager === undefined ? login.managers : [parseAddress(manager)];
-    return keep(this.#pathOf(name), await renew({ ...login, managers }));
+    const given = manager === undefined ? {} : { leader: parseAddress(manager), managers: [] };
+    return keep(this.#pathOf(name), await renew({ ...login, ...given }));
   }
 
   /** Reads a login, for requests. @throws {LoginError} */
@@ -76,9 +77,10 @@ export class Logins {
   }
 }
 
-function keep(directory: string, { login, reply: { name, role, managers } }: Renewed): LoginFacts {
+function keep(directory: string, { login, reply: { name, role } }: Renewed): LoginFacts {
   writeLogin(directory, login);
   const { clusterId } = login.trust;
+  const managers = login.managers.map(({ address }) => address);
   return { name, role, clusterId, managers, serverName: managerServerName(clusterId), directory };
 }
 

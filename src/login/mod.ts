@@ -3,6 +3,7 @@
  *
  * - The key is made here, and is never sent.
  * - The secret of a token goes only to a manager that the token's pin vouches for.
+ * - Managers are recognized by their keys, as nodes recognize them.
  * - A request is repeated until a leader answers it, and is done once.
  * - Certificate, roots and the managers' addresses are renewed when they no longer work, and once an hour.
  *

@@ -1,9 +1,16 @@
 import { decodeBase64url, encodeUtf8, isObject } from "../base/mod.ts";
 import { certificateToPem } from "../ca/mod.ts";
 import type { LoginReply } from "../model/mod.ts";
+import { ManagerKeys, type ShownKey } from "../node/mod.ts";
 import { Header } from "../state/mod.ts";
 import { systemClock as clock } from "../sys/mod.ts";
-import { Dialer, type DialResponse, TlsDialError } from "../tls/mod.ts";
+import {
+  Dialer,
+  type DialerOptions,
+  type DialRequest,
+  type DialResponse,
+  TlsDialError,
+} from "../tls/mod.ts";
 import type { Login } from "./files.ts";
 import { LoginError } from "./login_error.ts";
 
@@ -30,53 +37,101 @@ export interface Renewed {
  * @throws {LoginError} when the leader refuses, or none answers
  */
 export async function renew(login: Login, secret?: string): Promise<Renewed> {
+  const keys = new ManagerKeys(() => login.managers, clock);
+  const screening = login.managers.length > 0 && { screen: screenBy(keys) };
+  const dialer = new Dialer({
+    identity: null,
+    trust: login.trust,
+    clock,
+    onLaterRoots: () => {},
+    ...screening,
+  });
+  try {
+    return await askLeader({ login, keys, dialer }, secret);
+  } finally {
+    dialer.closeAll();
+    keys.close();
+  }
+}
+
+/** Refuses unknown keys. A login is idle most of the time, so it cannot know that no manager has departed. */
+export function screenBy(keys: ManagerKeys): NonNullable<DialerOptions["screen"]> {
+  return async (peer, address) =>
+    await keys.prove(peer, address) || keys.isNamed(peer)
+      ? null
+      : "this login knows no manager with its key";
+}
+
+/** One search for the leader. */
+interface Search {
+  readonly login: Login;
+  readonly keys: ManagerKeys;
+  readonly dialer: Dialer;
+}
+
+async function askLeader(search: Search, secret: string | undefined): Promise<Renewed> {
+  const { login } = search;
   const body = encodeUtf8(JSON.stringify({ csr: login.csr, secret }));
-  const addresses = new Set(login.managers);
+  const request = {
+    method: "POST",
+    path: "/v1/login",
+    headers: { "content-type": "application/json" },
+    body,
+  };
+  const addresses = new Set([login.leader, ...login.managers.map(({ address }) => address)]);
   const faults = new Map<string, string>();
   const endMs = clock.monotonicMs() + DEADLINE_MS;
   do {
     for (const address of addresses) {
-      const answer = await ask(login, address, body);
+      const answer = await ask(search, { ...request, address });
       if (answer instanceof TlsDialError) {
         faults.set(address, answer.message);
-        continue;
+      } else if (NOT_LEADING.includes(answer.status) || answer.status === 429) {
+        faults.set(address, `${address}: ${detailOf(answer)}`);
+        if (clock.monotonicMs() < endMs) {
+          addresses.add(answer.headers.get(Header.leader) ?? address);
+        }
+      } else if (await isDisowned(search, answer.peer)) {
+        faults.set(address, `${address} is no longer a manager`);
+      } else {
+        if (answer.status !== 200) throw new LoginError("failed", detailOf(answer));
+        return renewedBy(answer, address, login);
       }
-      if (answer.status === 200) return renewedBy(answer, address, login);
-      if (!NOT_LEADING.includes(answer.status)) throw new LoginError("failed", detailOf(answer));
-      faults.set(address, `${address}: ${detailOf(answer)}`);
-      if (clock.monotonicMs() < endMs) addresses.add(answer.headers.get(Header.leader) ?? address);
     }
     await new Promise<void>((resolve) => void clock.schedule(PAUSE_MS, resolve));
   } while (clock.monotonicMs() < endMs);
+  const reasons = [...faults.values()].join(". ");
   throw new LoginError(
     "unavailable",
-    `No leader answers. ${
-      [...faults.values()].join(". ")
-    }. If the managers have moved: agent login ADDRESS`,
+    `No leader answers. ${reasons}. If the managers have moved or were replaced: agent login ADDRESS`,
   );
 }
 
+/** Whether most managers on record say that this peer is none. Without that, a removed one could keep a login for ever. */
+async function isDisowned(search: Search, peer: ShownKey): Promise<boolean> {
+  const { login: { managers }, keys } = search;
+  // Those that disown it, or have yet to answer.
+  let opponents = managers.length;
+  const tooFew = Promise.withResolvers<void>();
+  const asked = managers.map(async ({ id, address }) => {
+    await ask(search, { method: "GET", path: "/v1/ca", address });
+    if (!keys.isDisownedBy(id, peer) && --opponents < keys.majority) tooFew.resolve();
+  });
+  await Promise.race([tooFew.promise, Promise.all(asked)]);
+  return opponents >= keys.majority;
+}
+
 async function ask(
-  { trust }: Login,
-  address: string,
-  body: Uint8Array,
+  { dialer, keys }: Search,
+  request: DialRequest,
 ): Promise<DialResponse | TlsDialError> {
-  const dialer = new Dialer({ identity: null, trust, clock, onLaterRoots: () => {} });
-  const headers = { "content-type": "application/json" };
   try {
-    return await dialer.request({
-      address,
-      method: "POST",
-      path: "/v1/login",
-      headers,
-      body,
-      timeoutMs: TRY_MS,
-    });
+    const answer = await dialer.request({ ...request, timeoutMs: TRY_MS, freshConnection: true });
+    keys.hear(answer);
+    return answer;
   } catch (error) {
     if (error instanceof TlsDialError) return error;
     throw error;
-  } finally {
-    dialer.closeAll();
   }
 }
 
@@ -87,7 +142,8 @@ function renewedBy(answer: DialResponse, leader: string, { identity, trust, csr 
     identity: { ...identity, certificatePem: certificateToPem(decodeBase64url(reply.certificate)) },
     trust: { clusterId: trust.clusterId, roots: reply.roots.map(decodeBase64url) },
     csr,
-    managers: [...new Set([leader, ...reply.managers])],
+    leader,
+    managers: reply.managers,
     renewedAtMs: clock.nowMs(),
   };
   return { login, reply };

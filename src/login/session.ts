@@ -1,10 +1,11 @@
 import { encodeUtf8, type Id, newId } from "../base/mod.ts";
 import type { LoginReply } from "../model/mod.ts";
+import { ManagerKeys } from "../node/mod.ts";
 import { systemClock as clock, systemRandom } from "../sys/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../tls/mod.ts";
 import { type Login, readLogin, writeLogin } from "./files.ts";
 import { LoginError } from "./login_error.ts";
-import { DEADLINE_MS, NOT_LEADING, PAUSE_MS, renew } from "./renew.ts";
+import { DEADLINE_MS, NOT_LEADING, PAUSE_MS, renew, screenBy } from "./renew.ts";
 
 /** How often a login that works is renewed, so that it knows new managers before the old ones are gone. */
 const RENEW_MS = 3_600_000;
@@ -26,7 +27,9 @@ export interface OperatorCall {
 }
 
 /** A login that was just made or renewed. */
-export interface LoginFacts extends Pick<LoginReply, "name" | "role" | "managers"> {
+export interface LoginFacts extends Pick<LoginReply, "name" | "role"> {
+  /** Address and port of each manager. */
+  readonly managers: readonly string[];
   /** Its cluster. */
   readonly clusterId: Id;
   /** The name in the certificates of all managers, for other TLS clients. */
@@ -46,7 +49,8 @@ export class LoginSession {
   constructor(directory: string) {
     this.#directory = directory;
     this.#login = readLogin(directory);
-    this.#dialer = new Dialer({ ...this.#login, clock });
+    const keys = new ManagerKeys(() => this.#login.managers, clock);
+    this.#dialer = new Dialer({ ...this.#login, clock, screen: screenBy(keys) });
   }
 
   /**
@@ -78,7 +82,7 @@ export class LoginSession {
   ): Promise<DialResponse | TlsDialError> {
     try {
       return await this.#dialer.request({
-        address: this.#login.managers[0] ?? "",
+        address: this.#login.leader,
         method,
         path,
         headers: {
@@ -103,7 +107,8 @@ export class LoginSession {
       this.#dialer.setTrust(login.trust);
       this.#dialer.setIdentity(login.identity);
       try {
-        writeLogin(this.#directory, login);
+        // The user may have logged out, or in with a new key, since this command began.
+        if (readLogin(this.#directory).csr === login.csr) writeLogin(this.#directory, login);
       } catch {
         // A pipeline may have its login read-only. The next command renews it again.
       }

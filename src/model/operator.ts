@@ -1,5 +1,6 @@
 import type { Id, OperatorRole } from "../base/mod.ts";
 import type { Moment } from "./cluster.ts";
+import type { ManagerRecord } from "./protocol.ts";
 
 /** A person or a program that uses the API from a machine that is no member. */
 export interface Operator {
@@ -38,6 +39,6 @@ export interface LoginReply extends Pick<Operator, "name" | "role"> {
   readonly certificate: string;
   /** DER of each trusted root, base64url. */
   readonly roots: readonly string[];
-  /** Address and port of each manager. */
-  readonly managers: readonly string[];
+  /** Where the managers listen, and their keys. */
+  readonly managers: readonly ManagerRecord[];
 }

@@ -37,4 +37,5 @@ export { fetchPinnedTrust, joinCluster, type JoinClusterOptions } from "./join.t
 export { ManagerKeys, type ShownKey } from "./manager_keys.ts";
 export { JoinError, type JoinErrorCode, NodeError, type NodeErrorCode } from "./node_error.ts";
 export * from "./ports.ts";
+export { isManagerList } from "./projection_assembly.ts";
 export type { PeerCounts } from "./rate_meter.ts";

@@ -155,6 +155,11 @@ export const joinRequest: z.ZodType<JoinRequest> = named(
   }),
 );
 
+/** Where the managers listen, and their keys. */
+export const managerRecords = z.array(
+  z.strictObject({ id, address: controlAddress, keys: z.array(z.string()) }),
+);
+
 export const joinReply: z.ZodType<JoinReply> = named(
   "JoinReply",
   z.strictObject({
@@ -163,7 +168,7 @@ export const joinReply: z.ZodType<JoinReply> = named(
     clusterId: id,
     certificate,
     roots,
-    managers: z.array(z.strictObject({ id, address: controlAddress, keys: z.array(z.string()) })),
+    managers: managerRecords,
     incarnation: id,
     stateTimeMs: wholeNumber,
   }),

@@ -1,7 +1,8 @@
 import * as z from "zod";
 import type { LoginReply, LoginRequest } from "../../model/mod.ts";
 import type { OperatorCreated, OperatorRequest, OperatorView } from "../operator_types.ts";
-import { addressText, bytesText, id, name, named, timestamp, wholeNumber } from "./parts.ts";
+import { managerRecords } from "./node.ts";
+import { bytesText, id, name, named, timestamp, wholeNumber } from "./parts.ts";
 
 const role = z.enum(["viewer", "operator"]);
 
@@ -38,5 +39,5 @@ export const loginReply: z.ZodType<LoginReply> = z.strictObject({
   role,
   certificate: bytesText(16384),
   roots: z.array(bytesText(16384)),
-  managers: z.array(addressText),
+  managers: managerRecords,
 });

@@ -76,7 +76,7 @@ export class OperatorAdmission implements OperatorControl {
       publicKey,
       lifetimeMs,
     });
-    const managers = managerAddresses(state).map(({ address }) => address);
+    const managers = managerAddresses(state);
     return { name, role, certificate, roots: state.authority.roots, managers };
   }
 
