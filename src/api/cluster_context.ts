@@ -145,11 +145,20 @@ export class Found {
   /**
    * The revision that the client demands, or else the one that a patch was merged with. So of two simultaneous
    * patches, the second fails instead of undoing the first.
+   *
+   * @throws {ApiProblem} 412 for a revision that is yet to come. The caller's rights were checked against this object,
+   * so a guess must not reach a later one. An earlier revision goes on to the state, because it may be a retry.
    */
   revisionFor(
     object: { readonly revision: number } | undefined,
   ): { readonly ifRevision?: number } {
     const ifRevision = this.#call.ifRevision ?? object?.revision;
+    if (object !== undefined && (ifRevision ?? 0) > object.revision) {
+      const { revision } = object;
+      const detail =
+        `The object's revision is ${revision}, not ${ifRevision}. Read it again and repeat the change`;
+      throw new ApiProblem("revision-mismatch", detail, { details: { revision } });
+    }
     return ifRevision === undefined ? {} : { ifRevision };
   }
 

@@ -108,9 +108,13 @@ const removeNode = clusterRoute({
     const { id, object } = found.node(call.param, IN_PATH);
     if (object !== undefined) assertOwn(call.context.principal, id, "remove the membership");
     if (object?.role === "manager") assertNoOperator(call.context.principal, "remove a manager");
+    // The worker may be promoted before this is written.
+    const condition = call.context.principal.kind === "operator"
+      ? found.revisionFor(object)
+      : found.revisionAsked();
     await submit(call, {
       kind: "node.remove",
-      body: { id, ...keepRootOf(call.query), ...found.revisionAsked() },
+      body: { id, ...keepRootOf(call.query), ...condition },
     }, { found, fieldOf: idFromPath });
     return { body: undefined };
   },
