@@ -3,7 +3,7 @@ groups:
   - name: agent
     rules:
       - alert: AgentDown
-        expr: up{job="agent"} == 0
+        expr: up{job="agent"} == 0 or (up == 1 and on (job, instance) (last_over_time(agent_ready[1d]) unless agent_ready))
         for: 2m
         labels:
           severity: critical
@@ -35,7 +35,7 @@ groups:
           severity: critical
         annotations:
           summary: "No leader is known"
-          description: "Nothing can be changed, but packets go on. More than half of the {{ $value }} managers with a vote must run and reach each other."
+          description: "Nothing can be changed, but packets go on. More than half of the {{ $value }} managers with a vote must run and reach each other. With autolock, they must also be unlocked."
       - alert: AgentNoSpareManager
         expr: agent_cluster_managers_spare == 0 and agent_raft_voters > 1
         for: 15m

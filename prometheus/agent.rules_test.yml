@@ -65,3 +65,16 @@ tests:
               summary: host4 has stopped packets of vault that would have left in the clear
               description: None has left. A person or a different program changes the IPsec policies there.
               command: ssh host4 ip xfrm monitor policy
+
+  - name: an agent behind node_exporter is down when its metrics end, unless the target is gone too
+    interval: 1m
+    input_series:
+      - { series: 'up{job="node",instance="host1"}', values: "1x60" }
+      - { series: 'agent_ready{job="node",instance="host1"}', values: "1x10 stale" }
+      - { series: 'up{job="node",instance="host2"}', values: "1x10 stale" }
+      - { series: 'agent_ready{job="node",instance="host2"}', values: "1x10 stale" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="AgentDown",instance="host1"}', value: 1 }

@@ -25,8 +25,11 @@ export function alerts(): readonly Alert[] {
   const seconds = CERTIFICATE_WARNING_MS / 1000;
   const dropped = (side: string) =>
     `increase(agent_refused_packets_total{reason="guard-${side}"}[1h]) > 0`;
+  // node_exporter stays up when the agent is down or locked.
+  const ended =
+    "up == 1 and on (job, instance) (last_over_time(agent_ready[1d]) unless agent_ready)";
   const table: readonly (readonly [string, string, string, Notice])[] = [
-    ["Down", 'up{job="agent"} == 0', "2m", say.silentHost(HOST, "2 minutes")],
+    ["Down", `up{job="agent"} == 0 or (${ended})`, "2m", say.silentHost(HOST, "2 minutes")],
     ["NoContact", "agent_connected == 0", "2m", say.noContact(HOST, null)],
     ["NotReady", "agent_ready == 0 and agent_connected == 1", "5m", say.notApplied(HOST)],
     [

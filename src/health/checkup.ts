@@ -61,9 +61,13 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
 /** A line for each subject, always in the same order. */
 export function checkupOf(observation: Observation): readonly CheckupLine[] {
   const all = noticesOf(observation);
+  // A wrong address hides the host's other notices, so their absence proves nothing.
+  const seen = observation.host?.addressFault === undefined
+    ? observation
+    : { ...observation, host: undefined };
   return SUMMARIES.map(([subject, summaryOf]) => {
     const notices = all.filter((notice) => notice.subject === subject);
-    const summary = notices.length === 0 ? summaryOf(observation) ?? null : null;
+    const summary = notices.length === 0 ? summaryOf(seen) ?? null : null;
     const state = notices[0]?.tone ?? (summary === null ? "unknown" : "ok");
     return { subject, state, summary, notices };
   });

@@ -79,7 +79,8 @@ export function lackingNotices(
 }
 
 function* authorityNotices({ authority, nowMs }: Observation): Iterable<Notice> {
-  if (authority === undefined || authority.rotation === "due") return;
+  if (authority === undefined) return;
+  if (authority.rotation === "due") return yield say.rotationDue();
   const { since, pending, knownTo, roots: [root] } = authority;
   const isLate = nowMs - Date.parse(since) >= ROTATION_DELAY_MS;
   const awaited = pending.filter(({ reason, alive }) =>

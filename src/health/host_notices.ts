@@ -1,4 +1,4 @@
-import { plainBytes, plainTime } from "../base/mod.ts";
+import { isName, plainBytes, plainTime } from "../base/mod.ts";
 import type { Attachment, HostStatus } from "../model/mod.ts";
 import type { Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";
@@ -11,9 +11,16 @@ export const MAX_DESCRIPTOR_SHARE = 0.8;
 /** Notices about the observer's own host. */
 export function* hostNotices({ host, attachments = [], nowMs }: Observation): Iterable<Notice> {
   if (host === undefined) return;
+  // A wrong address is the cause of all that is wrong with other hosts, and other advice would mislead.
+  if (host.addressFault === undefined) yield* contactNotices(host, nowMs);
+  else yield say.wrongAddress(host.hostname, host.addressFault);
+  yield* resourceNotices(host);
+  yield* host.docker?.problems.map(say.dockerProblem) ?? [];
+  yield* attachments.filter(({ joinsNetworks }) => joinsNetworks).map(joining);
+}
+
+function* contactNotices(host: HostStatus, nowMs: number): Iterable<Notice> {
   const { hostname, connected, lastError, manager } = host;
-  // This is the cause of all else that is wrong, and other advice would mislead.
-  if (host.addressFault !== undefined) return yield say.wrongAddress(hostname, host.addressFault);
   // First, because on the only manager it is the cause of the rest.
   if (host.managerFault !== undefined) yield say.storeUnusable(hostname, host.managerFault);
   if (!connected) yield say.noContact(hostname, lastError);
@@ -28,9 +35,6 @@ export function* hostNotices({ host, attachments = [], nowMs }: Observation): It
     yield say.certificateEnded(hostname, plainTime(notAfterMs));
   }
   yield* packetNotices(host);
-  yield* resourceNotices(host);
-  yield* host.docker?.problems.map(say.dockerProblem) ?? [];
-  yield* attachments.filter(({ joinsNetworks }) => joinsNetworks).map(joining);
 }
 
 /** Notices about the packets of a host. The host and the leader both know these facts. */
@@ -45,8 +49,10 @@ export function* packetNotices(
   for (const { networkNames, reason } of host.unguarded) {
     yield say.unguarded(hostname, say.listed(networkNames), reason);
   }
+  if (host.ipsec?.unreadable) yield say.countersUnread(hostname, host.ipsec.unreadable);
   for (const { name, networkName, isRecent } of host.ipsec?.refused ?? []) {
-    if (networkName === null || isRecent !== true) continue;
+    // The name is a worker's word, and goes into a command that root may paste.
+    if (networkName === null || !isName(networkName) || isRecent !== true) continue;
     if (name === "guard-egress") yield say.cleartextStopped(hostname, networkName);
     if (name === "guard-ingress") yield say.cleartextReceived(hostname, networkName);
   }

@@ -34,7 +34,7 @@ export const noLeader = (voters: string): Notice => ({
   tone: "bad",
   title: "No leader is known",
   text: `Nothing can be changed, but packets go on. More than half of the ${voters} managers ` +
-    "with a vote must run and reach each other.",
+    "with a vote must run and reach each other. With autolock, they must also be unlocked.",
 });
 
 export const clusterUnread = (reason: string): Notice => ({
@@ -56,7 +56,7 @@ export const autolockPending = (hosts: string): Notice => ({
   tone: "warn",
   title: `The last change of autolock has not reached ${hosts}`,
   text:
-    "Such a disk is as before: it is not locked, or needs an earlier key. Start the manager, or remove it.",
+    "Such a disk is still open, or needs an earlier key. Start and unlock the manager, or remove it.",
   command: "agent autolock status",
 });
 
@@ -204,7 +204,22 @@ export const cleartextReceived = (host: string, network: string): Notice => ({
   command: `agent network check ${network}`,
 });
 
+export const countersUnread = (host: string, reason: string): Notice => ({
+  subject: "keys",
+  tone: "warn",
+  title: `${host} cannot read its counters of IPsec`,
+  text: `${sentence(reason)} Dropped packets go unnoticed there.`,
+});
+
 // Certificates
+
+export const rotationDue = (): Notice => ({
+  subject: "certificates",
+  tone: "warn",
+  title: "The root has yet to be replaced",
+  text:
+    "Until then, no host can join. This passes within seconds. Otherwise the leader's log says why.",
+});
 
 export const rotationWaits = (hosts: readonly string[]): Notice => ({
   subject: "certificates",
