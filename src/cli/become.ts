@@ -1,5 +1,5 @@
 import type { Attachment, AttachmentRequest } from "../model/mod.ts";
-import { socketPath } from "./client.ts";
+import { socketPath } from "./api_caller.ts";
 import { CommandError, connectError, errnoNameOf, refusalOf } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { note } from "./print.ts";

@@ -17,7 +17,6 @@ import type {
   OperatorCreated,
   OperatorRequest,
   OperatorView,
-  Page,
   PlanView,
   RootRotationRequest,
   TokenCreated,
@@ -25,7 +24,6 @@ import type {
   TokenView,
   TrafficView,
 } from "../api/mod.ts";
-import { isUserName } from "../base/mod.ts";
 import type {
   AddressChoice,
   AdvertisedAddresses,
@@ -37,35 +35,11 @@ import type {
   JoinableNetwork,
   ManagerAddress,
 } from "../model/mod.ts";
-import { connectError, refusalOf, RefusedError } from "./errors.ts";
-import { encodeRequest, type HttpRequest, HttpResponseReader } from "./http_text.ts";
-
-const READ_BYTES = 64 * 1024;
-/** Number of items per page: the API's maximum, so that a list takes few requests. */
-const PAGE_LIMIT = 1000;
-
-/** Sends a request, and resolves with the answer, whatever its status. */
-type Send = (request: HttpRequest) => Promise<{ readonly status: number; readonly body: string }>;
+import { ApiCaller, PAGE_LIMIT } from "./api_caller.ts";
+import { RefusedError } from "./errors.ts";
 
 /** The API of the agent on this host, over its unix socket; or that of the leader, for an operator. */
-export class AgentClient {
-  readonly #path: string;
-  readonly #remote: Send | undefined;
-
-  /**
-   * @param runDir directory with the agent's socket
-   * @param remote used instead of that socket
-   */
-  constructor(runDir: string, remote?: Send) {
-    this.#path = socketPath(runDir);
-    this.#remote = remote;
-  }
-
-  /** Whether it uses an operator's login. Then there is no host to ask about. */
-  get isRemote(): boolean {
-    return this.#remote !== undefined;
-  }
-
+export class AgentClient extends ApiCaller {
   /** The address of a manager, for a command that a person types elsewhere. */
   async managerAddress(): Promise<string> {
     if (this.isRemote) {
@@ -78,24 +52,24 @@ export class AgentClient {
 
   /** `GET /v1/self` */
   status(): Promise<HostStatus> {
-    return this.#get("/v1/self");
+    return this.get("/v1/self");
   }
 
   /** `GET /v1/attachments` */
   async attachments(): Promise<readonly Attachment[]> {
-    const { items } = await this.#get<{ readonly items: readonly Attachment[] }>("/v1/attachments");
+    const { items } = await this.get<{ readonly items: readonly Attachment[] }>("/v1/attachments");
     return items;
   }
 
   /** `POST /v1/attachments` */
   attach(body: AttachmentRequest): Promise<Attachment> {
-    return this.#send("POST", "/v1/attachments", body);
+    return this.send("POST", "/v1/attachments", body);
   }
 
   /** `DELETE /v1/attachments/{attachment}`; it is no error when the attachment is gone. */
   async detach(id: string): Promise<void> {
     try {
-      await this.#request({ method: "DELETE", target: `/v1/attachments/${id}` });
+      await this.delete(`/v1/attachments/${id}`);
     } catch (error) {
       if (!(error instanceof RefusedError && error.problem.code === "not-found")) throw error;
     }
@@ -103,271 +77,208 @@ export class AgentClient {
 
   /** All pages of `GET /v1/nodes/{node}/networks`, for this node. */
   async joinableNetworks(): Promise<JoinableNetwork[]> {
-    return this.#list(`/v1/nodes/${(await this.status()).nodeId}/networks`);
+    return this.list(`/v1/nodes/${(await this.status()).nodeId}/networks`);
   }
 
   /** `GET /v1/cluster` */
   cluster(): Promise<ClusterView> {
-    return this.#get("/v1/cluster");
+    return this.get("/v1/cluster");
   }
 
   /** `GET /v1/managers` */
   managers(): Promise<ManagersView> {
-    return this.#get("/v1/managers");
+    return this.get("/v1/managers");
   }
 
   /** `POST /v1/self/addresses` */
   advertise(choice: AddressChoice): Promise<AdvertisedAddresses> {
-    return this.#send("POST", "/v1/self/addresses", choice);
+    return this.send("POST", "/v1/self/addresses", choice);
   }
 
   /** `POST /v1/self/managers` */
   follow(address: string, { force, root }: FollowOptions): Promise<ManagerAddress> {
-    return this.#send("POST", "/v1/self/managers", { address, root, ...(force && { force }) });
+    return this.send("POST", "/v1/self/managers", { address, root, ...(force && { force }) });
   }
 
   /** `POST /v1/self/docker` */
   enableDocker(networks: readonly string[]): Promise<DockerStatus> {
-    return this.#send("POST", "/v1/self/docker", { networks });
+    return this.send("POST", "/v1/self/docker", { networks });
   }
 
   /** `DELETE /v1/self/docker` */
   disableDocker(): Promise<DockerStatus> {
-    return this.#json({ method: "DELETE", target: "/v1/self/docker" });
+    return this.json({ method: "DELETE", target: "/v1/self/docker" });
   }
 
   /** `POST /v1/cluster/backup` */
   backup(): Promise<BackupView> {
-    return this.#json({ method: "POST", target: "/v1/cluster/backup" });
+    return this.send("POST", "/v1/cluster/backup");
   }
 
   /** `GET /metrics` */
   metrics(): Promise<string> {
-    return this.#request({ method: "GET", target: "/metrics" });
+    return this.request({ method: "GET", target: "/metrics" });
   }
 
   /** `GET /v1/plan` */
   plan(): Promise<PlanView> {
-    return this.#get("/v1/plan");
+    return this.get("/v1/plan");
   }
 
   /** `POST /v1/networks` */
   createNetwork(body: NetworkRequest): Promise<NetworkView> {
-    return this.#send("POST", "/v1/networks", body);
+    return this.send("POST", "/v1/networks", body);
   }
 
   /** All pages of `GET /v1/networks`. */
   networks(): Promise<NetworkView[]> {
-    return this.#list("/v1/networks");
+    return this.list("/v1/networks");
   }
 
   /** `GET /v1/networks/{network}` */
   network(network: string): Promise<NetworkView> {
-    return this.#get(`/v1/networks/${encodeURIComponent(network)}`);
+    return this.get(`/v1/networks/${encodeURIComponent(network)}`);
   }
 
   /** `PATCH /v1/networks/{network}`, unless it has changed since `revision` */
   updateNetwork({ id, revision }: NetworkView, body: NetworkPatch): Promise<NetworkView> {
     const target = `/v1/networks/${id}`;
-    return this.#json({ method: "PATCH", target, body, ifRevision: revision });
+    return this.json({ method: "PATCH", target, body, ifRevision: revision });
   }
 
   /** `POST /v1/networks/{network}/rotate` */
   rotateNetwork(network: string): Promise<NetworkView> {
-    return this.#json({
-      method: "POST",
-      target: `/v1/networks/${encodeURIComponent(network)}/rotate`,
-    });
+    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/rotate`);
   }
 
   /** `POST /v1/networks/{network}/check` */
   checkNetwork(network: string): Promise<NetworkCheckView> {
-    return this.#json({
-      method: "POST",
-      target: `/v1/networks/${encodeURIComponent(network)}/check`,
-    });
+    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/check`);
   }
 
   /** `GET /v1/networks/{network}/check` */
   networkCheck(network: string): Promise<NetworkCheckView> {
-    return this.#get(`/v1/networks/${encodeURIComponent(network)}/check`);
+    return this.get(`/v1/networks/${encodeURIComponent(network)}/check`);
   }
 
   /** `DELETE /v1/networks/{network}` */
   async deleteNetwork(network: string): Promise<void> {
-    await this.#request({
-      method: "DELETE",
-      target: `/v1/networks/${encodeURIComponent(network)}`,
-    });
+    await this.delete(`/v1/networks/${encodeURIComponent(network)}`);
   }
 
   /** `POST /v1/networks/{network}/endpoints` */
   createEndpoint(network: string, body: EndpointRequest): Promise<EndpointView> {
-    return this.#send("POST", `/v1/networks/${encodeURIComponent(network)}/endpoints`, body);
+    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/endpoints`, body);
   }
 
   /** All pages of `GET /v1/networks/{network}/endpoints`. */
   endpoints(network: string): Promise<EndpointView[]> {
-    return this.#list(`/v1/networks/${encodeURIComponent(network)}/endpoints`);
+    return this.list(`/v1/networks/${encodeURIComponent(network)}/endpoints`);
   }
 
   /** All pages of `GET /v1/endpoints`. */
   allEndpoints(): Promise<EndpointView[]> {
-    return this.#list("/v1/endpoints");
+    return this.list("/v1/endpoints");
   }
 
   /** All pages of `GET /v1/checks`. */
   checks(): Promise<CheckDigestView[]> {
-    return this.#list("/v1/checks");
+    return this.list("/v1/checks");
   }
 
   /** `GET /v1/traffic` */
   traffic(): Promise<TrafficView> {
-    return this.#get("/v1/traffic");
+    return this.get("/v1/traffic");
   }
 
   /** `DELETE /v1/endpoints/{endpoint}` */
   async deleteEndpoint(endpoint: string): Promise<void> {
-    await this.#request({
-      method: "DELETE",
-      target: `/v1/endpoints/${encodeURIComponent(endpoint)}`,
-    });
+    await this.delete(`/v1/endpoints/${encodeURIComponent(endpoint)}`);
   }
 
   /** All pages of `GET /v1/nodes`. */
   nodes(): Promise<NodeView[]> {
-    return this.#list("/v1/nodes");
+    return this.list("/v1/nodes");
   }
 
   /** `GET /v1/nodes/{node}` */
   node(node: string): Promise<NodeView> {
-    return this.#get(`/v1/nodes/${encodeURIComponent(node)}`);
+    return this.get(`/v1/nodes/${encodeURIComponent(node)}`);
   }
 
   /** `PATCH /v1/nodes/{node}` */
   updateNode(node: string, body: NodePatch, departure: Departure = {}): Promise<NodeView> {
-    return this.#send("PATCH", `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`, body);
+    return this.send("PATCH", `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`, body);
   }
 
   /** `DELETE /v1/nodes/{node}` */
   async removeNode(node: string, departure: Departure = {}): Promise<void> {
-    const target = `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`;
-    await this.#request({ method: "DELETE", target });
+    await this.delete(`/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`);
   }
 
   /** `GET /v1/ca/status` */
   authority(): Promise<AuthorityView> {
-    return this.#get("/v1/ca/status");
+    return this.get("/v1/ca/status");
   }
 
   /** `POST /v1/ca/rotate` */
   rotateRoot(body: RootRotationRequest): Promise<Pick<AuthorityView, "rootNumber">> {
-    return this.#send("POST", "/v1/ca/rotate", body);
+    return this.send("POST", "/v1/ca/rotate", body);
   }
 
   /** `POST /v1/ca/renew`; without a node, for all. */
   async renewCertificates(node: string | undefined): Promise<void> {
-    await this.#send("POST", "/v1/ca/renew", { node });
+    await this.send("POST", "/v1/ca/renew", { node });
   }
 
   /** `POST /v1/ca/give-up` */
   async giveUpNode(node: string): Promise<void> {
-    await this.#request({ method: "POST", target: "/v1/ca/give-up", body: { node } });
+    await this.request({ method: "POST", target: "/v1/ca/give-up", body: { node } });
   }
 
   /** `POST /v1/tokens` */
   createToken(body: TokenRequest): Promise<TokenCreated> {
-    return this.#send("POST", "/v1/tokens", body);
+    return this.send("POST", "/v1/tokens", body);
   }
 
   /** All pages of `GET /v1/tokens`. */
   tokens(): Promise<TokenView[]> {
-    return this.#list("/v1/tokens");
+    return this.list("/v1/tokens");
   }
 
   /** `DELETE /v1/tokens/{token}` */
   async deleteToken(token: string): Promise<void> {
-    await this.#request({ method: "DELETE", target: `/v1/tokens/${encodeURIComponent(token)}` });
+    await this.delete(`/v1/tokens/${encodeURIComponent(token)}`);
   }
 
   /** `PATCH /v1/autolock`, unless the setting has changed since `ifRevision` */
   async setAutolock(lockKey: string | null, ifRevision: number): Promise<void> {
-    await this.#request({ method: "PATCH", target: "/v1/autolock", body: { lockKey }, ifRevision });
+    await this.request({ method: "PATCH", target: "/v1/autolock", body: { lockKey }, ifRevision });
   }
 
   /** `POST /v1/self/unlock`, which only a locked agent has. */
   async unlock(key: string): Promise<void> {
-    await this.#request({ method: "POST", target: "/v1/self/unlock", body: { key } });
+    await this.request({ method: "POST", target: "/v1/self/unlock", body: { key } });
   }
 
   /** `POST /v1/operators` */
   createOperator(body: OperatorRequest): Promise<OperatorCreated> {
-    return this.#send("POST", "/v1/operators", body);
+    return this.send("POST", "/v1/operators", body);
   }
 
   /** All pages of `GET /v1/operators`. */
   operators(): Promise<OperatorView[]> {
-    return this.#list("/v1/operators");
+    return this.list("/v1/operators");
   }
 
   /** `DELETE /v1/operators/{operator}` */
   async deleteOperator(name: string): Promise<void> {
-    await this.#request({ method: "DELETE", target: `/v1/operators/${encodeURIComponent(name)}` });
+    await this.delete(`/v1/operators/${encodeURIComponent(name)}`);
   }
 
   /** `GET /v1/events` */
   events({ after = 0, limit = PAGE_LIMIT }: EventQuery = {}): Promise<EventsView> {
-    return this.#get(`/v1/events?after=${after}&limit=${limit}`);
-  }
-
-  #get<Reply>(target: string): Promise<Reply> {
-    return this.#json({ method: "GET", target });
-  }
-
-  #send<Reply>(method: "POST" | "PATCH", target: string, body: unknown): Promise<Reply> {
-    return this.#json({ method, target, body });
-  }
-
-  async #list<Item>(target: string): Promise<Item[]> {
-    const items: Item[] = [];
-    let after = "";
-    for (;;) {
-      const page = await this.#get<Page<Item>>(`${target}?limit=${PAGE_LIMIT}${after}`);
-      items.push(...page.items);
-      if (page.next === null) return items;
-      after = `&after=${page.next}`;
-    }
-  }
-
-  async #json<Reply>(request: HttpRequest): Promise<Reply> {
-    // The agent on the other end is the same program, so its answers have these types.
-    return JSON.parse(await this.#request(request)) as Reply;
-  }
-
-  async #request(request: HttpRequest): Promise<string> {
-    const { status, body } = await (this.#remote?.(request) ?? this.#askSocket(request));
-    if (status >= 300) throw refusalOf(status, body);
-    return body;
-  }
-
-  async #askSocket(request: HttpRequest): ReturnType<Send> {
-    using connection = await this.#connect();
-    const response = new HttpResponseReader();
-    try {
-      await converse(connection, encodeRequest({ ...request, user: userName() }), response);
-    } catch (error) {
-      if (isConnectionLost(error)) response.end();
-      throw error;
-    }
-    return { status: response.status ?? 0, body: response.body };
-  }
-
-  async #connect(): Promise<Deno.UnixConn> {
-    try {
-      return await Deno.connect({ transport: "unix", path: this.#path });
-    } catch (error) {
-      throw connectError(this.#path, error);
-    }
+    return this.get(`/v1/events?after=${after}&limit=${limit}`);
   }
 }
 
@@ -379,34 +290,4 @@ interface Departure {
 
 function queryOf({ keepRoot }: Departure): string {
   return keepRoot ? "?rotate=false" : "";
-}
-
-/** Path of the socket of the agent with this run directory. */
-export function socketPath(runDir: string): string {
-  return `${runDir}/agent.sock`;
-}
-
-/** The person behind this process, as far as its environment tells. */
-function userName(): string {
-  const names = ["SUDO_USER", "DOAS_USER", "LOGNAME"].map((name) => Deno.env.get(name) ?? "");
-  return names.find(isUserName) ?? "root";
-}
-
-async function converse(
-  connection: Deno.UnixConn,
-  request: Uint8Array,
-  response: HttpResponseReader,
-): Promise<void> {
-  for (let sent = 0; sent < request.length;) sent += await connection.write(request.subarray(sent));
-  const buffer = new Uint8Array(READ_BYTES);
-  while (!response.isComplete) {
-    const count = await connection.read(buffer);
-    if (count === null) response.end();
-    else response.push(buffer.subarray(0, count));
-  }
-}
-
-/** Whether the agent ended during the request. */
-function isConnectionLost(error: unknown): boolean {
-  return error instanceof Deno.errors.ConnectionReset || error instanceof Deno.errors.BrokenPipe;
 }

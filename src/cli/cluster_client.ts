@@ -1,5 +1,6 @@
 import type { Logins } from "../login/mod.ts";
-import { AgentClient, socketPath } from "./client.ts";
+import { socketPath } from "./api_caller.ts";
+import { AgentClient } from "./client.ts";
 import { CommandError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { DEFAULT_DIRECTORIES } from "./options.ts";
@@ -7,19 +8,21 @@ import type { Ports } from "./ports.ts";
 
 /** Name of a login for which the user has chosen none. */
 export const DEFAULT_LOGIN = "default";
+/** After a reboot, a member whose agent does not start has no socket. Its root must not get a different cluster. */
+const MEMBERSHIP = `${DEFAULT_DIRECTORIES.stateDir}/node.json`;
 
 /**
  * The client for a command about the cluster, not about this host. It uses the first of these:
  *
  * 1. the socket in a run directory that is not the default;
  * 2. the login that `AGENT_CLUSTER` names;
- * 3. this host's socket, if the user can see it;
+ * 3. this host's socket, if the user can see it or the host's membership;
  * 4. the user's only login, or the default one.
  */
 export async function clusterClient(ports: Ports, runDir: string): Promise<AgentClient> {
   const isNamed = namedLogin(ports) !== undefined;
   const isLocal = runDir !== DEFAULT_DIRECTORIES.runDir ||
-    (!isNamed && isVisible(socketPath(runDir)));
+    (!isNamed && [socketPath(runDir), MEMBERSHIP].some(isVisible));
   if (isLocal || (!isNamed && !isVisible(loginsDirectory(ports)))) return new AgentClient(runDir);
   const logins = await loadLogins(ports);
   if (!isNamed && logins.names().length === 0) return new AgentClient(runDir);

@@ -1,5 +1,6 @@
-import { CommandError } from "./errors.ts";
+import { CommandError, NotRunningError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
+import { HttpTextError } from "./http_text.ts";
 import type { Ports, Say } from "./ports.ts";
 import { note } from "./print.ts";
 
@@ -32,4 +33,10 @@ export async function poll<Result>(
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
+}
+
+/** Whether a request has failed only because the agent or the leader is away, or locked. */
+export function isAway(error: unknown): error is CommandError {
+  if (error instanceof CommandError && error.exitCode === EXIT_CODES.unavailable) return true;
+  return error instanceof NotRunningError || error instanceof HttpTextError;
 }

@@ -127,9 +127,15 @@ Deno.test("autolock", (t) =>
     await t.step("after a power cut of all managers, only the key brings them back", async () => {
       for (const host of managers) await powerCycle(lab, host);
       await Promise.all(managers.map(startLocked));
-      const { status, stderr } = await one.agent("status");
-      assert.notEqual(status, 0);
-      assert.match(stderr, new RegExp(`is locked.*agent unlock.*${key.slice(-8)}`));
+      for (const command of ["status", "doctor"]) {
+        const { status, stdout, stderr } = await one.agent(command);
+        assert.equal(status, 4);
+        assert.match(
+          stdout + stderr,
+          new RegExp(`^.*is locked.*agent unlock.*${key.slice(-8)}.*\n$`),
+        );
+      }
+      await one.must("netns", "rm", "stopped");
       await assert.rejects(
         withKey(one, newUnlockKey(systemRandom).text, "unlock"),
         /different unlock key/,

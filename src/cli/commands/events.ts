@@ -3,10 +3,9 @@ import { plainTime } from "../../base/mod.ts";
 import type { AgentClient } from "../client.ts";
 import { clusterClient } from "../cluster_client.ts";
 import { command, flag, option } from "../command.ts";
-import { CommandError, NotRunningError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
-import { HttpTextError } from "../http_text.ts";
 import { client, integer } from "../options.ts";
+import { isAway } from "../poll.ts";
 import type { Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 
@@ -61,9 +60,7 @@ async function* following(
       incarnation = next.incarnation;
       isWaiting = false;
     } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      const isAway = error instanceof NotRunningError || error instanceof HttpTextError;
-      if (!isAway && error.exitCode !== EXIT_CODES.unavailable) throw error;
+      if (!isAway(error)) throw error;
       if (!isWaiting) note(ports, `agent: ${error.message}. Waiting`);
       items = [];
       isWaiting = true;

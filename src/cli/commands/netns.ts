@@ -2,9 +2,9 @@ import type { AttachmentRequest } from "../../model/mod.ts";
 import { resolvConf } from "../become.ts";
 import { AgentClient } from "../client.ts";
 import { argument, command, flag, group, type Value } from "../command.ts";
-import { CommandError, NotRunningError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, runDir } from "../options.ts";
+import { isAway } from "../poll.ts";
 import type { NamedWorkload, Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 import { requestOf, workloadOptions } from "../workload_options.ts";
@@ -49,8 +49,8 @@ const remove = command("rm", {
   run: async (ports, { runDir, namespace }) => {
     const named = await (await ports.lifecycle()).namedWorkload(namespace);
     await detach(new AgentClient(runDir), named).catch((error: unknown) => {
-      if (!(error instanceof NotRunningError)) throw error;
-      note(ports, "No agent runs, so the endpoint stays until this command is run again.");
+      if (!isAway(error)) throw error;
+      note(ports, `${error.message}. The endpoint stays until this command is run again.`);
     });
     named.remove();
     return EXIT_CODES.ok;
@@ -86,12 +86,11 @@ async function untilAvailable<Result>(
   ports: Ports,
   attempt: () => Promise<Result>,
 ): Promise<Result> {
-  const passing: readonly number[] = [EXIT_CODES.notRunning, EXIT_CODES.unavailable];
   for (let said = "";; await new Promise((resolve) => setTimeout(resolve, RETRY_MS))) {
     try {
       return await attempt();
     } catch (error) {
-      if (!(error instanceof CommandError && passing.includes(error.exitCode))) throw error;
+      if (!isAway(error)) throw error;
       if (error.message !== said) note(ports, `Waiting: ${error.message}`);
       said = error.message;
     }
