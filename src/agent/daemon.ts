@@ -135,7 +135,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   agent = host.agent;
   const app = hostApp(host, manager, logger, metrics);
   const server = serveOnSocket(options, app);
-  const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
+  const endScrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
   started.resolve({ host, app });
   host.agent.ready.then(options.onReady);
 
@@ -148,8 +148,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   await host.docker.close();
   host.addressWatch.close();
   host.agent.close();
-  // Not awaited: a stranger can keep a connection open.
-  void scrapes?.shutdown();
+  endScrapes?.();
   await server.shutdown();
   await manager.close();
   await host.close();

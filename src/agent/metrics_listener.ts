@@ -1,41 +1,54 @@
-import {
-  keepServing,
-  type LastingServer,
-  type Logger,
-  messageOf,
-  type SocketAddress,
-} from "../base/mod.ts";
+import { createServer } from "node:http";
+import { keepAccepting, type Logger, messageOf, type SocketAddress } from "../base/mod.ts";
 import type { HostApp } from "../api/mod.ts";
 import { systemClock } from "../sys/mod.ts";
+import { FairPlaces } from "../tls/mod.ts";
 
 /** How long one answer serves all who ask. The listener knows no users, so it must be cheap to ask. */
 const SHARED_MS = 1_000;
+/** Maximum number of open connections. Strangers must not use up the agent's descriptors. */
+const MAX_CONNECTIONS = 32;
+const BACKLOG = 511;
 
-/** Serves `GET /metrics` of the host's API by plain HTTP, and nothing else of it. Null when it cannot listen. */
+type Answer = readonly [status: number, type: string, text: string];
+const NOT_FOUND: Answer = [404, "text/plain", "Only GET /metrics is here\n"];
+
+/** Serves `GET /metrics` of the host's API by plain HTTP, and nothing else of it. Returns the function that ends this. */
 export function listenForScrapes(
   { address, host, port }: SocketAddress,
   app: HostApp,
   logger: Logger,
-): LastingServer | null {
-  let shared: Promise<[string, ResponseInit]> | null = null;
-  const scrape = async (): Promise<[string, ResponseInit]> => {
+): () => void {
+  let shared: Promise<Answer> | null = null;
+  const scrape = async (): Promise<Answer> => {
     const answer = await app.fetch(new Request("http://agent/metrics"));
     Deno.unrefTimer(setTimeout(() => shared = null, SHARED_MS));
-    return [await answer.text(), { status: answer.status, headers: answer.headers }];
+    return [answer.status, answer.headers.get("content-type") ?? "", await answer.text()];
   };
-  try {
-    return keepServing(
-      systemClock,
-      () =>
-        Deno.serve({ hostname: host, port, onListen: () => {} }, async ({ method, url }) => {
-          const isScrape = method === "GET" && URL.parse(url)?.pathname === "/metrics";
-          if (!isScrape) return new Response("Only GET /metrics is here\n", { status: 404 });
-          return new Response(...await (shared ??= scrape()));
-        }),
-    );
-  } catch (error) {
-    // The host's networks matter more than its metrics. Prometheus reports the target as down.
-    logger.error("Cannot listen for Prometheus", { address, reason: messageOf(error) });
-    return null;
-  }
+  const served = new WeakSet<object>();
+  const server = createServer(async ({ method, url = "", socket }, response) => {
+    // Answers to pipelined requests would pile up in memory.
+    if (served.has(socket)) return void socket.destroy();
+    served.add(socket);
+    const isScrape = method === "GET" && url.split("?")[0] === "/metrics";
+    const [status, type, text] = isScrape ? await (shared ??= scrape()) : NOT_FOUND;
+    response.writeHead(status, { "content-type": type, connection: "close" }).end(text);
+  });
+  const places = new FairPlaces(MAX_CONNECTIONS);
+  server.on("connection", (socket) => places.take(socket, socket.remoteAddress ?? ""));
+  // The host's networks matter more than its metrics. Prometheus reports the target as down.
+  server.on(
+    "error",
+    (error) => logger.error("Cannot listen for Prometheus", { address, reason: messageOf(error) }),
+  );
+  server.listen(
+    port,
+    host,
+    BACKLOG,
+    () => server.once("close", keepAccepting(systemClock, server, BACKLOG)),
+  );
+  return () => {
+    server.close();
+    places.closeAll();
+  };
 }

@@ -42,6 +42,7 @@
  */
 export type { PeerIdentity, Trust } from "../ca/mod.ts";
 export type { PeerInfo, Standing, TlsIdentity } from "./peer.ts";
+export { FairPlaces } from "./fair_places.ts";
 export type { ListenerLimits } from "./limits.ts";
 export type { Listener, ListenerOptions } from "./listener.ts";
 export { createManagerStreams, startListener } from "./for_managers.ts";

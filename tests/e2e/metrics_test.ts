@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { ruleFile } from "../../scripts/alert_rules.ts";
 import { formatMetrics } from "../../src/metrics/mod.ts";
 import { OF_LEADER } from "../../src/metrics/testing_measurements.ts";
-import { agentCommand, type ClusterHost, withCluster } from "./cluster.ts";
+import { AGENT, agentCommand, type ClusterHost, withCluster } from "./cluster.ts";
 import { User } from "./operator.ts";
 import { waitFor } from "./wait.ts";
 
@@ -79,8 +79,31 @@ Deno.test("metrics of a live cluster", (t) =>
       assert.equal(said, "Only GET /metrics is here\n");
     });
 
-    await t.step("a real Prometheus scrapes the manager and the worker", () =>
-      scrapes(manager, worker));
+    await t.step(
+      "idle connections of a stranger do not use up the agent's descriptors",
+      async () => {
+        const said = await manager.lab.exec(
+          "bash",
+          "-ec",
+          `for _ in {1..500}; do exec {fd}<>/dev/tcp/${worker.address}/7444; done
+        curl --silent http://${worker.address}:7444/metrics`,
+        );
+        const open = Number(/^agent_process_open_fds (\d+)$/m.exec(said)?.[1]);
+        assert(open < 250, `${open} descriptors`);
+      },
+    );
+
+    await t.step(
+      "a real Prometheus scrapes the manager and the worker",
+      () => scrapes(manager, worker),
+    );
+
+    await t.step("a login does not hide from root that the host's own agent is down", async () => {
+      await worker.killAgent();
+      const said = await worker.sh(`rm /run/agent/agent.sock
+        XDG_CONFIG_HOME=/run/homes/prometheus/.config ${AGENT} doctor 2>&1 || true`);
+      assert.match(said, /No agent runs here/);
+    });
   }));
 
 async function scrapes(manager: ClusterHost, worker: ClusterHost): Promise<void> {
