@@ -7,6 +7,7 @@ export class FairPlaces {
   readonly #bySource = new Map<string, Set<Socket>>();
   readonly #sources = new Map<Socket, string>();
 
+  /** `limit` is the number of places. */
   constructor(limit: number) {
     this.#limit = limit;
   }
