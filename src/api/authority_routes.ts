@@ -108,7 +108,7 @@ const reclaim = clusterRoute({
     "A certificate for a member whose key on record has signed the new key, directly or by others",
   access: "anyone",
   status: 200,
-  problems: ["not-found", "csr-rejected", "clock-skewed", "recovering-too-often"],
+  problems: ["not-found", "csr-rejected", "clock-skewed", "recovering-too-often", "node-exists"],
   body: reclaimRequest,
   query: noQuery,
   reply: certifyReply,

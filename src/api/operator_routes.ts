@@ -108,6 +108,7 @@ const login = clusterRoute({
     "token-unknown",
     "token-expired",
     "token-used-up",
+    "token-dead",
     "not-found",
     "csr-rejected",
     "clock-skewed",

@@ -83,7 +83,7 @@ const certify = clusterRoute({
   summary: "A certificate for a new key of the calling node",
   access: "renewal",
   status: 200,
-  problems: ["not-found", "csr-rejected", "clock-skewed", "recovering-too-often"],
+  problems: ["not-found", "csr-rejected", "clock-skewed", "recovering-too-often", "node-exists"],
   body: certifyRequest,
   query: noQuery,
   reply: certifyReply,

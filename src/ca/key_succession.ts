@@ -40,6 +40,14 @@ export function isLaterKey(links: readonly string[], from: string, to: string): 
   return reached.has(to);
 }
 
+/**
+ * What a host's last link names when it asks for a certificate of this key without showing one. The key's own hash
+ * would not do: a former leader has the CSRs and links of ordinary renewals, and could send them again.
+ */
+export function claimOfKey(spkiHash: string): string {
+  return `claim:${spkiHash}`;
+}
+
 /** The prefix keeps this signature apart from those of TLS handshakes and CSRs. */
 function statementOf(nextSpkiHash: string): Bytes {
   return encodeUtf8(`agent/succession/1 ${nextSpkiHash}`);

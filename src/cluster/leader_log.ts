@@ -67,10 +67,11 @@ export class LeaderLog {
   /** Writes a client's command; resolves when it is durable and applied. */
   async write({ principal, answered, ...request }: WriteRequest): Promise<Outcome> {
     if (answered !== undefined) return answered;
-    const wasMember = principal.kind === "node" && this.state.nodes.has(principal.id);
     // A command may wait behind the demotion or the removal of its own caller.
     const requireRole = () => {
-      if (!wasMember || this.state.nodes.get(principal.id)?.role === principal.role) return;
+      if (
+        principal.kind !== "node" || this.state.nodes.get(principal.id)?.role === principal.role
+      ) return;
       throw new UnavailableError(
         "unavailable",
         "The role of this host has just changed: ask again",

@@ -55,8 +55,8 @@ export class TestPlanes implements AsyncDisposable {
 
   /** Adds a manager without the checks of admission; it has no vote yet. */
   async join(hostname: string): Promise<TestPlaneManager> {
-    const { plane } = await this.leader();
-    const principal = { kind: "node", id: plane.newId(), role: "manager" } as const;
+    const { plane, id: leaderId } = await this.leader();
+    const principal = { kind: "node", id: leaderId, role: "manager" } as const;
     const origin = {
       principal,
       requestId: plane.newId(),

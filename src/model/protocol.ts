@@ -93,7 +93,7 @@ export interface CertifyRequest {
 export interface ReclaimRequest extends CertifyRequest {
   /** The member. */
   readonly nodeId: Id;
-  /** Its keys, oldest first, each signed by the one before it. The last is that of the CSR. */
+  /** Its keys, oldest first, each signed by the one before it. The last link claims the key of the CSR. */
   readonly keyLinks: readonly string[];
 }
 

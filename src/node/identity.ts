@@ -160,7 +160,7 @@ export class IdentityStore {
     this.writeRoots(roots);
     if (this.exists()) this.#signNextKey(certificate);
     this.#files.write(IDENTITY_FILE, encodeUtf8(privateKeyPem + certificateToPem(certificate)));
-    this.#files.remove(PENDING_FILE);
+    this.removePending();
   }
 
   /** The links from this node's earlier keys to its present one, oldest first. */
@@ -187,6 +187,11 @@ export class IdentityStore {
   /** Durable when it returns. */
   writePending(pending: PendingKey): void {
     this.#files.write(PENDING_FILE, encodeUtf8(JSON.stringify(pending)));
+  }
+
+  /** The next request uses a new key. */
+  removePending(): void {
+    this.#files.remove(PENDING_FILE);
   }
 
   /** Deletes the membership. The record goes first, because its existence makes this host a member. */

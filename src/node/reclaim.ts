@@ -1,5 +1,5 @@
 import { type Clock, decodeBase64url, encodeUtf8 } from "../base/mod.ts";
-import { checkCsr, MAX_KEY_LINKS, signNextKey } from "../ca/mod.ts";
+import { checkCsr, claimOfKey, MAX_KEY_LINKS, signNextKey } from "../ca/mod.ts";
 import type { ReclaimRequest } from "../model/mod.ts";
 import { Dialer, type DialerOptions, type DialResponse } from "../tls/mod.ts";
 import type { IdentityStore } from "./identity.ts";
@@ -23,7 +23,7 @@ export async function reclaim(
 ): Promise<DialResponse> {
   const last = signNextKey(
     store.readTls().identity.privateKeyPem,
-    checkCsr(decodeBase64url(csr)).spkiHash,
+    claimOfKey(checkCsr(decodeBase64url(csr)).spkiHash),
   );
   const keyLinks = [...store.readKeyLinks(), last].slice(-MAX_KEY_LINKS);
   const request: ReclaimRequest = { v: 1, nodeId: store.readRecord().nodeId, csr, keyLinks };

@@ -4,6 +4,7 @@ import {
   decodeBase64url,
   encodeBase64url,
   equalBytes,
+  isObject,
   messageOf,
   type Random,
   RepeatingTask,
@@ -213,6 +214,8 @@ export class Renewal {
     const { privateKey, csr } = this.#pendingKey();
     const { status, body } = await askForCertificate({ v: 1, csr }, this.#options);
     if (saysRemoved(status, body)) return "removed";
+    // A demoted manager that was sent the CSR can have its key recorded as its own.
+    if (isObject(body) && body.code === "node-exists") this.#options.store.removePending();
     const { certificate, roots } = parseReply(status, body);
     this.#keep(privateKey, certificate, this.#rootsFrom(roots));
     return "member";

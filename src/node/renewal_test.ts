@@ -1,8 +1,9 @@
 // needs: root
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import type { Clock } from "../base/mod.ts";
+import { type Clock, encodeBase64url } from "../base/mod.ts";
 import { crank, eventually, HandClock, realClock, WallClock } from "../base/testing_clock.ts";
+import { createKeyAndCsr } from "../ca/mod.ts";
 import { commit } from "../cluster/testing_plane.ts";
 import { type Interceptor, JoinableManager, type TestHost } from "./testing_cluster.ts";
 
@@ -278,3 +279,18 @@ Deno.test(
     await late.agent.ready;
   },
 );
+
+Deno.test("a node makes a new key if a different member has used its CSR", sanitized, async () => {
+  await using manager = await JoinableManager.start();
+  const clock = new HandClock();
+  const host = await manager.join("one", { clock });
+  await host.agent.ready;
+  const before = serial(host);
+  const { id } = await manager.cluster.member("demoted");
+  const key = createKeyAndCsr();
+  const csr = encodeBase64url(key.csr);
+  host.identity.writePending({ ...key, csr });
+  await manager.plane.leader().certify({ kind: "node", id, role: "worker" }, { v: 1, csr });
+  clock.jump(73 * DAY_MS);
+  await crank(clock, () => serial(host) !== before);
+});

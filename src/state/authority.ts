@@ -26,6 +26,10 @@ export const rotateRoot: Decide<"ca.rotate"> = (tables, body) => {
         authority: { roots: [root, ...roots].slice(0, MAX_TRUSTED), rootKey },
         rootHistory: { ...firstRoot(tables.timeMs), rootNumber, replaced },
       });
+      // Login tokens die with the root: a former manager may have seen them.
+      for (const { id, spkiHash } of tables.operators.values()) {
+        if (spkiHash === null) tables.operators.delete(id);
+      }
       return { value: { rootNumber }, touched: ROOTS_CHANGED };
     },
   };

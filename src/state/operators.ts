@@ -53,6 +53,12 @@ export const logInOperator: Decide<"operator.login"> = (tables, { id, spkiHash }
   if (operatorRemainingMs(operator, tables.now) <= 0) {
     reject("token-expired", `The token has expired. ${advice}`);
   }
+  if (tables.requireCluster().rootHistory.isDue) {
+    reject(
+      "token-dead",
+      "The token is dead, because the cluster's root is being replaced. On a manager: agent operator add",
+    );
+  }
   if (
     tables.nodeBySpki.has(spkiHash) ||
     tables.operators.values().some((one) => one.spkiHash === spkiHash)

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { decodeBase64url, encodeBase64url } from "../../base/mod.ts";
 import { HandClock } from "../../base/testing_clock.ts";
-import { checkCsr, createKeyAndCsr, signNextKey, verifyPeer } from "../../ca/mod.ts";
+import { checkCsr, claimOfKey, createKeyAndCsr, signNextKey, verifyPeer } from "../../ca/mod.ts";
 import { commit, newCsr, reportOf, type TestMember, TestPlane } from "../testing_plane.ts";
 import { BATCH_MS, BATCH_SIZE } from "./renewals.ts";
 
@@ -91,8 +91,8 @@ Deno.test(
     await using cluster = await TestPlane.found();
     const [member, other] = [await cluster.member("one"), await cluster.member("other")];
     const [second, third] = [createKeyAndCsr(), createKeyAndCsr()];
-    const link = (from: typeof second, to: typeof second) =>
-      signNextKey(from.privateKey, checkCsr(to.csr).spkiHash);
+    const claim = (by: typeof second) =>
+      signNextKey(by.privateKey, claimOfKey(checkCsr(third.csr).spkiHash));
     const reclaim = (...keyLinks: string[]) =>
       cluster.plane.leader().reclaim({
         v: 1,
@@ -100,13 +100,35 @@ Deno.test(
         csr: encodeBase64url(third.csr),
         keyLinks,
       });
-    const chain = [link(member.key, second), link(second, third)];
-    for (const links of [[], chain.slice(0, 1), chain.slice(1), [link(other.key, third)]]) {
+    const chain = [
+      signNextKey(member.key.privateKey, checkCsr(second.csr).spkiHash),
+      claim(second),
+    ];
+    for (const links of [[], chain.slice(0, 1), chain.slice(1), [claim(other.key)]]) {
       await assert.rejects(reclaim(...links), { code: "not-found" });
     }
     await reclaim(...chain);
     assert.equal(cluster.plane.state.nodeBySpki(checkCsr(third.csr).spkiHash)?.id, member.id);
     await commit(cluster.plane, cluster.manager, { kind: "node.remove", body: { id: member.id } });
     await assert.rejects(reclaim(...chain), { code: "not-found" });
+  },
+);
+
+Deno.test(
+  "a former leader changes no record by the CSR and the link of a renewal",
+  sanitized,
+  async () => {
+    await using cluster = await TestPlane.found();
+    const member = await cluster.member("one");
+    const csr = newCsr();
+    await certify(cluster, member, csr);
+    await cluster.plane.leader().rotateRoot(cluster.origin(), null);
+    const link = signNextKey(member.key.privateKey, checkCsr(decodeBase64url(csr)).spkiHash);
+    for (const keyLinks of [[], [link]]) {
+      await assert.rejects(
+        cluster.plane.leader().reclaim({ v: 1, nodeId: member.id, csr, keyLinks }),
+        { code: "not-found" },
+      );
+    }
   },
 );

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Id } from "../../base/mod.ts";
+import { encodeBase64url, encodeUtf8, type Id, sha256 } from "../../base/mod.ts";
 import { eventually } from "../../base/testing_clock.ts";
 import type { Command } from "../../model/mod.ts";
 import { decodeSnapshot, encodeSnapshot, isTokenDead } from "../../state/mod.ts";
@@ -116,3 +116,41 @@ Deno.test(
     await assert.rejects(cluster.member("late"), { code: "token-dead" });
   },
 );
+
+Deno.test(
+  "a removed manager gets no token and no root by requests that waited for the rotation",
+  sanitized,
+  async () => {
+    await using cluster = await TestPlane.found();
+    const { plane } = cluster;
+    const { id } = await cluster.member("former", "manager");
+    const origin = () => ({
+      ...cluster.origin(),
+      principal: { kind: "node", id, role: "manager" } as const,
+    });
+    await commit(plane, cluster.manager, DEPARTURES.removed(id));
+    const token = { id: plane.newId(), role: "manager", lifetimeMs: 60_000, uses: 1 } as const;
+    await assert.rejects(plane.leader().createToken({ ...origin(), token }), /has just changed/);
+    await assert.rejects(plane.leader().rotateRoot(origin(), null), /has just changed/);
+  },
+);
+
+Deno.test("a login token that a former manager has seen admits no machine", sanitized, async () => {
+  await using cluster = await TestPlane.found();
+  const { plane, manager } = cluster;
+  const { operators } = plane.leader();
+  const [used, unused] = [plane.newId(), plane.newId()];
+  for (const [name, id] of Object.entries({ used, unused })) {
+    await operators.create(cluster.origin(), { id, name, role: "operator", lifetimeMs: 3_600_000 });
+  }
+  const logIn = (id: Id) =>
+    commit(plane, { kind: "anonymous" }, {
+      kind: "operator.login",
+      body: { id, spkiHash: encodeBase64url(sha256(encodeUtf8(id))) },
+    });
+  await logIn(used);
+  await commit(plane, manager, DEPARTURES.removed((await cluster.member("former", "manager")).id));
+  await assert.rejects(logIn(unused), { code: "token-dead" });
+  await eventually(() => plane.state.rootHistory.rootNumber === 1);
+  assert.deepEqual([...plane.state.operators.keys()], [used]);
+});

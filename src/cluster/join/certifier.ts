@@ -1,5 +1,5 @@
 import type { Clock, Id } from "../../base/mod.ts";
-import { isLaterKey } from "../../ca/mod.ts";
+import { claimOfKey, isLaterKey } from "../../ca/mod.ts";
 import type {
   CertifyReply,
   CertifyRequest,
@@ -68,7 +68,7 @@ export class Certifier {
     // A manager's links are public. Repeating one must not make the leader check many signatures.
     const links = [...new Set(keyLinks)];
     const records = this.#log.state.nodes.get(nodeId)?.certificates ?? [];
-    if (records.some((record) => isLaterKey(links, record.spkiHash, spkiHash))) {
+    if (records.some((record) => isLaterKey(links, record.spkiHash, claimOfKey(spkiHash)))) {
       return { kind: "recovering", id: nodeId };
     }
     const message = "The cluster has no member with any key that this host has had";
