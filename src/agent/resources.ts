@@ -5,6 +5,8 @@ import { descriptorUse, freeBytes } from "../sys/mod.ts";
 const MIN_ROOM_BYTES = 1_000_000;
 /** Minimum number of descriptors that attachments leave, so that the agent can still answer, repair and detach. */
 const SPARE_DESCRIPTORS = 48;
+/** Number of descriptors that the gateway opens for each workload when it reads all of them. */
+const WORKLOAD_DESCRIPTORS = 2;
 
 /** @throws {Error} a shortage, when the disk of this directory is as good as full */
 export function requireRoom(directory: string): void {
@@ -13,11 +15,14 @@ export function requireRoom(directory: string): void {
   }
 }
 
-/** @throws {Error} a shortage, when the agent is near its limit of descriptors */
-export function requireSpareDescriptors(): void {
+/** @throws {Error} a shortage, when the agent has too few descriptors left for this many attachments */
+export function requireSpareDescriptors(attachments: number): void {
   const { openFiles, maxOpenFiles } = descriptorUse();
-  if (openFiles + SPARE_DESCRIPTORS > maxOpenFiles) {
-    throw new Error(`The agent has too many open files: ${openFiles} of ${maxOpenFiles}`);
+  const needed = openFiles + attachments * WORKLOAD_DESCRIPTORS + SPARE_DESCRIPTORS;
+  if (needed > maxOpenFiles) {
+    throw new Error(
+      `One more workload would need too many open files: ${needed}, with a limit of ${maxOpenFiles}`,
+    );
   }
 }
 

@@ -135,7 +135,7 @@ export class Places {
     if (known !== undefined) return known;
     const namespace = this.#machine.openTarget(target);
     if (namespace === null) return null;
-    const place = { namespace, connection: new Connection(this.#machine.openTransport(namespace)) };
+    const place = this.#connect(namespace);
     this.#workloads.set(id, place);
     return place;
   }
@@ -156,9 +156,19 @@ export class Places {
     this.#closeRules("host");
   }
 
+  /** Takes over the namespace, also when no descriptor is left for the connection. */
+  #connect(namespace: Namespace): OpenPlace {
+    try {
+      return { namespace, connection: new Connection(this.#machine.openTransport(namespace)) };
+    } catch (error) {
+      namespace.close();
+      throw error;
+    }
+  }
+
   #open(namespace: Namespace): OpenPlace {
     this.#closeGateway();
-    const place = { namespace, connection: new Connection(this.#machine.openTransport(namespace)) };
+    const place = this.#connect(namespace);
     this.#gateway = place;
     const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE];
     let hostId: number | null = null;

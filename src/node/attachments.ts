@@ -170,6 +170,7 @@ export class Attachments {
   async #attach(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
     const { signal } = origin;
     await this.#finishLeaving(signal);
+    this.#options.requireResources(this.#records.all().length + 1);
     const record = this.#newRecord(request, origin);
     this.#records.put(record);
     let phase: "leaving" | "abandoned" = "abandoned";

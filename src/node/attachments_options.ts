@@ -7,6 +7,8 @@ import type { Overlay, Workloads } from "./ports.ts";
 
 /** Ports and callbacks of `Attachments`. */
 export interface AttachmentsOptions {
+  /** Throws when the host cannot hold this many attachments. */
+  readonly requireResources: (attachments: number) => void;
   readonly store: AttachmentStore;
   readonly projection: NewestProjection;
   readonly workloads: Workloads;

@@ -60,8 +60,8 @@ export interface HostAgentOptions {
   readonly files: NodeFiles;
   /** Path of the file in which attachments are kept. */
   readonly attachmentsPath: string;
-  /** Called before each attachment; throws when the host cannot hold one more. */
-  readonly requireResources?: () => void;
+  /** Called before each attachment; throws when the host cannot hold this many. */
+  readonly requireResources?: (attachments: number) => void;
   /** Processes and namespaces. */
   readonly workloads: Workloads;
   /** The data plane. */
@@ -276,7 +276,6 @@ export class HostAgent {
 
   /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
   async attach(request: AttachRequest): Promise<Attachment> {
-    this.#options.requireResources?.();
     const record = await this.#attachments.attach(request.request, request);
     return this.#view(record);
   }
@@ -402,6 +401,7 @@ export class HostAgent {
   #openAttachments(): Attachments {
     const { workloads, overlay, clock, random } = this.#options;
     return new Attachments({
+      requireResources: (attachments) => this.#options.requireResources?.(attachments),
       store: new AttachmentStore(this.#options.attachmentsPath),
       projection: this.#projection,
       workloads,

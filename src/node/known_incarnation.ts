@@ -1,3 +1,4 @@
+import { shortageOf } from "../base/mod.ts";
 import type { Incarnation, ManagerRecord, Projection } from "../model/mod.ts";
 import { HostError } from "./host_error.ts";
 import type { IdentityStore } from "./identity.ts";
@@ -128,13 +129,19 @@ export class KnownIncarnation {
     if (!isNew && isSame && this.#isDated) return managers;
     const known = { generation, id: incarnation };
     const { isRootExposed: _, ...record } = this.#store.readRecord();
-    this.#store.writeRecord({
-      ...record,
-      managers,
-      managersAt: revision,
-      incarnation: known,
-      ...(isRootExposed && { isRootExposed }),
-    });
+    try {
+      this.#store.writeRecord({
+        ...record,
+        managers,
+        managersAt: revision,
+        incarnation: known,
+        ...(isRootExposed && { isRootExposed }),
+      });
+    } catch (error) {
+      // Only the revision is new, and it can wait. So a host that starts with a full disk gets its networks.
+      if (isNew || !isSame || shortageOf(error) === null) throw error;
+      return managers;
+    }
     this.#isRootExposed = isRootExposed;
     this.#known = known;
     this.#managers = managers;

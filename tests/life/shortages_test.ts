@@ -27,6 +27,7 @@ Deno.test("a full disk and too many open files are named, end no agent, and heal
       "a worker's disk is full": () => fullWorker(worker, manager),
       "the only manager's disk is full": () => fullManager(manager),
       "no file can be opened": () => noDescriptors(manager, far),
+      "more workloads come at once than the limit allows": () => burst(worker),
     };
     for (const [name, step] of Object.entries(steps)) {
       await t.step(name, async () => {
@@ -66,7 +67,7 @@ async function fullWorker(worker: ClusterHost, manager: ClusterHost): Promise<vo
     async () => !(await manager.must("endpoint", "ls", "shop")).includes(ending.ip),
   );
   await worker.killAgent();
-  worker.startAgent();
+  await worker.restartAgent();
   await waitFor(
     "the status to name the disk",
     async () => /free in \/var\/lib\/agent/.test((await worker.agent("status")).stdout),
@@ -114,4 +115,18 @@ async function noDescriptors(manager: ClusterHost, workload: Workload): Promise<
   for (const host of [manager, worker]) await limit(host, "4096");
   await waitFor("names by TCP", async () => (await askByTcp()).status === 0);
   await worker.sh(`curl -sSfk -m 30 https://${manager.address}:7443/healthz`);
+}
+
+async function burst(worker: ClusterHost): Promise<void> {
+  await worker.sh(
+    `for i in $(seq 0 59); do ip netns add w$i; done; prlimit --pid ${worker.agentPid()} --nofile=200:`,
+  );
+  const results = await Promise.allSettled(
+    Array.from({ length: 60 }, (_, at) => worker.attachWorkload(`w${at}`, ["shop"])),
+  );
+  const refusals = results.filter((one) => one.status === "rejected");
+  assert.ok(refusals.length > 0 && refusals.length < 60, `${refusals.length} are refused`);
+  for (const { reason } of refusals) assert.match(`${reason}`, /too many open files.*LimitNOFILE/);
+  assert.deepEqual(await worker.plan(), [], "the agent can still read all workloads");
+  await worker.sh(`prlimit --pid ${worker.agentPid()} --nofile=4096:`);
 }
