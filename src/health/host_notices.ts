@@ -29,6 +29,9 @@ function* contactNotices(host: HostStatus, nowMs: number): Iterable<Notice> {
   if (host.role === "manager" && manager === null && host.managerFault === undefined) {
     yield say.notManaging(hostname);
   }
+  if (host.leaderConfirmed === false && host.leaderAddress !== null && manager?.role !== "leader") {
+    yield say.leaderUnconfirmed(hostname, host.leaderAddress);
+  }
   if (manager?.leaderId === null) yield say.noLeader(`${manager.voters.length}`);
   const notAfterMs = Date.parse(host.certificateNotAfter);
   if (notAfterMs < nowMs && !host.datesRefused) {

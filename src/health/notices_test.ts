@@ -58,6 +58,10 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
     { host: host({ role: "manager", managerFault: "No space left" }) },
     "bad: The manager host1 cannot use its store",
   ],
+  "a leader without a witness": [
+    { host: host({ leaderConfirmed: false }) },
+    "warn: host1 reaches no second manager that confirms the leader",
+  ],
   "a cluster that cannot be read": [{ failure: "busy" }, "bad: The cluster does not answer"],
   "a manager that reports but does not vote": [
     { managers: managers(true, true, false) },

@@ -37,6 +37,15 @@ export const noLeader = (voters: string): Notice => ({
     "with a vote must run and reach each other. With autolock, they must also be unlocked.",
 });
 
+export const leaderUnconfirmed = (host: string, address: string): Notice => ({
+  subject: "managers",
+  tone: "warn",
+  title: `${host} reaches no second manager that confirms the leader`,
+  text: "It keeps the managers and the roots that it knows. Let it reach the other managers. If " +
+    `they were removed, and ${address} is the right leader, say so.`,
+  command: `agent follow ${address}`,
+});
+
 export const clusterUnread = (reason: string): Notice => ({
   subject: "managers",
   tone: "bad",

@@ -237,6 +237,8 @@ export interface HostStatus extends ClockSkew {
   readonly leaderAddress: string | null;
   /** Present when there is no contact because a manager's certificate is not valid by this host's clock. */
   readonly datesRefused?: true;
+  /** Whether a second manager confirms the leader, if this host knows one. Absent without contact. */
+  readonly leaderConfirmed?: boolean | undefined;
   /** When the certificate expires; it is renewed before that. */
   readonly certificateNotAfter: Timestamp;
   /** Digest of the projection that the kernel has; null before the first one. */

@@ -372,6 +372,7 @@ export class HostAgent {
       gateway,
       connected: this.#stream.connected,
       leaderAddress: this.#link.leaderAddress,
+      ...(this.#stream.connected && { leaderConfirmed: this.#link.isConfirmed }),
       certificateNotAfter: new Date(this.#renewal.notAfterMs).toISOString(),
       ...(this.#stream.connected && this.#skew),
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&

@@ -49,3 +49,18 @@ Deno.test(
       assert(!one.log(10_000).includes(secret));
     }),
 );
+
+Deno.test("a worker drops the old root when the leader of two managers leaves", () =>
+  withHosts(3, async (_lab, [one, two, worker]) => {
+    assert(one && two && worker);
+    await Cluster.form([one, two, worker], { managers: 2 });
+    await voters([one, two], 2);
+    const first = readFile(one, ROOTS);
+    // The worker is a little late in finding the next leader.
+    const pid = worker.agentPid();
+    await Promise.all([
+      worker.sh(`kill -STOP ${pid}; sleep 1.5; kill -CONT ${pid}`),
+      one.must("leave"),
+    ]);
+    await movedFrom(first, [two, worker]);
+  }));

@@ -143,6 +143,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     leaderAddress: z.string().nullable(),
     clockAheadMs: z.number().exactOptional(),
     datesRefused: z.literal(true).exactOptional(),
+    leaderConfirmed: z.boolean().optional(),
     certificateNotAfter: timestamp,
     applied: z.string().nullable(),
     ready: z.boolean(),

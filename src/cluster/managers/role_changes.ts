@@ -9,6 +9,8 @@ import type { Voters } from "./voters.ts";
 /** How long a change waits for the one before it. */
 const PATIENCE_MS = 5_000;
 const LOOK_AGAIN_MS = 20;
+/** How long nodes may take to find a new leader, and to have a second manager confirm it. */
+const CONFIRMATION_MS = 3_000;
 /** The node is not in the membership of Raft, or it is the only manager, which the state refuses to remove. */
 const NOTHING_TO_TAKE: readonly StoreRefusedError["code"][] = [
   "not-a-member",
@@ -34,10 +36,13 @@ export interface RoleChangesOptions {
  */
 export class RoleChanges {
   readonly #options: RoleChangesOptions;
+  /** Monotonic time at which this leadership began. */
+  readonly #sinceMs: number;
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(options: RoleChangesOptions) {
     this.#options = options;
+    this.#sinceMs = options.clock.monotonicMs();
   }
 
   /**
@@ -61,6 +66,7 @@ export class RoleChanges {
         (ifRevision ?? node.revision) === node.revision && isNew();
       if (willChange && node.role === "manager") {
         await this.#settle();
+        await this.#keepLastWitness(node);
         return await this.#options.voters.pausedFor(() => this.#takeVote(node).then(propose));
       }
       if (willChange && wanted === "manager") requireNoVote(node, this.#options.store);
@@ -72,6 +78,15 @@ export class RoleChanges {
     const done = this.#turn.then(work);
     this.#turn = done.catch(() => {});
     return done;
+  }
+
+  /** After the last other manager has gone, none can confirm this leader. Nodes would then keep the old root. */
+  async #keepLastWitness({ id }: Node): Promise<void> {
+    const { store, state, clock } = this.#options;
+    const { id: self, voters } = store.status();
+    const leftMs = this.#sinceMs + CONFIRMATION_MS - clock.monotonicMs();
+    if (id === self || voters.length !== 2 || state().nodes.size <= 2 || leftMs <= 0) return;
+    await new Promise<void>((resolve) => void clock.schedule(leftMs, resolve));
   }
 
   async #takeVote(node: Node): Promise<void> {
