@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { crank, HandClock } from "../base/testing_clock.ts";
+import { crank, eventually, HandClock } from "../base/testing_clock.ts";
 import { keepingLogger, testRandom } from "../cluster/testing_plane.ts";
 import { spkiHashOf } from "../ca/mod.ts";
 import type { ManagerRecord } from "../model/mod.ts";
 import { Dialer } from "../tls/mod.ts";
-import { eventually, listen, TestCluster } from "../tls/test_cluster.ts";
+import { listen, TestCluster } from "../tls/test_cluster.ts";
 import { LeaderLink } from "./leader_link.ts";
 import { ManagerKeys, NodeError } from "./mod.ts";
 
