@@ -102,7 +102,8 @@ export class ManagerRole implements OwnLeader {
       this.#address = address;
       if (!this.#isLost) await this.start();
     });
-    this.#turn = done.catch(() => {});
+    // After a failure no manager runs at any address, so the next call tries again.
+    this.#turn = done.catch(() => void (this.#address = null));
     return done;
   }
 

@@ -151,7 +151,10 @@ Deno.test(
     await eventually(() => hosts.every(({ voters }) => voters === 3));
     for (const host of hosts) await host.stop();
     using _ = aheadBy(VALIDITY_MS + MINUTE_MS);
-    for (const host of hosts) await host.start();
+    await first.start();
+    // Managers that have moved meanwhile find each other in this way, before any can renew.
+    assert(await first.agent.finds({ id: first.agent.record.nodeId, address: first.address }));
+    for (const host of [second, third]) await host.start();
     for (const { agent } of hosts) {
       await eventually(() => agent.status().connected);
       assert(Date.parse(agent.status().certificateNotAfter) > Date.now());

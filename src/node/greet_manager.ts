@@ -1,19 +1,25 @@
-import type { Incarnation } from "../model/mod.ts";
-import { type Dialer, type PeerIdentity, TlsDialError } from "../tls/mod.ts";
+import type { Incarnation, ManagerRecord } from "../model/mod.ts";
+import { type Dialer, outdatedPeerOf, type PeerIdentity, TlsDialError } from "../tls/mod.ts";
 import { isIncarnation } from "./identity.ts";
 
 /** A manager of this cluster. */
 export interface Greeting {
   readonly peer: PeerIdentity;
-  /** Null when it has no state yet, or does not know this node. */
+  /** Null when it has no state yet, does not know this node, or has an expired certificate. */
   readonly incarnation: Incarnation | null;
 }
 
-/** Asks the manager at an address what every manager answers, with or without a leader. Returns why none does. */
+/**
+ * Asks the manager at an address what every manager answers, with or without a leader. Returns why none does.
+ *
+ * @param known managers that count by their keys, even if their certificates have expired: after a long outage they
+ * have to find each other before any can renew. Such a manager gets no request.
+ */
 export async function greetManager(
   dialer: Dialer,
   address: string,
   timeoutMs: number,
+  known: readonly ManagerRecord[],
 ): Promise<Greeting | TlsDialError> {
   try {
     // An existing connection may lead to a manager that is no longer there.
@@ -28,7 +34,10 @@ export async function greetManager(
     const said: unknown = status === 200 ? Reflect.get(Object(json()), "incarnation") : null;
     return { peer, incarnation: isIncarnation(said) ? said : null };
   } catch (error) {
-    if (error instanceof TlsDialError) return error;
-    throw error;
+    if (!(error instanceof TlsDialError)) throw error;
+    const peer = outdatedPeerOf(error);
+    if (peer === null) return error;
+    const isKnown = known.some(({ id, keys }) => id === peer.id && keys.includes(peer.spkiHash));
+    return isKnown ? { peer, incarnation: null } : error;
   }
 }

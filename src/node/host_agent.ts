@@ -202,6 +202,7 @@ export class HostAgent {
       clock,
       random,
       logger,
+      skew: () => this.connected ? this.#skew : {},
       onRenewed: (fresh, roots) => this.#onRenewed(fresh, roots),
       onRoots: (roots) => {
         this.#dialer.setTrust(roots);
@@ -252,8 +253,9 @@ export class HostAgent {
 
   /** Whether this known manager answers at this address within 3 s. */
   async finds({ id, address }: ManagerAddress): Promise<boolean> {
-    if (!this.#incarnation.managers.some((manager) => manager.id === id)) return false;
-    const found = await greetManager(this.#dialer, address, FIND_TIMEOUT_MS);
+    const { managers } = this.#incarnation;
+    if (!managers.some((manager) => manager.id === id)) return false;
+    const found = await greetManager(this.#dialer, address, FIND_TIMEOUT_MS, managers);
     return !(found instanceof Error) && found.peer.id === id;
   }
 

@@ -33,7 +33,12 @@ export async function greetNamedManager(
     clock: parts.clock,
     onLaterRoots: () => {},
   });
-  const found = await greetManager(dialer, address, TIMEOUT_MS).finally(() => dialer.closeAll());
+  const { role, managers } = parts.store.readRecord();
+  // A worker can do nothing with a manager whose certificate it refuses.
+  const known = role === "manager" ? managers : [];
+  const found = await greetManager(dialer, address, TIMEOUT_MS, known).finally(() =>
+    dialer.closeAll()
+  );
   if (!(found instanceof Error)) return found;
   const advice = isUnknownRoot(found)
     ? " If a backup from before a root rotation was restored there, add --root PIN: `agent ca status` there shows it"

@@ -16,7 +16,7 @@ import {
   renewalTime,
   verifyPeer,
 } from "../ca/mod.ts";
-import type { CredentialsOrder, ReportedCredentials } from "../model/mod.ts";
+import type { ClockSkew, CredentialsOrder, ReportedCredentials } from "../model/mod.ts";
 import type { TlsIdentity, Trust } from "../tls/mod.ts";
 import {
   askForCertificate,
@@ -42,6 +42,8 @@ const LOOK_INTERVAL_MS = 2_000;
 /** Ports and callbacks of {@linkcode Renewal}. */
 export interface RenewalOptions extends CertificateSources {
   readonly random: Random;
+  /** How this host's clock differs from the leader's. */
+  readonly skew: () => ClockSkew;
   /** The new key and certificate are on disk: use them from now on. */
   readonly onRenewed: (identity: TlsIdentity, trust: Trust) => void;
   /** Different roots are on disk: trust only them from now on. */
@@ -69,6 +71,8 @@ export class Renewal {
   /** Earliest monotonic time of the next try after a failure. */
   #retryAtMs = 0;
   #isLeader = false;
+  /** Whether the last certificate was due when it came, by this host's clock. */
+  #cameDue = false;
   #running: Promise<MembershipAnswer> | null = null;
 
   /** Schedules the next renewal of the certificate on disk. */
@@ -158,12 +162,24 @@ export class Renewal {
     const { clock } = this.#options;
     const leftMs = this.#isDue
       ? this.#retryAtMs - clock.monotonicMs()
-      : this.#renewAtMs - clock.nowMs();
+      : this.#renewAtMs - this.#nowMs;
     this.#looks.later(Math.min(leftMs, LOOK_INTERVAL_MS));
   }
 
+  /**
+   * The leader's clock counts if a renewal has not satisfied this host's. More renewals would not either, and each
+   * pushes out a link by which other hosts, or a backup, recognize this node's key.
+   */
+  get #nowMs(): number {
+    const { clock, skew } = this.#options;
+    return clock.nowMs() - (this.#cameDue ? skew().clockAheadMs ?? 0 : 0);
+  }
+
   get #isDue(): boolean {
-    const nowMs = this.#options.clock.nowMs();
+    return this.#isDueAt(this.#nowMs);
+  }
+
+  #isDueAt(nowMs: number): boolean {
     return nowMs < this.#validity.notBeforeMs || nowMs >= this.#renewAtMs;
   }
 
@@ -174,9 +190,9 @@ export class Renewal {
       if (membership === "removed") {
         logger.warn("The cluster gives this node no certificate: it is no longer a member");
         this.#retry();
-      } else if (this.#isDue) {
+      } else if (this.#cameDue) {
         logger.warn(
-          "The new certificate is not valid by this host's clock; trying again. Is the clock right?",
+          "The new certificate is not valid by this host's clock. Is the clock right?",
           this.#dates(),
         );
         this.#retry();
@@ -222,10 +238,11 @@ export class Renewal {
   }
 
   #keep(privateKey: string, certificate: Bytes, roots: readonly Bytes[]): void {
-    const { store, onRenewed } = this.#options;
+    const { store, clock, onRenewed } = this.#options;
     const trust = this.#verify(certificate, roots);
     store.writeTls(privateKey, certificate, roots);
     this.#plan();
+    this.#cameDue = this.#isDueAt(clock.nowMs());
     const identity = { privateKeyPem: privateKey, certificatePem: certificateToPem(certificate) };
     if (!this.#looks.isClosed) onRenewed(identity, trust);
   }

@@ -294,3 +294,27 @@ Deno.test("a node makes a new key if a different member has used its CSR", sanit
   clock.jump(73 * DAY_MS);
   await crank(clock, () => serial(host) !== before);
 });
+
+Deno.test(
+  "a host whose clock is ahead renews once, and then by the leader's clock",
+  sanitized,
+  async () => {
+    const [clock, leaderClock] = [new WallClock(), new WallClock()];
+    await using manager = await JoinableManager.start({ clock: leaderClock });
+    const host = await manager.join("one", { clock });
+    await host.agent.ready;
+    await host.stop();
+    const renewals = () => host.identity.readKeyLinks().length;
+    clock.jump(80 * DAY_MS);
+    host.start();
+    await eventually(() => renewals() > 0 && host.agent.connected);
+    const before = renewals();
+    // The first retry would come after 1 s.
+    await new Promise((resolve) => setTimeout(resolve, 1_500));
+    assert.equal(renewals(), before);
+    leaderClock.jump(80 * DAY_MS);
+    // The next frame brings the leader's time.
+    await manager.cluster.endpoint((await manager.cluster.network("shop")).id, host.record.nodeId);
+    await eventually(() => renewals() > before);
+  },
+);

@@ -33,6 +33,7 @@ export function requireUsableVtep(
   reject(
     "node-exists",
     `The member ${hostname} has the overlay address ${vtepAddress}. If that host has moved, start its agent. ` +
+      "If the two have exchanged addresses, first give one a third. " +
       `If it is gone: agent node rm ${hostname}`,
     { field, details: { node: holder.id } },
   );

@@ -66,3 +66,4 @@ export type { StreamStats } from "./outgoing_stream.ts";
 export type { StreamLimits } from "./stream_limits.ts";
 export type { ByteReceiver, ByteStream, Upgrade } from "./upgrade.ts";
 export { isUnknownRoot } from "./later_roots.ts";
+export { outdatedPeerOf } from "./outdated.ts";

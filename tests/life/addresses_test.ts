@@ -4,6 +4,7 @@ import { Cluster, withCluster, withHosts } from "../e2e/cluster.ts";
 import { leaderOf, voters } from "../e2e/managers.ts";
 import { allReach, arrives, complains, populate, setAddresses } from "../e2e/moves.ts";
 import { powerCycle } from "../e2e/power.ts";
+import { startWithClock } from "./wrong_clock.ts";
 
 Deno.test("a cluster with one manager follows new addresses", (t) =>
   withHosts(3, async (lab, hosts) => {
@@ -77,4 +78,16 @@ Deno.test("three managers follow new addresses", (t) =>
         }),
       );
     }
+  }, { managers: 3 }));
+
+Deno.test("three managers that were off for a year come back at new addresses", () =>
+  withCluster(3, async ({ hosts }) => {
+    await voters(hosts, 3);
+    const workloads = await populate(hosts);
+    const addressAt = (place: number) => `198.51.100.${place + 1}`;
+    await Promise.all(hosts.map((host) => host.killAgent()));
+    await Promise.all(hosts.map((host, place) => setAddresses(host, addressAt(place))));
+    startWithClock(hosts, "+1y");
+    await Promise.all(hosts.map((host, place) => arrives(host, addressAt(place))));
+    await allReach(workloads);
   }, { managers: 3 }));

@@ -35,6 +35,11 @@ export async function restartWithClock(
   offset: string,
 ): Promise<void> {
   await Promise.all(hosts.map((host) => host.killAgent()));
+  startWithClock(hosts, offset);
+}
+
+/** Starts the agents with this clock; does not wait for them. */
+export function startWithClock(hosts: readonly ClusterHost[], offset: string): void {
   const script = `exec "$@" >>${STATE_DIR}/agent.log 2>&1 </dev/null`;
   for (const host of hosts) {
     setClock(host, offset);
