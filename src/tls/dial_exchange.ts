@@ -23,6 +23,7 @@ export function exchangeHeaders(
   agent: VerifiedAgent,
   links: ConnectionTable<DialedConnection>,
   deadline: Deadline,
+  onConnected: () => void = () => {},
 ): Promise<Begun> {
   const { method, path, body } = request;
   return new Promise((resolve, reject) => {
@@ -34,6 +35,7 @@ export function exchangeHeaders(
       reject(error);
     });
     sent.on("error", reject);
+    sent.once("socket", onConnected);
     sent.once("response", (message) => {
       const { socket } = message;
       const link = socket instanceof TLSSocket ? links.get(socket) : undefined;

@@ -1,10 +1,17 @@
 import type { TLSSocket } from "node:tls";
 import { type Bytes, type Clock, decodeUtf8, parseSocketAddress } from "../base/mod.ts";
-import { managerServerName, type PeerIdentity, PeerVerifier, type Trust } from "../ca/mod.ts";
+import {
+  digestOfRoots,
+  managerServerName,
+  type PeerIdentity,
+  PeerVerifier,
+  type Trust,
+} from "../ca/mod.ts";
 import { ByteQueue } from "./byte_queue.ts";
 import { ConnectionTable } from "./connection_table.ts";
 import { Deadline } from "./deadline.ts";
 import { type Begun, exchangeHeaders, headersOf, readBody } from "./dial_exchange.ts";
+import { DialTurns } from "./dial_turns.ts";
 import { diagnose } from "./diagnose.ts";
 import { closedError, tooLargeError } from "./dial_error.ts";
 import { isUnknownRoot, LaterRoots } from "./later_roots.ts";
@@ -134,6 +141,7 @@ export class Dialer {
   readonly #onLaterRoots: DialerOptions["onLaterRoots"];
   #asking = new AbortController();
   readonly #connecting = new Map<TLSSocket, Connecting>();
+  readonly #turns = new DialTurns();
   #pooled: VerifiedAgent;
 
   /**
@@ -188,16 +196,28 @@ export class Dialer {
   async #request(request: DialRequest): Promise<DialResponse> {
     const { address, freshConnection = false } = request;
     const deadline = this.#deadlineOf(request);
-    const agent = freshConnection ? this.#newAgent("once") : this.#pooled;
+    const agent = freshConnection ? this.#newAgent("once") : null;
     try {
-      const { message, status, headers, peer } = await this.#send(request, agent, deadline);
+      const { message, status, headers, peer } = await (agent === null
+        ? this.#turns.inTurn(address, deadline, (onConnected) =>
+          this.#send(request, this.#pooled, deadline, onConnected))
+        : this.#send(request, agent, deadline));
       const limit = request.maxResponseBytes ?? DEFAULT_MAX_RESPONSE_BYTES;
       const body = await readBody(message, limit, address, deadline);
-      const text = () => decodeUtf8(body);
-      return { status, headers, body, peer, text, json: () => JSON.parse(text()) };
+      const text = () =>
+        decodeUtf8(body);
+      return {
+        status,
+        headers,
+        body,
+        peer,
+        text,
+        json: () =>
+          JSON.parse(text()),
+      };
     } finally {
       deadline.cancel();
-      if (freshConnection) agent.closeConnecting();
+      agent?.closeConnecting();
     }
   }
 
@@ -289,6 +309,7 @@ export class Dialer {
   closeAll(): void {
     for (const socket of [...this.#connecting.keys()]) socket.destroy();
     this.#links.closeAll();
+    this.#turns.closeAll();
     this.#asking.abort();
     this.#asking = new AbortController();
   }
@@ -297,7 +318,10 @@ export class Dialer {
   async askForRoots(address: string): Promise<boolean> {
     if (this.#onLaterRoots === undefined) return false;
     if (!await this.#laterRoots.ask(address, this.#asking.signal)) return false;
-    this.#useTrust(this.#laterRoots.trust);
+    const { trust } = this.#laterRoots;
+    // Several requests may have asked at once, and each change of roots costs the pool its connections.
+    if (digestOfRoots(trust.roots) === digestOfRoots(this.#trust.roots)) return true;
+    this.#useTrust(trust);
     this.#onLaterRoots(this.#trust);
     return true;
   }
@@ -361,12 +385,25 @@ export class Dialer {
     }
   }
 
-  async #send(request: DialRequest, agent: VerifiedAgent, deadline: Deadline): Promise<Answer> {
+  async #send(
+    request: DialRequest,
+    agent: VerifiedAgent,
+    deadline: Deadline,
+    onConnected?: () => void,
+  ): Promise<Answer> {
     const server = parseSocketAddress(request.address);
     const servername = managerServerName(this.#trust.clusterId);
     try {
       const links = this.#links;
-      const begun = await exchangeHeaders(request, server, servername, agent, links, deadline);
+      const begun = await exchangeHeaders(
+        request,
+        server,
+        servername,
+        agent,
+        links,
+        deadline,
+        onConnected,
+      );
       const { statusCode = 0, headers } = begun.message;
       return { ...begun, status: statusCode, headers: headersOf(headers) };
     } catch (cause) {

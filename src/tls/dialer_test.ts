@@ -413,3 +413,22 @@ test("the root of an unverified server is fetched without a certificate, up to 1
   await listener.close();
   await failsWith("connection-refused", fetchRootUnverified({ address, timeoutMs: 1000, clock }));
 });
+
+test("a burst of requests shares a few handshakes", async () => {
+  const connections = new Set<string>();
+  const listener = await listen(cluster, manager.identity, {
+    handle: (_request, peer) => {
+      connections.add(peer.address);
+      return new Response("ok");
+    },
+  });
+  const dialer = new Dialer({ identity: manager.identity, trust: cluster.trust, clock });
+  const request = { address: listener.address, method: "GET", path: "/" };
+  const results = await Promise.allSettled(
+    Array.from({ length: 200 }, () => dialer.request(request)),
+  );
+  dialer.closeAll();
+  await listener.close();
+  assert.equal(results.filter(({ status }) => status === "rejected").length, 0);
+  assert(connections.size <= 36, `${connections.size} connections`);
+});
