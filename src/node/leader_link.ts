@@ -15,6 +15,7 @@ import { type Claimant, LeaderCheck } from "./leader_check.ts";
 import { LeaderWatch } from "./leader_watch.ts";
 import type { ManagerKeys } from "./manager_keys.ts";
 import { NodeError } from "./node_error.ts";
+import { SearchPace } from "./search_pace.ts";
 
 /**
  * Statuses after which a request is sent again. 421: a different manager leads. 503: no manager leads now, or
@@ -90,6 +91,7 @@ export class LeaderLink {
   readonly #closing = new AbortController();
   #managers: readonly ManagerAddress[];
   #leader: string | null = null;
+  readonly #pace: SearchPace;
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
   /** The stream that was opened last. */
@@ -102,6 +104,7 @@ export class LeaderLink {
   /** Begins without a known leader. */
   constructor(options: LeaderLinkOptions) {
     this.#options = options;
+    this.#pace = new SearchPace(options.clock);
     this.#managers = options.managers;
     const { dialer, keys, clock, onConfirmed = () => {} } = options;
     const ports = { dialer, keys, clock, headers: () => this.#headers() };
@@ -227,6 +230,9 @@ export class LeaderLink {
     let rejection: Error | null = null;
     let turn = random.below(Math.max(1, this.#managers.length));
     for (;;) {
+      const isPaced = this.#pace.failure !== null && among === "trusted" && !isRedirected;
+      const late = isPaced ? await this.#pace.turn(endMs, signal) : null;
+      if (late !== null) throw noLeader(rejection ?? late);
       signal.throwIfAborted();
       // A try at the named leader does not use up a turn: it may be dead while all others still name it.
       const address = this.#leader ?? this.#managerAt(turn++, among);
@@ -244,7 +250,10 @@ export class LeaderLink {
           // A refused stream only makes this node ask for a certificate, and that answer decides.
           const wantsRenewal = among === "all" && answer.headers.has("retry-after");
           const refuses = (answer.status === 401 || answer.status === 403) && !wantsRenewal;
-          if (await this.#adopt({ ...answer.peer, address, refuses })) return answer;
+          if (await this.#adopt({ ...answer.peer, address, refuses })) {
+            this.#pace.failure = null;
+            return answer;
+          }
           discard(answer);
           rejection = rejectionOf(address, { refuses });
         }
@@ -271,6 +280,7 @@ export class LeaderLink {
         failure = error;
         isRedirected = false;
       }
+      this.#pace.failure = failure;
       if (clock.monotonicMs() + pauseMs >= endMs) throw noLeader(rejection ?? failure);
       await pause(clock, pauseMs / 2 + random.below(Math.ceil(pauseMs / 2)), signal);
       pauseMs = Math.min(pauseMs * 2, longestPauseMs);
