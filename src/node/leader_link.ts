@@ -220,7 +220,7 @@ export class LeaderLink {
     ask: (request: DialRequest) => Promise<Found>,
     discard: (found: Found) => void = () => {},
   ): Promise<Found> {
-    const { clock, random, keys } = this.#options;
+    const { clock, random, keys, dialer } = this.#options;
     const closing = this.#closing.signal;
     const signal = request.signal ? AbortSignal.any([request.signal, closing]) : closing;
     const endMs = clock.monotonicMs() + deadlineMs;
@@ -246,6 +246,8 @@ export class LeaderLink {
         const dialled = { ...whole, headers, address, signal, timeoutMs };
         const answer = await this.#watch.during(dialled, longestPauseMs, ask);
         keys.hear(answer);
+        // A connection shows the key of its handshake for ever. The manager may have retired that key since.
+        if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) dialer.replacePool();
         if (!NO_LEADER.includes(answer.status)) {
           // A refused stream only makes this node ask for a certificate, and that answer decides.
           const wantsRenewal = among === "all" && answer.headers.has("retry-after");
@@ -255,6 +257,8 @@ export class LeaderLink {
             return answer;
           }
           discard(answer);
+          // The other managers may know of that before this node does.
+          if (keys.has(answer.peer)) dialer.replacePool();
           rejection = rejectionOf(address, { refuses });
         }
         const said = answer.headers.get(Header.leader);

@@ -164,7 +164,7 @@ export class Dialer {
   /** Shows this certificate on new connections. Requests under way finish on theirs. */
   setIdentity(identity: TlsIdentity): void {
     this.#identity = identity;
-    this.#replacePool();
+    this.replacePool();
   }
 
   /** Trusts only these roots from now on, and ends connections to servers that they do not cover. */
@@ -176,7 +176,7 @@ export class Dialer {
   #useTrust(trust: Trust): void {
     this.#verifier.setTrust(trust);
     this.#trust = trust;
-    this.#replacePool();
+    this.replacePool();
     const nowMs = this.#clock.nowMs();
     for (const { socket, server, certificate } of this.#links.values()) {
       const peer = verifyManager(server.address, certificate, this.#verifier, nowMs);
@@ -372,7 +372,8 @@ export class Dialer {
     });
   }
 
-  #replacePool(): void {
+  /** Makes new connections for the next requests. Requests under way finish on theirs. */
+  replacePool(): void {
     const old = this.#pooled;
     this.#pooled = this.#newAgent("keep");
     old.retire();
