@@ -185,7 +185,7 @@ export const reclaimRequest: z.ZodType<ReclaimRequest> = named(
     v: z.literal(1),
     nodeId: id,
     csr,
-    keyLinks: z.array(z.string().max(300)).max(128),
+    keyLinks: listOf(lineOfText(0, 300), 0, 128),
   }),
 );
 
