@@ -1,9 +1,7 @@
-import { type Clock, type Id, type Logger, newId, type Random } from "../base/mod.ts";
+import { type Id, newId } from "../base/mod.ts";
 import type {
   Attachment,
   AttachRequest,
-  CheckOrder,
-  CheckReport,
   ClockSkew,
   EndpointNames,
   FollowOptions,
@@ -11,11 +9,9 @@ import type {
   HostStatus,
   JoinableNetwork,
   ManagerAddress,
-  NodeFacts,
   NodeReport,
   PeerFault,
   Projection,
-  ReportedIpsec,
   ReportReply,
 } from "../model/mod.ts";
 import { clockSkew, DEFAULT_SETTINGS, Header } from "../state/mod.ts";
@@ -23,9 +19,8 @@ import { Dialer, TlsDialError, type TlsIdentity, type Trust } from "../tls/mod.t
 import type { OpenLease } from "./attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore } from "./attachment_store.ts";
 import { Attachments } from "./attachments.ts";
-import type { BootId } from "./boot_id.ts";
-import type { BootKeys } from "./boot_keys.ts";
 import { Checker } from "./checker.ts";
+import type { HostAgentOptions } from "./host_agent_options.ts";
 import { viewAttachment } from "./host_views.ts";
 import { greetManager } from "./greet_manager.ts";
 import { IdentityStore, type NodeRecord } from "./identity.ts";
@@ -37,71 +32,14 @@ import { ManagerKeys } from "./manager_keys.ts";
 import { greetNamedManager } from "./named_manager.ts";
 import { NewestProjection } from "./newest_projection.ts";
 import { NodeError } from "./node_error.ts";
-import type {
-  AddressState,
-  NodeFiles,
-  Overlay,
-  OverlayStatus,
-  OwnLeader,
-  Workloads,
-} from "./ports.ts";
+import type { OverlayStatus } from "./ports.ts";
 import { ProjectionStream } from "./projection_stream.ts";
-import type { PeerCounts } from "./rate_meter.ts";
 import { Renewal } from "./renewal.ts";
 import { lastErrorOf, reportOf } from "./report.ts";
 import { Reporter } from "./reporter.ts";
 
 /** The kernel gives up on an unused address of its link after this time, too. */
 const FIND_TIMEOUT_MS = 3_000;
-
-/** Ports and callbacks of {@linkcode HostAgent}. */
-export interface HostAgentOptions {
-  /** Small files of the state directory. */
-  readonly files: NodeFiles;
-  /** Path of the file in which attachments are kept. */
-  readonly attachmentsPath: string;
-  /** Called before each attachment; throws when the host cannot hold this many. */
-  readonly requireResources?: (attachments: number) => void;
-  /** Processes and namespaces. */
-  readonly workloads: Workloads;
-  /** The data plane. */
-  readonly overlay: Overlay;
-  /** Distinguishes this machine from a copy of it. */
-  readonly boot: BootId;
-  /** The boot key, which the data plane uses, too. */
-  readonly bootKeys: BootKeys;
-  /** The manager in this process, which may come and go; null: this process can have none. */
-  readonly ownLeader: OwnLeader | null;
-  /** Time. */
-  readonly clock: Clock;
-  /** Randomness. */
-  readonly random: Random;
-  /** Where log lines go. */
-  readonly logger: Logger;
-  /** Present facts about the host. */
-  readonly facts: () => NodeFacts;
-  /** Whether this machine is where the cluster knows the node. */
-  readonly addresses: AddressState;
-  /** IPsec traffic and errors, a few seconds old. */
-  readonly ipsec: () => ReportedIpsec | null;
-  /** The same reading, by peer. */
-  readonly peerCounts: () => PeerCounts;
-  /** Changes whenever something changes that affects packets to other hosts. */
-  readonly pathRevision: () => number;
-  /** Probes the peers of a network. */
-  readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
-  /** Called with a renewed certificate or different roots, for other connections of this process. */
-  readonly onIdentity: (identity: TlsIdentity, trust: Trust) => void;
-  /**
-   * The leader has accepted the newest certificate, whose role may differ from this host's earlier one.
-   * `incarnation` is the cluster's.
-   */
-  readonly onAccepted: (incarnation: Id) => void;
-  /** The managers in the record on disk were updated. */
-  readonly onManagers: () => void;
-  /** The cluster no longer knows this node. */
-  readonly onRemoved: () => void;
-}
 
 /** A node's half of the agent: one for each host, managers included. */
 export class HostAgent {
@@ -150,16 +88,6 @@ export class HostAgent {
       screen: (peer, address) => keys.screen(peer, address, this.#incarnation),
       onLaterRoots: () => {},
     });
-    const headers = () => {
-      const incarnation = this.#incarnation.text;
-      const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
-      const { change } = options.addresses;
-      return {
-        ...known,
-        ...(change !== null && { [Header.machine]: change }),
-        [Header.boot]: options.boot.text,
-      };
-    };
     const ports = { clock, random, logger };
     const link = new LeaderLink({
       dialer: this.#dialer,
@@ -167,7 +95,7 @@ export class HostAgent {
       keys,
       ...ports,
       selfId: this.record.nodeId,
-      headers,
+      headers: () => this.#headers(),
       onConfirmed: () => this.#takeManagers(),
     });
     this.#link = link;
@@ -446,6 +374,18 @@ export class HostAgent {
       askMembership: () => this.#renewal.renew(),
       onRemoved,
     });
+  }
+
+  /** What this node says of itself in each request. */
+  #headers(): Readonly<Record<string, string>> {
+    const incarnation = this.#incarnation.text;
+    const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
+    const { change } = this.#options.addresses;
+    return {
+      ...known,
+      ...(change !== null && { [Header.machine]: change }),
+      [Header.boot]: this.#options.boot.text,
+    };
   }
 
   #takeManagers(): void {

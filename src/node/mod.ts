@@ -22,7 +22,8 @@
 export type { OpenLease } from "./attachment_lives.ts";
 export { BootId } from "./boot_id.ts";
 export { BootKeys, type BootKeysOptions, type ReportedKey } from "./boot_keys.ts";
-export { HostAgent, type HostAgentOptions } from "./host_agent.ts";
+export { HostAgent } from "./host_agent.ts";
+export type { HostAgentOptions } from "./host_agent_options.ts";
 export { HostError } from "./host_error.ts";
 export {
   IDENTITY_FILE,

@@ -1,0 +1,60 @@
+import type { Logger } from "../base/mod.ts";
+import { createHostApp, type HostApp } from "../api/mod.ts";
+import type { FollowOptions } from "../model/mod.ts";
+import { type HostAgent, HostError } from "../node/mod.ts";
+import { DEFAULT_SETTINGS } from "../state/mod.ts";
+import { AddressError, parseGivenAddress } from "./addresses.ts";
+import type { ManagerRole } from "./manager_role.ts";
+import type { RunningHost } from "./running_host.ts";
+import { AGENT_VERSION } from "./version.ts";
+
+/** The API on the socket of a running host. */
+export function hostApp(
+  { agent, docker, addressWatch, status }: RunningHost,
+  manager: ManagerRole,
+  logger: Logger,
+  metrics: () => Promise<string>,
+): HostApp {
+  return createHostApp({
+    newId: () => agent.newId(),
+    attach: (order) => agent.attach(order),
+    openLease: (id) => agent.openLease(id),
+    attachments: () => agent.attachments(),
+    detach: (id) => agent.detach(id),
+    plan: () => agent.plan(),
+    status,
+    projection: () => agent.projection(),
+    follow: (address, options) => followAt(agent, manager, address, options).catch(refuseAddress),
+    advertise: (choice) => addressWatch.advertise(choice).catch(refuseAddress),
+    docker,
+    forward: async (request) => {
+      const answer = await agent.forward(request).catch((cause) => {
+        // On the only manager, this is why no leader answers.
+        if (manager.fault === null || !(cause instanceof HostError)) throw cause;
+        throw new HostError(cause.code, `No leader answers. On this manager: ${manager.fault}`, {
+          cause,
+        });
+      });
+      const isChange = request.method !== "GET" && answer.ok;
+      if (isChange && /\/v1\/networks(\/[^/]+)?$/.test(request.url)) await docker.networksChanged();
+      return answer;
+    },
+  }, { logger, agentVersion: AGENT_VERSION, metrics });
+}
+
+async function followAt(
+  agent: HostAgent,
+  manager: ManagerRole,
+  text: string,
+  options: FollowOptions,
+): ReturnType<HostAgent["follow"]> {
+  const { address } = parseGivenAddress(text, DEFAULT_SETTINGS.controlPort);
+  const found = await agent.follow(address, options);
+  manager.running?.relocate(found.id, address);
+  return found;
+}
+
+function refuseAddress(cause: unknown): never {
+  if (!(cause instanceof AddressError)) throw cause;
+  throw new HostError("invalid-value", cause.message, { cause });
+}

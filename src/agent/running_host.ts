@@ -1,0 +1,197 @@
+import type { Logger } from "../base/mod.ts";
+import type { LockableFiles } from "../autolock/mod.ts";
+import {
+  DockerResolvers,
+  hostResolver,
+  MachineHost,
+  MachineNameService,
+  MachineWorkloads,
+  RunDirectory,
+} from "../machine/mod.ts";
+import type { Directories, HostStatus } from "../model/mod.ts";
+import { BootId, BootKeys, HostAgent, IdentityStore } from "../node/mod.ts";
+import { GATEWAY_UNTRIED, probeGateway } from "../gateway/mod.ts";
+import { probeEncryption } from "../ipsec/mod.ts";
+import { hostInterfaces, missingAddresses } from "../overlay/mod.ts";
+import { NameServer } from "../names/mod.ts";
+import { bootId, returnFreeMemory, systemClock, systemRandom, Watcher } from "../sys/mod.ts";
+import { AddressWatch } from "./address_watch.ts";
+import { Announcements } from "./announcements.ts";
+import { HostDescription } from "./describe.ts";
+import { DockerSetting } from "./docker_setting.ts";
+import { EncryptionFile } from "./encryption_memory.ts";
+import { EncryptionProbe, inTime } from "./encryption_probe.ts";
+import { IpsecCounters } from "./ipsec_counters.ts";
+import type { ManagerRole } from "./manager_role.ts";
+import type { MetricsInput } from "./metrics.ts";
+import { OwnAddresses } from "./own_addresses.ts";
+import { ReconciledOverlay } from "./overlay_adapter.ts";
+import { checkAsOrdered } from "./pair_checks.ts";
+import { PathWatch } from "./path_watch.ts";
+import { pathsOf } from "./paths.ts";
+import { ResolvConfWatch } from "./resolv_conf_watch.ts";
+import { readResources, requireSpareDescriptors } from "./resources.ts";
+import { AGENT_VERSION } from "./version.ts";
+
+/**
+ * How often to return freed memory to the kernel: a burst of requests leaves 100 MB. If there is nothing to
+ * return, this takes 0.25 ms.
+ */
+const TRIM_MS = 5_000;
+
+/** Opens this machine. A manager needs its addresses before the rest of the host starts. */
+export function openMachine(files: LockableFiles) {
+  const watcher = new Watcher();
+  const workloads = new MachineWorkloads(watcher);
+  const host = new MachineHost(watcher, workloads);
+  const addresses = new OwnAddresses({
+    identity: new IdentityStore(files),
+    missing: (ips) => missingAddresses(host, ips),
+    interfaces: () => hostInterfaces(host),
+  });
+  return { watcher, workloads, host, addresses };
+}
+
+/** A running host agent. */
+export interface RunningHost {
+  readonly agent: HostAgent;
+  readonly docker: DockerSetting;
+  readonly addressWatch: AddressWatch;
+  /** Status with the present counters. */
+  status(): Promise<HostStatus>;
+  /** What metrics need beside the status. */
+  measured(): Omit<MetricsInput, "status" | "api">;
+  close(): Promise<void>;
+}
+
+/** Puts together and starts the parts that every host has. */
+export async function startHost(
+  options: Directories,
+  { watcher, workloads, host, addresses }: ReturnType<typeof openMachine>,
+  files: LockableFiles,
+  logger: Logger,
+  manager: ManagerRole,
+  stop: (code: number) => void,
+): Promise<RunningHost> {
+  const ports = { clock: systemClock, random: systemRandom, logger };
+  const runFiles = new RunDirectory(options.runDir);
+  const boot = new BootId({ files: runFiles, kernel: bootId(), random: systemRandom });
+  const bootKeys = new BootKeys({
+    files: runFiles,
+    boot,
+    firstReportNumber: systemClock.nowMs(),
+    ...ports,
+  });
+  // Both probes come before the first report, which includes their answers. The one of encryption is last: it goes on
+  // in the background and then uses the agent, and nothing may wait in between.
+  const gateway = await inTime(probeGateway(host), systemClock) ?? GATEWAY_UNTRIED;
+  const encryption = await EncryptionProbe.start({
+    probe: () => probeEncryption(host),
+    memory: new EncryptionFile(files, { bootId: bootId(), agentVersion: AGENT_VERSION }),
+    ...ports,
+    onChange: () => agent.factsChanged(),
+  });
+  const nameServer = new NameServer({ resolver: hostResolver, ...ports });
+  const names = new MachineNameService(watcher, nameServer);
+  const overlay = new ReconciledOverlay(
+    { host, ...ports, keys: bootKeys, names, nameServer },
+    (status) => agent.overlayChanged(status),
+  );
+  const trimming = setInterval(returnFreeMemory, TRIM_MS);
+  const description = new HostDescription({
+    host,
+    addresses: () => addresses.current,
+    addressPool: () => agent.addressPool,
+    encryption: () => encryption.answer,
+    gateway: () => overlay.status.gateway ?? gateway,
+    agentVersion: AGENT_VERSION,
+  });
+  const addressWatch = new AddressWatch({
+    host,
+    addresses,
+    boot,
+    manager,
+    agent: () => agent,
+    ...ports,
+  });
+  const ipsec = new IpsecCounters(host, systemClock);
+  const checkPorts = {
+    host,
+    ...ports,
+    refusedBefore: () => ipsec.summary(agent.projection())?.refused ?? null,
+    refused: async () => {
+      const { summary } = await ipsec.count(agent.projection());
+      return summary?.refused ?? [];
+    },
+  };
+  const paths = new PathWatch({
+    host,
+    ...ports,
+    projection: () => agent.projection(),
+    alarms: () => [overlay.stats.repairs, ipsec.guardDrops],
+  });
+  const resolvConf = new ResolvConfWatch(options.runDir, systemClock, logger);
+  const agent: HostAgent = new HostAgent({
+    files,
+    attachmentsPath: pathsOf(options).attachments,
+    requireResources: requireSpareDescriptors,
+    workloads,
+    overlay,
+    boot,
+    bootKeys,
+    ownLeader: manager,
+    ...ports,
+    facts: () => ({ ...description.facts(), autolockRevision: files.revision || undefined }),
+    addresses: addressWatch,
+    check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
+    ipsec: () => ipsec.summary(agent.projection()),
+    peerCounts: () => ipsec.peerCounts,
+    pathRevision: () => paths.revision,
+    onIdentity: (identity, trust) => manager.setIdentity(identity, trust),
+    onAccepted: (incarnation) => manager.settle(incarnation),
+    onManagers: () => manager.managersChanged(),
+    onRemoved: () => {
+      logger.error("This node was removed from the cluster: its networks are taken down");
+      overlay.removeAll().then(() => bootKeys.remove()).then(() => stop(0), (error: unknown) => {
+        logger.error("Not all networks could be removed", { reason: String(error) });
+        stop(1);
+      });
+    },
+  });
+  const announcements = new Announcements({ addresses, agent, manager, ...ports });
+  const resolvers = new DockerResolvers(watcher, nameServer);
+  const docker = new DockerSetting({ agent, files, resolvers, logger });
+  return {
+    agent,
+    docker,
+    addressWatch,
+    status: async () => {
+      const { summary, peers } = await ipsec.count(agent.projection());
+      return {
+        ...agent.status(),
+        ipsec: summary,
+        manager: manager.status(),
+        managerFault: manager.fault ?? undefined,
+        docker: docker.status(),
+        resources: readResources(options),
+        counters: { reconciler: { ...overlay.stats }, ipsecPeers: peers },
+      };
+    },
+    measured: () => ({
+      machine: host,
+      attachments: agent.attachments(),
+      projection: agent.projection(),
+      reconciler: overlay.stats,
+      runDir: options.runDir,
+    }),
+    close: async () => {
+      encryption.close();
+      announcements.close();
+      paths.close();
+      resolvConf.close();
+      await overlay.close();
+      clearInterval(trimming);
+      await watcher.close();
+    },
+  };
+}
