@@ -26,7 +26,6 @@ import {
   Dialer,
   type DialResponse,
   fetchRootUnverified,
-  isUnknownRoot,
   type PeerIdentity,
   TlsDialError,
   type Trust,
@@ -190,7 +189,7 @@ async function postJoin(
     const answer = await postOnce(dialer, request, address);
     // In the first seconds of a root rotation, managers still show certificates of the old root.
     const isEarly = answer instanceof TlsDialError
-      ? roots.length > 1 && isUnknownRoot(answer)
+      ? roots.length > 1 && answer.code === "peer-rejected"
       : answer.status === 503;
     if (isEarly && clock.monotonicMs() < endMs) {
       await new Promise<void>((resolve) => void clock.schedule(ELECTION_PAUSE_MS, resolve));
