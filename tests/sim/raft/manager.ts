@@ -165,10 +165,10 @@ export class Manager {
   }
 
   /** A message arrives. */
-  receive(message: Message): void {
+  receive(message: Message, isDue: () => boolean = () => true): void {
     this.#unlessPaused(() =>
       this.#act((raft) => {
-        const complaint = raft.step(message);
+        const complaint = isDue() ? raft.step(message) : null;
         if (complaint === null) return;
         throw new Violation(`${this.id} complains about an honest message: ${complaint.reason}`);
       })

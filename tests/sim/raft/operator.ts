@@ -89,7 +89,9 @@ export class Operator {
       if (target.id === from || status === null || !membership?.voters.length) continue;
       if (status.leader === from) continue;
       if ([...membership.voters, ...membership.learners].includes(from)) continue;
-      for (const message of forgeries(prng, from, status)) target.receive(message);
+      // Messages to a paused manager wait. A sender that was about to join may be a true member by then.
+      const isStillOut = () => checker.isMember(from) === false;
+      for (const message of forgeries(prng, from, status)) target.receive(message, isStillOut);
     }
     return true;
   }
