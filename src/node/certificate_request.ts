@@ -7,6 +7,8 @@ import {
   messageOf,
 } from "../base/mod.ts";
 import type { CertifyRequest } from "../model/mod.ts";
+import { Header } from "../state/mod.ts";
+import type { DialResponse } from "../tls/mod.ts";
 import type { IdentityStore } from "./identity.ts";
 import type { LeaderLink } from "./leader_link.ts";
 import { NodeError } from "./node_error.ts";
@@ -31,7 +33,7 @@ export async function askForCertificate(
   request: CertifyRequest,
   options: CertificateSources,
 ): Promise<{ readonly status: number; readonly body: unknown }> {
-  const { link, ownLeader, store, logger } = options;
+  const { link, ownLeader, logger } = options;
   try {
     if (ownLeader !== null) return { status: 200, body: await ownLeader.certify(request) };
   } catch (error) {
@@ -39,6 +41,18 @@ export async function askForCertificate(
       reason: messageOf(error),
     });
   }
+  let answer = await askLeader(request, options);
+  // Followers refuse an unknown key too, but only the leader can look for an earlier one.
+  const leader = answer.headers.get(Header.leader);
+  if (answer.status === 421 && leader !== null) {
+    link.tryFirst(leader);
+    answer = await askLeader(request, options);
+  }
+  return { status: answer.status, body: answer.json() };
+}
+
+async function askLeader(request: CertifyRequest, options: CertificateSources): Promise<DialResponse> {
+  const { link, store } = options;
   const answer = await link.request({
     method: "POST",
     path: "/v1/self/certificate",
@@ -51,9 +65,9 @@ export async function askForCertificate(
   // A node that has never renewed has no earlier key that a backup could have.
   const mayBeRestored = saysRemoved(answer.status, answer.json()) &&
     store.readKeyLinks().length > 0;
-  if (!mayBeRestored) return { status: answer.status, body: answer.json() };
+  if (!mayBeRestored) return answer;
   if (address === null) throw new NodeError("unavailable", "The leader has changed");
-  const { status, json } = await reclaim(
+  return await reclaim(
     {
       address,
       trust: store.readTls().trust,
@@ -64,7 +78,6 @@ export async function askForCertificate(
     request.csr,
     options,
   );
-  return { status, body: json() };
 }
 
 /** Whether the answer says that this node was removed: a member never gets these codes. */

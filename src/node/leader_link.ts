@@ -175,6 +175,11 @@ export class LeaderLink {
     if (this.#leader === address) this.#leader = null;
   }
 
+  /** The next request goes to this address first. The manager there is checked like any other that claims to lead. */
+  tryFirst(address: string): void {
+    this.#leader = address;
+  }
+
   /** Forgets which manager leads: the next request goes to any manager. */
   forgetLeader(): void {
     this.#leader = null;
