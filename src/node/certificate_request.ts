@@ -51,7 +51,10 @@ export async function askForCertificate(
   return { status: answer.status, body: answer.json() };
 }
 
-async function askLeader(request: CertifyRequest, options: CertificateSources): Promise<DialResponse> {
+async function askLeader(
+  request: CertifyRequest,
+  options: CertificateSources,
+): Promise<DialResponse> {
   const { link, store } = options;
   const answer = await link.request({
     method: "POST",

@@ -131,11 +131,14 @@ async function forgedProbes(
   frame.set(bytesOf(far.mac), 0);
   frame.set(bytesOf(PROBE_SOURCE), 6);
   new DataView(frame.buffer).setUint16(12, PROBE_ETHER_TYPE);
-  const espOf = async (netns: string, device: string) => {
+  const espOf = async (netns: string, device: string, atLeast = 0) => {
     const from = await watch.mark();
     using socket = FrameSocket.open(netns, device);
     for (let shot = 0; shot < SHOTS; shot++) assert(socket.send(frame));
-    return (await watch.look(from)).counts.esp;
+    const count = async () => (await watch.look(from)).counts.esp;
+    // A busy kernel queues the packets, and the capture's mark overtakes them.
+    await waitFor(`${atLeast} ESP packets`, async () => await count() >= atLeast);
+    return await count();
   };
   const received = (device: string) => `cat /sys/class/net/${device}/statistics/rx_packets`;
   const atDevice = async () =>
@@ -143,7 +146,7 @@ async function forgedProbes(
   const atWorkload = async () => Number(await far.sh(received("eth0")));
   const before = [await atDevice(), await atWorkload()] as const;
   // Meanwhile, the hosts may send some test frames of their own.
-  assert(await espOf(one.lab.path("/run/netns/agent-shop"), "vxlan0") >= SHOTS);
+  await espOf(one.lab.path("/run/netns/agent-shop"), "vxlan0", SHOTS);
   assert(await atDevice() >= before[0] + SHOTS);
   assert(await espOf(near.netns, "eth0") < SHOTS);
   assert.equal(await atWorkload(), before[1]);

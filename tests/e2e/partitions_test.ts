@@ -128,18 +128,20 @@ Deno.test(
 );
 
 Deno.test(
-  "a leader with a full disk stops, and the others continue",
+  "a leader with a full disk stops managing until there is room, and the others continue",
   sanitized,
   () =>
     Scene.run(3, async (scene) => {
       const leader = await leaderOf(scene.hosts);
-      const pid = leader.agentPid();
       const used = Number(await leader.sh(`df -k --output=used ${STATE_DIR} | tail -n 1`));
       await leader.sh(`mount -o remount,size=${used + ROOM_KIB}k ${STATE_DIR}`);
-      await waitFor("the leader to stop", () => !leader.processRuns(pid));
+      await waitFor("the leader to stop", async () => await managerOf(leader) === null);
+      assert.match(
+        (await leader.agent("status")).stdout,
+        /cannot use its store: .*goes on by itself/,
+      );
       await scene.goesOn(scene.others(leader));
       await leader.sh(`mount -o remount,size=${used * 2 + 100_000}k ${STATE_DIR}`);
-      await leader.restartAgent();
       await scene.goesOn();
     }),
 );
