@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan all-cpus
 import assert from "node:assert/strict";
 import { Cluster, withHosts } from "../e2e/cluster.ts";
 import { leaderOf, voters } from "../e2e/managers.ts";
