@@ -199,6 +199,7 @@ class Simulation {
       let some = 200;
       while (some-- > 0 && this.#timeline.step(deadline));
       if (some >= 0) {
+        if (gotOn() && this.#agree()) return;
         const waiting = this.#clients.filter((client) =>
           client.answered < (before.get(client) ?? 0) + 3
         );
