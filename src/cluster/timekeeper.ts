@@ -10,6 +10,11 @@ const TICK_MS = 60_000;
 const STEP_MS = 5_000;
 /** Minimum time between two tries to hand over, because writes wait during a try. */
 const HANDOVER_INTERVAL_MS = 10_000;
+/**
+ * How long the managers must outvote this clock. When all clocks are set at once, the reports that are under way
+ * seem to differ. Each manager sends a new one within three seconds.
+ */
+const OUTVOTED_MS = 6_000;
 
 /** What {@linkcode Timekeeper} needs. */
 export interface TimekeeperOptions {
@@ -26,8 +31,8 @@ export interface TimekeeperOptions {
 export class Timekeeper {
   readonly #options: TimekeeperOptions;
   #isBusy = false;
-  /** Steady time before which it does not try to hand over. */
-  #nextHandoverMs = 0;
+  /** Steady time before which it does not try to hand over; null while it is not outvoted. */
+  #nextHandoverMs: number | null = null;
 
   constructor(options: TimekeeperOptions) {
     this.#options = options;
@@ -60,9 +65,13 @@ export class Timekeeper {
   async #handOver(): Promise<void> {
     const { log, store, skewOf, logger } = this.#options;
     const { steadyMs } = log.now();
-    if (steadyMs < this.#nextHandoverMs) return;
     const successor = voterWithMajorityClock(store.status().voters, skewOf);
-    if (successor === null) return;
+    if (successor === null) {
+      this.#nextHandoverMs = null;
+      return;
+    }
+    this.#nextHandoverMs ??= steadyMs + OUTVOTED_MS;
+    if (steadyMs < this.#nextHandoverMs) return;
     this.#nextHandoverMs = steadyMs + HANDOVER_INTERVAL_MS;
     logger.warn("Most managers have a different time, so this one hands over: set its clock");
     await store.transferLeadership(successor);

@@ -40,6 +40,12 @@ Deno.test("a leader hands over only when most managers agree on a different time
     -1,
   ]);
   await plane.leader().read();
-  await report(1, HOUR_MS);
+  const sinceMs = performance.now();
+  while (plane.leads && performance.now() - sinceMs < 30_000) {
+    // The last reports may find that it no longer leads.
+    await Promise.allSettled([report(0, HOUR_MS), report(1, HOUR_MS)]);
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
   await eventually(() => !plane.leads);
+  assert(performance.now() - sinceMs > 3_000, "each manager has had time for a second report");
 });
