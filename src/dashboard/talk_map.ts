@@ -8,7 +8,7 @@ import { compareNames, excerptOf } from "./words.ts";
 
 /** Maximum number of hosts on the map. A drawing of more helps no reader. */
 const MAX_HOSTS = 12;
-/** Maximum number of talks: so many pairs always fit on the map. */
+/** Maximum number of talks. The map has room for both hosts of each. */
 const MAX_TALKS = MAX_HOSTS / 2;
 
 interface Candidate extends Pick<Talk, "kind" | "what" | "weight"> {

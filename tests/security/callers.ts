@@ -30,7 +30,7 @@ import { waitFor } from "../e2e/wait.ts";
 export interface Caller {
   /** Key and certificate in PEM; null: it shows none. */
   readonly pem: string | null;
-  /** The words in the table of allowed callers that stand for it on a new session. */
+  /** Its names in the table of allowed callers, for a new session. */
   readonly rights: readonly string[];
 }
 
