@@ -2,44 +2,32 @@ import { type Id, newId } from "../base/mod.ts";
 import type {
   Attachment,
   AttachRequest,
-  ClockSkew,
   EndpointNames,
   FollowOptions,
   HandoverClaim,
   HostStatus,
   JoinableNetwork,
   ManagerAddress,
-  NodeReport,
-  PeerFault,
   Projection,
-  ReportReply,
 } from "../model/mod.ts";
-import { clockSkew, DEFAULT_SETTINGS, Header } from "../state/mod.ts";
-import { Dialer, TlsDialError, type TlsIdentity, type Trust } from "../tls/mod.ts";
+import { DEFAULT_SETTINGS } from "../state/mod.ts";
+import type { TlsIdentity, Trust } from "../tls/mod.ts";
 import type { OpenLease } from "./attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore } from "./attachment_store.ts";
 import { Attachments } from "./attachments.ts";
 import { Checker } from "./checker.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
+import { HostCondition } from "./host_condition.ts";
 import { viewAttachment } from "./host_views.ts";
-import { greetManager } from "./greet_manager.ts";
 import { IdentityStore, type NodeRecord } from "./identity.ts";
-import { KnownIncarnation } from "./known_incarnation.ts";
-import type { ReceivedProjection } from "./projection_assembly.ts";
-import { LeaderLink } from "./leader_link.ts";
 import { LeaderRequests } from "./leader_requests.ts";
-import { ManagerKeys } from "./manager_keys.ts";
+import { ManagerContact } from "./manager_contact.ts";
 import { greetNamedManager } from "./named_manager.ts";
 import { NewestProjection } from "./newest_projection.ts";
-import { NodeError } from "./node_error.ts";
 import type { OverlayStatus } from "./ports.ts";
 import { ProjectionStream } from "./projection_stream.ts";
 import { Renewal } from "./renewal.ts";
-import { lastErrorOf, reportOf } from "./report.ts";
 import { Reporter } from "./reporter.ts";
-
-/** The kernel gives up on an unused address of its link after this time, too. */
-const FIND_TIMEOUT_MS = 3_000;
 
 /** A node's half of the agent: one for each host, managers included. */
 export class HostAgent {
@@ -47,8 +35,7 @@ export class HostAgent {
   readonly record: NodeRecord;
   readonly #options: HostAgentOptions;
   readonly #identity: IdentityStore;
-  readonly #dialer: Dialer;
-  readonly #link: LeaderLink;
+  readonly #contact: ManagerContact;
   readonly #requests: LeaderRequests;
   readonly #attachments: Attachments;
   readonly #reporter: Reporter;
@@ -56,19 +43,8 @@ export class HostAgent {
   readonly #stream: ProjectionStream;
   readonly #renewal: Renewal;
   readonly #projection: NewestProjection;
-  readonly #incarnation: KnownIncarnation;
-  readonly #ready = Promise.withResolvers<void>();
+  readonly #condition: HostCondition;
   #role: NodeRecord["role"];
-  /** The projection that came last. */
-  #received: ReceivedProjection | null = null;
-  /** Whether the leader has accepted a report of this process. */
-  #isHeard = false;
-  /** As of the last frame of the stream. */
-  #skew: ClockSkew = {};
-  /** Faults between this host and others, as the leader last reported them. */
-  #faults: readonly PeerFault[] = [];
-  /** What the leader has last objected to. */
-  #objection: string | null = null;
 
   /** Reads the node's identity from disk, and begins to work. */
   constructor(options: HostAgentOptions) {
@@ -76,29 +52,9 @@ export class HostAgent {
     const { files, clock, random, logger } = options;
     this.#identity = new IdentityStore(files);
     this.record = this.#identity.readRecord();
-    const { managers } = this.record;
-    this.#incarnation = new KnownIncarnation(this.#identity, options.onManagers);
-    const { identity, trust, role } = this.#identity.readTls();
-    this.#role = role;
-    const keys = new ManagerKeys(() => this.#incarnation.managers, clock);
-    this.#dialer = new Dialer({
-      identity,
-      trust,
-      clock,
-      screen: (peer, address) => keys.screen(peer, address, this.#incarnation),
-      onLaterRoots: () => {},
-    });
-    const ports = { clock, random, logger };
-    const link = new LeaderLink({
-      dialer: this.#dialer,
-      managers,
-      keys,
-      ...ports,
-      selfId: this.record.nodeId,
-      headers: () => this.#headers(),
-      onConfirmed: () => this.#takeManagers(),
-    });
-    this.#link = link;
+    this.#role = this.#identity.readTls().role;
+    this.#contact = new ManagerContact(this.#identity, options);
+    const { link } = this.#contact;
     this.#requests = new LeaderRequests(link, clock, random, options.ownLeader);
     this.#projection = new NewestProjection(clock);
     this.#reporter = new Reporter({
@@ -106,13 +62,9 @@ export class HostAgent {
       ownLeader: options.ownLeader,
       clock,
       logger,
-      report: () => ({
-        ...this.#report(),
-        nowMs: clock.nowMs(),
-        credentials: this.#renewal.credentials,
-      }),
+      report: () => this.#condition.report(),
       peerCounts: options.peerCounts,
-      onTaken: (report, reply) => this.#onTaken(report, reply),
+      onTaken: (report, reply) => this.#condition.answered(report, reply),
     });
     this.#checker = new Checker({
       link,
@@ -130,14 +82,23 @@ export class HostAgent {
       clock,
       random,
       logger,
-      skew: () => this.connected ? this.#skew : {},
+      skew: () => this.#condition.skew,
       onRenewed: (fresh, roots) => this.#onRenewed(fresh, roots),
       onRoots: (roots) => {
-        this.#dialer.setTrust(roots);
+        this.#contact.dialer.setTrust(roots);
         options.onIdentity(this.#identity.readTls().identity, roots);
       },
     });
     this.#stream = this.#openStream();
+    this.#condition = new HostCondition(options, {
+      contact: this.#contact,
+      requests: this.#requests,
+      projection: this.#projection,
+      attachments: this.#attachments,
+      renewal: this.#renewal,
+      stream: this.#stream,
+      reporter: this.#reporter,
+    });
   }
 
   /** Role that the present certificate grants. */
@@ -147,7 +108,7 @@ export class HostAgent {
 
   /** Resolves when the kernel first has the newest projection, and the leader has accepted a report. */
   get ready(): Promise<void> {
-    return this.#ready.promise;
+    return this.#condition.ready;
   }
 
   /** The cluster's pool of addresses, as far as this node knows. */
@@ -163,34 +124,30 @@ export class HostAgent {
 
   /** The leader's words while it refuses this machine as a copy, or null. */
   get refusalAsCopy(): string | null {
-    const { failure } = this.#stream;
-    return failure instanceof NodeError && failure.code === "copied" ? failure.message : null;
+    return this.#condition.refusalAsCopy;
   }
 
   /** Makes all connections anew after a change of address: the old ones would only time out. */
   reconnect(): void {
     this.#stream.reopen();
-    this.#dialer.closeAll();
+    this.#contact.dialer.closeAll();
     void this.#reporter.send();
   }
 
-  /** A known manager, perhaps this host, has a new address. Ends the tries at the old one. */
+  /** A known manager, perhaps this host, has a new address. */
   relocate(manager: ManagerAddress): void {
-    if (this.#link.relocate(manager)) this.#dialer.closeAll();
+    this.#contact.relocate(manager);
   }
 
   /** Whether this known manager answers at this address within 3 s. */
-  async finds({ id, address }: ManagerAddress): Promise<boolean> {
-    const { managers } = this.#incarnation;
-    if (!managers.some((manager) => manager.id === id)) return false;
-    const found = await greetManager(this.#dialer, address, FIND_TIMEOUT_MS, managers);
-    return !(found instanceof Error) && found.peer.id === id;
+  finds(manager: ManagerAddress): Promise<boolean> {
+    return this.#contact.finds(manager);
   }
 
   /** The overlay's status has changed. */
   overlayChanged(status: OverlayStatus): void {
     if (status.gone.size > 0) this.#attachments.endpointsGone(status.gone);
-    if (this.#isHeard && this.#isApplied(status)) this.#ready.resolve();
+    this.#condition.overlayChanged(status);
     void this.#reporter.send();
   }
 
@@ -259,7 +216,7 @@ export class HostAgent {
 
   /** Adds an address at which there may be an unknown manager. */
   consider(address: string): void {
-    this.#link.consider(address);
+    this.#contact.link.consider(address);
   }
 
   /**
@@ -270,52 +227,15 @@ export class HostAgent {
   async follow(address: string, options: FollowOptions): Promise<ManagerAddress> {
     const parts = { store: this.#identity, renewal: this.#renewal, clock: this.#options.clock };
     const found = await greetNamedManager(address, options, parts);
-    const { id, spkiHash } = found.peer;
-    const managers = [{ id, address, keys: [spkiHash] }];
-    this.#incarnation.follow(managers, found.incarnation, options);
-    this.#link.setManagers(managers);
-    this.#link.forgetLeader();
+    this.#contact.follow(address, found, options);
     this.reconnect();
-    return { id, address };
+    return { id: found.peer.id, address };
   }
 
   /** Status of this host. `counters` is empty: the caller adds them. */
   status(): Omit<HostStatus, "manager"> {
     const { nodeId, clusterId } = this.record;
-    const { role } = this;
-    const { hostname, agentVersion, encryption, gateway, controlAddress, vtepAddress } = this
-      .#options.facts();
-    const { overlay: { status }, addresses } = this.#options;
-    const { failure } = this.#stream;
-    // On a copy, hide the address fault: a copy with the original's address would do more harm.
-    const fault = this.refusalAsCopy ?? addresses.fault();
-    return {
-      nodeId,
-      clusterId,
-      incarnation: this.#incarnation.known,
-      role,
-      hostname,
-      agentVersion,
-      controlAddress,
-      vtepAddress,
-      encryption,
-      gateway,
-      connected: this.#stream.connected,
-      leaderAddress: this.#link.leaderAddress,
-      ...(this.#stream.connected && { leaderConfirmed: this.#link.isConfirmed }),
-      certificateNotAfter: new Date(this.#renewal.notAfterMs).toISOString(),
-      ...(this.#stream.connected && this.#skew),
-      ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
-        { datesRefused: true }),
-      applied: status.applied,
-      ready: this.#isApplied(status) && fault === null && this.#faults.length === 0,
-      lastError: fault ?? failure?.message ?? lastErrorOf(status) ?? this.#objection,
-      ...(fault !== null && { addressFault: fault }),
-      faults: this.#faults,
-      ipsec: this.#options.ipsec(),
-      unguarded: status.unguarded,
-      counters: {},
-    };
+    return { nodeId, clusterId, role: this.#role, ...this.#condition.status() };
   }
 
   /** Stops working; the kernel goes on forwarding. */
@@ -325,8 +245,7 @@ export class HostAgent {
     this.#reporter.close();
     this.#checker.close();
     this.#attachments.close();
-    this.#link.close();
-    this.#dialer.closeAll();
+    this.#contact.close();
   }
 
   #openAttachments(): Attachments {
@@ -348,7 +267,7 @@ export class HostAgent {
   #openStream(): ProjectionStream {
     const { clock, random, logger, onRemoved } = this.#options;
     return new ProjectionStream({
-      link: this.#link,
+      link: this.#contact.link,
       clock,
       random,
       logger,
@@ -363,12 +282,9 @@ export class HostAgent {
       },
       onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),
       onReceived: () => void this.#reporter.send(),
-      check: (projection) => this.#incarnation.check(projection),
-      onManagers: (received) => {
-        this.#received = received;
-        this.#takeManagers();
-      },
-      onStateTime: (stateTimeMs) => this.#skew = clockSkew(clock.nowMs(), stateTimeMs),
+      check: (projection) => this.#contact.incarnation.check(projection),
+      onManagers: (received) => this.#contact.take(received),
+      onStateTime: (stateTimeMs) => this.#condition.setStateTime(stateTimeMs),
       onCheck: (order) => this.#checker.take(order),
       onConnected: (link) => void (link === "up" && this.#reporter.send()),
       askMembership: () => this.#renewal.renew(),
@@ -376,78 +292,16 @@ export class HostAgent {
     });
   }
 
-  /** What this node says of itself in each request. */
-  #headers(): Readonly<Record<string, string>> {
-    const incarnation = this.#incarnation.text;
-    const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
-    const { change } = this.#options.addresses;
-    return {
-      ...known,
-      ...(change !== null && { [Header.machine]: change }),
-      [Header.boot]: this.#options.boot.text,
-    };
-  }
-
-  #takeManagers(): void {
-    if (this.#received === null) return;
-    const leader = this.#link.isConfirmed ? "confirmed" : "unconfirmed";
-    this.#link.setManagers(this.#incarnation.take(this.#received, leader));
-  }
-
   #view(record: AttachmentRecord): Attachment {
     const view = viewAttachment(record, this.#projection.value, this.#options.overlay.status);
     return { ...view, joinsNetworks: this.#attachments.joinsNetworks(record) };
   }
 
-  #isApplied({ applied }: OverlayStatus): boolean {
-    return this.#projection.value !== null && applied === this.#projection.value.digest;
-  }
-
   #onRenewed(identity: TlsIdentity, trust: Trust): void {
-    this.#dialer.setTrust(trust);
-    this.#dialer.setIdentity(identity);
+    this.#contact.dialer.setTrust(trust);
+    this.#contact.dialer.setIdentity(identity);
     this.#options.onIdentity(identity, trust);
     this.#role = this.#identity.readTls().role;
     void this.#stream.replace();
-  }
-
-  /** The answer to a report may make the boot key usable or useless: the data plane must know both. */
-  #onTaken(report: NodeReport, reply: ReportReply): void {
-    const { bootKeys } = this.#options;
-    const before = bootKeys.pair;
-    this.#faults = reply.faults;
-    if (reply.steadyMs !== undefined) this.#requests.setSteadyTime(reply.steadyMs);
-    if (reply.credentials !== undefined) {
-      this.#renewal.obey(reply.credentials, report.credentials);
-    }
-    const key = bootKeys.answered(report.number, reply);
-    if (report.number > reply.seenBefore) {
-      this.#isHeard = true;
-      this.#objection = reply.objection ?? null;
-      this.#options.addresses.answered(report.facts, reply);
-      if (this.#isApplied(this.#options.overlay.status)) this.#ready.resolve();
-      this.#attachments.forget(report.gone);
-    }
-    if (bootKeys.pair !== before) this.#attachments.projectionChanged();
-    if (key === "same-key") return;
-    this.#stream.reopen();
-    void this.#reporter.send();
-  }
-
-  #report(): NodeReport {
-    const { overlay: { status }, bootKeys, ipsec, pathRevision, facts, addresses } = this
-      .#options;
-    const fault = addresses.fault();
-    return reportOf({
-      received: this.#stream.received,
-      status,
-      lastError: fault ?? lastErrorOf(status),
-      // A machine without the node's addresses may be a copy, which must not delete the original's endpoints.
-      gone: fault === null ? this.#attachments.gone() : [],
-      bootKeys,
-      ipsec: ipsec(),
-      pathRevision: pathRevision(),
-      facts: facts(),
-    });
   }
 }

@@ -1,4 +1,4 @@
-import { type Clock, type Id, type Logger, type Random } from "../base/mod.ts";
+import type { Random } from "../base/mod.ts";
 import type { ManagerAddress } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import {
@@ -10,10 +10,12 @@ import {
   TlsDialError,
 } from "../tls/mod.ts";
 import { pause } from "./abort.ts";
-import { LeaderChoice, type LeaderChoiceOptions } from "./leader_choice.ts";
+import { LeaderChoice } from "./leader_choice.ts";
 import { type Claimant, LeaderCheck } from "./leader_check.ts";
 import { LeaderWatch } from "./leader_watch.ts";
 import type { ManagerKeys } from "./manager_keys.ts";
+import { ManagerList, type ManagerListOptions } from "./manager_list.ts";
+import { noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
 import { NodeError } from "./node_error.ts";
 import { SearchPace } from "./search_pace.ts";
 
@@ -26,25 +28,15 @@ const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 1_000;
 /** Maximum time for one try: a manager that drops packets must not use up the deadline. */
 const TRY_TIMEOUT_MS = 4_000;
-/** Maximum number of addresses to remember at which there may be a manager. */
-const MAX_UNKNOWN = 4;
-/** How long to ask only the known managers: a removed one must not slow down the search for a leader. */
-const UNKNOWN_WAIT_MS = 5_000;
 /** Minimum time for one try: a shorter one would fail, and wrongly blame the manager or the network. */
 const SHORTEST_TRY_MS = 1_000;
 
 /** Ports and callbacks of {@linkcode LeaderLink}. */
-export interface LeaderLinkOptions {
+export interface LeaderLinkOptions extends ManagerListOptions {
   readonly dialer: Dialer;
-  /** The managers that this node knows of, at least one. */
-  readonly managers: readonly ManagerAddress[];
   /** Tells which managers can be witnesses. The link closes it. */
   readonly keys: ManagerKeys;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly logger: Logger;
-  /** This node, which may be a manager as well. */
-  readonly selfId?: Id;
   /** Headers that identify this node in each request, beside its certificate. */
   readonly headers?: () => Readonly<Record<string, string>>;
   /** A leader that was accepted without confirmation is now confirmed by a second manager. */
@@ -89,35 +81,30 @@ export interface LeaderStream {
 export class LeaderLink {
   readonly #options: LeaderLinkOptions;
   readonly #closing = new AbortController();
-  #managers: readonly ManagerAddress[];
+  readonly #managers: ManagerList;
   #leader: string | null = null;
   readonly #pace: SearchPace;
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
   /** The stream that was opened last. */
   #stream: DialStream | null = null;
-  #unknown: readonly string[] = [];
-  #unknownSinceMs = 0;
-  /** Addresses of managers of a different incarnation. At most a stream is requested from them. */
-  readonly #avoided = new Set<string>();
 
   /** Begins without a known leader. */
   constructor(options: LeaderLinkOptions) {
     this.#options = options;
     this.#pace = new SearchPace(options.clock);
-    this.#managers = options.managers;
+    this.#managers = new ManagerList(options);
     const { dialer, keys, clock, onConfirmed = () => {} } = options;
     const ports = { dialer, keys, clock, headers: () => this.#headers() };
     this.#watch = new LeaderWatch({
       ...ports,
-      othersThan: (address) =>
-        this.#trusted().filter((other) => this.#idAt(other) !== this.#idAt(address)),
+      othersThan: (address) => this.#managers.othersThan(address),
       adopt: (claimant) => this.#adopt(claimant),
     });
     this.#choice = new LeaderChoice({
       check: new LeaderCheck(ports),
       clock,
-      managersToAsk: (claimant) => this.#managersToAsk(claimant),
+      managersToAsk: ({ address }) => this.#managers.witnessesOf(address),
       onConfirmed,
       onDisputed: () => {
         this.forgetLeader();
@@ -138,32 +125,20 @@ export class LeaderLink {
 
   /** Adds an address at which there may be an unknown manager: it is asked, too, if no leader is found. */
   consider(address: string): void {
-    if (this.#unknown.includes(address)) return;
-    const isFirst = this.#unknown.length === 0;
-    this.#unknown = [address, ...this.#unknown].slice(0, MAX_UNKNOWN);
-    if (!isFirst) return;
-    this.#unknownSinceMs = this.#options.clock.monotonicMs();
-    this.#options.logger.warn(
-      "No leader answers, and an unknown manager tries to connect. If it is a manager of this cluster, and no " +
-        `leader is found: agent follow ${address}`,
-    );
+    this.#managers.consider(address);
   }
 
   /** A known manager has a new address. Returns whether that is news. */
-  relocate({ id, address }: ManagerAddress): boolean {
-    const old = this.#managers.find((manager) => manager.id === id);
-    if (old === undefined || old.address === address) return false;
-    this.#managers = this.#managers.map((one) => one === old ? { ...one, address } : one);
-    if (this.#leader === old.address) this.#leader = address;
+  relocate(manager: ManagerAddress): boolean {
+    const oldAddress = this.#managers.relocate(manager);
+    if (oldAddress === null) return false;
+    if (this.#leader === oldAddress) this.#leader = manager.address;
     return true;
   }
 
   /** Replaces the known managers, for example when a leader has named them. */
   setManagers(managers: readonly ManagerAddress[]): void {
-    if (managers.length > 0) this.#managers = managers;
-    this.#unknown = [];
-    // An avoided manager may have joined the present incarnation since.
-    this.#avoided.clear();
+    this.#managers.replace(managers);
   }
 
   /**
@@ -171,7 +146,7 @@ export class LeaderLink {
    * known, streams are still tried: it may join the right cluster again.
    */
   avoid(address: string): void {
-    this.#avoided.add(address);
+    this.#managers.avoid(address);
     if (this.#leader === address) this.#leader = null;
   }
 
@@ -233,14 +208,14 @@ export class LeaderLink {
     let isRedirected = false;
     /** Why a claim to lead was not accepted: the most useful error if no leader is found. */
     let rejection: Error | null = null;
-    let turn = random.below(Math.max(1, this.#managers.length));
+    let turn = random.below(Math.max(1, this.#managers.size));
     for (;;) {
       const isPaced = this.#pace.failure !== null && among === "trusted" && !isRedirected;
       const late = isPaced ? await this.#pace.turn(endMs, signal) : null;
       if (late !== null) throw noLeader(rejection ?? late);
       signal.throwIfAborted();
       // A try at the named leader does not use up a turn: it may be dead while all others still name it.
-      const address = this.#leader ?? this.#managerAt(turn++, among);
+      const address = this.#leader ?? this.#managers.at(turn++, among);
       const leftMs = endMs - clock.monotonicMs();
       let failure: Error;
       try {
@@ -270,7 +245,7 @@ export class LeaderLink {
         if (said !== null && keys.has(answer.peer)) this.#choice.name(said, answer.peer.id);
         // After a rejected claim, the managers that were asked may have named the leader.
         const leader = NO_LEADER.includes(answer.status) ? said : this.#choice.namedAddress;
-        this.#leader = leader !== null && this.#avoided.has(leader) ? null : leader;
+        this.#leader = leader !== null && this.#managers.isAvoided(leader) ? null : leader;
         failure = new Error(
           answer.status === 421
             ? `${address} does not lead`
@@ -305,63 +280,7 @@ export class LeaderLink {
     return true;
   }
 
-  #idAt(address: string): Id | undefined {
-    return this.#managers.find((manager) => manager.address === address)?.id;
-  }
-
   #headers(): Readonly<Record<string, string>> {
     return this.#options.headers?.() ?? {};
   }
-
-  #managersToAsk({ address }: Claimant): ReturnType<LeaderChoiceOptions["managersToAsk"]> {
-    // A manager on this host may be cut off from the others, so it may confirm a leader, but not object.
-    const own = this.#managers.find(({ id }) => id === this.#options.selfId)?.address;
-    return {
-      known: this.#trusted().filter((other) => other !== address && other !== own),
-      unknown: own === undefined ? this.#unknown : [own, ...this.#unknown],
-    };
-  }
-
-  #trusted(): readonly string[] {
-    return this.#managers.map(({ address }) => address).filter((one) => !this.#avoided.has(one));
-  }
-
-  /** @throws {NodeError} `unavailable` when there is no manager to ask */
-  #managerAt(turn: number, among: "trusted" | "all"): string {
-    const waitedMs = this.#options.clock.monotonicMs() - this.#unknownSinceMs;
-    const unknown = waitedMs >= UNKNOWN_WAIT_MS ? this.#unknown : [];
-    const trusted = [...this.#trusted(), ...unknown];
-    const all = this.#managers.map(({ address }) => address);
-    const asked = trusted.length === 0 && among === "all" ? all : trusted;
-    const address = asked[turn % asked.length];
-    if (address !== undefined) return address;
-    throw new NodeError(
-      "unavailable",
-      this.#managers.length === 0
-        ? "This node knows of no manager"
-        : "Every manager that this node knows of belongs to an earlier incarnation of the cluster",
-    );
-  }
-}
-
-function rejectionOf(address: string, { refuses }: { readonly refuses: boolean }): Error {
-  return new Error(
-    refuses
-      ? `${address} says that this host is not a member, and no other manager confirms it. If it was removed: ` +
-        "agent leave --force"
-      : `${address} says that it leads, and no other manager confirms it. If it does lead: agent follow ` +
-        address,
-  );
-}
-
-function otherIncarnation(address: string): Error {
-  return new Error(
-    `${address} comes from a different restore or recovery than this host. If it is the manager that ` +
-      `counts: agent follow ${address}`,
-  );
-}
-
-function noLeader(cause: Error): NodeError {
-  const message = `No manager leads that this node can reach: ${cause.message}`;
-  return new NodeError("unavailable", message, { cause });
 }
