@@ -101,7 +101,16 @@ Deno.test("a worker has a limited number of endpoints", () => {
 
 Deno.test("a worker takes few ports of every host, and none that the cluster needs", () => {
   const c = after("network a", "describe host1 control=192.0.2.1:8443");
-  for (const port of ["7443:80", "8443:80", "19999:80/udp", "20000:80/udp", "28191:80/udp"]) {
+  for (
+    const port of [
+      "7443:80",
+      "7443:80/udp",
+      "8443:80",
+      "19999:80/udp",
+      "20000:80/udp",
+      "28191:80/udp",
+    ]
+  ) {
     assert.match(
       c.say(`endpoint a/x@host2 by=worker ports=${port}/ingress`),
       /The cluster itself needs/,

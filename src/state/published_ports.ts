@@ -89,10 +89,11 @@ function requireIngress(
 /** Every host would hold such a port, and could then not become a manager, or not join a network. */
 function isClusterPort(tables: Tables, { protocol, hostPort }: PublishedPort): boolean {
   const { controlPort, plainVxlanPort, encryptedVxlanPortBase } = tables.requireCluster().settings;
-  if (protocol === "udp") {
-    const slot = hostPort - encryptedVxlanPortBase;
-    return hostPort === plainVxlanPort || (slot >= 0 && slot < SLOTS);
+  const slot = hostPort - encryptedVxlanPortBase;
+  if (protocol === "udp" && (hostPort === plainVxlanPort || (slot >= 0 && slot < SLOTS))) {
+    return true;
   }
+  // Managers that have moved announce that on the control port, by UDP.
   return hostPort === controlPort ||
     tables.nodes.values().some(({ role, facts }) =>
       role === "manager" && facts.controlAddress.endsWith(`:${hostPort}`)
