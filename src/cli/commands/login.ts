@@ -37,11 +37,10 @@ export const login = command("login", {
     ),
   },
   run: async (ports, { format, cluster = namedLogin(ports), address, token, tokenFile }) => {
+    const secret = (token ?? tokenFile) === undefined ? null : readToken(ports, token, tokenFile);
     const logins = await loadLogins(ports);
     const begin = () => {
-      if ((token ?? tokenFile) === undefined) {
-        return logins.renew(chooseLogin(logins, cluster), address);
-      }
+      if (secret === null) return logins.renew(chooseLogin(logins, cluster), address);
       const name = cluster ?? DEFAULT_LOGIN;
       if (address === undefined) {
         throw new CommandError(EXIT_CODES.usage, "Name the ADDRESS of a manager");
@@ -49,7 +48,7 @@ export const login = command("login", {
       if (!isName(name)) {
         throw new CommandError(EXIT_CODES.usage, "A cluster's name has only a-z, 0-9 and hyphens");
       }
-      return logins.logIn(name, address, readToken(ports, token, tokenFile));
+      return logins.logIn(name, address, secret);
     };
     const facts = await begin().catch(throwAsCommand);
     const { name, role, clusterId, directory } = facts;

@@ -80,7 +80,6 @@ export const join = command("join", {
     ),
   },
   run: async (ports, { address, token, tokenFile, ...options }) => {
-    if (token !== undefined) ports.process.hideArgument(token);
     const secret = readToken(ports, token, tokenFile);
     const lifecycle = await ports.lifecycle();
     const membership = await lifecycle.join(
@@ -103,12 +102,13 @@ export const join = command("join", {
   },
 });
 
-/** The token of `--token` or `--token-file`. @throws {CommandError} */
+/** The token of `--token` or `--token-file`. It hides the first from `ps`. @throws {CommandError} */
 export function readToken(
   ports: Ports,
   token: string | undefined,
   path: string | undefined,
 ): string {
+  if (token !== undefined) ports.process.hideArgument(token);
   if ((token === undefined) === (path === undefined)) {
     throw new CommandError(EXIT_CODES.usage, "Give the token by --token or by --token-file");
   }
