@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, type Logger, messageOf } from "../base/mod.ts";
+import { decodeUtf8, encodeUtf8, findJoinable, type Logger, messageOf } from "../base/mod.ts";
 import {
   type ContainerResolvers,
   type DockerHost,
@@ -61,15 +61,13 @@ export class DockerSetting {
   }
 
   /** Gives Docker these networks, or all. @throws {HostError} `not-found`, `unavailable` */
-  async enable(networks: readonly string[]): Promise<DockerStatus> {
+  async enable(wanted: readonly string[]): Promise<DockerStatus> {
     const joinable = await this.#options.host.joinableNetworks();
-    const unknown = networks.find((name) => !joinable.some((network) => network.name === name));
-    if (unknown !== undefined) {
-      const field = `/networks/${networks.indexOf(unknown)}`;
-      throw new HostError("not-found", `There is no network "${unknown}" that this host may join`, {
-        field,
-      });
-    }
+    const networks = wanted.map((one, at) => {
+      const field = `/networks/${at}`;
+      return findJoinable(joinable, one, (text) => new HostError("not-found", text, { field }))
+        .name;
+    });
     await this.#removal;
     const plugin = this.#plugin ??= new DockerPlugin(this.#options, networks);
     this.#files.write(FILE, encodeUtf8(networks.map((name) => `${name}\n`).join("")));

@@ -1,10 +1,9 @@
-import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { encodeUtf8, messageOf } from "../base/mod.ts";
 import { companionFiles, DEFAULT_PREFIX, type Say } from "../cli/mod.ts";
 import { writeFileDurably } from "../sys/mod.ts";
 import { ownCommand } from "./background.ts";
-import { readIfThere, removeIfThere } from "./paths.ts";
+import { isThere, readIfThere, removeIfThere } from "./paths.ts";
 import { systemd } from "./systemd.ts";
 import { AGENT_VERSION } from "./version.ts";
 
@@ -36,7 +35,7 @@ export function installProgram(prefix: string): readonly string[] {
 export function uninstallProgram(prefix: string): readonly string[] {
   const { program, companions } = placesIn(prefix);
   if (isInUnit(program)) throw new Error(`The service runs ${program}: run \`agent leave\` first`);
-  const paths = [program, ...companions.keys()].filter(existsSync);
+  const paths = [program, ...companions.keys()].filter(isThere);
   paths.forEach(removeIfThere);
   return paths;
 }
@@ -62,10 +61,10 @@ function placesIn(prefix: string) {
   const companions = new Map(
     [...companionFiles(AGENT_VERSION)].map(([path, text]) => [resolve(prefix, path), text]),
   );
-  const isThere = existsSync(program);
-  const isThisFile = isThere && Deno.realPathSync(program) === Deno.realPathSync(ownCommand()[0]);
+  const exists = isThere(program);
+  const isThisFile = exists && Deno.realPathSync(program) === Deno.realPathSync(ownCommand()[0]);
   const hasCompanion = [...companions].some(([path, text]) => readIfThere(path) === text);
-  if (!isThere || isThisFile || hasCompanion || isInUnit(program)) {
+  if (!exists || isThisFile || hasCompanion || isInUnit(program)) {
     return { program, companions, isThisFile };
   }
   throw new Error(`${program} may be a different program: remove it, or give a different --prefix`);

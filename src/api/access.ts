@@ -1,4 +1,4 @@
-import { formatPrincipal, type Id, IpAddress, type Principal } from "../base/mod.ts";
+import { type Id, IpAddress, type Principal } from "../base/mod.ts";
 import type { Node } from "../model/mod.ts";
 import { ApiProblem } from "./problem.ts";
 
@@ -117,7 +117,7 @@ export function assertNoOperator(principal: Principal, operation: string): void 
   if (principal.kind !== "operator") return;
   throw new ApiProblem(
     "not-permitted",
-    `${formatPrincipal(principal)} may not ${operation}: it is for ${ACCESS.manager.audience}`,
+    `An operator may not ${operation}: it is for ${ACCESS.manager.audience}`,
   );
 }
 

@@ -1,5 +1,5 @@
 import type * as z from "zod";
-import { type Bytes, concatBytes, decodeUtf8, type Json } from "../base/mod.ts";
+import { type Bytes, concatBytes, decodeUtf8, type Json, messageOf } from "../base/mod.ts";
 import { ApiProblem, type ProblemOptions } from "./problem.ts";
 
 /** Maximum length of a body, unless the route has its own limit. */
@@ -63,7 +63,7 @@ export async function readJson(request: Request, limitBytes: number): Promise<Js
   } catch (error) {
     if (error instanceof ApiProblem) throw error;
     // The engine's message has the position. It quotes only a few characters, and is never logged.
-    const reason = error instanceof Error ? error.message : "it cannot be parsed";
+    const reason = messageOf(error);
     throw new ApiProblem("malformed-json", `The body is not JSON: ${reason}`);
   }
 }

@@ -1,7 +1,7 @@
 import { type ClusterContext, clusterRoute } from "./cluster_context.ts";
 import type { Route } from "./route.ts";
+import { trafficView } from "./schema/network.ts";
 import { noQuery, nothing } from "./schema/parts.ts";
-import { trafficView } from "./schema/traffic.ts";
 
 const getTraffic = clusterRoute({
   method: "GET",

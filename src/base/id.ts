@@ -55,3 +55,20 @@ export function containerNames(
     aliases: others.filter((alias) => alias !== own && isEndpointName(alias)).slice(0, MAX_ALIASES),
   };
 }
+
+/**
+ * Finds one of the networks that a host may join, by its id or name.
+ *
+ * @throws the error that `refusal` makes of a message, when there is none
+ */
+export function findJoinable<Network extends { readonly id: Id; readonly name: string }>(
+  joinable: readonly Network[],
+  wanted: string,
+  refusal: (message: string) => Error,
+): Network {
+  const found = joinable.find(({ id, name }) => wanted === id || wanted === name);
+  if (found !== undefined) return found;
+  throw refusal(
+    `There is no network "${wanted}" that this host may join: see \`agent network ls\` on a manager`,
+  );
+}

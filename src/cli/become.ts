@@ -1,3 +1,4 @@
+import { messageOf } from "../base/mod.ts";
 import type { Attachment, AttachmentRequest } from "../model/mod.ts";
 import { socketPath } from "./api_caller.ts";
 import { CommandError, connectError, errnoNameOf, refusalOf } from "./errors.ts";
@@ -126,7 +127,7 @@ function explained(error: unknown, program: string): unknown {
       { cause: error },
     );
   }
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = messageOf(error);
   return new CommandError(EXIT_CODES.cannotRun, `${program} cannot be run: ${reason}`, {
     cause: error,
   });

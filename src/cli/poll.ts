@@ -4,7 +4,13 @@ import { HttpTextError } from "./http_text.ts";
 import type { Ports, Say } from "./ports.ts";
 import { note } from "./print.ts";
 
+/** How often {@linkcode poll} looks. */
 const POLL_MS = 250;
+
+/** Waits between two requests of a command. */
+export function pause(delayMs: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, delayMs));
+}
 
 /**
  * Follows work that the cluster has committed to: calls `look` until it returns something. What `look` says is
@@ -31,7 +37,7 @@ export async function poll<Result>(
       }
       say(`still waiting; no manager answers now: ${error.message}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await pause(POLL_MS);
   }
 }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { containerNames, messageOf } from "../base/mod.ts";
+import { containerNames, findJoinable, messageOf } from "../base/mod.ts";
 import type {
   Attachment,
   AttachmentInterface,
@@ -145,12 +145,7 @@ export async function detachAll(
 /** Finds a network that this host may join, by its id or name. */
 export async function findNetwork(agent: PluginAgent, network: string): Promise<JoinableNetwork> {
   const all = await agent.joinableNetworks();
-  const found = all.find(({ id, name }) => network === id || network === name);
-  if (found !== undefined) return found;
-  throw new PluginError(
-    "refused",
-    `There is no network "${network}" that this host may join: see \`agent network ls\` on a manager`,
-  );
+  return findJoinable(all, network, (message) => new PluginError("refused", message));
 }
 
 /** Repeats an attempt after transient errors. No attempt begins after `waitSeconds`. */

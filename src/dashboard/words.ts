@@ -28,7 +28,7 @@ export function pastTime(time: Timestamp, nowMs: number): ShownTime {
   return { text: text ?? `${plainDuration(nowMs - atMs)} ago`, exact: plainTime(atMs) };
 }
 
-/** Words only the items that are shown. */
+/** Makes rows of the first `limit` items, and counts all. */
 export function excerptOf<Item, Row>(
   all: readonly Item[],
   limit: number,

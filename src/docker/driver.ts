@@ -10,7 +10,7 @@
  * the next container by then. If dockerd gives up before step 2, `containers.ts` ends the attachment.
  */
 import * as z from "zod";
-import { Cidr, type JsonObject, messageOf, present } from "../base/mod.ts";
+import { Cidr, findJoinable, type JsonObject, messageOf, present } from "../base/mod.ts";
 import type { Attachment, AttachmentInterface } from "../model/mod.ts";
 import { nameServerIn } from "../state/mod.ts";
 import { CONTAINER_PREFIX, type DockerHost, DRIVER, hasCode } from "./host.ts";
@@ -90,14 +90,7 @@ async function requestPool(
   if (SubPool !== "") throw new Error("The cluster chooses the addresses: leave out --ip-range");
   const wanted = Options?.network;
   if (wanted === undefined) throw new Error(`No network of the cluster is named. ${HOW_TO_CREATE}`);
-  const network = (await host.joinableNetworks()).find(({ id, name }) =>
-    id === wanted || name === wanted
-  );
-  if (network === undefined) {
-    throw new Error(
-      `There is no network "${wanted}" that this host may join: see \`agent network ls\` on a manager`,
-    );
-  }
+  const network = findJoinable(await host.joinableNetworks(), wanted, Error);
   if (Pool !== "" && Pool !== network.subnet) {
     throw new Error(`The subnet of ${network.name} is ${network.subnet}, not ${Pool}`);
   }

@@ -73,7 +73,7 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
   });
 }
 
-/** A lack that a network feels has a notice, so this only names it. */
+/** If a network needs a missing ability, there is a notice. So this only names the ability. */
 function abilitiesOf(host: HostStatus): string {
   const lacks = (["encryption", "gateway"] as const).filter((ability) => host[ability] !== "ok");
   if (lacks.length === 0) return "It can encrypt, and publish ports";

@@ -9,7 +9,7 @@ export const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 /** Maximum share of the validity for that: a host renews before the last fifth begins. */
 const CERTIFICATE_WARNING_SHARE = 0.1;
 /** How long a new key may take to reach all hosts that are alive. */
-export const KEY_DELAY_MS = 60_000;
+const KEY_DELAY_MS = 60_000;
 /** How long a root rotation may wait for a host that is alive. 1,000 hosts need about a minute. */
 const ROTATION_DELAY_MS = 300_000;
 /** Maximum time before its end at which the root needs a look. */

@@ -4,9 +4,9 @@ import type { Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";
 
 /** Minimum of free space that needs no look. A manager's snapshot of a large state has about 30 MB. */
-export const MIN_FREE_BYTES = { state: 100_000_000, run: 1_000_000 } as const;
+const MIN_FREE_BYTES = { state: 100_000_000, run: 1_000_000 } as const;
 /** Maximum share of its descriptors that an agent uses without a notice. */
-export const MAX_DESCRIPTOR_SHARE = 0.8;
+const MAX_DESCRIPTOR_SHARE = 0.8;
 
 /** Notices about the observer's own host. */
 export function* hostNotices({ host, attachments = [], nowMs }: Observation): Iterable<Notice> {

@@ -7,7 +7,6 @@
  *
  * - `wording.ts`: the words of each notice
  * - `host_notices.ts`, `cluster_notices.ts`, `clock_notices.ts`: when a notice is due
- * - `host_notices.ts`, `cluster_notices.ts`: when a notice is due
  * - `alerts.ts`: the same for Prometheus
  * - `checkup.ts`: a line for each subject, also for those that are well
  *

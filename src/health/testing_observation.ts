@@ -3,7 +3,13 @@
  *
  * @module
  */
-import type { AuthorityView, ManagersView, NetworkView, NodeView } from "../api/mod.ts";
+import type {
+  AuthorityView,
+  EncryptionView,
+  ManagersView,
+  NetworkView,
+  NodeView,
+} from "../api/mod.ts";
 import type { HostStatus } from "../model/mod.ts";
 import { DEFAULT_SETTINGS } from "../state/mod.ts";
 import type { Observation } from "./notice.ts";
@@ -78,11 +84,14 @@ export function host(changes: Partial<HostStatus> = {}): HostStatus {
   };
 }
 
-/** The encrypted network `vault`, whose newest key is `ageMs` old and lacks on these nodes. */
-export function vault(ageMs = 0, missing: readonly string[] = []): NetworkView {
+/** The network `shop`. It is encrypted if `encryption` is given. */
+export function network(
+  changes: Partial<NetworkView>,
+  encryption?: Partial<EncryptionView>,
+): NetworkView {
   return {
-    id: "vault",
-    name: "vault",
+    id: "shop",
+    name: "shop",
     vni: 4096,
     subnet: "10.64.0.0/24",
     labels: {},
@@ -90,19 +99,27 @@ export function vault(ageMs = 0, missing: readonly string[] = []): NetworkView {
     allowedNodes: "any",
     unguardedNodes: [],
     internal: false,
-    encrypted: true,
-    encryption: {
+    encrypted: encryption !== undefined,
+    encryption: encryption === undefined ? null : {
       slot: 0,
       port: 20000,
       rotationIntervalMs: null,
       rotation: "by-interval",
-      epochs: [{ epoch: 2, since: after(-ageMs), installed: [], missing, sending: [] }],
+      epochs: [],
       silent: [],
       away: [],
+      ...encryption,
     },
     createdAt: after(-DAY_MS),
     revision: 1,
+    ...changes,
   };
+}
+
+/** The encrypted network `vault`, whose newest key is `ageMs` old and is missing on these nodes. */
+export function vault(ageMs = 0, missing: readonly string[] = []): NetworkView {
+  const epochs = [{ epoch: 2, since: after(-ageMs), installed: [], missing, sending: [] }];
+  return network({ id: "vault", name: "vault" }, { epochs });
 }
 
 /** The managers `host1`, `host2`, …, and whether the leader hears each. */

@@ -7,7 +7,7 @@ import { ageMs } from "./time.ts";
 
 /** How long a login token can be used. */
 const TOKEN_LIFETIME_MS = 24 * 60 * 60 * 1000;
-/** Maximum number of operators. So few need no index. */
+/** Maximum number of operators. It is small, so they have no index. */
 const MAX_OPERATORS = 1000;
 
 /** How long an operator still has its rights, or can log in if it has not yet; 0 or less: that is over. */

@@ -19,7 +19,7 @@ export const Header = {
   managerKeys: "agent-manager-keys",
   /**
    * `<id>;from=<ms>`, in requests that a node forwards: the id by which a repeated request is recognized, and the
-   * state time at which the node drew it.
+   * steady time at which the node drew it.
    */
   request: "agent-request",
   /** In requests of the command line: the login name of the person who is root. */

@@ -1,17 +1,10 @@
 import * as z from "zod";
 import type { EventQuery, EventsView, EventView } from "../event_types.ts";
-import { id, named, timestamp, wholeNumber } from "./parts.ts";
-
-function inQuery(number: z.ZodType<number>) {
-  return z.preprocess(
-    (text) => typeof text === "string" && /^[0-9]{1,15}$/.test(text) ? Number(text) : text,
-    number,
-  ).optional();
-}
+import { id, inQuery, listLimit, named, timestamp, wholeNumber } from "./parts.ts";
 
 export const eventQuery: z.ZodType<EventQuery> = z.strictObject({
-  after: inQuery(wholeNumber),
-  limit: inQuery(z.int({ error: "A limit is a whole number from 1 to 1000" }).min(1).max(1000)),
+  after: inQuery(wholeNumber).optional(),
+  limit: inQuery(listLimit).optional(),
 });
 
 const value = z.string().nullable();

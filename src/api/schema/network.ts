@@ -1,7 +1,13 @@
 import * as z from "zod";
 import type { JoinableNetwork } from "../../model/mod.ts";
 import type { AllowedNodes } from "../../model/mod.ts";
-import type { EncryptionView, NetworkPatch, NetworkRequest, NetworkView } from "../types.ts";
+import type {
+  EncryptionView,
+  NetworkPatch,
+  NetworkRequest,
+  NetworkView,
+  TrafficView,
+} from "../types.ts";
 import {
   addressText,
   id,
@@ -109,4 +115,13 @@ export const networkView: z.ZodType<NetworkView> = named(
 export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
   "JoinableNetwork",
   z.strictObject({ id, name, subnet: addressText, internal: z.boolean(), encrypted: z.boolean() }),
+);
+
+export const trafficView: z.ZodType<TrafficView> = named(
+  "Traffic",
+  z.strictObject({
+    items: z.array(
+      z.strictObject({ networkId: id, nodeIds: z.tuple([id, id]), bytesPerSecond: wholeNumber }),
+    ),
+  }),
 );

@@ -107,12 +107,22 @@ export const labels: z.ZodType<Labels> = z.record(labelKey, labelValue).refine(f
 export const labelsPatch: z.ZodType<LabelsPatch> = z.record(labelKey, labelValue.nullable())
   .refine(fewKeys, tooMany).nullable();
 
+/** A number in a query: digits, without a leading zero. */
+export function inQuery(number: z.ZodType<number>): z.ZodType<number> {
+  return z.preprocess(
+    (text) => typeof text === "string" && /^(0|[1-9][0-9]{0,14})$/.test(text) ? Number(text) : text,
+    number,
+  );
+}
+
+/** Maximum number of items that a client asks for. */
+export const listLimit = z.int({ error: "A limit is a whole number from 1 to 1000" }).min(1).max(
+  1000,
+);
+
 /** `?limit` and `?after` of a list. */
 export const pageQuery: z.ZodType<{ limit: number; after?: Id | undefined }> = z.strictObject({
-  limit: z.preprocess(
-    (text) => typeof text === "string" && /^[1-9][0-9]{0,3}$/.test(text) ? Number(text) : text,
-    z.int({ error: "A limit is a whole number from 1 to 1000" }).min(1).max(1000).default(100),
-  ),
+  limit: inQuery(listLimit.default(100)),
   after: id.optional(),
 });
 

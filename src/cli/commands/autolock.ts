@@ -5,6 +5,7 @@ import { command, group, type Results } from "../command.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client } from "../options.ts";
+import { pause } from "../poll.ts";
 import type { Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 
@@ -97,7 +98,7 @@ async function untilFollowed(ports: Ports, agent: AgentClient): Promise<number> 
   const endMs = performance.now() + WAIT_MS;
   let setting = await settingOf(agent);
   while (setting.pending.length > 0 && performance.now() < endMs) {
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await pause(PAUSE_MS);
     setting = await settingOf(agent);
   }
   note(ports, await describe(setting));

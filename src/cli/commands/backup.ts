@@ -1,3 +1,4 @@
+import { messageOf } from "../../base/mod.ts";
 import { clusterClient } from "../cluster_client.ts";
 import { argument, command } from "../command.ts";
 import { CommandError } from "../errors.ts";
@@ -23,9 +24,7 @@ export const backup = command("backup", {
     } catch (error) {
       throw new CommandError(
         EXIT_CODES.failed,
-        `The backup cannot be written to ${path}: ${
-          error instanceof Error ? error.message : error
-        }`,
+        `The backup cannot be written to ${path}: ${messageOf(error)}`,
         { cause: error },
       );
     }

@@ -69,7 +69,7 @@ const rotate = command("rotate", {
 const renew = command("renew", {
   brief: "Give one host, or all, a new key and certificate now.",
   description:
-    "Has hosts replace their keys and certificates, and waits until the cluster no longer accepts the old ones. The new certificates have the validity that is set now. It does not wait for hosts that are silent: they renew when they are back.",
+    "Makes hosts replace their keys and certificates, and waits until the cluster no longer accepts the old ones. The new certificates have the validity that is set now. It does not wait for hosts that are silent: they renew when they are back.",
   examples: ["agent ca renew host2", "agent ca renew"],
   parameters: {
     ...client,
@@ -162,8 +162,7 @@ async function replaceTokens(
   agent: AgentClient,
   old: readonly TokenView[],
 ): Promise<Replacement[]> {
-  const { items, leaderId } = await agent.managers();
-  const address = items.find(({ id }) => id === leaderId)?.controlAddress ?? "MANAGER";
+  const address = await agent.managerAddress();
   const made: Replacement[] = [];
   for (const { id, role, usesLeft, expiresAt, dead } of old) {
     const lifetimeMs = Date.parse(expiresAt) - Date.now();

@@ -3,10 +3,10 @@ import type {
   EndpointView,
   ManagersView,
   ManagerView,
-  NetworkView,
   NodeView,
   TokenView,
 } from "../../api/mod.ts";
+import { network } from "../../health/testing_observation.ts";
 import type { Attachment, HostStatus, OwnManager } from "../../model/mod.ts";
 import { EXIT_CODES } from "../exit.ts";
 import {
@@ -20,21 +20,12 @@ import {
 } from "../testing_machine.ts";
 
 const AT = "2026-01-31T12:00:00.000Z";
-const SHOP: NetworkView = {
+const SHOP = network({
   id: "wwwwwwwwwwwwwwwwwwwwwwwwww",
-  name: "shop",
-  vni: 4096,
-  subnet: "10.64.0.0/24",
   labels: { tier: "db" },
-  mtuBytes: null,
-  allowedNodes: "any",
-  unguardedNodes: [],
-  encrypted: false,
-  internal: false,
-  encryption: null,
   createdAt: AT,
   revision: 3,
-};
+});
 const IPSEC: NonNullable<NodeView["ipsec"]> = {
   networks: [{
     networkId: SHOP.id,

@@ -5,7 +5,7 @@ import { clusterClient } from "../cluster_client.ts";
 import { command, flag, option } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, integer } from "../options.ts";
-import { isAway } from "../poll.ts";
+import { isAway, pause } from "../poll.ts";
 import type { Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 
@@ -53,7 +53,7 @@ async function* following(
   for (;;) {
     yield* items;
     after = items.at(-1)?.revision ?? after;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await pause(POLL_MS);
     try {
       const next = await agent.events({ after });
       items = next.incarnation === incarnation ? next.items : await sinceRecovery(agent);

@@ -1,4 +1,5 @@
 import type { TokenCreated } from "../../api/mod.ts";
+import { messageOf } from "../../base/mod.ts";
 import { AgentClient } from "../client.ts";
 import { argument, command, flag, option } from "../command.ts";
 import { CommandError } from "../errors.ts";
@@ -119,7 +120,7 @@ export function readToken(
   } catch (error) {
     throw new CommandError(
       EXIT_CODES.failed,
-      `Cannot read the token from ${path}: ${error instanceof Error ? error.message : error}`,
+      `Cannot read the token from ${path}: ${messageOf(error)}`,
       { cause: error },
     );
   }

@@ -4,7 +4,7 @@ import { AgentClient } from "../client.ts";
 import { argument, command, flag, group, type Value } from "../command.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, runDir } from "../options.ts";
-import { isAway } from "../poll.ts";
+import { isAway, pause } from "../poll.ts";
 import type { NamedWorkload, Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 import { requestOf, workloadOptions } from "../workload_options.ts";
@@ -86,7 +86,7 @@ async function untilAvailable<Result>(
   ports: Ports,
   attempt: () => Promise<Result>,
 ): Promise<Result> {
-  for (let said = "";; await new Promise((resolve) => setTimeout(resolve, RETRY_MS))) {
+  for (let said = "";; await pause(RETRY_MS)) {
     try {
       return await attempt();
     } catch (error) {

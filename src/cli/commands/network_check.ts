@@ -5,10 +5,11 @@ import { argument, command } from "../command.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { client, reference } from "../options.ts";
+import { pause } from "../poll.ts";
 import { note, print } from "../print.ts";
 import { formatTable } from "../table.ts";
 import { type Names, namesOf } from "./endpoint_rows.ts";
-import { formatUnguarded } from "./unguarded_text.ts";
+import { formatUnguarded } from "./notice_text.ts";
 
 const POLL_MS = 250;
 /** How long to wait for a check. It may wait for earlier checks of the network, each some seconds long. */
@@ -107,7 +108,7 @@ async function finish(agent: AgentClient, begun: NetworkCheckView): Promise<Netw
       );
     }
     if (now.finishedAt !== null) return now;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await pause(POLL_MS);
   }
   throw new CommandError(
     EXIT_CODES.failed,

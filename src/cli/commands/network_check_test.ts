@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { NetworkCheckView } from "../../api/mod.ts";
+import { network } from "../../health/testing_observation.ts";
 import { EXIT_CODES } from "../exit.ts";
 import {
   AgentDouble,
@@ -92,29 +93,7 @@ Deno.test("each fault is printed once and changes the exit code", CLEAN, async (
 });
 
 Deno.test("inspect shows the newest check, if there is one", CLEAN, async () => {
-  const bank = {
-    id: ID,
-    name: "bank",
-    vni: 4096,
-    subnet: "10.64.0.0/24",
-    labels: {},
-    mtuBytes: null,
-    allowedNodes: "any",
-    unguardedNodes: [],
-    internal: false,
-    encrypted: true,
-    encryption: {
-      slot: 3,
-      port: 20003,
-      rotationIntervalMs: null,
-      rotation: "by-interval",
-      epochs: [],
-      silent: [],
-      away: [],
-    },
-    createdAt: AT,
-    revision: 3,
-  };
+  const bank = network({ id: ID, name: "bank" }, {});
   const answers = {
     ...NODES,
     "GET /v1/networks/bank": bank,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { EncryptionView, NetworkView } from "../../api/mod.ts";
+import { network } from "../../health/testing_observation.ts";
 import { EXIT_CODES } from "../exit.ts";
 import {
   AgentDouble,
@@ -31,29 +32,8 @@ function bank(
   silent: readonly string[] = [],
   away: readonly string[] = [],
 ): NetworkView {
-  return {
-    id: ID,
-    name: "bank",
-    vni: 4096,
-    subnet: "10.64.0.0/24",
-    labels: {},
-    mtuBytes: null,
-    allowedNodes: "any",
-    unguardedNodes: [],
-    internal: false,
-    encrypted: true,
-    encryption: {
-      slot: 3,
-      port: 20003,
-      rotationIntervalMs: 3_600_000,
-      rotation: "by-interval",
-      epochs,
-      silent,
-      away,
-    },
-    createdAt: AT,
-    revision: 3,
-  };
+  const encryption = { slot: 3, port: 20003, rotationIntervalMs: 3_600_000, epochs, silent, away };
+  return network({ id: ID, name: "bank", createdAt: AT, revision: 3 }, encryption);
 }
 
 async function run(line: string, answers: Answers): Promise<Ran & { seen: readonly Seen[] }> {

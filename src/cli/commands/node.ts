@@ -11,8 +11,7 @@ import { removeEach } from "../remove.ts";
 import { formatFacts, formatLabels, formatTable } from "../table.ts";
 import { keepRoot, noteDeparture } from "./ca_text.ts";
 import { formatIpsec } from "./ipsec_text.ts";
-import { formatNotices } from "./notice_text.ts";
-import { formatUnguarded } from "./unguarded_text.ts";
+import { formatNotices, formatUnguarded } from "./notice_text.ts";
 
 const ls = command("ls", {
   brief: "List the nodes, whether they are alive, and what they lack.",

@@ -1,3 +1,4 @@
+import type { NodeView } from "../../api/mod.ts";
 import type { CheckupLine, Notice } from "../../health/mod.ts";
 
 /** The sign before a line. */
@@ -17,4 +18,13 @@ export function formatNotice({ title, text, command }: Notice): string {
 export function formatNotices(notices: readonly Notice[]): string {
   if (notices.length === 0) return "";
   return `\n${notices.map((one) => `${MARKS[one.tone]} ${formatNotice(one)}\n`).join("")}`;
+}
+
+/** A line for each reason why a host does not guard some of its networks; empty when it guards all. */
+export function formatUnguarded(
+  { hostname, unguarded }: Pick<NodeView, "hostname" | "unguarded">,
+): string {
+  return unguarded.map(({ networkNames, reason }) =>
+    `\n${hostname} does not guard ${networkNames.join(", ")}: ${reason}\n`
+  ).join("");
 }

@@ -1,3 +1,4 @@
+import { messageOf } from "../../base/mod.ts";
 import { command, option } from "../command.ts";
 import { choice, integer, logLevel, runDir, stateDir, text } from "../options.ts";
 
@@ -39,7 +40,7 @@ export const run = command("run", {
         },
       });
     } catch (error) {
-      if (!isReady) await say(error instanceof Error ? error.message : String(error));
+      if (!isReady) await say(messageOf(error));
       throw error;
     }
   },

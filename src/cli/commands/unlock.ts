@@ -3,6 +3,7 @@ import { command } from "../command.ts";
 import { RefusedError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import { runDir } from "../options.ts";
+import { pause } from "../poll.ts";
 import type { Ports } from "../ports.ts";
 import { note } from "../print.ts";
 
@@ -44,7 +45,7 @@ export async function whenStarted(request: () => Promise<unknown>): Promise<void
     } catch (error) {
       if (performance.now() > endMs) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await pause(PAUSE_MS);
   }
 }
 
