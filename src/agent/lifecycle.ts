@@ -134,7 +134,7 @@ export async function becomeMember(
 ): Promise<Membership> {
   if (!isRoot()) {
     throw new LifecycleError(
-      "Networks are made by root alone: run this as root, for example with sudo",
+      "Only root can make networks: run this as root, for example with sudo",
     );
   }
   Deno.mkdirSync(options.stateDir, { recursive: true, mode: 0o700 });

@@ -237,9 +237,13 @@ function newEndpoint(
   const { control, principal } = call.context;
   const { node, name, aliases, publish, ip, mac } = asked;
   if (node === undefined && principal.kind !== "node") {
-    throw new ApiProblem("invalid-value", "Name the node: the request does not come from one", {
-      field: `${field}/node`,
-    });
+    throw new ApiProblem(
+      "invalid-value",
+      "Name the node of the endpoint: an operator has none of its own",
+      {
+        field: `${field}/node`,
+      },
+    );
   }
   const nodeId = node === undefined && principal.kind === "node"
     ? principal.id

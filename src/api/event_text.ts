@@ -8,6 +8,9 @@ const MAX_FACTS = 3;
 export function formatEvent(
   { actor, action, object, changes, omittedChanges }: ClusterEvent,
 ): string {
+  if (action === "renewed") {
+    return `${formatActor(actor)} asked for new certificates for ${formatObject(object)}`;
+  }
   const isOwn = actor.id === object.id && action !== "removed" && actor.user === null;
   const sentence = `${formatActor(actor)} ${action}${isOwn ? "" : ` ${formatObject(object)}`}`;
   const isChange = action === "changed" ||

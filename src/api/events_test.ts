@@ -17,6 +17,7 @@ Deno.test("events say who did what, from what to what; refusals, repeats and wor
   await client.ask("POST", "/v1/networks", { body });
   await client.ask("POST", "/v1/networks/shop/rotate", { headers: { "agent-user": "a) b" } });
   await client.ask("POST", "/v1/networks/shop/endpoints", { body: {}, as: client.worker });
+  await client.ask("POST", "/v1/ca/renew", { body: {} });
   await client.ask("PATCH", "/v1/nodes/host3", {
     body: { role: "manager", labels: { a: "b\nc" } },
   });
@@ -27,10 +28,11 @@ Deno.test("events say who did what, from what to what; refusals, repeats and wor
   assert.deepEqual(texts, [
     "root on host1 (bob, says the host) created network shop: subnet 10.64.0.0/24, encrypted true, allowedNodes any",
     "host1 rekeyed network shop: epoch 1 → 2",
+    "host1 asked for new certificates for the cluster",
     'host1 changed node host3: role worker → manager, labels.a none → "b\\nc"',
     "host1 changed the cluster: keyRotationInterval 12 hours → 60 seconds",
   ]);
-  assert.deepEqual((await eventsOf(client, "limit=2")).map(({ text }) => text), texts.slice(2));
+  assert.deepEqual((await eventsOf(client, "limit=2")).map(({ text }) => text), texts.slice(3));
 });
 
 Deno.test("an event has less than 2,000 bytes, and counts the changes that it leaves out", async () => {

@@ -94,7 +94,7 @@ function readOuter(der: Uint8Array): Certificate {
   if (algorithm !== ECDSA_SHA256 || signedAlgorithm !== ECDSA_SHA256) {
     throw new CertificateError(
       "wrong-algorithm",
-      "The certificate is not signed by ECDSA with SHA-256, said both inside and outside",
+      "The certificate is not signed by ECDSA with SHA-256, or its two algorithm fields differ",
     );
   }
   const issuer = fields.element(TAG.sequence);

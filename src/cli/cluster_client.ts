@@ -23,7 +23,7 @@ export async function clusterClient(ports: Ports, runDir: string): Promise<Agent
   const isNamed = namedLogin(ports) !== undefined;
   const isLocal = runDir !== DEFAULT_DIRECTORIES.runDir ||
     (!isNamed && [socketPath(runDir), MEMBERSHIP].some(isVisible));
-  if (isLocal || (!isNamed && !isVisible(loginsDirectory(ports)))) return new AgentClient(runDir);
+  if (isLocal || (!isNamed && !mayHaveLogin(ports))) return new AgentClient(runDir);
   const logins = await loadLogins(ports);
   if (!isNamed && logins.names().length === 0) return new AgentClient(runDir);
   const session = logins.open(chooseLogin(logins, namedLogin(ports)));
@@ -31,6 +31,11 @@ export async function clusterClient(ports: Ports, runDir: string): Promise<Agent
     const answer = await session.send({ ...request, path: target }).catch(throwAsCommand);
     return { status: answer.status, body: answer.text() };
   });
+}
+
+/** Whether the user has ever logged in. It loads no code of logins. */
+export function mayHaveLogin(ports: Ports): boolean {
+  return isVisible(loginsDirectory(ports));
 }
 
 /** The login that the environment names. */

@@ -1,5 +1,6 @@
 import { oneLine, shortageOf } from "../base/mod.ts";
-import { CommandError } from "./errors.ts";
+import { mayHaveLogin } from "./cluster_client.ts";
+import { CommandError, NotRunningError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { parseCommandLine } from "./parse.ts";
 import { pluginMain } from "./plugin.ts";
@@ -16,7 +17,10 @@ export async function main(args: readonly string[], ports: Ports): Promise<numbe
     if (args[0] === "cni-plugin") return await pluginMain(args.slice(1), ports);
     return await parseCommandLine(args)(ports);
   } catch (error) {
-    ports.process.stderr.write(`agent: ${withoutTokens(describe(error))}\n`);
+    const hint = error instanceof NotRunningError && mayHaveLogin(ports)
+      ? ". A login serves only commands about the whole cluster, such as `agent doctor`"
+      : "";
+    ports.process.stderr.write(`agent: ${withoutTokens(describe(error))}${hint}\n`);
     return error instanceof CommandError ? error.exitCode : EXIT_CODES.failed;
   }
 }

@@ -176,6 +176,8 @@ export interface ExecHost {
 export interface TextOutput {
   /** Writes all of `text`. It is no error when the reader has closed the stream. */
   write(text: string): void;
+  /** True after a write has found that the reader has closed the stream. */
+  readonly isClosed?: boolean;
 }
 
 /** The process that the command line runs in. */

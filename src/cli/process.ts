@@ -33,17 +33,20 @@ export const systemProcess: Process = {
 };
 
 function outputTo(stream: typeof Deno.stdout): TextOutput {
-  return {
-    write(text) {
+  const output = {
+    isClosed: false,
+    write(text: string) {
       let rest = new TextEncoder().encode(visible(text));
       try {
         while (rest.length > 0) rest = rest.subarray(stream.writeSync(rest));
       } catch (error) {
         // The reader needs no more output: `agent node ls | head -1`.
         if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
+        output.isClosed = true;
       }
     },
   };
+  return output;
 }
 
 /** `ps` reads the arguments from the memory of the process. Field 48 of `stat` says where they are: proc(5). */

@@ -100,10 +100,10 @@ async function askLeader(search: Search, secret: string | undefined): Promise<Re
     }
     await new Promise<void>((resolve) => void clock.schedule(PAUSE_MS, resolve));
   } while (clock.monotonicMs() < endMs);
-  const reasons = [...faults.values()].join(". ");
+  const reasons = [...faults.values()].join("; ");
   throw new LoginError(
     "unavailable",
-    `No leader answers. ${reasons}. If the managers have moved or were replaced: agent login ADDRESS`,
+    `No leader answers (${reasons}). If the managers have moved or were replaced: agent login ADDRESS`,
   );
 }
 

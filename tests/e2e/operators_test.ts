@@ -152,6 +152,14 @@ Deno.test("operators", (t) =>
       assert.match(await withFiles(), /HTTP.1.1 200/);
     });
 
+    await t.step("following events ends when its reader has ended", async () => {
+      await cluster.manager.sh(`timeout 20 sh -c '${AGENT} events --follow | true'`);
+    });
+
+    await t.step("a command about one host says that a login does not serve it", async () => {
+      assert.match((await vera.agent("status")).stderr, /A login serves only commands about/);
+    });
+
     await t.step("events tell all of it, once each", async () => {
       await waitFor("the last event", () => read("events").includes("created network later"));
       const lines = read("events").split("\n").filter((line) => line.includes("olga"));

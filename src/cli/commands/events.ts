@@ -9,7 +9,7 @@ import { isAway, pause } from "../poll.ts";
 import type { Ports } from "../ports.ts";
 import { note, print } from "../print.ts";
 
-/** How often `--follow` asks. Unlike a stream, asking needs no care when the leader changes. */
+/** How often `--follow` asks. A stream would have to be opened again for each new leader. */
 const POLL_MS = 500;
 
 /** `agent events` */
@@ -31,6 +31,8 @@ export const events = command("events", {
         ports.process.stdout.write(
           format === "json" ? `${JSON.stringify(event)}\n` : lineOf(event),
         );
+        // Otherwise a pipeline whose reader has died would run for ever, and would not be restarted.
+        if (ports.process.stdout.isClosed) break;
       }
     } else print(ports, format, first, () => first.items.map(lineOf).join(""));
     return EXIT_CODES.ok;
