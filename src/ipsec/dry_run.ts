@@ -34,7 +34,7 @@ export class DryRun implements RoundState {
     return () => {
       const lines: string[] = [];
       for (;;) {
-        const { value: group } = groups.next([]);
+        const { value: group } = groups.next();
         if (group === undefined || group === "devices") return lines;
         for (const operation of group) {
           this.#record(operation);

@@ -321,15 +321,13 @@ export class HostIpsec {
     why: "desired" | "repair",
   ): Promise<readonly string[]> {
     const { slicer } = this.#options;
-    const all: string[] = [];
-    let failures: readonly string[] = [];
+    const failures: string[] = [];
     for (;;) {
-      const { value: group } = groups.next(failures);
-      if (group === undefined || group === "devices" || this.#kernel === null) return all;
+      const { value: group } = groups.next();
+      if (group === undefined || group === "devices" || this.#kernel === null) return failures;
       note(group.length, why === "repair" ? group.map(formatIpsecOperation) : []);
       const context = { ...this.#kernel, slicer, settings: this.#settings, keys: this.#keys };
-      failures = await applyGroup({ ...context, slots: this.#slots.bySlot }, group);
-      all.push(...failures);
+      failures.push(...await applyGroup({ ...context, slots: this.#slots.bySlot }, group));
       await slicer.pause();
     }
   }

@@ -426,14 +426,37 @@ xfrm policy update dir out src 192.0.2.1 dst 192.0.2.2 proto udp port 20001 tmpl
   );
 });
 
-Deno.test("IPsec plan: an inbound SA that the kernel has refused is reported as missing", () => {
+Deno.test("IPsec plan: an inbound SA that the kernel has refused holds back no later peer", () => {
   const kernel = new SimulatedIpsec();
   kernel.refuses.add("xfrm state add src 192.0.2.2 dst 192.0.2.1 spi 0x20010002 epoch 1");
-  kernel.reconcile(SHOP);
-  assert.equal(kernel.status(), "installed 1 up to 1, sending 1, wants after null");
+  const desired = networkOf([1], [peerOf(2), peerOf(3)]);
+  assert.doesNotMatch(kernel.reconcile(desired), /dir in src 192.0.2.2 /);
+  assert.equal(kernel.status(), "installed 1 up to 3 except 1 of 2, sending 1, wants after null");
   kernel.refuses.clear();
-  kernel.reconcile(SHOP);
-  assert.equal(kernel.status(), "installed 1 up to 2, sending 1, wants after null");
+  kernel.reconcile(desired);
+  assert.equal(kernel.status(), "installed 1 up to 3, sending 1, wants after null");
+});
+
+Deno.test("IPsec plan: refused SAs that do not fit into the report count as missing", () => {
+  const desired = networkOf([1], Array.from({ length: 70 }, (_, at) => peerOf(at + 2)));
+  const kernel = new SimulatedIpsec();
+  for (const line of new SimulatedIpsec().reconcile(desired).split("\n")) {
+    if (line.startsWith("xfrm state add")) kernel.refuses.add(line);
+  }
+  kernel.reconcile(desired);
+  assert.match(kernel.status(), /^installed 1 up to 65( except 1 of \d+){64},/);
+});
+
+Deno.test("IPsec plan: a deletion that the kernel has refused holds back only its own peer", () => {
+  const desired = networkOf([1], [peerOf(2, { bootKey: bootKeyOf(9) }), peerOf(3)]);
+  const lines = shop().reconcile(desired).split("\n");
+  for (const kind of ["policy", "state"]) {
+    const kernel = shop();
+    for (const line of lines) if (line.startsWith(`xfrm ${kind} delete`)) kernel.refuses.add(line);
+    const done = kernel.reconcile(desired);
+    assert.doesNotMatch(done, /(state add|policy update).* 192.0.2.2 /, kind);
+    assert.equal(done.match(/(state add|policy update).* 192.0.2.3 /g)?.length, 4, kind);
+  }
 });
 
 Deno.test("IPsec plan: no policy leads to a missing SA after any round", () => {

@@ -20,7 +20,7 @@
  */
 import type { IpFamily } from "../base/mod.ts";
 import type { IpsecOperation } from "./operation.ts";
-import type { IpsecPicture } from "./picture.ts";
+import { type IpsecPicture, saKey } from "./picture.ts";
 import {
   guardedPorts,
   type GuardState,
@@ -45,9 +45,9 @@ export type Group = readonly IpsecOperation[];
 
 /**
  * The groups of a round. `devices` in between means that the caller has to set up or remove VXLAN devices
- * now. `next` takes the reasons why operations of the last group were not done.
+ * now. The picture shows which operations of the last group were done.
  */
-export type Groups = Generator<Group | "devices", void, readonly string[]>;
+export type Groups = Generator<Group | "devices", void, void>;
 
 /** What a round is planned from. It changes with each group that is done. */
 export interface RoundState {
@@ -132,17 +132,26 @@ function* planProtection(state: RoundState, desired: DesiredSlot): Groups {
 
 function* planPeers(state: RoundState, desired: DesiredSlot, peers: readonly SlotPeer[]): Groups {
   const { picture } = state;
-  const plan = () => {
+  const plan = (some: readonly SlotPeer[]) => {
     const keys = state.keys(desired.self);
-    return peers.map((peer) => ({ peer, sas: planSas(desired, peer, picture, keys) }));
+    return some.map((peer) => ({ peer, sas: planSas(desired, peer, picture, keys) }));
   };
-  const plans = plan();
-  const changes = plans.flatMap(({ sas }) => sas);
-  const unclosed = yield plans.flatMap(({ peer, sas }) => planClosing(desired, peer, sas, picture));
-  if (unclosed.length > 0) return;
-  const undeleted = yield changes.flatMap(deletions);
-  if (undeleted.length === 0) yield changes.flatMap(additions);
-  yield plan().flatMap(({ peer, sas }) => planOpening(desired, peer, sas, picture));
+  const plans = plan(peers);
+  const closings = plans.flatMap(({ peer, sas }) => planClosing(desired, peer, sas, picture));
+  yield closings;
+  // A step that the kernel refuses holds back the next steps of that peer alone.
+  const closed = closings.length === 0
+    ? plans
+    : plans.filter(({ peer, sas }) => planClosing(desired, peer, sas, picture).length === 0);
+  const changes = closed.flatMap(({ sas }) => sas);
+  yield changes.flatMap(deletions);
+  yield changes.filter(({ sa, deletes }) =>
+    deletes === null || !picture.sas(sa.slot).has(saKey(sa))
+  )
+    .flatMap(additions);
+  yield plan(closed.map(({ peer }) => peer)).flatMap(({ peer, sas }) =>
+    planOpening(desired, peer, sas, picture)
+  );
 }
 
 function deletions({ sa: { slot }, deletes }: SaPlan): Group {

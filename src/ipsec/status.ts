@@ -1,11 +1,14 @@
 import type { Id } from "../base/mod.ts";
 import type { Journal } from "../esp/mod.ts";
 import { decodeSpi, epochTag } from "../esp/mod.ts";
-import type { EncryptionStatus } from "../model/mod.ts";
+import type { EncryptionStatus, RefusedSa } from "../model/mod.ts";
 import type { IpsecPicture } from "./picture.ts";
-import { epochInUse, type KeyState, planSas } from "./plan_peer.ts";
+import { epochInUse, type KeyState, planSas, type SaState } from "./plan_peer.ts";
 import type { SlotPeer } from "./slot_peer.ts";
 import type { DesiredSlot } from "./desired_slots.ts";
+
+/** Maximum number of refused SAs of a network that the API takes in a report. Every peer gets the list. */
+const MAX_REFUSED_SAS = 64;
 
 /** The state of a peer at the end of a round, for the report to the leader. */
 export interface PeerStatus {
@@ -16,6 +19,8 @@ export interface PeerStatus {
   readonly sending: number | null;
   /** Epochs whose inbound SA cannot be made yet. */
   readonly missing: readonly number[];
+  /** Epochs whose inbound SA was tried in vain. The next round tries again. */
+  readonly refused: readonly number[];
   /** The newest epoch when its keys are no longer usable, so that a new epoch is needed; null otherwise. */
   readonly wantsAfter: number | null;
 }
@@ -29,14 +34,15 @@ export function peerStatus(
 ): PeerStatus {
   const { nodeId, attached } = peer;
   const revision = peer.desired?.revision ?? 0;
-  if (!attached) return { nodeId, revision, sending: null, missing: [], wantsAfter: null };
+  if (!attached) {
+    return { nodeId, revision, sending: null, missing: [], refused: [], wantsAfter: null };
+  }
   const [newest = null] = desired.epochs;
   const sas = planSas(desired, peer, picture, keys);
-  // A peer without a known boot key sends nothing yet, so no inbound SA is missing.
-  const missing = peer.desired?.bootKey === null ? [] : sas.filter(({ sa, state }) =>
-    // `coming` at the end of a round: the kernel has refused it, and it is tried again.
-    sa.direction === "in" && (state === "waiting" || state === "coming")
-  );
+  const inbound = (wanted: SaState) =>
+    sas.filter(({ sa, state }) => sa.direction === "in" && state === wanted).map(({ sa }) =>
+      sa.epoch
+    );
   const isWorn = sas.some(({ sa, state, nearEnd }) =>
     sa.epoch === newest && (state === "closed" || nearEnd)
   );
@@ -44,7 +50,9 @@ export function peerStatus(
     nodeId,
     revision,
     sending: epochInUse(desired, peer, sas, picture),
-    missing: missing.map(({ sa }) => sa.epoch),
+    // A peer without a known boot key sends nothing yet, so no inbound SA is missing.
+    missing: peer.desired?.bootKey === null ? [] : inbound("waiting"),
+    refused: inbound("coming"),
     wantsAfter: isWorn ? newest : null,
   };
 }
@@ -61,10 +69,13 @@ export function encryptionStatus(
   const reach = new Map(desired.epochs.map((epoch) => [epoch, Infinity]));
   let oldestSending: number | null = null;
   let wantsAfter: number | null = null;
+  const except: RefusedSa[] = [];
   for (const peer of peers) {
-    const { sending, revision, missing } = peer;
+    const { nodeId, sending, revision, missing, refused } = peer;
     if (sending !== null) oldestSending = Math.min(sending, oldestSending ?? sending);
-    for (const epoch of missing) {
+    const fits = except.length + refused.length <= MAX_REFUSED_SAS;
+    if (fits) except.push(...refused.map((epoch) => ({ nodeId, epoch })));
+    for (const epoch of fits ? missing : [...missing, ...refused]) {
       reach.set(epoch, Math.min(revision - 1, reach.get(epoch) ?? 0));
     }
     if (peer.wantsAfter === newest) wantsAfter = newest;
@@ -73,7 +84,13 @@ export function encryptionStatus(
   const upTo = Math.min(desired.network?.encryption?.upTo ?? 0, best);
   const installed = new Set(retiredEpochs(desired, picture, journal));
   for (const [epoch, reached] of reach) if (reached >= upTo) installed.add(epoch);
-  return { installed: [...installed].sort((a, b) => a - b), upTo, oldestSending, wantsAfter };
+  return {
+    installed: [...installed].sort((a, b) => a - b),
+    upTo,
+    ...(except.length > 0 && { except }),
+    oldestSending,
+    wantsAfter,
+  };
 }
 
 /** The report about a network that this host has left: the epochs that still have SAs. Pure. */

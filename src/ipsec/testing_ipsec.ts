@@ -141,10 +141,13 @@ export class SimulatedIpsec implements RoundState {
     const slot = this.slots.byNetwork.get(NETWORK);
     assert(slot !== undefined, "the network is listed");
     const peers = [...slot.peers].map((peer) => peerStatus(slot, peer, this.picture, this.keys()));
-    const { installed, upTo, oldestSending, wantsAfter } = slot.network === null
+    const { installed, upTo, except = [], oldestSending, wantsAfter } = slot.network === null
       ? retainedStatus(slot, this.picture, this.journal)
       : encryptionStatus(slot, peers, this.picture, this.journal);
-    return `installed ${installed.join(",")} up to ${upTo}, sending ${oldestSending}, ` +
+    const refused = except.map(({ nodeId, epoch }) =>
+      ` except ${epoch} of ${slot.peers.get(nodeId)?.index}`
+    ).join("");
+    return `installed ${installed.join(",")} up to ${upTo}${refused}, sending ${oldestSending}, ` +
       `wants after ${wantsAfter}`;
   }
 
@@ -166,7 +169,7 @@ export class SimulatedIpsec implements RoundState {
 
   #run(groups: Groups, lines: string[]): void {
     for (;;) {
-      const { value: group } = groups.next([]);
+      const { value: group } = groups.next();
       if (group === undefined || group === "devices") return;
       for (const operation of group) {
         lines.push(`${formatIpsecOperation(operation)}\n`);
@@ -191,7 +194,9 @@ export class SimulatedIpsec implements RoundState {
         this.loopback = operation.value === "0" ? "0" : "1";
         return;
       default:
-        return recordOperation(this.picture, operation);
+        if (!this.refuses.has(formatIpsecOperation(operation))) {
+          recordOperation(this.picture, operation);
+        }
     }
   }
 

@@ -103,6 +103,16 @@ export interface InstalledEpochs {
   readonly epochs: readonly number[];
   /** The SAs are from all holders up to this revision. */
   readonly upTo: number;
+  /** Those of these SAs that its kernel has refused; absent: none. */
+  readonly except?: readonly RefusedSa[];
+}
+
+/** An inbound SA that a host could not install. */
+export interface RefusedSa {
+  /** The peer, which must not send with it. */
+  readonly nodeId: Id;
+  /** Its epoch. */
+  readonly epoch: number;
 }
 
 /** A network as a member sees it. */

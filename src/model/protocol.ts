@@ -2,6 +2,7 @@ import type { Id } from "../base/mod.ts";
 import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
 import type { CheckOrder, PeerFault } from "./pair_check.ts";
 import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
+import type { RefusedSa } from "./projection.ts";
 import type { PeerRate } from "./traffic.ts";
 
 /** A manager, as members reach it. */
@@ -116,9 +117,11 @@ export interface EncryptionStatus {
   readonly installed: readonly number[];
   /**
    * The highest revision of a holder in the projection that the kernel has. While an inbound SA of a holder is
-   * missing, it is below that holder's revision.
+   * missing, and not in `except`, it is below that holder's revision.
    */
   readonly upTo: number;
+  /** Inbound SAs that the kernel has refused, at most 64. They hold back no other holder. */
+  readonly except?: readonly RefusedSa[];
   /** The oldest epoch with which it still sends to any peer; null: it does not send. */
   readonly oldestSending: number | null;
   /** Needs an epoch after this one: a pair is closed until then, or an SA nears its end. Null: needs none. */

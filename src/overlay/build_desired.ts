@@ -108,7 +108,7 @@ function buildEncryption(
   members: readonly InstalledEpochs[],
 ): DesiredEncryption {
   const reports = new Map(members.map((member) => [member.nodeId, member]));
-  const ownRevision = findOrdered(holders, ({ nodeId }) => nodeId, here)?.revision ?? null;
+  const own = findOrdered(holders, ({ nodeId }) => nodeId, here) ?? null;
   return {
     slot,
     epochs: epochs.map(({ epoch, secret }) => ({
@@ -116,7 +116,7 @@ function buildEncryption(
       secret: new SecretBytes(decodeBase64url(secret)),
     })),
     peers: holders.filter(({ nodeId }) => nodeId !== here)
-      .map((holder) => buildPeer(holder, reports.get(holder.nodeId) ?? null, ownRevision)),
+      .map((holder) => buildPeer(holder, reports.get(holder.nodeId) ?? null, own)),
     upTo,
   };
 }
@@ -124,12 +124,17 @@ function buildEncryption(
 function buildPeer(
   { nodeId, index, vtepAddress, bootKey, state, revision }: ProjectedHolder,
   report: InstalledEpochs | null,
-  ownRevision: number | null,
+  own: ProjectedHolder | null,
 ): DesiredPeer {
   let receives: readonly number[] | null = null;
-  if (report !== null && ownRevision !== null) {
+  if (report !== null && own !== null) {
     // A peer that reported before this host's last change cannot receive from it, whatever epochs it has.
-    receives = report.upTo >= ownRevision ? report.epochs : [];
+    receives = report.upTo >= own.revision ? report.epochs : [];
+    for (const refused of report.except ?? []) {
+      if (refused.nodeId === own.nodeId) {
+        receives = receives.filter((epoch) => epoch !== refused.epoch);
+      }
+    }
   }
   return { nodeId, index, vtepAddress, bootKey, state, receives, revision };
 }

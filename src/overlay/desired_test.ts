@@ -109,16 +109,26 @@ Deno.test("buildDesired takes a peer's word for what it receives only if it has 
   const encryption: ProjectedEncryption = {
     slot: 5,
     epochs: [{ epoch: 3, secret: encodeBase64url(new Uint8Array(32).fill(9)) }],
-    holders: [holder(HERE, 20), holder(THERE, 10), holder(id(5), 30), holder(id(6), 5)],
+    holders: [
+      holder(HERE, 20),
+      holder(THERE, 10),
+      holder(id(5), 30),
+      holder(id(6), 5),
+      holder(id(7), 6),
+    ],
     upTo: 30,
   };
+  const except = [{ nodeId: HERE, epoch: 3 }, { nodeId: THERE, epoch: 2 }];
   const told = (nodeId: string, upTo: number) => ({ nodeId, epochs: [2, 3], upTo });
   const { networks: [bank], host } = buildDesired({
     ...PROJECTION,
     node: { ...PROJECTION.node, bootKey },
     networks: [{ ...network(3, "bank"), encryption }],
     installed: [
-      { networkId: id(3), members: [told(THERE, 20), told(id(5), 19)] },
+      {
+        networkId: id(3),
+        members: [told(THERE, 20), told(id(5), 19), { ...told(id(7), 30), except }],
+      },
       { networkId: id(4), members: [told(id(5), 99)] },
     ],
   }, []);
@@ -129,6 +139,7 @@ Deno.test("buildDesired takes a peer's word for what it receives only if it has 
     [THERE, [2, 3]],
     [id(5), []],
     [id(6), null],
+    [id(7), [2]],
   ]);
   assert.equal(JSON.stringify(epochs), '[{"epoch":3,"secret":"[secret]"}]');
   assert.deepEqual(epochs?.[0]?.secret.reveal(), new Uint8Array(32).fill(9));

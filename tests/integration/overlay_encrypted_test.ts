@@ -82,6 +82,30 @@ encryptedTest("packets between two hosts are ESP and nothing else", 2, async (la
   assert.match(sas, /limit: soft 70368744177664\(bytes\)/);
 });
 
+encryptedTest("an inbound SA that the kernel refuses costs only its peer", 3, async (lab) => {
+  const network = {
+    ...BANK,
+    endpoints: [...BANK.endpoints, { host: 3, number: 6, workload: "late" }],
+  };
+  for (const workload of ["web", "store", "late"]) await lab.addWorkload(workload);
+  const place = "src 192.0.2.2 dst 192.0.2.1 proto esp spi 0x20010002";
+  await lab.in(
+    lab.host(1),
+    `ip xfrm state add ${place} aead 'rfc4106(gcm(aes))' 0x${"1".repeat(40)} 128`,
+  );
+  const wire = await Wire.tap(lab);
+  await lab.apply([2, 3], [network]);
+  lab.reconciler(1).setDesired(lab.desired(1, [network]));
+  await lab.reconciler(1).settled();
+  assert.equal(statusOf(lab, 1)?.upTo, statusOf(lab, 3)?.upTo);
+  assert.equal(statusOf(lab, 1)?.except?.length, 1);
+  assert.ok(await lab.reaches("web", "10.64.0.6"));
+  await lab.in(lab.host(1), `ip xfrm state delete ${place}`);
+  await until("the SA is installed", () => Promise.resolve(statusOf(lab, 1)?.except === undefined));
+  assert.ok(await lab.reaches("web", "10.64.0.4"));
+  assert.deepEqual(await wire.close(), []);
+});
+
 /** Manual changes on host 1. Each is repaired automatically, and nothing leaves in the clear. */
 const DAMAGES: readonly (readonly [name: string, script: string])[] = [
   ["policies flushed", "ip -n $HOST xfrm policy flush"],

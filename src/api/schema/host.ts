@@ -23,7 +23,7 @@ import {
   publishedPorts,
   publishRequests,
 } from "./endpoint.ts";
-import { peerFaults, reportedIpsec, unguardedNetworks } from "./node.ts";
+import { peerFaults, refusedSas, reportedIpsec, unguardedNetworks } from "./node.ts";
 import {
   addressText,
   bytesText,
@@ -249,6 +249,7 @@ export const projection: z.ZodType<ProjectionView> = named(
         nodeId: id,
         epochs: z.array(wholeNumber),
         upTo: wholeNumber,
+        except: refusedSas,
       })),
     })),
     goneUpTo: wholeNumber,

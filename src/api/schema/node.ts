@@ -203,11 +203,14 @@ const digest = bytesText(43);
 
 const epoch = z.int().min(1).max(Number.MAX_SAFE_INTEGER);
 
+export const refusedSas = listOf(z.strictObject({ nodeId: id, epoch }), 0, 64).exactOptional();
+
 const reportedEpochs: z.ZodType<ReportedEpochs> = z.strictObject({
   networkId: id,
   // There are seven tags, but a host that was away may have old epochs with some peers and new ones with others.
   installed: listOf(epoch, 0, 64),
   upTo: wholeNumber,
+  except: refusedSas,
   oldestSending: epoch.nullable(),
   wantsAfter: epoch.nullable(),
 });

@@ -125,7 +125,7 @@ export class EpochReports implements InstalledSource {
     if (keys === null) return [];
     const members: MemberEpochs[] = keys.holders.map(({ nodeId }) => ({
       nodeId,
-      report: this.#reported(nodeId, networkId),
+      report: withWholeEpochs(this.#reported(nodeId, networkId)),
     }));
     for (const nodeId of keys.formerHolders) {
       // A former holder does not send. It holds up an epoch only by SAs that it still has, not by silence.
@@ -169,7 +169,8 @@ function changesOf(
   for (const networkId of new Set([...before.keys(), ...after.keys()])) {
     const [old, now] = [before.get(networkId), after.get(networkId)];
     const receives = old !== undefined && now !== undefined && old.upTo === now.upTo &&
-      equalNumbers(old.installed, now.installed);
+      equalNumbers(old.installed, now.installed) &&
+      JSON.stringify(old.except) === JSON.stringify(now.except);
     if (!receives) receiving.push(networkId);
     const same = receives && old.oldestSending === now.oldestSending &&
       old.wantsAfter === now.wantsAfter;
@@ -178,12 +179,19 @@ function changesOf(
   return { receiving, any };
 }
 
+/** A member has not installed an epoch while its kernel refuses one of the SAs. */
+function withWholeEpochs(report: ReportedEpochs | null): ReportedEpochs | null {
+  if (report?.except === undefined) return report;
+  const partial = new Set(report.except.map(({ epoch }) => epoch));
+  return { ...report, installed: report.installed.filter((epoch) => !partial.has(epoch)) };
+}
+
 /** Only live epochs: peers need not know when the SAs of a retired one are gone. */
 function shownOf(
-  { installed, upTo }: ReportedEpochs,
+  { installed, upTo, except }: ReportedEpochs,
   nodeId: Id,
   live: ReadonlySet<number>,
 ): InstalledEpochs {
   const epochs = installed.filter((epoch) => live.has(epoch)).sort((left, right) => left - right);
-  return { nodeId, epochs, upTo };
+  return { nodeId, epochs, upTo, ...(except && { except }) };
 }

@@ -38,6 +38,12 @@ Deno.test(
     assert.equal((await follower.next()).installed[0]?.members[0]?.upTo, 100);
     clock.pass(500);
     assert(await follower.isQuiet());
+    const except = [{ nodeId: two.id, epoch: 1 }];
+    await one.report([reported(id, [1], { upTo: 100, except })]);
+    clock.pass(20);
+    assert.deepEqual((await follower.next()).installed[0]?.members[0]?.except, except);
+    const members = (await cluster.plane.leader().read()).members(id);
+    assert.deepEqual(members.find(({ nodeId }) => nodeId === one.id)?.report?.installed, []);
   },
 );
 
