@@ -1,28 +1,31 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { TLSSocket } from "node:tls";
-import type { Bytes, SocketAddress } from "../base/mod.ts";
-import type { PeerIdentity } from "../ca/mod.ts";
+import type { SocketAddress } from "../base/mod.ts";
 import type { ConnectionTable } from "./connection_table.ts";
 import type { Deadline } from "./deadline.ts";
-import { closedError, REQUEST_TIMEOUT, requestTimeoutError, tooLargeError } from "./dial_error.ts";
-import type { DialRequest } from "./dialer.ts";
+import { closedError, REQUEST_TIMEOUT, requestTimeoutError } from "./dial_error.ts";
+import type { DialRequest, DialResponse } from "./dial_types.ts";
 import type { DialedConnection, VerifiedAgent } from "./verified_agent.ts";
 
+/** How an exchange gets its connection, and how long it may take. */
+export interface Way {
+  readonly server: SocketAddress;
+  readonly servername: string;
+  readonly agent: VerifiedAgent;
+  readonly links: ConnectionTable<DialedConnection>;
+  readonly deadline: Deadline;
+}
+
 /** An answer of which only the headers have been read, and the manager that sent it. */
-export interface Begun {
+export interface Begun extends Pick<DialResponse, "status" | "headers" | "peer"> {
   readonly message: IncomingMessage;
-  readonly peer: PeerIdentity;
 }
 
 /** Sends all of a request and waits for the headers of its answer. */
 export function exchangeHeaders(
   request: DialRequest,
-  { host, port }: SocketAddress,
-  servername: string,
-  agent: VerifiedAgent,
-  links: ConnectionTable<DialedConnection>,
-  deadline: Deadline,
+  { server: { host, port }, servername, agent, links, deadline }: Way,
   onConnected: () => void = () => {},
 ): Promise<Begun> {
   const { method, path, body } = request;
@@ -37,54 +40,17 @@ export function exchangeHeaders(
     sent.on("error", reject);
     sent.once("socket", onConnected);
     sent.once("response", (message) => {
-      const { socket } = message;
+      const { socket, statusCode: status = 0 } = message;
       const link = socket instanceof TLSSocket ? links.get(socket) : undefined;
       if (link === undefined) return reject(closedError(request.address));
-      if (message.statusCode === REQUEST_TIMEOUT) {
+      if (status === REQUEST_TIMEOUT) {
         link.socket.destroy();
         return reject(requestTimeoutError(request.address));
       }
-      resolve({ message, peer: link.peer });
+      resolve({ message, status, headers: headersOf(message.headers), peer: link.peer });
     });
     sent.once("close", () => reject(closedError(request.address)));
     sent.end(body);
-  });
-}
-
-/** Reads the rest of an answer, up to the limit. */
-export function readBody(
-  message: IncomingMessage,
-  limitBytes: number,
-  address: string,
-  deadline: Deadline,
-): Promise<Bytes> {
-  return new Promise((resolve, reject) => {
-    const parts: Uint8Array[] = [];
-    let length = 0;
-    if (message.destroyed) reject(closedError(address));
-    deadline.onEnd((error) => {
-      message.destroy();
-      reject(error);
-    });
-    message.on("data", (part: Uint8Array) => {
-      length += part.length;
-      parts.push(part);
-      if (length <= limitBytes) return;
-      message.destroy();
-      reject(tooLargeError(address, limitBytes));
-    });
-    message.once("end", () => {
-      // One copy only: a backup has tens of megabytes.
-      const body = new Uint8Array(length);
-      let offset = 0;
-      for (const part of parts) {
-        body.set(part, offset);
-        offset += part.length;
-      }
-      resolve(body);
-    });
-    message.on("error", (cause) => reject(closedError(address, cause)));
-    message.once("close", () => reject(closedError(address)));
   });
 }
 

@@ -1,16 +1,13 @@
 import type { IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { TLSSocket } from "node:tls";
-import type { Clock, SocketAddress } from "../base/mod.ts";
+import type { Clock } from "../base/mod.ts";
 import type { PeerIdentity } from "../ca/mod.ts";
-import type { ConnectionTable } from "./connection_table.ts";
-import type { Deadline } from "./deadline.ts";
 import { closedError, REQUEST_TIMEOUT, requestTimeoutError, TlsDialError } from "./dial_error.ts";
-import { headersOf } from "./dial_exchange.ts";
-import type { DialRequest } from "./dialer.ts";
+import { headersOf, type Way } from "./dial_exchange.ts";
+import type { DialRequest } from "./dial_types.ts";
 import { clockFault, httpDate, OUTDATED_HEADER } from "./outdated.ts";
 import { asksFor, ByteStream } from "./upgrade.ts";
-import type { DialedConnection, VerifiedAgent } from "./verified_agent.ts";
 
 /** Options of `Dialer.openUpgrade`. */
 export interface UpgradeRequest
@@ -22,19 +19,14 @@ export interface UpgradeRequest
 }
 
 /** The connection that {@linkcode exchangeUpgrade} uses. */
-interface Way {
-  readonly server: SocketAddress;
-  readonly servername: string;
-  readonly agent: VerifiedAgent;
-  readonly links: ConnectionTable<DialedConnection>;
-  readonly deadline: Deadline;
+interface UpgradeWay extends Way {
   readonly clock: Clock;
   /** Whether the manager's certificate is outside its validity period, and accepted if the clocks agree. */
   readonly isOutdated: boolean;
 }
 
 /** Asks the manager to switch from HTTP to the protocol, and waits until it has agreed. */
-export function exchangeUpgrade(request: UpgradeRequest, way: Way): Promise<ByteStream> {
+export function exchangeUpgrade(request: UpgradeRequest, way: UpgradeWay): Promise<ByteStream> {
   const { address, path, protocol } = request;
   const { server: { host, port }, servername, agent, links, deadline, clock } = way;
   const given = {

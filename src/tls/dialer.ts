@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import { type Bytes, type Clock, decodeUtf8, parseSocketAddress } from "../base/mod.ts";
+import { type Clock, parseSocketAddress } from "../base/mod.ts";
 import {
   digestOfRoots,
   managerServerName,
@@ -7,13 +7,13 @@ import {
   PeerVerifier,
   type Trust,
 } from "../ca/mod.ts";
-import { ByteQueue } from "./byte_queue.ts";
 import { ConnectionTable } from "./connection_table.ts";
 import { Deadline } from "./deadline.ts";
-import { type Begun, exchangeHeaders, headersOf, readBody } from "./dial_exchange.ts";
+import { readAnswer, streamAnswer } from "./dial_answer.ts";
+import { exchangeHeaders, type Way } from "./dial_exchange.ts";
 import { DialTurns } from "./dial_turns.ts";
 import { diagnose } from "./diagnose.ts";
-import { closedError, tooLargeError } from "./dial_error.ts";
+import type { DialerOptions, DialRequest, DialResponse, DialStream } from "./dial_types.ts";
 import { isUnknownRoot, LaterRoots } from "./later_roots.ts";
 import { outdatedPeerOf } from "./outdated.ts";
 import { exchangeUpgrade, type UpgradeRequest } from "./dial_upgrade.ts";
@@ -26,103 +26,7 @@ import {
   verifyManager,
 } from "./verified_agent.ts";
 
-/** Options of {@linkcode Dialer}. */
-export interface DialerOptions {
-  /** `null`: show no certificate (when joining). */
-  readonly identity: TlsIdentity | null;
-  /** The cluster whose certificates it trusts. */
-  readonly trust: Trust;
-  /** For dates, timeouts and idle times. */
-  readonly clock: Clock;
-  /**
-   * Decides about each server that has a manager's certificate, before it gets a byte of a request. Resolves
-   * with the reason to refuse it, or null; never rejects. By default the certificate is enough.
-   */
-  readonly screen?: (peer: PeerIdentity, address: string) => Promise<string | null>;
-  /**
-   * Lets it reach managers after root rotations that it has missed. It then also trusts the cross-signed successors
-   * of its roots, until the next {@linkcode Dialer.setTrust}. It calls this function with all that it trusts.
-   */
-  readonly onLaterRoots?: (trust: Trust) => void;
-}
-
-/** One request to a manager. */
-export interface DialRequest {
-  /** `192.0.2.1:7443` or `[2001:db8::1]:7443`; never a name, because the certificate proves the identity. */
-  readonly address: string;
-  /** `GET`, `POST`, … */
-  readonly method: string;
-  /** With its query, from the first `/`. */
-  readonly path: string;
-  /** Without `host` and `content-length`, which are added. */
-  readonly headers?: Readonly<Record<string, string>>;
-  /** Sent whole. */
-  readonly body?: Uint8Array;
-  /** Aborts the request or the stream. */
-  readonly signal?: AbortSignal;
-  /**
-   * How long to wait: for {@linkcode Dialer.request} until the answer is complete, for
-   * {@linkcode Dialer.openStream} until its headers are there. 10 s by default.
-   */
-  readonly timeoutMs?: number;
-  /** Whether to make a connection, with a full handshake, for this request alone. */
-  readonly freshConnection?: boolean;
-  /**
-   * Maximum size of the answer, 4 MiB by default. A longer one is cut off. For a stream: maximum size of
-   * unread data.
-   */
-  readonly maxResponseBytes?: number;
-}
-
-/** A complete answer. */
-export interface DialResponse {
-  /** The HTTP status, whatever it is. */
-  readonly status: number;
-  /** Its headers. */
-  readonly headers: Headers;
-  /** The whole body. */
-  readonly body: Bytes;
-  /** The manager that answered. */
-  readonly peer: PeerIdentity;
-  /**
-   * The body as text.
-   *
-   * @throws {TypeError} when the body is not UTF-8
-   */
-  text(): string;
-  /**
-   * The body parsed as JSON, not validated.
-   *
-   * @throws {TypeError | SyntaxError} when the body is not UTF-8, or not JSON
-   */
-  json(): unknown;
-}
-
-/** An answer whose body is still arriving. */
-export interface DialStream {
-  /** The HTTP status, whatever it is. */
-  readonly status: number;
-  /** Its headers. */
-  readonly headers: Headers;
-  /** The manager that answers. */
-  readonly peer: PeerIdentity;
-  /**
-   * The body in pieces as they arrive; it can be read once. It ends when the server ends it or after
-   * {@linkcode DialStream.close}, and throws {@linkcode TlsDialError} when the connection breaks.
-   */
-  readonly chunks: AsyncIterable<Bytes>;
-  /** Ends the connection. */
-  close(): void;
-}
-
-/** The beginning of an answer, with status and headers as `fetch` would give them. */
-interface Answer extends Begun {
-  readonly status: number;
-  readonly headers: Headers;
-}
-
 const DEFAULT_TIMEOUT_MS = 10_000;
-const DEFAULT_MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 /**
  * How long an unused connection stays open. The listener waits longer, so that it does not end a connection
  * just when it is used again.
@@ -197,24 +101,16 @@ export class Dialer {
     const { address, freshConnection = false } = request;
     const deadline = this.#deadlineOf(request);
     const agent = freshConnection ? this.#newAgent("once") : null;
+    const send = (onConnected?: () => void) =>
+      this.#exchange(
+        address,
+        agent ?? this.#pooled,
+        deadline,
+        (way) => exchangeHeaders(request, way, onConnected),
+      );
     try {
-      const { message, status, headers, peer } = await (agent === null
-        ? this.#turns.inTurn(address, deadline, (onConnected) =>
-          this.#send(request, this.#pooled, deadline, onConnected))
-        : this.#send(request, agent, deadline));
-      const limit = request.maxResponseBytes ?? DEFAULT_MAX_RESPONSE_BYTES;
-      const body = await readBody(message, limit, address, deadline);
-      const text = () =>
-        decodeUtf8(body);
-      return {
-        status,
-        headers,
-        body,
-        peer,
-        text,
-        json: () =>
-          JSON.parse(text()),
-      };
+      const begun = await (agent === null ? this.#turns.inTurn(address, deadline, send) : send());
+      return await readAnswer(begun, request, deadline);
     } finally {
       deadline.cancel();
       agent?.closeConnecting();
@@ -233,33 +129,19 @@ export class Dialer {
   async #openStream(request: DialRequest): Promise<DialStream> {
     const agent = this.#newAgent("once");
     const deadline = this.#deadlineOf(request);
-    let answer: Answer;
     try {
-      answer = await this.#send(request, agent, deadline);
+      const begun = await this.#exchange(
+        request.address,
+        agent,
+        deadline,
+        (way) => exchangeHeaders(request, way),
+      );
+      return streamAnswer(begun, request, deadline);
     } catch (error) {
       deadline.cancel();
       agent.closeConnecting();
       throw error;
     }
-    deadline.cancelTimer();
-    const { message, status, headers, peer } = answer;
-    const limit = request.maxResponseBytes ?? DEFAULT_MAX_RESPONSE_BYTES;
-    const chunks = new ByteQueue();
-    const finish = (error: Error | null) => {
-      deadline.cancel();
-      chunks.end(error);
-      message.destroy();
-    };
-    deadline.onEnd(finish);
-    message.on("data", (part: Uint8Array) => {
-      chunks.push(new Uint8Array(part));
-      if (chunks.lengthBytes > limit) finish(tooLargeError(request.address, limit));
-    });
-    message.on("end", () => finish(null));
-    message.on("error", (cause) => finish(closedError(request.address, cause)));
-    message.on("close", () => finish(closedError(request.address)));
-    if (message.destroyed) finish(closedError(request.address));
-    return { status, headers, peer, chunks, close: () => finish(null) };
   }
 
   /**
@@ -284,24 +166,17 @@ export class Dialer {
   ): Promise<ByteStream> {
     const agent = this.#newAgent("once", outdated);
     const deadline = this.#deadlineOf(request);
-    const server = parseSocketAddress(request.address);
-    const servername = managerServerName(this.#trust.clusterId);
+    const dates = { clock: this.#clock, isOutdated: outdated !== null };
     try {
-      return await exchangeUpgrade(request, {
-        server,
-        servername,
+      return await this.#exchange(
+        request.address,
         agent,
-        links: this.#links,
         deadline,
-        clock: this.#clock,
-        isOutdated: outdated !== null,
-      });
-    } catch (cause) {
-      agent.closeConnecting();
-      if (deadline.error !== null) throw deadline.error;
-      throw await diagnose(server, servername, this.#verifier, this.#clock, cause);
+        (way) => exchangeUpgrade(request, { ...way, ...dates }),
+      );
     } finally {
       deadline.cancel();
+      agent.closeConnecting();
     }
   }
 
@@ -386,27 +261,17 @@ export class Dialer {
     }
   }
 
-  async #send(
-    request: DialRequest,
+  /** Runs an exchange, and explains its failure. */
+  async #exchange<Result>(
+    address: string,
     agent: VerifiedAgent,
     deadline: Deadline,
-    onConnected?: () => void,
-  ): Promise<Answer> {
-    const server = parseSocketAddress(request.address);
+    run: (way: Way) => Promise<Result>,
+  ): Promise<Result> {
+    const server = parseSocketAddress(address);
     const servername = managerServerName(this.#trust.clusterId);
     try {
-      const links = this.#links;
-      const begun = await exchangeHeaders(
-        request,
-        server,
-        servername,
-        agent,
-        links,
-        deadline,
-        onConnected,
-      );
-      const { statusCode = 0, headers } = begun.message;
-      return { ...begun, status: statusCode, headers: headersOf(headers) };
+      return await run({ server, servername, agent, links: this.#links, deadline });
     } catch (cause) {
       if (deadline.error !== null) throw deadline.error;
       throw await diagnose(server, servername, this.#verifier, this.#clock, cause);

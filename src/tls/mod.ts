@@ -46,13 +46,8 @@ export { FairPlaces } from "./fair_places.ts";
 export type { ListenerLimits } from "./limits.ts";
 export type { Listener, ListenerOptions } from "./listener.ts";
 export { createManagerStreams, startListener } from "./for_managers.ts";
-export {
-  Dialer,
-  type DialerOptions,
-  type DialRequest,
-  type DialResponse,
-  type DialStream,
-} from "./dialer.ts";
+export { Dialer } from "./dialer.ts";
+export type { DialerOptions, DialRequest, DialResponse, DialStream } from "./dial_types.ts";
 export type { UpgradeRequest } from "./dial_upgrade.ts";
 export { TlsDialError, type TlsDialErrorCode } from "./dial_error.ts";
 export {

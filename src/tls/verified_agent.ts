@@ -26,7 +26,7 @@ import {
   timeoutError,
   TlsDialError,
 } from "./dial_error.ts";
-import type { DialerOptions } from "./dialer.ts";
+import type { DialerOptions } from "./dial_types.ts";
 import { presentedCertificate } from "./guest.ts";
 import { OUTDATED_FOR_MS, outdatedPeerOf } from "./outdated.ts";
 import { type TlsIdentity } from "./peer.ts";
