@@ -421,11 +421,18 @@ const CASES: readonly Case[] = [
     answers: {
       "GET /v1/self": MANAGER_STATUS,
       "GET /v1/managers": MANAGERS,
+      "GET /v1/ca/status": {
+        rotation: "under-way",
+        since: "2020-01-01T00:00:00.000Z",
+        roots: [],
+        knownTo: [],
+        pending: [{ hostname: "host4", reason: "rotation", alive: false }],
+      },
       "GET /v1/attachments": NO_ATTACHMENTS,
     },
     json: { ...MANAGER_STATUS, managers: MANAGERS },
     text:
-      /\nMANAGER +ADDRESS +ROLE +ALIVE +LAG\nhost1 .* leader +yes +0\nhost2 .* voter +no +12\n.*Term 7\. 0 of .*If one more/s,
+      /\nMANAGER +ADDRESS +ROLE +ALIVE +LAG\nhost1 .* leader +yes +0\nhost2 .* voter +no +12\n.*Term 7\. 0 of .*If one more.*give-up host4/s,
   },
   {
     line: "status",
