@@ -1,18 +1,31 @@
 import { messageOf } from "../base/mod.ts";
+import { spkiHashOf } from "../ca/mod.ts";
 import type { ClusterMachine } from "../cluster/mod.ts";
+import { IdentityStore } from "../node/mod.ts";
 import type { Store } from "../store/mod.ts";
 import type { ManagerOptions } from "./manager.ts";
 
-/** Keeps this manager's disk as the state's setting of autolock says, until the store is closed. */
+/**
+ * Keeps this manager's disk as the state's setting of autolock says, until the store is closed.
+ *
+ * A new manager replays the log, and passes settings whose unlock keys were thrown away long ago. So a state counts
+ * only if it has this host's present key on record. The host got that key when it became a manager, or later.
+ */
 export function followAutolock(
   store: Pick<Store<unknown>, "watch">,
   machine: ClusterMachine,
-  { files, logger, onAutolock, onFailure }: ManagerOptions,
+  { files, logger, onAutolock, onFailure }: Pick<
+    ManagerOptions,
+    "files" | "logger" | "onAutolock" | "onFailure"
+  >,
 ): void {
   const follow = () => {
     const { autolock } = machine.state;
+    if (autolock.revision <= files.revision) return;
     try {
-      if (!files.follow(autolock)) return;
+      const { certificate } = new IdentityStore(files).readTls();
+      if (machine.state.nodeBySpki(spkiHashOf(certificate)) === undefined) return;
+      files.follow(autolock);
     } catch (error) {
       // It is not known which of the two sets of keys is on the disk now. The next start finds out.
       logger.error("The disk refuses the change of autolock", { reason: messageOf(error) });
