@@ -23,6 +23,17 @@ export function signNextKey(privateKeyPem: string, nextSpkiHash: string): string
   return `${encodeBase64url(spki)}.${nextSpkiHash}.${encodeBase64url(signature)}`;
 }
 
+/** The newest links with one more. A renewal that is tried again and again takes only one place. */
+export function withLink(links: readonly string[], link: string): readonly string[] {
+  const keys = link.slice(0, link.lastIndexOf("."));
+  return [...links.filter((other) => !other.startsWith(keys)), link].slice(-MAX_KEY_LINKS);
+}
+
+/** Whether the host may have dropped older links. If these lead nowhere, it need not be a forger then. */
+export function mayLackLinks(links: readonly string[]): boolean {
+  return links.length >= MAX_KEY_LINKS;
+}
+
 /**
  * Whether the links, oldest first, lead from one key to the other. Both keys are SPKI hashes. Links that are
  * malformed or forged lead nowhere.
@@ -32,7 +43,8 @@ export function isLaterKey(links: readonly string[], from: string, to: string): 
   for (const link of links.slice(-MAX_KEY_LINKS)) {
     const [key = "", next = "", signed = ""] = link.split(".");
     const [spki, signature] = [bytesOf(key), bytesOf(signed)];
-    if (!reached.has(encodeBase64url(sha256(spki)))) continue;
+    // A manager's links are public, and one has many spellings. Repeating it must not cost a check each time.
+    if (reached.has(next) || !reached.has(encodeBase64url(sha256(spki)))) continue;
     // An honest host has no forged link, and each check costs a third of a millisecond.
     if (!isSignedBy({ tbs: statementOf(next), signature }, spki)) return false;
     reached.add(next);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { checkCsr, createKeyAndCsr, isLaterKey, signNextKey } from "./mod.ts";
+import { checkCsr, createKeyAndCsr, isLaterKey, signNextKey, withLink } from "./mod.ts";
 
 function newKey() {
   const { privateKey, csr } = createKeyAndCsr();
@@ -20,4 +20,16 @@ Deno.test("links lead from a key only to the keys that its holder has signed", (
     signNextKey(forger.privateKey, first.hash),
   ];
   for (const forged of forgeries) assert(!isLaterKey([one, forged], first.hash, forger.hash));
+});
+
+Deno.test("a repeated link takes one place, and is checked once", () => {
+  const [first, second, third] = [newKey(), newKey(), newKey()];
+  const one = signNextKey(first.privateKey, second.hash);
+  const again = (links: readonly string[]) =>
+    withLink(links, signNextKey(second.privateKey, third.hash));
+  const links = again(again([one]));
+  assert.equal(links.length, 2);
+  assert(isLaterKey(links, first.hash, third.hash));
+  // A check of this signature would fail.
+  assert(isLaterKey([...links, one.slice(0, -8)], first.hash, third.hash));
 });

@@ -57,7 +57,14 @@ export { issue, type IssueOptions } from "./issue.ts";
 export { certificateToPem, pemToCertificates, pemToPrivateKey, privateKeyToPem } from "./pem.ts";
 export { BACKDATE_MS, renewalTime, type RenewalTimeOptions } from "./renewal.ts";
 export { clusterIdOfRoot, createRoot, type CreateRootOptions, type Root } from "./root.ts";
-export { claimOfKey, isLaterKey, MAX_KEY_LINKS, signNextKey } from "./key_succession.ts";
+export {
+  claimOfKey,
+  isLaterKey,
+  MAX_KEY_LINKS,
+  mayLackLinks,
+  signNextKey,
+  withLink,
+} from "./key_succession.ts";
 export {
   crossSign,
   describeRoot,

@@ -57,7 +57,7 @@ export async function renew(login: Login, secret?: string): Promise<Renewed> {
 /** Refuses unknown keys. A login is idle most of the time, so it cannot know that no manager has departed. */
 export function screenBy(keys: ManagerKeys): NonNullable<DialerOptions["screen"]> {
   return async (peer, address) =>
-    await keys.prove(peer, address) || keys.isNamed(peer)
+    await keys.prove(peer, address) || keys.knows(peer)
       ? null
       : "this login knows no manager with its key";
 }

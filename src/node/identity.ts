@@ -2,11 +2,11 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { decodeUtf8, encodeUtf8, type Id } from "../base/mod.ts";
 import {
   certificateToPem,
-  MAX_KEY_LINKS,
   parseMemberUri,
   pemToCertificates,
   signNextKey,
   spkiHashOf,
+  withLink,
 } from "../ca/mod.ts";
 import type { Bytes } from "../base/mod.ts";
 import type { Incarnation, ManagerRecord } from "../model/mod.ts";
@@ -204,7 +204,7 @@ export class IdentityStore {
   /** Workers sign, too: a promoted host is first on record with the key that it had as a worker. */
   #signNextKey(certificate: Bytes): void {
     const link = signNextKey(this.readTls().identity.privateKeyPem, spkiHashOf(certificate));
-    const links = [...this.readKeyLinks(), link].slice(-MAX_KEY_LINKS);
+    const links = withLink(this.readKeyLinks(), link);
     this.#files.write(KEY_LINKS_FILE, encodeUtf8(links.join("\n") + "\n"));
   }
 

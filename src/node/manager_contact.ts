@@ -18,6 +18,7 @@ export class ManagerContact {
   readonly dialer: Dialer;
   readonly link: LeaderLink;
   readonly #options: HostAgentOptions;
+  readonly #keys: ManagerKeys;
   /** The projection that came last. */
   #received: ReceivedProjection | null = null;
 
@@ -28,6 +29,7 @@ export class ManagerContact {
     const { identity, trust } = store.readTls();
     this.incarnation = new KnownIncarnation(store, options.onManagers);
     const keys = new ManagerKeys(() => this.incarnation.managers, clock);
+    this.#keys = keys;
     this.dialer = new Dialer({
       identity,
       trust,
@@ -64,7 +66,7 @@ export class ManagerContact {
     const { managers } = this.incarnation;
     if (!managers.some((manager) => manager.id === id)) return false;
     const found = await greetManager(this.dialer, address, FIND_TIMEOUT_MS, managers);
-    return !(found instanceof Error) && found.peer.id === id;
+    return !(found instanceof Error) && found.peer.id === id && this.#keys.knows(found.peer);
   }
 
   /** Replaces all managers by the one that a person has named. */

@@ -1,5 +1,5 @@
 import { type Clock, decodeUtf8, type Id, isObject } from "../base/mod.ts";
-import { isLaterKey } from "../ca/mod.ts";
+import { isLaterKey, mayLackLinks } from "../ca/mod.ts";
 import type { ManagerRecord } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import { fetchRootUnverified, type PeerIdentity } from "../tls/mod.ts";
@@ -51,15 +51,20 @@ export class ManagerKeys {
 
   /** As {@linkcode ManagerKeys.has}, but asks the address for a succession if necessary. Never rejects. */
   async prove(peer: ShownKey, address: string): Promise<boolean> {
-    if (this.has(peer)) return true;
-    if (this.of(peer.id).length === 0) return false;
+    await this.#followLinks(peer, address);
+    return this.has(peer);
+  }
+
+  /** Resolves with the links that the address has shown, if it had to be asked. */
+  async #followLinks(peer: ShownKey, address: string): Promise<readonly string[]> {
+    if (this.has(peer) || this.of(peer.id).length === 0) return [];
     const fetching = this.#fetching.get(address) ??
       this.#fetchLinks(address).finally(() => this.#fetching.delete(address));
     this.#fetching.set(address, fetching);
     const links = await fetching;
     const from = this.of(peer.id).find((key) => isLaterKey(links, key, peer.spkiHash));
     if (from !== undefined) this.#proved.set(peer.id, { from, to: peer.spkiHash });
-    return this.has(peer);
+    return links;
   }
 
   /** Notes which keys an answer names as those of the managers, if it comes from a manager on record. */
@@ -80,22 +85,26 @@ export class ManagerKeys {
     return this.#record().some((witness) => this.isDisownedBy(witness.id, peer));
   }
 
-  /** Whether a manager on record has named this key. It is one manager's word, so the key is no witness. */
-  isNamed({ spkiHash }: ShownKey): boolean {
-    return this.#record().some(({ id }) => this.#named.get(id)?.includes(spkiHash));
+  /** Whether this key is on record, or a manager on record has named it. That is one word, and makes no witness. */
+  knows(peer: ShownKey): boolean {
+    return this.has(peer) ||
+      this.#record().some(({ id }) => this.#named.get(id)?.includes(peer.spkiHash));
   }
 
   /**
    * Why a node must send no request to this server; null if it may. A server with an unknown id may have
    * replaced all managers, or have restored a backup. While the root is exposed, it may also be a former manager.
+   * A manager whose links no longer reach back to the record counts as unknown. A forger gains nothing by that,
+   * because it could as well invent an id.
    */
   async screen(
     peer: ShownKey,
     address: string,
     { isRootExposed = false }: { readonly isRootExposed?: boolean } = {},
   ): Promise<string | null> {
-    if (await this.prove(peer, address) || this.isNamed(peer)) return null;
-    if (this.of(peer.id).length === 0 && !isRootExposed) return null;
+    const links = await this.#followLinks(peer, address);
+    const isUnknown = this.of(peer.id).length === 0 || mayLackLinks(links);
+    if (this.knows(peer) || (isUnknown && !isRootExposed)) return null;
     return "this host has no manager with its key on record. If you are sure that it is one: " +
       `agent follow ${address}`;
   }

@@ -1,5 +1,5 @@
 import { type Clock, decodeBase64url, encodeUtf8 } from "../base/mod.ts";
-import { checkCsr, claimOfKey, MAX_KEY_LINKS, signNextKey } from "../ca/mod.ts";
+import { checkCsr, claimOfKey, signNextKey, withLink } from "../ca/mod.ts";
 import type { ReclaimRequest } from "../model/mod.ts";
 import { Dialer, type DialerOptions, type DialResponse } from "../tls/mod.ts";
 import type { IdentityStore } from "./identity.ts";
@@ -25,7 +25,7 @@ export async function reclaim(
     store.readTls().identity.privateKeyPem,
     claimOfKey(checkCsr(decodeBase64url(csr)).spkiHash),
   );
-  const keyLinks = [...store.readKeyLinks(), last].slice(-MAX_KEY_LINKS);
+  const keyLinks = withLink(store.readKeyLinks(), last);
   const request: ReclaimRequest = { v: 1, nodeId: store.readRecord().nodeId, csr, keyLinks };
   const dialer = new Dialer({ ...recognition, identity: null, clock });
   try {

@@ -1,9 +1,9 @@
 // needs: root
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { type Clock, encodeBase64url } from "../base/mod.ts";
+import { type Clock, decodeBase64url, encodeBase64url } from "../base/mod.ts";
 import { crank, eventually, HandClock, realClock, WallClock } from "../base/testing_clock.ts";
-import { createKeyAndCsr } from "../ca/mod.ts";
+import { createKeyAndCsr, MAX_KEY_LINKS } from "../ca/mod.ts";
 import { commit } from "../cluster/testing_plane.ts";
 import { type Interceptor, JoinableManager, type TestHost } from "./testing_cluster.ts";
 
@@ -316,5 +316,43 @@ Deno.test(
     // The next frame brings the leader's time.
     await manager.cluster.endpoint((await manager.cluster.network("shop")).id, host.record.nodeId);
     await eventually(() => renewals() > before);
+  },
+);
+
+Deno.test(
+  "a host heals after more renewals of its manager than there are links",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    const [own, sleeper] = [manager.own(), await manager.join("sleeper")];
+    for (const host of [own, sleeper]) await host.agent.ready.then(() => host.stop());
+    const principal = { kind: "node", id: own.record.nodeId, role: "manager" } as const;
+    for (let count = 0; count <= MAX_KEY_LINKS; count++) {
+      const { privateKey, csr } = createKeyAndCsr();
+      const reply = await manager.plane.leader().certify(principal, {
+        v: 1,
+        csr: encodeBase64url(csr),
+      });
+      own.identity.writeTls(
+        privateKey,
+        decodeBase64url(reply.certificate),
+        reply.roots.map(decodeBase64url),
+      );
+    }
+    assert.equal(own.identity.readKeyLinks().length, MAX_KEY_LINKS);
+    manager.setIdentity(own.identity.readTls().identity, manager.trust);
+    await commit(manager.plane, principal, { kind: "ca.renew", body: {} });
+    const before = serial(sleeper);
+    manager.intercept = (request, _principal, next) =>
+      request.url.endsWith("/v1/ca")
+        ? next()
+        : Promise.resolve(new Response(null, { status: 503 }));
+    sleeper.start();
+    assert(
+      !await sleeper.agent.finds({ id: principal.id, address: manager.address }),
+      "its id is not proved",
+    );
+    manager.intercept = straight;
+    await eventually(() => sleeper.agent.connected && serial(sleeper) !== before);
   },
 );

@@ -1,5 +1,6 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
+import { MAX_KEY_LINKS } from "../../src/ca/mod.ts";
 import { agentCommand, Cluster, type ClusterHost, STATE_DIR, withHosts } from "../e2e/cluster.ts";
 import { leaderOf, stateOnDisk, voters } from "../e2e/managers.ts";
 import { Pinger } from "../e2e/pinger.ts";
@@ -155,5 +156,32 @@ Deno.test(
       assert.notEqual((await worker.agent("follow", address, "--root", "a".repeat(52))).status, 0);
       assert.equal(readFile(worker, ROOTS), roots);
       await worker.must("follow", address, "--root", /Root 0 +(\w+)/.exec(said)?.[1] ?? "");
+    }),
+);
+
+Deno.test(
+  "a manager and a worker heal when the managers' links no longer reach back to them",
+  sanitized,
+  () =>
+    withHosts(4, async (_lab, hosts) => {
+      const [one, two, three, worker] = hosts;
+      assert(one && two && three && worker);
+      await Cluster.form(hosts, { managers: 3 });
+      await voters(hosts, 3);
+      const first = readFile(one, ROOTS);
+      await Promise.all([three, worker].map((host) => host.killAgent()));
+      for (const change of ["renew", "rotate"]) {
+        await one.socket.post(`/v1/ca/${change}`, {});
+        await onlyPending(one, three, worker);
+      }
+      const path = `${STATE_DIR}/tls/key_links.txt`;
+      for (const host of [one, two]) {
+        const newest = readFile(host, path).trim().split("\n").at(-1);
+        Deno.writeTextFileSync(host.lab.path(path), `${newest}\n`.repeat(MAX_KEY_LINKS));
+      }
+      for (const host of [three, worker]) host.startAgent();
+      await movedFrom(first, hosts);
+      await one.killAgent();
+      await three.createNetwork("later");
     }),
 );

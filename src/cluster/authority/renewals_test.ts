@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { decodeBase64url, encodeBase64url } from "../../base/mod.ts";
 import { HandClock } from "../../base/testing_clock.ts";
-import { checkCsr, claimOfKey, createKeyAndCsr, signNextKey, verifyPeer } from "../../ca/mod.ts";
+import {
+  checkCsr,
+  claimOfKey,
+  createKeyAndCsr,
+  MAX_KEY_LINKS,
+  signNextKey,
+  verifyPeer,
+} from "../../ca/mod.ts";
 import { commit, newCsr, reportOf, type TestMember, TestPlane } from "../testing_plane.ts";
 import { BATCH_MS, BATCH_SIZE } from "./renewals.ts";
 
@@ -107,10 +114,14 @@ Deno.test(
     for (const links of [[], chain.slice(0, 1), chain.slice(1), [claim(other.key)]]) {
       await assert.rejects(reclaim(...links), { code: "not-found" });
     }
+    const full = Array(MAX_KEY_LINKS).fill(claim(second));
+    await assert.rejects(reclaim(...full), { code: "csr-rejected" });
     await reclaim(...chain);
     assert.equal(cluster.plane.state.nodeBySpki(checkCsr(third.csr).spkiHash)?.id, member.id);
     await commit(cluster.plane, cluster.manager, { kind: "node.remove", body: { id: member.id } });
-    await assert.rejects(reclaim(...chain), { code: "not-found" });
+    for (const links of [chain, full]) {
+      await assert.rejects(reclaim(...links), { code: "not-found" });
+    }
   },
 );
 

@@ -1,5 +1,5 @@
 import type { Clock, Id } from "../../base/mod.ts";
-import { claimOfKey, isLaterKey } from "../../ca/mod.ts";
+import { claimOfKey, isLaterKey, mayLackLinks } from "../../ca/mod.ts";
 import type {
   CertifyReply,
   CertifyRequest,
@@ -61,15 +61,20 @@ export class Certifier {
   /**
    * Recognizes a member by a key that descends from one on record.
    *
-   * @throws {RejectedError} `not-found` when there is no such member
+   * @throws {RejectedError} `not-found` when there is no such member; `csr-rejected` when its links may be too few
    */
   identify({ nodeId, csr, keyLinks }: ReclaimRequest): NodePrincipal {
     const { spkiHash } = this.#issuer.readRequest(csr);
-    // A manager's links are public. Repeating one must not make the leader check many signatures.
-    const links = [...new Set(keyLinks)];
     const records = this.#log.state.nodes.get(nodeId)?.certificates ?? [];
-    if (records.some((record) => isLaterKey(links, record.spkiHash, claimOfKey(spkiHash)))) {
+    if (records.some((record) => isLaterKey(keyLinks, record.spkiHash, claimOfKey(spkiHash)))) {
       return { kind: "recovering", id: nodeId };
+    }
+    // After `not-found`, the host would count as removed and take its networks down.
+    if (records.length > 0 && mayLackLinks(keyLinks)) {
+      const message =
+        "This host cannot prove that it had the key on record. If a backup was restored, the host has " +
+        "renewed too often since: remove it, and let it join again";
+      throw new RejectedError({ code: "csr-rejected", message });
     }
     const message = "The cluster has no member with any key that this host has had";
     throw new RejectedError({ code: "not-found", message });
