@@ -219,7 +219,9 @@ export class LeaderLink {
       const leftMs = endMs - clock.monotonicMs();
       let failure: Error;
       try {
-        const timeoutMs = tryMs ?? Math.max(SHORTEST_TRY_MS, Math.min(leftMs, TRY_TIMEOUT_MS));
+        // A second try would cost a busy leader a handshake, and the same work again.
+        const longestMs = this.#watch.isBusy(address) ? leftMs : TRY_TIMEOUT_MS;
+        const timeoutMs = tryMs ?? Math.max(SHORTEST_TRY_MS, Math.min(leftMs, longestMs));
         const sent = typeof body === "function" ? body() : body;
         const whole = sent === undefined ? request : { ...request, body: sent };
         const headers = { ...request.headers, ...this.#headers() };
@@ -227,18 +229,21 @@ export class LeaderLink {
         const answer = await this.#watch.during(dialled, longestPauseMs, ask);
         keys.hear(answer);
         // A connection shows the key of its handshake for ever. The manager may have retired that key since.
-        if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) dialer.replacePool();
+        if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) {
+          dialer.retire(answer.peer);
+        }
         if (!NO_LEADER.includes(answer.status)) {
           // A refused stream only makes this node ask for a certificate, and that answer decides.
           const wantsRenewal = among === "all" && answer.headers.has("retry-after");
           const refuses = (answer.status === 401 || answer.status === 403) && !wantsRenewal;
           if (await this.#adopt({ ...answer.peer, address, refuses })) {
             this.#pace.failure = null;
+            this.#watch.noteAnswer(address);
             return answer;
           }
           discard(answer);
           // The other managers may know of that before this node does.
-          if (keys.has(answer.peer)) dialer.replacePool();
+          if (keys.has(answer.peer)) dialer.retire(answer.peer);
           rejection = rejectionOf(address, { refuses });
         }
         const said = answer.headers.get(Header.leader);

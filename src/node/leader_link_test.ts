@@ -452,3 +452,21 @@ Deno.test(
     await assert.rejects(test.ask(1), /says that this host is not a member/);
   },
 );
+
+Deno.test(
+  "a request waits for a busy leader as long as it can, and is sent once",
+  sanitized,
+  async () => {
+    await using test = await setUp(1);
+    await test.ask();
+    const done = Promise.withResolvers<void>();
+    test.answer(0, () => done.promise.then(() => new Response()));
+    const first = test.link.request({ method: "GET", path: "/", deadlineMs: 1, tryMs: 60_000 });
+    const second = test.ask();
+    await eventually(() => test.asked.length === 3);
+    test.clock.pass(5_000);
+    done.resolve();
+    await during(test.clock, Promise.all([first, second]));
+    assert.equal(test.asked.length, 3);
+  },
+);

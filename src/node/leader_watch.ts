@@ -3,6 +3,8 @@ import { type Claimant, type LeaderCheckOptions, READINESS } from "./leader_chec
 
 /** Minimum time between two questions to one manager, however many requests wait. */
 const MIN_INTERVAL_MS = 50;
+/** How long after its last answer a leader counts as busy, and not as silent. */
+const BUSY_MS = 1_000;
 
 /** Ports and callbacks of {@linkcode LeaderWatch}. */
 export interface LeaderWatchOptions extends Omit<LeaderCheckOptions, "keys"> {
@@ -23,13 +25,26 @@ export class LeaderWatch {
   readonly #waiting = new Map<AbortController, string>();
   /** Monotonic time from which each address may be asked again. */
   readonly #nextAtMs = new Map<string, number>();
+  /** The last answer of a leader, with its monotonic time. */
+  #answered = { address: "", atMs: 0 };
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
   }
 
+  /** The leader at this address has answered a request. */
+  noteAnswer(address: string): void {
+    this.#answered = { address, atMs: this.#options.clock.monotonicMs() };
+  }
+
+  /** Whether requests wait, while the leader at this address has answered a different one within `withinMs`. */
+  isBusy(address: string, withinMs: number = BUSY_MS): boolean {
+    return this.#waiting.size > 0 && this.#answered.address === address &&
+      this.#options.clock.monotonicMs() - this.#answered.atMs < withinMs;
+  }
+
   /**
-   * Sends a request. After `patienceMs` without an answer, it asks the other managers whether they lead, twice
+   * Sends a request. After `patienceMs` without any answer, it asks the other managers whether they lead, twice
    * in each `patienceMs`.
    *
    * @throws {TlsDialError} `closed` when one of them does; otherwise what `ask` throws
@@ -42,7 +57,9 @@ export class LeaderWatch {
     const { clock, othersThan } = this.#options;
     const replaced = new AbortController();
     const look = () => {
-      for (const other of othersThan(request.address)) void this.#probe(other);
+      if (!this.isBusy(request.address, patienceMs)) {
+        for (const other of othersThan(request.address)) void this.#probe(other);
+      }
       cancel = clock.schedule(patienceMs / 2, look);
     };
     let cancel = clock.schedule(patienceMs, look);

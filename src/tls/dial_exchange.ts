@@ -9,7 +9,7 @@ import type { DialRequest, DialResponse } from "./dial_types.ts";
 import type { DialedConnection, VerifiedAgent } from "./verified_agent.ts";
 
 /** How an exchange gets its connection, and how long it may take. */
-export interface Way {
+export interface DialWay {
   readonly server: SocketAddress;
   readonly servername: string;
   readonly agent: VerifiedAgent;
@@ -25,7 +25,7 @@ export interface Begun extends Pick<DialResponse, "status" | "headers" | "peer">
 /** Sends all of a request and waits for the headers of its answer. */
 export function exchangeHeaders(
   request: DialRequest,
-  { server: { host, port }, servername, agent, links, deadline }: Way,
+  { server: { host, port }, servername, agent, links, deadline }: DialWay,
   onConnected: () => void = () => {},
 ): Promise<Begun> {
   const { method, path, body } = request;

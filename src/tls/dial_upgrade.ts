@@ -4,7 +4,7 @@ import { TLSSocket } from "node:tls";
 import type { Clock } from "../base/mod.ts";
 import type { PeerIdentity } from "../ca/mod.ts";
 import { closedError, REQUEST_TIMEOUT, requestTimeoutError, TlsDialError } from "./dial_error.ts";
-import { headersOf, type Way } from "./dial_exchange.ts";
+import { type DialWay, headersOf } from "./dial_exchange.ts";
 import type { DialRequest } from "./dial_types.ts";
 import { clockFault, httpDate, OUTDATED_HEADER } from "./outdated.ts";
 import { asksFor, ByteStream } from "./upgrade.ts";
@@ -19,7 +19,7 @@ export interface UpgradeRequest
 }
 
 /** The connection that {@linkcode exchangeUpgrade} uses. */
-interface UpgradeWay extends Way {
+interface UpgradeWay extends DialWay {
   readonly clock: Clock;
   /** Whether the manager's certificate is outside its validity period, and accepted if the clocks agree. */
   readonly isOutdated: boolean;

@@ -10,7 +10,7 @@ import {
 import { ConnectionTable } from "./connection_table.ts";
 import { Deadline } from "./deadline.ts";
 import { readAnswer, streamAnswer } from "./dial_answer.ts";
-import { exchangeHeaders, type Way } from "./dial_exchange.ts";
+import { type DialWay, exchangeHeaders } from "./dial_exchange.ts";
 import { DialTurns } from "./dial_turns.ts";
 import { diagnose } from "./diagnose.ts";
 import type { DialerOptions, DialRequest, DialResponse, DialStream } from "./dial_types.ts";
@@ -68,7 +68,7 @@ export class Dialer {
   /** Shows this certificate on new connections. Requests under way finish on theirs. */
   setIdentity(identity: TlsIdentity): void {
     this.#identity = identity;
-    this.replacePool();
+    this.#replacePool();
   }
 
   /** Trusts only these roots from now on, and ends connections to servers that they do not cover. */
@@ -80,7 +80,6 @@ export class Dialer {
   #useTrust(trust: Trust): void {
     this.#verifier.setTrust(trust);
     this.#trust = trust;
-    this.replacePool();
     const nowMs = this.#clock.nowMs();
     for (const { socket, server, certificate } of this.#links.values()) {
       const peer = verifyManager(server.address, certificate, this.#verifier, nowMs);
@@ -194,7 +193,7 @@ export class Dialer {
     if (this.#onLaterRoots === undefined) return false;
     if (!await this.#laterRoots.ask(address, this.#asking.signal)) return false;
     const { trust } = this.#laterRoots;
-    // Several requests may have asked at once, and each change of roots costs the pool its connections.
+    // Several requests may have asked at once.
     if (digestOfRoots(trust.roots) === digestOfRoots(this.#trust.roots)) return true;
     this.#useTrust(trust);
     this.#onLaterRoots(this.#trust);
@@ -236,7 +235,7 @@ export class Dialer {
   #newAgent(pooling: "keep" | "once", outdated: PeerIdentity | null = null): VerifiedAgent {
     return new VerifiedAgent({
       identity: this.#identity,
-      trust: this.#trust,
+      trust: () => this.#trust,
       verifier: this.#verifier,
       screen: this.#screen,
       clock: this.#clock,
@@ -244,11 +243,17 @@ export class Dialer {
       connecting: this.#connecting,
       outdated,
       pooling,
+      onIdle: (address) => this.#turns.admitNext(address),
     });
   }
 
-  /** Makes new connections for the next requests. Requests under way finish on theirs. */
-  replacePool(): void {
+  /** Sends no more requests on the open connections that show this key. Requests under way finish on theirs. */
+  retire({ spkiHash }: PeerIdentity): void {
+    const pooled = this.#links.values().filter(({ agent }) => agent === this.#pooled);
+    if (pooled.some(({ peer }) => peer.spkiHash === spkiHash)) this.#replacePool();
+  }
+
+  #replacePool(): void {
     const old = this.#pooled;
     this.#pooled = this.#newAgent("keep");
     old.retire();
@@ -266,7 +271,7 @@ export class Dialer {
     address: string,
     agent: VerifiedAgent,
     deadline: Deadline,
-    run: (way: Way) => Promise<Result>,
+    run: (way: DialWay) => Promise<Result>,
   ): Promise<Result> {
     const server = parseSocketAddress(address);
     const servername = managerServerName(this.#trust.clusterId);

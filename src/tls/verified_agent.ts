@@ -36,6 +36,7 @@ export interface DialedConnection extends OpenConnection {
   readonly certificate: Bytes;
   readonly peer: PeerIdentity;
   readonly server: SocketAddress;
+  readonly agent: VerifiedAgent;
   /** When it became idle, as monotonic time; `null` while it is in use. */
   idleSinceMs: number | null;
 }
@@ -49,7 +50,7 @@ export interface Connecting {
 /** Options of {@linkcode VerifiedAgent}. */
 export interface VerifiedAgentOptions {
   readonly identity: TlsIdentity | null;
-  readonly trust: Trust;
+  readonly trust: () => Trust;
   /** Verifies against {@linkcode VerifiedAgentOptions.trust}. */
   readonly verifier: PeerVerifier;
   readonly screen: DialerOptions["screen"];
@@ -60,6 +61,8 @@ export interface VerifiedAgentOptions {
   readonly outdated: PeerIdentity | null;
   /** Whether connections are kept for the next request. */
   readonly pooling: "keep" | "once";
+  /** A kept connection to this address has become free. */
+  readonly onIdle: (address: string) => void;
 }
 
 interface Target {
@@ -99,6 +102,7 @@ export class VerifiedAgent extends Agent {
     const link = socket instanceof TLSSocket ? this.#options.links.get(socket) : undefined;
     if (link === undefined || this.#isRetired) return false;
     link.idleSinceMs = this.#options.clock.monotonicMs();
+    this.#options.onIdle(link.server.address);
     return true;
   }
 
@@ -157,14 +161,18 @@ export class VerifiedAgent extends Agent {
           new TlsDialError("peer-rejected", address, `Cannot trust ${address}: ${refusal}`),
         );
       }
+      // The roots may have changed meanwhile.
+      const again = this.#verify(address, certificate);
+      if (again instanceof Error) return settle(again);
       const { notAfterMs } = peer;
-      links.add({ socket, server, certificate, peer, notAfterMs, idleSinceMs: null });
+      links.add({ socket, server, agent: this, certificate, peer, notAfterMs, idleSinceMs: null });
       settle(null);
     });
   }
 
   #connectionOptions({ address, host, port }: SocketAddress): ConnectionOptions {
-    const { identity, trust, outdated } = this.#options;
+    const { identity, outdated } = this.#options;
+    const trust = this.#options.trust();
     return {
       host,
       port,
