@@ -2,7 +2,7 @@ import type { LogLevel } from "../base/mod.ts";
 import type { HostApp } from "../api/mod.ts";
 import { LockableFiles } from "../autolock/mod.ts";
 import { StateFiles } from "../machine/mod.ts";
-import type { Directories } from "../model/mod.ts";
+import type { Directories, HostStatus } from "../model/mod.ts";
 import type { HostAgent } from "../node/mod.ts";
 import { createLogger, lockFile, systemRandom } from "../sys/mod.ts";
 import { parseGivenAddress } from "./addresses.ts";
@@ -95,9 +95,10 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     (code) => stop.resolve(code),
   );
   agent = host.agent;
-  const app = hostApp(host, manager, logger, metrics);
+  const status = async (): Promise<HostStatus> => ({ ...await host.status(), metricsFault: scrapes?.fault() });
+  const app = hostApp({ ...host, status }, manager, logger, metrics);
   const server = serveOnSocket(options, app);
-  const endScrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
+  const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
   started.resolve({ host, app });
   host.agent.ready.then(options.onReady);
 
@@ -110,7 +111,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   await host.docker.close();
   host.addressWatch.close();
   host.agent.close();
-  endScrapes?.();
+  scrapes?.close();
   await server.shutdown();
   await manager.close();
   await host.close();

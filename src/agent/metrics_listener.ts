@@ -1,5 +1,5 @@
 import { createServer } from "node:http";
-import { keepAccepting, type Logger, messageOf, type SocketAddress } from "../base/mod.ts";
+import { keepAccepting, type Logger, messageOf, RepeatingTask, type SocketAddress } from "../base/mod.ts";
 import type { HostApp } from "../api/mod.ts";
 import { systemClock } from "../sys/mod.ts";
 import { FairPlaces } from "../tls/mod.ts";
@@ -9,16 +9,26 @@ const SHARED_MS = 1_000;
 /** Maximum number of open connections. Strangers must not use up the agent's descriptors. */
 const MAX_CONNECTIONS = 32;
 const BACKLOG = 511;
+/** How soon the listener tries again. At boot, its address may come later than the agent. */
+const RETRY_MS = 2_000;
 
 type Answer = readonly [status: number, type: string, text: string];
 const NOT_FOUND: Answer = [404, "text/plain", "Only GET /metrics is here\n"];
 
-/** Serves `GET /metrics` of the host's API by plain HTTP, and nothing else of it. Returns the function that ends this. */
+/** The listener for Prometheus. */
+export interface ScrapeListener {
+  /** Why it does not listen at present. */
+  fault(): string | undefined;
+  /** Ends it, and its connections. */
+  close(): void;
+}
+
+/** Serves `GET /metrics` of the host's API by plain HTTP, and nothing else of it. */
 export function listenForScrapes(
   { address, host, port }: SocketAddress,
   app: HostApp,
   logger: Logger,
-): () => void {
+): ScrapeListener {
   let shared: Promise<Answer> | null = null;
   const scrape = async (): Promise<Answer> => {
     const answer = await app.fetch(new Request("http://agent/metrics"));
@@ -36,19 +46,27 @@ export function listenForScrapes(
   });
   const places = new FairPlaces(MAX_CONNECTIONS);
   server.on("connection", (socket) => places.take(socket, socket.remoteAddress ?? ""));
-  // The host's networks matter more than its metrics. Prometheus reports the target as down.
-  server.on(
-    "error",
-    (error) => logger.error("Cannot listen for Prometheus", { address, reason: messageOf(error) }),
-  );
-  server.listen(
-    port,
-    host,
-    BACKLOG,
-    () => server.once("close", keepAccepting(systemClock, server, BACKLOG)),
-  );
-  return () => {
-    server.close();
-    places.closeAll();
+  const listening = new RepeatingTask(systemClock, () => void server.listen(port, host, BACKLOG));
+  let fault: string | undefined;
+  // The agent goes on: the host's networks matter more than its metrics.
+  server.on("error", (error) => {
+    if (server.listening) return;
+    const reason = messageOf(error);
+    if (reason !== fault) logger.error("Cannot listen for Prometheus", { address, reason });
+    fault = reason;
+    listening.later(RETRY_MS);
+  });
+  server.once("listening", () => {
+    fault = undefined;
+    server.once("close", keepAccepting(systemClock, server, BACKLOG));
+  });
+  void listening.want();
+  return {
+    fault: () => fault,
+    close: () => {
+      listening.close();
+      server.close();
+      places.closeAll();
+    },
   };
 }

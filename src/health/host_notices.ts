@@ -15,6 +15,7 @@ export function* hostNotices({ host, attachments = [], nowMs }: Observation): It
   if (host.addressFault === undefined) yield* contactNotices(host, nowMs);
   else yield say.wrongAddress(host.hostname, host.addressFault);
   yield* resourceNotices(host);
+  if (host.metricsFault !== undefined) yield say.noMetrics(host.hostname, host.metricsFault);
   yield* host.docker?.problems.map(say.dockerProblem) ?? [];
   yield* attachments.filter(({ joinsNetworks }) => joinsNetworks).map(joining);
 }

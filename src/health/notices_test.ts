@@ -54,6 +54,10 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
     { host: host({ role: "manager" }) },
     "bad: host1 is a manager but does not work as one",
   ],
+  "an address for metrics that the host lacks": [
+    { host: host({ metricsFault: "address not available" }) },
+    "warn: host1 cannot listen for Prometheus",
+  ],
   "a manager with a full disk": [
     { host: host({ role: "manager", managerFault: "No space left" }) },
     "bad: The manager host1 cannot use its store",

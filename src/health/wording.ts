@@ -131,6 +131,14 @@ export const notApplied = (host: string): Notice => ({
 
 // Addresses
 
+export const noMetrics = (host: string, reason: string): Notice => ({
+  subject: "addresses",
+  tone: "warn",
+  title: `${host} cannot listen for Prometheus`,
+  text: `${sentence(reason)} The agent keeps trying. Check the address that follows --metrics.`,
+  command: "systemctl edit agent",
+});
+
 export const wrongAddress = (host: string, reason: string): Notice => ({
   subject: "addresses",
   tone: "bad",

@@ -261,6 +261,8 @@ export interface HostStatus extends ClockSkew {
   readonly docker?: DockerStatus | undefined;
   /** Why the disk keeps this manager from working as one, and what to do; absent when it does not. */
   readonly managerFault?: string | undefined;
+  /** Why nothing listens at the address of `agent run --metrics`; absent when all is well. */
+  readonly metricsFault?: string | undefined;
   /** Absent when they cannot be read. */
   readonly resources?: HostResources | undefined;
   /** Counters of each part of the agent, for debugging. */

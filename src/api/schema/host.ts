@@ -164,6 +164,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     unguarded: unguardedNetworks,
     docker: dockerStatus.optional(),
     managerFault: z.string().optional(),
+    metricsFault: z.string().optional(),
     resources: z.strictObject({
       directories: z.array(z.strictObject({
         purpose: z.enum(["state", "run"]),
