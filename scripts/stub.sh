@@ -112,8 +112,11 @@ agent_unpack() {
   _agent_memory=--max-semi-space-size=1,--optimize-for-size
   # Only the cluster decides which peers TLS trusts.
   unset DENO_CERT DENO_TLS_CA_STORE NODE_EXTRA_CA_CERTS NODE_TLS_REJECT_UNAUTHORIZED
+  set -- "$_agent_runtime/program/main.js" "$@"
+  # The cache of V8 code would save `agent run` 0.1 s once, and cost it 3 MB for months.
+  [ "${2-}" != run ] || set -- --no-code-cache "$@"
   set -- "$_agent_runtime/agent" run --allow-all --v8-flags="$_agent_memory" --unstable-no-legacy-abort --quiet --no-prompt --no-config --no-lock --no-remote --no-npm \
-    --cached-only "$_agent_runtime/program/main.js" "$@"
+    --cached-only "$@"
   unset _agent_runtime _agent_memory
   exec "$@"
   exit 126

@@ -95,7 +95,10 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     (code) => stop.resolve(code),
   );
   agent = host.agent;
-  const status = async (): Promise<HostStatus> => ({ ...await host.status(), metricsFault: scrapes?.fault() });
+  const status = async (): Promise<HostStatus> => ({
+    ...await host.status(),
+    metricsFault: scrapes?.fault(),
+  });
   const app = hostApp({ ...host, status }, manager, logger, metrics);
   const server = serveOnSocket(options, app);
   const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);

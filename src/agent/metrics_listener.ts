@@ -1,5 +1,11 @@
 import { createServer } from "node:http";
-import { keepAccepting, type Logger, messageOf, RepeatingTask, type SocketAddress } from "../base/mod.ts";
+import {
+  keepAccepting,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+  type SocketAddress,
+} from "../base/mod.ts";
 import type { HostApp } from "../api/mod.ts";
 import { systemClock } from "../sys/mod.ts";
 import { FairPlaces } from "../tls/mod.ts";

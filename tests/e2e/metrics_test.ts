@@ -98,15 +98,18 @@ Deno.test("metrics of a live cluster", (t) =>
       () => scrapes(manager, worker),
     );
 
-    await t.step("the plain listener says that its address is missing, and waits for it", async () => {
-      await worker.killAgent();
-      worker.start(agentCommand("run", "--metrics", "198.51.100.7"), { output: "null" });
-      await worker.ready();
-      assert.match(await worker.must("status"), /cannot listen for Prometheus/);
-      await worker.sh("ip address add 198.51.100.7/32 dev lo");
-      await waitFor("the listener", async () => !/Prometheus/.test(await worker.must("status")));
-      assert.match(await worker.sh("curl --silent http://198.51.100.7:7444/metrics"), /^# HELP/);
-    });
+    await t.step(
+      "the plain listener says that its address is missing, and waits for it",
+      async () => {
+        await worker.killAgent();
+        worker.start(agentCommand("run", "--metrics", "198.51.100.7"), { output: "null" });
+        await worker.ready();
+        assert.match(await worker.must("status"), /cannot listen for Prometheus/);
+        await worker.sh("ip address add 198.51.100.7/32 dev lo");
+        await waitFor("the listener", async () => !/Prometheus/.test(await worker.must("status")));
+        assert.match(await worker.sh("curl --silent http://198.51.100.7:7444/metrics"), /^# HELP/);
+      },
+    );
 
     await t.step("a login does not hide from root that the host's own agent is down", async () => {
       await worker.killAgent();
