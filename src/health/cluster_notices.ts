@@ -8,6 +8,8 @@ import * as say from "./wording.ts";
 export const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 /** Maximum share of the validity for that: a host renews before the last fifth begins. */
 const CERTIFICATE_WARNING_SHARE = 0.1;
+/** How long a host may take to connect again. */
+const RECONNECT_MS = 5_000;
 /** How long a new key may take to reach all hosts that are alive. */
 const KEY_DELAY_MS = 60_000;
 /** How long a root rotation may wait for a host that is alive. 1,000 hosts need about a minute. */
@@ -36,8 +38,9 @@ function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): It
     }
     yield* packetNotices(node);
   } else {
-    const duration = lastSeenAt === null ? null : plainDuration(nowMs - Date.parse(lastSeenAt));
-    yield say.silentHost(hostname, duration);
+    const silentMs = lastSeenAt === null ? null : nowMs - Date.parse(lastSeenAt);
+    if (silentMs !== null && silentMs < RECONNECT_MS) yield say.justSilent(hostname);
+    else yield say.silentHost(hostname, silentMs === null ? null : plainDuration(silentMs));
   }
   if (certificate === undefined || cluster === undefined) return;
   const notAfterMs = Date.parse(certificate.notAfter);

@@ -259,3 +259,10 @@ Deno.test("a worker's words get into no command that root is told to run", () =>
 function statesOf(observation: Observation): Record<string, string> {
   return Object.fromEntries(checkupOf(observation).map(({ subject, state }) => [subject, state]));
 }
+
+Deno.test("a host that has just lost its connection may only be restarting", () => {
+  const textAfter = (ms: number) =>
+    noticesOf({ ...WELL, nodes: [node(2, { alive: false, lastSeenAt: after(-ms) })] })[0]?.text;
+  assert.match(textAfter(500) ?? "", /has just ended/);
+  assert.match(textAfter(24_000) ?? "", /not heard for 24 seconds/);
+});

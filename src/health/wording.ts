@@ -105,6 +105,12 @@ export const silentHost = (host: string, duration: string | null): Notice => ({
   command: `ssh ${host} agent status`,
 });
 
+export const justSilent = (host: string): Notice => ({
+  ...silentHost(host, null),
+  text:
+    "Its connection to the leader has just ended. After a restart or a new role, this passes within seconds.",
+});
+
 export const hostError = (host: string, reason: string): Notice => ({
   subject: "hosts",
   tone: "bad",
