@@ -1,3 +1,4 @@
+import { pause } from "../base/mod.ts";
 import { CniFiles } from "../cni/mod.ts";
 import { MachineHost, MachineWorkloads, StateFiles } from "../machine/mod.ts";
 import type { Directories } from "../model/mod.ts";
@@ -64,7 +65,7 @@ async function stopAgent(directories: Directories): Promise<FileLock> {
           "`agent leave --force`",
       );
     }
-    await new Promise<void>((resolve) => void systemClock.schedule(LOOK_AGAIN_MS, resolve));
+    await pause(systemClock, LOOK_AGAIN_MS);
   }
 }
 

@@ -11,7 +11,7 @@ import type { OwnManager } from "../model/mod.ts";
 import { ClusterMachine, ControlPlane } from "../cluster/mod.ts";
 import type { LockableFiles } from "../autolock/mod.ts";
 import { IdentityStore, ManagerKeys, type NodeRecord, type OwnLeader } from "../node/mod.ts";
-import { type Applied, type ClusterState, Header } from "../state/mod.ts";
+import { type Applied, type ClusterState, Header, NOT_LEADING } from "../state/mod.ts";
 import {
   DataLostError,
   LOCAL_TIMING,
@@ -43,8 +43,6 @@ import { AGENT_VERSION } from "./version.ts";
  */
 const LAST_WORDS_MS = 200;
 const GRACE_MS = 500;
-/** Statuses that mean that this manager does not lead: ask a different one, or ask later. */
-const NOT_MINE: readonly number[] = [421, 503];
 
 /** Ports and callbacks of {@linkcode Manager.start}. */
 export interface ManagerOptions extends Pick<AppOptions, "metrics"> {
@@ -177,7 +175,7 @@ export class Manager implements OwnLeader {
     if (this.#app === null || !this.#plane.leads) return null;
     const peer = { principal: this.#principal, address: "local" };
     const response = await this.#app.fetch(request, peer);
-    if (!NOT_MINE.includes(response.status)) return response;
+    if (!NOT_LEADING.includes(response.status)) return response;
     await response.body?.cancel();
     return null;
   }
@@ -299,7 +297,7 @@ export class Manager implements OwnLeader {
 
   /** A node that looks for the leader learns from any manager which keys it may believe. */
   #withManagerKeys({ method }: Request, response: Response): Response {
-    if (method !== "GET" && !NOT_MINE.includes(response.status)) return response;
+    if (method !== "GET" && !NOT_LEADING.includes(response.status)) return response;
     const keys = this.#parts.known.list().flatMap(({ keys }) => keys);
     response.headers.set(Header.managerKeys, keys.join(","));
     return response;

@@ -21,6 +21,7 @@ export * from "./json.ts";
 export * from "./mac.ts";
 export * from "./ordered.ts";
 export * from "./pace.ts";
+export * from "./pause.ts";
 export * from "./pieces.ts";
 export * from "./plain_time.ts";
 export * from "./ports.ts";

@@ -1,8 +1,8 @@
-import { decodeBase64url, encodeUtf8, isObject } from "../base/mod.ts";
+import { decodeBase64url, encodeUtf8, isObject, pause } from "../base/mod.ts";
 import { certificateToPem } from "../ca/mod.ts";
 import type { LoginReply } from "../model/mod.ts";
 import { ManagerKeys, type ShownKey } from "../node/mod.ts";
-import { Header } from "../state/mod.ts";
+import { Header, NOT_LEADING } from "../state/mod.ts";
 import { systemClock as clock } from "../sys/mod.ts";
 import {
   Dialer,
@@ -20,8 +20,6 @@ const TRY_MS = 3_000;
 export const PAUSE_MS = 200;
 /** How long to look for a leader: longer than an election. */
 export const DEADLINE_MS = 10_000;
-/** Statuses of a manager that does not lead. */
-export const NOT_LEADING: readonly number[] = [421, 503];
 
 /** A login with a new certificate, and the answer that it came from. */
 export interface Renewed {
@@ -98,7 +96,7 @@ async function askLeader(search: Search, secret: string | undefined): Promise<Re
         return renewedBy(answer, address, login);
       }
     }
-    await new Promise<void>((resolve) => void clock.schedule(PAUSE_MS, resolve));
+    await pause(clock, PAUSE_MS);
   } while (clock.monotonicMs() < endMs);
   const reasons = [...faults.values()].join("; ");
   throw new LoginError(

@@ -1,11 +1,12 @@
-import { encodeUtf8, type Id, newId } from "../base/mod.ts";
+import { encodeUtf8, type Id, newId, pause } from "../base/mod.ts";
 import type { LoginReply } from "../model/mod.ts";
 import { ManagerKeys } from "../node/mod.ts";
+import { NOT_LEADING } from "../state/mod.ts";
 import { systemClock as clock, systemRandom } from "../sys/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../tls/mod.ts";
 import { type Login, readLogin, writeLogin } from "./files.ts";
 import { LoginError } from "./login_error.ts";
-import { DEADLINE_MS, NOT_LEADING, PAUSE_MS, renew, screenBy } from "./renew.ts";
+import { DEADLINE_MS, PAUSE_MS, renew, screenBy } from "./renew.ts";
 
 /** How often a login that works is renewed, so that it knows new managers before the old ones are gone. */
 const RENEW_MS = 3_600_000;
@@ -69,7 +70,7 @@ export class LoginSession {
       await this.#renew();
       answer = await this.#try(call, key, DEADLINE_MS);
       if (isFromLeader(answer)) return answer;
-      await new Promise<void>((resolve) => void clock.schedule(PAUSE_MS, resolve));
+      await pause(clock, PAUSE_MS);
     } while (clock.monotonicMs() < endMs);
     if (answer instanceof TlsDialError) throw new LoginError("unavailable", answer.message);
     return answer;

@@ -1,19 +1,3 @@
-import type { Clock } from "../base/mod.ts";
-
-/** Resolves after `delayMs`, or as soon as `signal` aborts. */
-export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const end = () => {
-      cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = clock.schedule(delayMs, end);
-    signal.addEventListener("abort", end);
-  });
-}
-
 /**
  * Resolves with the result of `work`. If `signal` aborts first, `work` goes on, but its result is ignored.
  *

@@ -6,6 +6,7 @@ import {
   encodeBase64url,
   encodeUtf8,
   type Id,
+  pause,
   type Random,
 } from "../base/mod.ts";
 import {
@@ -192,7 +193,7 @@ async function postJoin(
       ? roots.length > 1 && answer.code === "peer-rejected"
       : answer.status === 503;
     if (isEarly && clock.monotonicMs() < endMs) {
-      await new Promise<void>((resolve) => void clock.schedule(ELECTION_PAUSE_MS, resolve));
+      await pause(clock, ELECTION_PAUSE_MS);
       continue;
     }
     if (answer instanceof TlsDialError) {

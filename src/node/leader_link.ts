@@ -1,6 +1,6 @@
-import type { Random } from "../base/mod.ts";
+import { pause, type Random } from "../base/mod.ts";
 import type { ManagerAddress } from "../model/mod.ts";
-import { Header } from "../state/mod.ts";
+import { Header, NOT_LEADING } from "../state/mod.ts";
 import {
   type Dialer,
   type DialRequest,
@@ -9,7 +9,6 @@ import {
   type PeerIdentity,
   TlsDialError,
 } from "../tls/mod.ts";
-import { pause } from "./abort.ts";
 import { LeaderChoice } from "./leader_choice.ts";
 import { type Claimant, LeaderCheck } from "./leader_check.ts";
 import { LeaderWatch } from "./leader_watch.ts";
@@ -19,11 +18,6 @@ import { noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
 import { NodeError } from "./node_error.ts";
 import { SearchPace } from "./search_pace.ts";
 
-/**
- * Statuses after which a request is sent again. 421: a different manager leads. 503: no manager leads now, or
- * the leader does not know whether the request was done. A leader recognizes a request that was done already.
- */
-const NO_LEADER: readonly number[] = [421, 503];
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 1_000;
 /** Maximum time for one try: a manager that drops packets must not use up the deadline. */
@@ -181,7 +175,7 @@ export class LeaderLink {
     const found = await this.#seek(request, "all", async (dialled) => {
       const stream = await this.#options.dialer.openStream(dialled);
       const { status, headers, peer } = stream;
-      if (NO_LEADER.includes(status)) stream.close();
+      if (NOT_LEADING.includes(status)) stream.close();
       return { stream, address: dialled.address, status, headers, peer };
     }, ({ stream }) => stream.close());
     this.#stream = found.stream;
@@ -232,7 +226,7 @@ export class LeaderLink {
         if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) {
           dialer.retire(answer.peer);
         }
-        if (!NO_LEADER.includes(answer.status)) {
+        if (!NOT_LEADING.includes(answer.status)) {
           // A refused stream only makes this node ask for a certificate, and that answer decides.
           const wantsRenewal = among === "all" && answer.headers.has("retry-after");
           const refuses = (answer.status === 401 || answer.status === 403) && !wantsRenewal;
@@ -249,7 +243,7 @@ export class LeaderLink {
         const said = answer.headers.get(Header.leader);
         if (said !== null && keys.has(answer.peer)) this.#choice.name(said, answer.peer.id);
         // After a rejected claim, the managers that were asked may have named the leader.
-        const leader = NO_LEADER.includes(answer.status) ? said : this.#choice.namedAddress;
+        const leader = NOT_LEADING.includes(answer.status) ? said : this.#choice.namedAddress;
         this.#leader = leader !== null && this.#managers.isAvoided(leader) ? null : leader;
         failure = new Error(
           answer.status === 421
@@ -261,7 +255,7 @@ export class LeaderLink {
         isRedirected = !isRedirected && this.#leader !== null && this.#leader !== address;
         if (isRedirected) continue;
         // A former manager could keep this node from the others by redirects without end.
-        if (NO_LEADER.includes(answer.status)) this.#leader = null;
+        if (NOT_LEADING.includes(answer.status)) this.#leader = null;
       } catch (error) {
         if (!(error instanceof TlsDialError)) throw error;
         if (this.#leader === address) this.#leader = null;

@@ -6,12 +6,12 @@ import {
   type Id,
   isObject,
   type JsonObject,
+  pause,
   type Random,
 } from "../base/mod.ts";
 import type { EndpointNames, JoinableNetwork } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
 import type { DialResponse } from "../tls/mod.ts";
-import { pause } from "./abort.ts";
 import type { WantedEndpoint } from "./attachment_draft.ts";
 import { HostError } from "./host_error.ts";
 import type { LeaderLink, LeaderRequest } from "./leader_link.ts";

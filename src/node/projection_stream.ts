@@ -5,13 +5,13 @@ import {
   type Frame,
   type Logger,
   messageOf,
+  pause,
   type Random,
 } from "../base/mod.ts";
 import { renewalTime } from "../ca/mod.ts";
 import type { CheckOrder, Projection } from "../model/mod.ts";
 import { StreamFrame } from "../state/mod.ts";
 import type { DialStream, PeerIdentity } from "../tls/mod.ts";
-import { pause } from "./abort.ts";
 import { orderOf } from "./checker.ts";
 import type { LeaderLink } from "./leader_link.ts";
 import { NodeError } from "./node_error.ts";

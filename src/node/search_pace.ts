@@ -1,5 +1,4 @@
-import type { Clock } from "../base/mod.ts";
-import { pause } from "./abort.ts";
+import { type Clock, pause } from "../base/mod.ts";
 
 /** Minimum time between two tries, on average, while no leader answers. */
 const INTERVAL_MS = 50;

@@ -31,3 +31,6 @@ export const Header = {
   /** In all requests of a machine that differs from the known one: a {@linkcode MachineChange}. */
   machine: "agent-machine",
 } as const;
+
+/** HTTP statuses of a manager that does not lead: 421 names the leader, and 503 means "ask later". */
+export const NOT_LEADING: readonly number[] = [421, 503];

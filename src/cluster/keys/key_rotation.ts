@@ -4,6 +4,7 @@ import {
   type Id,
   type Logger,
   messageOf,
+  pause,
   present,
   type Random,
   RepeatingTask,
@@ -93,7 +94,7 @@ export class KeyRotation {
   /** Resolves when the network's next epoch may begin: at once, unless several have begun just now. */
   async waitForTurn({ id, keys }: Network): Promise<void> {
     const waitMs = this.#pace.take(id, keys?.holders.length ?? 0);
-    if (waitMs > 0) await new Promise<void>((resolve) => this.#clock.schedule(waitMs, resolve));
+    if (waitMs > 0) await pause(this.#clock, waitMs);
   }
 
   /** Makes room for a network's next epoch, and returns its number. */

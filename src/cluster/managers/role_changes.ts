@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/mod.ts";
+import { type Clock, pause } from "../../base/mod.ts";
 import type { Command, Node, Outcome } from "../../model/mod.ts";
 import type { Applied, ClusterState } from "../../state/mod.ts";
 import { NotLeaderError, type Store, StoreRefusedError } from "../../store/mod.ts";
@@ -86,7 +86,7 @@ export class RoleChanges {
     const { id: self, voters } = store.status();
     const leftMs = this.#sinceMs + CONFIRMATION_MS - clock.monotonicMs();
     if (id === self || voters.length !== 2 || state().nodes.size <= 2 || leftMs <= 0) return;
-    await new Promise<void>((resolve) => void clock.schedule(leftMs, resolve));
+    await pause(clock, leftMs);
   }
 
   async #takeVote(node: Node): Promise<void> {
@@ -101,7 +101,7 @@ export class RoleChanges {
         if (NOTHING_TO_TAKE.includes(error.code)) return;
         if (error.code !== "change-pending" || clock.monotonicMs() >= endMs) throw error;
       }
-      await new Promise<void>((resolve) => void clock.schedule(LOOK_AGAIN_MS, resolve));
+      await pause(clock, LOOK_AGAIN_MS);
     }
   }
 
@@ -117,7 +117,7 @@ export class RoleChanges {
       if (clock.monotonicMs() >= endMs) {
         throw stillVotes(hostnameOf(state(), former));
       }
-      await new Promise<void>((resolve) => void clock.schedule(LOOK_AGAIN_MS, resolve));
+      await pause(clock, LOOK_AGAIN_MS);
     }
   }
 }
