@@ -84,7 +84,8 @@ export async function startHost(
   });
   // Both probes come before the first report, which includes their answers. The one of encryption is last: it goes on
   // in the background and then uses the agent, and nothing may wait in between.
-  const gateway = await inTime(probeGateway(host), systemClock) ?? GATEWAY_UNTRIED;
+  const gatewayProbe = probeGateway(host);
+  const gateway = await inTime(gatewayProbe, systemClock) ?? GATEWAY_UNTRIED;
   const encryption = await EncryptionProbe.start({
     probe: () => probeEncryption(host),
     memory: new EncryptionFile(files, { bootId: bootId(), agentVersion: AGENT_VERSION }),
@@ -94,7 +95,7 @@ export async function startHost(
   const nameServer = new NameServer({ resolver: hostResolver, ...ports });
   const names = new MachineNameService(watcher, nameServer);
   const overlay = new ReconciledOverlay(
-    { host, ...ports, keys: bootKeys, names, nameServer },
+    { host, ...ports, keys: bootKeys, names, nameServer, gatewayProbe },
     (status) => agent.overlayChanged(status),
   );
   const trimming = setInterval(returnFreeMemory, TRIM_MS);

@@ -26,6 +26,8 @@ export interface HostGatewayOptions {
   readonly clock: Clock;
   /** Gives the thread back in between. */
   readonly slicer: Slicer;
+  /** A call of `probeGateway` that was begun already. It replaces the first own one. */
+  readonly firstProbe?: Promise<string> | undefined;
   /** Names the program that has a port. */
   readonly describeHolder: (port: HostPort) => string;
   /** Called when something may have been changed. */
@@ -188,7 +190,8 @@ export class HostGateway {
 
   async #probe(): Promise<void> {
     const before = this.#support;
-    this.#support = await probeGateway(this.#options.host)
+    const { host, firstProbe } = this.#options;
+    this.#support = await (before === null && firstProbe ? firstProbe : probeGateway(host))
       .catch((error: unknown) => `unavailable (${messageOf(error)})`);
     this.#probing = null;
     if (this.#support === before) return;

@@ -36,6 +36,7 @@ export class HostKernel {
     keys: KeyRing,
     names: NameService | null,
     onWork: () => void,
+    gatewayProbe?: Promise<string>,
   ) {
     const slicer = this.slicer = new Slicer(clock);
     const expect = (name: string) => this.#expect(name);
@@ -79,6 +80,7 @@ export class HostKernel {
           ...ofHost,
           connection,
           clock,
+          firstProbe: gatewayProbe,
           describeHolder: ({ protocol, hostPort }) => describeHolder(host, protocol, hostPort),
         }),
       ),

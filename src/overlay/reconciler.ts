@@ -15,6 +15,8 @@ export interface ReconcilerOptions {
   readonly keys: KeyRing | null;
   /** Answers names in the sandboxes; absent: they are not answered. */
   readonly names?: NameService;
+  /** A call of `probeGateway` that was begun already; absent: the first round begins one. */
+  readonly gatewayProbe?: Promise<string>;
   /** Gets problems and repairs. */
   readonly logger: Logger;
   /** Called, from the event loop, each time the result has changed. */
@@ -80,8 +82,9 @@ export class Reconciler {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#onResult = options.onResult ?? (() => {});
-    const { host, clock, keys, names = null } = options;
-    this.#kernel = new HostKernel(host, clock, keys ?? NO_KEYS, names, () => this.#wake());
+    const { host, clock, keys, names = null, gatewayProbe } = options;
+    const onWork = () => this.#wake();
+    this.#kernel = new HostKernel(host, clock, keys ?? NO_KEYS, names, onWork, gatewayProbe);
   }
 
   /** The newest result. */
