@@ -250,6 +250,7 @@ export class Leader implements LeaderControl {
   async openStream(nodeId: Id, signal: AbortSignal): Promise<ReadableStream<Bytes>> {
     await this.#log.read();
     this.#member(nodeId);
+    this.#checks.connected(nodeId);
     return this.#streams.open(nodeId, signal);
   }
 

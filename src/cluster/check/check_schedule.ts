@@ -12,14 +12,12 @@ const FAULTS_EVERY_TICKS = 10;
 /** Minimum time between two checks of a host on which something changes all the time. */
 const CHANGED_EVERY_TICKS = 30;
 /** How often hosts are checked in turn: not every change can be noticed, such as that of a firewall. */
-const TURN_EVERY_TICKS = 60;
-/** When the first hosts have their turn: soon, because a new leader knows of no faults. */
-const FIRST_TURN_TICK = 20;
+const TURN_EVERY_TICKS = 20;
 /**
- * Maximum number of pairs in one turn: all pairs of 45 hosts. Of 1,000 hosts three have their turn at a time,
- * and all have had it after six hours.
+ * Maximum number of pairs in one turn: all pairs of 26 hosts. Of 1,000 hosts one has its turn at a time, and all
+ * have had it after six hours.
  */
-const PAIRS_PER_TURN = 1_024;
+const PAIRS_PER_TURN = 340;
 /**
  * Maximum number of pairs a second that are checked unasked, on average over the cluster. With 1,000 hosts a
  * pair costs 24 frames, answers included: 12 frames a second for each host.
@@ -121,7 +119,7 @@ export class CheckSchedule {
         for (const { from } of checks.faults.of(id)) this.#want(id, from, "fault");
       }
     }
-    if (this.#ticks % TURN_EVERY_TICKS === FIRST_TURN_TICK) this.#takeTurns();
+    if (this.#ticks % TURN_EVERY_TICKS === 0) this.#takeTurns();
     this.#allowance = Math.min(this.#allowance + PAIRS_PER_TICK, PAIRS_PER_TICK);
     for (const [id, waiting] of this.#waiting) this.#startIfDue(id, waiting);
   }

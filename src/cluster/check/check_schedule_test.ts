@@ -6,6 +6,7 @@ import { TestPlane } from "../testing_plane.ts";
 import { CheckSchedule } from "./check_schedule.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
+const THREE_TURNS = Array(3).fill("turn host1 host2");
 
 /** Some hosts, a network, and what the schedule has begun. */
 async function setUp(count: number) {
@@ -78,22 +79,22 @@ Deno.test(
       schedule.changed(one ?? "");
       found.push(...during(1_000));
     }
-    assert.deepEqual(found.toSorted(), ["changed host1", "changed host1", "turn host1 host2"]);
+    assert.deepEqual(found.toSorted(), ["changed host1", "changed host1", ...THREE_TURNS]);
     schedule.close();
   },
 );
 
 Deno.test(
-  "faults are checked again soon, everything else every minute",
+  "faults are checked again soon, everything else every 20 seconds",
   sanitized,
   async () => {
     const { cluster, schedule, members: [one, two], faults, during, join } = await setUp(2);
     await using _ = cluster;
     await join(one, two);
     during(30_000);
-    assert.deepEqual(during(120_000), ["turn host1 host2", "turn host1 host2"]);
+    assert.deepEqual(during(60_000), THREE_TURNS);
     faults.push({ from: two ?? "" });
-    assert.deepEqual(during(20_000), ["fault host2", "fault host2"]);
+    assert.deepEqual(during(20_000), ["fault host1 host2", "fault host2"]);
     schedule.close();
   },
 );

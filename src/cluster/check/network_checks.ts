@@ -48,6 +48,8 @@ interface Running {
   readonly order: CheckOrder;
   readonly participants: readonly Id[];
   readonly reports: Map<Id, ReceivedReport>;
+  /** Hosts that have opened a stream since the order was sent. It may have been lost with their old one. */
+  readonly reconnected: Set<Id>;
   readonly done: () => void;
 }
 
@@ -122,6 +124,11 @@ export class NetworkChecks {
     this.#look(running);
   }
 
+  /** A node has opened a stream. A firewall that is loaded often cuts the old one without a word. */
+  connected(nodeId: Id): void {
+    for (const { reconnected } of this.#running.values()) reconnected.add(nodeId);
+  }
+
   /** Forgets what no longer concerns a network and its hosts. */
   prune(): void {
     const { networks } = this.#options.state();
@@ -137,16 +144,27 @@ export class NetworkChecks {
 
   async #run(begun: NetworkCheck, nodeIds: readonly Id[] | null): Promise<void> {
     if (this.#closed) return;
-    const { clock, state, order } = this.#options;
     const { networkId, checkId } = begun;
+    let running = await this.#collect({ networkId, checkId, nodeIds });
+    // All hosts repeat it, because both ends of a pair have to probe at the same time.
+    if (!this.#closed && hasLostOrder(running)) {
+      running = await this.#collect({ networkId, checkId: this.#options.newId(), nodeIds });
+    }
+    if (!this.#closed) this.#show(await this.#judge(begun, running));
+  }
+
+  /** Sends the order, and waits for the reports. */
+  async #collect(order: CheckOrder): Promise<Running> {
+    const { clock, state } = this.#options;
+    const { networkId } = order;
     const participants = state().nodesOfNetwork(networkId);
     const { promise, resolve: done } = Promise.withResolvers<void>();
     const reports = new Map<Id, ReceivedReport>();
-    const running = { order: { networkId, checkId, nodeIds }, participants, reports, done };
+    const running = { order, participants, reports, reconnected: new Set<Id>(), done };
     if (participants.length < 2) done();
     else {
       this.#running.set(networkId, running);
-      order(participants, running.order);
+      this.#options.order(participants, order);
     }
     const cancel = clock.schedule(REPORTS_WITHIN_MS, done);
     const looks = new RepeatingTask(clock, () => {
@@ -158,14 +176,15 @@ export class NetworkChecks {
     cancel();
     looks.close();
     this.#running.delete(networkId);
-    if (this.#closed) return;
-    this.#show(await this.#judge(begun, running));
+    return running;
   }
 
-  /** Ends the check when all connected hosts have reported. */
-  #look({ participants, reports, done }: Running): void {
+  /** Ends the check when all hosts have reported whose stream has lasted. */
+  #look({ participants, reports, reconnected, done }: Running): void {
     const { isConnected } = this.#options;
-    if (participants.every((nodeId) => reports.has(nodeId) || !isConnected(nodeId))) done();
+    if (participants.every((id) => reports.has(id) || reconnected.has(id) || !isConnected(id))) {
+      done();
+    }
   }
 
   async #judge(begun: NetworkCheck, { order, participants, reports }: Running) {
@@ -234,6 +253,10 @@ export class NetworkChecks {
     }
     this.#newest.set(networkId, finished);
   }
+}
+
+function hasLostOrder({ participants, reports, reconnected }: Running): boolean {
+  return participants.some((id) => reconnected.has(id) && !reports.has(id));
 }
 
 function checkedNetwork(state: ClusterState, networkId: Id): CheckedNetwork {

@@ -150,6 +150,25 @@ Deno.test(
   },
 );
 
+Deno.test(
+  "a check is repeated at once when its order was lost with a stream",
+  sanitized,
+  async () => {
+    const { clock, cluster, one, two, id, streams: [first], of } = await settled();
+    await using _ = cluster;
+    assert(first !== undefined);
+    const leader = cluster.plane.leader();
+    const { checkId } = await leader.checkNetwork(id);
+    const lost = await orderOn(first);
+    const newer = await TestReader.open(cluster, two.id);
+    await leader.checked(one.id, reportOn(lost, [two.id], "none"));
+    await leader.checked(one.id, reportOn(await orderOn(first), [two.id]));
+    await leader.checked(two.id, reportOn(await orderOn(newer), [one.id]));
+    await finished(clock, of);
+    assert.deepEqual([(await of())?.checkId, (await of())?.passed], [checkId, 2]);
+  },
+);
+
 Deno.test("a network with one host on it has nothing to check", sanitized, async () => {
   const clock = new HandClock();
   await using cluster = await TestPlane.found({ clock });
