@@ -5,7 +5,7 @@
  * 2. A manager calls its old address. If it answers there itself, this machine is a copy.
  *    A worker draws a new boot id instead: the leader refuses that while it hears the old one.
  * 3. The node reports the new address. A manager also announces it, because the others cannot ask.
- * 4. The leader commits it, unless a different member has it. Projections bring it to all kernels.
+ * 4. The leader commits it, unless a different member keeps it. Projections bring it to all kernels.
  * 5. The node writes it into its record.
  *
  * @module

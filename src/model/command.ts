@@ -12,6 +12,12 @@ import type {
 } from "./cluster.ts";
 import type { NewOperator } from "./operator.ts";
 
+/** The new addresses of a member. */
+export interface NodeMove extends Pick<NodeFacts, "controlAddress" | "vtepAddress"> {
+  /** The member. */
+  readonly id: Id;
+}
+
 /** An endpoint to be made. Absent `ip` and `mac` are chosen by `apply`. */
 export interface NewEndpoint {
   /** Drawn by the leader. */
@@ -89,8 +95,12 @@ export interface CommandBodies extends AuthorityCommands {
   readonly "node.join": { readonly secretHash: string; readonly node: NewNode };
   /** A key that is on record keeps its certificate, unless the root has changed. The outcome has the kept one. */
   readonly "node.certify": { readonly id: Id; readonly certificate: CertificateRecord };
-  /** The host's facts have changed. */
-  readonly "node.describe": { readonly id: Id; readonly facts: NodeFacts };
+  /** The host's facts have changed. `partners` move at the same time: it exchanges VTEP addresses with them. */
+  readonly "node.describe": {
+    readonly id: Id;
+    readonly facts: NodeFacts;
+    readonly partners?: readonly NodeMove[];
+  };
   /**
    * Absent fields do not change. Labels that attachments depend on cannot be removed. A new role needs a
    * new certificate: the old one is good only to ask for it.

@@ -18,6 +18,7 @@ import {
   name,
   nodeFacts,
   nodeIds,
+  nodeMove,
   operatorRole,
   overlayAddress,
   ports,
@@ -32,6 +33,7 @@ const TEN_YEARS_MS = 3650 * 24 * 60 * 60 * SECOND_MS;
 const MAX_CREATED = 64;
 const MAX_DELETED = 1024;
 const MAX_FREED = 1024;
+const MAX_PARTNERS = 1024;
 const MAX_RETIRED = 6;
 
 const epoch = integer(1, Number.MAX_SAFE_INTEGER);
@@ -65,7 +67,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "token.delete": identified,
   "node.join": object({ secretHash: sha256Text, node: newNode }, {}),
   "node.certify": object({ id, certificate: certificateRecord }, {}),
-  "node.describe": object({ id, facts: nodeFacts }, {}),
+  "node.describe": object({ id, facts: nodeFacts }, { partners: array(nodeMove, 0, MAX_PARTNERS) }),
   "node.update": object({ id }, { labels, role, keepRoot: flag, ifRevision: revision }),
   "node.remove": object({ id }, { keepRoot: flag, ifRevision: revision }),
   "node.retire-key": object({ id, serial: text(1, 64) }, {}),

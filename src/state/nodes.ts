@@ -18,7 +18,7 @@ import { reject, rejectValue, requireRevision } from "./rejected.ts";
 import { isTokenDead, noteDeparture } from "./root_history.ts";
 import type { Tables } from "./tables.ts";
 import { ageMs } from "./time.ts";
-import { requireUsableVtep } from "./underlay.ts";
+import { requireExchange, requireUsableVtep } from "./underlay.ts";
 
 export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
   const token = tables.tokenBySecret.get(secretHash);
@@ -128,29 +128,34 @@ export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate })
   };
 };
 
-export const describeNode: Decide<"node.describe"> = (tables, { id, facts }) => {
+export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partners = [] }) => {
   const node = findNode(tables, id);
   if (facts.hostname.toLowerCase() !== node.facts.hostname.toLowerCase()) {
     requireFreeHostname(tables, facts.hostname, "/facts/hostname");
   }
-  if (facts.vtepAddress !== node.facts.vtepAddress) {
+  const changes = new Map([[node, facts]]);
+  for (const { id, ...addresses } of partners) {
+    const partner = findNode(tables, id);
+    changes.set(partner, { ...partner.facts, ...addresses });
+  }
+  if (partners.length > 0) requireExchange(changes);
+  else if (facts.vtepAddress !== node.facts.vtepAddress) {
     requireUsableVtep(tables, facts.vtepAddress, "/facts/vtepAddress", [node]);
   }
   if (sameFacts(facts, node.facts)) return { value: { id } };
   return {
     commit: (revision) => {
-      const moved = facts.vtepAddress !== node.facts.vtepAddress;
-      const underlayRevision = moved ? revision : node.underlayRevision;
-      tables.putNode({ ...node, facts, underlayRevision, revision });
-      noteLockedDisk(tables, node, facts);
-      const addressed = facts.controlAddress !== node.facts.controlAddress;
-      return {
-        value: { id },
-        touched: {
-          nodes: projectedTogether(tables, node, facts),
-          ...(addressed && node.role === "manager" ? { managers: true } : {}),
-        },
-      };
+      const nodes = new Set<Id>();
+      let managers = false;
+      for (const [node, facts] of changes) {
+        const moved = facts.vtepAddress !== node.facts.vtepAddress;
+        const underlayRevision = moved ? revision : node.underlayRevision;
+        tables.putNode({ ...node, facts, underlayRevision, revision });
+        noteLockedDisk(tables, node, facts);
+        for (const other of projectedTogether(tables, node, facts)) nodes.add(other);
+        managers ||= node.role === "manager" && facts.controlAddress !== node.facts.controlAddress;
+      }
+      return { value: { id }, touched: { nodes, ...(managers && { managers }) } };
     },
   };
 };

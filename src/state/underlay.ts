@@ -1,6 +1,6 @@
 /** Rules for what members say about their underlay. Other hosts build on it, so a lie must harm only the liar. */
 import { Cidr, IpAddress } from "../base/mod.ts";
-import type { Node } from "../model/mod.ts";
+import type { Node, NodeFacts } from "../model/mod.ts";
 import { reject, rejectValue } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 
@@ -33,10 +33,20 @@ export function requireUsableVtep(
   reject(
     "node-exists",
     `The member ${hostname} has the overlay address ${vtepAddress}. If that host has moved, start its agent. ` +
-      "If the two have exchanged addresses, first give one a third. " +
       `If it is gone: agent node rm ${hostname}`,
     { field, details: { node: holder.id } },
   );
+}
+
+/**
+ * Checks that the new facts of these members only exchange their VTEP addresses. Each address then keeps one holder.
+ *
+ * @throws {Rejected} when they do not
+ */
+export function requireExchange(changes: ReadonlyMap<Node, NodeFacts>): void {
+  const taken = new Set(changes.values().map(({ vtepAddress }) => vtepAddress));
+  if (changes.keys().every(({ facts }) => taken.has(facts.vtepAddress))) return;
+  rejectValue("/partners", "These members do not have the addresses that they want to exchange");
 }
 
 /**

@@ -212,6 +212,9 @@ const controlAddress: Check<string> = (value, at) => {
 
 const vtepAddress: Check<string> = (value, at) => parseHost(value, at).toString();
 
+/** The new addresses of a member. */
+export const nodeMove = object({ id, controlAddress, vtepAddress }, {});
+
 /** `gateway` of a node that does not report it. */
 export const GATEWAY_UNREPORTED = "unavailable (this host has not reported it)";
 

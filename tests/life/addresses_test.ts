@@ -91,3 +91,30 @@ Deno.test("three managers that were off for a year come back at new addresses", 
     await Promise.all(hosts.map((host, place) => arrives(host, addressAt(place))));
     await allReach(workloads);
   }, { managers: 3 }));
+
+for (const managers of [1, 3]) {
+  Deno.test(`hosts exchange their addresses where ${managers} of 3 are managers`, (t) =>
+    withCluster(3, async ({ hosts }) => {
+      await voters(hosts, managers);
+      const workloads = await populate(hosts);
+      const each = (places: readonly number[], action: typeof arrives) =>
+        Promise.all(hosts.map((host, index) => action(host, `192.0.2.${places[index]}`)));
+      const settle = async (places: readonly number[]) => {
+        await each(places, arrives);
+        await voters(hosts, managers);
+        await allReach(workloads);
+      };
+      assert(
+        await t.step("two, while they run", async () => {
+          await each([1, 3, 2], setAddresses);
+          await settle([1, 3, 2]);
+        }),
+      );
+      await t.step("all in a ring, while they are off", async () => {
+        await Promise.all(hosts.map((host) => host.killAgent()));
+        await each([3, 2, 1], setAddresses);
+        for (const host of hosts) host.startAgent();
+        await settle([3, 2, 1]);
+      });
+    }, { managers }));
+}

@@ -6,9 +6,10 @@ import {
   Pace,
   type Principal,
 } from "../../base/mod.ts";
-import type { Node, NodeFacts, NodeReport } from "../../model/mod.ts";
+import type { CommandBodies, Node, NodeFacts, NodeReport } from "../../model/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
+import { WantedMoves } from "./wanted_moves.ts";
 
 /** Maximum number of ids in one command. */
 const MAX_IDS = 1024;
@@ -34,6 +35,7 @@ export class NodeReports {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #pace: Pace;
+  readonly #moves: WantedMoves;
   readonly #refused = new Map<Id, RefusedFacts>();
 
   constructor(
@@ -43,6 +45,7 @@ export class NodeReports {
     this.#log = log;
     this.#clock = ports.clock;
     this.#logger = ports.logger;
+    this.#moves = new WantedMoves(ports.clock);
     this.#pace = new Pace(ports.clock, (CHANGE_BURST - 1) * CHANGE_MS);
   }
 
@@ -69,6 +72,7 @@ export class NodeReports {
   /** The node is no longer a member. */
   forget(nodeId: Id): void {
     this.#refused.delete(nodeId);
+    this.#moves.forget(nodeId);
   }
 
   /**
@@ -82,15 +86,18 @@ export class NodeReports {
     const nowMs = this.#clock.monotonicMs();
     const isHeld = refused?.holder === undefined ||
       this.#log.state.nodes.get(refused.holder.id)?.facts === refused.holder.facts;
-    if (refused?.digest === digest && isHeld && nowMs < refused.askAgainAtMs) return;
+    const isRefused = refused?.digest === digest && isHeld && nowMs < refused.askAgainAtMs;
+    const partners = this.#moves.take(node, facts);
+    if (isRefused && partners.length === 0) return;
     if (this.#pace.waitMs(node.id) > 0) return;
     this.#pace.charge(node.id, CHANGE_MS);
-    let error = await this.#propose(node.id, facts, principal);
+    const body = { id: node.id, facts, ...(partners.length > 0 && { partners }) };
+    let error = await this.#propose(body, principal);
     if (error === null) return this.forget(node.id);
     // A refused name must not hold back a new address or MTU.
     const rest = { ...facts, hostname: node.facts.hostname };
     if (error.field === HOSTNAME && jsonDigest(rest) !== jsonDigest({ ...node.facts })) {
-      error = await this.#propose(node.id, rest, principal) ?? error;
+      error = await this.#propose({ ...body, facts: rest }, principal) ?? error;
     }
     const what = error.field === HOSTNAME
       ? `name ${node.facts.hostname}`
@@ -108,9 +115,12 @@ export class NodeReports {
   }
 
   /** Returns why the state has refused the facts, or null. */
-  async #propose(id: Id, facts: NodeFacts, principal: Principal): Promise<RejectedError | null> {
+  async #propose(
+    body: CommandBodies["node.describe"],
+    principal: Principal,
+  ): Promise<RejectedError | null> {
     try {
-      await this.#log.commit(principal, { kind: "node.describe", body: { id, facts } });
+      await this.#log.commit(principal, { kind: "node.describe", body });
       return null;
     } catch (error) {
       if (error instanceof RejectedError) return error;

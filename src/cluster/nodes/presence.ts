@@ -3,7 +3,7 @@ import type { ClockSkew, Endpoint, Liveness, NodeReport } from "../../model/mod.
 import { clockSkew } from "../../state/mod.ts";
 
 /** How long a node may be silent and still count as alive: it reports every three seconds. */
-const SILENCE_MS = 10_000;
+export const SILENCE_MS = 10_000;
 
 interface Sighting {
   readonly report: NodeReport;
