@@ -88,7 +88,7 @@ export class AddressWatch implements AddressState {
     try {
       addresses.confirm();
     } catch (error) {
-      return this.#warn(error);
+      this.#warn(error);
     }
     if (move === null || addresses.move !== null) return;
     logger.info("The cluster has the new addresses of this host", { ...move });
@@ -108,6 +108,8 @@ export class AddressWatch implements AddressState {
     }
     addresses.look();
     const chosen = changeAddresses(host, choice, addresses.current);
+    // A full disk must refuse the choice now: the next start would undo it.
+    addresses.save();
     const asked = Promise.withResolvers<boolean | HostError>();
     this.#asked = asked;
     const cancel = clock.schedule(PATIENCE_MS, () => asked.resolve(false));

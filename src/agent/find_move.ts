@@ -1,7 +1,17 @@
-import { addressBits, hostOf, IpAddress, parseSocketAddress, socketAddress } from "../base/mod.ts";
+import {
+  addressBits,
+  Cidr,
+  hostOf,
+  IpAddress,
+  parseSocketAddress,
+  socketAddress,
+} from "../base/mod.ts";
 import type { NodeAddresses } from "../model/mod.ts";
 import type { KnownInterface, NodeRecord } from "../node/mod.ts";
 import type { HostInterface } from "../overlay/mod.ts";
+
+/** Maximum number of other addresses that are remembered after they have left the interface. */
+const MAX_ABSENT = 32;
 
 /** The addresses of a node, and where they were. */
 export type KnownAddresses = NodeAddresses & Pick<NodeRecord, "interfaces">;
@@ -11,19 +21,31 @@ export function ipsOf({ controlAddress, vtepAddress }: NodeAddresses): readonly 
   return [...new Set([hostOf(controlAddress), vtepAddress])];
 }
 
-/** The interfaces that have the node's addresses now. Pure. */
+/**
+ * The interfaces that have the node's addresses now. Pure.
+ *
+ * An address that is added later may be the successor: people add the new one before they delete the old one. But one
+ * that stays beside the node's address, in the same subnet, is probably a virtual one.
+ *
+ * @param earlier the addresses that the machine had some time ago
+ */
 export function interfacesOf(
   known: KnownAddresses,
   present: readonly HostInterface[],
+  earlier: ReadonlySet<string>,
 ): readonly KnownInterface[] {
   return ipsOf(known).flatMap((ip) =>
     present.flatMap(({ name, mac, addresses }) => {
       const own = addresses.find(({ address }) => address === ip);
       if (own === undefined) return [];
-      // An address that is added later may be the successor: people add the new one before they delete the old one.
-      const others = known.interfaces?.find(({ address }) => address === ip)?.others ??
-        addresses.filter((other) => other !== own).map(({ address }) => address);
-      return [{ ...own, name, mac, others }];
+      const subnet = Cidr.containing(IpAddress.parse(ip), own.prefixLength);
+      const beside = addresses.filter((other) => other !== own).map(({ address }) => address);
+      const before = known.interfaces?.find(({ address }) => address === ip)?.others ?? beside;
+      const absent = before.filter((other) => !beside.includes(other)).slice(-MAX_ABSENT);
+      const lasting = beside.filter((other) =>
+        before.includes(other) || (earlier.has(other) && subnet.contains(IpAddress.parse(other)))
+      );
+      return [{ ...own, name, mac, others: [...absent, ...lasting] }];
     })
   );
 }

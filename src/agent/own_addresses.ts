@@ -24,6 +24,10 @@ export class OwnAddresses {
   readonly #options: OwnAddressesOptions;
   #known: KnownAddresses;
   #hasMoved: boolean;
+  /** Whether the record on disk has the known addresses. */
+  #isSaved = true;
+  /** All addresses of the machine at the last confirmation. */
+  #earlier: ReadonlySet<string> = new Set();
   #isForeign = false;
   #lacksControlAddress = false;
   /** What the last look has found. */
@@ -76,24 +80,44 @@ export class OwnAddresses {
       : null;
   }
 
-  /** This machine is the node: writes its addresses and interfaces into the record, if they have changed. */
+  /**
+   * This machine is the node: writes its addresses and interfaces into the record, if they have changed.
+   *
+   * @throws when the disk refuses that; they count all the same, and the next call writes them
+   */
   confirm(): void {
-    const { interfaces } = this.#options;
     if (this.#findMissing().length > 0) return;
-    const now = interfacesOf({ ...this.#known, ...this.current }, interfaces());
-    if (this.move === null && JSON.stringify(now) === JSON.stringify(this.#known.interfaces)) {
-      return;
-    }
+    const present = this.#options.interfaces();
+    const interfaces = interfacesOf({ ...this.#known, ...this.current }, present, this.#earlier);
+    this.#earlier = new Set(addressesOf(present));
+    this.#isSaved &&= this.move === null &&
+      JSON.stringify(interfaces) === JSON.stringify(this.#known.interfaces);
     this.#hasMoved = this.hasMoved;
-    this.#write({ ...this.current, interfaces: now });
+    this.#known = { ...this.current, interfaces };
     this.move = null;
+    if (!this.#isSaved) this.save();
   }
 
   /** This machine is a copy. It is foreign from now on, also while the original is off. */
   disown(): void {
     this.move = null;
-    this.#write({ ...this.current, interfaces: [] });
+    this.#known = { ...this.current, interfaces: [] };
     this.look();
+    this.save();
+  }
+
+  /** Writes the confirmed addresses into the record. @throws when the disk refuses that */
+  save(): void {
+    const { identity } = this.#options;
+    const { controlAddress, vtepAddress, interfaces } = this.#known;
+    identity.writeRecord({
+      ...identity.readRecord(),
+      controlAddress,
+      vtepAddress,
+      ...(interfaces !== undefined && { interfaces }),
+      ...(this.#hasMoved && { hasMoved: true }),
+    });
+    this.#isSaved = true;
   }
 
   /** The present fault and its remedy, or null. */
@@ -127,8 +151,8 @@ export class OwnAddresses {
   #command(missing: readonly string[]): string | null {
     const { controlAddress, vtepAddress } = this.#known;
     const { family } = IpAddress.parse(vtepAddress);
-    const choices = this.#options.interfaces().flatMap(({ addresses }) => addresses)
-      .map(({ address }) => address).filter((ip) => IpAddress.parse(ip).family === family);
+    const choices = addressesOf(this.#options.interfaces())
+      .filter((ip) => IpAddress.parse(ip).family === family);
     if (choices.length === 0) return null;
     const words = ipsOf({ controlAddress, vtepAddress }).map((ip) => {
       if (!missing.includes(ip)) return ip;
@@ -139,14 +163,8 @@ export class OwnAddresses {
       ? command
       : `${command} with one of ${choices.slice(0, MAX_CHOICES).join(", ")}`;
   }
+}
 
-  #write(known: KnownAddresses): void {
-    const { identity } = this.#options;
-    identity.writeRecord({
-      ...identity.readRecord(),
-      ...known,
-      ...(this.#hasMoved && { hasMoved: true }),
-    });
-    this.#known = known;
-  }
+function addressesOf(interfaces: readonly HostInterface[]): readonly string[] {
+  return interfaces.flatMap(({ addresses }) => addresses).map(({ address }) => address);
 }

@@ -7,6 +7,7 @@ import { OwnAddresses } from "./own_addresses.ts";
 class Machine {
   text: string;
   record: NodeRecord;
+  isFull = false;
 
   constructor(text: string, vtepAddress = "192.0.2.2") {
     this.text = text;
@@ -26,7 +27,10 @@ class Machine {
     return new OwnAddresses({
       identity: {
         readRecord: () => this.record,
-        writeRecord: (record) => void (this.record = record),
+        writeRecord: (record) => {
+          if (this.isFull) throw new Error("No space left on device");
+          this.record = record;
+        },
       },
       missing: (ips) => ips.filter((ip) => !this.text.includes(` ${ip}/`)),
       interfaces: () => this.text.split(", ").map(parseInterface),
@@ -83,6 +87,7 @@ Deno.test("a separate VTEP address moves alone, also to an address that was adde
   const addresses = machine.start();
   machine.text += " 10.1.0.2/24";
   addresses.confirm();
+  addresses.confirm();
   machine.text = `${HOME}, eth1 bb 10.1.0.2/24`;
   assert.equal(addresses.look(), null, "one look is not enough");
   assert.deepEqual(addresses.look(), { controlAddress: "192.0.2.2:443", vtepAddress: "10.1.0.2" });
@@ -101,4 +106,37 @@ Deno.test("a copy with the same MAC address stays foreign after it was refused o
     "foreign",
     "192.0.2.2",
   ]);
+});
+
+Deno.test("an address that has stayed beside the host's, in its subnet, is never taken", () => {
+  const machine = new Machine(HOME);
+  const addresses = machine.start();
+  const confirmWith = (text: string) => {
+    machine.text = text;
+    addresses.confirm();
+  };
+  const takenWith = (text: string) => {
+    machine.text = text;
+    return machine.start().look()?.vtepAddress;
+  };
+  const virtual = "192.0.2.100/24";
+  confirmWith(`${HOME} ${virtual}`);
+  assert.equal(takenWith(`eth0 aa ${virtual}`), "192.0.2.100", "it was added a moment ago");
+  confirmWith(`${HOME} ${virtual}`);
+  confirmWith(HOME);
+  assert.equal(takenWith(`eth0 aa ${virtual}`), undefined);
+  assert.equal(takenWith(`${MOVED} ${virtual}`), "192.0.2.22");
+});
+
+Deno.test("a move on a full disk counts, and is written when there is room", () => {
+  const machine = new Machine(HOME);
+  machine.text = MOVED;
+  machine.isFull = true;
+  const addresses = machine.start();
+  addresses.move = addresses.look();
+  assert.throws(() => addresses.confirm(), /No space/);
+  assert.deepEqual([addresses.fault(), addresses.current.vtepAddress], [null, "192.0.2.22"]);
+  machine.isFull = false;
+  addresses.confirm();
+  assert.deepEqual([machine.record.vtepAddress, machine.record.hasMoved], ["192.0.2.22", true]);
 });

@@ -11,6 +11,8 @@ const MAX_DESCRIPTOR_SHARE = 0.8;
 /** Notices about the observer's own host. */
 export function* hostNotices({ host, attachments = [], nowMs }: Observation): Iterable<Notice> {
   if (host === undefined) return;
+  // First, because on the only manager it is the cause of the rest.
+  if (host.managerFault !== undefined) yield say.storeUnusable(host.hostname, host.managerFault);
   // A wrong address is the cause of all that is wrong with other hosts, and other advice would mislead.
   if (host.addressFault === undefined) yield* contactNotices(host, nowMs);
   else yield say.wrongAddress(host.hostname, host.addressFault);
@@ -22,8 +24,6 @@ export function* hostNotices({ host, attachments = [], nowMs }: Observation): It
 
 function* contactNotices(host: HostStatus, nowMs: number): Iterable<Notice> {
   const { hostname, connected, lastError, manager } = host;
-  // First, because on the only manager it is the cause of the rest.
-  if (host.managerFault !== undefined) yield say.storeUnusable(hostname, host.managerFault);
   if (!connected) yield say.noContact(hostname, lastError);
   else if (lastError !== null) yield say.hostError(hostname, lastError);
   else if (!host.ready && host.faults.length === 0) yield say.notApplied(hostname);

@@ -34,7 +34,7 @@ export interface KnownInterface {
   readonly name: string;
   /** Its hardware address; tunnels have none. */
   readonly mac: string | null;
-  /** Addresses that the interface also had when this one was chosen. */
+  /** Addresses that the interface has had beside this one. The node does not move to them by itself. */
   readonly others: readonly string[];
 }
 

@@ -138,8 +138,10 @@ export class KnownIncarnation {
         ...(isRootExposed && { isRootExposed }),
       });
     } catch (error) {
-      // Only the revision is new, and it can wait. So a host that starts with a full disk gets its networks.
-      if (isNew || !isSame || shortageOf(error) === null) throw error;
+      // The revision and the addresses can wait. So a host with a full disk gets its networks.
+      const canWait = !isNew && isRootExposed === this.#isRootExposed &&
+        withoutAddresses(managers) === withoutAddresses(this.#managers);
+      if (!canWait || shortageOf(error) === null) throw error;
       return managers;
     }
     this.#isRootExposed = isRootExposed;
@@ -149,4 +151,8 @@ export class KnownIncarnation {
     this.#onManagers();
     return managers;
   }
+}
+
+function withoutAddresses(managers: readonly ManagerRecord[]): string {
+  return JSON.stringify(managers.map(({ address: _, ...rest }) => rest));
 }

@@ -1,9 +1,10 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import { Cluster, withCluster, withHosts } from "../e2e/cluster.ts";
+import { Cluster, STATE_DIR, withCluster, withHosts } from "../e2e/cluster.ts";
 import { leaderOf, voters } from "../e2e/managers.ts";
 import { allReach, arrives, complains, populate, setAddresses } from "../e2e/moves.ts";
 import { powerCycle } from "../e2e/power.ts";
+import { waitFor } from "../e2e/wait.ts";
 import { startWithClock } from "./wrong_clock.ts";
 
 Deno.test("a cluster with one manager follows new addresses", (t) =>
@@ -118,3 +119,19 @@ for (const managers of [1, 3]) {
       });
     }, { managers }));
 }
+
+Deno.test("a worker with a full disk moves, and follows a manager that moves", () =>
+  withCluster(2, async (cluster) => {
+    const [one, two] = [cluster.host(1), cluster.host(2)];
+    const workloads = await populate([one, two]);
+    await two.sh(`cd ${STATE_DIR}; mount -o remount,size=8m .; ! cat /dev/zero >ballast`);
+    for (const [host, address] of [[two, "192.0.2.22"], [one, "192.0.2.11"]] as const) {
+      await setAddresses(host, address);
+      await arrives(host, address);
+      await allReach(workloads);
+    }
+    assert.doesNotMatch((await two.agent("status")).stdout, /waits for the leader/);
+    assert.match((await two.agent("advertise", "192.0.2.22:8443")).stderr, /Make room/);
+    await two.sh(`rm ${STATE_DIR}/ballast`);
+    await waitFor("the record", () => two.sh(`grep -F 192.0.2.22:7443 ${STATE_DIR}/node.json`));
+  }));
