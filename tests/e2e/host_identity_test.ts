@@ -56,7 +56,7 @@ async function refuseCopy(one: ClusterHost, two: ClusterHost, copy: ClusterHost)
 
   const left = await copy.agent("leave");
   assert.notEqual(left.status, 0);
-  assert.match(left.stderr, /On the one that is the copy, run `agent leave --force`/);
+  assert.match(left.stderr, /If the refused one is the copy, run `agent leave --force`/);
   await copy.must("leave", "--force");
   await two.ready();
   assert(await a.reaches("10.64.0.50"));

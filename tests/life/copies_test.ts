@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { NodeView } from "../../src/api/mod.ts";
 import { Cluster, type ClusterHost, RUN_DIR, STATE_DIR, withHosts } from "../e2e/cluster.ts";
 import { managerOf, voters } from "../e2e/managers.ts";
-import { allReach, arrives, cloneDisk, complains, populate } from "../e2e/moves.ts";
+import { allReach, arrives, cloneDisk, complains, populate, setAddresses } from "../e2e/moves.ts";
 
 /** Starts a copy that has the boot id and the boot key of the original, as a copy with its memory has. */
 async function startCopy(
@@ -76,4 +76,25 @@ Deno.test("a copy of a manager replaces the original only when a person says so"
     await copy.must("advertise", copy.address);
     await arrives(copy, copy.address);
     assert.equal((await two.ready()).leaderAddress, "192.0.2.3:7443");
+  }));
+
+Deno.test("the original returns after a copy with its address has taken its place", () =>
+  withHosts(3, async (_lab, [one, two, copy]) => {
+    assert(one !== undefined && two !== undefined && copy !== undefined);
+    await Cluster.form([one, two]);
+    const workloads = await populate([one, two]);
+    const handOver = async (from: ClusterHost, to: ClusterHost) => {
+      await from.sh("ip address flush dev eth0");
+      await setAddresses(to, two.address);
+      await to.restartAgent();
+    };
+    await two.killAgent();
+    await cloneDisk(two, copy);
+    await copy.sh(`cat /proc/sys/kernel/random/uuid >/run/boot_id
+      mount --bind /run/boot_id /proc/sys/kernel/random/boot_id; ip netns add w`);
+    await handOver(two, copy);
+    await copy.killAgent();
+    await copy.must("leave", "--force");
+    await handOver(copy, two);
+    await allReach(workloads);
   }));

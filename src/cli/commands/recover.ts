@@ -124,7 +124,8 @@ export async function restoreHere(
   note(
     ports,
     `The other hosts look for the managers that they knew. Where none of those has the address ` +
-      `${membership.controlAddress}: \`agent follow ${membership.controlAddress}\` on each.`,
+      `${membership.controlAddress}: \`agent follow ${membership.controlAddress}\` on each. ` +
+      "Hosts also need that if the cluster was restored or recovered since this backup was made.",
   );
   return await showRunning(ports, lifecycle, options, membership);
 }

@@ -1,4 +1,4 @@
-import { type Clock, hostOf, type Id, type Logger } from "../../base/mod.ts";
+import { type Clock, hostOf, type Id, type Logger, plainDuration } from "../../base/mod.ts";
 import type { MachineChange, Node } from "../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
@@ -188,13 +188,16 @@ export class Copies {
   }
 }
 
+/** `agent leave` on the machine that is in the cluster would remove the node, with all endpoints of the original. */
 function describe(
   { facts: { hostname } }: Node,
   current: Machine,
   copy: Pick<Machine, "address">,
 ): string {
   return `Two machines run as ${hostname}: the one at ${current.address} is in the cluster, the one at ` +
-    `${copy.address} is refused. On the one that is the copy, run \`agent leave --force\`, then \`agent join\``;
+    `${copy.address} is refused. If the refused one is the copy, run \`agent leave --force\` on it, then ` +
+    "`agent join`. If it is the original, switch the other one off and wait " +
+    plainDuration(COPY_PATIENCE_MS);
 }
 
 function tooSoon({ facts: { hostname } }: Node): UnavailableError {

@@ -174,3 +174,13 @@ Deno.test("a machine without the node's address waits while its boot id is heard
   assert.deepEqual(scene.pass(12_000, ["original", HOME], [...lost]), ["taken", "wait"]);
   assert.deepEqual(scene.pass(9_000, [...lost]), ["taken"]);
 });
+
+Deno.test("an original whose address a copy has taken is the node again when the copy is off", async () => {
+  await using scene = await Scene.set();
+  assert.equal(scene.ask("copy", HOME), "taken", "it looks like a reboot");
+  assert.deepEqual(scene.pass(12_000, ["copy", HOME], ["original", HOME]), ["taken", "copied"]);
+  assert.match(scene.fault ?? "", /the original, switch the other one off and wait 5 min/);
+  scene.connected = false;
+  assert.deepEqual(scene.pass(300_000, ["original", HOME]), ["taken"]);
+  assert.equal(scene.fault, null);
+});
