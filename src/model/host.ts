@@ -243,7 +243,7 @@ export interface HostStatus extends ClockSkew {
   readonly certificateNotAfter: Timestamp;
   /** Digest of the projection that the kernel has; null before the first one. */
   readonly applied: string | null;
-  /** Whether the kernel has all of the newest projection, and no check has found a fault with a peer. */
+  /** Whether the kernel has all of the newest projection, and nothing is known that keeps it from a peer. */
   readonly ready: boolean;
   /** Why the kernel does not have all of it, in the kernel's own words. */
   readonly lastError: string | null;

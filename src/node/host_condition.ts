@@ -115,6 +115,8 @@ export class HostCondition {
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
     // On a copy, hide the address fault: a copy with the original's address would do more harm.
     const fault = this.refusalAsCopy ?? addresses.fault();
+    // Without a leader, packets go on. But a cluster that goes on without this host has peers that it does not know.
+    const isLeftOut = failure?.cause instanceof NodeError && failure.cause.code === "superseded";
     return {
       incarnation: incarnation.known,
       hostname,
@@ -131,7 +133,7 @@ export class HostCondition {
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
       applied: status.applied,
-      ready: this.#isApplied(status) && fault === null && this.#faults.length === 0,
+      ready: this.#isApplied(status) && fault === null && !isLeftOut && this.#faults.length === 0,
       lastError: fault ?? failure?.message ?? lastErrorOf(status) ?? this.#objection,
       ...(fault !== null && { addressFault: fault }),
       faults: this.#faults,

@@ -12,7 +12,8 @@ export function rejectionOf(address: string, { refuses }: { readonly refuses: bo
 }
 
 export function otherIncarnation(address: string): Error {
-  return new Error(
+  return new NodeError(
+    "superseded",
     `${address} comes from a different restore or recovery than this host. If it is the manager that ` +
       `counts: agent follow ${address}`,
   );

@@ -107,15 +107,17 @@ for (const managers of [1, 3]) {
       };
       assert(
         await t.step("two, while they run", async () => {
-          await each([1, 3, 2], setAddresses);
-          await settle([1, 3, 2]);
+          for (const places of [[1, 3, 2], [3, 1, 2]]) {
+            await each(places, setAddresses);
+            await settle(places);
+          }
         }),
       );
       await t.step("all in a ring, while they are off", async () => {
         await Promise.all(hosts.map((host) => host.killAgent()));
-        await each([3, 2, 1], setAddresses);
+        await each([1, 2, 3], setAddresses);
         for (const host of hosts) host.startAgent();
-        await settle([3, 2, 1]);
+        await settle([1, 2, 3]);
       });
     }, { managers }));
 }

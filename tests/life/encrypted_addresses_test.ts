@@ -19,6 +19,10 @@ Deno.test(
         await arrives(host, address);
         await allReach(workloads);
       }
+      const exchange = [[near.host, "192.0.2.22"], [far.host, "192.0.2.2"]] as const;
+      await Promise.all(exchange.map(([host, address]) => setAddresses(host, address)));
+      for (const [host, address] of exchange) await arrives(host, address);
+      await allReach(workloads);
       for (const host of scene.hosts) await scene.repaired(host);
     }),
 );

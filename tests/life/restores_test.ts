@@ -21,7 +21,7 @@ Deno.test("a worker follows one backup through three restores", () =>
     await two.ready();
 
     await restoreOn(one);
-    await complains(two, /different restore .* agent follow 192.0.2.1:7443/);
+    assert(!(await complains(two, /different restore .* agent follow 192.0.2.1:7443/)).ready);
     await two.must("follow", one.address);
     assert.deepEqual((await two.ready()).incarnation, (await one.ready()).incarnation);
 
