@@ -32,5 +32,8 @@ export const Header = {
   machine: "agent-machine",
 } as const;
 
-/** HTTP statuses of a manager that does not lead: 421 names the leader, and 503 means "ask later". */
+/**
+ * Statuses after which a request is sent again. 421: a different manager leads. 503: no manager leads now, or
+ * the leader does not know whether the request was done. A leader recognizes a request that was done already.
+ */
 export const NOT_LEADING: readonly number[] = [421, 503];
