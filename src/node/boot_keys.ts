@@ -3,9 +3,11 @@ import {
   encodeBase64url,
   type Id,
   type Logger,
+  messageOf,
   type Random,
   SecretBytes,
   sha256,
+  shortageOf,
 } from "../base/mod.ts";
 import {
   type BootKeyPair,
@@ -78,6 +80,7 @@ export class BootKeys {
   /** Whether a report that was made with the current key has been answered. */
   #isAnswered = false;
   #removed = false;
+  #fault: string | null = null;
 
   /** Takes over the key of an earlier process if it is still good. */
   constructor(options: BootKeysOptions) {
@@ -108,6 +111,11 @@ export class BootKeys {
     // Only this kernel has had this key, so it was committed with this kernel's boot id.
     const { key, bootId } = current.published;
     return mayInstall(current.published, { key, bootId, incarnation }) ? current.pair : null;
+  }
+
+  /** Why the last try to make a key has failed, with what helps; null if it has not. Each report tries again. */
+  get fault(): string | null {
+    return this.#fault;
   }
 
   /** The SAs that were installed with the key. */
@@ -224,8 +232,11 @@ export class BootKeys {
       const journal = JournalFile.make(files, published.key);
       writeBootKey(files, { privateKey, bootId, incarnation, reportNumber });
       this.#current = { pair, published, journal, afterNumber: reportNumber };
+      this.#fault = null;
       logger.info("This host has a new boot key", { reason });
     } catch (error) {
+      this.#fault = "This host cannot write its boot key, so its encrypted networks are closed: " +
+        (shortageOf(error) ?? messageOf(error));
       logger.error(
         "No boot key could be kept in the run directory, so encrypted networks stay closed on this " +
           "host; it is tried again with the next report: make room there",

@@ -73,7 +73,7 @@ export class HostCondition {
     const report = reportOf({
       received: stream.received,
       status,
-      lastError: fault ?? lastErrorOf(status),
+      lastError: fault ?? bootKeys.fault ?? lastErrorOf(status),
       // A machine without the node's addresses may be a copy, which must not delete the original's endpoints.
       gone: fault === null ? attachments.gone() : [],
       bootKeys,
@@ -111,7 +111,7 @@ export class HostCondition {
   status(): Omit<HostStatus, "nodeId" | "clusterId" | "role" | "manager"> {
     const { hostname, agentVersion, encryption, gateway, controlAddress, vtepAddress } = this
       .#options.facts();
-    const { overlay: { status }, addresses } = this.#options;
+    const { overlay: { status }, addresses, bootKeys } = this.#options;
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
     // On a copy, hide the address fault: a copy with the original's address would do more harm.
     const fault = this.refusalAsCopy ?? addresses.fault();
@@ -133,8 +133,8 @@ export class HostCondition {
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
       applied: status.applied,
-      ready: this.#isApplied(status) && fault === null && !isLeftOut && this.#faults.length === 0,
-      lastError: fault ?? failure?.message ?? lastErrorOf(status) ?? this.#objection,
+      ready: this.#isApplied(status) && (fault ?? bootKeys.fault) === null && !isLeftOut && this.#faults.length === 0,
+      lastError: fault ?? failure?.message ?? bootKeys.fault ?? lastErrorOf(status) ?? this.#objection,
       ...(fault !== null && { addressFault: fault }),
       faults: this.#faults,
       ipsec: this.#options.ipsec(),

@@ -1,6 +1,7 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
 import type { NetworkView } from "../../src/api/mod.ts";
+import type { HostStatus } from "../../src/model/mod.ts";
 import { Cluster, type ClusterHost, STATE_DIR, withHosts, type Workload } from "../e2e/cluster.ts";
 import { waitFor } from "../e2e/wait.ts";
 
@@ -25,6 +26,7 @@ Deno.test("a full disk and too many open files are named, end no agent, and heal
     ];
     const steps = {
       "a worker's disk is full": () => fullWorker(worker, manager),
+      "a worker starts with a full /run": () => fullRun(worker, manager),
       "the only manager's disk is full": () => fullManager(manager),
       "no file can be opened": () => noDescriptors(manager, far),
       "more workloads come at once than the limit allows": () => burst(worker),
@@ -74,6 +76,20 @@ async function fullWorker(worker: ClusterHost, manager: ClusterHost): Promise<vo
   );
   await assertRefused();
   await makeRoom(worker);
+}
+
+async function fullRun(worker: ClusterHost, manager: ClusterHost): Promise<void> {
+  await worker.killAgent();
+  await worker.sh("cd /run; rm agent/boot.key; mount -o remount,size=8m .; ! cat /dev/zero >ballast");
+  worker.startAgent();
+  const advice = /cannot write its boot key.*Make room/;
+  const says = async (host: ClusterHost, command: string) => (await host.agent(command)).stdout.replace(/\s+/g, " ");
+  await waitFor("the manager to name the key", async () => advice.test(await says(manager, "doctor")));
+  await waitFor("the plain network", async () => (await worker.socket.get<HostStatus>("/v1/self")).applied);
+  const status = await says(worker, "status");
+  assert.match(status, /Ready no/);
+  assert.match(status, advice);
+  await worker.sh("rm /run/ballast");
 }
 
 async function fullManager(manager: ClusterHost): Promise<void> {
