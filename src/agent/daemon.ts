@@ -13,7 +13,7 @@ import { listenForScrapes } from "./metrics_listener.ts";
 import { pathsOf } from "./paths.ts";
 import { openMachine, type RunningHost, startHost } from "./running_host.ts";
 import { serveOnSocket } from "./socket.ts";
-import { checkCredentials, protectDirectory, readCheckedRecord } from "./state_directory.ts";
+import { checkAttachments, checkCredentials, protectDirectory, readCheckedRecord } from "./state_directory.ts";
 import { settleStore } from "./store_exchange.ts";
 import { AGENT_VERSION } from "./version.ts";
 
@@ -54,6 +54,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   const stop = Promise.withResolvers<number>();
   const files = new LockableFiles(new StateFiles(options.stateDir), systemRandom);
   const record = readCheckedRecord(options, files);
+  checkAttachments(options, record);
   protectDirectory(options);
   logger.info("The agent starts", {
     version: AGENT_VERSION,

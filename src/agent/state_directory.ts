@@ -11,6 +11,7 @@ import type { Directories } from "../model/mod.ts";
 import {
   IDENTITY_FILE,
   IdentityStore,
+  lostAttachmentsAdvice,
   NODE_FILE,
   NodeError,
   type NodeFiles,
@@ -84,6 +85,18 @@ export function checkCredentials(
     (pem) => new PeerVerifier({ clusterId, roots: pemToCertificates(pem) }),
     "Copy this file from a different member",
   );
+}
+
+/**
+ * Without its attachments, the agent would take all workloads off their networks.
+ *
+ * @throws {NodeError} `damaged`, when an agent has run here and the file is missing
+ */
+export function checkAttachments(directories: Directories, { managersAt }: NodeRecord): void {
+  const { attachments: path } = pathsOf(directories);
+  // Only a running agent writes `managersAt`, and it has made the file before.
+  if (managersAt === undefined || isThere(path)) return;
+  throw new NodeError("damaged", `${path} is missing. Nothing was changed. ${lostAttachmentsAdvice(path)}`);
 }
 
 function checkFile<Result>(

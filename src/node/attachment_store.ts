@@ -41,6 +41,12 @@ export interface AttachmentRecord {
   readonly createdAtMs: number;
 }
 
+/** What a person can do when the file at this path is damaged or missing. */
+export function lostAttachmentsAdvice(path: string): string {
+  return `Put a good copy back, or begin with an empty one: \`truncate -s 0 ${path}\`. Then ` +
+    "workloads have to be attached again, and `agent endpoint rm` frees their old endpoints";
+}
+
 /**
  * Attachments on disk. A record is written before any request to the leader and any change to the kernel, so
  * a crash leaves no endpoint without a record.
@@ -107,8 +113,7 @@ export class AttachmentStore {
       const isDamaged = cause instanceof SyntaxError ||
         /malformed|not a database|no such/.test(reason);
       const message = isDamaged
-        ? `${this.#path} is damaged (${reason}). Put a good copy back, or delete ${this.#path}*. Without it, ` +
-          "workloads have to be attached again, and `agent endpoint rm` frees their old endpoints"
+        ? `${this.#path} is damaged (${reason}). ${lostAttachmentsAdvice(this.#path)}`
         : `Cannot use ${this.#path}: ${shortageOf(cause) ?? reason}`;
       throw new HostError("host-exhausted", message, { cause });
     }

@@ -20,6 +20,7 @@
  * @module
  */
 export type { OpenLease } from "./attachment_lives.ts";
+export { lostAttachmentsAdvice } from "./attachment_store.ts";
 export { BootId } from "./boot_id.ts";
 export { BootKeys, type BootKeysOptions, type ReportedKey } from "./boot_keys.ts";
 export { HostAgent } from "./host_agent.ts";

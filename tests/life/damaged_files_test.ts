@@ -14,14 +14,12 @@ const FILES = [
   "store/data.key",
   "store/floor",
   "store/log.db",
+  "attachments.db",
 ];
-/** Half of the floor is still a whole record, and a host may have no attachments. */
-const CASES = [
-  ...FILES.flatMap((file) =>
+/** Half of the floor is still a whole record, and an empty database has no attachments. */
+const CASES = FILES.flatMap((file) =>
     Object.entries(DAMAGES).map(([damage, script]) => [file, damage, script] as const)
-  ),
-  ["attachments.db", "cut off", DAMAGES["cut off"]] as const,
-].filter(([file, damage]) => `${file} ${damage}` !== "store/floor cut off");
+).filter(([file, damage]) => !["store/floor cut off", "attachments.db empty"].includes(`${file} ${damage}`));
 
 Deno.test("a damaged file is named with advice, and all is well when it is back", (t) =>
   withCluster(2, async (cluster) => {
@@ -74,4 +72,13 @@ Deno.test("a damaged file is named with advice, and all is well when it is back"
     );
     await manager.restartAgent();
     assert.match(await manager.must("network", "ls"), /shop/);
+    await t.step("the advice for lost attachments helps, also after a crash", async () => {
+      await manager.addWorkload("web", ["shop"]);
+      await manager.killAgent();
+      await manager.sh(`rm ${STATE_DIR}/attachments.db`);
+      const [, command = "false"] = /`(.*?)`/.exec((await manager.agent("run")).stderr) ?? [];
+      await manager.sh(command);
+      await manager.restartAgent();
+      await manager.attachWorkload("web", ["shop"]);
+    });
   }));
