@@ -7,7 +7,7 @@ import { createLogger, type FileLock, lockFile, systemClock, Watcher } from "../
 import type { Say } from "../cli/mod.ts";
 import { disableDocker } from "./docker_setting.ts";
 import { forgetMembership, LifecycleError } from "./lifecycle.ts";
-import { pathsOf, removeIfEmpty, removeIfThere } from "./paths.ts";
+import { pathsOf, removeIfEmpty, removeUnlessMounted } from "./paths.ts";
 import { Service } from "./service.ts";
 import { holdsMembership } from "./state_directory.ts";
 import { systemd } from "./systemd.ts";
@@ -42,7 +42,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     lock.release();
   }
   // This program runs from there, but has already loaded all that it still needs.
-  removeIfThere(pathsOf(directories).runtime);
+  removeUnlessMounted(pathsOf(directories).runtime);
   removeIfEmpty(directories.stateDir);
 }
 

@@ -55,6 +55,17 @@ export function removeIfThere(path: string): void {
   }
 }
 
+/** As {@linkcode removeIfThere}, but a mount point keeps its files: other hosts may share them. */
+export function removeUnlessMounted(path: string): void {
+  try {
+    Deno.removeSync(path);
+  } catch (error) {
+    // rmdir(2) says this of a mount point, whether it is empty or not.
+    if (error instanceof Error && "code" in error && error.code === "EBUSY") return;
+    removeIfThere(path);
+  }
+}
+
 /** Removes a directory if nothing is in it. */
 export function removeIfEmpty(directory: string): void {
   try {

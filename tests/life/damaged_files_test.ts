@@ -82,3 +82,12 @@ Deno.test("a damaged file is named with advice, and all is well when it is back"
       await manager.attachWorkload("web", ["shop"]);
     });
   }));
+
+Deno.test("a host leaves although its runtime is a mount point", () =>
+  withCluster(1, async ({ manager }) => {
+    await manager.killAgent("TERM");
+    await manager.sh(`cd ${STATE_DIR}; rm runtime; mkdir -m 700 runtime; mount --bind runtime.shared runtime`);
+    await manager.must("leave", "--force");
+    assert.notEqual(await manager.sh(`ls -A ${STATE_DIR}/runtime`), "");
+    await manager.must("init");
+  }));
