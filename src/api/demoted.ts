@@ -22,15 +22,15 @@ export async function serveDespiteDemotion(
   const response = await serve(request.clone(), context);
   if (response.status !== 403) return response;
   const manager = { ...principal, role: "manager" } as const;
-  const { pathname } = new URL(request.url);
+  const url = new URL(request.url);
   try {
     // The hash of a request without a body is made with null.
     const body = await readJson(request.clone(), MAX_BODY_BYTES).catch(() => null);
-    const { requestId, bodyHash } = parseRequestMark(request, pathname, body);
+    const { requestId, bodyHash } = parseRequestMark(request, url, body);
     const name = { principal: formatPrincipal(manager), requestId: requestId ?? "", bodyHash };
     const record = (await control.leader().read()).state.answered(name);
     if (record?.principal !== name.principal || record.bodyHash !== bodyHash) return response;
-    if (REPEATABLE.test(pathname)) {
+    if (REPEATABLE.test(url.pathname)) {
       return await serve(request, { ...context, principal: manager, answered: record.outcome });
     }
     const detail =

@@ -12,6 +12,7 @@ export interface RequestMark {
   readonly requestId: string | null;
   /** Steady time at which the forwarder drew the id. */
   readonly from: number | null;
+  /** Digest of all that says what to do: method, path, query, `If-Match` and body. */
   readonly bodyHash: string;
 }
 
@@ -25,8 +26,14 @@ export function isMarked({ headers }: Request): boolean {
  *
  * @throws {ApiProblem} 400 when a header is malformed
  */
-export function parseRequestMark(request: Request, path: string, body: Json): RequestMark {
-  const bodyHash = jsonDigest({ method: request.method, path, body });
+export function parseRequestMark(request: Request, url: URL, body: Json): RequestMark {
+  const bodyHash = jsonDigest({
+    method: request.method,
+    path: url.pathname,
+    query: Object.fromEntries(url.searchParams),
+    ifMatch: request.headers.get("if-match"),
+    body,
+  });
   const key = request.headers.get(KEY_HEADER);
   if (key !== null) {
     if (!/^[\x21-\x7e]{1,64}$/.test(key)) {

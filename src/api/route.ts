@@ -96,7 +96,7 @@ export function defineRoute<Context, Body, Query, Reply>(
         ? null
         : await readJson(request, spec.bodyLimitBytes ?? MAX_BODY_BYTES);
       const body = checkBody(spec.body, json ?? undefined);
-      const mark = parseRequestMark(request, url.pathname, json);
+      const mark = parseRequestMark(request, url, json);
       const answer = await spec.handle({ context, param, body, query, request, mark, ifRevision });
       return answer instanceof Response ? answer : answerResponse(spec.status, answer);
     },

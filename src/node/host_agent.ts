@@ -211,7 +211,9 @@ export class HostAgent {
 
   /** Sends a request to the leader with the node's own certificate. */
   forward(request: Request): Promise<Response> {
-    return this.#requests.forward(request);
+    const isOwnRemoval = request.method === "DELETE" &&
+      [this.record.nodeId, this.#options.facts().hostname].some((name) => new URL(request.url).pathname === `/v1/nodes/${name}`);
+    return isOwnRemoval ? this.#requests.forwardOwnRemoval(request) : this.#requests.forward(request);
   }
 
   /** Adds an address at which there may be an unknown manager. */
@@ -288,7 +290,10 @@ export class HostAgent {
       onCheck: (order) => this.#checker.take(order),
       onConnected: (link) => void (link === "up" && this.#reporter.send()),
       askMembership: () => this.#renewal.renew(),
-      onRemoved,
+      onRemoved: () => {
+        this.#requests.removed();
+        onRemoved();
+      },
     });
   }
 

@@ -50,6 +50,7 @@ export class LeaderRequests {
   readonly #clock: Clock;
   readonly #marks: RequestMarks;
   readonly #ownLeader: OwnLeader | null;
+  readonly #removed = new AbortController();
 
   /** Asks `ownLeader` first, which needs no network, then the leader over `link`. */
   constructor(link: LeaderLink, clock: Clock, random: Random, ownLeader: OwnLeader | null) {
@@ -85,6 +86,20 @@ export class LeaderRequests {
       (mark) => this.#forward(request, { ...headers, [Header.request]: mark }, body),
       (answer) => answer.clone().json().catch(() => null),
     );
+  }
+
+  /** The leader repeats no answer to a former member. So if the first one is lost, the removal itself is the answer. */
+  forwardOwnRemoval(request: Request): Promise<Response> {
+    const signal = AbortSignal.any([request.signal, this.#removed.signal]);
+    return this.forward(new Request(request, { signal })).catch((error: unknown) => {
+      if (!this.#removed.signal.aborted) throw error;
+      return new Response(null, { status: 204 });
+    });
+  }
+
+  /** The cluster says that this node is no longer a member. */
+  removed(): void {
+    this.#removed.abort();
   }
 
   async #forward(
@@ -180,8 +195,10 @@ export class LeaderRequests {
         deadlineMs = endMs - this.#clock.monotonicMs()
       ) {
         const answer = await this.#link.request({ ...request, deadlineMs, longestPauseMs });
-        // Such a refusal concerns only the certificate, as after a change of role. An earlier try may have been done.
-        if (answer.status !== 403 || !answer.headers.has("retry-after")) return answer;
+        // Such a refusal concerns only the certificate, as after a change of role, a restore or a removal. It would
+        // tell the client that nothing was done, but an earlier try may have been.
+        const { status, headers } = answer;
+        if (!headers.has("www-authenticate") && !(status === 403 && headers.has("retry-after"))) return answer;
         await pause(this.#clock, longestPauseMs, request.signal);
       }
       throw new NodeError("unavailable", "This host is waiting for a new certificate");

@@ -161,10 +161,13 @@ function discardRest(incoming: IncomingMessage): void {
 function forbidden(guest: Guest): Response {
   const identity = guest.peer.identity;
   const sender = identity === null ? "This connection" : `${identity.role} ${identity.id}`;
-  return problem(
+  const refusal = problem(
     "not-permitted",
     `${sender} is no longer a member of this cluster, or not in that role.`,
   );
+  // The certificate is at fault, and not the request (RFC 9110 section 11.6.1).
+  refusal.headers.set("www-authenticate", 'Certificate realm="agent"');
+  return refusal;
 }
 
 function tooLarge(limitBytes: number): Response {
