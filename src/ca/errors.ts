@@ -37,7 +37,7 @@ export type PeerRejectedCode =
 
 /** Options of {@linkcode PeerRejectedError}. */
 export interface PeerRejectedOptions extends ErrorOptions {
-  /** The identity in the certificate, if only its own dates are wrong or its root was replaced. */
+  /** The identity in the certificate, if only dates are wrong, or if its root was replaced. */
   readonly outdated?: PeerIdentity;
 }
 

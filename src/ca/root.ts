@@ -31,8 +31,11 @@ import {
   type X509Library,
 } from "./signing.ts";
 
-/** How long a root is valid after it is made: 10 years of 365.25 days. */
-const ROOT_LIFETIME_MS = 87_660 * 3_600_000;
+/**
+ * How long a root is valid after it is made: 100 years of 365.25 days, so that no outage and no backup outlasts it.
+ * A rotation ends a root. Its age must not begin one, because a wrong clock would then do what cannot be undone.
+ */
+const ROOT_LIFETIME_MS = 876_600 * 3_600_000;
 /**
  * The notBefore of every root. It is not the time at which the root is made: if the clock was ahead then, no
  * host could trust the cluster's certificates until that date. A clock that
@@ -60,7 +63,7 @@ export interface Root {
 }
 
 /**
- * Makes a cluster's root with a new P-256 key. It is valid until 10 years after `nowMs`, and only for names
+ * Makes a cluster's root with a new P-256 key. It is valid until 100 years after `nowMs`, and only for names
  * in the cluster's DNS domain. Its path length is 1, because 0 would leave no room for a cross-signed
  * successor.
  *

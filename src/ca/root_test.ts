@@ -77,7 +77,7 @@ Deno.test("openssl shows the intended fields of a root", async () => {
       /Subject Key Identifier:/,
       /Not Before: Jan {2}1 00:00:00 2025 GMT/,
       // 87,660 hours, leap days included.
-      /Not After : Nov 23 00:00:00 2036 GMT/,
+      /Not After : Nov 24 12:00:00 2126 GMT/,
     ];
     for (const pattern of expected) assert.match(text, pattern);
     assert.doesNotMatch(text, /URI:|Extended Key Usage/);
@@ -123,10 +123,10 @@ Deno.test("two roots of a cluster have different names", async () => {
 Deno.test("a root that is valid beyond 2049 uses the time format for those years", async () => {
   const nowMs = Date.UTC(2049, 5, 1);
   const late = await createRoot({ clusterId: CLUSTER, serial: someBytes(16, 3), nowMs });
-  assert.equal(readCertificate(late.certificate).notAfterMs, nowMs + 87_660 * HOUR_MS);
+  assert.equal(readCertificate(late.certificate).notAfterMs, nowMs + 876_600 * HOUR_MS);
   await withFiles({ "root.pem": certificateToPem(late.certificate) }, async (directory) => {
     const dates = await opensslOk(directory, "x509", "-in", "root.pem", "-noout", "-enddate");
-    assert.match(dates, /Jun {2}1 12:00:00 2059 GMT/);
+    assert.match(dates, /Jun {2}2 00:00:00 2149 GMT/);
   });
 });
 

@@ -310,7 +310,7 @@ export const datesRefused = (host: string, time: string): Notice => ({
   title: `By the clock of ${host}, a manager's certificate is not valid`,
   text:
     `It says ${time}. If that is wrong, set it. Otherwise look at the managers' clocks. When all ` +
-    "are right, contact returns by itself.",
+    "are right, contact returns by itself. Only a root that has expired needs `agent ca rotate`, on the manager that leads.",
   command: "timedatectl",
 });
 

@@ -43,7 +43,7 @@ Deno.test("the only manager and its worker", (t) =>
     const keyed = () =>
       one.socket.request("POST", "/v1/networks", { name: "once" }, { "idempotency-key": "once" });
     const first = await keyed();
-    for (const offset of ["+2h", "-2h", "+100d", "+3600d", "+30y", "-56y"]) {
+    for (const offset of ["+2h", "-2h", "+100d", "+3600d", "+30y", "+110y", "-56y"]) {
       await t.step(`the manager starts at ${offset}, and heals when its clock is set`, async () => {
         await restartWithClock([one], offset);
         const during = await waitFor("a write", () => one.createToken());
@@ -112,7 +112,7 @@ Deno.test("three managers and a worker", (t) =>
     await t.step(
       "all start beyond the root's life, and heal when their clocks are set",
       async () => {
-        await restartWithClock(hosts, "+30y");
+        await restartWithClock(hosts, "+110y");
         for (const host of hosts) {
           await waitFor("a refusal", async () => (await statusOf(host)).datesRefused);
         }
@@ -132,6 +132,17 @@ Deno.test("three managers and a worker", (t) =>
         "all to be alive",
         async () => (await manager.list<NodeView>("nodes")).every(({ alive }) => alive),
       );
+    });
+    await t.step("all were off for thirty years", async () => {
+      await restartWithClock(hosts, "+11000d");
+      await healed(hosts, 11_000);
+    });
+    await t.step("the root has expired, and the command that the status names helps", async () => {
+      await restartWithClock(hosts, "+40000d");
+      await says(manager, /agent\s+ca\s+rotate/);
+      await (await leaderOf(managers)).must("ca", "rotate");
+      await healed(hosts, 40_000);
+      await voters(managers, 3);
     });
   }, { managers: 3 }));
 

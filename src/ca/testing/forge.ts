@@ -137,10 +137,10 @@ export interface Forgery {
   readonly afterExtensions?: Uint8Array;
 }
 
-/** UTCTime. */
+/** UTCTime, or GeneralizedTime from 2050 on. */
 export function utcTime(timeMs: number): Uint8Array {
   const digits = new Date(timeMs).toISOString().replace(/[-T:]|\.[0-9]*/g, "");
-  return tlv(0x17, text(digits.slice(2)));
+  return digits < "2050" ? tlv(0x17, text(digits.slice(2))) : tlv(0x18, text(digits));
 }
 
 /** A name with one common name. */
