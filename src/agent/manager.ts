@@ -167,8 +167,8 @@ export class Manager implements OwnLeader {
     return await this.#plane.leader().certify(this.#principal, request);
   }
 
-  stateTimeMs(): number | null {
-    return this.#plane.leads ? this.#plane.stateTimeMs() : null;
+  leads(): boolean {
+    return this.#plane.leads;
   }
 
   async fetch(request: Request): Promise<Response | null> {

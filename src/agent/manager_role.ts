@@ -122,8 +122,8 @@ export class ManagerRole implements OwnLeader {
     return Promise.reject(new Error("This host is not a manager"));
   }
 
-  stateTimeMs(): number | null {
-    return this.#manager?.stateTimeMs() ?? null;
+  leads(): boolean {
+    return this.#manager?.leads() ?? false;
   }
 
   fetch(request: Request): Promise<Response | null> {

@@ -118,8 +118,8 @@ export interface OverlayStatus {
 export interface OwnLeader {
   /** Rejects while this process does not lead. */
   certify(request: CertifyRequest): Promise<CertifyReply>;
-  /** State time; null while this process does not lead. */
-  stateTimeMs(): number | null;
+  /** Whether this process leads. */
+  leads(): boolean;
   /** The leader's answer to a request of this host's root; null: this process does not lead. */
   fetch(request: Request): Promise<Response | null>;
 }

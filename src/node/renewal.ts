@@ -151,7 +151,7 @@ export class Renewal {
   #look(): void {
     const { clock, ownLeader } = this.#options;
     const wasLeader = this.#isLeader;
-    this.#isLeader = ownLeader !== null && ownLeader.stateTimeMs() !== null;
+    this.#isLeader = ownLeader?.leads() ?? false;
     // A new leader renews its own certificate at once: without a valid one it cannot renew any other.
     if (this.#isLeader && !wasLeader) this.#retryAtMs = 0;
     if (this.#isDue && clock.monotonicMs() >= this.#retryAtMs) void this.renew();
@@ -250,7 +250,7 @@ export class Renewal {
   /** A leader that no other manager confirms may be a former manager. It can add roots, but take none away. */
   #rootsFrom(named: readonly Bytes[]): readonly Bytes[] {
     const { link, ownLeader, store } = this.#options;
-    if (link.isConfirmed || (ownLeader?.stateTimeMs() ?? null) !== null) return named;
+    if (link.isConfirmed || ownLeader?.leads()) return named;
     const own = store.readTls().trust.roots.map((root) => new Uint8Array(root));
     const added = named.filter((root) => !own.some((other) => equalBytes(root, other)));
     return [...added, ...own].slice(-MAX_ROOTS);

@@ -191,7 +191,7 @@ export class JoinableManager implements AsyncDisposable {
             const principal = { kind: "node", id: nodeId, role: "manager" } as const;
             return this.plane.leader().certify(principal, request);
           },
-          stateTimeMs: () => this.plane.leads ? this.plane.stateTimeMs() : null,
+          leads: () => this.plane.leads,
           fetch: () => Promise.resolve(null),
         },
         onIdentity: (identity, trust) => this.setIdentity(identity, trust),

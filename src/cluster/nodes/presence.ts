@@ -53,10 +53,12 @@ export class Presence {
     const sighting = this.#sightings.get(nodeId);
     if (sighting === undefined) return { ...NEVER_SEEN, alive: connected };
     const silentForMs = this.#clock.monotonicMs() - sighting.seenAtMonotonicMs;
+    // This leader's clock may have been set since.
+    const { clockAheadMs = 0 } = clockSkew(sighting.seenAtMs + silentForMs, this.#clock.nowMs());
     return {
       alive: connected && silentForMs < SILENCE_MS,
       ...this.skewOf(nodeId),
-      lastSeenAtMs: sighting.seenAtMs,
+      lastSeenAtMs: sighting.seenAtMs - clockAheadMs,
       lastError: sighting.report.lastError,
       ipsec: sighting.report.ipsec,
       unguarded: sighting.report.unguarded,

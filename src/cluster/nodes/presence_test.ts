@@ -40,6 +40,7 @@ Deno.test("setting the wall clock changes no node's liveness", () => {
   assert.equal(presence.of("a", true).alive, true);
   clock.pass(10_000);
   clock.jump(-7_200_000);
+  assert.equal(presence.of("a", true).lastSeenAtMs, clock.nowMs() - 10_000);
   assert.equal(presence.of("a", true).alive, false);
 });
 
