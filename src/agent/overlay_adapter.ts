@@ -1,7 +1,6 @@
 import type { KeyRing } from "../ipsec/mod.ts";
 import type { LocalEndpoint, Projection } from "../model/mod.ts";
 import type { Overlay, OverlayStatus } from "../node/mod.ts";
-import type { NameServer } from "../names/mod.ts";
 import {
   buildDesired,
   type Desired,
@@ -9,6 +8,7 @@ import {
   type ReconcileResult,
   type ReconcilerOptions,
 } from "../overlay/mod.ts";
+import type { LastingNames } from "./lasting_names.ts";
 
 const NOTHING: OverlayStatus = {
   applied: null,
@@ -35,22 +35,22 @@ export class ReconciledOverlay implements Overlay {
   readonly #reconciler: Reconciler;
   readonly #onStatus: (status: OverlayStatus) => void;
   readonly #keys: KeyRing;
-  readonly #nameServer: NameServer | undefined;
+  readonly #names: LastingNames | undefined;
   readonly #origins = new WeakMap<Desired, Origin>();
   #status = NOTHING;
 
   /** Creates the reconciler. Calls `onStatus` with each new status. */
   constructor(
-    options: Omit<ReconcilerOptions, "onResult" | "keys"> & {
+    options: Omit<ReconcilerOptions, "onResult" | "keys" | "names"> & {
       readonly keys: KeyRing;
       /** Gets the names of each projection. */
-      readonly nameServer?: NameServer;
+      readonly names?: LastingNames;
     },
     onStatus: (status: OverlayStatus) => void,
   ) {
     this.#onStatus = onStatus;
     this.#keys = options.keys;
-    this.#nameServer = options.nameServer;
+    this.#names = options.names;
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
   }
 
@@ -61,7 +61,7 @@ export class ReconciledOverlay implements Overlay {
 
   /** Sets what the kernel should have. Only the latest call counts. */
   setDesired(projection: Projection, local: readonly LocalEndpoint[]): void {
-    this.#nameServer?.update(projection, local);
+    this.#names?.update(projection, local);
     const desired = buildDesired(projection, local);
     this.#origins.set(desired, { digest: projection.digest, bootKey: this.#keys.pair });
     this.#reconciler.setDesired(desired);
@@ -87,16 +87,19 @@ export class ReconciledOverlay implements Overlay {
 
   /** Removes everything of the agent from the kernel. */
   removeAll(): ReturnType<Reconciler["removeAll"]> {
+    this.#names?.closeUnused();
     return this.#reconciler.removeAll();
   }
 
   /** Stops; the kernel stays as it is. */
   close(): Promise<void> {
+    this.#names?.close();
     return this.#reconciler.close();
   }
 
   #take(result: ReconcileResult): void {
     const { desired, problems, attached, gone, encryption, unguarded } = result;
+    if (desired !== null) this.#names?.closeUnused();
     const origin = desired === null ? undefined : this.#origins.get(desired);
     this.#status = {
       applied: problems.length === 0 ? origin?.digest ?? null : null,

@@ -33,8 +33,11 @@ export const MEMBERSHIP_ENTRIES = [
   "encryption",
 ] as const;
 
+/** The file of the run directory with the names of workloads. */
+export const NAMES_FILE = "names.json";
+
 /** Files of the run directory that belong to a membership, except the socket. */
-export const RUN_ENTRIES = ["boot.id", "boot.key", "journal"] as const;
+export const RUN_ENTRIES = ["boot.id", "boot.key", "journal", NAMES_FILE] as const;
 
 /** The text of a file; null when it does not exist. */
 export function readIfThere(path: string): string | null {

@@ -22,6 +22,7 @@ import { DockerSetting } from "./docker_setting.ts";
 import { EncryptionFile } from "./encryption_memory.ts";
 import { EncryptionProbe, inTime } from "./encryption_probe.ts";
 import { IpsecCounters } from "./ipsec_counters.ts";
+import { LastingNames } from "./lasting_names.ts";
 import type { ManagerRole } from "./manager_role.ts";
 import type { MetricsInput } from "./metrics.ts";
 import { OwnAddresses } from "./own_addresses.ts";
@@ -93,9 +94,9 @@ export async function startHost(
     onChange: () => agent.factsChanged(),
   });
   const nameServer = new NameServer({ resolver: hostResolver, ...ports });
-  const names = new MachineNameService(watcher, nameServer);
+  const names = new LastingNames({ host, server: nameServer, service: new MachineNameService(watcher, nameServer), files: runFiles, ...ports });
   const overlay = new ReconciledOverlay(
-    { host, ...ports, keys: bootKeys, names, nameServer, gatewayProbe },
+    { host, ...ports, keys: bootKeys, names, gatewayProbe },
     (status) => agent.overlayChanged(status),
   );
   const trimming = setInterval(returnFreeMemory, TRIM_MS);

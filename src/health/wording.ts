@@ -26,7 +26,7 @@ export const noContact = (host: string, reason: string | null): Notice => ({
   subject: "managers",
   tone: "bad",
   title: `${host} has no contact to the leader`,
-  text: `${reason === null ? "" : `${sentence(reason)} `}Changes do not reach this host.`,
+  text: `${reason === null ? "" : `${sentence(reason)} `}Changes do not reach this host. After a reboot, it has no networks until contact returns.`,
 });
 
 export const noLeader = (voters: string): Notice => ({

@@ -1,5 +1,11 @@
 import { Cidr, findOrdered, type Id, IpAddress } from "../base/mod.ts";
-import type { LocalEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
+import type { LocalEndpoint, ProjectedEndpoint, ProjectedNetwork } from "../model/mod.ts";
+
+/** What names need of a network. It has no secret. */
+export interface NetworkNames extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet"> {
+  /** Ordered by id. */
+  readonly endpoints: readonly Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip">[];
+}
 
 /** A workload that asks for names. */
 export interface NameClient {
@@ -16,9 +22,8 @@ export class Directory {
   readonly #clients = new Map<string, NameClient>();
   readonly #byWorkload = new Map<string, NameClient>();
 
-  /** Names are from the projection; `local` has the endpoints of this host, which tell its workloads apart. */
-  constructor(projection: Projection | null, local: readonly LocalEndpoint[]) {
-    const networks = projection?.networks ?? [];
+  /** `local` has the endpoints of this host, which tell its workloads apart. */
+  constructor(networks: readonly NetworkNames[], local: readonly LocalEndpoint[]) {
     this.#networks = new Map(networks.map((network) => [network.id, new NamedNetwork(network)]));
     const workloads = Map.groupBy(local, workloadOf);
     for (const endpoints of workloads.values()) this.#addClient(endpoints);
@@ -60,11 +65,11 @@ export class NamedNetwork {
   /** Whether its workloads have no way out. */
   readonly internal: boolean;
   readonly #subnet: Cidr;
-  readonly #endpoints: ProjectedNetwork["endpoints"];
+  readonly #endpoints: NetworkNames["endpoints"];
   /** Made by the first question: most projections are replaced before one comes. */
   #addresses: ReadonlyMap<string, readonly string[]> | null = null;
 
-  constructor({ id, name, internal, subnet, endpoints }: ProjectedNetwork) {
+  constructor({ id, name, internal, subnet, endpoints }: NetworkNames) {
     this.id = id;
     this.name = name;
     this.internal = internal;

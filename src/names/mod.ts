@@ -32,6 +32,7 @@
  *
  * @module
  */
+export type { NetworkNames } from "./directory.ts";
 export type { HostResolver } from "./forwarder.ts";
 export type { DnsTransport } from "./message.ts";
 export { NameServer, type NameServerOptions, type QuerySource } from "./name_server.ts";

@@ -1,8 +1,8 @@
 import type { Bytes, Clock, Id, Random } from "../base/mod.ts";
-import type { LocalEndpoint, Projection } from "../model/mod.ts";
+import type { LocalEndpoint } from "../model/mod.ts";
 import { answerQuestion } from "./answer.ts";
 import { NOERROR, REFUSED } from "./constants.ts";
-import { Directory } from "./directory.ts";
+import { Directory, type NetworkNames } from "./directory.ts";
 import { Forwarder, type HostResolver } from "./forwarder.ts";
 import { type DnsTransport, readQuery, writeAnswer, writeFailure } from "./message.ts";
 
@@ -31,7 +31,7 @@ export class NameServer {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #forwarder: Forwarder;
-  #directory = new Directory(null, []);
+  #directory = new Directory([], []);
 
   /** Answers nothing before the first {@linkcode NameServer.update}. */
   constructor({ resolver, clock, random }: NameServerOptions) {
@@ -41,8 +41,8 @@ export class NameServer {
   }
 
   /** Replaces the names, and the workloads of this host that may ask for them. */
-  update(projection: Projection, local: readonly LocalEndpoint[]): void {
-    this.#directory = new Directory(projection, local);
+  update({ networks }: { readonly networks: readonly NetworkNames[] }, local: readonly LocalEndpoint[]): void {
+    this.#directory = new Directory(networks, local);
   }
 
   /** The answer to a message; null when it deserves none. It never rejects. */

@@ -71,3 +71,4 @@ export {
   underlayMtu,
 } from "./route.ts";
 export { type NetworkTraffic, readTraffic } from "./traffic.ts";
+export { sandboxName } from "./names.ts";

@@ -56,6 +56,7 @@ Deno.test(
         () => survives(scene),
       );
       await t.step("a killed agent answers again when it is back", () => restarts(scene));
+      await t.step("it also answers when it starts without a manager", () => startsAlone(scene));
       await t.step("nothing of it is left when the host leaves the cluster", async () => {
         await two.must("leave");
         assert.equal(await two.sh("ls -A /run | grep agent; :"), "");
@@ -214,4 +215,16 @@ async function restarts(scene: Scene): Promise<void> {
   two.startAgent();
   await waitFor("an answer", async () => await dig(scene, "web") === `NOERROR ${web.ip}`, KNOWN_MS);
   await two.ready();
+}
+
+async function startsAlone(scene: Scene): Promise<void> {
+  const { one, two, web } = scene;
+  await one.killAgent();
+  await two.killAgent("TERM");
+  two.startAgent();
+  await waitFor("an answer", async () => await dig(scene, "web") === `NOERROR ${web.ip}`);
+  assert.equal(await dig(scene, "+tcp example.org"), "NOERROR 203.0.113.5");
+  await one.restartAgent();
+  await two.ready();
+  await digs(scene);
 }
