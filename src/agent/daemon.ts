@@ -13,7 +13,12 @@ import { listenForScrapes } from "./metrics_listener.ts";
 import { pathsOf } from "./paths.ts";
 import { openMachine, type RunningHost, startHost } from "./running_host.ts";
 import { serveOnSocket } from "./socket.ts";
-import { checkAttachments, checkCredentials, protectDirectory, readCheckedRecord } from "./state_directory.ts";
+import {
+  checkAttachments,
+  checkCredentials,
+  protectDirectory,
+  readCheckedRecord,
+} from "./state_directory.ts";
 import { settleStore } from "./store_exchange.ts";
 import { AGENT_VERSION } from "./version.ts";
 

@@ -1,4 +1,14 @@
-import { type Cancel, Cidr, type Clock, decodeUtf8, encodeUtf8, type Id, type Logger, messageOf, RepeatingTask } from "../base/mod.ts";
+import {
+  type Cancel,
+  Cidr,
+  type Clock,
+  decodeUtf8,
+  encodeUtf8,
+  type Id,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+} from "../base/mod.ts";
 import type { LocalEndpoint, Projection } from "../model/mod.ts";
 import type { NameServer, NetworkNames } from "../names/mod.ts";
 import type { RunFiles } from "../node/mod.ts";
@@ -42,7 +52,9 @@ export class LastingNames implements NameService {
       const bytes = ports.files.read(NAMES_FILE);
       if (bytes !== null) this.#resume(JSON.parse(decodeUtf8(bytes)));
     } catch (error) {
-      ports.logger.warn("Names are not answered until a leader is found", { reason: messageOf(error) });
+      ports.logger.warn("Names are not answered until a leader is found", {
+        reason: messageOf(error),
+      });
     }
   }
 
@@ -111,7 +123,10 @@ function keyOf({ identity }: Namespace, networkId: Id): string {
 function encodeNames({ networks, local }: Names): Uint8Array {
   const names: Names = {
     networks: networks.map(({ id, name, internal, subnet, endpoints }) => ({
-      id, name, internal, subnet,
+      id,
+      name,
+      internal,
+      subnet,
       endpoints: endpoints.map(({ id, name, aliases, ip }) => ({ id, name, aliases, ip })),
     })),
     local,

@@ -94,7 +94,13 @@ export async function startHost(
     onChange: () => agent.factsChanged(),
   });
   const nameServer = new NameServer({ resolver: hostResolver, ...ports });
-  const names = new LastingNames({ host, server: nameServer, service: new MachineNameService(watcher, nameServer), files: runFiles, ...ports });
+  const names = new LastingNames({
+    host,
+    server: nameServer,
+    service: new MachineNameService(watcher, nameServer),
+    files: runFiles,
+    ...ports,
+  });
   const overlay = new ReconciledOverlay(
     { host, ...ports, keys: bootKeys, names, gatewayProbe },
     (status) => agent.overlayChanged(status),

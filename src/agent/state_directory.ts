@@ -96,7 +96,10 @@ export function checkAttachments(directories: Directories, { managersAt }: NodeR
   const { attachments: path } = pathsOf(directories);
   // Only a running agent writes `managersAt`, and it has made the file before.
   if (managersAt === undefined || isThere(path)) return;
-  throw new NodeError("damaged", `${path} is missing. Nothing was changed. ${lostAttachmentsAdvice(path)}`);
+  throw new NodeError(
+    "damaged",
+    `${path} is missing. Nothing was changed. ${lostAttachmentsAdvice(path)}`,
+  );
 }
 
 function checkFile<Result>(

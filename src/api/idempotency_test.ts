@@ -275,7 +275,9 @@ Deno.test("a request is done once by whichever host it comes, unless it means th
 Deno.test("a different query or If-Match makes a different request", async () => {
   const client = new TestClient();
   const remove = (query: string, more = {}) =>
-    client.ask("DELETE", `/v1/nodes/host2${query}`, { headers: { "idempotency-key": "mine", ...more } });
+    client.ask("DELETE", `/v1/nodes/host2${query}`, {
+      headers: { "idempotency-key": "mine", ...more },
+    });
   assert.equal((await remove("?rotate=false")).status, 204);
   assert.equal((await remove("")).json.code, "request-reused");
   assert.equal((await remove("?rotate=false", { "if-match": '"1"' })).json.code, "request-reused");

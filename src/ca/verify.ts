@@ -196,7 +196,9 @@ function checkDates({ identity, authorities }: Verified, nowMs: number): void {
   for (const authority of authorities) {
     const fault = dateFault(authority, nowMs);
     if (fault === null) continue;
-    throw new PeerRejectedError(fault.code, `The authority above its certificate ${fault.why}`, { outdated: identity });
+    throw new PeerRejectedError(fault.code, `The authority above its certificate ${fault.why}`, {
+      outdated: identity,
+    });
   }
   const fault = dateFault(identity, nowMs);
   if (fault === null) return;

@@ -17,7 +17,7 @@ export function listed(names: readonly string[]): string {
 
 /** Ends a reason from a different part of the agent with a full stop. */
 function sentence(text: string): string {
-  return text.endsWith(".") ? text : `${text}.`;
+  return /[.?]$/.test(text) ? text : `${text}.`;
 }
 
 // Managers
@@ -26,7 +26,9 @@ export const noContact = (host: string, reason: string | null): Notice => ({
   subject: "managers",
   tone: "bad",
   title: `${host} has no contact to the leader`,
-  text: `${reason === null ? "" : `${sentence(reason)} `}Changes do not reach this host. After a reboot, it has no networks until contact returns.`,
+  text: `${
+    reason === null ? "" : `${sentence(reason)} `
+  }Changes do not reach this host. After a reboot, it has no networks until contact returns.`,
 });
 
 export const noLeader = (voters: string): Notice => ({

@@ -2,7 +2,8 @@ import { Cidr, findOrdered, type Id, IpAddress } from "../base/mod.ts";
 import type { LocalEndpoint, ProjectedEndpoint, ProjectedNetwork } from "../model/mod.ts";
 
 /** What names need of a network. It has no secret. */
-export interface NetworkNames extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet"> {
+export interface NetworkNames
+  extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet"> {
   /** Ordered by id. */
   readonly endpoints: readonly Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip">[];
 }

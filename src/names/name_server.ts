@@ -41,7 +41,10 @@ export class NameServer {
   }
 
   /** Replaces the names, and the workloads of this host that may ask for them. */
-  update({ networks }: { readonly networks: readonly NetworkNames[] }, local: readonly LocalEndpoint[]): void {
+  update(
+    { networks }: { readonly networks: readonly NetworkNames[] },
+    local: readonly LocalEndpoint[],
+  ): void {
     this.#directory = new Directory(networks, local);
   }
 

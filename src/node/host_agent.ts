@@ -212,8 +212,12 @@ export class HostAgent {
   /** Sends a request to the leader with the node's own certificate. */
   forward(request: Request): Promise<Response> {
     const isOwnRemoval = request.method === "DELETE" &&
-      [this.record.nodeId, this.#options.facts().hostname].some((name) => new URL(request.url).pathname === `/v1/nodes/${name}`);
-    return isOwnRemoval ? this.#requests.forwardOwnRemoval(request) : this.#requests.forward(request);
+      [this.record.nodeId, this.#options.facts().hostname].some((name) =>
+        new URL(request.url).pathname === `/v1/nodes/${name}`
+      );
+    return isOwnRemoval
+      ? this.#requests.forwardOwnRemoval(request)
+      : this.#requests.forward(request);
   }
 
   /** Adds an address at which there may be an unknown manager. */

@@ -133,8 +133,10 @@ export class HostCondition {
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
       applied: status.applied,
-      ready: this.#isApplied(status) && (fault ?? bootKeys.fault) === null && !isLeftOut && this.#faults.length === 0,
-      lastError: fault ?? failure?.message ?? bootKeys.fault ?? lastErrorOf(status) ?? this.#objection,
+      ready: this.#isApplied(status) && (fault ?? bootKeys.fault) === null && !isLeftOut &&
+        this.#faults.length === 0,
+      lastError: fault ?? failure?.message ?? bootKeys.fault ?? lastErrorOf(status) ??
+        this.#objection,
       ...(fault !== null && { addressFault: fault }),
       faults: this.#faults,
       ipsec: this.#options.ipsec(),

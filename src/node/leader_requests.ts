@@ -198,7 +198,9 @@ export class LeaderRequests {
         // Such a refusal concerns only the certificate, as after a change of role, a restore or a removal. It would
         // tell the client that nothing was done, but an earlier try may have been.
         const { status, headers } = answer;
-        if (!headers.has("www-authenticate") && !(status === 403 && headers.has("retry-after"))) return answer;
+        if (!headers.has("www-authenticate") && !(status === 403 && headers.has("retry-after"))) {
+          return answer;
+        }
         await pause(this.#clock, longestPauseMs, request.signal);
       }
       throw new NodeError("unavailable", "This host is waiting for a new certificate");

@@ -88,15 +88,23 @@ Deno.test("an absent manager causes no removal, and is found again", sanitized, 
   assert(host.agent.status().ready);
 });
 
-Deno.test("a node that removes itself hears of its success, although the answer is lost", sanitized, async () => {
-  await using manager = await JoinableManager.start();
-  const host = await manager.join("one");
-  await host.agent.ready;
-  manager.intercept = async (request, _principal, next) => {
-    const answer = await next();
-    return request.method === "DELETE" && answer.ok ? new Response(null, { status: 503 }) : answer;
-  };
-  const request = new Request(`http://agent/v1/nodes/${host.record.nodeId}`, { method: "DELETE" });
-  assert.equal((await host.agent.forward(request)).status, 204);
-  assert.equal(host.removed, 1);
-});
+Deno.test(
+  "a node that removes itself hears of its success, although the answer is lost",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    const host = await manager.join("one");
+    await host.agent.ready;
+    manager.intercept = async (request, _principal, next) => {
+      const answer = await next();
+      return request.method === "DELETE" && answer.ok
+        ? new Response(null, { status: 503 })
+        : answer;
+    };
+    const request = new Request(`http://agent/v1/nodes/${host.record.nodeId}`, {
+      method: "DELETE",
+    });
+    assert.equal((await host.agent.forward(request)).status, 204);
+    assert.equal(host.removed, 1);
+  },
+);

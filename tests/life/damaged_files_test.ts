@@ -18,8 +18,10 @@ const FILES = [
 ];
 /** Half of the floor is still a whole record, and an empty database has no attachments. */
 const CASES = FILES.flatMap((file) =>
-    Object.entries(DAMAGES).map(([damage, script]) => [file, damage, script] as const)
-).filter(([file, damage]) => !["store/floor cut off", "attachments.db empty"].includes(`${file} ${damage}`));
+  Object.entries(DAMAGES).map(([damage, script]) => [file, damage, script] as const)
+).filter(([file, damage]) =>
+  !["store/floor cut off", "attachments.db empty"].includes(`${file} ${damage}`)
+);
 
 Deno.test("a damaged file is named with advice, and all is well when it is back", (t) =>
   withCluster(2, async (cluster) => {
@@ -86,7 +88,9 @@ Deno.test("a damaged file is named with advice, and all is well when it is back"
 Deno.test("a host leaves although its runtime is a mount point", () =>
   withCluster(1, async ({ manager }) => {
     await manager.killAgent("TERM");
-    await manager.sh(`cd ${STATE_DIR}; rm runtime; mkdir -m 700 runtime; mount --bind runtime.shared runtime`);
+    await manager.sh(
+      `cd ${STATE_DIR}; rm runtime; mkdir -m 700 runtime; mount --bind runtime.shared runtime`,
+    );
     await manager.must("leave", "--force");
     assert.notEqual(await manager.sh(`ls -A ${STATE_DIR}/runtime`), "");
     await manager.must("init");

@@ -80,12 +80,21 @@ async function fullWorker(worker: ClusterHost, manager: ClusterHost): Promise<vo
 
 async function fullRun(worker: ClusterHost, manager: ClusterHost): Promise<void> {
   await worker.killAgent();
-  await worker.sh("cd /run; rm agent/boot.key; mount -o remount,size=8m .; ! cat /dev/zero >ballast");
+  await worker.sh(
+    "cd /run; rm agent/boot.key; mount -o remount,size=8m .; ! cat /dev/zero >ballast",
+  );
   worker.startAgent();
   const advice = /cannot write its boot key.*Make room/;
-  const says = async (host: ClusterHost, command: string) => (await host.agent(command)).stdout.replace(/\s+/g, " ");
-  await waitFor("the manager to name the key", async () => advice.test(await says(manager, "doctor")));
-  await waitFor("the plain network", async () => (await worker.socket.get<HostStatus>("/v1/self")).applied);
+  const says = async (host: ClusterHost, command: string) =>
+    (await host.agent(command)).stdout.replace(/\s+/g, " ");
+  await waitFor(
+    "the manager to name the key",
+    async () => advice.test(await says(manager, "doctor")),
+  );
+  await waitFor(
+    "the plain network",
+    async () => (await worker.socket.get<HostStatus>("/v1/self")).applied,
+  );
   const status = await says(worker, "status");
   assert.match(status, /Ready no/);
   assert.match(status, advice);
