@@ -40,15 +40,14 @@ export class RollCall {
 
   /** Asks the other voters at each heartbeat, while this member is out of touch. */
   tick(): void {
-    const core = this.#core;
-    const { electionTicks, heartbeatTicks } = core.limits;
+    const { electionTicks, heartbeatTicks } = this.#core.limits;
     if (this.#knowsMembers()) this.#inTouchUntil = this.#now + GRACE_TIMEOUTS * electionTicks;
     for (const [id, speaker] of this.#speakers) {
       if (this.#now - speaker.last > PATIENCE_TIMEOUTS * electionTicks) this.#speakers.delete(id);
       if (this.#isInTouch) speaker.reply = null;
     }
     if (this.#now++ % heartbeatTicks !== 0 || this.#isInTouch) return;
-    for (const id of this.#others) core.send(id, { kind: "roll-call", term: core.term });
+    for (const id of this.#others) this.#ask(id);
   }
 
   /** The member has stood still for this many ticks. */
@@ -69,6 +68,8 @@ export class RollCall {
   /** Whether a message that has just come from this member counts. */
   admits(from: MemberId): boolean {
     const { history, hearsLeader, leader, limits, log } = this.#core;
+    // Do not wait for the next tick: a leader that is about to stop could no longer vouch for its successor.
+    if (!this.#isInTouch && !this.#speakers.has(from)) this.#ask(from);
     const { since } = this.#hear(from);
     if (this.#isInTouch || (hearsLeader && leader === from)) return true;
     const { voters, learners } = history.current;
@@ -100,6 +101,10 @@ export class RollCall {
     if (leader === null || !hearsLeader) return false;
     if (leader === id || this.#isInTouch) return true;
     return log.commit >= (this.#speakers.get(leader)?.reply?.commit ?? Infinity);
+  }
+
+  #ask(id: MemberId): void {
+    this.#core.send(id, { kind: "roll-call", term: this.#core.term });
   }
 
   #hear(id: MemberId): Speaker {

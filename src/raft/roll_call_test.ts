@@ -67,3 +67,14 @@ Deno.test("a failover needs no roll call, but a long absence does", () => {
     assert.equal(raft.term, term);
   }
 });
+
+Deno.test("a member that has just caught up follows a handover, even before its first tick", () => {
+  const raft = started();
+  claim(raft, "b", 5);
+  assert.deepEqual(raft.ready()?.messages.map(({ kind, to }) => [kind, to]), [["roll-call", "b"]]);
+  raft.advance();
+  for (const from of ["b", "c"]) answer(raft, from, ["a", "b", "c"], 0);
+  claim(raft, "b", 5);
+  claim(raft, "c", 6);
+  assert.equal(raft.leader, "c");
+});
