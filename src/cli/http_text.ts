@@ -27,7 +27,8 @@ export interface HttpRequest {
 }
 
 const MAX_HEAD_BYTES = 64 * 1024;
-const MAX_BODY_BYTES = 64 * 1024 * 1024;
+/** Maximum size of an answer. The largest is a backup, and hosts forward one of this size. */
+const MAX_BODY_BYTES = 256 * 1024 * 1024;
 const CR = 13;
 const LF = 10;
 

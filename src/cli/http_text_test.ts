@@ -145,3 +145,10 @@ for (const text of [HEAD, LENGTH.slice(0, -1), CHUNKED.slice(0, -2)]) {
     assert.throws(() => reader.end(), /before it had answered in full/);
   });
 }
+
+Deno.test("an answer may be as large as the backup of a busy cluster with 100,000 endpoints", () => {
+  const reader = read("HTTP/1.1 200 OK\r\ncontent-length: 80000000\r\n\r\n");
+  const piece = new Uint8Array(100_000);
+  for (let count = 0; count < 800; count++) reader.push(piece);
+  assert(reader.isComplete);
+});
