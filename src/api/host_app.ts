@@ -3,7 +3,7 @@ import { attachmentRoutes } from "./attachment_routes.ts";
 import { documentRoute } from "./document_route.ts";
 import { hostRoutes } from "./host_routes.ts";
 import type { HostContext } from "./host_context.ts";
-import { MAX_BODY_BYTES, readBody } from "./input.ts";
+import { isBounded, MAX_BODY_BYTES, readBody } from "./input.ts";
 import type { HostControl } from "./control.ts";
 import { metricsRoute } from "./metrics_route.ts";
 import { ApiProblem } from "./problem.ts";
@@ -72,6 +72,9 @@ async function forward(host: HostControl, request: Request): Promise<Response> {
       "no-such-path",
       `${pathname} is only for the agent's own requests to the leader`,
     );
+  }
+  if (isBounded(request, MAX_BODY_BYTES) || request.body === null) {
+    return await host.forward(request);
   }
   const { method, url, headers, signal } = request;
   const body = await readBody(request, MAX_BODY_BYTES);

@@ -12,7 +12,7 @@ export interface RequestMark {
   readonly requestId: string | null;
   /** Steady time at which the forwarder drew the id. */
   readonly from: number | null;
-  /** Digest of all that says what to do: method, path, query, `If-Match` and body. */
+  /** Digest of all that says what to do: method, path, query, `If-Match` and body. Empty for GET. */
   readonly bodyHash: string;
 }
 
@@ -27,7 +27,7 @@ export function isMarked({ headers }: Request): boolean {
  * @throws {ApiProblem} 400 when a header is malformed
  */
 export function parseRequestMark(request: Request, url: URL, body: Json): RequestMark {
-  const bodyHash = jsonDigest({
+  const bodyHash = request.method === "GET" ? "" : jsonDigest({
     method: request.method,
     path: url.pathname,
     query: Object.fromEntries(url.searchParams),

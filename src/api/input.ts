@@ -7,6 +7,12 @@ export const MAX_BODY_BYTES = 64 * 1024;
 /** Maximum number of faults of a body that the answer lists. */
 const MAX_NAMED_FAULTS = 16;
 
+/** Whether HTTP itself ends the body within `limitBytes` (RFC 9112 section 6.3). */
+export function isBounded({ headers }: Request, limitBytes: number): boolean {
+  return Number(headers.get("content-length") ?? Infinity) <= limitBytes &&
+    !headers.has("transfer-encoding");
+}
+
 /**
  * Reads a body of at most `limitBytes`.
  *
@@ -15,6 +21,8 @@ const MAX_NAMED_FAULTS = 16;
 export async function readBody(request: Request, limitBytes: number): Promise<Bytes> {
   const declared = request.headers.get("content-length");
   if (declared !== null && Number(declared) > limitBytes) throw tooLarge(limitBytes);
+  // To read a stream costs more than the rest of a small request.
+  if (isBounded(request, limitBytes)) return new Uint8Array(await request.arrayBuffer());
   if (request.body === null) return new Uint8Array();
   const pieces: Uint8Array[] = [];
   let length = 0;

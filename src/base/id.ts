@@ -1,4 +1,4 @@
-import { decodeBase32, encodeBase32 } from "./bytes.ts";
+import { encodeBase32 } from "./bytes.ts";
 import type { Random } from "./ports.ts";
 
 /** 128 random bits as 26 lower-case base32 characters: names every object for its whole life. */
@@ -11,12 +11,8 @@ export function newId(random: Random): Id {
 
 /** Whether `text` is an {@linkcode Id}; no {@linkcode isName name} is. */
 export function isId(text: string): boolean {
-  if (!/^[a-z2-7]{26}$/.test(text)) return false;
-  try {
-    return decodeBase32(text).length === 16;
-  } catch {
-    return false;
-  }
+  // The last digit holds three bits of the id, and two zeros.
+  return /^[a-z2-7]{25}[aeimquy4]$/.test(text);
 }
 
 /**

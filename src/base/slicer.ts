@@ -7,6 +7,24 @@ import type { Clock } from "./ports.ts";
  */
 const SLICE_MS = 8;
 
+/** Maximum number of bytes to copy in one turn. New memory is slow, because the kernel has to map each page. */
+const COPIED_BYTES = 512 * 1024;
+
+/** Joins small parts into one new array. It pauses only if that is large. */
+export async function concatInTurns(
+  parts: readonly Uint8Array[],
+  pause: () => Promise<void>,
+): Promise<Bytes> {
+  const joined = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    joined.set(part, offset);
+    if (offset % COPIED_BYTES + part.length >= COPIED_BYTES) await pause();
+    offset += part.length;
+  }
+  return joined;
+}
+
 /** Calls `work` for each item, with a pause after every `perTurn` items. */
 export async function inTurns<Item>(
   items: Iterable<Item>,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { concatBytes, inParts } from "./mod.ts";
+import { concatBytes, concatInTurns, inParts } from "./mod.ts";
 
 Deno.test("bytes are cut into equal parts, with a pause for each slice and each part", () =>
   fc.assert(
@@ -17,3 +17,13 @@ Deno.test("bytes are cut into equal parts, with a pause for each slice and each 
       },
     ),
   ));
+
+Deno.test("to join megabytes takes several turns, and to join kilobytes takes one", async () => {
+  for (const [count, expected] of [[5, 0], [22, 4]] as const) {
+    const parts = Array.from({ length: count }, (_, place) => new Uint8Array(100_000).fill(place));
+    let pauses = 0;
+    const joined = await concatInTurns(parts, () => Promise.resolve(void pauses++));
+    assert.equal(joined.toHex(), concatBytes(...parts).toHex());
+    assert.equal(pauses, expected);
+  }
+});

@@ -4,6 +4,7 @@ import {
   decodeUtf8,
   encodeUtf8,
   type Id,
+  inParts,
   isObject,
   type JsonObject,
   pause,
@@ -22,6 +23,8 @@ import { RequestMarks } from "./request_marks.ts";
 /** The answer is the whole state, so it has higher limits of size and time. */
 const BACKUP_PATH = "/v1/cluster/backup";
 const BACKUP_LIMITS = { maxResponseBytes: 256 * 1024 * 1024, tryMs: 120_000 };
+/** Maximum size of the part of a backup that one turn passes on. */
+const BACKUP_PART_BYTES = 256 * 1024;
 /** How long to look for a leader: longer than an election, shorter than a client's patience. */
 export const DEADLINE_MS = 10_000;
 /** Maximum pause between two tries. An election takes 1 to 2 s, and a client should not wait much longer. */
@@ -108,14 +111,20 @@ export class LeaderRequests {
     body: Bytes | undefined,
   ): Promise<Response> {
     const url = new URL(request.url);
-    const { method, signal } = request;
+    const { method } = request;
     const content = body === undefined || body.length === 0 ? {} : { body };
     const isBackup = url.pathname === BACKUP_PATH;
     const limit = isBackup ? BACKUP_LIMITS : {};
+    // Without the signal, which is costly: only the stream of a node listens to it, and that is never forwarded.
     const own = await this.#ownLeader?.fetch(
-      new Request(url, { method, headers, signal, ...content }),
+      new Request(url, {
+        method,
+        headers: { ...headers, "content-length": `${body?.length ?? 0}` },
+        ...content,
+      }),
     );
     if (own !== undefined && own !== null) return own;
+    const { signal } = request;
     const path = url.pathname + url.search;
     const answer = await this.#send({ method, path, headers, ...content, ...limit, signal });
     const answered = new Headers();
@@ -124,8 +133,8 @@ export class LeaderRequests {
       if (value !== null) answered.set(name, value);
     }
     const bodyless = answer.status === 204 || answer.status === 304;
-    // `Response` copies bytes, but not the parts of a stream.
-    const passed = isBackup ? ReadableStream.from([answer.body]) : answer.body;
+    const turns = { partBytes: BACKUP_PART_BYTES, pause: () => pause(this.#clock, 0, signal) };
+    const passed = isBackup ? ReadableStream.from(inParts([answer.body], turns)) : answer.body;
     return new Response(bodyless ? null : passed, {
       status: answer.status,
       headers: answered,

@@ -16,7 +16,7 @@ export function pointer(at: string, key: string | number): string {
   return `${at}/${String(key).slice(0, 80).replaceAll("~", "~0").replaceAll("/", "~1")}`;
 }
 
-/** An object with all of `required`, any of `optional` and nothing else. */
+/** An object with all of `required`, any of `optional` and nothing else. Their keys have no `/` or `~`. */
 export function object<R extends Checks, O extends Checks>(
   required: R,
   optional: O,
@@ -34,7 +34,7 @@ export function object<R extends Checks, O extends Checks>(
     for (const key of Object.keys(value)) {
       const check = known.get(key);
       if (check === undefined) rejectValue(pointer(at, key), "The field is not known");
-      if (value[key] !== undefined) result[key] = check(value[key], pointer(at, key));
+      if (value[key] !== undefined) result[key] = check(value[key], `${at}/${key}`);
     }
     return result as Checked<R> & Partial<Checked<O>>;
   };
@@ -47,7 +47,7 @@ export function array<T>(item: Check<T>, min: number, max: number): Check<readon
     if (value.length < min || value.length > max) {
       rejectValue(at, `There are ${value.length} items, not ${min} to ${max}`);
     }
-    return value.map((part: unknown, index) => item(part, pointer(at, index)));
+    return value.map((part: unknown, index) => item(part, `${at}/${index}`));
   };
 }
 

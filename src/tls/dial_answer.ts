@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { type Bytes, decodeUtf8 } from "../base/mod.ts";
+import { type Bytes, concatInTurns, decodeUtf8 } from "../base/mod.ts";
 import { ByteQueue } from "./byte_queue.ts";
 import type { Deadline } from "./deadline.ts";
 import { closedError, tooLargeError } from "./dial_error.ts";
@@ -65,16 +65,9 @@ function readBody(
       message.destroy();
       reject(tooLargeError(address, limitBytes));
     });
-    message.once("end", () => {
-      // One copy only: a backup has tens of megabytes.
-      const body = new Uint8Array(length);
-      let offset = 0;
-      for (const part of parts) {
-        body.set(part, offset);
-        offset += part.length;
-      }
-      resolve(body);
-    });
+    // A backup has tens of megabytes.
+    const pause = () => new Promise<void>((done) => setTimeout(done, 0));
+    message.once("end", () => resolve(concatInTurns(parts, pause)));
     message.on("error", (cause) => reject(closedError(address, cause)));
     message.once("close", () => reject(closedError(address)));
   });

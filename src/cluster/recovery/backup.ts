@@ -3,6 +3,7 @@ import {
   type Bytes,
   canonicalJson,
   concatBytes,
+  concatInTurns,
   encodeFrame,
   encodeHex,
   encodeUtf8,
@@ -63,12 +64,7 @@ export async function makeBackup(state: ClusterState, random: Random): Promise<B
     const body = sealer.seal(plain, placeOf(head, part));
     frames.push(encodeFrame({ kind: BackupFrame.part, header: { part }, body }));
   });
-  const bytes = new Uint8Array(frames.reduce((sum, { length }) => sum + length, 0));
-  let offset = 0;
-  await inTurns(frames, turns, (frame) => {
-    bytes.set(frame, offset);
-    offset += frame.length;
-  });
+  const bytes = await concatInTurns(frames, turns.pause);
   return { key: formatRecoveryKey(key), bytes, clusterId, revision, writtenAtMs };
 }
 
