@@ -3,9 +3,9 @@ import {
   captureSnapshot,
   ClusterState,
   decodeEntry,
-  decodeSnapshot,
+  SnapshotDecoder,
 } from "../state/mod.ts";
-import type { StateMachine } from "../store/mod.ts";
+import type { SnapshotRestore, StateMachine } from "../store/mod.ts";
 
 /** The replicated state behind the store, which applies committed entries to it in order. */
 export class ClusterMachine implements StateMachine<Applied> {
@@ -24,7 +24,11 @@ export class ClusterMachine implements StateMachine<Applied> {
     return captureSnapshot(this.#state);
   }
 
-  restoreSnapshot(snapshot: Uint8Array): void {
-    this.#state = decodeSnapshot(snapshot);
+  beginRestore(): SnapshotRestore {
+    const decoder = new SnapshotDecoder();
+    return {
+      push: (part) => decoder.push(part),
+      finish: () => void (this.#state = decoder.finish()),
+    };
   }
 }

@@ -62,7 +62,13 @@ export function encodeEntry(entry: CommandEntry): Bytes {
  * @throws {StateDecodeError} when the bytes are not an entry, or are one of a later version
  */
 export function decodeEntry(bytes: Uint8Array): CommandEntry {
-  const value = parseVersioned(bytes, "A log entry", VERSION);
+  let value: unknown;
+  try {
+    value = JSON.parse(decodeUtf8(bytes));
+  } catch (cause) {
+    throw new StateDecodeError("malformed", "A log entry is not JSON", { cause });
+  }
+  if (isObject(value)) requireVersion(value.v, "A log entry", VERSION);
   try {
     return checkEnvelope(value) as unknown as CommandEntry;
   } catch (cause) {
@@ -74,20 +80,8 @@ export function decodeEntry(bytes: Uint8Array): CommandEntry {
   }
 }
 
-/**
- * Reads a JSON object that has a version.
- *
- * @throws {StateDecodeError} when it is not an object, or its version is later than `newest`
- */
-export function parseVersioned(bytes: Uint8Array, what: string, newest: number): unknown {
-  let value: unknown;
-  try {
-    value = JSON.parse(decodeUtf8(bytes));
-  } catch (cause) {
-    throw new StateDecodeError("malformed", `${what} is not JSON`, { cause });
-  }
-  if (!isObject(value)) throw new StateDecodeError("malformed", `${what} is not an object`);
-  const { v } = value;
+/** @throws {StateDecodeError} when `v` is a later version than `newest` */
+export function requireVersion(v: unknown, what: string, newest: number): void {
   if (typeof v === "number" && Number.isInteger(v) && v > newest) {
     throw new StateDecodeError(
       "unknown-version",
@@ -95,5 +89,4 @@ export function parseVersioned(bytes: Uint8Array, what: string, newest: number):
         "run the agent that wrote it, or a later one",
     );
   }
-  return value;
 }

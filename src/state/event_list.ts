@@ -31,23 +31,19 @@ export class EventList {
 
 const words = text(0, 256);
 
-/** The events of a snapshot. */
-export const events: Check<readonly ClusterEvent[]> = array(
-  object({
-    revision,
-    atMs: time,
-    actor: object({
-      kind: oneOf("node", "operator", "cluster"),
-      id: nullable(id),
-      name: words,
-      user: nullable(words),
-    }, {}),
-    action: words,
-    object: object({ kind: words, id, name: words }, {}),
-    changes: array(object({ field: words, from: nullable(words), to: nullable(words) }, {}), 0, 64),
-    omittedChanges: revision,
-    routine: flag,
+/** An event in a snapshot. */
+export const event: Check<ClusterEvent> = object({
+  revision,
+  atMs: time,
+  actor: object({
+    kind: oneOf("node", "operator", "cluster"),
+    id: nullable(id),
+    name: words,
+    user: nullable(words),
   }, {}),
-  0,
-  MAX_EVENTS,
-);
+  action: words,
+  object: object({ kind: words, id, name: words }, {}),
+  changes: array(object({ field: words, from: nullable(words), to: nullable(words) }, {}), 0, 64),
+  omittedChanges: revision,
+  routine: flag,
+}, {});

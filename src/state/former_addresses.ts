@@ -1,5 +1,5 @@
 import type { Id } from "../base/mod.ts";
-import { array, type Check, integer, object } from "./check.ts";
+import { type Check, integer, object } from "./check.ts";
 import { endpointName, id } from "./validate.ts";
 
 /** Maximum number of former addresses in the cluster. The oldest is forgotten first. */
@@ -13,12 +13,12 @@ export interface FormerAddress {
   readonly ip: number;
 }
 
-/** The former addresses of a snapshot. */
-export const formerAddresses: Check<readonly FormerAddress[]> = array(
-  object({ networkId: id, name: endpointName, ip: integer(0, 2 ** 32 - 1) }, {}),
-  0,
-  MAX_FORMER_ADDRESSES,
-);
+/** A former address in a snapshot. */
+export const formerAddress: Check<FormerAddress> = object({
+  networkId: id,
+  name: endpointName,
+  ip: integer(0, 2 ** 32 - 1),
+}, {});
 
 /** Remembers addresses by name, so that a workload gets the same one after a restart. */
 export class FormerAddresses {

@@ -39,7 +39,7 @@ export * from "./protocol.ts";
 export { hasMoved, holdsRotation, isRenewalDue, isTokenDead } from "./root_history.ts";
 export { DEFAULT_SETTINGS } from "./settings.ts";
 export { defaultMac } from "./ipam.ts";
-export { captureSnapshot, decodeSnapshot, encodeSnapshot } from "./snapshot.ts";
+export { captureSnapshot, decodeSnapshot, encodeSnapshot, SnapshotDecoder } from "./snapshot.ts";
 export { nameServerIn } from "./subnet.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { refusalOfVtep } from "./underlay.ts";

@@ -143,7 +143,7 @@ Deno.test("a snapshot has the generation; one of a later version is refused", ()
   c.say("recover third keep=host2 secrets=newer");
   assert.equal(c.state.generation, 2);
   assert.throws(
-    () => decodeSnapshot(encodeUtf8(JSON.stringify({ ...JSON.parse(decodeUtf8(bytes)), v: 3 }))),
+    () => decodeSnapshot(encodeUtf8(decodeUtf8(bytes).replace('"v":2', '"v":3'))),
     /reads up to 2/,
   );
 });

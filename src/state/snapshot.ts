@@ -1,66 +1,31 @@
-import { assert, type Bytes, concatBytes, type Id, InvariantError, isObject } from "../base/mod.ts";
-import { SLOTS } from "../esp/mod.ts";
-import type {
-  Autolock,
-  ClusterEvent,
-  Endpoint,
-  Network,
-  Node,
-  Operator,
-  Outcome,
-  RequestRecord,
-  Token,
-  WaitingNumber,
-} from "../model/mod.ts";
-import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
-import { type ClusterState, internalsOf, stateOf } from "./cluster_state.ts";
+import { assert, type Bytes, concatBytes, type Id, InvariantError } from "../base/mod.ts";
+import { type Check, pointer } from "./check.ts";
+import { type ClusterState, type Internals, internalsOf, stateOf } from "./cluster_state.ts";
 import { StateDecodeError } from "./decode_error.ts";
-import { parseVersioned } from "./entry.ts";
-import { events } from "./event_list.ts";
-import { type FormerAddress, formerAddresses } from "./former_addresses.ts";
+import { requireVersion } from "./entry.ts";
+import { event } from "./event_list.ts";
+import { formerAddress } from "./former_addresses.ts";
 import { Rejected, rejectValue } from "./rejected.ts";
 import { AnsweredRequests } from "./requests.ts";
-import type { RoundRobinState } from "./round_robin.ts";
-import { settings } from "./settings.ts";
 import {
-  bootKey,
-  keys,
-  type NetworkSecrets,
+  endpoint,
+  head,
+  network,
+  node,
+  operator,
+  request,
+  token,
+  VERSION,
+} from "./snapshot_checks.ts";
+import {
   networkSecrets,
-  restoreKeys,
+  restoreNumbers,
+  restoreSecrets,
   secretsOf,
   waitingNumber,
 } from "./snapshot_keys.ts";
-import { jsonSlices, type Lazy } from "./snapshot_slices.ts";
-import { rootHistory } from "./root_history.ts";
-import { subnet } from "./subnet.ts";
-import { type Cluster, Tables } from "./tables.ts";
-import {
-  aliases,
-  allowedNodes,
-  authority,
-  certificateRecord,
-  endpointName,
-  id,
-  key32,
-  labels,
-  mac,
-  moment,
-  mtuBytes,
-  name,
-  nodeFacts,
-  nodeIds,
-  operatorRole,
-  overlayAddress,
-  ports,
-  revision,
-  role,
-  sha256Text,
-  time,
-} from "./validate.ts";
-
-const VERSION = 2;
-const ANY = Number.MAX_SAFE_INTEGER;
+import { JsonSliceReader, jsonSlices } from "./snapshot_slices.ts";
+import { Tables } from "./tables.ts";
 
 /** Encodes the state at once. A manager that runs uses {@linkcode captureSnapshot} instead. */
 export function encodeSnapshot(state: ClusterState): Bytes {
@@ -72,11 +37,11 @@ export function encodeSnapshot(state: ClusterState): Bytes {
  * logs give equal bytes.
  *
  * This call only copies references, which is enough because objects of the state never change. A new table does the
- * same: it neither sorts nor converts here.
+ * same: it neither sorts nor converts here. It comes after the tables that it refers to.
  */
 export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const { tables, requests } = internalsOf(state);
-  const snapshot: Lazy<Contents> = {
+  const snapshot: Head & Lists = {
     v: VERSION,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
@@ -107,9 +72,50 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
  * @throws {StateDecodeError} when the bytes are not a snapshot, or are one of a later version
  */
 export function decodeSnapshot(bytes: Uint8Array): ClusterState {
-  const value = parseVersioned(bytes, "A snapshot", VERSION);
+  const decoder = new SnapshotDecoder();
+  decoder.push(bytes);
+  return decoder.finish();
+}
+
+/**
+ * Does the work of {@linkcode decodeSnapshot} part by part, and throws the same errors. A manager that receives a large
+ * state thus goes on answering.
+ */
+export class SnapshotDecoder {
+  readonly #internals: Internals = { tables: new Tables(), requests: new AnsweredRequests() };
+  readonly #members = new Map<string, unknown>();
+  readonly #reader = new JsonSliceReader({
+    member: (key, value) => {
+      if (key === "v") requireVersion(value, "A snapshot", VERSION);
+      this.#members.set(key, value);
+    },
+    item: (key, value) => {
+      if (!isList(key)) rejectValue(pointer("", key), "The list is not known");
+      LISTS[key](this.#internals, value, `/${key}`);
+    },
+  });
+
+  /** Reads the next bytes. They may end anywhere. */
+  push(bytes: Uint8Array): void {
+    decoding(() => this.#reader.push(bytes));
+  }
+
+  /** The state, after the last bytes. */
+  finish(): ClusterState {
+    this.#reader.finish();
+    decoding(() => {
+      for (const key of Object.keys(LISTS)) {
+        assert(this.#members.delete(key), `it has the list ${key}`);
+      }
+      restoreHead(this.#internals.tables, head(Object.fromEntries(this.#members), ""));
+    });
+    return stateOf(this.#internals);
+  }
+}
+
+function decoding(work: () => void): void {
   try {
-    return restore(contents(value, ""));
+    work();
   } catch (cause) {
     if (cause instanceof Rejected) {
       const { field, message } = cause.rejection;
@@ -126,173 +132,50 @@ export function decodeSnapshot(bytes: Uint8Array): ClusterState {
   }
 }
 
-/** What a snapshot holds. Lists are ordered by age, oldest first. */
-interface Contents {
-  readonly v: number;
-  readonly timeMs: number;
-  readonly steadyMs: number;
-  readonly revision: number;
-  readonly autolock: Autolock;
-  readonly cluster: Cluster | null;
-  readonly nodes: readonly Node[];
-  readonly networks: readonly Network[];
-  readonly endpoints: readonly Endpoint[];
-  readonly formerAddresses: readonly FormerAddress[];
-  readonly tokens: readonly Token[];
-  readonly operators: readonly Operator[];
-  readonly events: readonly ClusterEvent[];
-  readonly secrets: readonly NetworkSecrets[];
-  /** In the order in which they came. */
-  readonly waiting: readonly WaitingNumber[];
-  readonly nodeIndexes: RoundRobinState;
-  readonly slots: RoundRobinState;
-  readonly vnis: RoundRobinState;
-  readonly generated: readonly RequestRecord[];
-  readonly keyed: readonly RequestRecord[];
-}
-
-const cluster: Check<Cluster> = object({
-  clusterId: id,
-  incarnation: id,
-  generation: integer(0, ANY),
-  authority,
-  rootHistory,
-  settings,
-  settingsRevision: revision,
-}, {});
-
-const node: Check<Node> = object({
-  id,
-  index: integer(1, 65535),
-  role,
-  labels,
-  facts: nodeFacts,
-  certificates: array(certificateRecord, 1, 2),
-  bootKey: nullable(bootKey),
-  underlayRevision: revision,
-  tokenId: nullable(id),
-  joinedAs: text(1, 253),
-  joinedAtMs: time,
-  revision,
-}, {});
-
-const network: Check<Network> = object({
-  id,
-  name,
-  vni: integer(4096, 2 ** 24 - 1),
-  subnet: subnet(8, 29),
-  labels,
-  mtuBytes: nullable(mtuBytes),
-  allowedNodes,
-  unguardedNodes: nodeIds,
-  keys: nullable(keys),
-  createdAtMs: time,
-  revision,
-  internal: flag,
-}, {});
-
-const endpoint: Check<Endpoint> = object({
-  id,
-  networkId: id,
-  nodeId: id,
-  name: nullable(endpointName),
-  ip: overlayAddress,
-  mac,
-  createdAtMs: time,
-  revision,
-  aliases,
-  ports,
-}, {});
-
-const token: Check<Token> = object({
-  id,
-  secretHash: sha256Text,
-  role,
-  created: moment,
-  lifetimeMs: integer(0, ANY),
-  usesLeft: integer(0, 100_000),
-  revision,
-}, { operatorId: id, rootNumber: revision });
-
-const operator: Check<Operator> = object({
-  id,
-  name,
-  role: operatorRole,
-  secretHash: sha256Text,
-  spkiHash: nullable(sha256Text),
-  created: moment,
-  lifetimeMs: integer(0, ANY),
-  revision,
-}, {});
-
-/** `apply` has made this answer, so its content is not checked again. */
-const outcome: Check<Outcome> = (value, at) => {
-  if (!isObject(value) || typeof value.ok !== "boolean") rejectValue(at, "This is not an outcome");
-  if (!isObject(value.ok ? value.value : value.rejection)) {
-    rejectValue(at, "This is not an outcome");
-  }
-  return value as unknown as Outcome;
+/** How an item of each list is restored. Lists are ordered by age, oldest first. */
+const LISTS = {
+  nodes: list(node, ({ tables }, one) => tables.putNode(newIn(tables.nodes, one))),
+  networks: list(network, ({ tables }, one) => tables.putNetwork(newIn(tables.networks, one))),
+  endpoints: list(endpoint, ({ tables }, one) => tables.addEndpoint(one)),
+  formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
+  tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
+  operators: list(
+    operator,
+    ({ tables }, one) => tables.operators.set(one.id, newIn(tables.operators, one)),
+  ),
+  events: list(event, ({ tables }, one) => tables.events.add(one)),
+  secrets: list(networkSecrets, ({ tables }, one) => restoreSecrets(tables, one)),
+  waiting: list(waitingNumber, ({ tables }, one) => tables.keys.wait(one)),
+  generated: list(request, ({ requests }, one) => requests.restore(one, requests.generated)),
+  keyed: list(request, ({ requests }, one) => requests.restore(one, requests.keyed)),
 };
 
-const request: Check<RequestRecord> = object({
-  requestId: text(1, 128),
-  principal: text(1, 128),
-  bodyHash: text(1, 128),
-  expiresAtMs: integer(0, ANY),
-  outcome,
-}, {});
+type Head = ReturnType<typeof head>;
+type Lists = { readonly [Key in keyof typeof LISTS]: Iterable<ReturnType<typeof LISTS[Key]>> };
 
-function roundRobin(first: number, last: number): Check<RoundRobinState> {
-  const value = integer(first, last);
-  return object({ next: value, freed: array(value, 0, ANY) }, {});
+function list<Item>(check: Check<Item>, add: (to: Internals, item: Item) => void) {
+  return (to: Internals, value: unknown, at: string): Item => {
+    const item = check(value, at);
+    add(to, item);
+    return item;
+  };
 }
 
-const contents: Check<Contents> = object({
-  v: integer(VERSION, VERSION),
-  timeMs: time,
-  steadyMs: time,
-  revision,
-  autolock: object({ lockKey: nullable(key32), revision }, {}),
-  cluster: nullable(cluster),
-  nodes: array(node, 0, ANY),
-  networks: array(network, 0, ANY),
-  endpoints: array(endpoint, 0, ANY),
-  formerAddresses,
-  tokens: array(token, 0, ANY),
-  operators: array(operator, 0, ANY),
-  events,
-  secrets: array(networkSecrets, 0, ANY),
-  waiting: array(waitingNumber, 0, ANY),
-  nodeIndexes: roundRobin(1, 65535),
-  slots: roundRobin(0, SLOTS - 1),
-  vnis: roundRobin(4096, 2 ** 24 - 1),
-  generated: array(request, 0, ANY),
-  keyed: array(request, 0, ANY),
-}, {});
+function isList(key: string): key is keyof Lists {
+  return Object.hasOwn(LISTS, key);
+}
 
-function restore(from: Contents): ClusterState {
-  const tables = new Tables();
+function newIn<Item extends { readonly id: Id }>(table: ReadonlyMap<Id, Item>, item: Item): Item {
+  assert(!table.has(item.id), "no two objects have one id");
+  return item;
+}
+
+function restoreHead(tables: Tables, from: Head): void {
   tables.timeMs = from.timeMs;
   tables.steadyMs = from.steadyMs;
   tables.revision = from.revision;
   tables.autolock = from.autolock;
   tables.setCluster(from.cluster);
-  for (const one of distinct(from.nodes, "nodes")) tables.putNode(one);
-  for (const one of distinct(from.networks, "networks")) tables.putNetwork(one);
-  for (const one of distinct(from.endpoints, "endpoints")) tables.addEndpoint(one);
-  for (const one of from.formerAddresses) tables.former.add(one);
-  for (const one of distinct(from.tokens, "tokens")) tables.putToken(one);
-  for (const one of distinct(from.operators, "operators")) tables.operators.set(one.id, one);
-  for (const one of from.events) tables.events.add(one);
-  restoreKeys(tables, from);
-  tables.vnis.restore(from.vnis, from.networks.map(({ vni }) => vni));
-  const requests = new AnsweredRequests();
-  for (const record of from.generated) requests.restore(record, requests.generated);
-  for (const record of from.keyed) requests.restore(record, requests.keyed);
-  return stateOf({ tables, requests });
-}
-
-function distinct<T extends { readonly id: Id }>(all: readonly T[], what: string): readonly T[] {
-  assert(new Set(all.map(({ id }) => id)).size === all.length, `two ${what} have one id`);
-  return all;
+  restoreNumbers(tables, from);
+  tables.vnis.restore(from.vnis, tables.networks.values().map(({ vni }) => vni));
 }

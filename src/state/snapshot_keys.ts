@@ -55,45 +55,40 @@ export function secretsOf(tables: Tables): Iterable<NetworkSecrets> {
 }
 
 /**
- * Restores secrets and numbers. Nodes, networks and endpoints must be restored before.
+ * Restores the secrets of a network, after that network and its endpoints.
  *
- * @throws {InvariantError} when secrets or holders do not match the networks
+ * @throws {InvariantError} when secrets or holders do not match the network
  */
-export function restoreKeys(
-  tables: Tables,
-  from: {
-    readonly secrets: readonly NetworkSecrets[];
-    readonly waiting: readonly WaitingNumber[];
-    readonly nodeIndexes: RoundRobinState;
-    readonly slots: RoundRobinState;
-  },
-): void {
-  for (const { networkId, epochs } of from.secrets) {
-    tables.keys.setSecrets(networkId, new Map(epochs.map(({ epoch, secret }) => [epoch, secret])));
-  }
-  const slots: number[] = [];
-  for (const network of tables.networks.values()) {
-    if (network.keys === null) continue;
-    slots.push(network.keys.slot);
-    const secrets = tables.keys.secretsOf(network.id);
-    assert(
-      network.keys.epochs.map(({ epoch }) => epoch).join() === [...secrets.keys()].join(),
-      "every epoch has a secret, and every secret an epoch",
-    );
-    const { nodes } = tables.networkIndex(network.id);
-    const attached = network.keys.holders.filter(({ leftAtEpoch }) => leftAtEpoch === null);
-    assert(
-      attached.length === nodes.size && attached.every(({ nodeId }) => nodes.has(nodeId)),
-      "a node with an endpoint on an encrypted network is a holder of its keys",
-    );
-  }
+export function restoreSecrets(tables: Tables, { networkId, epochs }: NetworkSecrets): void {
+  const keys = tables.networks.get(networkId)?.keys ?? null;
+  assert(keys !== null, "no network but an encrypted one has secrets");
+  const secrets = new Map(epochs.map(({ epoch, secret }) => [epoch, secret]));
   assert(
-    from.secrets.every(({ networkId }) => (tables.networks.get(networkId)?.keys ?? null) !== null),
-    "no network but an encrypted one has secrets",
+    keys.epochs.map(({ epoch }) => epoch).join() === [...secrets.keys()].join(),
+    "every epoch has a secret, and every secret an epoch",
   );
-  for (const one of from.waiting) tables.keys.wait(one);
+  const { nodes } = tables.networkIndex(networkId);
+  const attached = keys.holders.filter(({ leftAtEpoch }) => leftAtEpoch === null);
+  assert(
+    attached.length === nodes.size && attached.every(({ nodeId }) => nodes.has(nodeId)),
+    "a node with an endpoint on an encrypted network is a holder of its keys",
+  );
+  tables.keys.setSecrets(networkId, secrets);
+}
+
+/**
+ * Restores which slots and indexes are free, after all lists.
+ *
+ * @throws {InvariantError} when an encrypted network has no secrets
+ */
+export function restoreNumbers(
+  tables: Tables,
+  from: { readonly nodeIndexes: RoundRobinState; readonly slots: RoundRobinState },
+): void {
+  const slots = [...tables.networks.values()].flatMap(({ keys }) => keys?.slot ?? []);
+  assert(slots.length === tables.keys.secrets.size, "every encrypted network has secrets");
   const waiting = (kind: WaitingNumber["kind"]) =>
-    from.waiting.filter((one) => one.kind === kind).map(({ number }) => number);
+    [...tables.keys.waiting].filter((one) => one.kind === kind).map(({ number }) => number);
   const indexes = [...tables.nodes.values()].map(({ index }) => index);
   tables.keys.indexes.restore(from.nodeIndexes, [...indexes, ...waiting("index")]);
   tables.keys.slots.restore(from.slots, [...slots, ...waiting("slot")]);

@@ -13,6 +13,7 @@ import {
   encodeSnapshot,
   NOTHING_INSTALLED,
   project,
+  SnapshotDecoder,
   StateDecodeError,
 } from "./mod.ts";
 
@@ -193,6 +194,18 @@ Deno.test("a captured state comes in small slices, and later entries do not chan
 Deno.test("a character of several bytes is whole after the end of a slice", () => {
   for (const start of ["", "a", "aa", "aaa"]) {
     const value = { list: [start + "😀".repeat(40_000), start + "é".repeat(70_000)], none: null };
-    assert.equal(decodeUtf8(concatBytes(...jsonSlices(value))), JSON.stringify(value));
+    assert.deepEqual(JSON.parse(decodeUtf8(concatBytes(...jsonSlices(value)))), value);
   }
+});
+
+Deno.test("a snapshot is read wherever its parts end, and refused wherever it is cut off", () => {
+  const c = filled();
+  assert.match(c.say("network secret encrypted=e labels=é:😀"), /rev/);
+  const bytes = encodeSnapshot(c.state);
+  const decoder = new SnapshotDecoder();
+  for (const byte of bytes) {
+    assert.equal(codeOf(() => decoder.finish()), "malformed");
+    decoder.push(Uint8Array.of(byte));
+  }
+  assert.deepEqual(encodeSnapshot(decoder.finish()), bytes);
 });

@@ -78,6 +78,8 @@ export class Compaction {
         if (this.#stopped || !disk.writePart(meta, offset, part)) return;
         offset += part.length;
         if (part.length < SNAPSHOT_PART_BYTES) break;
+        // Frees it now. It has grown old while it was filled, so it would cause a full garbage collection.
+        part.buffer.transfer(0);
         await pause();
         if (!this.#stopped) disk.checkpoint();
       }

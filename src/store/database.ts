@@ -141,12 +141,6 @@ export class LogDatabase {
     }
   }
 
-  /** Position of the last entry, if there is any. */
-  lastEntry(): Position | null {
-    const row = this.#get("SELECT position, term FROM entry ORDER BY position DESC LIMIT 1");
-    return row === undefined ? null : { index: Number(row.position), term: Number(row.term) };
-  }
-
   writeHardState(state: SavedState): void {
     const { term, vote, commit, serial, base, last } = state;
     const sealed = this.#sealJson(

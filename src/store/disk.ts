@@ -1,4 +1,4 @@
-import { assert, concatBytes, type Id, present } from "../base/mod.ts";
+import { assert, type Id, present } from "../base/mod.ts";
 import {
   type Entry,
   entryBytes,
@@ -12,6 +12,7 @@ import {
 import type { LogDatabase } from "./database.ts";
 import { DataLostError } from "./errors.ts";
 import type { Floor } from "./floor.ts";
+import type { StateMachine } from "./port.ts";
 import { LogTail } from "./tail.ts";
 
 /** Maximum size of a part of a snapshot. A larger row blocks the thread: one of 20 MiB does so for 110 ms. */
@@ -147,11 +148,14 @@ export class RaftDisk implements Storage {
     return { data, done: offset + data.length === this.#snapshotBytes };
   }
 
-  /** All bytes of the snapshot, for the state machine; empty if there is no state yet. */
-  snapshotBytes(): Uint8Array {
-    return concatBytes(
-      ...this.#starts.map((_, part) => this.#database.readPart(this.#snapshot, part)),
-    );
+  /** Gives the snapshot to the state machine, if there is one yet. */
+  restore(machine: Pick<StateMachine<unknown>, "beginRestore">): void {
+    if (this.#snapshot.index === 0) return;
+    const restore = machine.beginRestore();
+    for (const part of this.#starts.keys()) {
+      restore.push(this.#database.readPart(this.#snapshot, part));
+    }
+    restore.finish();
   }
 
   /**

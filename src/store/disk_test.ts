@@ -8,7 +8,7 @@ import { DataLostError } from "./errors.ts";
 import { Floor } from "./floor.ts";
 import { createStore } from "./mod.ts";
 import { Sealer } from "./seal.ts";
-import { random, withDirectory } from "./testing_store.ts";
+import { random, restoreAtOnce, withDirectory } from "./testing_store.ts";
 
 const membership: Membership = { voters: ["a"], learners: ["b"] };
 
@@ -161,7 +161,7 @@ class Twins {
         assert.deepEqual(disk.entries(from, to, maxBytes), memory.entries(from, to, maxBytes));
       }
     }
-    assert.deepEqual(Array.from(disk.snapshotBytes()), Array.from(memory.snapshotBytes()));
+    assert.deepEqual(Array.from(snapshotOf(disk)), Array.from(memory.snapshotBytes()));
     const length = memory.snapshotBytes().length;
     let read = 0;
     for (let done = false; !done;) {
@@ -252,7 +252,7 @@ Deno.test("a member's own snapshot and one from the leader can be written at the
     assert.ok(twins.disk.writePart(own, 0, new Uint8Array(50).fill(9)));
     twins.disk.save({ ...nothing, chunks: [chunk(100, 2)] });
     assert.ok(twins.disk.finishSnapshot(own, 0));
-    assert.deepEqual(twins.disk.snapshotBytes(), new Uint8Array(50).fill(9));
+    assert.deepEqual(snapshotOf(twins.disk), new Uint8Array(50).fill(9));
     assert.ok(twins.disk.writePart({ ...own, index: 4 }, 0, new Uint8Array(50)));
     const hardState = { term: 2, vote: null, commit: 40, serial: 9 };
     twins.disk.save({
@@ -266,7 +266,7 @@ Deno.test("a member's own snapshot and one from the leader can be written at the
     assert.ok(!twins.disk.finishSnapshot({ ...own, index: 4 }, 0));
     assert.ok(!twins.disk.writePart({ ...own, index: 4 }, 0, new Uint8Array(50)));
     twins.reopen();
-    assert.equal(twins.disk.snapshotBytes().length, 300);
+    assert.equal(snapshotOf(twins.disk).length, 300);
     assert.deepEqual(twins.disk.base(), { term: 2, index: 40 });
     twins.disk.close();
   }));
@@ -299,3 +299,9 @@ Deno.test("a missing or moved row is data loss, not a shorter log", async () => 
     });
   }
 });
+
+function snapshotOf(disk: RaftDisk): Uint8Array {
+  let snapshot: Uint8Array = new Uint8Array();
+  disk.restore({ beginRestore: () => restoreAtOnce((bytes) => snapshot = bytes) });
+  return snapshot;
+}

@@ -5,6 +5,7 @@ import { Compaction, type CompactionOptions } from "./compaction.ts";
 import { Courier, type RaftNetwork } from "./courier.ts";
 import type { RaftDisk } from "./disk.ts";
 import { DataLostError, type LeaderHint, NotLeaderError, StoreFailedError } from "./errors.ts";
+import { IncomingSnapshot } from "./incoming_snapshot.ts";
 import { Leading } from "./leading.ts";
 import type { StateMachine } from "./port.ts";
 import { Proposals } from "./proposals.ts";
@@ -47,6 +48,7 @@ export class Driver<Result> {
   readonly #timing: Timing;
   readonly #courier: Courier | null;
   readonly #compaction: Compaction;
+  readonly #incoming: IncomingSnapshot;
   /** A `Ready` whose early messages are sent, but that is not saved yet. */
   #unsaved: Ready | null = null;
   /** Called after each turn's work, until they return true. */
@@ -76,6 +78,7 @@ export class Driver<Result> {
     if (this.raft.damage !== null) throw lossOf(this.raft.damage);
     this.leading = new Leading(this.raft);
     this.#courier = network === null ? null : new Courier(network, memberId, disk.incarnation);
+    this.#incoming = new IncomingSnapshot(machine);
     this.#compaction = new Compaction({
       disk,
       appliedIndex: () => this.raft.status().applied,
@@ -95,7 +98,7 @@ export class Driver<Result> {
   /** Starts to take part. A sole voter leads when this returns. @throws the disk's errors */
   start(): void {
     const { memberId, machine, network } = this.#options;
-    if (this.disk.snapshot().index > 0) machine.restoreSnapshot(this.disk.snapshotBytes());
+    this.disk.restore(machine);
     const { voters } = this.raft.status().membership;
     // A sole voter need not wait. Otherwise a different voter may lead, or the election timeout will come.
     if (voters.length === 1 && voters[0] === memberId) this.raft.campaign();
@@ -264,8 +267,8 @@ export class Driver<Result> {
   #apply(ready: Ready): void {
     const { machine } = this.#options;
     const { proposals, changes, readers, watchers } = this;
+    this.#incoming.take(ready);
     if (ready.snapshot !== null) {
-      machine.restoreSnapshot(this.disk.snapshotBytes());
       for (const watcher of watchers) watcher([]);
     }
     const results: Result[] = [];

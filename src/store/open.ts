@@ -213,7 +213,7 @@ function readDataKeys(directory: string): Bytes {
 
 function writeDataKey(directory: string, random: Random): Bytes {
   const key = Deno.openSync(`${directory}/data.key`, { createNew: true, write: true, mode: 0o600 });
-  const dataKey = random.bytes(32);
+  const dataKey = random.bytes(DATA_KEY_BYTES);
   let written = 0;
   while (written < dataKey.length) written += key.writeSync(dataKey.subarray(written));
   key.syncSync();

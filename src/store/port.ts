@@ -8,8 +8,16 @@ export interface StateMachine<Result> {
   apply(entry: Uint8Array): Result;
   /** The whole state as it is now. The store reads one slice in a turn, and applies entries in between. */
   captureSnapshot(): Iterable<Uint8Array>;
-  /** Replaces the state with that of a snapshot. */
-  restoreSnapshot(snapshot: Uint8Array): void;
+  /** Begins to read a snapshot beside the present state. The store may drop it unfinished. */
+  beginRestore(): SnapshotRestore;
+}
+
+/** A snapshot that a {@linkcode StateMachine} reads while it arrives, so that no turn takes long. */
+export interface SnapshotRestore {
+  /** Reads the next bytes. They may end anywhere. */
+  push(part: Uint8Array): void;
+  /** Replaces the state with that of the snapshot. */
+  finish(): void;
 }
 
 /** A manager's leadership: its state machine holds everything that was acknowledged before. */

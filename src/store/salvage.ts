@@ -43,7 +43,7 @@ export function salvageStore<Result>(options: SalvageOptions<Result>): Salvaged 
       );
     }
     const snapshot = disk.snapshot();
-    if (snapshot.index > 0) machine.restoreSnapshot(disk.snapshotBytes());
+    disk.restore(machine);
     const last = { term: disk.term(disk.lastIndex()), index: disk.lastIndex() };
     let next = snapshot.index + 1;
     while (next <= last.index) {

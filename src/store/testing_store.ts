@@ -1,12 +1,24 @@
 // Helpers for the tests of this folder: a state machine that records its entries, and directories.
 import assert from "node:assert/strict";
-import { decodeUtf8, encodeUtf8, newId, type Random } from "../base/mod.ts";
-import { createStore, openSingleStore, type StateMachine, type Store } from "./mod.ts";
+import { concatBytes, decodeUtf8, encodeUtf8, newId, type Random } from "../base/mod.ts";
+import {
+  createStore,
+  openSingleStore,
+  type SnapshotRestore,
+  type StateMachine,
+  type Store,
+} from "./mod.ts";
 
 export const random: Random = {
   bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
   below: (limit) => Math.floor(Math.random() * limit),
 };
+
+/** Gathers the parts of a snapshot, and calls `restore` with all of it. */
+export function restoreAtOnce(restore: (snapshot: Uint8Array) => void): SnapshotRestore {
+  const parts: Uint8Array[] = [];
+  return { push: (part) => void parts.push(part), finish: () => restore(concatBytes(...parts)) };
+}
 
 /** A machine that keeps the entries it was given, and answers with their count. */
 export class Recorder implements StateMachine<number> {
@@ -19,6 +31,10 @@ export class Recorder implements StateMachine<number> {
 
   captureSnapshot(): Iterable<Uint8Array> {
     return [encodeUtf8(JSON.stringify(this.entries))];
+  }
+
+  beginRestore(): SnapshotRestore {
+    return restoreAtOnce((snapshot) => this.restoreSnapshot(snapshot));
   }
 
   restoreSnapshot(snapshot: Uint8Array): void {

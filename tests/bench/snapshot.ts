@@ -1,8 +1,9 @@
 // needs:
 /**
- * How long a manager's thread is held while it writes a snapshot or makes a backup of a large state. The store, the
+ * How long a manager's thread is held while it writes or reads a snapshot, or makes a backup. The store, the
  * seal and the disk are real. A timer asks for the thread all the time, and each wait counts as one hold. So the
- * figures include the timer's own delay, garbage collection and fsync; `idle` shows the first.
+ * figures include the timer's own delay, garbage collection and fsync; `idle` shows the first. The CPU time of
+ * a hold leaves out the disk and other processes.
  *
  * Usage: scripts/bench snapshot [--networks N] [--endpoints N] [--under DIRECTORY]
  *
@@ -12,12 +13,13 @@ import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { backupResponse } from "../../src/api/backup_response.ts";
-import { newId } from "../../src/base/mod.ts";
+import { inParts, newId } from "../../src/base/mod.ts";
 import { createKeyAndCsr } from "../../src/ca/mod.ts";
 import { ClusterMachine, foundCluster, makeBackup } from "../../src/cluster/mod.ts";
 import { factsOf } from "../../src/cluster/testing_plane.ts";
 import type { Command } from "../../src/model/mod.ts";
 import { encodeEntry } from "../../src/state/mod.ts";
+import { SNAPSHOT_PART_BYTES } from "../../src/store/disk.ts";
 import { openSingleStore } from "../../src/store/mod.ts";
 import { systemClock as clock, systemRandom as random } from "../../src/sys/mod.ts";
 
@@ -58,11 +60,19 @@ function fill(nodeId: string): void {
   }
 }
 
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
+}
+
 async function measure(name: string, work: () => Promise<unknown>): Promise<void> {
   const holdsMs: number[] = [];
   const beganMs = performance.now();
   let lastMs = beganMs;
+  let [lastCpuMs, longestCpuMs] = [cpuMs(), 0];
   const timer = setInterval(() => {
+    longestCpuMs = Math.max(longestCpuMs, cpuMs() - lastCpuMs);
+    lastCpuMs = cpuMs();
     holdsMs.push(performance.now() - lastMs);
     lastMs = performance.now();
   }, 0);
@@ -77,7 +87,8 @@ async function measure(name: string, work: () => Promise<unknown>): Promise<void
     `${name}: ${Math.round(lastMs - beganMs)} ms in ${holdsMs.length} holds; median ${
       at(0.5)
     } ms, ` +
-      `p99 ${at(0.99)} ms, longest ${at(1)} ms; ${over} over ${LIMIT_MS} ms`,
+      `p99 ${at(0.99)} ms, longest ${at(1)} ms; ${over} over ${LIMIT_MS} ms; ` +
+      `most CPU time ${longestCpuMs.toFixed(1)} ms`,
   );
 }
 
@@ -111,6 +122,13 @@ try {
     const backup = await makeBackup(machine.state, random);
     result.backup_bytes = backup.bytes.length;
     await backupResponse(backup).body?.pipeTo(new WritableStream());
+  });
+  const slices = [...machine.captureSnapshot()];
+  await measure("read_snapshot", async () => {
+    const restore = machine.beginRestore();
+    const turns = { partBytes: SNAPSHOT_PART_BYTES, pause: () => setTimeout(0) };
+    for await (const part of inParts(slices, turns)) restore.push(part);
+    restore.finish();
   });
   await store.close();
 } finally {

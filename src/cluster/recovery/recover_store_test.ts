@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { decodeUtf8 } from "../../base/mod.ts";
 import { type Applied, NOTHING_INSTALLED, project } from "../../state/mod.ts";
 import { openStore, salvageStore, type StateMachine } from "../../store/mod.ts";
+import { restoreAtOnce } from "../../store/testing_store.ts";
 import { ClusterMachine, recoverStore, RejectedError } from "../mod.ts";
 import { realClock } from "../../base/testing_clock.ts";
 import { TestPlanes } from "../testing_managers.ts";
@@ -85,7 +86,7 @@ Deno.test(
     const machine: StateMachine<void> = {
       apply: () => void found.push("an entry"),
       captureSnapshot: () => [],
-      restoreSnapshot: (bytes) => void found.push(decodeUtf8(bytes)),
+      beginRestore: () => restoreAtOnce((bytes) => found.push(decodeUtf8(bytes))),
     };
     salvageStore({ directory: to, machine, random: testRandom });
     assert.equal(found.length, 1);
