@@ -110,6 +110,8 @@ agent_unpack() {
   export AGENT_EXECUTABLE DENO_DIR DENO_NO_UPDATE_CHECK DENO_DISABLE_NODE_SHIM
   # Without these options, half the resident memory of a busy agent is garbage that is not collected yet.
   _agent_memory=--max-semi-space-size=1,--optimize-for-size
+  # A manager with a large state would go through all of it after each 8 MB. This option costs 2 MB.
+  [ ! -d "${_agent_runtime%/runtime/*}/store" ] || _agent_memory=$_agent_memory,--heap-growing-percent=50
   # Only the cluster decides which peers TLS trusts.
   unset DENO_CERT DENO_TLS_CA_STORE NODE_EXTRA_CA_CERTS NODE_TLS_REJECT_UNAUTHORIZED
   set -- "$_agent_runtime/program/main.js" "$@"

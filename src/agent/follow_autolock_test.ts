@@ -26,7 +26,9 @@ Deno.test("a new manager that is killed while it replays the log asks for no ear
   for (const state of history) {
     const files = new LockableFiles(disk, testRandom);
     files.unlock(kept.text);
-    machine.restoreSnapshot(state);
+    const restore = machine.beginRestore();
+    restore.push(state);
+    restore.finish();
     followAutolock(cluster.store, machine, {
       files,
       logger: keepingLogger([]),

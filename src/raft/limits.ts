@@ -17,7 +17,10 @@ export interface Limits {
   readonly maxAppendBytes: number;
   /** Maximum number of appends under way to one member. */
   readonly maxInflight: number;
-  /** Maximum number of bytes under way to one member. The last append may exceed it. */
+  /**
+   * Maximum number of bytes under way to one member. The last append may exceed it. For a member that catches up,
+   * the leader reads this much from its disk in one turn.
+   */
   readonly maxInflightBytes: number;
   /** Maximum size of the proposals that are not applied yet. Further ones are refused as `overloaded`. */
   readonly maxUncommittedBytes: number;
@@ -36,7 +39,7 @@ export const DEFAULT_LIMITS: Limits = {
   maxEntryBytes: 512 * 1024,
   maxAppendBytes: 512 * 1024,
   maxInflight: 64,
-  maxInflightBytes: 4 * 1024 * 1024,
+  maxInflightBytes: 1024 * 1024,
   maxUncommittedBytes: 16 * 1024 * 1024,
   maxApplyBytes: 1024 * 1024,
   snapshotPartBytes: 256 * 1024,
