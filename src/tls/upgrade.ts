@@ -125,12 +125,12 @@ export function answerUpgrade(
     refuse(socket, 426, date);
     return "Refused an upgrade: this manager does not speak that protocol, or is stopping";
   }
+  const headers = headersOf(incoming.headers);
+  const stream = new ByteStream(socket, head, { peer: identity, headers, address: peer.address });
+  // `accept` may close the stream at once, which would drop an answer that is not written yet.
   socket.write(
     `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${offered.protocol}\r\n\r\n`,
-  );
-  const headers = headersOf(incoming.headers);
-  offered.accept(
-    new ByteStream(socket, head, { peer: identity, headers, address: peer.address }),
+    () => offered.accept(stream),
   );
   return null;
 }
