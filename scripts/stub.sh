@@ -110,13 +110,15 @@ agent_unpack() {
   export AGENT_EXECUTABLE DENO_DIR DENO_NO_UPDATE_CHECK DENO_DISABLE_NODE_SHIM
   # Without these options, half the resident memory of a busy agent is garbage that is not collected yet.
   _agent_memory=--max-semi-space-size=1,--optimize-for-size
-  # A manager with a large state would go through all of it after each 8 MB. This option costs 2 MB.
-  [ ! -d "${_agent_runtime%/runtime/*}/store" ] || _agent_memory=$_agent_memory,--heap-growing-percent=50
   # Only the cluster decides which peers TLS trusts.
   unset DENO_CERT DENO_TLS_CA_STORE NODE_EXTRA_CA_CERTS NODE_TLS_REJECT_UNAUTHORIZED
   set -- "$_agent_runtime/program/main.js" "$@"
-  # The cache of V8 code would save `agent run` 0.1 s once, and cost it 3 MB for months.
-  [ "${2-}" != run ] || set -- --no-code-cache "$@"
+  if [ "${2-}" = run ]; then
+    # The cache of V8 code would save the agent 0.1 s once, and cost it 3 MB for months.
+    set -- --no-code-cache "$@"
+    # With a large state, a manager's garbage collector would go through all of it after each 8 MB. This costs 2 MB.
+    [ ! -d "${_agent_runtime%/runtime/*}/store" ] || _agent_memory=$_agent_memory,--heap-growing-percent=50
+  fi
   set -- "$_agent_runtime/agent" run --allow-all --v8-flags="$_agent_memory" --unstable-no-legacy-abort --quiet --no-prompt --no-config --no-lock --no-remote --no-npm \
     --cached-only "$@"
   unset _agent_runtime _agent_memory

@@ -145,10 +145,10 @@ function* planPeers(state: RoundState, desired: DesiredSlot, peers: readonly Slo
     : plans.filter(({ peer, sas }) => planClosing(desired, peer, sas, picture).length === 0);
   const changes = closed.flatMap(({ sas }) => sas);
   yield changes.flatMap(deletions);
-  yield changes.filter(({ sa, deletes }) =>
+  const vacant = changes.filter(({ sa, deletes }) =>
     deletes === null || !picture.sas(sa.slot).has(saKey(sa))
-  )
-    .flatMap(additions);
+  );
+  yield vacant.flatMap(additions);
   yield plan(closed.map(({ peer }) => peer)).flatMap(({ peer, sas }) =>
     planOpening(desired, peer, sas, picture)
   );
