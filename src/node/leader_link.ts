@@ -53,6 +53,8 @@ export type LeaderRequest = Omit<DialRequest, "address" | "timeoutMs" | "body"> 
    * leads; 1 s by default. Shorter where a person waits.
    */
   readonly longestPauseMs?: number;
+  /** Asked before each try. True ends the search as if it had found no leader. */
+  readonly isNeedless?: () => boolean;
 };
 
 interface Answer {
@@ -208,6 +210,7 @@ export class LeaderLink {
       const late = isPaced ? await this.#pace.turn(endMs, signal) : null;
       if (late !== null) throw noLeader(rejection ?? late);
       signal.throwIfAborted();
+      if (request.isNeedless?.()) throw noLeader(new Error("the leader has changed"));
       // A try at the named leader does not use up a turn: it may be dead while all others still name it.
       const address = this.#leader ?? this.#managers.at(turn++, among);
       const leftMs = endMs - clock.monotonicMs();
@@ -258,7 +261,8 @@ export class LeaderLink {
         if (NOT_LEADING.includes(answer.status)) this.#leader = null;
       } catch (error) {
         if (!(error instanceof TlsDialError)) throw error;
-        if (this.#leader === address) this.#leader = null;
+        const isBusy = error.code === "timeout" && this.#watch.isBusy(address);
+        if (this.#leader === address && !isBusy) this.#leader = null;
         else if (this.#leader !== null) pauseMs = FIRST_PAUSE_MS;
         failure = error;
         isRedirected = false;

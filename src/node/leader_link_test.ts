@@ -6,6 +6,7 @@ import type { ManagerRecord } from "../model/mod.ts";
 import { Dialer } from "../tls/mod.ts";
 import { listen, TestCluster } from "../tls/test_cluster.ts";
 import { LeaderLink } from "./leader_link.ts";
+import { LeaderRequests } from "./leader_requests.ts";
 import { ManagerKeys, NodeError } from "./mod.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
@@ -468,5 +469,22 @@ Deno.test(
     done.resolve();
     await during(test.clock, Promise.all([first, second]));
     assert.equal(test.asked.length, 3);
+  },
+);
+
+Deno.test(
+  "a host that wins the election answers its waiting requests itself",
+  sanitized,
+  async () => {
+    await using test = await setUp(1);
+    test.answer(0, () => new Response(null, { status: 503 }));
+    const leads = () => test.asked.length > 0;
+    const requests = new LeaderRequests(test.link, test.clock, testRandom, {
+      certify: () => assert.fail(),
+      leads,
+      fetch: () => Promise.resolve(leads() ? new Response("own") : null),
+    });
+    const answer = await during(test.clock, requests.forward(new Request("http://agent/")));
+    assert.deepEqual([await answer.text(), test.asked], ["own", [0]]);
   },
 );

@@ -126,7 +126,14 @@ export class LeaderRequests {
     if (own !== undefined && own !== null) return own;
     const { signal } = request;
     const path = url.pathname + url.search;
-    const answer = await this.#send({ method, path, headers, ...content, ...limit, signal });
+    // If this host wins the election, its waiting requests must not cost it both ends of TLS.
+    const hasLed = this.#ownLeader?.leads();
+    const isNeedless = () => !hasLed && this.#ownLeader?.leads() === true;
+    const sent = { method, path, headers, ...content, ...limit, signal, isNeedless };
+    const answer = await this.#send(sent).catch((error) =>
+      isNeedless() && !signal.aborted ? null : Promise.reject(error)
+    );
+    if (answer === null) return await this.#forward(request, headers, body);
     const answered = new Headers();
     for (const name of ANSWERED_HEADERS) {
       const value = answer.headers.get(name);

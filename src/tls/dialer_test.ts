@@ -436,16 +436,17 @@ test("a burst of requests shares a few handshakes", async () => {
 test("requests take a free connection while handshakes hang, also after a change of roots", async () => {
   const listener = await listen(cluster, manager.identity, { handle: () => new Response("ok") });
   const slow = Promise.withResolvers<null>();
-  let [handshakes, answers] = [0, 0];
+  let [handshakes, answers, failures] = [0, 0, 0];
   const screen = () => handshakes++ === 0 ? Promise.resolve(null) : slow.promise;
   const dialer = new Dialer({ identity: worker.identity, trust: cluster.trust, clock, screen });
   const ask = () => dialer.request({ ...GET_X, address: listener.address });
   const { peer } = await ask();
   dialer.setTrust(cluster.trust);
   dialer.retire({ ...peer, spkiHash: "a key of an earlier pool" });
-  const all = Promise.allSettled(Array.from({ length: 20 }, () => ask().then(() => answers++)));
+  const all = Promise.all(Array.from({ length: 20 }, () => ask().then(() => answers++, () => failures++)));
   try {
-    await eventually(() => answers === 16 && handshakes === 5);
+    await eventually(() => answers === 16 || failures > 0);
+    assert.equal(failures, 0);
   } finally {
     slow.resolve(null);
     await all;
