@@ -1,4 +1,5 @@
 // needs: root vxlan all-cpus
+// The load alone takes two thirds of a CPU. With less, an election and its backlog outlast the 10 s of a request.
 import assert from "node:assert/strict";
 import { Cluster, withHosts } from "../e2e/cluster.ts";
 import { leaderOf, voters } from "../e2e/managers.ts";
