@@ -443,7 +443,9 @@ test("requests take a free connection while handshakes hang, also after a change
   const { peer } = await ask();
   dialer.setTrust(cluster.trust);
   dialer.retire({ ...peer, spkiHash: "a key of an earlier pool" });
-  const all = Promise.all(Array.from({ length: 20 }, () => ask().then(() => answers++, () => failures++)));
+  const all = Promise.all(
+    Array.from({ length: 20 }, () => ask().then(() => answers++, () => failures++)),
+  );
   try {
     await eventually(() => answers === 16 || failures > 0);
     assert.equal(failures, 0);
@@ -453,4 +455,15 @@ test("requests take a free connection while handshakes hang, also after a change
     dialer.closeAll();
     await listener.close();
   }
+});
+
+test("a request fails at once if its connection ends while the server is screened", async () => {
+  const listener = await listen(cluster, manager.identity, { handle: () => new Response("ok") });
+  const screen = () => {
+    dialer.closeAll();
+    return Promise.resolve(null);
+  };
+  const dialer = new Dialer({ identity: worker.identity, trust: cluster.trust, clock, screen });
+  await failsWith("closed", dialer.request({ ...GET_X, address: listener.address }));
+  await listener.close();
 });

@@ -161,6 +161,8 @@ export class VerifiedAgent extends Agent {
           new TlsDialError("peer-rejected", address, `Cannot trust ${address}: ${refusal}`),
         );
       }
+      // The runtime would let a request wait on a socket that is gone.
+      if (socket.destroyed) return settle(closedError(address));
       // The roots may have changed meanwhile.
       const again = this.#verify(address, certificate);
       if (again instanceof Error) return settle(again);
