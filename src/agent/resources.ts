@@ -1,10 +1,14 @@
 import type { Directories, HostResources } from "../model/mod.ts";
 import { descriptorUse, freeBytes } from "../sys/mod.ts";
+import { MAX_POOLED_PER_ADDRESS } from "../tls/mod.ts";
 
 /** Minimum of free space with which a membership begins, or a manager begins again. */
 const MIN_ROOM_BYTES = 1_000_000;
-/** Minimum number of descriptors that attachments leave, so that the agent can still answer, repair and detach. */
-const SPARE_DESCRIPTORS = 48;
+/**
+ * Minimum number of descriptors that attachments leave, so that the agent can still answer, repair and detach. A burst
+ * of attachments opens its connections to the leader only after it was admitted.
+ */
+const SPARE_DESCRIPTORS = 48 + MAX_POOLED_PER_ADDRESS;
 /** Number of descriptors that the gateway opens for each workload when it reads all of them. */
 const WORKLOAD_DESCRIPTORS = 2;
 

@@ -62,3 +62,4 @@ export type { StreamLimits } from "./stream_limits.ts";
 export type { ByteReceiver, ByteStream, Upgrade } from "./upgrade.ts";
 export { isUnknownRoot } from "./later_roots.ts";
 export { outdatedPeerOf } from "./outdated.ts";
+export { MAX_POOLED_PER_ADDRESS } from "./verified_agent.ts";

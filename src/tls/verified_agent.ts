@@ -74,7 +74,7 @@ type SocketCallback = (error: Error | null, socket: Duplex) => void;
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** Maximum number of connections to one listener. It accepts twice as many of a member, streams included. */
-const MAX_POOLED_PER_ADDRESS = 32;
+export const MAX_POOLED_PER_ADDRESS = 32;
 
 /**
  * Gives `node:https` a connection only after its server is verified as a manager, so that no byte of a

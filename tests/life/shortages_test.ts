@@ -144,7 +144,7 @@ async function noDescriptors(manager: ClusterHost, workload: Workload): Promise<
 
 async function burst(worker: ClusterHost): Promise<void> {
   await worker.sh(
-    `for i in $(seq 0 59); do ip netns add w$i; done; prlimit --pid ${worker.agentPid()} --nofile=200:`,
+    `for i in $(seq 0 59); do ip netns add w$i; done; prlimit --pid ${worker.agentPid()} --nofile=232:`,
   );
   const results = await Promise.allSettled(
     Array.from({ length: 60 }, (_, at) => worker.attachWorkload(`w${at}`, ["shop"])),
