@@ -1,6 +1,6 @@
 import { type Clock, type JsonObject, messageOf, Slicer } from "../base/mod.ts";
 import { type GuardDrops, readGuardDrops } from "../ipsec/mod.ts";
-import type { Projection, ReportedIpsec } from "../model/mod.ts";
+import type { ProjectedNetwork, Projection, ReportedIpsec, ReportedRefusal } from "../model/mod.ts";
 import { Connection, dumpSas, type Sa, type Transport } from "../netlink/mod.ts";
 import type { PeerCounts } from "../node/mod.ts";
 import type { Host, Namespace } from "../overlay/mod.ts";
@@ -70,6 +70,11 @@ export class IpsecCounters {
     const { counted, tookMs } = this.#last;
     void this.#counting(projection, Math.max(REPORT_REFRESH_MS, REPORT_SHARE * tookMs));
     return summaryOf(counted);
+  }
+
+  /** A network's packets that the guard has dropped, read now. That is fast, because it needs no SAs. */
+  async countGuarded(network: ProjectedNetwork): Promise<readonly ReportedRefusal[]> {
+    return guardCounters([network], await this.#guardDrops());
   }
 
   /** The last read, by peer. */

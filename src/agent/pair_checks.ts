@@ -17,10 +17,8 @@ import { refusalOf } from "./xfrm_counters.ts";
 
 /** Ports of a check of this host's peers. */
 export interface PairCheckPorts extends CheckPorts {
-  /** Packets that IPsec and the guard had refused at the last count, seconds ago; null: never counted. */
-  readonly refusedBefore: () => readonly ReportedRefusal[] | null;
-  /** The same, counted now. That is slow on a host with many SAs. */
-  readonly refused: () => Promise<readonly ReportedRefusal[]>;
+  /** Counts a network's packets that the guard has dropped so far. */
+  readonly countGuarded: (network: ProjectedNetwork) => Promise<readonly ReportedRefusal[]>;
 }
 
 /** Probes the peers that an order names. If it cannot, the report says why. */
@@ -43,12 +41,13 @@ export async function checkAsOrdered(
   };
   const neededMtuBytes = underlayMtuBytesFor(wanted.mtuBytes, encapsulation);
   try {
-    const before = ports.refusedBefore();
+    // With an older count, a fault that is over would be named as the cause of a new one.
+    const before = wanted.encryption === null ? null : await ports.countGuarded(network);
     const { peers, refused } = await checkPairs(ports, wanted, checkId);
     const isWell = peers.every(({ answered }) => answered.small === "all");
-    const guard = isWell || wanted.encryption === null || before === null
+    const guard = isWell || before === null
       ? []
-      : guardDrops(before, await ports.refused(), wanted.name);
+      : guardDrops(before, await ports.countGuarded(network));
     const counted = [...refused].map(([name, packets]) => refusalOf(name, packets));
     return { ...report, neededMtuBytes, peers, refused: [...counted, ...guard] };
   } catch (error) {
@@ -61,12 +60,9 @@ export async function checkAsOrdered(
 function guardDrops(
   before: readonly ReportedRefusal[],
   after: readonly ReportedRefusal[],
-  network: string,
 ): readonly ReportedRefusal[] {
-  const ofNetwork = (all: readonly ReportedRefusal[]) =>
-    all.filter(({ networkName }) => networkName === network);
-  const was = new Map(ofNetwork(before).map(({ name, packets }) => [name, packets]));
-  return ofNetwork(after)
+  const was = new Map(before.map(({ name, packets }) => [name, packets]));
+  return after
     .map((one) => ({ ...one, packets: one.packets - (was.get(one.name) ?? 0) }))
     .filter(({ packets }) => packets > 0);
 }

@@ -93,7 +93,7 @@ Deno.test("a host that cannot check reports the reason", async () => {
   const ports = {
     host: { openNamed: () => null, processors: () => [0] },
     random: { bytes: (count: number) => new Uint8Array(count), below: () => 0 },
-    refusedBefore: () => [],
+    countGuarded: () => Promise.resolve([]),
   } as unknown as Parameters<typeof checkAsOrdered>[0];
   const told = async (networkId: string, of: Projection | null) =>
     (await checkAsOrdered(ports, { ...order, networkId }, of)).problem;

@@ -123,15 +123,7 @@ export async function startHost(
     ...ports,
   });
   const ipsec = new IpsecCounters(host, systemClock);
-  const checkPorts = {
-    host,
-    ...ports,
-    refusedBefore: () => ipsec.summary(agent.projection())?.refused ?? null,
-    refused: async () => {
-      const { summary } = await ipsec.count(agent.projection());
-      return summary?.refused ?? [];
-    },
-  };
+  const checkPorts = { host, ...ports, countGuarded: ipsec.countGuarded.bind(ipsec) };
   const paths = new PathWatch({
     host,
     ...ports,
