@@ -1,4 +1,5 @@
 import type { Bytes } from "./bytes.ts";
+import { pause } from "./pause.ts";
 import type { Clock } from "./ports.ts";
 
 /**
@@ -96,7 +97,7 @@ export class Slicer {
 
   /** Gives the thread back for a while. */
   async sleep(delayMs: number): Promise<void> {
-    await new Promise<void>((resolve) => this.#clock.schedule(delayMs, resolve));
+    await pause(this.#clock, delayMs);
     this.begin();
   }
 

@@ -65,7 +65,7 @@ export class Dialer {
     this.#pooled = this.#newAgent("keep");
   }
 
-  /** Shows this certificate on new connections. Requests under way finish on theirs. */
+  /** Shows this certificate on new connections. Requests that have begun still finish. */
   setIdentity(identity: TlsIdentity): void {
     this.#identity = identity;
     this.#replacePool();
@@ -247,7 +247,7 @@ export class Dialer {
     });
   }
 
-  /** Sends no more requests on the open connections that show this key. Requests under way finish on theirs. */
+  /** Stops using the open connections that show this key. Requests that have begun still finish. */
   retire({ spkiHash }: PeerIdentity): void {
     const pooled = this.#links.values().filter(({ agent }) => agent === this.#pooled);
     if (pooled.some(({ peer }) => peer.spkiHash === spkiHash)) this.#replacePool();
