@@ -111,12 +111,10 @@ const CLAIMS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await two.must("cni", "network", "shop");
     await two.sh("echo nameserver 10.64.0.1 >/etc/resolv.shop");
     const names = "--mount type=bind,src=/etc/resolv.shop,dst=/etc/resolv.conf,options=rbind:ro";
-    assert.equal(
-      await two.sh(
-        `ctr run --rm --cpu-shares 0 --cni ${names} --rootfs ${IMAGE_ROOT} job /bin/wget -qO- web`,
-      ),
-      "web\n",
-    );
+    // The page goes into a file, because on a busy host ctr can lose the last output of a container.
+    const job = `--rootfs ${IMAGE_ROOT} job /bin/wget -qO /tmp/page web`;
+    await two.sh(`ctr run --rm --cpu-shares 0 --cni ${names} ${job}`);
+    assert.equal(await two.sh(`cat ${IMAGE_ROOT}/tmp/page`), "web\n");
   },
   async "after a reboot a container starts, although the agent and the manager come later"(
     { lab, one, two },
