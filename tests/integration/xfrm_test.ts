@@ -302,14 +302,14 @@ Deno.test(
     const [one] = pair.hosts;
     await using listener = new Listener(one, [XFRMNLGRP_SA, XFRMNLGRP_POLICY, XFRMNLGRP_EXPIRE]);
     protect(pair, 4);
-    const limited: NewSa = {
-      ...sa(4, 1, 0x999),
-      lifetimes: { softAddSeconds: 1n, hardAddSeconds: 2n },
-    };
+    // One SA for each limit. The kernel counts whole seconds, and skips a soft limit when the hard one is due too.
+    const expiry = (limit: "soft" | "hard") =>
+      listener.until((heard) => heard.kind === "sa-expired" && heard.limit === limit);
+    one.xfrm.request(addSa({ ...sa(4, 1, 0x998), lifetimes: { softAddSeconds: 1n } }));
+    await expiry("soft");
+    const limited: NewSa = { ...sa(4, 1, 0x999), lifetimes: { hardAddSeconds: 1n } };
     one.xfrm.request(addSa(limited));
-    await listener.until((notification) =>
-      notification.kind === "sa-expired" && notification.limit === "hard"
-    );
+    await expiry("hard");
     assert.throws(() => one.xfrm.get(getSa(limited)), refusedWith("ESRCH"));
     one.xfrm.request(deletePolicy(policy(4, 0, 0, spiOf(0))));
     one.xfrm.request(deleteSa(sa(4, 0, spiOf(0))));
@@ -321,8 +321,9 @@ Deno.test(
       "policy set out",
       `sa set ${formatSpi(spiOf(1))}`,
       "policy set in",
+      "sa set 0x00000998",
+      "sa-expired soft 0x00000998",
       "sa set 0x00000999",
-      "sa-expired soft 0x00000999",
       "sa-expired hard 0x00000999",
       "policy removed out",
       `sa removed ${formatSpi(spiOf(0))}`,
