@@ -13,12 +13,12 @@ export function backupResponse(backup: Backup): Response {
 }
 
 async function* encodeView(backup: Backup): AsyncGenerator<Bytes> {
-  const { key, clusterId, revision, writtenAtMs, bytes } = backup;
+  const { key, clusterId, revision, writtenAtMs, file } = backup;
   const writtenAt = formatTime(writtenAtMs);
   const about: Omit<BackupView, "file"> = { key, clusterId, revision, writtenAt };
   yield encodeUtf8(`${JSON.stringify(about).slice(0, -1)},"file":"`);
   const pause = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
-  for await (const part of inParts([bytes], { partBytes: PART_BYTES, pause })) {
+  for await (const part of inParts(file, { partBytes: PART_BYTES, pause })) {
     yield encodeUtf8(encodeBase64url(part));
   }
   yield encodeUtf8('"}\n');

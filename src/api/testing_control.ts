@@ -126,8 +126,8 @@ export class TestControl implements Control, LeaderControl {
 
   backup(): Promise<Backup> {
     const { clusterId, revision, timeMs: writtenAtMs } = this.state;
-    const bytes = encodeUtf8("sealed");
-    return Promise.resolve({ key: "AGTBAK-1-key-check", bytes, clusterId, revision, writtenAtMs });
+    const file = [encodeUtf8("sealed")];
+    return Promise.resolve({ key: "AGTBAK-1-key-check", file, clusterId, revision, writtenAtMs });
   }
 
   ca(): CaReply {

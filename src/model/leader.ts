@@ -61,8 +61,8 @@ export interface TokenOutcome {
 export interface Backup {
   /** The key that opens it: `AGTBAK-1-…`. */
   readonly key: string;
-  /** Content of the backup file. */
-  readonly bytes: Uint8Array;
+  /** Content of the backup file, in parts: it may have tens of megabytes. */
+  readonly file: readonly Uint8Array[];
   /** Its cluster. */
   readonly clusterId: Id;
   /** Revision of the state in it. */

@@ -120,7 +120,7 @@ try {
   }
   await measure("backup", async () => {
     const backup = await makeBackup(machine.state, random);
-    result.backup_bytes = backup.bytes.length;
+    result.backup_bytes = backup.file.reduce((sum, { length }) => sum + length, 0);
     await backupResponse(backup).body?.pipeTo(new WritableStream());
   });
   const slices = [...machine.captureSnapshot()];

@@ -3,7 +3,6 @@ import {
   type Bytes,
   canonicalJson,
   concatBytes,
-  concatInTurns,
   encodeFrame,
   encodeHex,
   encodeUtf8,
@@ -64,8 +63,7 @@ export async function makeBackup(state: ClusterState, random: Random): Promise<B
     const body = sealer.seal(plain, placeOf(head, part));
     frames.push(encodeFrame({ kind: BackupFrame.part, header: { part }, body }));
   });
-  const bytes = await concatInTurns(frames, turns.pause);
-  return { key: formatRecoveryKey(key), bytes, clusterId, revision, writtenAtMs };
+  return { key: formatRecoveryKey(key), file: frames, clusterId, revision, writtenAtMs };
 }
 
 /**

@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
-import { type Bytes, decodeUtf8, encodeFrame, encodeUtf8, FrameDecoder } from "../../base/mod.ts";
-import { decodeBase64url } from "../../base/mod.ts";
+import {
+  type Bytes,
+  concatBytes,
+  decodeBase64url,
+  decodeUtf8,
+  encodeFrame,
+  encodeUtf8,
+  FrameDecoder,
+} from "../../base/mod.ts";
 import { createKeyAndCsr, verifyPeer } from "../../ca/mod.ts";
 import { encodeSnapshot } from "../../state/mod.ts";
 import { openSingleStore } from "../../store/mod.ts";
@@ -32,6 +39,11 @@ function codeOf(work: () => unknown, secret: string): BackupErrorCode | "ok" {
   }
 }
 
+async function backupOf(cluster: TestPlane) {
+  const backup = await cluster.plane.leader().backup();
+  return { ...backup, bytes: concatBytes(...backup.file) };
+}
+
 /** A cluster with more than one part of state, and a backup of it. */
 async function backedUp() {
   const cluster = await TestPlane.found();
@@ -45,7 +57,7 @@ async function backedUp() {
     });
   }
   await cluster.member("host2");
-  return { cluster, backup: await cluster.plane.leader().backup() };
+  return { cluster, backup: await backupOf(cluster) };
 }
 
 Deno.test(
@@ -68,7 +80,7 @@ Deno.test(
       assert.ok(!text.includes(hidden));
     }
     assert.ok(!JSON.stringify(cluster.lines).includes("AGTBAK"));
-    const again = await cluster.plane.leader().backup();
+    const again = await backupOf(cluster);
     assert.notEqual(again.key, backup.key);
     assert.equal(codeOf(() => openBackup(again.bytes, key, testRandom), backup.key), "wrong-key");
   },
@@ -96,7 +108,7 @@ Deno.test(
   sanitized,
   async () => {
     await using cluster = await TestPlane.found();
-    const { key } = await cluster.plane.leader().backup();
+    const { key } = await backupOf(cluster);
     for (const place of [9, 30, 60, key.length - 1]) {
       const other = key[place] === "a" ? "b" : "a";
       const wrong = key.slice(0, place) + other + key.slice(place + 1);
@@ -154,7 +166,7 @@ Deno.test(
   async () => {
     await using cluster = await TestPlane.found();
     const worker = await cluster.member("host2");
-    const { key, bytes: backup } = await cluster.plane.leader().backup();
+    const { key, bytes: backup } = await backupOf(cluster);
     const before = cluster.plane.state;
     const directory = `${cluster.directory}/restored`;
     const restore = (hostname: string, to: string) =>
