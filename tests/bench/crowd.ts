@@ -3,7 +3,9 @@ import { RunDirectory } from "../../src/machine/mod.ts";
 import type { InstalledEpochs, LocalEndpoint, Projection } from "../../src/model/mod.ts";
 import { BootKeys } from "../../src/node/mod.ts";
 import {
+  type ClusterState,
   cutInstalled,
+  type InstalledSource,
   type PiecedProjection,
   project,
   readProjection,
@@ -53,7 +55,7 @@ export interface CrowdOptions {
 
 /** A crowd, of which nothing but the result stays in memory. */
 export function gather({ networks, peers, runDirectory, workload }: CrowdOptions): Crowd {
-  const cluster = new Cluster(networks);
+  const cluster = new CrowdState(networks);
   const keys = cluster.bootKeys(runDirectory);
   return {
     keys,
@@ -76,7 +78,7 @@ export function readNews(reader: PieceReader, { news, digest }: PiecedNews): Pro
 }
 
 /** A manager's state: peers, each with one endpoint on every network, that exist nowhere else. */
-class Cluster {
+export class CrowdState implements InstalledSource {
   readonly names: readonly string[];
   readonly #cluster = new StateConversation();
   /** All can receive from all. */
@@ -95,6 +97,19 @@ class Cluster {
     this.#attach(OWN_INDEX, OWN_INDEX);
   }
 
+  get state(): ClusterState {
+    return this.#cluster.state;
+  }
+
+  installed(networkId: Id): Piece | null {
+    return this.#installed.get(networkId) ?? null;
+  }
+
+  /** The first host gets one more endpoint on the first network. */
+  addEndpoint(name: string): void {
+    this.#say(`endpoint ${this.names[0]}/-${name}@host${OWN_INDEX}`);
+  }
+
   /** Peers come until there are so many. */
   tell(peers: number): PiecedNews {
     const first = this.#hosts + 1;
@@ -105,8 +120,7 @@ class Cluster {
     }
     this.#attach(first, last);
     this.#hosts = last;
-    const source = { installed: (networkId: Id) => this.#installed.get(networkId) ?? null };
-    const projection = project(this.#cluster.state, idOf(`host${OWN_INDEX}`), source);
+    const projection = project(this.state, idOf(`host${OWN_INDEX}`), this);
     if (projection === null) throw new Error("The host is no member");
     const news = encodeNews(projection, this.#sent);
     this.#sent = projection;
