@@ -39,7 +39,7 @@ const allowed: Readonly<Record<string, string>> = {
   // The transport throws netlink's OverrunError, because only the socket sees the overrun.
   sys: "base netlink",
   // state's `valueOf` restores the type of an outcome.
-  api: "base state",
+  api: "base state esp",
   autolock: "base esp",
   cni: "base",
   login: "base state ca tls node sys",

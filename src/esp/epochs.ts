@@ -8,11 +8,8 @@ export type EpochState = Pick<Epoch, "epoch" | "supersededMs">;
 /** Maximum number of live epochs. There are seven tags, and the next epoch needs one. */
 export const LIVE_EPOCHS_MAX = EPOCH_TAGS - 1;
 
-/**
- * Maximum number of epochs that begin while an old one is kept for members that are away. The hosts' journals have
- * a record of each SA since the oldest live epoch, and are in memory.
- */
-const KEPT_EPOCHS_MAX = 256;
+/** Maximum number of refused SAs of a network that a report names. Every peer gets the list. */
+export const MAX_REFUSED_SAS = 64;
 
 /**
  * The number of the next epoch: above all others, with a tag that no live one has. It waits for no member. A
@@ -32,8 +29,8 @@ export function nextEpoch(live: readonly EpochState[]): number {
 
 /**
  * The epoch that has to end before the next one begins; null while there is room. It is the oldest that no
- * member needs, by their last reports: members that are away go on with what they have. If all are needed, or
- * more than `KEPT_EPOCHS_MAX` have begun since, it is the oldest of all.
+ * member needs, by their last reports: members that are away go on with what they have. If all are needed,
+ * it is the oldest of all.
  *
  * A member that sends needs two epochs: the newest that it receives with, because its peers send to it with
  * that, and the oldest that it sends with.
@@ -45,9 +42,8 @@ export function epochInTheWay(
   members: readonly MemberEpochs[],
 ): number | null {
   assertNewestFirst(live);
-  const [newest, oldest] = [live[0], live.at(-1)];
-  if (live.length < LIVE_EPOCHS_MAX || newest === undefined || oldest === undefined) return null;
-  if (newest.epoch - oldest.epoch > KEPT_EPOCHS_MAX) return oldest.epoch;
+  const oldest = live.at(-1);
+  if (live.length < LIVE_EPOCHS_MAX || oldest === undefined) return null;
   const needed = new Set<number>();
   for (const { report } of members) {
     if (report === null || report.oldestSending === null) continue;

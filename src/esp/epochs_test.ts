@@ -73,8 +73,7 @@ Deno.test("with six live epochs one is retired: the oldest that no host needs, o
     6,5,4,3,2,1    a:1,2,3,4,5,6/6 b:1,2/-              1
     6,5,4,3,2,1    a:1/1 b:1,2/2 c:3/3 d:4/4 e:5/5      1
     9,8,6,5,4,3    a:1,2/2 b:3,4/3                      5
-    259,258,257,256,255,3  a:3/3                        255
-    260,258,257,256,255,3  a:3/3                        3
+    9000,8999,8997,8996,8995,3  a:3/3                   8995
   `;
   for (const [live = "", who = "", expected] of rows(table)) {
     const ends = epochInTheWay(epochs(live), members(who === "-" ? "" : who));

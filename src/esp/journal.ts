@@ -21,6 +21,9 @@ export interface Installation {
   readonly context: string;
 }
 
+/** By network, its live epochs, newest first. Every other epoch below the newest has retired. */
+export type LiveEpochs = ReadonlyMap<Id, readonly number[]>;
+
 /** The result of reading a journal. */
 export type JournalReading =
   | { readonly kind: "intact"; readonly journal: Journal; readonly validLength: number }
@@ -39,19 +42,19 @@ const DIGEST = /^[A-Za-z0-9_-]{43}$/;
  * The journal is a text file in `/run` and lives as long as the boot key: a crash of the machine ends both. A
  * crash of the process can leave the last line unfinished; its `NEWSA` was never sent.
  *
- * {@linkcode Journal.compact} removes the records of retired epochs. It keeps their highest number for each
- * network: no epoch up to that one is ever installed again.
+ * {@linkcode Journal.compact} removes the records of retired epochs. It keeps the numbers of the live ones, so that
+ * no retired epoch is ever installed again. One number would not do: an old epoch lives on for a host that is away,
+ * while thousands of later ones may begin and retire.
  */
 export class Journal {
   readonly #contexts = new Set<string>();
   readonly #latest = new Map<string, Installation>();
   readonly #records: Installation[] = [];
-  readonly #closed = new Map<Id, number>();
+  readonly #live = new Map<Id, readonly number[]>();
 
   /** Whether a key of this context was, or may have been, installed. */
   has(installation: Installation): boolean {
-    return this.#contexts.has(installation.context) ||
-      installation.epoch <= (this.#closed.get(installation.network) ?? 0);
+    return this.#contexts.has(installation.context) || this.#isRetired(installation);
   }
 
   /** The last installation at this place: our SA, if the kernel has one there. Null when there was none. */
@@ -66,9 +69,17 @@ export class Journal {
     this.#latest.set(placeOf(installation), installation);
   }
 
-  /** Closes all epochs of the network up to this one: none of them is ever installed again. */
-  close(network: Id, epoch: number): void {
-    this.#closed.set(network, Math.max(epoch, this.#closed.get(network) ?? 0));
+  /**
+   * Notes which epochs have retired. This kernel must have no SA of them left. An epoch stays retired, whatever a
+   * later call says.
+   */
+  retireAllBut(live: LiveEpochs): void {
+    for (const [network, now] of live) {
+      const before = this.#live.get(network) ?? [];
+      const left = [...new Set([...before, ...now])]
+        .filter((epoch) => !isRetired(epoch, before) && !isRetired(epoch, now));
+      if (left.length > 0) this.#live.set(network, left.sort((a, b) => b - a));
+    }
   }
 
   /** Number of records. */
@@ -76,21 +87,20 @@ export class Journal {
     return this.#records.length;
   }
 
-  /**
-   * The text of a journal that says the same with fewer records, to replace the file.
-   *
-   * @param retired by network, the highest epoch up to which this kernel has no SA left
-   */
-  compact(bootKey: string, retired: ReadonlyMap<Id, number>): string {
-    const closed = new Map(this.#closed);
-    for (const [network, epoch] of retired) {
-      closed.set(network, Math.max(epoch, closed.get(network) ?? 0));
-    }
-    const kept = this.#records.filter(({ network, epoch }) => epoch > (closed.get(network) ?? 0));
+  /** The text of a journal that says the same without the records of retired epochs, to replace the file. */
+  compact(bootKey: string): string {
     return encodeJournalHeader(bootKey) +
-      [...closed].map(([network, epoch]) => `closed ${network} ${epoch}\n`).join("") +
-      kept.map(encodeJournalRecord).join("");
+      [...this.#live].map(([network, live]) => `live ${network} ${live.join(" ")}\n`).join("") +
+      this.#records.filter((record) => !this.#isRetired(record)).map(encodeJournalRecord).join("");
   }
+
+  #isRetired({ network, epoch }: Installation): boolean {
+    return isRetired(epoch, this.#live.get(network) ?? []);
+  }
+}
+
+function isRetired(epoch: number, live: readonly number[]): boolean {
+  return !live.includes(epoch) && live.some((later) => later > epoch);
 }
 
 function placeOf(
@@ -134,10 +144,10 @@ export function decodeJournal(text: string, bootKey: string): JournalReading {
 
 function readLine(journal: Journal, line: string): boolean {
   const [verb = "", ...fields] = line.split(" ");
-  if (verb === "closed" && fields.length === 2) {
-    const [network = "", epoch = ""] = fields;
-    if (!isId(network) || !isEpoch(epoch)) return false;
-    journal.close(network, Number(epoch));
+  if (verb === "live") {
+    const [network = "", ...epochs] = fields;
+    if (!isId(network) || epochs.length === 0 || !epochs.every(isEpoch)) return false;
+    journal.retireAllBut(new Map([[network, epochs.map(Number)]]));
     return true;
   }
   const [

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import fc from "fast-check";
 import { encodeBase32, encodeBase64url } from "../base/mod.ts";
 import {
   decideSa,
@@ -70,9 +71,10 @@ Deno.test("a journal with an invalid line is not trusted", () => {
   const lines = [
     "",
     "install",
-    "closed x 1",
-    `closed ${id(7)} 0`,
-    `closed ${id(7)} 1 1`,
+    "live x 1",
+    `live ${id(7)}`,
+    `live ${id(7)} 0`,
+    `live ${id(7)} 2 x`,
     `remove ${good.slice(8)}`,
     `${good} more`,
     good.replace(" out ", " both "),
@@ -99,7 +101,8 @@ Deno.test("records of retired epochs are deleted, and these epochs are never ins
     context: digest(epoch),
   });
   const journal = written(of(4), of(5), of(6), of(4, id(8)));
-  const text = journal.compact(KEY, new Map([[id(2), 5]]));
+  journal.retireAllBut(new Map([[id(2), [6]]]));
+  const text = journal.compact(KEY);
   const reading = decodeJournal(text, KEY);
   assert.ok(reading.kind === "intact");
   assert.equal(reading.journal.size, 2);
@@ -107,8 +110,28 @@ Deno.test("records of retired epochs are deleted, and these epochs are never ins
   // Also one that was never installed: the journal no longer knows.
   assert.ok(reading.journal.has({ ...of(5), context: digest(99) }));
   assert.ok(!reading.journal.has({ ...of(6), context: digest(99) }));
-  const again = decodeJournal(reading.journal.compact(KEY, new Map([[id(2), 1]])), KEY);
+  reading.journal.retireAllBut(new Map([[id(2), [2]]]));
+  const again = decodeJournal(reading.journal.compact(KEY), KEY);
   assert.ok(again.kind === "intact" && again.journal.has({ ...of(5), context: digest(99) }));
+});
+
+Deno.test("no order of retirements and restarts lets a key be installed twice", () => {
+  const epoch = fc.integer({ min: 1, max: 8 });
+  const step = fc.record({ installs: epoch, live: fc.uniqueArray(epoch), restarts: fc.boolean() });
+  fc.assert(fc.property(fc.array(step), (steps) => {
+    let journal = new Journal();
+    const installed: Installation[] = [];
+    for (const { installs, live, restarts } of steps) {
+      const one = { ...record, epoch: installs, context: digest(installs) };
+      journal.add(one);
+      installed.push(one);
+      journal.retireAllBut(new Map([[record.network, live.toSorted((a, b) => b - a)]]));
+      const reading = decodeJournal(journal.compact(KEY), KEY);
+      assert.ok(reading.kind === "intact");
+      if (restarts) journal = reading.journal;
+      assert.ok(installed.every((each) => journal.has(each)));
+    }
+  }));
 });
 
 Deno.test("journal and kernel together decide what happens with an SA", () => {

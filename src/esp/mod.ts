@@ -58,6 +58,7 @@ export {
   epochInTheWay,
   type EpochState,
   LIVE_EPOCHS_MAX,
+  MAX_REFUSED_SAS,
   nextEpoch,
   outboundEpoch,
   type RetirementRules,
@@ -70,6 +71,7 @@ export {
   type Installation,
   Journal,
   type JournalReading,
+  type LiveEpochs,
   type SaDirection,
 } from "./journal.ts";
 export {

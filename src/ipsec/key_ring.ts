@@ -1,5 +1,4 @@
-import type { Id } from "../base/mod.ts";
-import { type BootKeyPair, type Installation, Journal } from "../esp/mod.ts";
+import { type BootKeyPair, type Installation, Journal, type LiveEpochs } from "../esp/mod.ts";
 
 /** This host's boot key, and the journal of the SAs installed with it. Both are files in `/run`. */
 export interface KeyRing {
@@ -16,8 +15,8 @@ export interface KeyRing {
    * @throws when they could not be written: then nothing may be installed
    */
   record(installations: readonly Installation[]): void;
-  /** Drops records of retired epochs: for each network, all up to the given epoch. */
-  compact(retired: ReadonlyMap<Id, number>): void;
+  /** Drops records of retired epochs. */
+  compact(live: LiveEpochs): void;
 }
 
 /** For a host that installs no SAs: its networks are all in the clear, or the agent is leaving it. */

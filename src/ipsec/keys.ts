@@ -14,7 +14,7 @@ export class SaKeys {
   #pair: BootKeyPair | null = null;
   #journal: Journal | null = null;
   readonly #refused = new Set<string>();
-  /** By network, the highest retired epoch that the journal was told of. */
+  /** By network, the number of retired epochs that the journal was told of. */
   readonly #compacted = new Map<Id, number>();
 
   constructor(ring: KeyRing) {
@@ -25,7 +25,10 @@ export class SaKeys {
   refresh(): boolean {
     const { pair, journal } = this.#ring;
     if (pair === this.#pair && journal === this.#journal) return false;
-    if (pair !== this.#pair) this.#agreed.clear();
+    if (pair !== this.#pair) {
+      this.#agreed.clear();
+      this.#compacted.clear();
+    }
     if (journal !== this.#journal) this.#refused.clear();
     this.#pair = pair;
     this.#journal = journal;
@@ -58,14 +61,16 @@ export class SaKeys {
 
   /** Removes journal records of retired epochs. To be called when these have no SA left. */
   compact({ bySlot }: DesiredSlots): void {
-    const retired = new Map<Id, number>();
-    for (const { networkId, epochs } of bySlot.values()) {
-      const last = (epochs.at(-1) ?? 1) - 1;
-      if (last > (this.#compacted.get(networkId) ?? 0)) retired.set(networkId, last);
+    const live = new Map<Id, readonly number[]>();
+    for (const { networkId, epochs, self } of bySlot.values()) {
+      const retired = (epochs[0] ?? 0) - epochs.length;
+      if (retired <= (this.#compacted.get(networkId) ?? 0)) continue;
+      // A restore brings a new boot key, and lower epochs. A round from before it must not retire these.
+      if (!this.state(self).mayInstall) continue;
+      live.set(networkId, epochs);
+      this.#compacted.set(networkId, retired);
     }
-    if (retired.size === 0) return;
-    this.#ring.compact(retired);
-    for (const [id, epoch] of retired) this.#compacted.set(id, epoch);
+    if (live.size > 0) this.#ring.compact(live);
   }
 
   /** Notes that the kernel has explicitly refused an SA, so its key was not used. */

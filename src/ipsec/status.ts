@@ -1,14 +1,10 @@
 import type { Id } from "../base/mod.ts";
-import type { Journal } from "../esp/mod.ts";
-import { decodeSpi, epochTag } from "../esp/mod.ts";
+import { decodeSpi, epochTag, type Journal, MAX_REFUSED_SAS } from "../esp/mod.ts";
 import type { EncryptionStatus, RefusedSa } from "../model/mod.ts";
 import type { IpsecPicture } from "./picture.ts";
 import { epochInUse, type KeyState, planSas, type SaState } from "./plan_peer.ts";
 import type { SlotPeer } from "./slot_peer.ts";
 import type { DesiredSlot } from "./desired_slots.ts";
-
-/** Maximum number of refused SAs of a network that the API takes in a report. Every peer gets the list. */
-const MAX_REFUSED_SAS = 64;
 
 /** The state of a peer at the end of a round, for the report to the leader. */
 export interface PeerStatus {

@@ -16,6 +16,7 @@ import {
   decideBootKey,
   type Installation,
   Journal,
+  type LiveEpochs,
   mayInstall,
   PUBLIC_KEY_BYTES,
   type PublishedBootKey,
@@ -136,10 +137,10 @@ export class BootKeys {
     this.#current.journal.record(installations);
   }
 
-  /** Drops the records of retired epochs: of each network, all epochs up to the given one. */
-  compact(retired: ReadonlyMap<Id, number>): void {
+  /** Drops the records of retired epochs. */
+  compact(live: LiveEpochs): void {
     try {
-      this.#current?.journal.compact(retired);
+      this.#current?.journal.compact(live);
     } catch (error) {
       // The old journal is still there, and has more records than needed.
       this.#options.logger.warn("The journal of encryption keys was not made shorter", {

@@ -192,7 +192,7 @@ Deno.test("a long journal is made shorter, and still excludes retired epochs", (
   const { keys } = run.ready();
   for (let spi = 0; spi < 1000; spi++) keys.record([installation(spi, 1 + spi % 2)]);
   const before = run.disk.size("journal") ?? 0;
-  keys.compact(new Map([[NETWORK, 1]]));
+  keys.compact(new Map([[NETWORK, [2]]]));
   const after = run.disk.size("journal") ?? 0;
   assert(after < 0.6 * before, `${before} bytes became ${after}`);
   assert.equal(keys.journal.size, 500);
@@ -202,8 +202,22 @@ Deno.test("a long journal is made shorter, and still excludes retired epochs", (
   assert(again.journal.has(installation(77, 1)) && again.journal.has(installation(5000, 2)));
   // A small file is not rewritten.
   const size = run.disk.size("journal");
-  again.compact(new Map([[NETWORK, 2]]));
+  again.compact(new Map([[NETWORK, [3]]]));
   assert.equal(run.disk.size("journal"), size);
+});
+
+Deno.test("the journal stays short while an old epoch lives on among a thousand new ones", () => {
+  using run = new TestRun();
+  const { keys } = run.ready();
+  for (let epoch = 1; epoch <= 1000; epoch++) {
+    assert(!keys.journal.has(installation(epoch, epoch)));
+    keys.record([installation(epoch, epoch)]);
+    keys.compact(new Map([[NETWORK, [epoch, 1]]]));
+  }
+  const { journal } = run.ready().keys;
+  assert(journal.size < 500, `${journal.size} records`);
+  for (let epoch = 1; epoch <= 1000; epoch++) assert(journal.has(installation(epoch, epoch)));
+  assert(!journal.has(installation(5000, 1)), "a new peer can still get SAs of the old epoch");
 });
 
 Deno.test("when the host leaves the cluster, its key and journal are deleted", () => {

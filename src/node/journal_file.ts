@@ -1,10 +1,11 @@
-import { type Bytes, decodeUtf8, encodeUtf8, type Id } from "../base/mod.ts";
+import { type Bytes, decodeUtf8, encodeUtf8 } from "../base/mod.ts";
 import {
   decodeJournal,
   encodeJournalHeader,
   encodeJournalRecord,
   type Installation,
   type Journal,
+  type LiveEpochs,
 } from "../esp/mod.ts";
 import type { RunFiles } from "./ports.ts";
 
@@ -14,7 +15,7 @@ export const JOURNAL_FILE = "journal";
 const SMALL_BYTES = 64 * 1024;
 
 /**
- * The journal of one boot key, in memory and as a file. The file has all that is in memory. If it is changed
+ * The journal of one boot key, in memory and as a file. The file rules out every key that was installed. If it is changed
  * or removed from outside, it is written again from memory.
  */
 export class JournalFile {
@@ -23,7 +24,6 @@ export class JournalFile {
   #journal: Journal;
   #lengthBytes: number;
   #compactBytes: number;
-  readonly #retired = new Map<Id, number>();
 
   private constructor(files: RunFiles, bootKey: string, journal: Journal, lengthBytes: number) {
     this.#files = files;
@@ -77,17 +77,14 @@ export class JournalFile {
   }
 
   /** Takes note of retired epochs. Rewrites the file without them when most of it may be obsolete. */
-  compact(retired: ReadonlyMap<Id, number>): void {
-    for (const [network, epoch] of retired) {
-      this.#retired.set(network, Math.max(epoch, this.#retired.get(network) ?? 0));
-    }
+  compact(live: LiveEpochs): void {
+    this.#journal.retireAllBut(live);
     if (this.#lengthBytes <= 2 * this.#compactBytes + SMALL_BYTES) return;
-    const text = this.#journal.compact(this.#bootKey, this.#retired);
+    const text = this.#journal.compact(this.#bootKey);
     this.#files.replace(JOURNAL_FILE, encodeUtf8(text));
     this.#journal = decode(text, this.#bootKey);
     this.#lengthBytes = text.length;
     this.#compactBytes = text.length;
-    this.#retired.clear();
   }
 
   /** Writes the file again if it is missing or its length has changed. */
@@ -96,7 +93,7 @@ export class JournalFile {
   }
 
   #rewrite(added: string): void {
-    const text = this.#journal.compact(this.#bootKey, new Map()) + added;
+    const text = this.#journal.compact(this.#bootKey) + added;
     this.#files.replace(JOURNAL_FILE, encodeUtf8(text));
     this.#lengthBytes = text.length;
   }

@@ -115,7 +115,7 @@ export function projection(bootKey: string | null, incarnation = FIRST_INCARNATI
 }
 
 export function installation(spi: number, epoch = 1): Installation {
-  const context = encodeBase64url(new Uint8Array(32).fill(spi));
+  const context = encodeBase64url(new Uint8Array(new Uint32Array(8).fill(spi).buffer));
   return {
     direction: "out",
     peer: PEER,

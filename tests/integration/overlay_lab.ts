@@ -6,6 +6,7 @@ import {
   bootKeyPair,
   type Installation,
   Journal,
+  type LiveEpochs,
   slotPort,
 } from "../../src/esp/mod.ts";
 import type { KeyRing } from "../../src/ipsec/mod.ts";
@@ -90,7 +91,6 @@ export class LabKeyRing implements KeyRing {
   journal = new Journal();
   revision = 1;
   readonly recorded: Installation[] = [];
-  readonly compacted: [Id, number][] = [];
 
   constructor(seed: string) {
     this.pair = bootKeyPair(new SecretBytes(digest(`boot key ${seed}`)));
@@ -110,8 +110,8 @@ export class LabKeyRing implements KeyRing {
     for (const installation of installations) this.journal.add(installation);
   }
 
-  compact(retired: ReadonlyMap<Id, number>): void {
-    this.compacted.push(...retired);
+  compact(live: LiveEpochs): void {
+    this.journal.retireAllBut(live);
   }
 }
 

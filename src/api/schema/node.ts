@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { MAX_REFUSED_SAS } from "../../esp/mod.ts";
 import type {
   CertifyReply,
   CertifyRequest,
@@ -203,7 +204,8 @@ const digest = bytesText(43);
 
 const epoch = z.int().min(1).max(Number.MAX_SAFE_INTEGER);
 
-export const refusedSas = listOf(z.strictObject({ nodeId: id, epoch }), 0, 64).exactOptional();
+export const refusedSas = listOf(z.strictObject({ nodeId: id, epoch }), 0, MAX_REFUSED_SAS)
+  .exactOptional();
 
 const reportedEpochs: z.ZodType<ReportedEpochs> = z.strictObject({
   networkId: id,

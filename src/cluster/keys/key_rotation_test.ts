@@ -149,6 +149,23 @@ Deno.test(
 );
 
 Deno.test(
+  "a host that asks for one key after the other cuts off no host that is away",
+  sanitized,
+  async () => {
+    const { clock, cluster, live, one, report, id } = await setUp();
+    await using _ = cluster;
+    await report([1]);
+    for (let wish = 0; wish < 300; wish++) {
+      const [newest = 0] = live();
+      await one.report([reported(id, live(), { wantsAfter: newest })]);
+      clock.pass(3_000);
+      await crank(clock, () => (live()[0] ?? 0) > newest);
+    }
+    assert.equal(live().at(-1), 1);
+  },
+);
+
+Deno.test(
   "a host that needs an epoch that has already begun causes no new one",
   sanitized,
   async () => {

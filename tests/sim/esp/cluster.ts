@@ -272,7 +272,7 @@ export class Cluster {
     network.reports.set(host.id, { installed: [...held], oldestSending });
     const oldest = network.live.at(-1)?.epoch ?? 1;
     if (oldest > 1 && this.#prng.chance(0.02)) {
-      host.compact(new Map([[network.id, oldest - 1]]));
+      host.compact(new Map([[network.id, network.live.map(({ epoch }) => epoch)]]));
     }
   }
 

@@ -150,10 +150,11 @@ export class Host {
     this.journal.add(installation);
   }
 
-  compact(retired: ReadonlyMap<Id, number>): void {
+  compact(live: esp.LiveEpochs): void {
     const { run } = this.machine;
     if (run === null || this.journal === null) return;
-    run.journal = this.journal.compact(run.key.key, retired);
+    this.journal.retireAllBut(live);
+    run.journal = this.journal.compact(run.key.key);
     this.#rereadJournal();
   }
 
