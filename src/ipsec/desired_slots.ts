@@ -1,10 +1,10 @@
-import { isDeepStrictEqual } from "node:util";
 import { equalBytes, equalNumbers, type Id } from "../base/mod.ts";
 import { encodeParty, epochTag, keySalt } from "../esp/mod.ts";
 import {
   type DesiredEncryption,
   type DesiredHost,
   type DesiredIpsec,
+  type DesiredPeer,
   type DesiredRetained,
   type IpsecNetwork,
 } from "./desired.ts";
@@ -116,7 +116,7 @@ function* makeSlot(
   for (const [place, desired] of desiredPeers.entries()) {
     if (place % PEERS_PER_STEP === 0) yield;
     const known = ofHost?.peers.get(desired.nodeId) ?? null;
-    const isSame = before !== null && known !== null && isDeepStrictEqual(known.desired, desired);
+    const isSame = before !== null && known !== null && isSamePeer(known.desired, desired);
     const peer = isSame ? known : makePeer(of, desired, reader, known);
     peers.push(peer);
     if (!isSame) changed.add(desired.nodeId);
@@ -128,6 +128,17 @@ function* makeSlot(
   if (changed.size === 0) return { made, change: null };
   // When two peers have the same address, the choice between them depends on both.
   return { made, change: made.peers.haveSharedAddress ? "all" : changed };
+}
+
+/** Written out, because each round compares all peers: with `isDeepStrictEqual`, 10,000 of them take 13 ms. */
+function isSamePeer(left: DesiredPeer | null, right: DesiredPeer): boolean {
+  if (left === null) return false;
+  const receivesSame = left.receives === null || right.receives === null
+    ? left.receives === right.receives
+    : equalNumbers(left.receives, right.receives);
+  return receivesSame && left.index === right.index && left.vtepAddress === right.vtepAddress &&
+    left.bootKey === right.bootKey && left.state === right.state &&
+    left.revision === right.revision;
 }
 
 function isSamePlace(left: SlotPeer, right: SlotPeer): boolean {

@@ -10,3 +10,12 @@ Deno.test("only peers whose values have changed are looked at again, whatever ob
   const changes = new Map([[NETWORK, new Set([idOf(3), idOf(4)])]]);
   assert.deepEqual(updateSlots(slots, desired([], 4)).changes, changes);
 });
+
+Deno.test("a change of any one field of a peer is noticed", () => {
+  const peer = peerOf(2, { receives: [] });
+  const { slots } = updateSlots(NO_SLOTS, networkOf([1], [peer]));
+  for (const [field, value] of Object.entries(peerOf(3, { state: "left", receives: null }))) {
+    const { changes } = updateSlots(slots, networkOf([1], [{ ...peer, [field]: value }]));
+    assert.ok(changes.has(NETWORK), field);
+  }
+});
