@@ -130,9 +130,9 @@ test("each reason for a missing answer has its own code", async () => {
     await listening(closing),
     await listening(plain),
   ];
-  const to = (port: number) => ({ address: `127.0.0.1:${port}`, ...GET_X, timeoutMs: 300 });
-  await failsWith("timeout", dialer.request(to(silentPort)));
-  await failsWith("timeout", dialer.openStream(to(silentPort)));
+  const to = (port: number) => ({ address: `127.0.0.1:${port}`, ...GET_X });
+  await failsWith("timeout", dialer.request({ ...to(silentPort), timeoutMs: 50 }));
+  await failsWith("timeout", dialer.openStream({ ...to(silentPort), timeoutMs: 50 }));
   await failsWith("closed", dialer.request(to(closingPort)));
   await failsWith("protocol", dialer.request(to(plainPort)));
   const gibberish = createTlsServer({
@@ -197,13 +197,17 @@ test("a request is sent only once, also on a reused connection", async () => {
       return new Response();
     },
   });
-  const dialer = dial();
+  const hand = handClock();
+  const dialer = new Dialer({ identity: worker.identity, trust: cluster.trust, clock: hand.clock });
   const post = (text: string, more: Partial<DialRequest> = {}) => {
     const body = encodeUtf8(text);
     return dialer.request({ address: listener.address, method: "POST", path: "/x", body, ...more });
   };
   await post("answered");
-  await failsWith("timeout", post("too late", { timeoutMs: 50 }));
+  const late = failsWith("timeout", post("too late"));
+  await eventually(() => received.length === 2);
+  hand.pass(10_000);
+  await late;
   await post("answered");
   const cut = failsWith("closed", post("cut off"));
   await eventually(() => received.length === 4);

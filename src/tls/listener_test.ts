@@ -5,6 +5,7 @@ import {
   clock,
   eventually,
   GET,
+  handClock,
   keepingLogger,
   listen,
   RawClient,
@@ -314,14 +315,19 @@ test("a connection ends when its peer's certificate expires", async () => {
   await listener.close();
 });
 
-test("an idle connection ends, also one without any request", async () => {
+test("a connection without any request ends", async () => {
   const listener = await listen(cluster, manager.identity, {
     limits: { headersTimeoutMs: 200, idleTimeoutMs: 200 },
   });
-  const [silent, idle] = [1, 2].map(() => new RawClient(listener, worker.identity));
-  idle?.send(GET);
-  assert.match((await idle?.rest()) ?? "", /hello/);
-  await silent?.rest();
+  await new RawClient(listener, worker.identity).rest();
+  await listener.close();
+});
+
+test("an idle connection ends", async () => {
+  const listener = await listen(cluster, manager.identity, { limits: { idleTimeoutMs: 200 } });
+  const idle = new RawClient(listener, worker.identity);
+  idle.send(GET);
+  assert.match(await idle.rest(), /hello/);
   await listener.close();
 });
 
@@ -363,7 +369,9 @@ test("a new certificate is used without losing a request or a connection", async
 test("closing lets requests finish, but ends those that take too long", async () => {
   const { promise, resolve } = Promise.withResolvers<Response>();
   let handled = 0;
+  const hand = handClock();
   const listener = await listen(cluster, manager.identity, {
+    clock: hand.clock,
     handle: () => ++handled === 1 ? promise : new Promise(() => {}),
   });
   const [busy, stuck, idle] = [1, 2, 3].map(() => new RawClient(listener, worker.identity));
@@ -375,7 +383,10 @@ test("closing lets requests finish, but ends those that take too long", async ()
   const closed = listener.close({ graceMs: 300 });
   await idle?.rest();
   resolve(new Response("finished"));
-  assert.match((await busy?.rest()) ?? "", /finished/);
+  assert.match((await busy?.until("finished")) ?? "", /finished/);
+  assert.equal(stuck?.socket.destroyed, false);
+  hand.pass(300);
+  await busy?.rest();
   assert.equal(await stuck?.rest(), "");
   await closed;
 });
