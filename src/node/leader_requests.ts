@@ -27,7 +27,7 @@ const BACKUP_LIMITS = { maxResponseBytes: 256 * 1024 * 1024, tryMs: 120_000 };
 const BACKUP_PART_BYTES = 256 * 1024;
 /** How long to look for a leader: longer than an election, shorter than a client's patience. */
 export const DEADLINE_MS = 10_000;
-/** Maximum pause between two tries. An election takes 1 to 2 s, and a client should not wait much longer. */
+/** Maximum pause between two tries. An election takes about 1 s, and a client should not wait much longer. */
 const LONGEST_PAUSE_MS = 200;
 /** All other headers of a client concern only its own connection. */
 const FORWARDED_HEADERS = [

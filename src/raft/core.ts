@@ -234,8 +234,12 @@ export class Core {
     this.electionTimeout = this.#drawTimeout();
   }
 
+  /**
+   * The longest timeout decides how long writes can stall. So the range is half as wide as usual: a little
+   * randomness prevents most split votes (paper, 9.3), and `onVote` ends the others early.
+   */
   #drawTimeout(): number {
     const { electionTicks } = this.limits;
-    return electionTicks + this.#random.below(electionTicks);
+    return electionTicks + this.#random.below(Math.ceil(electionTicks / 2));
   }
 }

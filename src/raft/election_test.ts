@@ -15,3 +15,15 @@ Deno.test("of two rival candidates, exactly one tries again after two heartbeats
   });
   assert.deepEqual(roles, ["pre-candidate", "candidate"]);
 });
+
+Deno.test("an election begins after 1 to 1.5 times the shortest timeout", () => {
+  const waits = [() => 0, (bound: number) => bound - 1].map((below) => {
+    const storage = new MemoryStorage({ voters: ["a", "b", "c"], learners: [] });
+    const random = { below, bytes: (length: number) => new Uint8Array(length) };
+    const raft = new Raft({ id: "a", storage, random, floor: 0, limits: { electionTicks: 30 } });
+    let ticks = 0;
+    for (; raft.role === "follower" && ticks < 100; ticks++) raft.tick();
+    return ticks;
+  });
+  assert.deepEqual(waits, [30, 44]);
+});

@@ -2,7 +2,7 @@
 export interface Limits {
   /**
    * How long a follower waits for a leader before it starts an election: a random number of ticks, from this
-   * to one less than twice this. A leader that has not heard a majority for this long steps down. Make it
+   * to just under 1.5 times this. A leader that has not heard a majority for this long steps down. Make it
    * several times `heartbeatTicks`.
    */
   readonly electionTicks: number;

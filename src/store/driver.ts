@@ -196,16 +196,19 @@ export class Driver<Result> {
     this.#courier?.close();
   }
 
-  #planTick(network: RaftNetwork): void {
-    const dueMs = network.clock.monotonicMs() + this.timing.tickMs;
-    this.#cancelTick = network.clock.schedule(this.timing.tickMs, () => {
+  /** @param lateMs how late the last tick was. Without it, the delays of a busy host would add up. */
+  #planTick(network: RaftNetwork, lateMs = 0): void {
+    const { tickMs } = this.timing;
+    const delayMs = tickMs - lateMs % tickMs;
+    const dueMs = network.clock.monotonicMs() + delayMs;
+    this.#cancelTick = network.clock.schedule(delayMs, () => {
+      const lateMs = Math.max(0, network.clock.monotonicMs() - dueMs);
       // One tick, however late: the time in which a process was paused does not count as the leader's
       // silence.
-      const missed = (network.clock.monotonicMs() - dueMs) / this.timing.tickMs;
-      this.#guarded(() => this.raft.tick(missed));
+      this.#guarded(() => this.raft.tick(Math.floor(lateMs / tickMs)));
       if (this.#isOver) return;
       this.schedule();
-      this.#planTick(network);
+      this.#planTick(network, lateMs);
     });
   }
 

@@ -260,22 +260,23 @@ Deno.test("a manager leads from the moment when an entry of its term is applied"
 Deno.test("the two timings have the documented durations", () => {
   for (
     const [timing, heartbeatMs, shortestMs, longestMs] of [
-      [LOCAL_TIMING, 100, 600, 1200],
-      [WIDE_AREA_TIMING, 800, 4800, 9600],
+      [LOCAL_TIMING, 100, 600, 900],
+      [WIDE_AREA_TIMING, 800, 4800, 7200],
     ] as const
   ) {
     assert.equal(timing.tickMs * timing.heartbeatTicks, heartbeatMs);
     assert.equal(timing.tickMs * timing.electionTicks, shortestMs);
-    assert.equal(2 * timing.tickMs * timing.electionTicks, longestMs);
+    assert.equal(1.5 * timing.tickMs * timing.electionTicks, longestMs);
   }
 });
 
-Deno.test("the length of a tick can change without a restart", async () => {
+Deno.test("a late tick does not delay the next, and the length of a tick can change without a restart", async () => {
   await withDirectory(async (parent) => {
     const [directory, wire] = [`${parent}/store`, new Wire()];
     createStore({ directory, incarnation: newId(random), random, founder: "a" });
     const delays: number[] = [];
     let tick = () => {};
+    let nowMs = 0;
     let tickMs = LOCAL_TIMING.tickMs;
     const store = openStore<number>({
       directory,
@@ -284,6 +285,7 @@ Deno.test("the length of a tick can change without a restart", async () => {
       random,
       clock: {
         ...clock,
+        monotonicMs: () => nowMs,
         schedule: (delayMs, callback) => {
           delays.push(delayMs);
           tick = callback;
@@ -297,9 +299,11 @@ Deno.test("the length of a tick can change without a restart", async () => {
         throw error;
       },
     });
+    for (nowMs of [20, 47, 1_005, 1_020]) tick();
+    assert.deepEqual(delays.splice(0), [20, 20, 13, 15, 20]);
     ({ tickMs } = WIDE_AREA_TIMING);
     tick();
-    assert.deepEqual(delays, [LOCAL_TIMING.tickMs, WIDE_AREA_TIMING.tickMs]);
+    assert.deepEqual(delays, [WIDE_AREA_TIMING.tickMs]);
     await store.close();
   });
 });

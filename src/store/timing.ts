@@ -4,15 +4,15 @@ export interface Timing {
   readonly tickMs: number;
   /** Ticks between two heartbeats. */
   readonly heartbeatTicks: number;
-  /** Minimum number of ticks without a leader until an election. The maximum is one less than twice this. */
+  /** Minimum number of ticks without a leader until an election. The maximum is just under 1.5 times this. */
   readonly electionTicks: number;
 }
 
-/** For managers on one network: heartbeats every 100 ms, elections after 600 to 1200 ms. */
+/** For managers on one network: heartbeats every 100 ms, elections after 600 to 900 ms. */
 export const LOCAL_TIMING: Timing = { tickMs: 20, heartbeatTicks: 5, electionTicks: 30 };
 
 /**
- * For managers that are far apart: heartbeats every 800 ms, elections after 4.8 to 9.6 s. With a round trip
+ * For managers that are far apart: heartbeats every 800 ms, elections after 4.8 to 7.2 s. With a round trip
  * of 200 ms, a lost packet is repeated after half a second, and one that is lost twice after 1.5 s. Only the
  * tick differs from {@linkcode LOCAL_TIMING}, so that a running cluster can switch.
  */
