@@ -1,4 +1,4 @@
-import { type Clock, type Id, messageOf, type Slicer } from "../base/mod.ts";
+import { type Cancel, type Clock, type Id, messageOf, type Slicer } from "../base/mod.ts";
 import type { Namespace } from "../ipsec/mod.ts";
 import { type Connection, NetlinkError } from "../netlink/mod.ts";
 import { applySteps } from "./apply.ts";
@@ -13,6 +13,12 @@ import { SeenWorkloads } from "./seen_workloads.ts";
 import { HOST_SETTING_NAMES } from "./settings.ts";
 import { formatStep } from "./step.ts";
 import { GATEWAY_UNTRIED, probeGateway } from "./support.ts";
+
+/**
+ * How long notifications wait after the agent has made a desired change. Most come from that change itself, but
+ * the kernel does not say which. To read everything again at once would delay a new workload's first packets.
+ */
+const ECHO_MS = 250;
 
 /** What a {@linkcode HostGateway} works with. */
 export interface HostGatewayOptions {
@@ -70,18 +76,21 @@ export class HostGateway {
   #right: string | null = null;
   /** What {@linkcode poll} has last seen, as text. */
   #polled = "";
+  /** Monotonic time until which notifications wait. */
+  #echoEndsAtMs = -Infinity;
+  #cancelEcho: Cancel = () => {};
 
   /** Does nothing before the first {@linkcode look}. */
   constructor(options: HostGatewayOptions) {
     this.#options = options;
     const { host, clock, describeHolder, onNews } = options;
-    this.#places = new Places(host, options, (namespaceId) => {
-      if (namespaceId !== null) this.#seen.hear(namespaceId);
-      this.#stale = true;
-      onNews();
-    }, () => {
-      this.readAgain();
-      onNews();
+    this.#places = new Places(host, options, {
+      onLinks: (namespaceId) => this.#hearLinks(namespaceId),
+      onRules: () => this.#wantRound(),
+      onOverrun: () => {
+        this.readAgain();
+        onNews();
+      },
     });
     this.#ports = new HeldPorts(host, describeHolder);
     this.#firewalls = new Firewalls(clock, host);
@@ -148,6 +157,7 @@ export class HostGateway {
     if (!this.#stale && wasRight) return { done: [], wasRight, problems: [] };
     // Reset before anything is read, so that no later change is missed.
     this.#stale = false;
+    this.#cancelEcho();
     this.#right = null;
     const problems: GatewayProblem[] = [];
     const done: string[] = [];
@@ -159,7 +169,11 @@ export class HostGateway {
         if ("endpointId" in port) problems.push({ endpointId: port.endpointId, reason });
       }
       this.#unpublished = describeUnpublished(forwarded.flatMap((port) => refused.get(port) ?? []));
-      problems.push(...await this.#apply(this.#possible(desired), (line) => done.push(line)));
+      const onDone = (line: string) => {
+        done.push(line);
+        if (!wasRight) this.#echoEndsAtMs = this.#options.clock.monotonicMs() + ECHO_MS;
+      };
+      problems.push(...await this.#apply(this.#possible(desired), onDone));
     } else {
       // Without a way out, a workload still reaches its networks.
       const ports = desired.workloads.flatMap((workload) => workload.ports);
@@ -186,6 +200,21 @@ export class HostGateway {
   close(): void {
     this.#ports.keep([]);
     this.#places.close();
+    this.#cancelEcho();
+  }
+
+  #hearLinks(namespaceId: number | null): void {
+    if (namespaceId !== null) this.#seen.hear(namespaceId);
+    const { clock } = this.#options;
+    const waitMs = this.#echoEndsAtMs - clock.monotonicMs();
+    this.#cancelEcho();
+    if (waitMs > 0) this.#cancelEcho = clock.schedule(waitMs, () => this.#wantRound());
+    else this.#wantRound();
+  }
+
+  #wantRound(): void {
+    this.#stale = true;
+    this.#options.onNews();
   }
 
   async #probe(): Promise<void> {
@@ -194,9 +223,7 @@ export class HostGateway {
     this.#support = await (before === null && firstProbe ? firstProbe : probeGateway(host))
       .catch((error: unknown) => `unavailable (${messageOf(error)})`);
     this.#probing = null;
-    if (this.#support === before) return;
-    this.#stale = true;
-    this.#options.onNews();
+    if (this.#support !== before) this.#wantRound();
   }
 
   /** Resolves when the kernel's support is known, or is not needed. */

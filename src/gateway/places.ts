@@ -27,6 +27,16 @@ export interface OpenPlace {
   readonly connection: Connection;
 }
 
+/** Hears what the kernel notifies of. */
+export interface PlaceListener {
+  /** Links, addresses or routes have changed, in a workload if there is an id. The agent's own changes count, too. */
+  onLinks(namespaceId: number | null): void;
+  /** A different program has changed rules, or may have. */
+  onRules(): void;
+  /** So much has changed that notifications were lost. */
+  onOverrun(): void;
+}
+
 /**
  * The namespaces that the gateway connects. That of the host stays open, and that of the gateway as long as it exists;
  * both are watched for changes. Those of workloads are open during a round: an open descriptor keeps a namespace alive,
@@ -35,27 +45,16 @@ export interface OpenPlace {
 export class Places {
   readonly host: OpenPlace;
   readonly #machine: GatewayHost;
-  readonly #onNews: (namespaceId: number | null) => void;
-  readonly #onOverrun: () => void;
+  readonly #listener: PlaceListener;
   readonly #workloads = new Map<Id, OpenPlace>();
   #gateway: OpenPlace | null = null;
   #cancelWatch: Cancel = () => {};
   readonly #rules = new Map<"gateway" | "host", NftSocket>();
 
-  /**
-   * @param onNews something may have been changed, in a workload if there is an id
-   * @param onOverrun so much has been changed that notifications were lost
-   */
-  constructor(
-    machine: GatewayHost,
-    host: OpenPlace,
-    onNews: (namespaceId: number | null) => void,
-    onOverrun: () => void,
-  ) {
-    this.#onOverrun = onOverrun;
+  constructor(machine: GatewayHost, host: OpenPlace, listener: PlaceListener) {
     this.#machine = machine;
     this.host = host;
-    this.#onNews = onNews;
+    this.#listener = listener;
   }
 
   /** An open place. */
@@ -76,7 +75,7 @@ export class Places {
   rulesAt(place: "gateway" | "host"): Connection {
     const tables = place === "host" ? [TABLE, FIREWALLD] : [TABLE];
     const socket = this.#rules.get(place) ??
-      openNftSocket(this.#machine, this.at(place).namespace, tables, () => this.#onNews(null));
+      openNftSocket(this.#machine, this.at(place).namespace, tables, this.#listener.onRules);
     this.#rules.set(place, socket);
     return socket.connection;
   }
@@ -176,10 +175,10 @@ export class Places {
       onDatagram: (datagram, namespaceId) => {
         // The host has an id here as soon as a link leads to it.
         hostId ??= place.connection.get(getNamespaceId({ fd: this.host.namespace.fd }));
-        if (namespaceId === null || namespaceId !== hostId) this.#onNews(namespaceId);
-        else if (concernsGateway(datagram)) this.#onNews(null);
+        if (namespaceId === null || namespaceId !== hostId) this.#listener.onLinks(namespaceId);
+        else if (concernsGateway(datagram)) this.#listener.onLinks(null);
       },
-      onOverrun: this.#onOverrun,
+      onOverrun: this.#listener.onOverrun,
     });
     return place;
   }

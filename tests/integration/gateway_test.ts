@@ -359,6 +359,17 @@ gatewayTest(
   },
 );
 
+gatewayTest("a manual change right after one of the agent is repaired", [SHOP], async (lab) => {
+  const route = (verb: string) =>
+    run(`ip -n ${lab.prefix}-1-agent_gateway route ${verb} 10.64.0.0/11`);
+  // Several times, and without `plan`: that and the first tick read everything again anyway.
+  for (const port of [8080, 8081, 8082]) {
+    await lab.apply([1], [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(port)] }] }]);
+    await route("del unreachable");
+    await until("the route is back", async () => (await route("show")).includes("unreachable"));
+  }
+});
+
 gatewayTest(
   "a workload sends no VXLAN packets to other hosts, which would take them for its host's",
   [SHOP],
