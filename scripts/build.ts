@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { parseArgs } from "node:util";
 import process from "node:process";
 import { onInterrupt } from "./child.ts";
@@ -107,7 +107,7 @@ async function sha256(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
  */
 async function bundle(entry: string, info: BuildInfo, directory: string): Promise<string> {
   const program = `${directory}/program`;
-  // Names are kept, because errors and the x509 library's registry use them.
+  // Without `--keep-names`: it names each closure when it is made, for 15 to 30 % of a request's time and 1.5 MB.
   await mustRun([
     Deno.execPath(),
     "bundle",
@@ -115,7 +115,6 @@ async function bundle(entry: string, info: BuildInfo, directory: string): Promis
     config,
     "--platform=deno",
     "--minify",
-    "--keep-names",
     "--code-splitting",
     `--outdir=${program}`,
     entry,
@@ -157,6 +156,20 @@ async function compile(
   return `deno compile could not get its runtime: ${why}`;
 }
 
+/**
+ * A copy of the program in which the runtime cannot tell which modules a command may load later. Otherwise it
+ * reads them all at each start. `deno compile` has to find them, and does that only once.
+ */
+function withHiddenImports(program: string): string {
+  const copy = Deno.makeTempDirSync({ dir: dirname(program) });
+  for (const { name } of Deno.readDirSync(program)) {
+    const text = Deno.readTextFileSync(`${program}/${name}`);
+    const hidden = text.replaceAll(/\bimport\(("\.\/[^"]+")\)/g, "import(String($1))");
+    Deno.writeTextFileSync(`${copy}/${name}`, hidden);
+  }
+  return copy;
+}
+
 async function pinnedRuntime(architecture: string): Promise<Runtime> {
   const path = await mustRun([`${root}/scripts/setup`, "--runtime", architecture]);
   const pin = Deno.readTextFileSync(`${root}/scripts/runtimes.txt`).split("\n")
@@ -181,7 +194,7 @@ async function buildFor(
   if (reason !== undefined) {
     await packSelfExtracting(partial, {
       stub: Deno.readTextFileSync(`${root}/scripts/stub.sh`),
-      program,
+      program: withHiddenImports(program),
       runtime: await pinnedRuntime(architecture),
       architecture,
       ...info,
