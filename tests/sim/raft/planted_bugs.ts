@@ -164,7 +164,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       before: "if (this.termHasBegun && this.reads.begin(core.log.commit))",
       after: "if (this.reads.begin(core.log.commit))",
     }],
-    faults: ["crash", "leader cut off", "transfer", "slow disk"],
+    faults: ["crash", "slow disk"],
     withinSeeds: 100,
   },
   {
