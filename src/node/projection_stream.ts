@@ -299,7 +299,9 @@ function replacementDueAt({ notBeforeMs, notAfterMs }: PeerIdentity): number {
 }
 
 /** The cluster refuses this node a stream. */
-class StreamRefusedError extends Error {}
+class StreamRefusedError extends Error {
+  override readonly name = "StreamRefusedError";
+}
 
 /** Only a problem document with one of these codes means that the cluster refuses this node. */
 const REFUSALS = ["not-authenticated", "not-permitted"];
