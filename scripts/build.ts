@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { cpSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { parseArgs } from "node:util";
 import process from "node:process";
@@ -158,12 +159,18 @@ async function compile(
 
 /**
  * A copy of the program in which the runtime cannot tell which modules a command may load later. Otherwise it
- * reads them all at each start. `deno compile` has to find them, and does that only once.
+ * reads them all at each start. `deno compile` gets the original, because it has to find them.
+ *
+ * Only `main.js` and what it always loads are changed. The daemon must read all its modules at its start: later
+ * their files may be gone, or no descriptor may be free.
  */
 function withHiddenImports(program: string): string {
   const copy = Deno.makeTempDirSync({ dir: dirname(program) });
-  for (const { name } of Deno.readDirSync(program)) {
+  cpSync(program, copy, { recursive: true });
+  const alwaysLoaded = new Set(["main.js"]);
+  for (const name of alwaysLoaded) {
     const text = Deno.readTextFileSync(`${program}/${name}`);
+    for (const [file] of text.matchAll(/(?<=\b(?:from|import)"\.\/)[^"]+/g)) alwaysLoaded.add(file);
     const hidden = text.replaceAll(/\bimport\(("\.\/[^"]+")\)/g, "import(String($1))");
     Deno.writeTextFileSync(`${copy}/${name}`, hidden);
   }

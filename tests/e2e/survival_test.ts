@@ -213,3 +213,10 @@ async function reboot(lab: TestLab, host: ClusterHost): Promise<void> {
   await powerCycle(lab, host);
   host.startAgent();
 }
+
+Deno.test("a running agent needs no file of its program, which later versions remove", () =>
+  withCluster(1, async ({ manager }) => {
+    await manager.sh(`mount -t tmpfs none ${STATE_DIR}/runtime.shared`);
+    // The code for this route is loaded at its first use.
+    assert.equal((await manager.socket.request("GET", "/openapi.json")).status, 200);
+  }));
