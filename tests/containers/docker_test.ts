@@ -1,6 +1,7 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
 import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
+import { assertTablesLoad } from "../e2e/firewalls.ts";
 import { FORGED_PORT, forgedVxlan } from "../e2e/forged_frame.ts";
 import { UdpSocket } from "../e2e/sockets.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -171,6 +172,9 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
       ping -c 1 ${one.address}`);
     assert.match(await firstPing, / IP 192.0.2.2 > 192.0.2.1: ICMP echo request/);
   },
+
+  "a saved ruleset of a host with containers can be loaded again": ({ two }) =>
+    assertTablesLoad(two, "agent_containers"),
 
   async "a container cannot pose as a host to VXLAN devices"({ one, two }) {
     const to = { toIp: "10.64.0.80", toMac: "02:00:0a:40:00:50" };

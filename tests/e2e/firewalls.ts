@@ -3,9 +3,13 @@
  *
  * @module
  */
+import assert from "node:assert/strict";
 import type { ClusterHost } from "./cluster.ts";
 import { addPrograms, startDockerd, stopDocker } from "./programs.ts";
 import { waitFor } from "./wait.ts";
+
+/** The agent's tables in the output of `nft list ruleset`. */
+export const OWN_TABLES = /^table \w+ agent_\w+ \{[^]*?^\}\n/gm;
 
 /** A firewall, as an administrator uses it. */
 export interface Firewall {
@@ -64,6 +68,19 @@ export const DOCKER: Firewall = {
     },
   },
 };
+
+/**
+ * Administrators save the whole ruleset for the next boot, and `nft` loads all of it or nothing. So the agent's tables
+ * must load, and be the same afterwards. `tables` are those that the host must have.
+ */
+export async function assertTablesLoad(host: ClusterHost, ...tables: string[]): Promise<void> {
+  const listed = await host.sh("nft --stateless list ruleset");
+  const own = listed.match(OWN_TABLES)?.join("") ?? "";
+  for (const table of tables) assert.match(own, new RegExp(`^table \\w+ ${table} `, "m"));
+  Deno.writeTextFileSync(host.lab.path("/run/saved.nft"), own);
+  const load = "nft -f /run/saved.nft && nft --stateless list ruleset";
+  assert.equal(await host.sh(`unshare --net sh -c '${load}'`), own);
+}
 
 /** Shows a host the programs. */
 export async function addFirewalls(host: ClusterHost): Promise<void> {

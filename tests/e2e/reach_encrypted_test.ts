@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { Capture } from "./capture.ts";
 import { Cluster, withHosts } from "./cluster.ts";
+import { assertTablesLoad } from "./firewalls.ts";
 import { ask, serve } from "./greetings.ts";
 
 Deno.test(
@@ -17,6 +18,7 @@ Deno.test(
       });
       const peer = await two.addWorkload("peer", ["vault"]);
       await Promise.all([serve(outside), serve(web)]);
+      await assertTablesLoad(one, "agent_guard", "agent_gateway");
 
       const capture = await Capture.start({ host: lab.underlay, device: "underlay" });
       assert(await web.reaches(peer.ip));

@@ -1,7 +1,15 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import { Cluster, type ClusterHost, withHosts, type Workload } from "./cluster.ts";
-import { addFirewalls, DOCKER, type Firewall, FIREWALLD, IPTABLES, UFW } from "./firewalls.ts";
+import {
+  addFirewalls,
+  DOCKER,
+  type Firewall,
+  FIREWALLD,
+  IPTABLES,
+  OWN_TABLES,
+  UFW,
+} from "./firewalls.ts";
 import { ask, serve } from "./greetings.ts";
 import { waitFor } from "./wait.ts";
 
@@ -100,6 +108,6 @@ const rules = (host: ClusterHost) => host.sh("nft --stateless list ruleset");
 
 /** The rules of other programs. */
 async function foreignRules(host: ClusterHost): Promise<string> {
-  const text = (await rules(host)).replaceAll(/^table \w+ agent_\w+ \{[^]*?^\}\n/gm, "");
+  const text = (await rules(host)).replaceAll(OWN_TABLES, "");
   return text.split("\n").filter((line) => !line.includes('"agent0"')).join("\n");
 }

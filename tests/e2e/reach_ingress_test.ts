@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { AttachmentRequest } from "../../src/model/mod.ts";
 import { greeter } from "../lab/greeter.ts";
 import { Cluster, type ClusterHost, withHosts, type Workload } from "./cluster.ts";
+import { assertTablesLoad } from "./firewalls.ts";
 import { ask, serve, startLoad } from "./greetings.ts";
 import { waitFor } from "./wait.ts";
 
@@ -39,6 +40,7 @@ Deno.test(
       const scene: Scene = { entry, near, far, outside, web1, web2 };
       const steps: readonly [string, (scene: Scene) => Promise<void>][] = [
         ["each host leads to all workloads, with the client's address", leadsToAll],
+        ["a saved ruleset of the host can be loaded again", savesRuleset],
         ["connections go on while an agent is killed and restarted", survivesKill],
         ["a host that is down gets no new connections until it is back", avoidsDown],
         ["the port is taken on every host", isTaken],
@@ -74,6 +76,10 @@ async function leadsToAll(scene: Scene): Promise<void> {
     assert.deepEqual(await host.plan(), []);
   }
   assert.match(await ask(entry, "127.0.0.1", 8080) ?? "", /^web/);
+}
+
+function savesRuleset({ near }: Scene): Promise<void> {
+  return assertTablesLoad(near, "agent_gateway", "agent_vxlan");
 }
 
 async function survivesKill(scene: Scene): Promise<void> {

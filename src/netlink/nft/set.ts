@@ -6,7 +6,14 @@ import * as c from "./constants.ts";
 import { writeBareExpression } from "./expression.ts";
 import { describeTable, encodeNfgenmsg, type NftTableId } from "./nfgenmsg.ts";
 import { type NftField, PAYLOAD_BASES } from "./field.ts";
-import { keyBytes, keyTypeId, type NftKey, type NftType, valueBytes } from "./value.ts";
+import {
+  isInHostOrder,
+  keyBytes,
+  keyTypeId,
+  type NftKey,
+  type NftType,
+  valueBytes,
+} from "./value.ts";
 
 /** Identifies a set or a map of a table, with the types of its elements. */
 export interface NftSetId {
@@ -24,16 +31,13 @@ export interface NftSet extends NftSetId {
   readonly counting: boolean;
   /** Its first elements. */
   readonly elements: readonly NftKey[];
-  /**
-   * The fields that its elements are values of, if `nft` has no type for one of them. Without them, `nft list` prints
-   * a table that `nft` cannot load again, and administrators save their ruleset that way for the next boot.
-   */
+  /** The fields that its elements are values of, if `nft` has no type for one of them. */
   readonly typeOf?: readonly Extract<NftField, { offset: number }>[];
 }
 
 /** Makes a set without elements. @throws {RangeError} */
 export function createSet(table: NftTableId, set: NftSet): Request {
-  const { name, key, data, counting, typeOf } = set;
+  const { name, key, data, counting } = set;
   const writer = new AttributeWriter(encodeNfgenmsg(table.family))
     .string(c.NFTA_SET_TABLE, table.name)
     .string(c.NFTA_SET_NAME, name)
@@ -45,7 +49,7 @@ export function createSet(table: NftTableId, set: NftSet): Request {
   }
   // The kernel demands an id, although our rules refer to sets by name.
   writer.u32be(c.NFTA_SET_ID, 0);
-  if (typeOf !== undefined) writer.bytes(c.NFTA_SET_USERDATA, encodeTypeOf(typeOf));
+  writer.bytes(c.NFTA_SET_USERDATA, encodeUserData(set));
   if (counting) {
     writer.flaggedNest(c.NFTA_SET_EXPR, () => writeBareExpression(writer, "counter", () => {}));
   }
@@ -58,26 +62,31 @@ export function createSet(table: NftTableId, set: NftSet): Request {
 }
 
 /**
- * The user data that `nft` stores for a set declared with `typeof ip saddr . @th,96,24`: records of u8 type, u8
- * length and value, numbers in host byte order (`NFTNL_UDATA_SET_…` of libnftnl, `expr_…_build_udata` of nftables).
+ * Tells `nft` how to print the keys of a set. Otherwise `nft list ruleset` prints text that `nft` cannot load, and an
+ * administrator who saves the ruleset that way has no firewall after the next boot.
+ *
+ * The format is records of u8 type, u8 length and value, with numbers in host byte order (`NFTNL_UDATA_SET_…` of
+ * libnftnl, `expr_…_build_udata` of nftables).
  */
+function encodeUserData({ key, typeOf }: NftSet): Uint8Array {
+  const [NO_ORDER, HOST_ENDIAN, BIG_ENDIAN] = [0, 1, 2];
+  // A concatenation has no byte order of its own.
+  const order = key.length > 1 ? NO_ORDER : key.some(isInHostOrder) ? HOST_ENDIAN : BIG_ENDIAN;
+  if (typeOf === undefined) return number(0, order);
+  return concatBytes(number(0, order), record(3, encodeTypeOf(typeOf)));
+}
+
+/** The expression of a declaration such as `typeof ip saddr . @th,96,24`. */
 function encodeTypeOf(fields: NonNullable<NftSet["typeOf"]>): Uint8Array {
-  const BIG_ENDIAN = 2;
   const PAYLOAD = 7;
   const CONCATENATION = 13;
   const payloads = fields.map((field) =>
     concatBytes(number(0, PAYLOAD), record(1, encodePayload(field)))
   );
   const [first, ...others] = payloads;
-  if (first !== undefined && others.length === 0) {
-    return concatBytes(number(0, BIG_ENDIAN), record(3, first));
-  }
+  if (first !== undefined && others.length === 0) return first;
   const parts = concatBytes(...payloads.map((payload, place) => record(place, payload)));
-  return concatBytes(
-    // A concatenation has no byte order of its own.
-    number(0, 0),
-    record(3, concatBytes(number(0, CONCATENATION), record(1, parts))),
-  );
+  return concatBytes(number(0, CONCATENATION), record(1, parts));
 }
 
 function encodePayload(

@@ -78,6 +78,11 @@ export function keyBytes(types: readonly NftType[]): number {
   return types.reduce((bytes, type) => bytes + align4(valueBytes(type)), 0);
 }
 
+/** Whether `nft` has values of this type in host byte order. It counts names among them. */
+export function isInHostOrder(type: NftType): boolean {
+  return type === "ifname" || HOST_ORDER.includes(type);
+}
+
 /** The id of a key's types, for `nft list`. */
 export function keyTypeId(types: readonly NftType[]): number {
   return types.reduce((id, type) => id << TYPE_BITS | TYPES[type].id, 0);
