@@ -66,7 +66,8 @@ function* resourceNotices({ hostname, resources }: HostStatus): Iterable<Notice>
   if (resources === undefined) return;
   for (const { purpose, path, freeBytes } of resources.directories) {
     if (freeBytes >= MIN_FREE_BYTES[purpose]) continue;
-    yield say.diskFull(hostname, path, plainBytes(freeBytes));
+    const full = purpose === "state" ? say.diskFull : say.runDirectoryFull;
+    yield full(hostname, path, plainBytes(freeBytes));
   }
   const share = resources.openFiles / resources.maxOpenFiles;
   if (share > MAX_DESCRIPTOR_SHARE) {

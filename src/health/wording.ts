@@ -333,6 +333,11 @@ export const diskFull = (host: string, directory: string, free: string): Notice 
   command: `df -h ${directory}`,
 });
 
+export const runDirectoryFull = (host: string, directory: string, free: string): Notice => ({
+  ...diskFull(host, directory, free),
+  text: "Without room, this host installs no new key of an encrypted network. Make room there.",
+});
+
 // Limits
 
 export const fewDescriptors = (host: string, share: string): Notice => ({

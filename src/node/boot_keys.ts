@@ -236,13 +236,11 @@ export class BootKeys {
       this.#fault = null;
       logger.info("This host has a new boot key", { reason });
     } catch (error) {
-      this.#fault = "This host cannot write its boot key, so its encrypted networks are closed: " +
+      const fault = "This host cannot write its boot key, so its encrypted networks are closed: " +
         (shortageOf(error) ?? messageOf(error));
-      logger.error(
-        "No boot key could be kept in the run directory, so encrypted networks stay closed on this " +
-          "host; it is tried again with the next report: make room there",
-        { reason: String(error) },
-      );
+      // Each report tries again.
+      if (fault !== this.#fault) logger.error(fault);
+      this.#fault = fault;
     }
   }
 

@@ -141,7 +141,10 @@ Deno.test("no key is used while its files cannot be written, and a key is made a
   Deno.writeTextFileSync(run.directory, "no directory");
   keys.projected(projection(null));
   assert.equal(keys.nextReport().bootKey, null);
-  assert(run.lines.some(({ level, message }) => level === "error" && /make room/.test(message)));
+  assert.equal(keys.nextReport().bootKey, null);
+  const errors = run.lines.filter(({ level }) => level === "error");
+  assert.equal(errors.length, 1, "one line for all tries");
+  assert.match(errors[0]?.message ?? "", /cannot write its boot key.*File exists/);
   Deno.removeSync(run.directory);
   assert.notEqual(keys.nextReport().bootKey, null);
 });

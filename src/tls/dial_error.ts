@@ -45,7 +45,10 @@ export class TlsDialError extends Error {
 
 /** The runtime's error codes that are not about a certificate. */
 const CONNECTION_ERRORS: Readonly<Record<string, [TlsDialErrorCode, string]>> = {
-  ECONNREFUSED: ["connection-refused", "nothing listens there, so its agent probably does not run"],
+  ECONNREFUSED: [
+    "connection-refused",
+    "nothing listens there. `agent status` on that host says why",
+  ],
   EHOSTUNREACH: ["unreachable", "no route to that host: check address and network"],
   EHOSTDOWN: ["unreachable", "that host does not answer: check address and network"],
   ENETUNREACH: ["unreachable", "no route to that network: check address and network"],
