@@ -97,7 +97,7 @@ export class AddressWatch implements AddressState {
   }
 
   /**
-   * Takes the addresses that a person has chosen. Without a leader they count all the same.
+   * Takes the addresses that a person has chosen. They take effect even without a leader.
    *
    * @throws {AddressError | HostError} when they are refused; then the earlier ones stay
    */

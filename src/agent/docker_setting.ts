@@ -47,7 +47,7 @@ export class DockerSetting {
     try {
       this.#plugin = new DockerPlugin(this.#options, decodeUtf8(saved).match(/\S+/g) ?? []);
     } catch (error) {
-      // The host's other workloads need their agent all the same.
+      // The host's other workloads still need their agent.
       const problem = `The plugin did not start (${
         messageOf(error)
       }): mend that, then run \`agent docker enable\``;

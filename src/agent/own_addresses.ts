@@ -83,7 +83,7 @@ export class OwnAddresses {
   /**
    * This machine is the node: writes its addresses and interfaces into the record, if they have changed.
    *
-   * @throws when the disk refuses that; they count all the same, and the next call writes them
+   * @throws when the disk refuses that; the addresses are still used, and the next call writes them
    */
   confirm(): void {
     if (this.#findMissing().length > 0) return;

@@ -12,7 +12,7 @@ const SPARE_DESCRIPTORS = 48 + MAX_POOLED_PER_ADDRESS;
 /** Number of descriptors that the gateway opens for each workload when it reads all of them. */
 const WORKLOAD_DESCRIPTORS = 2;
 
-/** @throws {Error} a shortage, when the disk of this directory is as good as full */
+/** @throws {Error} a shortage, when the disk of this directory is nearly full */
 export function requireRoom(directory: string): void {
   if (freeBytes(directory) < MIN_ROOM_BYTES) {
     throw new Error(`There is no space left in ${directory}`);

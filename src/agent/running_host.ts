@@ -83,8 +83,8 @@ export async function startHost(
     firstReportNumber: systemClock.nowMs(),
     ...ports,
   });
-  // Both probes come before the first report, which includes their answers. The one of encryption is last: it goes on
-  // in the background and then uses the agent, and nothing may wait in between.
+  // Both probes come before the first report, which includes their answers. The encryption probe is last: it goes on
+  // in the background and then uses the agent. So no `await` may come between it and the agent's creation.
   const gatewayProbe = probeGateway(host);
   const gateway = await inTime(gatewayProbe, systemClock) ?? GATEWAY_UNTRIED;
   const encryption = await EncryptionProbe.start({

@@ -103,7 +103,7 @@ function readOptions(command: Command, args: readonly string[]) {
     return { values, words: positionals };
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    // The library also explains how an argument can begin with a hyphen, which none does here but for `exec`.
+    // The library also explains how an argument can begin with a hyphen, but only `exec` takes such arguments.
     const reason = error.message.replace(/\.?\sTo specify .*/s, "").replaceAll("'", "`");
     const isForExec = command.name === "exec" && !args.includes("--");
     throw new SyntaxError(

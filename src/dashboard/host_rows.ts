@@ -12,7 +12,7 @@ const WORST_FIRST = ["bad", "warn", "ok"];
 export function hostRows(sight: Sight): ReadonlyMap<Id, HostRow> {
   const { nowMs, cluster, managers, nodes = [], details } = sight;
   const endpointsOf = Map.groupBy(details?.endpoints ?? [], ({ nodeId }) => nodeId);
-  // A notice is about a node if it is due with this node alone, and not without it.
+  // A node's notices are those of a cluster with only this node, minus those of a cluster without nodes.
   const noticesWith = (...nodes: NodeView[]) => noticesOf({ nowMs, cluster, nodes });
   const general = new Set(noticesWith().map(({ title }) => title));
   return new Map(nodes.map((node) => [node.id, {

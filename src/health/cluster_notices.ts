@@ -6,7 +6,7 @@ import * as say from "./wording.ts";
 
 /** Maximum time before its end at which a certificate needs a look. */
 export const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
-/** Maximum share of the validity for that: a host renews before the last fifth begins. */
+/** Maximum share of its validity that a certificate has left then. A host renews before the last fifth begins. */
 const CERTIFICATE_WARNING_SHARE = 0.1;
 /** How long a host may take to connect again. */
 const RECONNECT_MS = 5_000;
@@ -64,7 +64,7 @@ function* managerNotices({ managers, nodes = [] }: Observation): Iterable<Notice
   if (managers.items.length > 1 && managers.mayLose === 0) yield say.noSpareManager();
 }
 
-/** A kernel's lack needs a look only if a network could use the ability. */
+/** A missing ability of a kernel needs a look only if a network could use it. */
 function* abilityNotices({ nodes = [], networks = [] }: Observation): Iterable<Notice> {
   if (networks.some(({ encrypted }) => encrypted)) yield* lackingNotices("encryption", nodes);
   if (networks.some(({ internal }) => !internal)) yield* lackingNotices("gateway", nodes);

@@ -105,10 +105,13 @@ async function askLeader(search: Search, secret: string | undefined): Promise<Re
   );
 }
 
-/** Whether most managers on record say that this peer is none. Without that, a removed one could keep a login for ever. */
+/**
+ * Whether most managers on record say that this peer is not a manager. Without this check, a login could keep
+ * asking a removed manager for ever.
+ */
 async function isDisowned(search: Search, peer: ShownKey): Promise<boolean> {
   const { login: { managers }, keys } = search;
-  // Those that disown it, or have yet to answer.
+  // Number of managers that disown the peer, or have not answered yet.
   let opponents = managers.length;
   const tooFew = Promise.withResolvers<void>();
   const asked = managers.map(async ({ id, address }) => {

@@ -60,7 +60,7 @@ export interface NodeRecord {
   readonly addressPool?: string;
   /** The managers that a leader or a person has named last. */
   readonly managers: readonly ManagerRecord[];
-  /** Revision of the state from which the leader named them; absent: a person or the join did. */
+  /** Revision of the state from which the leader named them; absent if a person or the join has named them. */
   readonly managersAt?: number;
   /** Present while a former manager may have the key of a trusted root. */
   readonly isRootExposed?: true;

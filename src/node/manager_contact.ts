@@ -9,7 +9,7 @@ import type { ReceivedProjection } from "./projection_assembly.ts";
 import { LeaderLink } from "./leader_link.ts";
 import { ManagerKeys } from "./manager_keys.ts";
 
-/** The kernel gives up on an unused address of its link after this time, too. */
+/** How long a manager may take to answer. The kernel gives up on an unused address of its link after this time, too. */
 const FIND_TIMEOUT_MS = 3_000;
 
 /** The managers that this node believes, and its connections to them. */

@@ -85,7 +85,10 @@ export class ManagerKeys {
     return this.#record().some((witness) => this.isDisownedBy(witness.id, peer));
   }
 
-  /** Whether this key is on record, or a manager on record has named it. That is one word, and makes no witness. */
+  /**
+   * Whether this key is on record, or a manager on record has named it. One manager's word is not enough to make
+   * the peer a witness.
+   */
   knows(peer: ShownKey): boolean {
     return this.has(peer) ||
       this.#record().some(({ id }) => this.#named.get(id)?.includes(peer.spkiHash));

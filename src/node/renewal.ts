@@ -167,8 +167,8 @@ export class Renewal {
   }
 
   /**
-   * The leader's clock counts if a renewal has not satisfied this host's. More renewals would not either, and each
-   * pushes out a link by which other hosts, or a backup, recognize this node's key.
+   * This host's time, or the leader's if the last certificate was already due when it came. More renewals would not
+   * help then. Each would also push out a link by which other hosts, or a backup, recognize this node's key.
    */
   get #nowMs(): number {
     const { clock, skew } = this.#options;

@@ -39,7 +39,7 @@ export class SearchPace {
     return promise.finally(() => signal.removeEventListener("abort", look));
   }
 
-  /** One timer serves all requests. A timer for each would take a slow manager the time for its election. */
+  /** One timer serves all requests. A timer for each would leave a slow manager no time for its election. */
   #look(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const waiter of this.#waiting) {

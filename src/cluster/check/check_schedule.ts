@@ -14,8 +14,8 @@ const CHANGED_EVERY_TICKS = 30;
 /** How often hosts are checked in turn: not every change can be noticed, such as that of a firewall. */
 const TURN_EVERY_TICKS = 20;
 /**
- * Maximum number of pairs in one turn: all pairs of 26 hosts. Of 1,000 hosts one has its turn at a time, and all
- * have had it after six hours.
+ * Maximum number of pairs in one turn: all pairs of 26 hosts. With 1,000 hosts, a turn checks one host, and all
+ * hosts take six hours.
  */
 const PAIRS_PER_TURN = 340;
 /**

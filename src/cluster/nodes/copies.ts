@@ -6,7 +6,7 @@ import { UnavailableError } from "../unavailable_error.ts";
 
 /** How long a machine may be silent before it is taken to be off: a node reports every three seconds. */
 const SILENCE_MS = 10_000;
-/** The same when the caller has the node's own interface: it is very likely the same machine. */
+/** How long it may be silent if the caller has the node's own interface: that is very likely the same machine. */
 const MOVED_SILENCE_MS = 5_000;
 /** How long requests of an earlier boot may arrive after the first one of the next boot. */
 const UNDER_WAY_MS = 5_000;
