@@ -3,6 +3,7 @@ import {
   type Clock,
   decodeBase64url,
   encodeUtf8,
+  isObject,
   type Logger,
   messageOf,
 } from "../base/mod.ts";
@@ -94,10 +95,10 @@ export function saysRemoved(status: number, body: unknown): boolean {
 /** @throws {NodeError} when the answer has no certificate */
 export function parseReply(status: number, body: unknown): { certificate: Bytes; roots: Bytes[] } {
   if (
-    status !== 200 || body === null || typeof body !== "object" || !("certificate" in body) ||
-    typeof body.certificate !== "string" || !("roots" in body) || !Array.isArray(body.roots)
+    status !== 200 || !isObject(body) || typeof body.certificate !== "string" ||
+    !Array.isArray(body.roots)
   ) {
-    const detail = body !== null && typeof body === "object" && "detail" in body ? body.detail : "";
+    const detail = isObject(body) && "detail" in body ? body.detail : "";
     throw new NodeError("unavailable", `The leader answered ${status}: ${detail}`);
   }
   const roots = body.roots.map((root: unknown) => decodeBase64url(String(root)));

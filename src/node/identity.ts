@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { decodeUtf8, encodeUtf8, type Id } from "../base/mod.ts";
+import { decodeUtf8, encodeUtf8, type Id, isObject } from "../base/mod.ts";
 import {
   certificateToPem,
   parseMemberUri,
@@ -236,8 +236,7 @@ function parseJson(bytes: Bytes): unknown {
 }
 
 function isPendingKey(value: unknown): value is PendingKey {
-  return value !== null && typeof value === "object" && "privateKey" in value && "csr" in value &&
-    typeof value.privateKey === "string" && typeof value.csr === "string";
+  return isObject(value) && typeof value.privateKey === "string" && typeof value.csr === "string";
 }
 
 function isNodeRecord(value: unknown): value is NodeRecord {

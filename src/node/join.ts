@@ -6,6 +6,7 @@ import {
   encodeBase64url,
   encodeUtf8,
   type Id,
+  isObject,
   pause,
   type Random,
 } from "../base/mod.ts";
@@ -267,7 +268,7 @@ function clockFailure(address: string, cause: unknown): JoinError {
 function parseReply(answer: DialResponse): JoinReply {
   const body = answer.json();
   if (answer.status === 200 && isJoinReply(body)) return body;
-  const detail = body !== null && typeof body === "object" && "detail" in body
+  const detail = isObject(body) && "detail" in body
     ? String(body.detail)
     : `it answered ${answer.status}`;
   throw new JoinError("refused", `The cluster refuses this host: ${detail}`);

@@ -1,4 +1,4 @@
-import { concatBytes, type Frame, PieceReader } from "../base/mod.ts";
+import { concatBytes, type Frame, isObject, PieceReader } from "../base/mod.ts";
 import type { ManagerRecord, Projection } from "../model/mod.ts";
 import { readProjection } from "../state/mod.ts";
 import { NodeError } from "./node_error.ts";
@@ -53,8 +53,7 @@ export class ProjectionAssembly {
 export function isManagerList(value: unknown): value is readonly ManagerRecord[] {
   return Array.isArray(value) &&
     value.every((item: unknown) =>
-      item !== null && typeof item === "object" && "id" in item && "address" in item &&
-      typeof item.id === "string" && typeof item.address === "string" && "keys" in item &&
+      isObject(item) && typeof item.id === "string" && typeof item.address === "string" &&
       Array.isArray(item.keys)
     );
 }

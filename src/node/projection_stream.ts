@@ -3,6 +3,7 @@ import {
   type Clock,
   decodeUtf8,
   type Frame,
+  isObject,
   type Logger,
   messageOf,
   pause,
@@ -326,7 +327,7 @@ async function problemOf(
     let text = "";
     for await (const chunk of stream.chunks) text += decodeUtf8(chunk);
     const problem: unknown = JSON.parse(text);
-    if (problem !== null && typeof problem === "object" && "code" in problem) {
+    if (isObject(problem) && "code" in problem) {
       return { code: `${problem.code}`, detail: "detail" in problem ? `${problem.detail}` : "" };
     }
   } catch {
