@@ -60,7 +60,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance | stripPort }} has stopped packets of {{ $labels.network }} that would have left in the clear"
-          description: "None has left. A person or a different program changes the IPsec policies there."
+          description: "No such packet has left. A person or a different program changes the IPsec policies there."
           command: "ssh {{ $labels.instance | stripPort }} ip xfrm monitor policy"
       - alert: AgentCleartextReceived
         expr: increase(agent_refused_packets_total{reason="guard-ingress"}[1h]) > 0

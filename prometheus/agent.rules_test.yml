@@ -63,7 +63,7 @@ tests:
               instance: host4:7444
             exp_annotations:
               summary: host4 has stopped packets of vault that would have left in the clear
-              description: None has left. A person or a different program changes the IPsec policies there.
+              description: No such packet has left. A person or a different program changes the IPsec policies there.
               command: ssh host4 ip xfrm monitor policy
 
   - name: an agent behind node_exporter is down when its metrics end, unless the target is gone too

@@ -80,7 +80,7 @@ export function parseGivenAddress(text: string, defaultPort: number): SocketAddr
     const [, bare] = /^[a-z]+:\/\/([^/]+)/i.exec(text) ?? [];
     if (bare !== undefined) throw new AddressError(`Give an address, not a URL: ${bare}`);
     throw new AddressError(
-      `${text} is not an IP address, nor one with a port, as 192.0.2.1:${defaultPort}; names are not used ` +
+      `${text} is not an IP address such as 192.0.2.1 or 192.0.2.1:${defaultPort}; names are not used ` +
         "between hosts",
     );
   }

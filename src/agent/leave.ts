@@ -24,7 +24,7 @@ const LOOK_AGAIN_MS = 20;
 export async function leaveHost(directories: Directories, say: Say): Promise<void> {
   if (!holdsMembership(directories)) {
     throw new LifecycleError(
-      `This host is not a member of a cluster: ${directories.stateDir} holds none`,
+      `This host is not a member of a cluster: ${directories.stateDir} holds no membership`,
     );
   }
   say("Stopping the agent");

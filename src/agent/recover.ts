@@ -56,8 +56,8 @@ function exchangeStore(
     const pid = answer.holderPid ?? "of unknown number";
     throw new LifecycleError(
       `The agent runs here (process ${pid}): stop it first, by \`systemctl stop agent\` or by ending the ` +
-        "process; its networks go on. If the other managers only do not answer, start them instead: what " +
-        "only they have is lost by this",
+        "process; its networks go on. If the other managers can be started, do that instead: a " +
+        "recovery discards the writes that only they have",
     );
   }
   try {

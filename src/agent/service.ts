@@ -129,7 +129,7 @@ export class Service {
     if (status === 0) return;
     throw new ServiceError(
       `systemd refused \`systemctl ${args.join(" ")}\`: ${text.trim() || `status ${status}`}; ` +
-        "mend that, or go without it by --no-service",
+        "mend that, or use --no-service",
     );
   }
 }

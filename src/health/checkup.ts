@@ -28,14 +28,14 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
   }],
   ["addresses", ({ host }) => host && `${host.controlAddress}; packets use ${host.vtepAddress}`],
   ["peers", ifChecked("No check of a plain or an encrypted network has failed")],
-  ["ports", ifChecked("No check has met a firewall")],
+  ["ports", ifChecked("No check was stopped by a firewall")],
   ["mtu", ifChecked("No check has lost packets of full size")],
   ["kernel", ({ host }) => host && abilitiesOf(host)],
   ["workloads", ({ attachments }) => attachments && `${attachments.length} on this host`],
   ["keys", ({ networks, host }) => {
     if (networks === undefined) return host && "No cleartext was dropped lately";
     const isUsed = networks.some(({ encrypted }) => encrypted);
-    return isUsed ? "No host that answers waits for a key" : "No network is encrypted";
+    return isUsed ? "No key is late on a host that answers" : "No network is encrypted";
   }],
   ["certificates", ({ nodes = [], host, nowMs }) => {
     const ends = [host?.certificateNotAfter, ...nodes.map((node) => node.certificates[0]?.notAfter)]

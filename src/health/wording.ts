@@ -44,7 +44,7 @@ export const leaderUnconfirmed = (host: string, address: string): Notice => ({
   tone: "warn",
   title: `${host} reaches no second manager that confirms the leader`,
   text: "It keeps the managers and the roots that it knows. Let it reach the other managers. If " +
-    `they were removed, and ${address} is the right leader, say so.`,
+    `they were removed, and ${address} is the right leader, confirm it with the command.`,
   command: `agent follow ${address}`,
 });
 
@@ -67,7 +67,7 @@ export const autolockPending = (hosts: string): Notice => ({
   tone: "warn",
   title: `The last change of autolock has not reached ${hosts}`,
   text:
-    "Such a disk is still open, or needs an earlier key. Start and unlock the manager, or remove it.",
+    "The disk there is not locked yet, or still needs an earlier key. Start and unlock the manager, or remove it.",
   command: "agent autolock status",
 });
 
@@ -217,7 +217,8 @@ export const cleartextStopped = (host: string, network: string): Notice => ({
   subject: "keys",
   tone: "warn",
   title: `${host} has stopped packets of ${network} that would have left in the clear`,
-  text: "None has left. A person or a different program changes the IPsec policies there.",
+  text:
+    "No such packet has left. A person or a different program changes the IPsec policies there.",
   command: `ssh ${host} ip xfrm monitor policy`,
 });
 
@@ -354,6 +355,6 @@ export const mixedVersions = (versions: string): Notice => ({
   subject: "versions",
   tone: "warn",
   title: `Hosts run different versions: ${versions}`,
-  text: "That is meant only for the time of an upgrade.",
+  text: "Versions should differ only during an upgrade.",
   command: "agent node ls",
 });

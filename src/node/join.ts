@@ -206,7 +206,10 @@ async function postJoin(
     address = leader;
     hop++;
   }
-  throw new JoinError("no-answer", `No manager leads: ${address} does not either. Try again`);
+  throw new JoinError(
+    "no-answer",
+    `No manager leads: the last one named was ${address}. Try again`,
+  );
 }
 
 async function postOnce(

@@ -20,6 +20,6 @@ export function otherIncarnation(address: string): Error {
 }
 
 export function noLeader(cause: Error): NodeError {
-  const message = `No manager leads that this node can reach: ${cause.message}`;
+  const message = `This node reaches no leader: ${cause.message}`;
   return new NodeError("unavailable", message, { cause });
 }

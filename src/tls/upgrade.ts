@@ -119,7 +119,7 @@ export function answerUpgrade(
   const fault = isOutdated ? clockFault(incoming.headers.date, nowMs) : null;
   if (fault !== null) {
     refuse(socket, 403, date);
-    return `Refused an upgrade: a certificate is out of its dates for one of two managers, and ${fault}`;
+    return `Refused an upgrade: one of the two managers finds a certificate expired or not yet valid, and ${fault}`;
   }
   if (offered === undefined || !asksFor(incoming, offered.protocol)) {
     refuse(socket, 426, date);

@@ -118,5 +118,5 @@ async function describe({ lockKey, pending }: AutolockView): Promise<string> {
     ? setting
     : `${setting} Not yet on ${
       pending.join(", ")
-    }: such a disk is as before, so keep an earlier key.`;
+    }: the disk there has not changed, so keep any earlier key.`;
 }

@@ -33,7 +33,7 @@ export const backup = command("backup", {
     note(
       ports,
       `The state of cluster ${about.clusterId} as of revision ${about.revision} is in ${path}. Above is the ` +
-        "only key that opens it, shown this once: keep the two apart. " +
+        "only key that opens it, shown this once. Keep the file and the key in different places. " +
         "`agent init --restore` on a fresh host reads both.",
     );
     return EXIT_CODES.ok;

@@ -24,7 +24,7 @@ export function noteDeparture(
   { keepRoot }: { readonly keepRoot: boolean },
 ): void {
   const next = keepRoot
-    ? "That key stays valid until: agent ca rotate"
+    ? "That key stays valid until you run `agent ca rotate`."
     : "So the root is being replaced (agent ca status --wait). All join tokens are dead (agent token create). " +
       "Make a new backup afterwards.";
   note(ports, `${name} was a manager, and has had the root's key. ${next}`);

@@ -7,7 +7,7 @@ import { requestOf, workloadOptions } from "../workload_options.ts";
 export const exec = command("exec", {
   brief: "Run a command on a network.",
   description:
-    "Runs a command in a network namespace of its own that is attached to the networks. This process becomes the command, which so has the terminal, gets all signals and gives the exit code. The endpoint is deleted when the command's last process ends.",
+    "Runs a command in a network namespace of its own that is attached to the networks. This process becomes the command. So the command has the terminal, gets all signals and gives the exit code. The endpoint is deleted when the command's last process ends.",
   examples: [
     "agent exec shop --name web -- python3 -m http.server 80",
     "agent exec shop --name web1 --network-alias web --publish 8080:80 -- nginx -g 'daemon off;'",

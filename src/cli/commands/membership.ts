@@ -35,7 +35,7 @@ export const init = command("init", {
     ),
     recover: flag(
       "--recover",
-      "Do not found a cluster. Recover that of this manager when too many others are lost for good: it becomes the only manager, at once. Stop the agent first.",
+      "Do not found a cluster. Recover this manager's cluster when too many managers are lost for good. This host becomes the only manager, at once. Stop the agent first.",
     ),
     restore: option(
       "--restore",

@@ -123,8 +123,8 @@ export async function restoreHere(
   );
   note(
     ports,
-    `The other hosts look for the managers that they knew. Where none of those has the address ` +
-      `${membership.controlAddress}: \`agent follow ${membership.controlAddress}\` on each. ` +
+    `The other hosts look for the managers that they knew. If none of those had the address ` +
+      `${membership.controlAddress}, run \`agent follow ${membership.controlAddress}\` on each host. ` +
       "Hosts also need that if the cluster was restored or recovered since this backup was made.",
   );
   return await showRunning(ports, lifecycle, options, membership);

@@ -87,7 +87,7 @@ function verdictOf(ends: Ends, size: ProbeSize): ProbeVerdict {
     return blame(
       "mtu",
       `small packets from ${from.hostname} reach ${to.hostname}, large ones do not: something between ` +
-        "the two carries less than it says, or drops fragments: find it, or give the network a smaller " +
+        "the two has a smaller MTU than the route, or drops fragments: find it, or give the network a smaller " +
         "MTU (agent network create --mtu)",
     );
   }
