@@ -2,9 +2,6 @@ import { isId, type Json, jsonDigest } from "../base/mod.ts";
 import { Header } from "../state/mod.ts";
 import { ApiProblem } from "./problem.ts";
 
-/** Header with the client's id of a request (IETF draft "The Idempotency-Key HTTP Header Field"). */
-const KEY_HEADER = "idempotency-key";
-
 /** Identifies a request, so that a retry is recognized. */
 export interface RequestMark {
   /** The sender that gave the request its id, and so may retry it; null: none. */
@@ -18,7 +15,7 @@ export interface RequestMark {
 
 /** Whether the sender has given the request an id. */
 export function isMarked({ headers }: Request): boolean {
-  return headers.has(KEY_HEADER) || headers.has(Header.request);
+  return headers.has(Header.idempotencyKey) || headers.has(Header.request);
 }
 
 /**
@@ -34,7 +31,7 @@ export function parseRequestMark(request: Request, url: URL, body: Json): Reques
     ifMatch: request.headers.get("if-match"),
     body,
   });
-  const key = request.headers.get(KEY_HEADER);
+  const key = request.headers.get(Header.idempotencyKey);
   if (key !== null) {
     if (!/^[\x21-\x7e]{1,64}$/.test(key)) {
       throw new ApiProblem(

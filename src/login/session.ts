@@ -1,7 +1,7 @@
 import { encodeUtf8, type Id, newId, pause } from "../base/mod.ts";
 import type { LoginReply } from "../model/mod.ts";
 import { ManagerKeys } from "../node/mod.ts";
-import { NOT_LEADING } from "../state/mod.ts";
+import { Header, NOT_LEADING } from "../state/mod.ts";
 import { systemClock as clock, systemRandom } from "../sys/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../tls/mod.ts";
 import { type Login, readLogin, writeLogin } from "./files.ts";
@@ -87,7 +87,7 @@ export class LoginSession {
         method,
         path,
         headers: {
-          ...(method !== "GET" && { "idempotency-key": key }),
+          ...(method !== "GET" && { [Header.idempotencyKey]: key }),
           ...(body !== undefined && { "content-type": "application/json" }),
           ...(ifRevision !== undefined && { "if-match": `"${ifRevision}"` }),
         },

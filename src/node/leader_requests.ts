@@ -32,7 +32,7 @@ const LONGEST_PAUSE_MS = 200;
 /** All other headers of a client concern only its own connection. */
 const FORWARDED_HEADERS = [
   "content-type",
-  "idempotency-key",
+  Header.idempotencyKey,
   "if-match",
   "accept",
   Header.request,
@@ -82,7 +82,7 @@ export class LeaderRequests {
     }
     const isRead = request.method === "GET" || request.method === "HEAD";
     const body = isRead ? undefined : new Uint8Array(await request.arrayBuffer());
-    if (isRead || "idempotency-key" in headers || Header.request in headers) {
+    if (isRead || Header.idempotencyKey in headers || Header.request in headers) {
       return await this.#forward(request, headers, body);
     }
     return await this.#marks.send(

@@ -11,7 +11,7 @@ export const StreamFrame = {
   check: 3,
 } as const;
 
-/** Headers of our own, between nodes and managers. */
+/** Headers between nodes and managers. */
 export const Header = {
   /** In answers of managers that do not lead: the leader's address. */
   leader: "agent-leader",
@@ -22,6 +22,8 @@ export const Header = {
    * steady time at which the node drew it.
    */
   request: "agent-request",
+  /** The client's own id of a request (IETF draft "The Idempotency-Key HTTP Header Field"). */
+  idempotencyKey: "idempotency-key",
   /** In requests of the command line: the login name of the person who is root. */
   user: "agent-user",
   /** `<generation>.<id>`, in all requests of a node: the newest incarnation that it knows. */
