@@ -32,7 +32,8 @@ export class NotRunningError extends CommandError {
     super(
       EXIT_CODES.notRunning,
       `No agent runs here (${path}): \`systemctl status agent\` says why, and without systemd \`agent run\` starts it. ` +
-        "Only a host that was never a member needs `agent init` or `agent join`",
+        "Only a host that was never a member needs `agent init` or `agent join`. " +
+        "An operator uses `agent login` instead",
     );
   }
 }
