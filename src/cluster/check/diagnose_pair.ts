@@ -50,6 +50,9 @@ const OK: ProbeVerdict = { outcome: "ok", reason: null };
  */
 const MAX_APART_MS = 2_000;
 
+/** Maximum length of a host's own words in a reason. They are copied for each peer, into answers and the log. */
+const MAX_QUOTED_LENGTH = 400;
+
 /** Counters of /proc/net/xfrm_stat: an outgoing packet finds no key, or no policy that lets it out. */
 const NO_KEY = ["XfrmOutNoStates", "XfrmOutPolBlock", "XfrmOutTmplMismatch"];
 
@@ -238,7 +241,11 @@ function refusedBy(
 }
 
 function wordsOf(refused: readonly ReportedRefusal[]): string {
-  return refused.map(({ name, meaning }) => `${meaning} (${name})`).join("; ");
+  return clipped(refused.map(({ name, meaning }) => `${clipped(meaning)} (${name})`).join("; "));
+}
+
+function clipped(words: string): string {
+  return words.length > MAX_QUOTED_LENGTH ? `${words.slice(0, MAX_QUOTED_LENGTH)}…` : words;
 }
 
 function notChecked(end: CheckedEnd): ProbeVerdict {
@@ -247,7 +254,7 @@ function notChecked(end: CheckedEnd): ProbeVerdict {
 
 function whySilent({ report, isConnected }: CheckedEnd): string {
   if (report !== null) {
-    return `could not check: ${report.problem ?? "it knows nothing of the other"}`;
+    return `could not check: ${clipped(report.problem ?? "it knows nothing of the other")}`;
   }
   return isConnected
     ? "did not answer in time, though its agent is connected: the host is very busy, or has just gone: check again"

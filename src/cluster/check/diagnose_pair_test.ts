@@ -279,3 +279,17 @@ function hold({ what, from = {}, to = {}, outcomes, says }: Case, network: Check
 
 for (const one of [...ON_BOTH_KINDS, ...ON_PLAIN_ONES]) hold(one, PLAIN);
 for (const one of [...ON_BOTH_KINDS, ...ON_ENCRYPTED_ONES]) hold(one, ENCRYPTED);
+
+Deno.test("a reason is short, whatever a host reports", () => {
+  const long = (start: string) => Array<string>(128).fill(start.padEnd(256, "x"));
+  const lies: readonly (readonly [Seen, Seen])[] = [
+    [{ ...NOT_SENT, refused: long("XfrmOut") }, DEAF],
+    [{ ...NOT_SENT, refused: Array(128).fill("XfrmOutNoStates") }, DEAF],
+    [{ peer: LOST }, { ...DEAF, esp: {}, refused: long("XfrmIn") }],
+    [{ problem: "x".repeat(4096) }, DEAF],
+  ];
+  for (const [from, to] of lies) {
+    const { reason } = diagnose(end([A, B], from, true), end([B, A], to, true), ENCRYPTED).small;
+    assert(reason !== null && reason.length < 1000, `it has ${reason?.length} characters`);
+  }
+});
