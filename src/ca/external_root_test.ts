@@ -62,6 +62,11 @@ const UNFIT: Readonly<Record<string, readonly [string, RegExp]>> = {
   "no name constraint": [COMMAND.replace(/-addext 'name.*/, ""), /name constraint/],
   "a different cluster": [externalRootCommand(someId(9)), /different cluster/],
   "P-384": [COMMAND.replace("P-256", "P-384"), /not P-256/],
+  "RSA": [COMMAND.replace("ec -pkeyopt ec_paramgen_curve:P-256", "rsa:2048"), /ECDSA/],
+  "an intermediate with the name of its issuer": [
+    `${COMMAND} && mv root.pem ca.pem && mv root.key ca.key && ${COMMAND} -CA ca.pem -CAkey ca.key`,
+    /not signed by its own key/,
+  ],
   "a short life": [COMMAND.replace("-days 3650", "-days 89"), /must last/],
   "too large": [`${COMMAND} -addext nsComment=${"x".repeat(600)}`, /more than 1024 bytes/],
   "no key identifier": [
