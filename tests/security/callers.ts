@@ -105,6 +105,7 @@ export async function makeCallers(hosts: readonly ClusterHost[]) {
     "expired operator": as(await sign(root, "operator", operator, -HOUR_MS / 2)),
     "forged admin": as(forgeAdmin(root, clusterId, withNewKey(manager))),
     "forged operator": as(await sign(root, "operator", withNewKey(operator))),
+    "forged worker": as(await sign(root, "worker", withNewKey(worker))),
     "forged leader": as(await sign(root, "manager", withNewKey(manager))),
   };
   return { callers, workerId: worker.id };
