@@ -36,6 +36,7 @@ function address(index: number, text: string, scope = 0) {
     peer: null,
     scope,
     permanent: true,
+    temporary: false,
     tentative: false,
     duplicate: false,
   };

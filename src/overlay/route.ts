@@ -1,4 +1,4 @@
-import { type Cidr, IpAddress, type IpFamily } from "../base/mod.ts";
+import { Cidr, IpAddress, type IpFamily } from "../base/mod.ts";
 import {
   Connection,
   dumpAddresses,
@@ -36,7 +36,7 @@ export interface HostInterface {
   readonly name: string;
   /** Its hardware address; tunnels have none. */
   readonly mac: string | null;
-  /** Its addresses that are valid beyond the link; prefix lengths are in bits. */
+  /** Its addresses that are valid beyond the link, except temporary ones; prefix lengths are in bits. */
   readonly addresses: readonly { readonly address: string; readonly prefixLength: number }[];
 }
 
@@ -137,8 +137,10 @@ export function missingAddresses(host: Host, wanted: readonly string[]): readonl
 /** The interfaces of the host. */
 export function hostInterfaces(host: Host): readonly HostInterface[] {
   return inHost(host, (connection, links) => {
-    const usable = connection.dump(dumpAddresses()).filter(({ address, scope, tentative }) =>
-      scope === SCOPE_UNIVERSE && !tentative && !`${address}`.startsWith("169.254.")
+    const usable = connection.dump(dumpAddresses()).filter((
+      { address, scope, tentative, temporary },
+    ) =>
+      scope === SCOPE_UNIVERSE && !tentative && !temporary && !`${address}`.startsWith("169.254.")
     );
     const byLink = Map.groupBy(usable, ({ index }) => index);
     return [...links.values()].map(({ index, name, address: mac }) => ({
@@ -190,12 +192,21 @@ function routeTo(
   }
 }
 
+/** In the place of a temporary address, the one from which the kernel has made it. */
 function sourceTo(
   connection: Connection,
   destination: IpAddress,
   index: number | undefined,
 ): IpAddress | null {
-  return routeTo(connection, destination, index)?.preferredSource ?? null;
+  const source = routeTo(connection, destination, index)?.preferredSource ?? null;
+  if (source === null) return null;
+  const addresses = connection.dump(dumpAddresses({ family: source.family }));
+  const own = addresses.find(({ address }) => address.equals(source));
+  if (own?.temporary !== true) return source;
+  const subnet = Cidr.containing(source, own.prefixLength);
+  return addresses.find(({ index, address, temporary }) =>
+    index === own.index && !temporary && subnet.contains(address)
+  )?.address ?? source;
 }
 
 /**
@@ -218,9 +229,9 @@ function globalAddresses(
   connection: Connection,
   links: ReadonlyMap<number, Link>,
 ): readonly SourceChoice[] {
-  return connection.dump(dumpAddresses()).flatMap(({ index, address, scope }) => {
+  return connection.dump(dumpAddresses()).flatMap(({ index, address, scope, temporary }) => {
     const link = links.get(index);
-    const usable = scope === SCOPE_UNIVERSE && link?.up === true && !link.loopback &&
+    const usable = scope === SCOPE_UNIVERSE && !temporary && link?.up === true && !link.loopback &&
       endpointOfAlias(link.alias) === null;
     return usable ? [{ address: `${address}`, interfaceName: link.name }] : [];
   });

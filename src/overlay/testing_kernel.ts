@@ -243,6 +243,7 @@ function addressOf(
     peer: null,
     scope: 0,
     permanent: true,
+    temporary: false,
     tentative: false,
     duplicate: false,
   };

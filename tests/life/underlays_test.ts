@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { NodeView } from "../../src/api/mod.ts";
 import { type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { allReach, populate } from "../e2e/moves.ts";
+import { allReach, arrives, populate } from "../e2e/moves.ts";
 import { waitFor } from "../e2e/wait.ts";
 
 /** Runs a test with two hosts that are not members yet. */
@@ -122,3 +122,28 @@ test("hosts use the pool and the VXLAN port of their cluster", async (one, two) 
   await reported("10.200.0.0/24");
   await allReach(await populate([one, two]));
 });
+
+test(
+  "a temporary IPv6 address is not chosen, neither at a join nor with a new prefix",
+  async (one, two) => {
+    const renumber = async (host: ClusterHost, address: string) => {
+      await host.sh(`sysctl -w net.ipv6.conf.eth0.use_tempaddr=2 net.ipv6.conf.eth0.accept_dad=0
+      ip address flush dev eth0 scope global; ip address add ${address}/64 dev eth0 mngtmpaddr
+      ip -6 route replace default dev eth0`);
+      await waitFor(
+        "a temporary address",
+        () => host.sh("ip -6 address show temporary -tentative | grep inet6"),
+      );
+    };
+    await renumber(one, "2001:db8:1::1");
+    await renumber(two, "2001:db8:1::2");
+    await one.must("init");
+    assert.equal((await one.ready()).vtepAddress, "2001:db8:1::1");
+    await two.must("join", "2001:db8:1::1", "--token", (await one.createToken()).token);
+    assert.equal((await two.ready()).vtepAddress, "2001:db8:1::2");
+    const workloads = await populate([one, two]);
+    await renumber(two, "2001:db8:2::2");
+    await arrives(two, "2001:db8:2::2");
+    await allReach(workloads);
+  },
+);

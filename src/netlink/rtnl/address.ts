@@ -59,6 +59,8 @@ export interface InterfaceAddress {
   readonly scope: number;
   /** The address has no lifetime. */
   readonly permanent: boolean;
+  /** IPv6: the kernel replaces it after some days, for privacy (RFC 8981). */
+  readonly temporary: boolean;
   /** IPv6: not usable yet, because duplicate address detection is still running. */
   readonly tentative: boolean;
   /** IPv6: a different host has the address. */
@@ -188,6 +190,8 @@ export function decodeAddress(message: Message): InterfaceAddress | null {
     peer: address === null || address.equals(own) ? null : address,
     scope: view.getUint8(3),
     permanent: (flags & c.IFA_F_PERMANENT) !== 0,
+    // For IPv4, the same bit marks a secondary address.
+    temporary: family === 6 && (flags & c.IFA_F_TEMPORARY) !== 0,
     tentative: (flags & c.IFA_F_TENTATIVE) !== 0,
     duplicate: (flags & c.IFA_F_DADFAILED) !== 0,
   };

@@ -103,6 +103,7 @@ export const IFA_ADDRESS = 1;
 export const IFA_LOCAL = 2;
 export const IFA_FLAGS = 8;
 
+export const IFA_F_TEMPORARY = 0x1;
 export const IFA_F_NODAD = 0x2;
 export const IFA_F_DADFAILED = 0x8;
 export const IFA_F_TENTATIVE = 0x40;

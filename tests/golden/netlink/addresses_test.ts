@@ -68,7 +68,7 @@ Deno.test("golden: ip address show dev eth1", () => {
     "ip address show dev eth1",
     dumpAddresses({ index: 40 }),
   );
-  const common = { index: 40, scope: 0, permanent: true, tentative: false, duplicate: false };
+  const common = { index: 40, scope: 0, permanent: true, temporary: false, tentative: false, duplicate: false };
   assert.deepEqual(addresses, [
     { ...common, address: first.address, prefixLength: 24, peer: null },
     { ...common, ...peered },
