@@ -1,6 +1,6 @@
 import { Cidr } from "../base/mod.ts";
 import type { NodeAddresses, NodeFacts } from "../model/mod.ts";
-import { type Host, hostRoutes, underlayMtu } from "../overlay/mod.ts";
+import { type Host, hostRoutes, missingAddresses, underlayMtu } from "../overlay/mod.ts";
 import { hostname } from "../sys/mod.ts";
 
 /** Level of the formats and commands that this agent knows. */
@@ -51,11 +51,14 @@ export class HostDescription {
   #describe(): Omit<NodeFacts, "encryption" | "gateway"> {
     const { host, addresses, addressPool, agentVersion } = this.#options;
     const { controlAddress, vtepAddress } = addresses();
+    // Without the address, its link is unknown. The MTU of a different link would change all networks of this host.
+    const isMissing = missingAddresses(host, [vtepAddress]).length > 0;
+    const lastMtuBytes = isMissing ? this.#facts?.underlayMtuBytes : undefined;
     return {
       hostname: hostname(),
       controlAddress,
       vtepAddress,
-      underlayMtuBytes: underlayMtu(host, vtepAddress, []),
+      underlayMtuBytes: lastMtuBytes ?? underlayMtu(host, vtepAddress, []),
       hostRoutes: hostRoutes(host, Cidr.parse(addressPool())),
       agentVersion,
       featureLevel: FEATURE_LEVEL,

@@ -1,8 +1,8 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import type { NodeView } from "../../src/api/mod.ts";
-import { type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { allReach, arrives, populate } from "../e2e/moves.ts";
+import { Cluster, type ClusterHost, withHosts } from "../e2e/cluster.ts";
+import { allReach, arrives, complains, populate } from "../e2e/moves.ts";
 import { waitFor } from "../e2e/wait.ts";
 
 /** Runs a test with two hosts that are not members yet. */
@@ -145,5 +145,23 @@ test(
     await renumber(two, "2001:db8:2::2");
     await arrives(two, "2001:db8:2::2");
     await allReach(workloads);
+  },
+);
+
+test(
+  "a host that lacks its address does not report the MTU of a different link",
+  async (one, two) => {
+    await two.sh(
+      `ip link add eth1 up type veth peer name eth2; ip address add 198.51.100.2/24 dev eth1
+    ip link add tun0 mtu 1300 up type veth peer name tun1`,
+    );
+    await Cluster.form([one, two]);
+    await two.must("advertise", two.address, "--vtep", "198.51.100.2");
+    await two.sh("ip address flush dev eth1");
+    await complains(two, /no longer has its address/);
+    // The new name shows that the host has read its facts again.
+    await two.sh("hostname renamed");
+    await waitFor("the new name", () => one.must("node", "inspect", "renamed"));
+    assert.doesNotMatch(await one.must("events"), /underlayMtuBytes 1500 →/);
   },
 );
