@@ -77,14 +77,14 @@ agent_unpack() {
   tmp=$base/tmp.$$
   trap 'rm -rf "$tmp"' EXIT
   trap 'exit 1' HUP INT TERM
-  mkdir "$tmp" || exit 1
+  failure="could not unpack into $base: either @NEEDED_MB@ MB are not free there, or $AGENT_EXECUTABLE is damaged or was replaced meanwhile"
+  mkdir "$tmp" || agent_fail "$failure"
   tail -c +@PROGRAM_AT@ "$AGENT_EXECUTABLE" | head -c @PROGRAM_SIZE@ | gzip -dc >"$tmp/program.tar"
   tail -c +@RUNTIME_AT@ "$AGENT_EXECUTABLE" | gzip -dc >"$tmp/agent"
-  printf '%s\n' '@PROGRAM_HASH@  program.tar' '@RUNTIME_HASH@  agent' >"$tmp/SHA256SUMS"
-  (cd "$tmp" && sha256sum -c --status SHA256SUMS 2>/dev/null) ||
-    agent_fail "could not unpack into $base: either @NEEDED_MB@ MB are not free there, or $AGENT_EXECUTABLE is damaged or was replaced meanwhile"
-  { mkdir "$tmp/program" && tar -xf "$tmp/program.tar" -C "$tmp/program" --no-same-owner; } || exit 1
-  rm "$tmp/program.tar" "$tmp/SHA256SUMS"
+  printf '%s\n' '@PROGRAM_HASH@  program.tar' '@RUNTIME_HASH@  agent' |
+    (cd "$tmp" && sha256sum -c --status 2>/dev/null) || agent_fail "$failure"
+  { mkdir "$tmp/program" && tar -xf "$tmp/program.tar" -C "$tmp/program" --no-same-owner; } || agent_fail "$failure"
+  rm "$tmp/program.tar"
   chmod 700 "$tmp/agent"
   [ -x "$tmp/agent" ] ||
     agent_fail "cannot execute what is in $base: its file system is mounted noexec; mount it exec, or name another place with --state-dir"

@@ -221,6 +221,14 @@ Deno.test("it prints why it cannot unpack or run", sanitized, async (t) => {
       stderr,
       /No space left on device[^]*agent: could not unpack into .* MB are not free/,
     );
+    assert.doesNotMatch(stderr, /I\/O error/);
+  });
+  await t.step("no space for a directory", async () => {
+    const { code, stderr } = await inMount(
+      `mount -t tmpfs -o mode=700,nr_inodes=3 tmpfs ${state}`,
+    );
+    assert.equal(code, 1);
+    assert.match(stderr, /agent: could not unpack into .* MB are not free/);
   });
   await t.step("read-only", async () => {
     const { code, stderr } = await inMount(`mount -t tmpfs -o mode=700,ro tmpfs ${state}`);
