@@ -177,7 +177,7 @@ export class ProjectionStream {
         if (signal.aborted) return;
         const failure = error instanceof Error ? error : new Error(String(error));
         const { message: reason } = failure;
-        const level = reason === this.#failure?.message ? "debug" : "warn";
+        const level = isSameReason(reason, this.#failure?.message) ? "debug" : "warn";
         logger[level]("No stream from a leader; trying again", { reason });
         this.#failure = failure;
         const isRemoved = error instanceof StreamRefusedError &&
@@ -334,4 +334,9 @@ async function problemOf(
     // The answer is not a problem document.
   }
   return { code: "without a code", detail: "" };
+}
+
+/** Figures do not count: a reason may name the present time. */
+function isSameReason(reason: string, earlier: string | undefined): boolean {
+  return reason.replaceAll(/\d+/g, "") === earlier?.replaceAll(/\d+/g, "");
 }

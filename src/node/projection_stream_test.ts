@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { encodeFrame, encodeUtf8 } from "../base/mod.ts";
 import { crank, eventually } from "../base/testing_clock.ts";
 import { StreamFrame } from "../state/mod.ts";
-import { listen, sanitized, setUp } from "./testing_stream.ts";
+import { listen, PATH, sanitized, setUp } from "./testing_stream.ts";
 
 Deno.test(
   "a stream that replaces a different one leaves no gap, and applies no older projection",
@@ -114,6 +114,21 @@ Deno.test("a stream that has ended is opened again, each time", sanitized, async
     script.end(stream);
     await eventually(() => heard.down === stream + 1);
   }
+});
+
+Deno.test("a lasting failure is logged once, although it names the time", sanitized, async () => {
+  const { manager, host } = await setUp();
+  await using _ = manager;
+  let tries = 0;
+  manager.intercept = (request, _principal, next) => {
+    if (new URL(request.url).pathname !== PATH) return next();
+    const problem = { code: "invalid-value", detail: `It is ${++tries} o'clock` };
+    return Promise.resolve(Response.json(problem, { status: 422 }));
+  };
+  using listening = listen(host);
+  const failures = () => host.lines.filter(({ fields }) => /o'clock/.test(String(fields.reason)));
+  await crank(listening.clock, () => failures().length >= 3);
+  assert.equal(failures().filter(({ level }) => level === "warn").length, 1);
 });
 
 Deno.test("a stream that is silent for seven seconds is dead", sanitized, async () => {
