@@ -18,9 +18,10 @@ import type {
   NodeAddresses,
 } from "../model/mod.ts";
 import { type AddressState, type BootId, type HostAgent, HostError } from "../node/mod.ts";
-import type { Host } from "../overlay/mod.ts";
+import { deadInterface, type Host } from "../overlay/mod.ts";
 import { sameAddresses } from "../state/mod.ts";
 import { changeAddresses } from "./addresses.ts";
+import { ipsOf } from "./find_move.ts";
 import type { ManagerRole } from "./manager_role.ts";
 import type { OwnAddresses } from "./own_addresses.ts";
 
@@ -70,6 +71,11 @@ export class AddressWatch implements AddressState {
   fault(): string | null {
     const { addresses } = this.#options;
     return (addresses.move === null ? null : this.#objection) ?? addresses.fault();
+  }
+
+  deadInterface(): string | null {
+    const { host, addresses } = this.#options;
+    return deadInterface(host, ipsOf(addresses.current));
   }
 
   answered(...[reported, reply]: Parameters<AddressState["answered"]>): void {

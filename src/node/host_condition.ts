@@ -113,6 +113,7 @@ export class HostCondition {
       .#options.facts();
     const { overlay: { status }, addresses, bootKeys } = this.#options;
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
+    const cutOff = this.#whyCutOff();
     // On a copy, hide the address fault: a copy with the original's address would do more harm.
     const fault = this.refusalAsCopy ?? addresses.fault();
     // Without a leader, packets go on. But a cluster that goes on without this host has peers that it does not know.
@@ -133,9 +134,10 @@ export class HostCondition {
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
       applied: status.applied,
-      ready: this.#isApplied(status) && (fault ?? bootKeys.fault) === null && !isLeftOut &&
+      ready: this.#isApplied(status) && (fault ?? cutOff ?? bootKeys.fault) === null &&
+        !isLeftOut &&
         this.#faults.length === 0,
-      lastError: fault ?? failure?.message ?? bootKeys.fault ?? lastErrorOf(status) ??
+      lastError: fault ?? cutOff ?? failure?.message ?? bootKeys.fault ?? lastErrorOf(status) ??
         this.#objection,
       ...(fault !== null && { addressFault: fault }),
       faults: this.#faults,
@@ -143,6 +145,15 @@ export class HostCondition {
       unguarded: status.unguarded,
       counters: {},
     };
+  }
+
+  /** A cause on this host for which the leader hears nothing of it, and the remedy; or null. */
+  #whyCutOff(): string | null {
+    const { stream, reporter } = this.#parts;
+    // Only without contact: an address on a dead interface can be reachable through a different one.
+    const name = stream.connected ? null : this.#options.addresses.deadInterface();
+    if (name === null) return reporter.refusal;
+    return `The interface ${name} is down or has no carrier: see \`ip link show ${name}\``;
   }
 
   #isApplied({ applied }: OverlayStatus): boolean {

@@ -142,6 +142,8 @@ export interface AddressState {
   readonly change: MachineChange | null;
   /** Why the other hosts cannot reach this one at the addresses that they know, and the remedy; or null. */
   fault(): string | null;
+  /** The name of an interface with one of the addresses that is down or has no carrier; or null. */
+  deadInterface(): string | null;
   /** The leader has answered a report with these addresses. */
   answered(
     reported: NodeAddresses,

@@ -1,4 +1,11 @@
-import { type Clock, encodeUtf8, type Logger, messageOf, RepeatingTask } from "../base/mod.ts";
+import {
+  type Clock,
+  encodeUtf8,
+  isObject,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+} from "../base/mod.ts";
 import type { CredentialsOrder, NodeReport, ReportReply } from "../model/mod.ts";
 import type { LeaderLink } from "./leader_link.ts";
 import type { OwnLeader } from "./ports.ts";
@@ -9,6 +16,8 @@ const INTERVAL_MS = 3_000;
 const SOON_MS = 250;
 const DEADLINE_MS = 5_000;
 const PATH = "/v1/self/report";
+/** Statuses that say that a report itself is at fault. So the next one will be refused, too. */
+const INVALID = [400, 413, 422];
 
 /** Ports and callbacks of {@linkcode Reporter}. */
 export interface ReporterOptions {
@@ -32,6 +41,7 @@ export class Reporter {
   /** HTTP status of the last answer. */
   #status = 200;
   #meter: RateMeter | null = null;
+  #refusal: string | null = null;
 
   /** Nothing is sent before the first {@linkcode Reporter.send}. */
   constructor(options: ReporterOptions) {
@@ -40,6 +50,11 @@ export class Reporter {
       await this.#post();
       this.#reports.later(INTERVAL_MS);
     });
+  }
+
+  /** Why the leader has found the last report invalid, and the remedy; or null. */
+  get refusal(): string | null {
+    return this.#refusal;
   }
 
   /**
@@ -86,8 +101,10 @@ export class Reporter {
       const { status } = answer;
       const isNews = status !== this.#status;
       this.#status = status;
+      const reason = INVALID.includes(status) ? refusalOf(await answer.json()) : null;
+      this.#refusal = reason;
       if (status !== 200) {
-        logger[isNews ? "warn" : "debug"]("The leader did not accept a report", { status });
+        logger[isNews ? "warn" : "debug"]("The leader did not accept a report", { status, reason });
         return;
       }
       const taken = tries.at(-1);
@@ -102,6 +119,14 @@ export class Reporter {
       });
     }
   }
+}
+
+function refusalOf(problem: unknown): string {
+  const { detail = "no reason", field = "report" } = isObject(problem) ? problem : {};
+  const remedy = field === "/facts/hostname"
+    ? "Give this host a valid name"
+    : "Run the same version of the agent on all hosts";
+  return `The leader refuses the reports of this host, so changes do not arrive (${field}: ${detail}). ${remedy}`;
 }
 
 /** @throws {TypeError} when it is not a reply */

@@ -175,7 +175,7 @@ export class TestHost {
       random: systemRandom,
       logger: keepingLogger(this.lines),
       facts: () => this.facts,
-      addresses: { change: null, fault: () => null, answered: () => {} },
+      addresses: { change: null, fault: () => null, deadInterface: () => null, answered: () => {} },
       ipsec: () => null,
       peerCounts: () => this.peerCounts(),
       pathRevision: () => 0,

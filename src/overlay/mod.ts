@@ -61,6 +61,7 @@ export { SANDBOX_PREFIX } from "./names.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./result.ts";
 export {
+  deadInterface,
   type HostInterface,
   hostInterfaces,
   hostRoutes,

@@ -134,6 +134,17 @@ export function missingAddresses(host: Host, wanted: readonly string[]): readonl
   });
 }
 
+/** The name of an interface that has one of these addresses, and is down or has no carrier; or null. */
+export function deadInterface(host: Host, wanted: readonly string[]): string | null {
+  return inHost(host, (connection, links) => {
+    const ips = wanted.map((text) => IpAddress.parse(text));
+    return connection.dump(dumpAddresses())
+      .filter(({ address }) => ips.some((ip) => ip.equals(address)))
+      .map(({ index }) => links.get(index))
+      .find((link) => link?.lowerUp === false)?.name ?? null;
+  });
+}
+
 /** The interfaces of the host. */
 export function hostInterfaces(host: Host): readonly HostInterface[] {
   return inHost(host, (connection, links) => {

@@ -165,3 +165,17 @@ test(
     assert.doesNotMatch(await one.must("events"), /underlayMtuBytes 1500 →/);
   },
 );
+
+test("a host that the leader cannot hear is not ready, and names the cause", async (one, two) => {
+  await Cluster.form([one, two]);
+  const causes = [
+    ["ip link set eth0 down", /interface eth0 is down/, "ip link set eth0 up"],
+    ["echo >/proc/sys/kernel/hostname", /refuses the reports.*valid name/, `hostname ${two.name}`],
+  ] as const;
+  for (const [cause, words, remedy] of causes) {
+    await two.sh(cause);
+    assert.equal((await complains(two, words)).ready, false);
+    await two.sh(remedy);
+    await waitFor("the host to be well", () => two.must("status"));
+  }
+});
