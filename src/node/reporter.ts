@@ -114,6 +114,7 @@ export class Reporter {
         onTaken(taken, reply);
       }
     } catch (error) {
+      this.#refusal = null;
       logger.debug("No leader has accepted a report", {
         reason: messageOf(error),
       });

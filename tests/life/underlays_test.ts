@@ -179,3 +179,11 @@ test("a host that the leader cannot hear is not ready, and names the cause", asy
     await waitFor("the host to be well", () => two.must("status"));
   }
 });
+
+test("a refusal of reports does not hide that the leader has gone since", async (one, two) => {
+  await Cluster.form([one, two]);
+  await two.sh("echo >/proc/sys/kernel/hostname");
+  await complains(two, /refuses the reports/);
+  await one.killAgent();
+  await complains(two, /nothing listens there/);
+});
