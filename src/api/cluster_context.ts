@@ -5,6 +5,7 @@ import {
   type Json,
   type JsonObject,
   type Principal,
+  truncate,
 } from "../base/mod.ts";
 import type { Command, Network, Node, NodeHeaders, Outcome, RequestOrigin } from "../model/mod.ts";
 import { Header } from "../state/mod.ts";
@@ -198,7 +199,7 @@ export class Found {
 
 /** The problem for an object that does not exist. */
 export function notFound(what: string, text: string, place: Place): ApiProblem {
-  const shown = text.length <= 64 ? text : `${text.slice(0, 64)}…`;
+  const shown = truncate(text, 64);
   return new ApiProblem("not-found", `There is no ${what} ${JSON.stringify(shown)}`, place);
 }
 

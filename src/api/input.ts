@@ -1,5 +1,5 @@
 import type * as z from "zod";
-import { type Bytes, concatBytes, decodeUtf8, type Json, messageOf } from "../base/mod.ts";
+import { type Bytes, concatBytes, decodeUtf8, type Json, messageOf, quote } from "../base/mod.ts";
 import { ApiProblem, type ProblemOptions } from "./problem.ts";
 
 /** Maximum length of a body, unless the route has its own limit. */
@@ -111,7 +111,7 @@ export function checkQuery<T>(schema: z.ZodType<T>, query: URLSearchParams): T {
   const values = new Map<string, string>();
   for (const [name, value] of query) {
     if (values.has(name)) {
-      throw badParameter(`The parameter ${quoted(name)} is given twice`, name);
+      throw badParameter(`The parameter ${quote(name)} is given twice`, name);
     }
     values.set(name, value);
   }
@@ -139,7 +139,7 @@ function deepFaultsOf(issue: z.core.$ZodIssue, above: readonly PropertyKey[]): F
   if (issue.code === "unrecognized_keys") {
     return issue.keys.map((key) => ({
       field: pointer([...path, key]),
-      message: `The field ${quoted(key)} is not known`,
+      message: `The field ${quote(key)} is not known`,
       depth: path.length + 1,
     }));
   }
@@ -152,7 +152,7 @@ function deepFaultsOf(issue: z.core.$ZodIssue, above: readonly PropertyKey[]): F
     );
     if (depthOf(furthest) > path.length) return furthest;
   }
-  const what = path.length === 0 ? "The body" : quoted(String(path.at(-1)));
+  const what = path.length === 0 ? "The body" : quote(String(path.at(-1)));
   return [{ field: pointer(path), message: `${what}: ${issue.message}`, depth: path.length }];
 }
 
@@ -161,11 +161,6 @@ function pointer(path: readonly PropertyKey[]): string {
   return path.map((part) =>
     `/${String(part).slice(0, 80).replaceAll("~", "~0").replaceAll("/", "~1")}`
   ).join("");
-}
-
-/** The client's text, quoted and truncated. */
-function quoted(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
 }
 
 function badParameter(message: string, name: string): ApiProblem {

@@ -33,3 +33,4 @@ export * from "./shortage.ts";
 export * from "./slicer.ts";
 export * from "./socket_address.ts";
 export * from "./visible.ts";
+export { quote, truncate } from "./truncate.ts";

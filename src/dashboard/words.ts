@@ -1,4 +1,4 @@
-import { plainDuration, plainTime } from "../base/mod.ts";
+import { plainDuration, plainTime, truncate } from "../base/mod.ts";
 import type { Timestamp } from "../model/mod.ts";
 import type { Excerpt, ShownTime } from "./summary.ts";
 
@@ -10,7 +10,7 @@ export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
 
 /** Cuts a long text. */
 export function clipped(text: string): string {
-  return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
+  return truncate(text, MAX_TEXT_LENGTH);
 }
 
 /** `1,000` */

@@ -1,4 +1,4 @@
-import type { Id } from "../base/mod.ts";
+import { type Id, quote } from "../base/mod.ts";
 import type {
   Authority,
   Autolock,
@@ -31,7 +31,7 @@ import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./n
 import { createOperator, deleteOperator, logInOperator } from "./operators.ts";
 import { jsonOf } from "./outcome.ts";
 import { recoverCluster } from "./recover.ts";
-import { quote, reject, Rejected } from "./rejected.ts";
+import { reject, Rejected } from "./rejected.ts";
 import { AnsweredRequests } from "./requests.ts";
 import { Tables } from "./tables.ts";
 import { createToken, deleteToken } from "./tokens.ts";

@@ -1,4 +1,4 @@
-import { type Id, type MacText, parseMac, present } from "../base/mod.ts";
+import { type Id, type MacText, parseMac, present, quote } from "../base/mod.ts";
 import type { Endpoint, EndpointNames, Network, NewEndpoint, Node } from "../model/mod.ts";
 import { isAllowed } from "./allowed.ts";
 import type { Decide } from "./decision.ts";
@@ -12,7 +12,7 @@ import {
   lowestFreeAddress,
 } from "./ipam.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
-import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
+import { reject, rejectValue, requireRevision } from "./rejected.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "./tables.ts";
 import { requireWithinQuota } from "./worker_quota.ts";
 

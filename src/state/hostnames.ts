@@ -1,5 +1,6 @@
+import { quote } from "../base/mod.ts";
 import type { Node } from "../model/mod.ts";
-import { quote, reject } from "./rejected.ts";
+import { reject } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 
 /** @throws {Rejected} when a member has this name, in either case */

@@ -1,4 +1,4 @@
-import { canonicalJson, Cidr, type Id, present } from "../base/mod.ts";
+import { canonicalJson, Cidr, type Id, present, quote } from "../base/mod.ts";
 import { SLOTS } from "../esp/mod.ts";
 import type { Network, NetworkKeys } from "../model/mod.ts";
 import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
@@ -13,7 +13,7 @@ import {
   prefixSize,
   toIpv4Prefix,
 } from "./prefix_index.ts";
-import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
+import { reject, rejectValue, requireRevision } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 
 export const createNetwork: Decide<"network.create"> = (tables, body) => {

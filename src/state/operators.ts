@@ -1,7 +1,7 @@
-import type { Id } from "../base/mod.ts";
+import { type Id, quote } from "../base/mod.ts";
 import type { Moment, Operator } from "../model/mod.ts";
 import type { Decide } from "./decision.ts";
-import { quote, reject, rejectValue, requireRevision } from "./rejected.ts";
+import { reject, rejectValue, requireRevision } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
 import { ageMs } from "./time.ts";
 

@@ -29,11 +29,6 @@ export function rejectValue(field: string, message: string): never {
   reject("invalid-value", message, field === "" ? {} : { field });
 }
 
-/** A person's text in a message: quoted, and cut so that no answer is larger than its request. */
-export function quote(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
-}
-
 /** Rejects the command when the object has changed since the caller read it. */
 export function requireRevision(found: number, expected: number | undefined): void {
   if (expected === undefined || expected === found) return;

@@ -11,6 +11,7 @@ import {
   type OperatorRole,
   parseMac,
   parseSocketAddress,
+  quote,
 } from "../base/mod.ts";
 import type {
   AllowedNodes,
@@ -33,7 +34,7 @@ import {
   text,
 } from "./check.ts";
 import { pointer } from "./check.ts";
-import { quote, rejectValue } from "./rejected.ts";
+import { rejectValue } from "./rejected.ts";
 
 /** Maximum time that a `Date` can hold, ms. */
 const MAX_TIME_MS = 8.64e15;

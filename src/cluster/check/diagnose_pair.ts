@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import { type Id, truncate } from "../../base/mod.ts";
 import type {
   CheckedEsp,
   CheckedPeer,
@@ -245,7 +245,7 @@ function wordsOf(refused: readonly ReportedRefusal[]): string {
 }
 
 function clipped(words: string): string {
-  return words.length > MAX_QUOTED_LENGTH ? `${words.slice(0, MAX_QUOTED_LENGTH)}…` : words;
+  return truncate(words, MAX_QUOTED_LENGTH);
 }
 
 function notChecked(end: CheckedEnd): ProbeVerdict {
