@@ -1,4 +1,4 @@
-# Made from src/health/alerts.ts: deno run scripts/alert_rules.ts >prometheus/agent.rules.yml
+# Made from src/health/alerts.ts: deno run scripts/documents/alert_rules.ts >prometheus/agent.rules.yml
 groups:
   - name: agent
     rules:

@@ -5,7 +5,7 @@
  * @module
  */
 import { AGENT_VERSION } from "./agent/version.ts";
-import { endProcess, type ExecHost, main, systemProcess } from "./cli/mod.ts";
+import { endProcess, type ExecHost, main, systemProcess } from "./clients/cli/mod.ts";
 
 /** Runs the command in the arguments, and ends the process with its exit code. */
 export async function runAgent(args: readonly string[]): Promise<never> {
@@ -31,8 +31,8 @@ function withoutOwnVariables(env: Readonly<Record<string, string>>): Record<stri
 }
 
 async function loadExecHost(): Promise<ExecHost> {
-  const { becomeCommand, BlockingUnixStream, ...sys } = await import("./sys/mod.ts");
-  const { prepareWorkload } = await import("./agent/workload_namespace.ts");
+  const { becomeCommand, BlockingUnixStream, ...sys } = await import("./lib/sys/mod.ts");
+  const { prepareWorkload } = await import("./agent/setup/workload_namespace.ts");
   return {
     becomeCommand: (options) =>
       becomeCommand({

@@ -1,25 +1,23 @@
 import type { LogLevel } from "../base/mod.ts";
-import type { HostApp } from "../api/mod.ts";
-import { LockableFiles } from "../autolock/mod.ts";
-import { StateFiles } from "../machine/mod.ts";
-import type { Directories, HostStatus } from "../model/mod.ts";
-import type { HostAgent } from "../node/mod.ts";
-import { createLogger, lockFile, systemRandom } from "../sys/mod.ts";
-import { parseGivenAddress } from "./addresses.ts";
-import { hostApp } from "./host_api.ts";
-import { untilUnlocked } from "./locked.ts";
-import { ManagerRole } from "./manager_role.ts";
-import { listenForScrapes } from "./metrics_listener.ts";
-import { pathsOf } from "./paths.ts";
-import { openMachine, type RunningHost, startHost } from "./running_host.ts";
-import { serveOnSocket } from "./socket.ts";
+import { type HostApp, listenForScrapes } from "../host/api/mod.ts";
+import { pathsOf, StateFiles } from "../host/files/mod.ts";
 import {
   checkAttachments,
   checkCredentials,
+  type HostAgent,
   protectDirectory,
   readCheckedRecord,
-} from "./state_directory.ts";
-import { settleStore } from "./store_exchange.ts";
+} from "../host/mod.ts";
+import { parseGivenAddress } from "../host/underlay/mod.ts";
+import { LockableFiles } from "../lib/autolock/mod.ts";
+import { createLogger, lockFile, systemRandom } from "../lib/sys/mod.ts";
+import type { Directories, HostStatus } from "../model/mod.ts";
+import { hostApp } from "./host_api.ts";
+import { untilUnlocked } from "./locked.ts";
+import { ManagerRole } from "./manager_role.ts";
+import { openMachine, type RunningHost, startHost } from "./running_host.ts";
+import { settleStore } from "./setup/store_exchange.ts";
+import { serveOnSocket } from "./socket.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /** Default port of `--metrics`. */

@@ -1,8 +1,8 @@
 import { messageOf } from "../base/mod.ts";
-import { spkiHashOf } from "../ca/mod.ts";
-import type { ClusterMachine } from "../cluster/mod.ts";
-import { IdentityStore } from "../node/mod.ts";
-import type { Store } from "../store/mod.ts";
+import { IdentityStore } from "../host/mod.ts";
+import { spkiHashOf } from "../lib/ca/mod.ts";
+import type { ClusterMachine } from "../manager/cluster/mod.ts";
+import type { Store } from "../manager/store/mod.ts";
 import type { ManagerOptions } from "./manager.ts";
 
 /**

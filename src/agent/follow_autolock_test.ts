@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { LockableFiles, newUnlockKey } from "../autolock/mod.ts";
-import { ClusterMachine } from "../cluster/mod.ts";
-import { commit, keepingLogger, TestPlane, testRandom } from "../cluster/testing_plane.ts";
 import { concatBytes } from "../base/mod.ts";
-import { StateFiles } from "../machine/mod.ts";
-import { IdentityStore } from "../node/mod.ts";
+import { StateFiles } from "../host/files/mod.ts";
+import { IdentityStore } from "../host/mod.ts";
+import { LockableFiles, newUnlockKey } from "../lib/autolock/mod.ts";
+import { ClusterMachine } from "../manager/cluster/mod.ts";
+import { commit, keepingLogger, TestPlane, testRandom } from "../manager/cluster/testing/plane.ts";
 import { followAutolock } from "./follow_autolock.ts";
 
 Deno.test("a new manager that is killed while it replays the log asks for no earlier unlock key", async () => {

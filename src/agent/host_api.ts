@@ -1,9 +1,9 @@
 import type { Logger } from "../base/mod.ts";
-import { createHostApp, type HostApp } from "../api/mod.ts";
+import { createHostApp, type HostApp } from "../host/api/mod.ts";
+import { type HostAgent, HostError } from "../host/mod.ts";
+import { AddressError, parseGivenAddress } from "../host/underlay/mod.ts";
 import type { FollowOptions } from "../model/mod.ts";
-import { type HostAgent, HostError } from "../node/mod.ts";
-import { DEFAULT_SETTINGS } from "../state/mod.ts";
-import { AddressError, parseGivenAddress } from "./addresses.ts";
+import { DEFAULT_SETTINGS } from "../protocol/mod.ts";
 import type { ManagerRole } from "./manager_role.ts";
 import type { RunningHost } from "./running_host.ts";
 import { AGENT_VERSION } from "./version.ts";
@@ -39,7 +39,13 @@ export function hostApp(
       if (isChange && /\/v1\/networks(\/[^/]+)?$/.test(request.url)) await docker.networksChanged();
       return answer;
     },
-  }, { logger, agentVersion: AGENT_VERSION, metrics });
+  }, {
+    logger,
+    agentVersion: AGENT_VERSION,
+    metrics,
+    forwardedRoutes: async () =>
+      (await import("../manager/api/mod.ts")).clusterAppRoutes(AGENT_VERSION),
+  });
 }
 
 async function followAt(

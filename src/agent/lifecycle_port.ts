@@ -1,7 +1,7 @@
 import { messageOf } from "../base/mod.ts";
-import type { Lifecycle, RunOptions } from "../cli/mod.ts";
-import { dropTrustEnvironment, notifyServiceManager } from "../sys/mod.ts";
-import { READY_STATUS } from "./service_unit.ts";
+import type { Lifecycle, RunOptions } from "../clients/cli/mod.ts";
+import { READY_STATUS } from "../host/service/mod.ts";
+import { dropTrustEnvironment, notifyServiceManager } from "../lib/sys/mod.ts";
 
 // Before the first connection: environment variables must not change which certificates this program trusts.
 dropTrustEnvironment();
@@ -12,17 +12,18 @@ dropTrustEnvironment();
  * joins does not wait until the agent's code is loaded.
  */
 export const lifecycle: Lifecycle = {
-  init: async (options, say) => (await import("./lifecycle.ts")).initCluster(options, say),
-  join: async (options, say) => (await import("./lifecycle.ts")).joinExisting(options, say),
-  recover: async (...args) => (await import("./recover.ts")).recoverCluster(...args),
+  init: async (options, say) => (await import("./setup/lifecycle.ts")).initCluster(options, say),
+  join: async (options, say) => (await import("./setup/lifecycle.ts")).joinExisting(options, say),
+  recover: async (...args) => (await import("./setup/recover.ts")).recoverCluster(...args),
   restore: async (options, say, tell) =>
-    (await import("./restore.ts")).restoreBackup(options, say, tell),
-  ownCommand: async () => (await import("./background.ts")).ownCommand(),
-  install: async (prefix) => (await import("./install.ts")).installProgram(prefix),
-  uninstall: async (prefix) => (await import("./install.ts")).uninstallProgram(prefix),
-  namedWorkload: async (name) => (await import("./workload_namespace.ts")).namedWorkload(name),
+    (await import("./setup/restore.ts")).restoreBackup(options, say, tell),
+  ownCommand: async () => (await import("../host/service/mod.ts")).ownCommand(),
+  install: async (prefix) => (await import("./setup/install.ts")).installProgram(prefix),
+  uninstall: async (prefix) => (await import("./setup/install.ts")).uninstallProgram(prefix),
+  namedWorkload: async (name) =>
+    (await import("./setup/workload_namespace.ts")).namedWorkload(name),
   run: runAndTell,
-  leave: async (directories, say) => (await import("./leave.ts")).leaveHost(directories, say),
+  leave: async (directories, say) => (await import("./setup/leave.ts")).leaveHost(directories, say),
 };
 
 /** How long a boot waits for a node whose managers are away. */

@@ -14,11 +14,15 @@ interface Graph {
   }[];
 }
 
-/** The modules that are loaded before a module runs, including itself. */
-async function loadedBy(module: string): Promise<readonly string[]> {
+async function graphOf(module: string): Promise<Graph> {
   const args = ["info", "--json", new URL(module, root).href];
   const { stdout } = await new Deno.Command(Deno.execPath(), { args, stdin: "null" }).output();
-  const graph: Graph = JSON.parse(new TextDecoder().decode(stdout));
+  return JSON.parse(new TextDecoder().decode(stdout));
+}
+
+/** The modules that are loaded before a module runs, including itself. */
+async function loadedBy(module: string): Promise<readonly string[]> {
+  const graph = await graphOf(module);
   const modules = new Map(graph.modules.map((one) => [one.specifier, one]));
   const loaded = new Set<string>();
   const load = (specifier: string) => {
@@ -33,26 +37,66 @@ async function loadedBy(module: string): Promise<readonly string[]> {
   return [...loaded].map((specifier) => specifier.replace(root, ""));
 }
 
+/** The modules that match one of the patterns. A pattern that matches nothing in the program guards nothing. */
+async function matching(modules: readonly string[], patterns: readonly RegExp[]) {
+  const all = (await graphOf("main.ts")).modules.flatMap(({ specifier, dependencies }) => [
+    specifier,
+    ...(dependencies ?? []).flatMap(({ code }) => code?.specifier ?? []),
+  ]).map((specifier) => specifier.replace(root, ""));
+  for (const pattern of patterns) {
+    assert.ok(all.some((specifier) => pattern.test(specifier)), `no module matches ${pattern}`);
+  }
+  return modules.filter((specifier) => patterns.some((pattern) => pattern.test(specifier)));
+}
+
+const managersPart = [/^src\/manager\//, /^src\/lib\/raft\//, /x509/, /reflect-metadata/];
+
 Deno.test("a worker's agent loads no code of the manager's part", async () => {
-  const loaded = await loadedBy("src/agent/daemon.ts");
-  const managers =
-    /^src\/(cluster|store|raft|cli)\/|^src\/api\/(app|document)\.ts|^src\/tls\/listener\.ts|x509|reflect-metadata|node-server|parseargs/;
-  assert.deepEqual(loaded.filter((specifier) => managers.test(specifier)), []);
+  const others = [
+    ...managersPart,
+    /^src\/clients\//,
+    /^src\/protocol\/http\/document\.ts/,
+    /^src\/lib\/tls\/listening\/listener\.ts/,
+    /node-server/,
+    /parseargs/,
+  ];
+  assert.deepEqual(await matching(await loadedBy("src/agent/daemon.ts"), others), []);
 });
 
 Deno.test("a joining host loads neither the agent's code nor that of the manager's part", async () => {
-  const loaded = await loadedBy("src/agent/lifecycle.ts");
-  const others =
-    /^src\/(api|cluster|store|raft)\/|^src\/agent\/(daemon|manager)\.ts|x509|reflect-metadata|zod|hono/;
-  assert.deepEqual(loaded.filter((specifier) => others.test(specifier)), []);
+  const others = [
+    ...managersPart,
+    /^src\/host\/api\//,
+    /^src\/protocol\/http\//,
+    /^src\/agent\/daemon\.ts/,
+    /^src\/agent\/manager\.ts/,
+    /zod/,
+    /hono/,
+  ];
+  assert.deepEqual(await matching(await loadedBy("src/agent/setup/lifecycle.ts"), others), []);
 });
 
 Deno.test("a short command loads no module of Node and no large library", async () => {
   // `exec` loads the last two. Loading a module of Node takes up to 30 ms.
-  const loaded = await Promise.all(
-    ["src/agent.ts", "src/sys/mod.ts", "src/agent/workload_namespace.ts"].map(loadedBy),
-  );
-  const light =
-    /^src\/(agent|agent\/(version|paths|workload_namespace))\.ts$|^src\/(base|cli|health|netlink|sys)\/|^deno\.json$|parseargs|ipaddr\.js/;
-  assert.deepEqual(loaded.flat().filter((specifier) => !light.test(specifier)), []);
+  const entries = ["src/agent.ts", "src/lib/sys/mod.ts", "src/agent/setup/workload_namespace.ts"];
+  const loaded = (await Promise.all(entries.map(loadedBy))).flat();
+  const light = await matching(loaded, [
+    /^src\/agent\.ts$/,
+    /^src\/agent\/version\.ts$/,
+    /^src\/agent\/setup\/workload_namespace\.ts$/,
+    /^src\/base\//,
+    /^src\/clients\/cli\//,
+    /^src\/health\//,
+    /^src\/host\/files\//,
+    /^src\/lib\/netlink\//,
+    /^src\/lib\/sys\//,
+    /^deno\.json$/,
+    /parseargs/,
+    /ipaddr\.js/,
+  ]);
+  assert.deepEqual(loaded.filter((specifier) => !light.includes(specifier)), []);
+});
+
+Deno.test("a pattern that matches no module is refused", async () => {
+  await assert.rejects(matching([], [/^src\/api\/app\.ts/]), /no module matches/);
 });

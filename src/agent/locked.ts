@@ -1,6 +1,6 @@
-import { createLockedApp } from "../api/mod.ts";
-import type { LockableFiles } from "../autolock/mod.ts";
 import type { Logger } from "../base/mod.ts";
+import { createLockedApp } from "../host/api/mod.ts";
+import type { LockableFiles } from "../lib/autolock/mod.ts";
 import type { Directories } from "../model/mod.ts";
 import { serveOnSocket } from "./socket.ts";
 import { AGENT_VERSION } from "./version.ts";

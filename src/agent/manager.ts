@@ -6,21 +6,10 @@ import {
   RefusalLog,
   socketAddress,
 } from "../base/mod.ts";
-import { type AppCounters, type AppOptions, type ClusterApp, loadClusterApp } from "../api/mod.ts";
-import type { OwnManager } from "../model/mod.ts";
-import { ClusterMachine, ControlPlane } from "../cluster/mod.ts";
-import type { LockableFiles } from "../autolock/mod.ts";
-import { IdentityStore, ManagerKeys, type NodeRecord, type OwnLeader } from "../node/mod.ts";
-import { type Applied, type ClusterState, Header, NOT_LEADING } from "../state/mod.ts";
-import {
-  DataLostError,
-  LOCAL_TIMING,
-  openStore,
-  type Store,
-  type StoreFailedError,
-  WIDE_AREA_TIMING,
-} from "../store/mod.ts";
-import { systemClock, systemRandom } from "../sys/mod.ts";
+import { IdentityStore, type NodeRecord, type OwnLeader } from "../host/mod.ts";
+import type { LockableFiles } from "../lib/autolock/mod.ts";
+import type { Trust } from "../lib/ca/mod.ts";
+import { systemClock, systemRandom } from "../lib/sys/mod.ts";
 import {
   createManagerStreams,
   Dialer,
@@ -29,12 +18,30 @@ import {
   type PeerInfo,
   startListener,
   type TlsIdentity,
-  type Trust,
-} from "../tls/mod.ts";
+} from "../lib/tls/mod.ts";
+import {
+  KnownManagers,
+  ManagerTrust,
+  principalOf,
+  standingOf,
+  standingOfManager,
+} from "../manager/access/mod.ts";
+import { type ClusterApp, createClusterApp } from "../manager/api/mod.ts";
+import { ClusterMachine, ControlPlane } from "../manager/cluster/mod.ts";
+import type { Applied, ClusterState } from "../manager/state/mod.ts";
+import {
+  DataLostError,
+  LOCAL_TIMING,
+  openStore,
+  type Store,
+  type StoreFailedError,
+  WIDE_AREA_TIMING,
+} from "../manager/store/mod.ts";
+import type { OwnManager } from "../model/mod.ts";
+import type { AppCounters, AppOptions } from "../protocol/http/mod.ts";
+import { Header, NOT_LEADING } from "../protocol/mod.ts";
+import { ManagerKeys } from "../protocol/trust/mod.ts";
 import { followAutolock } from "./follow_autolock.ts";
-import { KnownManagers } from "./known_managers.ts";
-import { ManagerTrust } from "./manager_trust.ts";
-import { principalOf, standingOf, standingOfManager } from "./standing.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /**
@@ -252,7 +259,7 @@ export class Manager implements OwnLeader {
   async #listen(identity: TlsIdentity, metrics: AppOptions["metrics"]): Promise<void> {
     const { record, logger, streams } = this.#parts;
     const denials = new RefusalLog(systemClock, logger);
-    const app = await loadClusterApp(this.#plane, {
+    const app = createClusterApp(this.#plane, {
       logger,
       denials,
       agentVersion: AGENT_VERSION,

@@ -1,13 +1,14 @@
 import { type Id, type Logger, messageOf, RepeatingTask, shortageOf } from "../base/mod.ts";
-import type { AppCounters, AppOptions } from "../api/mod.ts";
+import { removeIfThere } from "../host/files/mod.ts";
+import { requireRoom } from "../host/machine/mod.ts";
+import { IdentityStore, type OwnLeader } from "../host/mod.ts";
+import type { LockableFiles } from "../lib/autolock/mod.ts";
+import type { Trust } from "../lib/ca/mod.ts";
+import { systemClock, systemRandom } from "../lib/sys/mod.ts";
+import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
-import type { LockableFiles } from "../autolock/mod.ts";
-import { IdentityStore, type OwnLeader } from "../node/mod.ts";
-import { systemClock, systemRandom } from "../sys/mod.ts";
-import type { TlsIdentity, Trust } from "../tls/mod.ts";
+import type { AppCounters, AppOptions } from "../protocol/http/mod.ts";
 import type { Manager } from "./manager.ts";
-import { removeIfThere } from "./paths.ts";
-import { requireRoom } from "./resources.ts";
 
 /** How often a manager whose disk is full looks for room. */
 const RESUME_MS = 2_000;
@@ -176,7 +177,7 @@ export class ManagerRole implements OwnLeader {
     }
     // A store that is still here is from an earlier time as a manager.
     this.#forget();
-    const { createStore } = await import("../store/mod.ts");
+    const { createStore } = await import("../manager/store/mod.ts");
     createStore({ directory, incarnation, random: systemRandom });
     this.#identity.writeRecord({ ...record, role });
     this.#isLost = false;

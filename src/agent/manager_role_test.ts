@@ -1,10 +1,10 @@
 // needs: root
 import assert from "node:assert/strict";
-import { LockableFiles } from "../autolock/mod.ts";
-import { keepingLogger } from "../cluster/testing_plane.ts";
-import { StateFiles } from "../machine/mod.ts";
-import { JoinableManager } from "../node/testing_cluster.ts";
-import { systemRandom } from "../sys/mod.ts";
+import { StateFiles } from "../host/files/mod.ts";
+import { JoinableManager } from "../host/testing/cluster.ts";
+import { LockableFiles } from "../lib/autolock/mod.ts";
+import { systemRandom } from "../lib/sys/mod.ts";
+import { keepingLogger } from "../manager/cluster/testing/plane.ts";
 import { ManagerRole } from "./manager_role.ts";
 
 Deno.test("a manager that did not start at an address is tried again there", async () => {

@@ -1,9 +1,9 @@
 import { Slicer } from "../base/mod.ts";
-import { observeSocket } from "../cli/mod.ts";
-import { formatMetrics, MAX_NETWORKS, type Measurements } from "../metrics/mod.ts";
+import { observeSocket } from "../clients/cli/mod.ts";
+import { formatMetrics, MAX_NETWORKS, type Measurements } from "../host/metrics/mod.ts";
+import { type Host, type NetworkTraffic, readTraffic } from "../kernel/mod.ts";
+import { systemClock } from "../lib/sys/mod.ts";
 import type { Attachment, HostStatus, Projection } from "../model/mod.ts";
-import { type Host, type NetworkTraffic, readTraffic } from "../overlay/mod.ts";
-import { systemClock } from "../sys/mod.ts";
 
 /** What the running agent knows at one moment. */
 export interface MetricsInput extends Pick<Measurements, "reconciler" | "api"> {

@@ -1,16 +1,16 @@
 // needs: root
 import assert from "node:assert/strict";
-import { LockableFiles } from "../autolock/mod.ts";
 import { decodeBase64url, type Id } from "../base/mod.ts";
-import { checkCsr, createKeyAndCsr } from "../ca/mod.ts";
-import { foundCluster } from "../cluster/mod.ts";
-import { eventually } from "../base/testing_clock.ts";
-import { factsOf, keepingLogger } from "../cluster/testing_plane.ts";
-import { StateFiles } from "../machine/mod.ts";
-import { IdentityStore, joinCluster } from "../node/mod.ts";
-import { TestHost } from "../node/testing_host.ts";
-import { createStore } from "../store/mod.ts";
-import { systemClock, systemRandom } from "../sys/mod.ts";
+import { eventually } from "../base/testing/clock.ts";
+import { StateFiles } from "../host/files/mod.ts";
+import { IdentityStore, joinCluster } from "../host/mod.ts";
+import { TestHost } from "../host/testing/host.ts";
+import { LockableFiles } from "../lib/autolock/mod.ts";
+import { checkCsr, createKeyAndCsr } from "../lib/ca/mod.ts";
+import { systemClock, systemRandom } from "../lib/sys/mod.ts";
+import { foundCluster } from "../manager/cluster/mod.ts";
+import { factsOf, keepingLogger } from "../manager/cluster/testing/plane.ts";
+import { createStore } from "../manager/store/mod.ts";
 import { Manager } from "./manager.ts";
 
 const MINUTE_MS = 60_000;

@@ -1,37 +1,43 @@
 import type { Logger } from "../base/mod.ts";
-import type { LockableFiles } from "../autolock/mod.ts";
+import { IpsecCounters } from "../host/counters/mod.ts";
 import {
-  DockerResolvers,
-  hostResolver,
+  EncryptionFile,
+  EncryptionProbe,
+  inTime,
+  ReconciledOverlay,
+} from "../host/dataplane/mod.ts";
+import { DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
+import { pathsOf, RunDirectory } from "../host/files/mod.ts";
+import {
   MachineHost,
-  MachineNameService,
   MachineWorkloads,
-  RunDirectory,
-} from "../machine/mod.ts";
+  readResources,
+  requireSpareDescriptors,
+} from "../host/machine/mod.ts";
+import { BootId, BootKeys, HostAgent, IdentityStore } from "../host/mod.ts";
+import {
+  hostResolver,
+  LastingNames,
+  MachineNameService,
+  NameServer,
+  ResolvConfWatch,
+} from "../host/names/mod.ts";
+import {
+  AddressWatch,
+  Announcements,
+  checkAsOrdered,
+  HostDescription,
+  OwnAddresses,
+  PathWatch,
+} from "../host/underlay/mod.ts";
+import { GATEWAY_UNTRIED, probeGateway } from "../kernel/gateway/mod.ts";
+import { probeEncryption } from "../kernel/ipsec/mod.ts";
+import { hostInterfaces, missingAddresses } from "../kernel/mod.ts";
+import type { LockableFiles } from "../lib/autolock/mod.ts";
+import { bootId, returnFreeMemory, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
 import type { Directories, HostStatus } from "../model/mod.ts";
-import { BootId, BootKeys, HostAgent, IdentityStore } from "../node/mod.ts";
-import { GATEWAY_UNTRIED, probeGateway } from "../gateway/mod.ts";
-import { probeEncryption } from "../ipsec/mod.ts";
-import { hostInterfaces, missingAddresses } from "../overlay/mod.ts";
-import { NameServer } from "../names/mod.ts";
-import { bootId, returnFreeMemory, systemClock, systemRandom, Watcher } from "../sys/mod.ts";
-import { AddressWatch } from "./address_watch.ts";
-import { Announcements } from "./announcements.ts";
-import { HostDescription } from "./describe.ts";
-import { DockerSetting } from "./docker_setting.ts";
-import { EncryptionFile } from "./encryption_memory.ts";
-import { EncryptionProbe, inTime } from "./encryption_probe.ts";
-import { IpsecCounters } from "./ipsec_counters.ts";
-import { LastingNames } from "./lasting_names.ts";
 import type { ManagerRole } from "./manager_role.ts";
 import type { MetricsInput } from "./metrics.ts";
-import { OwnAddresses } from "./own_addresses.ts";
-import { ReconciledOverlay } from "./overlay_adapter.ts";
-import { checkAsOrdered } from "./pair_checks.ts";
-import { PathWatch } from "./path_watch.ts";
-import { pathsOf } from "./paths.ts";
-import { ResolvConfWatch } from "./resolv_conf_watch.ts";
-import { readResources, requireSpareDescriptors } from "./resources.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { keepServing, type LastingServer } from "../base/mod.ts";
-import type { HostApp } from "../api/mod.ts";
+import type { HostApp } from "../host/api/mod.ts";
+import { pathsOf, removeIfThere } from "../host/files/mod.ts";
+import { systemClock } from "../lib/sys/mod.ts";
 import type { Directories } from "../model/mod.ts";
-import { systemClock } from "../sys/mod.ts";
-import { pathsOf, removeIfThere } from "./paths.ts";
 
 /** Serves an app on the agent's socket. The caller holds the lock of the directories. */
 export function serveOnSocket(

@@ -1,5 +1,5 @@
-import type { NodeView } from "../api/mod.ts";
 import { plainDuration, plainTime } from "../base/mod.ts";
+import type { NodeView } from "../protocol/schema/mod.ts";
 import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";

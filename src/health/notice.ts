@@ -1,11 +1,11 @@
+import type { Attachment, HostStatus } from "../model/mod.ts";
 import type {
   AuthorityView,
   ClusterView,
   ManagersView,
   NetworkView,
   NodeView,
-} from "../api/mod.ts";
-import type { Attachment, HostStatus } from "../model/mod.ts";
+} from "../protocol/schema/mod.ts";
 
 /** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
 export interface Observation {

@@ -10,7 +10,7 @@ import {
   node,
   vault,
   WELL,
-} from "./testing_observation.ts";
+} from "./testing/observation.ts";
 
 const LOST = { outcome: "esp", text: "vault, host1 to host2: ESP is dropped" } as const;
 const PENDING = [

@@ -48,7 +48,7 @@ export interface Authority {
   readonly rootKey: string;
 }
 
-/** A moment by both clocks of the cluster. `src/state/time.ts` says what each is for. */
+/** A moment by both clocks of the cluster. `src/protocol/time.ts` says what each is for. */
 export interface Moment {
   /** State time: the leader's wall clock, ms since 1970. It may jump in both directions. */
   readonly timeMs: number;

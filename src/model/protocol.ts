@@ -1,7 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
-import type { CheckOrder, PeerFault } from "./pair_check.ts";
 import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
+import type { CheckOrder, PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
 import type { PeerRate } from "./traffic.ts";
 

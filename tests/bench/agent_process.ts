@@ -1,4 +1,4 @@
-import { AGENT, type ClusterHost } from "../e2e/cluster.ts";
+import { AGENT, type ClusterHost } from "../lab/cluster/cluster.ts";
 
 /** Memory of an agent's process. */
 export interface Memory {

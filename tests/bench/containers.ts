@@ -11,7 +11,7 @@ import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
 import { onlyLeft, serve } from "../containers/docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "../containers/runtimes.ts";
-import type { ClusterHost } from "../e2e/cluster.ts";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { median, type Pair, ratioSpread } from "./statistics.ts";
 
 const { values } = parseArgs({ options: { runs: { type: "string", default: "20" } } });

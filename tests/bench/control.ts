@@ -8,11 +8,11 @@
  * @module
  */
 import { parseArgs } from "node:util";
-import { type ClusterHost, RUN_DIR, STATE_DIR, withHosts } from "../e2e/cluster.ts";
+import { type ClusterHost, RUN_DIR, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
 import { idleMemory, type Join, type Memory, timedJoin } from "./agent_process.ts";
-import { measureFirstReply, range } from "./first_replies.ts";
-import { runLoad, tlsServer, useAllCpus } from "./load.ts";
-import type { LoadPlan, UnixServer } from "./load_client.ts";
+import { measureFirstReply, range } from "./load/first_replies.ts";
+import { runLoad, tlsServer, useAllCpus } from "./load/load.ts";
+import type { LoadPlan, UnixServer } from "./load/load_client.ts";
 import { percentile } from "./statistics.ts";
 
 const LOAD_NETWORKS = 20;

@@ -1,17 +1,17 @@
 import { encodeNews, type Id, type Piece, type PieceReader } from "../../src/base/mod.ts";
-import { RunDirectory } from "../../src/machine/mod.ts";
-import type { InstalledEpochs, LocalEndpoint, Projection } from "../../src/model/mod.ts";
-import { BootKeys } from "../../src/node/mod.ts";
+import { RunDirectory } from "../../src/host/files/mod.ts";
+import { BootKeys } from "../../src/host/mod.ts";
+import { createLogger, systemRandom } from "../../src/lib/sys/mod.ts";
+import { idOf, StateConversation } from "../../src/manager/state/conversation_test.ts";
 import {
   type ClusterState,
   cutInstalled,
   type InstalledSource,
   type PiecedProjection,
   project,
-  readProjection,
-} from "../../src/state/mod.ts";
-import { idOf, StateConversation } from "../../src/state/conversation_test.ts";
-import { createLogger, systemRandom } from "../../src/sys/mod.ts";
+} from "../../src/manager/state/mod.ts";
+import type { InstalledEpochs, LocalEndpoint, Projection } from "../../src/model/mod.ts";
+import { readProjection } from "../../src/protocol/mod.ts";
 
 /** The host that is measured has the first index; its peers follow. */
 const OWN_INDEX = 1;

@@ -8,11 +8,17 @@
  * @module
  */
 import { parseArgs } from "node:util";
-import { type ClusterHost, withCluster } from "../e2e/cluster.ts";
-import { HAND_MADE_WORKLOAD, handMadeAddress, setUpByHand } from "./hand_made.ts";
+import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
 import { differences } from "./kernel_settings.ts";
+import {
+  packetRate,
+  type Path,
+  roundTrips,
+  startReceivers,
+  tcpThroughput,
+} from "./load/traffic.ts";
 import { report, runPair, runPairs, type Titles } from "./pairs.ts";
-import { packetRate, type Path, roundTrips, startReceivers, tcpThroughput } from "./traffic.ts";
+import { HAND_MADE_WORKLOAD, handMadeAddress, setUpByHand } from "./peers/hand_made.ts";
 
 const titles: Titles = {
   tcp1: ["TCP, 1 stream, Gbit/s", 2],

@@ -10,18 +10,18 @@
  * @module
  */
 import { parseArgs } from "node:util";
+import type { NetworkView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, type ClusterHost, withHosts, type Workload } from "../lab/cluster/cluster.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { handMadeNetwork, HandMadePair } from "../lab/esp/hand_made_esp.ts";
 import type { TestHost, TestProcess } from "../lab/hosts.ts";
-import { Cluster, type ClusterHost, withHosts, type Workload } from "../e2e/cluster.ts";
-import { handMadeNetwork, HandMadePair } from "../e2e/hand_made_esp.ts";
-import { pause, waitFor } from "../e2e/wait.ts";
-import type { NetworkView } from "../../src/api/mod.ts";
-import { addedDrops, countDrops } from "./drops.ts";
-import { measureFirstReply } from "./first_replies.ts";
+import { addedDrops, countDrops } from "./load/drops.ts";
+import { measureFirstReply } from "./load/first_replies.ts";
+import type { TrafficReport } from "./load/steady_traffic.ts";
+import { type Path, startReceivers, tcpThroughput } from "./load/traffic.ts";
 import { measureManyMembers } from "./many_members.ts";
 import { report, runPair, runPairs, type Titles } from "./pairs.ts";
 import { spread } from "./statistics.ts";
-import type { TrafficReport } from "./steady_traffic.ts";
-import { type Path, startReceivers, tcpThroughput } from "./traffic.ts";
 
 const titles: Titles = {
   tcp1: ["TCP, 1 stream, Gbit/s", 3],
@@ -111,7 +111,7 @@ async function startTraffic(
   workloads: readonly Workload[],
   rate: number,
 ): Promise<readonly TestProcess[]> {
-  const program = new URL("steady_traffic.ts", import.meta.url).pathname;
+  const program = new URL("load/steady_traffic.ts", import.meta.url).pathname;
   const deno = `${Deno.execPath()} run --allow-all --no-check --quiet`;
   const processes = workloads.map((own, number) => {
     const others = workloads.filter((other) => other !== own).map(({ ip }) => ip);

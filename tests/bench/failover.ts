@@ -10,10 +10,10 @@
  * @module
  */
 import { parseArgs } from "node:util";
-import { Cluster, type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { assertNothingLost, leaderOf, voters, Writer } from "../e2e/managers.ts";
-import { Pinger } from "../e2e/pinger.ts";
-import { pause } from "../e2e/wait.ts";
+import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { assertNothingLost, leaderOf, voters, Writer } from "../lab/cluster/managers.ts";
+import { pause } from "../lab/cluster/wait.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 import { percentile, spread } from "./statistics.ts";
 
 /** Maximum time between a whole cluster and the next fault, which comes at a random moment. */

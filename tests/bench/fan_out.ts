@@ -10,9 +10,9 @@
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
 import { FrameDecoder, type Id } from "../../src/base/mod.ts";
-import { NodeStreams } from "../../src/cluster/nodes/node_streams.ts";
-import { StreamFrame } from "../../src/state/mod.ts";
-import { systemClock as clock } from "../../src/sys/mod.ts";
+import { systemClock as clock } from "../../src/lib/sys/mod.ts";
+import { NodeStreams } from "../../src/manager/cluster/nodes/node_streams.ts";
+import { StreamFrame } from "../../src/protocol/mod.ts";
 import { CrowdState } from "./crowd.ts";
 import { median } from "./statistics.ts";
 

@@ -7,13 +7,13 @@
  * @module
  */
 import { encodeBase64url, type Id } from "../../src/base/mod.ts";
-import { commit } from "../../src/cluster/testing_plane.ts";
-import { ReconciledOverlay } from "../../src/agent/overlay_adapter.ts";
-import { Sleeper } from "../../src/machine/testing_namespaces.ts";
-import { JoinableManager } from "../../src/node/testing_cluster.ts";
-import { createLogger, systemClock, systemRandom, Watcher } from "../../src/sys/mod.ts";
-import { run } from "../integration/overlay_lab.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { ReconciledOverlay } from "../../src/host/dataplane/overlay_adapter.ts";
+import { Sleeper } from "../../src/host/machine/testing/namespaces.ts";
+import { JoinableManager } from "../../src/host/testing/cluster.ts";
+import { createLogger, systemClock, systemRandom, Watcher } from "../../src/lib/sys/mod.ts";
+import { commit } from "../../src/manager/cluster/testing/plane.ts";
+import { run } from "../integration/overlay/overlay_lab.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { OWN_ADDRESS, underlayAddress } from "./crowd.ts";
 import { OneHost } from "./one_host.ts";
 

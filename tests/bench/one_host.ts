@@ -1,8 +1,8 @@
-import { Watcher } from "../../src/sys/mod.ts";
-import { TestHost } from "../integration/overlay_host.ts";
-import { run } from "../integration/overlay_lab.ts";
+import { Watcher } from "../../src/lib/sys/mod.ts";
+import { TestHost } from "../integration/overlay/overlay_host.ts";
+import { run } from "../integration/overlay/overlay_lab.ts";
 import { OWN_ADDRESS, UNDERLAY_PREFIX_LENGTH } from "./crowd.ts";
-import { RecordingHost } from "./netlink_recording.ts";
+import { RecordingHost } from "./peers/netlink_recording.ts";
 
 /** The machine is idle when a loop takes no longer than ever, so many times in a row. */
 const IDLE_LOOKS = 5;

@@ -3,8 +3,8 @@
  *
  * @module
  */
+import type { Measurement, Path } from "./load/traffic.ts";
 import { type Pair, ratioSpread, type Spread, spread } from "./statistics.ts";
-import type { Measurement, Path } from "./traffic.ts";
 
 /** What is printed of each figure, and how many decimals of it. */
 export type Titles = Readonly<Record<string, readonly [title: string, digits: number]>>;

@@ -14,13 +14,13 @@
  * @module
  */
 import { parseArgs } from "node:util";
+import { type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { leaderOf, voters } from "../lab/cluster/managers.ts";
 import type { TestHost } from "../lab/hosts.ts";
-import { type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { leaderOf, voters } from "../e2e/managers.ts";
-import { diskOf, fsyncsPerSecond } from "./disk.ts";
-import { EtcdCluster } from "./etcd.ts";
-import { runLoad, tlsServer, useAllCpus } from "./load.ts";
-import type { LoadPlan, LoadResult, TlsServer } from "./load_client.ts";
+import { runLoad, tlsServer, useAllCpus } from "./load/load.ts";
+import type { LoadPlan, LoadResult, TlsServer } from "./load/load_client.ts";
+import { diskOf, fsyncsPerSecond } from "./peers/disk.ts";
+import { EtcdCluster } from "./peers/etcd.ts";
 import { median, ratioSpread, spread } from "./statistics.ts";
 
 const MANAGERS = 3;

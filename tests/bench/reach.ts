@@ -8,12 +8,9 @@
  * @module
  */
 import { parseArgs } from "node:util";
+import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import type { TestHost } from "../lab/hosts.ts";
-import { Cluster, type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
-import { BRIDGE_ADDRESS, setUpNat } from "./hand_made_nat.ts";
-import { report, runPair, runPairs, type Titles } from "./pairs.ts";
-import { median, percentile } from "./statistics.ts";
 import {
   inside,
   type Measurement,
@@ -21,7 +18,10 @@ import {
   program,
   startReceivers,
   tcpThroughput,
-} from "./traffic.ts";
+} from "./load/traffic.ts";
+import { report, runPair, runPairs, type Titles } from "./pairs.ts";
+import { BRIDGE_ADDRESS, setUpNat } from "./peers/hand_made_nat.ts";
+import { median, percentile } from "./statistics.ts";
 
 const NETWORK = "bench";
 /** Name of the workload's namespace on each host. On the host outside, it is that of the host itself. */

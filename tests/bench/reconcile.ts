@@ -12,19 +12,19 @@ import { Buffer } from "node:buffer";
 import { diffieHellman, generateKeyPairSync, hash, hkdfSync, randomBytes } from "node:crypto";
 import { parseArgs } from "node:util";
 import { type Clock, PieceReader } from "../../src/base/mod.ts";
-import { buildDesired, type Desired, Reconciler } from "../../src/overlay/mod.ts";
-import { Connection, deleteFdbEntry, dumpFdb } from "../../src/netlink/mod.ts";
+import { buildDesired, type Desired, Reconciler } from "../../src/kernel/mod.ts";
+import { Connection, deleteFdbEntry, dumpFdb } from "../../src/lib/netlink/mod.ts";
 import {
   createLogger,
   openNetlinkSocket,
   returnFreeMemory,
   systemClock,
-} from "../../src/sys/mod.ts";
+} from "../../src/lib/sys/mod.ts";
+import type { TestHost } from "../integration/overlay/overlay_host.ts";
 import { type Crowd, gather, readNews } from "./crowd.ts";
-import { IpBatch } from "./ip_batch.ts";
-import { Recording } from "./netlink_recording.ts";
 import { OneHost } from "./one_host.ts";
-import type { TestHost } from "../integration/overlay_host.ts";
+import { IpBatch } from "./peers/ip_batch.ts";
+import { Recording } from "./peers/netlink_recording.ts";
 import { profiled } from "./profile.ts";
 import { median, ratioSpread, spread } from "./statistics.ts";
 

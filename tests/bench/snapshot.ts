@@ -12,16 +12,16 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { backupResponse } from "../../src/api/backup_response.ts";
 import { inParts, newId } from "../../src/base/mod.ts";
-import { createKeyAndCsr } from "../../src/ca/mod.ts";
-import { ClusterMachine, foundCluster, makeBackup } from "../../src/cluster/mod.ts";
-import { factsOf } from "../../src/cluster/testing_plane.ts";
+import { createKeyAndCsr } from "../../src/lib/ca/mod.ts";
+import { systemClock as clock, systemRandom as random } from "../../src/lib/sys/mod.ts";
+import { backupResponse } from "../../src/manager/api/routes/backup_response.ts";
+import { ClusterMachine, foundCluster, makeBackup } from "../../src/manager/cluster/mod.ts";
+import { factsOf } from "../../src/manager/cluster/testing/plane.ts";
+import { encodeEntry } from "../../src/manager/state/mod.ts";
+import { SNAPSHOT_PART_BYTES } from "../../src/manager/store/disk/disk.ts";
+import { openSingleStore } from "../../src/manager/store/mod.ts";
 import type { Command } from "../../src/model/mod.ts";
-import { encodeEntry } from "../../src/state/mod.ts";
-import { SNAPSHOT_PART_BYTES } from "../../src/store/disk.ts";
-import { openSingleStore } from "../../src/store/mod.ts";
-import { systemClock as clock, systemRandom as random } from "../../src/sys/mod.ts";
 
 const SNAPSHOT_EVERY = 20;
 const LIMIT_MS = 10;

@@ -8,7 +8,7 @@
  * @module
  */
 import { parseArgs } from "node:util";
-import { AGENT, Cluster, withHosts } from "../e2e/cluster.ts";
+import { AGENT, Cluster, withHosts } from "../lab/cluster/cluster.ts";
 import { median } from "./statistics.ts";
 
 const EMPTY = new URL("../../dist/empty/agent", import.meta.url).pathname;
@@ -39,7 +39,7 @@ if (!(runs >= 1)) throw new RangeError(`--runs ${values.runs} is not a number ab
 const build = new Deno.Command("scripts/build", {
   args: [
     "--entry",
-    new URL("empty_program.ts", import.meta.url).pathname,
+    new URL("peers/empty_program.ts", import.meta.url).pathname,
     "--output",
     "dist/empty",
   ],

@@ -9,9 +9,9 @@
  * @module
  */
 import { parseArgs } from "node:util";
-import type { LoadResult } from "../../src/store/testing_manager_child.ts";
-import { ChildManagers } from "../../src/store/testing_processes.ts";
-import { diskOf, fsyncsPerSecond } from "./disk.ts";
+import type { LoadResult } from "../../src/manager/store/testing/manager_child.ts";
+import { ChildManagers } from "../../src/manager/store/testing/processes.ts";
+import { diskOf, fsyncsPerSecond } from "./peers/disk.ts";
 
 const PROPOSERS = [1, 8, 32, 128];
 const ENTRY_BYTES = 256;

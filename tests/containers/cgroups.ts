@@ -5,7 +5,7 @@
  * @module
  */
 import assert from "node:assert/strict";
-import type { ClusterHost } from "../e2e/cluster.ts";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
 
 /** Keeps other labs from removing a subtree before its first process is in it. */
 const LOCK = "exec 9</sys/fs/cgroup; flock 9";

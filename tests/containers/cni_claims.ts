@@ -5,8 +5,8 @@
  * @module
  */
 import assert from "node:assert/strict";
-import type { ClusterHost } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { attachmentsOf } from "./leftovers.ts";
 import { type Claims, cni, container } from "./plugin_calls.ts";
 

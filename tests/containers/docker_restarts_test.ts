@@ -1,7 +1,7 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { Cluster, ClusterHost, Workload } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { Cluster, ClusterHost, Workload } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import type { TestLab } from "../lab/hosts.ts";
 import { endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
 import { reboot, startDocker, stopDocker, withRuntimeCluster } from "./runtimes.ts";

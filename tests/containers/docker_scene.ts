@@ -1,8 +1,8 @@
 /** What the tests of Docker have in common. */
 import assert from "node:assert/strict";
-import type { EndpointView, Page } from "../../src/api/mod.ts";
-import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { EndpointView, Page } from "../../src/protocol/schema/mod.ts";
+import type { Cluster, ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 /** Starts a container that answers HTTP with its name. */
 export async function serve(host: ClusterHost, name: string, options: string): Promise<void> {

@@ -1,10 +1,10 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
-import { assertTablesLoad } from "../e2e/firewalls.ts";
-import { FORGED_PORT, forgedVxlan } from "../e2e/forged_frame.ts";
-import { UdpSocket } from "../e2e/sockets.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { Cluster, ClusterHost } from "../lab/cluster/cluster.ts";
+import { assertTablesLoad } from "../lab/cluster/firewalls.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { FORGED_PORT, forgedVxlan } from "../lab/traffic/forged_frame.ts";
+import { UdpSocket } from "../lab/traffic/sockets.ts";
 import { endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 

@@ -1,7 +1,7 @@
 // needs: root esp
 import assert from "node:assert/strict";
-import { Capture } from "../e2e/capture.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { Capture } from "../lab/traffic/capture.ts";
 import { preparePodman, serving } from "./podman.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 

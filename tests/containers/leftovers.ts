@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { EndpointView, NetworkView, Page } from "../../src/api/mod.ts";
 import type { Attachment } from "../../src/model/mod.ts";
-import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { EndpointView, NetworkView, Page } from "../../src/protocol/schema/mod.ts";
+import type { Cluster, ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 /** All attachments of a host. */
 export async function attachmentsOf(host: ClusterHost): Promise<readonly Attachment[]> {

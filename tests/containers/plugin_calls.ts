@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
+import type { Cluster, ClusterHost } from "../lab/cluster/cluster.ts";
 
 /** The worker `host` has the plugin. Each claim begins with the empty namespaces `a` and `b`. */
 export interface PluginScene {

@@ -1,6 +1,6 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import type { ClusterHost } from "../e2e/cluster.ts";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { CNI_CLAIMS } from "./cni_claims.ts";
 import { attachmentsOf, nothingLeft } from "./leftovers.ts";
 import { type Claims, netavark } from "./plugin_calls.ts";

@@ -1,4 +1,4 @@
-import type { ClusterHost } from "../e2e/cluster.ts";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { PODMAN_BACKEND, usePodman } from "./runtimes.ts";
 
 /** Image and command of a container that serves `text` on port 80. */

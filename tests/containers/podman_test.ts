@@ -1,7 +1,7 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import type { Cluster, ClusterHost } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { Cluster, ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import type { TestLab } from "../lab/hosts.ts";
 import { attachmentsOf, nothingLeft } from "./leftovers.ts";
 import { addPodmanNetwork, preparePodman, serving } from "./podman.ts";

@@ -14,13 +14,13 @@
  *
  * @module
  */
-import { Cluster, type ClusterHost, type FormOptions, withHosts } from "../e2e/cluster.ts";
-import { powerCycle } from "../e2e/power.ts";
-import { addPrograms, DISK, RELEASE, startDockerd } from "../e2e/programs.ts";
+import { Cluster, type ClusterHost, type FormOptions, withHosts } from "../lab/cluster/cluster.ts";
+import { powerCycle } from "../lab/cluster/power.ts";
+import { addPrograms, DISK, RELEASE, startDockerd } from "../lab/cluster/programs.ts";
 import type { TestLab } from "../lab/hosts.ts";
 import { addCgroups, sweepCgroups } from "./cgroups.ts";
 
-export { RELEASE, startContainerd, stopDocker } from "../e2e/programs.ts";
+export { RELEASE, startContainerd, stopDocker } from "../lab/cluster/programs.ts";
 
 /** The files of the image, as a directory of each host. */
 export const IMAGE_ROOT = "/var/lib/busybox";

@@ -3,15 +3,20 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { DatabaseSync } from "node:sqlite";
 import { createDecipheriv, hkdfSync } from "node:crypto";
-import type { AuthorityView, BackupView, ManagersView, NetworkView } from "../../src/api/mod.ts";
-import { newUnlockKey } from "../../src/autolock/mod.ts";
 import { decodeBase64url } from "../../src/base/mod.ts";
-import { openBackup, parseRecoveryKey } from "../../src/cluster/mod.ts";
-import { systemRandom } from "../../src/sys/mod.ts";
-import { AGENT, Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
-import { voters } from "./managers.ts";
-import { powerCycle } from "./power.ts";
-import { waitFor } from "./wait.ts";
+import { newUnlockKey } from "../../src/lib/autolock/mod.ts";
+import { systemRandom } from "../../src/lib/sys/mod.ts";
+import { openBackup, parseRecoveryKey } from "../../src/manager/cluster/mod.ts";
+import type {
+  AuthorityView,
+  BackupView,
+  ManagersView,
+  NetworkView,
+} from "../../src/protocol/schema/mod.ts";
+import { AGENT, Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
+import { voters } from "../lab/cluster/managers.ts";
+import { powerCycle } from "../lab/cluster/power.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 /** All that a thief reads in a copy of the log with this data key. GCM without its tag is CTR. */
 async function steal(host: ClusterHost, dataKey: Uint8Array): Promise<string> {

@@ -1,8 +1,14 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { type Cluster, type ClusterHost, RUN_DIR, withCluster, type Workload } from "./cluster.ts";
-import { type Answer, problemOf } from "./socket.ts";
-import { pause, waitFor } from "./wait.ts";
+import {
+  type Cluster,
+  type ClusterHost,
+  RUN_DIR,
+  withCluster,
+  type Workload,
+} from "../lab/cluster/cluster.ts";
+import { type Answer, problemOf } from "../lab/cluster/socket.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 

@@ -1,9 +1,9 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
 import type { HostStatus } from "../../src/model/mod.ts";
-import { type ClusterHost, withCluster } from "./cluster.ts";
-import { newPairChecked } from "./network_checks.ts";
-import { waitFor } from "./wait.ts";
+import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { newPairChecked } from "../lab/cluster/network_checks.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 const NOT_AS_WANTED = 5;
 const FIREWALL = "INPUT -p udp --dport 19999 -j DROP";

@@ -1,8 +1,8 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { EndpointView, Page } from "../../src/api/mod.ts";
-import { type ClusterHost, withCluster } from "./cluster.ts";
-import { pause, waitFor } from "./wait.ts";
+import type { EndpointView, Page } from "../../src/protocol/schema/mod.ts";
+import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const WRITERS = 8;

@@ -1,8 +1,8 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { EndpointView, Page } from "../../src/api/mod.ts";
-import { AGENT, type ClusterHost, withCluster, type Workload } from "./cluster.ts";
-import { waitFor } from "./wait.ts";
+import type { EndpointView, Page } from "../../src/protocol/schema/mod.ts";
+import { AGENT, type ClusterHost, withCluster, type Workload } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 /** How long an endpoint may outlive its last process. Only a fault takes so long. */
 const GONE_MS = 5_000;

@@ -1,15 +1,21 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
 import { decodeBase64url, newId, present } from "../../src/base/mod.ts";
-import { certificateToPem, checkCsr, createKeyAndCsr } from "../../src/ca/mod.ts";
-import { Issuer } from "../../src/cluster/join/issuer.ts";
+import { certificateToPem, checkCsr, createKeyAndCsr } from "../../src/lib/ca/mod.ts";
+import { systemClock, systemRandom } from "../../src/lib/sys/mod.ts";
+import { Issuer } from "../../src/manager/cluster/join/issuer.ts";
+import type { ClusterState } from "../../src/manager/state/mod.ts";
 import type { HostStatus } from "../../src/model/mod.ts";
-import type { ClusterState } from "../../src/state/mod.ts";
-import { systemClock, systemRandom } from "../../src/sys/mod.ts";
-import { Cluster, type ClusterHost, STATE_DIR, withHosts, type Workload } from "./cluster.ts";
-import type { Plan } from "./false_voter.ts";
-import { managerOf, stateOnDisk, voters } from "./managers.ts";
-import { waitFor } from "./wait.ts";
+import {
+  Cluster,
+  type ClusterHost,
+  STATE_DIR,
+  withHosts,
+  type Workload,
+} from "../lab/cluster/cluster.ts";
+import { managerOf, stateOnDisk, voters } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import type { Plan } from "../lab/impostors/false_voter.ts";
 
 const IDENTITY = `${STATE_DIR}/tls/identity.pem`;
 const RECORD = `${STATE_DIR}/node.json`;
@@ -34,9 +40,9 @@ async function forge(stolen: ClusterState, id: string): Promise<string> {
   return privateKey + certificateToPem(decodeBase64url(certificate));
 }
 
-/** Runs a script of this folder until the result is disposed of. Resolves when it has printed something. */
+/** Runs an impostor until the result is disposed of. Resolves when it has printed something. */
 async function run(host: ClusterHost, script: string, ...args: readonly string[]) {
-  const [path = "", config = ""] = [script, "../../deno.json"].map((name) =>
+  const [path = "", config = ""] = [`../lab/impostors/${script}`, "../../deno.json"].map((name) =>
     new URL(name, import.meta.url).pathname
   );
   const log = `/run/${newId(systemRandom)}`;

@@ -1,9 +1,9 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import type { HostStatus } from "../../src/model/mod.ts";
-import { AGENT, Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
-import { allReach, arrives, cloneDisk, complains, setAddresses } from "./moves.ts";
-import { pause, waitFor } from "./wait.ts";
+import { AGENT, Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
+import { allReach, arrives, cloneDisk, complains, setAddresses } from "../lab/cluster/moves.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
 
 /** Duration of several rounds of reports. In this time, an accepted copy would disturb the original. */
 const ROUNDS_MS = 5_000;

@@ -1,8 +1,8 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { EndpointView, NetworkView } from "../../src/api/mod.ts";
-import { Cluster, type ClusterHost, withHosts } from "./cluster.ts";
-import { problemOf } from "./socket.ts";
+import type { EndpointView, NetworkView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { problemOf } from "../lab/cluster/socket.ts";
 
 Deno.test(
   "subnets and addresses",

@@ -1,9 +1,9 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { NetworkView } from "../../src/api/mod.ts";
-import { Capture } from "./capture.ts";
-import { type Cluster, withCluster, type Workload } from "./cluster.ts";
-import { FORGED_PORT, forgedVxlan } from "./forged_frame.ts";
+import type { NetworkView } from "../../src/protocol/schema/mod.ts";
+import { type Cluster, withCluster, type Workload } from "../lab/cluster/cluster.ts";
+import { Capture } from "../lab/traffic/capture.ts";
+import { FORGED_PORT, forgedVxlan } from "../lab/traffic/forged_frame.ts";
 
 /** Size of the marker, a ping that is sent last: when it has arrived, all earlier packets have, too. */
 const MARKER_BYTES = 999;

@@ -1,9 +1,16 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { NodeView, TokenCreated, TokenView } from "../../src/api/mod.ts";
+import type { NodeView, TokenCreated, TokenView } from "../../src/protocol/schema/mod.ts";
+import {
+  AGENT,
+  Cluster,
+  type ClusterHost,
+  RUN_DIR,
+  STATE_DIR,
+  withHosts,
+} from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import type { CommandOutput } from "../lab/hosts.ts";
-import { AGENT, Cluster, type ClusterHost, RUN_DIR, STATE_DIR, withHosts } from "./cluster.ts";
-import { waitFor } from "./wait.ts";
 
 /** A manager, a worker, and a host that tries to join. */
 interface Scene {
@@ -111,7 +118,7 @@ function malformedToken(scene: Scene) {
 }
 
 async function workerPoses({ joiner, worker, token }: Scene): Promise<CommandOutput> {
-  const script = new URL("impostor.ts", import.meta.url).pathname;
+  const script = new URL("../lab/impostors/impostor.ts", import.meta.url).pathname;
   const args = ["run", "--allow-all", "--no-check", script, STATE_DIR, "7443"];
   const impostor = worker.start([Deno.execPath(), ...args]);
   let said = "";

@@ -1,11 +1,11 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { NodeView } from "../../src/api/mod.ts";
-import { factsOf } from "../../src/api/testing_control.ts";
 import { encodeBase64url } from "../../src/base/mod.ts";
+import { systemRandom } from "../../src/lib/sys/mod.ts";
+import { factsOf } from "../../src/manager/api/testing/control.ts";
 import type { NodeFacts, NodeReport } from "../../src/model/mod.ts";
-import { systemRandom } from "../../src/sys/mod.ts";
-import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
+import type { NodeView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
 
 /** Root on `host3`, with its agent stopped and its certificate in hand. */
 class Liar {

@@ -1,10 +1,10 @@
 // needs: root vxlan netem clock
 import assert from "node:assert/strict";
 import type { HostStatus } from "../../src/model/mod.ts";
+import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "../lab/cluster/managers.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
 import type { TestLab } from "../lab/hosts.ts";
-import { Cluster, type ClusterHost, withHosts } from "./cluster.ts";
-import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "./managers.ts";
-import { pause, waitFor } from "./wait.ts";
 
 const HOUR_S = 3600;
 const DAY_S = 24 * HOUR_S;

@@ -1,12 +1,12 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { TestLab } from "../lab/hosts.ts";
-import type { ManagersView } from "../../src/api/mod.ts";
 import type { ManagerAddress } from "../../src/model/mod.ts";
-import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
-import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "./managers.ts";
-import { Pinger } from "./pinger.ts";
-import { pause, waitFor } from "./wait.ts";
+import type { ManagersView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
+import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "../lab/cluster/managers.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
+import type { TestLab } from "../lab/hosts.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const KILLS = 3;
@@ -290,7 +290,7 @@ async function beFalseLeader(removed: ClusterHost, worker: ClusterHost): Promise
     path,
     JSON.stringify({ ...rest, managers: [...managers, ...removedOnes] }),
   );
-  const script = new URL("false_leader.ts", import.meta.url).pathname;
+  const script = new URL("../lab/impostors/false_leader.ts", import.meta.url).pathname;
   const config = new URL("../../deno.json", import.meta.url).pathname;
   const args = [
     "--allow-all",

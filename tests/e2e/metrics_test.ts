@@ -1,11 +1,11 @@
 // needs: root netns vxlan
 import assert from "node:assert/strict";
-import { ruleFile } from "../../scripts/alert_rules.ts";
-import { formatMetrics } from "../../src/metrics/mod.ts";
-import { OF_LEADER } from "../../src/metrics/testing_measurements.ts";
-import { AGENT, agentCommand, type ClusterHost, withCluster } from "./cluster.ts";
-import { User } from "./operator.ts";
-import { waitFor } from "./wait.ts";
+import { ruleFile } from "../../scripts/documents/alert_rules.ts";
+import { formatMetrics } from "../../src/host/metrics/mod.ts";
+import { OF_LEADER } from "../../src/host/metrics/testing/measurements.ts";
+import { AGENT, agentCommand, type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { User } from "../lab/cluster/operator.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 const ROOT = new URL("../..", import.meta.url).pathname;
 const RULES = `${ROOT}prometheus/agent.rules.yml`;

@@ -1,11 +1,11 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { AuthorityView, TokenView } from "../../src/api/mod.ts";
-import type { LoginFacts } from "../../src/login/mod.ts";
-import { AGENT, Cluster, type ClusterHost, withHosts } from "./cluster.ts";
-import { leaderOf, voters } from "./managers.ts";
-import { User } from "./operator.ts";
-import { waitFor } from "./wait.ts";
+import type { LoginFacts } from "../../src/clients/login/mod.ts";
+import type { AuthorityView, TokenView } from "../../src/protocol/schema/mod.ts";
+import { AGENT, Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { leaderOf, voters } from "../lab/cluster/managers.ts";
+import { User } from "../lab/cluster/operator.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 /** Command lines, and the least role that may run each. */
 const RIGHTS: readonly (readonly [line: string, least: "viewer" | "operator" | "root"])[] = [

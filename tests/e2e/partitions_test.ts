@@ -1,10 +1,10 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
-import { Historian } from "./historian.ts";
-import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "./managers.ts";
-import { Pinger } from "./pinger.ts";
-import { waitFor } from "./wait.ts";
+import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
+import { Historian } from "../lab/cluster/historian.ts";
+import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 /** Free space of a disk that is nearly full. */

@@ -1,12 +1,18 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { ClusterView, ManagersView } from "../../src/api/mod.ts";
+import type { NodeRecord } from "../../src/host/mod.ts";
 import type { HostStatus } from "../../src/model/mod.ts";
-import type { NodeRecord } from "../../src/node/mod.ts";
-import { agentCommand, Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
-import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "./managers.ts";
-import { Pinger } from "./pinger.ts";
-import { pause, waitFor } from "./wait.ts";
+import type { ClusterView, ManagersView } from "../../src/protocol/schema/mod.ts";
+import {
+  agentCommand,
+  Cluster,
+  type ClusterHost,
+  STATE_DIR,
+  withHosts,
+} from "../lab/cluster/cluster.ts";
+import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "../lab/cluster/managers.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 /** How long a node could follow the leader of an earlier incarnation: it would find it in this time. */

@@ -1,9 +1,9 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { NodeView } from "../../src/api/mod.ts";
-import { withCluster } from "./cluster.ts";
-import { Pinger } from "./pinger.ts";
-import { waitFor } from "./wait.ts";
+import type { NodeView } from "../../src/protocol/schema/mod.ts";
+import { withCluster } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 
 /** How long the manager and the others may take. Without the removal, the leader would wait 30 seconds. */
 const REMOVED_MS = 5_000;

@@ -1,9 +1,9 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { EndpointView } from "../../src/api/mod.ts";
 import type { HostStatus } from "../../src/model/mod.ts";
-import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
-import { pause, waitFor } from "./wait.ts";
+import type { EndpointView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
 
 /** The minimum of the setting. Each certificate is renewed after 50 to 80 % of it. */
 const VALIDITY_MS = 30_000;

@@ -1,7 +1,7 @@
 // needs: root netns vxlan
 import assert from "node:assert/strict";
-import { type ClusterHost, withCluster } from "./cluster.ts";
-import { waitFor } from "./wait.ts";
+import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test("what services need of a host", (t) =>
   withCluster(1, async ({ manager: host }) => {

@@ -1,7 +1,7 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { type ClusterHost, STATE_DIR, withHosts } from "./cluster.ts";
-import { waitFor } from "./wait.ts";
+import { type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 const IDENTITY = `${STATE_DIR}/tls/identity.pem`;
 
@@ -66,7 +66,7 @@ Deno.test("strangers keep out no member, no expired member and no host that join
   }
 });
 
-/** Starts a program of this folder, with its output in `/run`. */
+/** Starts an impostor, with its output in `/run`. */
 function startScript(host: ClusterHost, name: string, ...args: readonly string[]): void {
   const command = [
     Deno.execPath(),
@@ -74,7 +74,7 @@ function startScript(host: ClusterHost, name: string, ...args: readonly string[]
     "-A",
     "--no-check",
     "--no-config",
-    `${import.meta.dirname}/${name}.ts`,
+    `${import.meta.dirname}/../lab/impostors/${name}.ts`,
   ];
   host.start(["sh", "-c", `NO_COLOR=1 exec "$@" >/run/${name}`, "sh", ...command, ...args], {
     output: "null",

@@ -1,6 +1,5 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { TestLab } from "../lab/hosts.ts";
 import {
   Cluster,
   type ClusterHost,
@@ -8,11 +7,12 @@ import {
   withCluster,
   withHosts,
   type Workload,
-} from "./cluster.ts";
-import { KernelMonitor, kernelState, sandboxState } from "./kernel.ts";
-import { Pinger } from "./pinger.ts";
-import { powerCycle } from "./power.ts";
-import { waitFor } from "./wait.ts";
+} from "../lab/cluster/cluster.ts";
+import { KernelMonitor, kernelState, sandboxState } from "../lab/cluster/kernel.ts";
+import { powerCycle } from "../lab/cluster/power.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import type { TestLab } from "../lab/hosts.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 /**

@@ -1,8 +1,8 @@
 // needs: root vxlan esp nft
 import assert from "node:assert/strict";
-import type { TrafficView } from "../../src/api/mod.ts";
-import { withCluster } from "./cluster.ts";
-import { waitFor } from "./wait.ts";
+import type { TrafficView } from "../../src/protocol/schema/mod.ts";
+import { withCluster } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test("the leader learns the rate of a known flow on an encrypted network", () =>
   withCluster(2, async (cluster) => {

@@ -302,7 +302,9 @@ Deno.test("the file for 64-bit ARM holds the pinned runtime", sanitized, async (
     stdin: "null",
     stderr: "null",
   }).output();
-  const pinned = Deno.readTextFileSync(`${root}/scripts/runtimes.txt`).match(/^aarch64 \S+ (\S+)/m)
+  const pinned = Deno.readTextFileSync(`${root}/scripts/packing/runtimes.txt`).match(
+    /^aarch64 \S+ (\S+)/m,
+  )
     ?.[1];
   assert.equal(createHash("sha256").update(runtime.stdout).digest("hex"), pinned);
   if (Deno.build.arch !== "aarch64") {

@@ -1,8 +1,8 @@
 // needs: root
 import assert from "node:assert/strict";
-import { eventually } from "../../src/base/testing_clock.ts";
-import { Sleeper } from "../../src/machine/testing_namespaces.ts";
-import { JoinableManager, type TestHost } from "../../src/node/testing_cluster.ts";
+import { eventually } from "../../src/base/testing/clock.ts";
+import { Sleeper } from "../../src/host/machine/testing/namespaces.ts";
+import { JoinableManager, type TestHost } from "../../src/host/testing/cluster.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const HOSTS = 6;

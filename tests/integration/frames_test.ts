@@ -1,6 +1,6 @@
 // needs: root netns
 import assert from "node:assert/strict";
-import { Connection, createLink, deleteLink, getLink, setLink } from "../../src/netlink/mod.ts";
+import { Connection, createLink, deleteLink, getLink, setLink } from "../../src/lib/netlink/mod.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
@@ -8,8 +8,8 @@ import {
   openNetlinkSocket,
   SyscallError,
   Watcher,
-} from "../../src/sys/mod.ts";
-import { waitFor } from "../e2e/wait.ts";
+} from "../../src/lib/sys/mod.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 const [NEAR, FAR, BRIDGE] = [10, 11, 12];
 const ETHER_TYPE = 0x88b5;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { PublishedPort } from "../../src/model/mod.ts";
 import { greeter } from "../lab/greeter.ts";
-import { attempt } from "./overlay_lab.ts";
+import { attempt } from "./overlay/overlay_lab.ts";
 
 /** Servers and clients in the lab's namespaces. */
 export class Scene {

@@ -2,7 +2,14 @@
 import assert from "node:assert/strict";
 import type { PublishedPort } from "../../src/model/mod.ts";
 import { Scene } from "./gateway_scene.ts";
-import { attempt, type Lab, type LabNetwork, overlayTest, run, until } from "./overlay_lab.ts";
+import {
+  attempt,
+  type Lab,
+  type LabNetwork,
+  overlayTest,
+  run,
+  until,
+} from "./overlay/overlay_lab.ts";
 
 /** Host 2 has no agent here: it is the outside. */
 const HOST = "192.0.2.1";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { PublishedPort } from "../../src/model/mod.ts";
 import { greeter } from "../lab/greeter.ts";
 import { Scene } from "./gateway_scene.ts";
-import { Lab, type LabNetwork, nodeOf, run, until } from "./overlay_lab.ts";
+import { Lab, type LabNetwork, nodeOf, run, until } from "./overlay/overlay_lab.ts";
 
 /** Numbers of the hosts. The last has no agent. */
 const [ENTRY, TARGET, THIRD, OUTSIDE] = [1, 2, 3, 4];

@@ -1,13 +1,13 @@
 // needs: root netns nft
 import assert from "node:assert/strict";
 import { Slicer } from "../../src/base/mod.ts";
-import { Guard } from "../../src/ipsec/guard.ts";
-import { formatIpsecOperation, type GuardOperation } from "../../src/ipsec/operation.ts";
-import { isGuarded, planGuard, planGuardSweep } from "../../src/ipsec/plan_guard.ts";
-import { systemClock, Watcher } from "../../src/sys/mod.ts";
-import { waitFor } from "../e2e/wait.ts";
-import { TestHost } from "./overlay_host.ts";
-import { run } from "./overlay_lab.ts";
+import { Guard } from "../../src/kernel/ipsec/guard/guard.ts";
+import { isGuarded, planGuard, planGuardSweep } from "../../src/kernel/ipsec/guard/plan_guard.ts";
+import { formatIpsecOperation, type GuardOperation } from "../../src/kernel/ipsec/operation.ts";
+import { systemClock, Watcher } from "../../src/lib/sys/mod.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { TestHost } from "./overlay/overlay_host.ts";
+import { run } from "./overlay/overlay_lab.ts";
 
 const NAME = `guarded-${Deno.pid}`;
 const sanitized = { sanitizeOps: true, sanitizeResources: true };

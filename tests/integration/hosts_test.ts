@@ -1,6 +1,6 @@
 // needs: root netns
 import assert from "node:assert/strict";
-import { waitFor } from "../e2e/wait.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { CommandError, TestLab } from "../lab/hosts.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };

@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import process from "node:process";
-import { waitFor } from "../e2e/wait.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 const root = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
 

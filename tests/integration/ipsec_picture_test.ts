@@ -1,13 +1,13 @@
 // needs: root netns esp
 import assert from "node:assert/strict";
 import { IpAddress } from "../../src/base/mod.ts";
-import { Connection } from "../../src/netlink/mod.ts";
-import { LiveIpsec } from "../../src/ipsec/live.ts";
-import { peerKey } from "../../src/ipsec/picture.ts";
-import { xfrmRequest } from "../../src/ipsec/requests.ts";
-import { Watcher } from "../../src/sys/mod.ts";
-import { TestHost } from "./overlay_host.ts";
-import { run } from "./overlay_lab.ts";
+import { LiveIpsec } from "../../src/kernel/ipsec/live.ts";
+import { peerKey } from "../../src/kernel/ipsec/picture.ts";
+import { xfrmRequest } from "../../src/kernel/ipsec/requests.ts";
+import { Connection } from "../../src/lib/netlink/mod.ts";
+import { Watcher } from "../../src/lib/sys/mod.ts";
+import { TestHost } from "./overlay/overlay_host.ts";
+import { run } from "./overlay/overlay_lab.ts";
 
 const NAME = "picture";
 /** How long to wait for the notification. The kernel sends it at once, but the code under test may not listen. */

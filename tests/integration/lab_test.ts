@@ -6,7 +6,7 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { waitFor } from "../e2e/wait.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const root = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");

@@ -1,22 +1,21 @@
 // needs: root netns
 import assert from "node:assert/strict";
-import { hostResolver, MachineNameService } from "../../src/machine/mod.ts";
-import { NameServer } from "../../src/names/mod.ts";
+import { hostResolver, MachineNameService, NameServer } from "../../src/host/names/mod.ts";
 import {
   endpointOf,
   idOf,
   localOf,
   networkOf,
   projectionOf,
-} from "../../src/names/testing_messages.ts";
+} from "../../src/host/names/testing/messages.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
   systemClock,
   systemRandom,
   Watcher,
-} from "../../src/sys/mod.ts";
-import { run } from "./overlay_lab.ts";
+} from "../../src/lib/sys/mod.ts";
+import { run } from "./overlay/overlay_lab.ts";
 
 const SERVER = `names-server-${Deno.pid}`;
 const CLIENT = `names-client-${Deno.pid}`;
@@ -77,7 +76,7 @@ Deno.test(
   () =>
     withServer(async (dig) => {
       await run("ip link set lo up");
-      const program = new URL("../e2e/host_resolver.ts", import.meta.url).pathname;
+      const program = new URL("../lab/traffic/host_resolver.ts", import.meta.url).pathname;
       const args = ["run", "-A", "--quiet", program];
       await using _resolver = new Deno.Command(Deno.execPath(), { args, stdin: "null" }).spawn();
       await run("until dig +short +tries=1 +time=1 @127.0.0.1 ready; do :; done");

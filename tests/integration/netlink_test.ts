@@ -36,15 +36,15 @@ import {
   setBridgePort,
   setLink,
   setNamespaceId,
-} from "../../src/netlink/mod.ts";
+} from "../../src/lib/netlink/mod.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
   type NetworkNamespace,
   openNetlinkSocket,
   Watcher,
-} from "../../src/sys/mod.ts";
-import { waitFor } from "../e2e/wait.ts";
+} from "../../src/lib/sys/mod.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const ip4 = IpAddress.parse("192.0.2.1");

@@ -16,14 +16,14 @@ import {
   packetField,
   replaceNftTable,
   RTN_LOCAL,
-} from "../../src/netlink/mod.ts";
+} from "../../src/lib/netlink/mod.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
   openNetlinkSocket,
-} from "../../src/sys/mod.ts";
-import { UdpSocket } from "../e2e/sockets.ts";
-import { run } from "./overlay_lab.ts";
+} from "../../src/lib/sys/mod.ts";
+import { UdpSocket } from "../lab/traffic/sockets.ts";
+import { run } from "./overlay/overlay_lab.ts";
 
 const TCP = 6;
 const UDP = 17;

@@ -12,15 +12,15 @@ import {
   type NftTable,
   packetField,
   replaceNftTable,
-} from "../../src/netlink/mod.ts";
+} from "../../src/lib/netlink/mod.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
   openNetlinkSocket,
   Watcher,
-} from "../../src/sys/mod.ts";
-import { run } from "./overlay_lab.ts";
-import { waitFor } from "../e2e/wait.ts";
+} from "../../src/lib/sys/mod.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { run } from "./overlay/overlay_lab.ts";
 
 const UDP = 17;
 const ports = {

@@ -7,14 +7,14 @@ import {
   decodeNotifications,
   replaceNeighbour,
   RTNLGRP_NEIGH,
-} from "../../src/netlink/mod.ts";
+} from "../../src/lib/netlink/mod.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
   openNetlinkSocket,
   Watcher,
-} from "../../src/sys/mod.ts";
-import { waitFor } from "../e2e/wait.ts";
+} from "../../src/lib/sys/mod.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test(
   "a watcher can leave out the changes of one socket",

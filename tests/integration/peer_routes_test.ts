@@ -1,6 +1,8 @@
 // needs: root netns
 import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../src/base/mod.ts";
+import { PeerRoutes } from "../../src/kernel/check/peer_routes.ts";
+import { pathDigest } from "../../src/kernel/mod.ts";
 import {
   addAddress,
   addRoute,
@@ -9,9 +11,7 @@ import {
   deleteAddress,
   deleteRoute,
   setLink,
-} from "../../src/netlink/mod.ts";
-import { pathDigest } from "../../src/overlay/mod.ts";
-import { PeerRoutes } from "../../src/overlay/check/peer_routes.ts";
+} from "../../src/lib/netlink/mod.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
@@ -21,8 +21,8 @@ import {
   systemClock,
   Watcher,
   writeSysctl,
-} from "../../src/sys/mod.ts";
-import { TestHost } from "./overlay_host.ts";
+} from "../../src/lib/sys/mod.ts";
+import { TestHost } from "./overlay/overlay_host.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const [NEAR, FAR] = [10, 11];

@@ -1,10 +1,10 @@
 // needs: root netns vxlan
 import assert from "node:assert/strict";
-import { forgedUdp } from "../e2e/forged_frame.ts";
-import { FrameSocket } from "../e2e/sockets.ts";
-import { decodeNotifications, RTNLGRP_LINK } from "../../src/netlink/mod.ts";
-import { openNamespace } from "../../src/sys/mod.ts";
-import { attempt, type Lab, overlayTest, SHOP, startShop, until } from "./overlay_lab.ts";
+import { decodeNotifications, RTNLGRP_LINK } from "../../src/lib/netlink/mod.ts";
+import { openNamespace } from "../../src/lib/sys/mod.ts";
+import { forgedUdp } from "../lab/traffic/forged_frame.ts";
+import { FrameSocket } from "../lab/traffic/sockets.ts";
+import { attempt, type Lab, overlayTest, SHOP, startShop, until } from "./overlay/overlay_lab.ts";
 
 /** A workload of {@linkcode SHOP}. */
 interface End {

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import type { Clock } from "../../src/base/mod.ts";
-import { eventually, realClock } from "../../src/base/testing_clock.ts";
-import { commit } from "../../src/cluster/testing_plane.ts";
-import { JoinableManager, type TestHost } from "../../src/node/testing_cluster.ts";
+import { eventually, realClock } from "../../src/base/testing/clock.ts";
+import { JoinableManager, type TestHost } from "../../src/host/testing/cluster.ts";
+import { commit } from "../../src/manager/cluster/testing/plane.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const RENEWALS = 3;

@@ -1,7 +1,7 @@
 // needs: root netns vxlan
 import assert from "node:assert/strict";
-import { FORGED_PORT, forgedVxlan } from "../e2e/forged_frame.ts";
-import { UdpSocket } from "../e2e/sockets.ts";
+import { FORGED_PORT, forgedVxlan } from "../lab/traffic/forged_frame.ts";
+import { UdpSocket } from "../lab/traffic/sockets.ts";
 import {
   type Lab,
   type LabNetwork,
@@ -10,7 +10,7 @@ import {
   SHOP,
   startShop,
   until,
-} from "./overlay_lab.ts";
+} from "./overlay/overlay_lab.ts";
 
 const SHOTS = 5;
 const VNIS = { shop: 4096, bank: 4097 } as const;

@@ -17,13 +17,13 @@ import {
   replaceNeighbour,
   type Selector,
   setLink,
-} from "../../src/netlink/mod.ts";
+} from "../../src/lib/netlink/mod.ts";
 import {
   createNamedNamespace,
   deleteNamedNamespace,
   type NetworkNamespace,
   openNetlinkSocket,
-} from "../../src/sys/mod.ts";
+} from "../../src/lib/sys/mod.ts";
 
 export const PORT = 20001;
 export const REQID = 0x41470001;

@@ -29,9 +29,9 @@ import {
   XFRMNLGRP_POLICY,
   XFRMNLGRP_SA,
   type XfrmNotification,
-} from "../../src/netlink/mod.ts";
-import { Watcher } from "../../src/sys/mod.ts";
-import { waitFor } from "../e2e/wait.ts";
+} from "../../src/lib/netlink/mod.ts";
+import { Watcher } from "../../src/lib/sys/mod.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import {
   address,
   assertPrinted,

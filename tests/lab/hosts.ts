@@ -17,7 +17,6 @@
  */
 
 import { createHash } from "node:crypto";
-import { type HostKind, hostKindAsked, realHostScript, realLabScript } from "./real_hosts.ts";
 import {
   type CommandOptions,
   type CommandOutput,
@@ -26,6 +25,7 @@ import {
   type TestProcess,
   unshare,
 } from "./namespaces.ts";
+import { type HostKind, hostKindAsked, realHostScript, realLabScript } from "./real_hosts.ts";
 
 export type { HostKind } from "./real_hosts.ts";
 export {

@@ -1,10 +1,10 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import { Cluster, STATE_DIR, withCluster, withHosts } from "../e2e/cluster.ts";
-import { leaderOf, voters } from "../e2e/managers.ts";
-import { allReach, arrives, complains, populate, setAddresses } from "../e2e/moves.ts";
-import { powerCycle } from "../e2e/power.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { Cluster, STATE_DIR, withCluster, withHosts } from "../lab/cluster/cluster.ts";
+import { leaderOf, voters } from "../lab/cluster/managers.ts";
+import { allReach, arrives, complains, populate, setAddresses } from "../lab/cluster/moves.ts";
+import { powerCycle } from "../lab/cluster/power.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { startWithClock } from "./wrong_clock.ts";
 
 Deno.test("a cluster with one manager follows new addresses", (t) =>

@@ -1,10 +1,10 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { NodeView, TokenView } from "../../src/api/mod.ts";
 import type { HostStatus } from "../../src/model/mod.ts";
-import { Cluster, type ClusterHost, withCluster, withHosts } from "../e2e/cluster.ts";
-import { leaderOf, voters } from "../e2e/managers.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { NodeView, TokenView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, type ClusterHost, withCluster, withHosts } from "../lab/cluster/cluster.ts";
+import { leaderOf, voters } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { restartWithClock, setClock, withClock } from "./wrong_clock.ts";
 
 const DAY_MS = 86_400_000;

@@ -1,9 +1,22 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import type { NodeView } from "../../src/api/mod.ts";
-import { Cluster, type ClusterHost, RUN_DIR, STATE_DIR, withHosts } from "../e2e/cluster.ts";
-import { managerOf, voters } from "../e2e/managers.ts";
-import { allReach, arrives, cloneDisk, complains, populate, setAddresses } from "../e2e/moves.ts";
+import type { NodeView } from "../../src/protocol/schema/mod.ts";
+import {
+  Cluster,
+  type ClusterHost,
+  RUN_DIR,
+  STATE_DIR,
+  withHosts,
+} from "../lab/cluster/cluster.ts";
+import { managerOf, voters } from "../lab/cluster/managers.ts";
+import {
+  allReach,
+  arrives,
+  cloneDisk,
+  complains,
+  populate,
+  setAddresses,
+} from "../lab/cluster/moves.ts";
 
 /** Starts a copy that has the boot id and the boot key of the original, as a copy with its memory has. */
 async function startCopy(

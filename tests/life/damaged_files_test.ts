@@ -1,6 +1,6 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { STATE_DIR, withCluster } from "../e2e/cluster.ts";
+import { STATE_DIR, withCluster } from "../lab/cluster/cluster.ts";
 
 const DAMAGES = {
   "empty": ": >$f",

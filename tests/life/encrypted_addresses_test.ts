@@ -1,7 +1,7 @@
 // needs: root netns vxlan esp nft
-import { at, EncryptedScene, sanitized } from "../e2e/encrypted_scene.ts";
-import { allReach, arrives, setAddresses } from "../e2e/moves.ts";
-import { MARKER_HEX } from "../e2e/pinger.ts";
+import { allReach, arrives, setAddresses } from "../lab/cluster/moves.ts";
+import { at, EncryptedScene, sanitized } from "../lab/esp/encrypted_scene.ts";
+import { MARKER_HEX } from "../lab/traffic/pinger.ts";
 
 Deno.test(
   "hosts get new addresses under traffic: nothing leaves in the clear, and no key is used twice",

@@ -1,8 +1,8 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import { withCluster } from "../e2e/cluster.ts";
-import { allReach, populate } from "../e2e/moves.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { withCluster } from "../lab/cluster/cluster.ts";
+import { allReach, populate } from "../lab/cluster/moves.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test("a firewall between workers is found and forgotten although no person asks for a check", () =>
   withCluster(3, async (cluster) => {

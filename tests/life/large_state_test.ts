@@ -1,7 +1,7 @@
 // needs: root vxlan all-cpus
 import assert from "node:assert/strict";
-import { STATE_DIR, withCluster } from "../e2e/cluster.ts";
-import { leaderOf, managerOf, voters } from "../e2e/managers.ts";
+import { STATE_DIR, withCluster } from "../lab/cluster/cluster.ts";
+import { leaderOf, managerOf, voters } from "../lab/cluster/managers.ts";
 
 const NETWORKS = 8_000;
 const ENDPOINTS = 100_000;

@@ -1,8 +1,8 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { AGENT, Cluster, withHosts } from "../e2e/cluster.ts";
-import { voters } from "../e2e/managers.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { AGENT, Cluster, withHosts } from "../lab/cluster/cluster.ts";
+import { voters } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test("a locked manager comes back after a new unlock key, new roots and a new address", () =>
   withHosts(3, async (_lab, hosts) => {

@@ -1,9 +1,9 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
 import type { Attachment } from "../../src/model/mod.ts";
-import { AGENT, Cluster, withHosts } from "../e2e/cluster.ts";
-import { powerCycle } from "../e2e/power.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { AGENT, Cluster, withHosts } from "../lab/cluster/cluster.ts";
+import { powerCycle } from "../lab/cluster/power.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test("a named workload has its address again after a power cut and after a restart", () =>
   withHosts(1, async (lab, hosts) => {

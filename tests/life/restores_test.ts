@@ -1,7 +1,7 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import { AGENT, Cluster, type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { allReach, complains, setAddresses } from "../e2e/moves.ts";
+import { AGENT, Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { allReach, complains, setAddresses } from "../lab/cluster/moves.ts";
 
 Deno.test("a worker follows one backup through three restores", () =>
   withHosts(3, async (_lab, [one, two, three]) => {

@@ -1,10 +1,16 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { MAX_KEY_LINKS } from "../../src/ca/mod.ts";
-import { agentCommand, Cluster, type ClusterHost, STATE_DIR, withHosts } from "../e2e/cluster.ts";
-import { leaderOf, stateOnDisk, voters } from "../e2e/managers.ts";
-import { Pinger } from "../e2e/pinger.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { MAX_KEY_LINKS } from "../../src/lib/ca/mod.ts";
+import {
+  agentCommand,
+  Cluster,
+  type ClusterHost,
+  STATE_DIR,
+  withHosts,
+} from "../lab/cluster/cluster.ts";
+import { leaderOf, stateOnDisk, voters } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 import {
   authorityOf,
   IDENTITY,

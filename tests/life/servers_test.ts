@@ -1,11 +1,11 @@
 // needs: root netns all-cpus
 import assert from "node:assert/strict";
-import { availableCpus } from "../../scripts/child.ts";
-import { Capture } from "../e2e/capture.ts";
-import { AGENT } from "../e2e/cluster.ts";
-import { Pinger } from "../e2e/pinger.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { availableCpus } from "../../scripts/runner/child.ts";
+import { AGENT } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { TestLab } from "../lab/hosts.ts";
+import { Capture } from "../lab/traffic/capture.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 import { Server } from "../service/server.ts";
 
 /** How long the services may take to answer after an outage. Guests are slow. */

@@ -1,9 +1,15 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { NetworkView } from "../../src/api/mod.ts";
 import type { HostStatus } from "../../src/model/mod.ts";
-import { Cluster, type ClusterHost, STATE_DIR, withHosts, type Workload } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { NetworkView } from "../../src/protocol/schema/mod.ts";
+import {
+  Cluster,
+  type ClusterHost,
+  STATE_DIR,
+  withHosts,
+  type Workload,
+} from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test("a full disk and too many open files are named, end no agent, and heal", (t) =>
   withHosts(2, async (_lab, [manager, worker]) => {

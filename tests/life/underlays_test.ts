@@ -1,9 +1,9 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import type { NodeView } from "../../src/api/mod.ts";
-import { Cluster, type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { allReach, arrives, complains, populate } from "../e2e/moves.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { NodeView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { allReach, arrives, complains, populate } from "../lab/cluster/moves.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 /** Runs a test with two hosts that are not members yet. */
 function test(name: string, run: (one: ClusterHost, two: ClusterHost) => Promise<void>): void {

@@ -4,7 +4,7 @@
  * @module
  */
 import assert from "node:assert/strict";
-import { agentCommand, type ClusterHost, STATE_DIR } from "../e2e/cluster.ts";
+import { agentCommand, type ClusterHost, STATE_DIR } from "../lab/cluster/cluster.ts";
 
 const OFFSET_FILE = "/run/clock";
 const LIBRARY = `/usr/lib/${Deno.build.arch}-linux-gnu/faketime/libfaketimeMT.so.1`;

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import axe from "axe-core";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
-import { waitFor } from "../e2e/wait.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 export const DESKTOP = { width: 1120, height: 800 };
 export const PHONE = { width: 360, height: 740 };

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
-import { AGENT, type ClusterHost } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { AGENT, type ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import type { TestProcess } from "../lab/hosts.ts";
 
 /** `agent dashboard` on a host of the lab. */

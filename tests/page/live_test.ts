@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import type { Browser } from "playwright-core";
 import { present } from "../../src/base/mod.ts";
-import { Cluster, type ClusterHost, withHosts } from "../e2e/cluster.ts";
-import { voters } from "../e2e/managers.ts";
-import { User } from "../e2e/operator.ts";
+import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { voters } from "../lab/cluster/managers.ts";
+import { User } from "../lab/cluster/operator.ts";
 import { launchBrowser, shows, Tab } from "./browser.ts";
 import { startDashboard } from "./dashboard.ts";
 

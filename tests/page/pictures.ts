@@ -4,7 +4,7 @@
  * @module
  */
 import { present } from "../../src/base/mod.ts";
-import { withHosts } from "../e2e/cluster.ts";
+import { withHosts } from "../lab/cluster/cluster.ts";
 import { DESKTOP, launchBrowser, PHONE, shows, Tab } from "./browser.ts";
 import { startDashboard } from "./dashboard.ts";
 import { readRecording, replay } from "./recording.ts";

@@ -3,9 +3,14 @@
  *
  * @module
  */
-import type { CheckDigestView, NodeView, Page, TrafficView } from "../../src/api/mod.ts";
-import { type Cluster, withCluster } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type {
+  CheckDigestView,
+  NodeView,
+  Page,
+  TrafficView,
+} from "../../src/protocol/schema/mod.ts";
+import { type Cluster, withCluster } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { writeRecording } from "./recording.ts";
 
 async function openShop(cluster: Cluster): Promise<void> {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type ClusterHost, RUN_DIR } from "../e2e/cluster.ts";
+import { type ClusterHost, RUN_DIR } from "../lab/cluster/cluster.ts";
 
 /** All paths under `/v1` that `agent dashboard` reads. */
 const PATHS = [

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import type { Browser } from "playwright-core";
 import { present } from "../../src/base/mod.ts";
-import { crowd } from "../../src/dashboard/testing_sight.ts";
-import { type ClusterHost, withHosts } from "../e2e/cluster.ts";
+import { crowd } from "../../src/clients/dashboard/testing/sight.ts";
+import { type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { launchBrowser, REBOUND, shows, Tab } from "./browser.ts";
 import { startDashboard } from "./dashboard.ts";
 import { readRecording, type Recording, replay } from "./recording.ts";

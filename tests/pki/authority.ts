@@ -5,9 +5,9 @@
  * @module
  */
 import assert from "node:assert/strict";
-import type { AuthorityView } from "../../src/api/mod.ts";
-import { type ClusterHost, STATE_DIR } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { AuthorityView } from "../../src/protocol/schema/mod.ts";
+import { type ClusterHost, STATE_DIR } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 export const IDENTITY = `${STATE_DIR}/tls/identity.pem`;
 export const ROOTS = `${STATE_DIR}/tls/roots.pem`;

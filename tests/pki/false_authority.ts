@@ -10,7 +10,7 @@ import { createPublicKey } from "node:crypto";
 import { createServer } from "node:https";
 import { text } from "node:stream/consumers";
 import { decodeBase64url, encodeBase64url } from "../../src/base/mod.ts";
-import { certificateToPem, checkCsr, createRoot, crossSign, issue } from "../../src/ca/mod.ts";
+import { certificateToPem, checkCsr, createRoot, crossSign, issue } from "../../src/lib/ca/mod.ts";
 
 const { clusterId, authority, key, ownId, workerId } = JSON.parse(
   Deno.readTextFileSync(Deno.args[0] ?? ""),

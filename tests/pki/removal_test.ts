@@ -1,8 +1,8 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { Cluster, withHosts } from "../e2e/cluster.ts";
-import { voters } from "../e2e/managers.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { Cluster, withHosts } from "../lab/cluster/cluster.ts";
+import { voters } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { authorityOf, movedFrom, readFile, ROOTS } from "./authority.ts";
 
 Deno.test(

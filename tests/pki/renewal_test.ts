@@ -1,8 +1,8 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { type ClusterHost, withCluster } from "../e2e/cluster.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { assertProfile, IDENTITY, readFile, statusWith } from "./authority.ts";
 import { SteadyRequests } from "./steady_requests.ts";
 

@@ -1,10 +1,10 @@
 // needs: root vxlan all-cpus
 // The load alone takes two thirds of a CPU. With less, an election and its backlog outlast the 10 s of a request.
 import assert from "node:assert/strict";
-import { Cluster, withHosts } from "../e2e/cluster.ts";
-import { leaderOf, voters } from "../e2e/managers.ts";
-import { Pinger } from "../e2e/pinger.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { Cluster, withHosts } from "../lab/cluster/cluster.ts";
+import { leaderOf, voters } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 import {
   authorityOf,
   IDENTITY,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { ClusterHost } from "../e2e/cluster.ts";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
 
 const INTERVAL_MS = 20;
 /** Every fifth request is a write. */

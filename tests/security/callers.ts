@@ -6,9 +6,8 @@
  */
 import assert from "node:assert/strict";
 import { createPublicKey } from "node:crypto";
-import type { AuthorityView, OperatorCreated } from "../../src/api/mod.ts";
 import { decodeBase64url, encodeBase64url, type Id, type Role } from "../../src/base/mod.ts";
-import { readCertificate } from "../../src/ca/certificate.ts";
+import { readCertificate } from "../../src/lib/ca/encoding/certificate.ts";
 import {
   certificateToPem,
   createKeyAndCsr,
@@ -16,15 +15,22 @@ import {
   issue,
   parseToken,
   type Root,
-} from "../../src/ca/mod.ts";
-import { forge, HOUR_MS, names, utcTime, workerExtensions } from "../../src/ca/testing/forge.ts";
-import { openBackup, parseRecoveryKey } from "../../src/cluster/mod.ts";
+} from "../../src/lib/ca/mod.ts";
+import {
+  forge,
+  HOUR_MS,
+  names,
+  utcTime,
+  workerExtensions,
+} from "../../src/lib/ca/testing/forge.ts";
+import { systemRandom } from "../../src/lib/sys/mod.ts";
+import { openBackup, parseRecoveryKey } from "../../src/manager/cluster/mod.ts";
+import type { ClusterState } from "../../src/manager/state/mod.ts";
 import type { LoginReply } from "../../src/model/mod.ts";
-import type { ClusterState } from "../../src/state/mod.ts";
-import { systemRandom } from "../../src/sys/mod.ts";
-import { type ClusterHost, STATE_DIR } from "../e2e/cluster.ts";
-import { voters } from "../e2e/managers.ts";
-import { waitFor } from "../e2e/wait.ts";
+import type { AuthorityView, OperatorCreated } from "../../src/protocol/schema/mod.ts";
+import { type ClusterHost, STATE_DIR } from "../lab/cluster/cluster.ts";
+import { voters } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 
 /** One who knocks. */
 export interface Caller {

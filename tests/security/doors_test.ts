@@ -1,15 +1,15 @@
 // needs: root vxlan
 /** Every door of a real manager × every caller × a new and a resumed TLS session. */
 import assert from "node:assert/strict";
+import { newId } from "../../src/base/mod.ts";
+import { systemRandom } from "../../src/lib/sys/mod.ts";
 import {
   ALLOWED_CALLERS,
   makeSubjects,
   requestFor,
   type Subjects,
-} from "../../src/api/testing_access.ts";
-import { newId } from "../../src/base/mod.ts";
-import { systemRandom } from "../../src/sys/mod.ts";
-import { type ClusterHost, STATE_DIR, withHosts } from "../e2e/cluster.ts";
+} from "../../src/manager/api/testing/access.ts";
+import { type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
 import { type Caller, HOSTS, makeCallers, stateOf } from "./callers.ts";
 
 const RAFT = "the Raft stream";

@@ -15,8 +15,8 @@
  * @module
  */
 import assert from "node:assert/strict";
-import { memoryDirectory } from "../../scripts/guest.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { memoryDirectory } from "../../scripts/guests/guest.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import type { CommandOutput, TestLab, TestProcess } from "../lab/hosts.ts";
 
 const MEMORY_MIB = 1024;

@@ -1,12 +1,12 @@
 // needs: root netns all-cpus
 import assert from "node:assert/strict";
-import { availableCpus } from "../../scripts/child.ts";
-import { unitText } from "../../src/agent/service_unit.ts";
-import { Capture } from "../e2e/capture.ts";
-import { AGENT, RUN_DIR, STATE_DIR } from "../e2e/cluster.ts";
-import { Pinger } from "../e2e/pinger.ts";
-import { waitFor } from "../e2e/wait.ts";
+import { availableCpus } from "../../scripts/runner/child.ts";
+import { unitText } from "../../src/host/service/service_unit.ts";
+import { AGENT, RUN_DIR, STATE_DIR } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { TestLab } from "../lab/hosts.ts";
+import { Capture } from "../lab/traffic/capture.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
 import { Server } from "./server.ts";
 
 const PROGRAM = "/usr/local/bin/agent";

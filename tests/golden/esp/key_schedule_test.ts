@@ -1,12 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeHex, encodeHex, SecretBytes } from "../../../src/base/mod.ts";
-import {
-  agreeKey,
-  bootKeyPair,
-  contextDigest,
-  deriveSaKey,
-  keyContext,
-} from "../../../src/esp/mod.ts";
+import { agreeKey, bootKeyPair, contextDigest, deriveSaKey, keyContext } from "../../../src/lib/esp/mod.ts";
 
 /** The blocks of vectors.txt: a name and a value a line. */
 function readVectors(): Map<string, string>[] {

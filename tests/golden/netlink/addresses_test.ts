@@ -1,12 +1,6 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../../src/base/mod.ts";
-import {
-  addAddress,
-  deleteAddress,
-  dumpAddresses,
-  replaceAddress,
-  RT_SCOPE_LINK,
-} from "../../../src/netlink/mod.ts";
+import { addAddress, deleteAddress, dumpAddresses, replaceAddress, RT_SCOPE_LINK } from "../../../src/lib/netlink/mod.ts";
 import { replayDump, testRequests } from "./golden.ts";
 
 const first = { index: 40, address: IpAddress.parse("192.0.2.1"), prefixLength: 24 };

@@ -1,14 +1,5 @@
 import assert from "node:assert/strict";
-import {
-  type ComparableDump,
-  Connection,
-  DecodeError,
-  dumpFdb,
-  dumpNeighbours,
-  dumpPolicies,
-  dumpSas,
-  TableDigest,
-} from "../../../src/netlink/mod.ts";
+import { type ComparableDump, Connection, DecodeError, dumpFdb, dumpNeighbours, dumpPolicies, dumpSas, TableDigest } from "../../../src/lib/netlink/mod.ts";
 import { readRecording, ReplayTransport } from "./replay.ts";
 import type { Conversation } from "./transcript.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../../src/base/mod.ts";
-import { deleteFlow, dumpFlows } from "../../../src/netlink/mod.ts";
+import { deleteFlow, dumpFlows } from "../../../src/lib/netlink/mod.ts";
 import { cutTo, replayDump, testRequests } from "./golden.ts";
 
 const UDP = 17;

@@ -1,11 +1,5 @@
 import assert from "node:assert/strict";
-import {
-  Connection,
-  type Dump,
-  NetlinkError,
-  type Query,
-  type Request,
-} from "../../../src/netlink/mod.ts";
+import { Connection, type Dump, NetlinkError, type Query, type Request } from "../../../src/lib/netlink/mod.ts";
 import { readRecording, ReplayTransport } from "./replay.ts";
 import type { Conversation } from "./transcript.ts";
 

@@ -1,16 +1,6 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../../src/base/mod.ts";
-import {
-  createLink,
-  deleteLink,
-  deleteLinkGroup,
-  dumpLinks,
-  getLink,
-  NetlinkError,
-  renameLink,
-  setBridgePort,
-  setLink,
-} from "../../../src/netlink/mod.ts";
+import { createLink, deleteLink, deleteLinkGroup, dumpLinks, getLink, NetlinkError, renameLink, setBridgePort, setLink } from "../../../src/lib/netlink/mod.ts";
 import { replayDump, replayQuery, testRequests } from "./golden.ts";
 
 const VXLAN0 =

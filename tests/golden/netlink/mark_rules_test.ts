@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { addMarkRule, deleteMarkRule, dumpMarkRules } from "../../../src/netlink/mod.ts";
+import { addMarkRule, deleteMarkRule, dumpMarkRules } from "../../../src/lib/netlink/mod.ts";
 import { replayDump, testRequests } from "./golden.ts";
 
 const unmarked = { family: 4, priority: 1, mark: 0, table: 254 } as const;

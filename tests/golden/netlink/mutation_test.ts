@@ -1,24 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import {
-  Connection,
-  DecodeError,
-  decodeNftNotifications,
-  decodeNotifications,
-  decodeXfrmNotifications,
-  dumpAddresses,
-  dumpFdb,
-  dumpFlows,
-  dumpLinks,
-  dumpNamespaceIds,
-  dumpNeighbours,
-  dumpNftCounters,
-  dumpNftElements,
-  dumpPolicies,
-  dumpRoutes,
-  dumpSas,
-  NetlinkError,
-} from "../../../src/netlink/mod.ts";
+import { Connection, DecodeError, decodeNftNotifications, decodeNotifications, decodeXfrmNotifications, dumpAddresses, dumpFdb, dumpFlows, dumpLinks, dumpNamespaceIds, dumpNeighbours, dumpNftCounters, dumpNftElements, dumpPolicies, dumpRoutes, dumpSas, NetlinkError } from "../../../src/lib/netlink/mod.ts";
 import { readRecording, ReplayTransport } from "./replay.ts";
 import type { Conversation } from "./transcript.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { dumpNamespaceIds, getNamespaceId, setNamespaceId } from "../../../src/netlink/mod.ts";
+import { dumpNamespaceIds, getNamespaceId, setNamespaceId } from "../../../src/lib/netlink/mod.ts";
 import { replayDump, replayQuery, testRequests } from "./golden.ts";
 
 // The descriptors are those that iproute2 happened to get.

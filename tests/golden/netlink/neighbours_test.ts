@@ -1,14 +1,6 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../../src/base/mod.ts";
-import {
-  deleteFdbEntry,
-  deleteNeighbour,
-  dumpFdb,
-  dumpNeighbours,
-  type FdbEntry,
-  replaceFdbEntry,
-  replaceNeighbour,
-} from "../../../src/netlink/mod.ts";
+import { deleteFdbEntry, deleteNeighbour, dumpFdb, dumpNeighbours, type FdbEntry, replaceFdbEntry, replaceNeighbour } from "../../../src/lib/netlink/mod.ts";
 import { replayDump, testRequests } from "./golden.ts";
 
 const mac = "02:00:0a:40:00:02";

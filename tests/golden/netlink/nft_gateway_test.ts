@@ -1,18 +1,6 @@
 import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../../src/base/mod.ts";
-import {
-  addNftElements,
-  Connection,
-  conntrackState,
-  conntrackStatus,
-  deleteNftElements,
-  dumpNftElements,
-  type NftTable,
-  packetField,
-  replaceNftTable,
-  type Request,
-  RTN_LOCAL,
-} from "../../../src/netlink/mod.ts";
+import { addNftElements, Connection, conntrackState, conntrackStatus, deleteNftElements, dumpNftElements, type NftTable, packetField, replaceNftTable, type Request, RTN_LOCAL } from "../../../src/lib/netlink/mod.ts";
 import { batch, conversation, outline, recorded } from "./nft_outline.ts";
 import { ReplayTransport } from "./replay.ts";
 

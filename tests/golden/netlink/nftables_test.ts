@@ -1,21 +1,6 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../../src/base/mod.ts";
-import {
-  addNftElements,
-  Connection,
-  decodeMessages,
-  decodeNftNotifications,
-  deleteNftElements,
-  deleteNftTable,
-  dumpNftElements,
-  findNftDifference,
-  type NftRule,
-  type NftSetId,
-  type NftTable,
-  packetField,
-  replaceNftTable,
-  type Request,
-} from "../../../src/netlink/mod.ts";
+import { addNftElements, Connection, decodeMessages, decodeNftNotifications, deleteNftElements, deleteNftTable, dumpNftElements, findNftDifference, type NftRule, type NftSetId, type NftTable, packetField, replaceNftTable, type Request } from "../../../src/lib/netlink/mod.ts";
 import { batch, conversation, hex, outline, recorded } from "./nft_outline.ts";
 import { readRecording, ReplayTransport } from "./replay.ts";
 

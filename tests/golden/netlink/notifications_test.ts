@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { decodeNotifications, type Notification } from "../../../src/netlink/mod.ts";
+import { decodeNotifications, type Notification } from "../../../src/lib/netlink/mod.ts";
 import { readRecording } from "./replay.ts";
 
 const COMMAND = "ip monitor link address route neigh nsid";

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records again what iproute2 and the kernel say to each other, as the *.txt files beside this.
+# Records again what iproute2 and the kernel say to each other, as the *.txt files in recordings/.
 # Needs: root, strace, iproute2, nftables, conntrack, deno. Works in throw-away network namespaces; interfaces get
 # chosen indexes and addresses, so that most of the bytes are the same every time (counters and times are not).
 # Usage: tests/golden/netlink/record.sh
@@ -26,13 +26,13 @@ record() {
   shift 2
   ip netns exec $one strace -qq -e trace=sendmsg,sendto,recvmsg -s 0 -e write=all -e read=all \
     -o "$work/trace" "$@" >"$work/output" 2>&1 || true
-  deno run --quiet "$here/transcript.ts" "$type" "$@" <"$work/trace" >>"$here/$file.txt" || { cat "$work/output"; exit 1; }
+  deno run --quiet "$here/transcript.ts" "$type" "$@" <"$work/trace" >>"$here/recordings/$file.txt" || { cat "$work/output"; exit 1; }
 }
 
 begin() {
   for file in "$@"; do
-    echo "# $version, Linux $(uname -r), $(uname -m); recorded by record.sh" >"$here/$file.txt"
-    echo >>"$here/$file.txt"
+    echo "# $version, Linux $(uname -r), $(uname -m); recorded by record.sh" >"$here/recordings/$file.txt"
+    echo >>"$here/recordings/$file.txt"
   done
 }
 
@@ -180,7 +180,7 @@ until grep -q 198.51.100.99 "$work/heard"; do sleep 0.05; done
 kill "$(pgrep -P $monitor)"
 wait $monitor || true
 monitor=
-deno run --quiet "$here/transcript.ts" 0 ip monitor link address route neigh nsid <"$work/trace" >>"$here/notifications.txt"
+deno run --quiet "$here/transcript.ts" 0 ip monitor link address route neigh nsid <"$work/trace" >>"$here/recordings/notifications.txt"
 
 # --- nf_tables
 ip netns exec $one strace -qq -e trace=recvmsg -s 0 -e read=all -o "$work/monitor" nft monitor >"$work/heard" 2>&1 &
@@ -208,7 +208,7 @@ until grep -q 'table inet last' "$work/heard"; do sleep 0.05; done
 kill "$(pgrep -P $monitor)"
 wait $monitor || true
 monitor=
-deno run --quiet "$here/transcript.ts" 0 nft monitor <"$work/monitor" >>"$here/nft_notifications.txt"
+deno run --quiet "$here/transcript.ts" 0 nft monitor <"$work/monitor" >>"$here/recordings/nft_notifications.txt"
 
 # --- nf_tables that translate addresses
 record nftables $BATCH_BEGIN nft 'table ip gateway { map published { type inet_proto . inet_service : ipv4_addr . inet_service; elements = { tcp . 8080 : 10.64.0.2 . 80 } }; set types { type iface_index . mark . ct_state . ct_status . fib_addrtype; }; chain in { type nat hook prerouting priority -100; policy accept; iifname "uplink0" dnat ip to meta l4proto . th dport map @published; fib daddr type local dnat to 169.254.71.2; }; chain through { type filter hook forward priority 0; policy drop; ct state established,related accept; ct status dnat accept; oifname != "uplink0" ip daddr 10.64.0.0/11 reject with icmp admin-prohibited; meta l4proto tcp reject with tcp reset; jump rest; }; chain out { type nat hook postrouting priority 100; policy accept; oifname "uplink0" masquerade; oifname "gw2" snat to 169.254.1.1; }; chain rest { }; }'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Records again what iproute2 and the kernel say to each other about IPsec, as the files states.txt,
-# policies.txt and xfrm_notifications.txt beside this.
+# policies.txt and xfrm_notifications.txt in recordings/.
 # Needs: root, strace, iproute2, gcc, deno, and a kernel with ESP: run it in the lab,
 #     scripts/lab --kernel guest -- tests/golden/netlink/record_xfrm.sh
 set -eu
@@ -25,13 +25,13 @@ record() {
   shift 2
   ip netns exec $one strace -qq -e trace=sendmsg,sendto,recvmsg -s 0 -e write=all -e read=all \
     -o "$work/trace" "$@" >"$work/output" 2>&1 || true
-  deno run --quiet "$here/transcript.ts" "$type" "$@" <"$work/trace" >>"$here/$file.txt" || { cat "$work/output"; exit 1; }
+  deno run --quiet "$here/transcript.ts" "$type" "$@" <"$work/trace" >>"$here/recordings/$file.txt" || { cat "$work/output"; exit 1; }
 }
 
 begin() {
   for file in "$@"; do
-    echo "# $(ip -V | sed 's/.*, \(iproute2[^,]*\).*/\1/'), Linux $(uname -r), $(uname -m); recorded by record_xfrm.sh" >"$here/$file.txt"
-    echo >>"$here/$file.txt"
+    echo "# $(ip -V | sed 's/.*, \(iproute2[^,]*\).*/\1/'), Linux $(uname -r), $(uname -m); recorded by record_xfrm.sh" >"$here/recordings/$file.txt"
+    echo >>"$here/recordings/$file.txt"
   done
 }
 
@@ -145,4 +145,4 @@ until grep -q 20099 "$work/heard"; do sleep 0.05; done
 kill "$(pgrep -P $monitor)"
 wait $monitor || true
 monitor=
-deno run --quiet "$here/transcript.ts" 0 ip xfrm monitor <"$work/trace" >>"$here/xfrm_notifications.txt"
+deno run --quiet "$here/transcript.ts" 0 ip xfrm monitor <"$work/trace" >>"$here/recordings/xfrm_notifications.txt"

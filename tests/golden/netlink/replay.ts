@@ -1,11 +1,11 @@
-import type { Transport } from "../../../src/netlink/mod.ts";
+import type { Transport } from "../../../src/lib/netlink/mod.ts";
 import { type Conversation, type Datagram, normalize, parseTranscript } from "./transcript.ts";
 
 const PORT_ID = 4711;
 
 /** Reads one of the recordings beside this file. */
 export function readRecording(file: string): ReadonlyMap<string, Conversation> {
-  const text = Deno.readTextFileSync(new URL(`./${file}.txt`, import.meta.url));
+  const text = Deno.readTextFileSync(new URL(`./recordings/${file}.txt`, import.meta.url));
   return new Map(parseTranscript(text).map((recorded) => [recorded.command, recorded]));
 }
 

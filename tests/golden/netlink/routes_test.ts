@@ -1,14 +1,6 @@
 import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../../src/base/mod.ts";
-import {
-  addRoute,
-  deleteRoute,
-  dumpRoutes,
-  getRoute,
-  NetlinkError,
-  replaceRoute,
-  type Route,
-} from "../../../src/netlink/mod.ts";
+import { addRoute, deleteRoute, dumpRoutes, getRoute, NetlinkError, replaceRoute, type Route } from "../../../src/lib/netlink/mod.ts";
 import { replayDump, replayQuery, testRequests } from "./golden.ts";
 
 testRequests("routes", [

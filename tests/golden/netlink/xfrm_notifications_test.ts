@@ -1,9 +1,5 @@
 import assert from "node:assert/strict";
-import {
-  decodeXfrmNotifications,
-  formatSpi,
-  type XfrmNotification,
-} from "../../../src/netlink/mod.ts";
+import { decodeXfrmNotifications, formatSpi, type XfrmNotification } from "../../../src/lib/netlink/mod.ts";
 import { readRecording } from "./replay.ts";
 
 /** One notification as text. */

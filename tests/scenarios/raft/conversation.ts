@@ -34,7 +34,7 @@ import {
   type Message,
   Raft,
   type Ready,
-} from "../../../src/raft/mod.ts";
+} from "../../../src/lib/raft/mod.ts";
 import { describe, place, roleOf, wordsOf } from "./text.ts";
 
 const text = new TextDecoder();

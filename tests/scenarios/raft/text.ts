@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Entry, Membership, Message, Position, Raft } from "../../../src/raft/mod.ts";
+import type { Entry, Membership, Message, Position, Raft } from "../../../src/lib/raft/mod.ts";
 
 const decoder = new TextDecoder();
 

@@ -1,15 +1,15 @@
 /**
  * The keys of a cluster with encrypted networks: a leader that opens and retires epochs, agents that install
- * SAs, kernels that hold them, and faults of hosts. The rules are those of `src/esp`.
+ * SAs, kernels that hold them, and faults of hosts. The rules are those of `src/lib/esp`.
  * {@linkcode Installations} checks that no key is derived twice. This file checks that a new SA never gets the
  * destination and SPI of a different SA that is in use.
  */
 import { encodeBase32, type Id, SecretBytes } from "../../../src/base/mod.ts";
-import * as esp from "../../../src/esp/mod.ts";
+import * as esp from "../../../src/lib/esp/mod.ts";
 import type { MemberEpochs } from "../../../src/model/mod.ts";
-import { Prng } from "./prng.ts";
 import { Host, type KernelEntry } from "./host.ts";
 import { Contexts, type Installations, Violation } from "./installations.ts";
+import { Prng } from "./prng.ts";
 import type { Rules } from "./rules.ts";
 
 interface Network {

@@ -5,7 +5,7 @@ import {
   SecretBytes,
   sha256,
 } from "../../../src/base/mod.ts";
-import * as esp from "../../../src/esp/mod.ts";
+import * as esp from "../../../src/lib/esp/mod.ts";
 import type { Rules } from "./rules.ts";
 
 /** An SA in a kernel. */

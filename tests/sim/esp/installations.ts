@@ -1,5 +1,5 @@
 import { encodeBase64url, type SecretBytes } from "../../../src/base/mod.ts";
-import * as esp from "../../../src/esp/mod.ts";
+import * as esp from "../../../src/lib/esp/mod.ts";
 import type { BootKey } from "./host.ts";
 
 /** The rules have failed: something happened that they must prevent. */

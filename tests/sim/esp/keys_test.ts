@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { Prng } from "./prng.ts";
 import { Cluster, type Size } from "./cluster.ts";
 import { Installations, Violation } from "./installations.ts";
+import { Prng } from "./prng.ts";
 import { RULES, type Rules } from "./rules.ts";
 
 const SEED = 20261123;

@@ -1,4 +1,4 @@
-import * as esp from "../../../src/esp/mod.ts";
+import * as esp from "../../../src/lib/esp/mod.ts";
 
 /** The rules under test. A planted bug replaces one of them. */
 export interface Rules {

@@ -1,4 +1,4 @@
-import type { MemberId } from "../../../src/raft/mod.ts";
+import type { MemberId } from "../../../src/lib/raft/mod.ts";
 import { forgeries } from "./forgeries.ts";
 import { type Manager, TICK_MS, type World } from "./manager.ts";
 

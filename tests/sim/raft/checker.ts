@@ -6,7 +6,7 @@ import type {
   Ready,
   SnapshotMeta,
   Status,
-} from "../../../src/raft/mod.ts";
+} from "../../../src/lib/raft/mod.ts";
 import type { Disk } from "./disk.ts";
 
 /** A promise of Raft was broken. */

@@ -8,7 +8,7 @@ import {
   type SnapshotChunk,
   type SnapshotMeta,
   type Storage,
-} from "../../../src/raft/mod.ts";
+} from "../../../src/lib/raft/mod.ts";
 import type { Prng } from "./prng.ts";
 
 /** The contents of a disk at one moment. An image never changes: each write makes a new one. */

@@ -1,4 +1,4 @@
-import type { MemberId } from "../../../src/raft/mod.ts";
+import type { MemberId } from "../../../src/lib/raft/mod.ts";
 import { ambush } from "./ambush.ts";
 import { drawStage, type Manager, type World } from "./manager.ts";
 import type { Network } from "./network.ts";

@@ -1,4 +1,4 @@
-import type { MemberId, Message, Status } from "../../../src/raft/mod.ts";
+import type { MemberId, Message, Status } from "../../../src/lib/raft/mod.ts";
 import type { Prng } from "./prng.ts";
 
 /** Messages that a hostile member, which knows the log, could send to a member with this status. */

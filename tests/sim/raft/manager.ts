@@ -6,7 +6,7 @@ import type {
   Raft,
   Ready,
   Status,
-} from "../../../src/raft/mod.ts";
+} from "../../../src/lib/raft/mod.ts";
 import { type Checker, Violation } from "./checker.ts";
 import { type Disk, DiskError } from "./disk.ts";
 import type { Prng } from "./prng.ts";

@@ -1,4 +1,4 @@
-import type { MemberId, Message } from "../../../src/raft/mod.ts";
+import type { MemberId, Message } from "../../../src/lib/raft/mod.ts";
 import type { Prng } from "./prng.ts";
 import type { Timeline } from "./timeline.ts";
 

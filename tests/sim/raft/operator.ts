@@ -1,4 +1,4 @@
-import type { MembershipChange, Raft } from "../../../src/raft/mod.ts";
+import type { MembershipChange, Raft } from "../../../src/lib/raft/mod.ts";
 import { Violation } from "./checker.ts";
 import { Disk } from "./disk.ts";
 import { forgeries } from "./forgeries.ts";

@@ -16,7 +16,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "the vote is not saved",
     edits: [{
-      file: "raft/raft.ts",
+      file: "lib/raft/raft.ts",
       before: "? { term, vote, commit, serial } : null",
       after: "? { term, vote: null, commit, serial } : null",
     }],
@@ -26,7 +26,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a vote is granted although the candidate's log is older",
     edits: [{
-      file: "raft/election.ts",
+      file: "lib/raft/election.ts",
       before: "return !isBefore(last, core.log.last);",
       after: "return last.index >= 0;",
     }],
@@ -35,7 +35,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "half of the voters count as a majority",
     edits: [{
-      file: "raft/membership.ts",
+      file: "lib/raft/membership.ts",
       before: "return Math.floor(count / 2) + 1;",
       after: "return Math.ceil(count / 2);",
     }],
@@ -44,7 +44,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a vote of an earlier term counts",
     edits: [{
-      file: "raft/step.ts",
+      file: "lib/raft/step.ts",
       before: "if (term < core.term) {",
       after: 'if (term < core.term && message.kind !== "vote-reply") {',
     }],
@@ -54,7 +54,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "an entry of an old term is committed by counting its copies",
     edits: [{
-      file: "raft/leadership.ts",
+      file: "lib/raft/leadership.ts",
       before: "if (index > log.commit && log.term(index) === term) log.commitTo(index);",
       after: "if (index > log.commit) log.commitTo(index);",
     }],
@@ -63,7 +63,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "entries that conflict are not overwritten",
     edits: [{
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "entries.findIndex((entry) => !log.matches(entry))",
       after: "entries.findIndex((entry) => entry.index > log.last.index)",
     }],
@@ -72,7 +72,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "the entry before the new ones is not compared",
     edits: [{
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "if (!log.matches(prev)) {",
       after: "if (prev.index > log.last.index) {",
     }],
@@ -81,7 +81,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a late append drops newer entries",
     edits: [{
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "entries.findIndex((entry) => !log.matches(entry))",
       after: "entries.length > 0 ? 0 : -1",
     }],
@@ -90,12 +90,12 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a follower commits entries without knowing that the leader has them",
     edits: [{
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "Math.min(message.commit, match)",
       after: "Math.min(message.commit, log.last.index)",
     }, {
       // Harmless but slow: with exact hints, the mistake has an effect only rarely.
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "log.lastNotAbove(prev.index, prev.term)",
       after: "log.lastNotAbove(Math.max(0, prev.index - 4), prev.term)",
     }],
@@ -105,11 +105,11 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a heartbeat carries the whole commit index",
     edits: [{
-      file: "raft/leadership.ts",
+      file: "lib/raft/leadership.ts",
       before: "const commit = Math.min(match, log.commit);",
       after: "const { commit } = log;",
     }, {
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "Math.min(message.commit, message.match)",
       after: "Math.min(message.commit, log.last.index)",
     }],
@@ -118,11 +118,11 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a snapshot replaces newer entries",
     edits: [{
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "if (meta.index <= log.commit || log.matches(meta)) {",
       after: "if (meta.index < 0) {",
     }, {
-      file: "raft/log.ts",
+      file: "lib/raft/log.ts",
       before: "assert(meta.index > this.#commit, `a snapshot",
       after: "assert(true, `a snapshot",
     }],
@@ -132,7 +132,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "pieces of a snapshot are accepted in any order",
     edits: [{
-      file: "raft/follower.ts",
+      file: "lib/raft/follower.ts",
       before: "if (offset === incoming.next) {",
       after: "if (offset >= 0) {",
     }],
@@ -141,7 +141,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a snapshot contains a later membership",
     edits: [{
-      file: "raft/raft.ts",
+      file: "lib/raft/raft.ts",
       before: "membership: history.at(index) };",
       after: "membership: history.current };",
     }],
@@ -150,7 +150,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a leader reads without proving that it still leads",
     edits: [{
-      file: "raft/leadership.ts",
+      file: "lib/raft/leadership.ts",
       before: "this.#overVoters(this.reads.round, (peer) => peer.round)",
       after: "this.#overVoters(this.reads.round, () => this.reads.round)",
     }],
@@ -160,7 +160,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a new leader reads before it knows what is committed",
     edits: [{
-      file: "raft/leadership.ts",
+      file: "lib/raft/leadership.ts",
       before: "if (this.termHasBegun && this.reads.begin(core.log.commit))",
       after: "if (this.reads.begin(core.log.commit))",
     }],
@@ -170,7 +170,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a second membership change begins before the first is committed",
     edits: [{
-      file: "raft/requests.ts",
+      file: "lib/raft/requests.ts",
       before: "if (history.currentIndex > log.commit) {",
       after: "if (history.currentIndex < 0) {",
     }],
@@ -180,7 +180,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a membership change begins before the first entry of the term is committed",
     edits: [{
-      file: "raft/requests.ts",
+      file: "lib/raft/requests.ts",
       before: "if (!leadership.termHasBegun) {",
       after: "if (leadership.peers.has('nobody')) {",
     }],
@@ -190,7 +190,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a membership stays in use after its entry was overwritten",
     edits: [{
-      file: "raft/core.ts",
+      file: "lib/raft/core.ts",
       before: "this.history.truncatedFrom(first.index);",
       after: "",
     }],
@@ -199,7 +199,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "learners count as voters",
     edits: [{
-      file: "raft/leadership.ts",
+      file: "lib/raft/leadership.ts",
       before: "this.#overVoters(log.savedIndex, (peer) => peer.match),",
       after: "[log.savedIndex, ...[...this.peers.values()].map((peer) => peer.match)],",
     }],
@@ -209,7 +209,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "entries are acknowledged before they are synced",
     edits: [{
-      file: "raft/raft.ts",
+      file: "lib/raft/raft.ts",
       before: "mustSync: binds,",
       after: "mustSync: term !== saved.term || vote !== saved.vote,",
     }],
@@ -218,7 +218,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a follower sends answers before it has saved",
     edits: [{
-      file: "raft/raft.ts",
+      file: "lib/raft/raft.ts",
       before: 'mayTell && LEADERS.includes(kind) ? "early" : "late"',
       after: '"early"',
     }],
@@ -227,7 +227,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a disk that has lost entries still votes",
     edits: [{
-      file: "raft/raft.ts",
+      file: "lib/raft/raft.ts",
       before: "if (lost !== null) this.#core.becomeDamaged(lost);",
       after: "void lost;",
     }],
@@ -237,7 +237,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a new leader counts all members as alive",
     edits: [{
-      file: "raft/progress.ts",
+      file: "lib/raft/progress.ts",
       before: "silentTicks = Infinity;",
       after: "silentTicks = 0;",
     }],
@@ -247,7 +247,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "messages of a removed member are accepted",
     edits: [{
-      file: "raft/step.ts",
+      file: "lib/raft/step.ts",
       before: "if (!core.isMember(message.from) && !isOutgoingLeader) return null;",
       after: "void isOutgoingLeader;",
     }],
@@ -257,7 +257,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a member that was off believes the members in its old log",
     edits: [{
-      file: "raft/step.ts",
+      file: "lib/raft/step.ts",
       before: "if (rollCall?.admits(message.from) === false) return null;",
       after: "",
     }],
@@ -267,7 +267,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a member that was off trusts its log as soon as it hears a leader",
     edits: [{
-      file: "raft/roll_call.ts",
+      file: "lib/raft/roll_call.ts",
       before: "if (leader === id || this.#isInTouch) return true;",
       after: "return true;",
     }],
@@ -277,7 +277,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a voter may go although too few of the others are heard",
     edits: [{
-      file: "raft/requests.ts",
+      file: "lib/raft/requests.ts",
       before: "if (!leadership.hearsMajorityOf(changed.next)) {",
       after: "if (changed.next === null) {",
     }],
@@ -287,7 +287,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "the leader of two voters removes itself",
     edits: [{
-      file: "raft/requests.ts",
+      file: "lib/raft/requests.ts",
       before: "changed.next.voters.length === 1",
       after: "changed.next.voters.length === 0",
     }],
@@ -297,7 +297,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a repeated request is done twice",
     edits: [{
-      file: "state/cluster_state.ts",
+      file: "manager/state/cluster_state.ts",
       before: 'if (verdict.kind !== "new") {',
       after: 'if (verdict.kind === "refused") {',
     }],

@@ -1,7 +1,7 @@
 import { canonicalJson, type Json } from "../../../src/base/mod.ts";
+import type { ConfirmedRead, Entry, MemberId, Raft, Ready } from "../../../src/lib/raft/mod.ts";
+import type { ClusterState } from "../../../src/manager/state/mod.ts";
 import type { CommandEntry as Command, Outcome } from "../../../src/model/mod.ts";
-import type { ConfirmedRead, Entry, MemberId, Raft, Ready } from "../../../src/raft/mod.ts";
-import type { ClusterState } from "../../../src/state/mod.ts";
 import type { Checker } from "./checker.ts";
 import type { Program } from "./program.ts";
 

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { DEFAULT_SETTINGS } from "../../../src/state/mod.ts";
+import { DEFAULT_SETTINGS } from "../../../src/protocol/mod.ts";
 import { Checker, Violation } from "./checker.ts";
 import { Client, idOf } from "./client.ts";
 import { Disk } from "./disk.ts";

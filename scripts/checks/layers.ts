@@ -1,0 +1,216 @@
+/**
+ * The rules for imports between folders, as a pure check of the import graph.
+ *
+ * @module
+ */
+
+/** One import of one file; `type` when it does not exist at run time. */
+export interface Import {
+  readonly path: string;
+  readonly kind: "code" | "type";
+}
+
+/** A source file, with paths relative to the repository. */
+export interface SourceFile {
+  readonly path: string;
+  readonly imports: readonly Import[];
+  readonly text: string;
+}
+
+/**
+ * The folders of src that have a `mod.ts`, and those that each may import. `:type` after a name: only its types.
+ * All may import `base`, and the types of `model`. A folder that is not named here is a part of the one above it.
+ */
+export const allowed: Readonly<Record<string, string>> = {
+  "base": "",
+  "model": "",
+
+  "lib/raft": "",
+  "lib/esp": "",
+  "lib/netlink": "",
+  "lib/ca": "",
+  "lib/tls": "lib/ca",
+  "lib/autolock": "lib/esp",
+  // The transport throws netlink's OverrunError, because only the socket sees the overrun.
+  "lib/sys": "lib/netlink",
+
+  "protocol": "",
+  "protocol/schema": "protocol lib/esp",
+  "protocol/http": "protocol protocol/schema",
+  "protocol/trust": "protocol lib/ca lib/tls",
+  "health": "protocol protocol/schema:type",
+
+  "manager/state": "protocol lib/esp",
+  "manager/store": "lib/raft lib/tls",
+  // Implements what api declares.
+  "manager/cluster":
+    "manager/state manager/store manager/api:type protocol protocol/schema:type lib/ca lib/esp lib/tls",
+  "manager/api": "manager/state protocol protocol/http protocol/schema",
+  "manager/access": "manager/state manager/cluster protocol/trust lib/ca lib/sys lib/tls",
+
+  "kernel": "kernel/ipsec kernel/gateway protocol lib/netlink lib/esp",
+  "kernel/ipsec": "lib/netlink lib/esp",
+  "kernel/gateway": "kernel/ipsec lib/netlink",
+
+  "host": "host/files protocol protocol/trust lib/ca lib/esp lib/tls",
+  "host/files": "host:type lib/sys",
+  "host/api": "protocol/http protocol/schema lib/sys lib/tls",
+  "host/machine": "host kernel kernel/gateway lib/netlink lib/sys lib/tls",
+  "host/dataplane": "host:type host/names:type kernel kernel/ipsec:type",
+  "host/underlay": "host host/counters kernel protocol lib/sys",
+  "host/counters": "host:type kernel:type kernel/ipsec lib/esp lib/netlink lib/sys",
+  "host/names": "host:type host/files host/machine kernel protocol lib/sys",
+  "host/docker": "host host/dataplane host/names protocol lib/netlink lib/sys",
+  "host/metrics": "health kernel:type protocol/http:type",
+  "host/service": "host/files lib/sys",
+
+  "clients/cni": "",
+  "clients/login": "protocol protocol/trust lib/ca lib/tls lib/sys",
+  "clients/dashboard": "health protocol/schema:type lib/sys",
+  "clients/cli":
+    "clients/cni clients/dashboard clients/login health protocol/http:type protocol/schema:type lib/autolock",
+};
+
+/** These never import each other. What they must agree on is in `protocol`. */
+const sides = ["manager", "host", "clients"];
+
+/** The folder of types that all others may import. */
+const typesForAll = "model";
+
+/** Folders that the tests of any folder may import too. */
+const testsAlso = ["lib/ca", "lib/sys", "protocol"];
+
+/** Folders whose tests may import everything, because they test several parts together. */
+const testedWhole = ["host", "host/api", "agent"];
+
+/** Its files are imported one by one: each builds schemas when it is loaded. */
+const withoutEntry = "protocol/schema";
+
+const composition = "agent";
+
+/** The only places for two privileges. */
+export const privileged = { dlopen: "src/lib/sys/", exit: "src/clients/cli/exit.ts" } as const;
+
+/** The folder of the table that a file belongs to, or else its top folder; `src/agent.ts` belongs to `agent`. */
+export function folderOf(path: string): string | undefined {
+  const [, top, below] = path.match(/^src\/([^/]+?)(?:\/(?:([^/]+)\/)?|\.ts$)/) ?? [];
+  return Object.hasOwn(allowed, `${top}/${below}`) ? `${top}/${below}` : top;
+}
+
+/** Whether a file is a test, or is there only for tests. */
+export function isTest(path: string): boolean {
+  return /\/testing\/|_test\.ts$/.test(path);
+}
+
+/** All violations, one sentence each, in the order of the files. */
+export function checkLayers(files: readonly SourceFile[]): string[] {
+  return [
+    ...files.flatMap((file) => [...checkImports(file), ...checkPrivileges(file)]),
+    ...findCycles(files),
+  ];
+}
+
+function* checkImports(file: SourceFile): Generator<string> {
+  const own = folderOf(file.path);
+  for (const { path, kind } of file.imports) {
+    const other = folderOf(path);
+    const what = `${file.path} imports ${path}`;
+    if (isTest(path) && !isTest(file.path) && !file.path.startsWith("tests/")) {
+      yield `${what}: code must not stand on tests`;
+    }
+    if (other === undefined) {
+      if (own !== undefined && path.endsWith(".ts")) {
+        yield `${what}: src imports nothing outside src`;
+      }
+      continue;
+    }
+    if (file.path === "main.ts") {
+      if (other !== composition) yield `${what}: main.ts imports the composition (src/agent) only`;
+    } else if (isTest(file.path) && testedWhole.includes(own ?? "")) {
+      continue;
+    } else if (own !== undefined && other !== own) {
+      const reason = refusal(file.path, own, other, kind);
+      if (reason !== undefined) yield `${what}: ${reason}`;
+      const isEntry = path === `src/${other}/mod.ts` || other === withoutEntry;
+      if (!isEntry && other !== composition && !isTest(path)) {
+        yield `${what}: another folder is entered through its mod.ts`;
+      }
+    }
+  }
+}
+
+/** Why a file of folder `own` must not import folder `other`; undefined if it may. */
+function refusal(
+  path: string,
+  own: string,
+  other: string,
+  kind: Import["kind"],
+): string | undefined {
+  if (own === composition) return undefined;
+  if (other === composition) return "only main.ts imports the composition";
+  const [ownTop = "", otherTop = ""] = [own, other].map((folder) => folder.split("/")[0]);
+  if (ownTop !== otherTop && sides.includes(ownTop) && sides.includes(otherTop)) {
+    return `${ownTop} and ${otherTop} never import each other: what both need belongs in protocol`;
+  }
+  if (otherTop === "kernel" && !["kernel", "host"].includes(ownTop)) {
+    return "only host and the composition import kernel";
+  }
+  const entries = allowed[own]?.split(" ").concat("base");
+  if (entries === undefined) {
+    return `the folder ${own} is not in the table of scripts/checks/layers.ts`;
+  }
+  if (entries.includes(other) || (isTest(path) && testsAlso.includes(other))) return undefined;
+  if (!entries.includes(`${other}:type`) && other !== typesForAll) {
+    return `${own} may not import ${other}`;
+  }
+  return kind === "type"
+    ? undefined
+    : `${own} may import types only from ${other}: use "import type"`;
+}
+
+function* checkPrivileges(file: SourceFile): Generator<string> {
+  if (folderOf(file.path) === undefined || isTest(file.path)) return;
+  const code = withoutComments(file.text);
+  if (/\bDeno\s*\.\s*dlopen\b/.test(code) && !file.path.startsWith(privileged.dlopen)) {
+    yield `${file.path} calls Deno.dlopen: only sys opens foreign libraries`;
+  }
+  if (
+    /\b(Deno|process)\s*\.\s*exit\b(?!Code)/.test(code) && file.path !== privileged.exit
+  ) {
+    yield `${file.path} calls exit: only ${privileged.exit} ends the process`;
+  }
+}
+
+function withoutComments(text: string): string {
+  return text.replace(/\/\*[^]*?\*\/|(^|[^:"'`])\/\/.*$/gm, "$1");
+}
+
+/**
+ * One cycle of run-time imports, if there is any: in a cycle, a module can run before its imports are ready.
+ */
+function findCycles(files: readonly SourceFile[]): string[] {
+  const graph = new Map(files.map(({ path, imports }) => [
+    path,
+    imports.filter(({ kind }) => kind === "code").map((target) => target.path),
+  ]));
+  const finished = new Set<string>();
+  const path: string[] = [];
+  const visit = (file: string): string[] | undefined => {
+    const start = path.indexOf(file);
+    if (start >= 0) return [...path.slice(start), file];
+    if (finished.has(file)) return undefined;
+    path.push(file);
+    for (const target of graph.get(file) ?? []) {
+      const cycle = visit(target);
+      if (cycle !== undefined) return cycle;
+    }
+    path.pop();
+    finished.add(file);
+    return undefined;
+  };
+  for (const file of graph.keys()) {
+    const cycle = visit(file);
+    if (cycle !== undefined) return [`a cycle: ${cycle.join(" → ")}`];
+  }
+  return [];
+}

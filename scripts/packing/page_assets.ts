@@ -1,0 +1,34 @@
+/**
+ * Puts the dashboard's page into the bundled program, so that the repository has no generated file.
+ *
+ * @module
+ */
+
+const folder = new URL("../../src/clients/dashboard/page/", import.meta.url).pathname;
+
+/** The command that prints the page's script. */
+export const bundlePage: readonly string[] = [
+  ...[Deno.execPath(), "bundle", "--quiet", "--platform=browser", "--minify"],
+  `--config=${folder}deno.json`,
+  `${folder}main.tsx`,
+];
+
+/** The paths of all files that the page is made of. */
+export function pageFiles(): string[] {
+  return [...Deno.readDirSync(folder)].map(({ name }) => folder + name);
+}
+
+/** Replaces the placeholders of `src/clients/dashboard/assets.ts` in a directory of modules. */
+export function embedPage(program: string, script: string): void {
+  const style = Deno.readTextFileSync(`${folder}page.css`);
+  if (/<\/script|<\/style|<!--/i.test(script + style)) {
+    throw new Error("the page's script or style has text that would end its HTML element");
+  }
+  for (const { name } of Deno.readDirSync(program)) {
+    const path = `${program}/${name}`;
+    const filled = Deno.readTextFileSync(path)
+      .replace('"@PAGE_SCRIPT@"', () => JSON.stringify(script))
+      .replace('"@PAGE_STYLE@"', () => JSON.stringify(style));
+    Deno.writeTextFileSync(path, filled);
+  }
+}

@@ -1,0 +1,96 @@
+import { pause } from "../../base/mod.ts";
+import type { Say } from "../../clients/cli/mod.ts";
+import { CniFiles } from "../../clients/cni/mod.ts";
+import { disableDocker } from "../../host/docker/mod.ts";
+import { pathsOf, removeIfEmpty, removeUnlessMounted, StateFiles } from "../../host/files/mod.ts";
+import { MachineHost, MachineWorkloads } from "../../host/machine/mod.ts";
+import { holdsMembership } from "../../host/mod.ts";
+import { Service, systemd } from "../../host/service/mod.ts";
+import { Reconciler } from "../../kernel/mod.ts";
+import { createLogger, type FileLock, lockFile, systemClock, Watcher } from "../../lib/sys/mod.ts";
+import type { Directories } from "../../model/mod.ts";
+import { forgetMembership, LifecycleError } from "./lifecycle.ts";
+
+const STOP_DEADLINE_MS = 15_000;
+const LOOK_AGAIN_MS = 20;
+
+/**
+ * Removes the agent from this host: its process, its networks in the kernel, and its files. The caller
+ * removes the node from the cluster.
+ *
+ * @throws {LifecycleError} when this host is not a member, or something cannot be removed
+ */
+export async function leaveHost(directories: Directories, say: Say): Promise<void> {
+  if (!holdsMembership(directories)) {
+    throw new LifecycleError(
+      `This host is not a member of a cluster: ${directories.stateDir} holds no membership`,
+    );
+  }
+  say("Stopping the agent");
+  // Remove the service before the process ends: systemd would start it again.
+  await new Service(systemd, directories).remove();
+  const lock = await stopAgent(directories);
+  try {
+    say("Removing its networks from this host");
+    for (const problem of await disableDocker(new StateFiles(directories.stateDir))) say(problem);
+    await clearKernel();
+    new CniFiles(directories).removeAll();
+    forgetMembership(directories);
+    Deno.removeSync(pathsOf(directories).lock);
+  } finally {
+    lock.release();
+  }
+  // This program runs from there, but has already loaded all that it still needs.
+  removeUnlessMounted(pathsOf(directories).runtime);
+  removeIfEmpty(directories.stateDir);
+}
+
+/** Ends the agent, and waits for its lock: until the lock is free, the agent may still change the kernel. */
+async function stopAgent(directories: Directories): Promise<FileLock> {
+  const { lock: path } = pathsOf(directories);
+  const endMs = systemClock.monotonicMs() + STOP_DEADLINE_MS;
+  let asked: number | null = null;
+  for (;;) {
+    const answer = lockFile(path);
+    if (answer.kind === "locked") return answer.lock;
+    const { holderPid } = answer;
+    if (holderPid !== null && holderPid !== asked) {
+      endProcess(holderPid);
+      asked = holderPid;
+    }
+    if (systemClock.monotonicMs() > endMs) {
+      throw new LifecycleError(
+        `The agent (process ${holderPid ?? "unknown"}) has not stopped: end it, then run ` +
+          "`agent leave --force`",
+      );
+    }
+    await pause(systemClock, LOOK_AGAIN_MS);
+  }
+}
+
+/** Ignores a process that has already ended, for example because the cluster has removed the node. */
+function endProcess(pid: number): void {
+  try {
+    Deno.kill(pid, "SIGTERM");
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) throw error;
+  }
+}
+
+async function clearKernel(): Promise<void> {
+  const watcher = new Watcher();
+  const host = new MachineHost(watcher, new MachineWorkloads(watcher));
+  const logger = createLogger({ level: "error" });
+  const reconciler = new Reconciler({ host, clock: systemClock, logger, keys: null });
+  try {
+    const problems = await reconciler.removeAll();
+    const [problem] = problems;
+    if (problem !== undefined) {
+      throw new LifecycleError(
+        `Not all networks could be removed from this host: ${problem.message}`,
+      );
+    }
+  } finally {
+    await watcher.close();
+  }
+}

@@ -1,0 +1,216 @@
+import { decodeBase64url } from "../../base/mod.ts";
+import type {
+  BeginOptions,
+  InitOptions,
+  JoinOptions,
+  Membership,
+  Say,
+} from "../../clients/cli/mod.ts";
+import { ENCRYPTION_UNTRIED } from "../../host/dataplane/mod.ts";
+import {
+  MEMBERSHIP_ENTRIES,
+  pathsOf,
+  removeIfEmpty,
+  removeIfThere,
+  RUN_ENTRIES,
+  RunDirectory,
+  StateFiles,
+} from "../../host/files/mod.ts";
+import { MachineHost, MachineWorkloads, requireRoom } from "../../host/machine/mod.ts";
+import { holdsMembership, IdentityStore, joinCluster, type NodeRecord } from "../../host/mod.ts";
+import {
+  chooseAddresses,
+  HostDescription,
+  noteOnChoice,
+  parseGivenAddress,
+} from "../../host/underlay/mod.ts";
+import { GATEWAY_UNTRIED } from "../../kernel/gateway/mod.ts";
+import { AUTOLOCK_FILE } from "../../lib/autolock/mod.ts";
+import { createKeyAndCsr, spkiHashOf } from "../../lib/ca/mod.ts";
+import {
+  isRoot,
+  lockFile,
+  RESOLV_CONF_DIRECTORY,
+  systemClock,
+  systemRandom,
+  Watcher,
+} from "../../lib/sys/mod.ts";
+import type { Directories, NodeFacts } from "../../model/mod.ts";
+import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
+import { AGENT_VERSION } from "../version.ts";
+import { AgentStart } from "./start.ts";
+
+/** A host cannot become a node, or cannot stop being one. */
+export class LifecycleError extends Error {
+  /** `LifecycleError`. */
+  override name = "LifecycleError";
+}
+
+/** A new membership, before the agent runs. */
+type Joined = Pick<Membership, "clusterId" | "nodeId" | "controlAddress">;
+
+/** Founds a cluster with this host as its first manager. */
+export function initCluster(options: InitOptions, say: Say): Promise<Membership> {
+  return becomeMember(options, say, async (store) => {
+    const facts = await describeHost(options, null, say);
+    say("Making the cluster's certificate authority and this host's certificate");
+    const { privateKey, csr } = createKeyAndCsr();
+    // Loaded here because a host that joins does not need it.
+    const { foundCluster } = await import("../../manager/cluster/mod.ts");
+    // An earlier `agent init` may have left it, killed before this host counted as a member.
+    removeIfThere(pathsOf(options).store);
+    const { clusterId, nodeId, certificate, root } = await foundCluster({
+      directory: pathsOf(options).store,
+      clock: systemClock,
+      random: systemRandom,
+      csr,
+      facts,
+      settings: options.pool === undefined ? {} : { addressPool: options.pool },
+    });
+    const about = { clusterId, nodeId, certificate, roots: [root] };
+    return writeOnlyManager(store, privateKey, facts, about);
+  });
+}
+
+/** Membership of the only manager of a cluster. */
+interface OnlyManager extends Pick<NodeRecord, "clusterId" | "nodeId" | "incarnation"> {
+  /** Certificate for its private key, base64url. */
+  readonly certificate: string;
+  /** Each base64url. */
+  readonly roots: readonly string[];
+}
+
+/** Writes this host's membership as the only manager of its cluster. */
+export function writeOnlyManager(
+  store: IdentityStore,
+  privateKeyPem: string,
+  { controlAddress, vtepAddress }: NodeFacts,
+  { certificate, roots, ...membership }: OnlyManager,
+): Joined {
+  const { clusterId, nodeId } = membership;
+  store.writeTls(privateKeyPem, decodeBase64url(certificate), roots.map(decodeBase64url));
+  store.writeRecord({
+    v: 1,
+    ...membership,
+    role: "manager",
+    controlAddress,
+    vtepAddress,
+    managers: [{
+      id: nodeId,
+      address: controlAddress,
+      keys: [spkiHashOf(decodeBase64url(certificate))],
+    }],
+  });
+  return { clusterId, nodeId, controlAddress };
+}
+
+/** Makes this host a node of the cluster that a manager and a token name. */
+export function joinExisting(options: JoinOptions, say: Say): Promise<Membership> {
+  return becomeMember(options, say, async (store) => {
+    const { address, host } = parseGivenAddress(options.address, DEFAULT_SETTINGS.controlPort);
+    return await joinCluster({
+      address,
+      token: options.token,
+      facts: await describeHost(options, host, say),
+      store,
+      clock: systemClock,
+      random: systemRandom,
+      onStep: say,
+      becomeManager: async (incarnation) => {
+        const { createStore } = await import("../../manager/store/mod.ts");
+        const directory = pathsOf(options).store;
+        // An earlier join may have left it, killed before this host counted as a member.
+        removeIfThere(directory);
+        createStore({ directory, incarnation, random: systemRandom });
+      },
+    });
+  });
+}
+
+/** Deletes the files of a membership, and nothing else in its directories. The agent must not run. */
+export function forgetMembership({ stateDir, runDir }: Directories): void {
+  for (const entry of MEMBERSHIP_ENTRIES) removeIfThere(`${stateDir}/${entry}`);
+  removeIfThere(pathsOf({ stateDir, runDir }).socket);
+  const run = new RunDirectory(runDir);
+  for (const entry of RUN_ENTRIES) run.remove(entry);
+  removeIfThere(`${runDir}/${RESOLV_CONF_DIRECTORY}`);
+  removeIfEmpty(runDir);
+}
+
+/**
+ * Makes this host a member, by `become`, and starts the agent.
+ *
+ * @throws {LifecycleError} when this host is already a member. Errors of `become` are passed on; then nothing
+ * is left behind
+ */
+export async function becomeMember(
+  options: BeginOptions,
+  say: Say,
+  become: (store: IdentityStore) => Promise<Joined>,
+): Promise<Membership> {
+  if (!isRoot()) {
+    throw new LifecycleError(
+      "Only root can make networks: run this as root, for example with sudo",
+    );
+  }
+  Deno.mkdirSync(options.stateDir, { recursive: true, mode: 0o700 });
+  // Otherwise the cluster would have a member that cannot keep its certificate, and the token would be used.
+  requireRoom(options.stateDir);
+  const answer = lockFile(pathsOf(options).lock);
+  const store = new IdentityStore(new StateFiles(options.stateDir));
+  if (answer.kind === "held" || holdsMembership(options)) {
+    if (answer.kind === "locked") answer.lock.release();
+    throw new LifecycleError(
+      `This host is a member of a cluster already (${options.stateDir}): run \`agent leave\` ` +
+        "first, or name a different --state-dir and --run-dir",
+    );
+  }
+  // Load the agent while `become` waits for the other side. That saves half of its start time.
+  const agent = new AgentStart(options);
+  let joined: Joined;
+  try {
+    // A killed `agent leave` may have left it, and it would take the place of the new keys.
+    new StateFiles(options.stateDir).remove(AUTOLOCK_FILE);
+    joined = await become(store);
+  } catch (error) {
+    await agent.dismiss();
+    forgetMembership(options);
+    Deno.removeSync(pathsOf(options).lock);
+    throw error;
+  } finally {
+    answer.lock.release();
+  }
+  return { ...joined, logPath: pathsOf(options).log, runs: await agent.begin(say) };
+}
+
+/** Facts about this host before an agent runs on it. */
+export function describeHost(
+  options: BeginOptions,
+  leader: string | null,
+  say: Say,
+): Promise<NodeFacts> {
+  return withHost((host) => {
+    const addresses = chooseAddresses(host, options, leader, DEFAULT_SETTINGS.controlPort);
+    const note = options.advertise === undefined ? noteOnChoice(host, addresses) : null;
+    if (note !== null) say(note);
+    return new HostDescription({
+      host,
+      addresses: () => addresses,
+      // The running agent reports the routes into the cluster's own pool.
+      addressPool: () => DEFAULT_SETTINGS.addressPool,
+      encryption: () => ENCRYPTION_UNTRIED,
+      gateway: () => GATEWAY_UNTRIED,
+      agentVersion: AGENT_VERSION,
+    }).facts();
+  });
+}
+
+/** Looks at this machine while no agent runs on it. */
+export async function withHost<T>(look: (host: MachineHost) => T): Promise<T> {
+  const watcher = new Watcher();
+  try {
+    return look(new MachineHost(watcher, new MachineWorkloads(watcher)));
+  } finally {
+    await watcher.close();
+  }
+}

@@ -1,0 +1,46 @@
+import type { BeginOptions, Membership, Say } from "../../clients/cli/mod.ts";
+import { BackgroundAgent, Service, systemd } from "../../host/service/mod.ts";
+import type { Directories } from "../../model/mod.ts";
+
+/** How to start an agent. */
+export type StartOptions = Directories & Pick<BeginOptions, "start" | "service">;
+
+/** Starts the agent of a host that becomes a member, or that was recovered. */
+export class AgentStart {
+  readonly #options: StartOptions;
+  readonly #service: Service;
+  readonly #process: BackgroundAgent | null;
+
+  /** Loads the agent in the background. It changes nothing before {@linkcode AgentStart.begin}. */
+  constructor(options: StartOptions) {
+    this.#options = options;
+    this.#service = new Service(systemd, options);
+    const asService = options.service === "if-available" && this.#service.isPossible();
+    this.#process = options.start === "background" && !asService
+      ? BackgroundAgent.load(options)
+      : null;
+  }
+
+  /**
+   * Starts the agent; the lock of its directories must be free. The agent is ready when this resolves.
+   *
+   * @throws {StartError | ServiceError} when it does not become ready
+   */
+  async begin(say: Say): Promise<Membership["runs"]> {
+    if (this.#options.start === "none") return "not";
+    if (this.#process === null) {
+      const command = (await import("./install.ts")).lastingCommand(say);
+      say("Installing and starting agent.service");
+      await this.#service.start(command);
+      return "as-service";
+    }
+    say("Starting the agent");
+    await this.#process.begin();
+    return "as-process";
+  }
+
+  /** Ends the loaded agent, because there is nothing to run. */
+  async dismiss(): Promise<void> {
+    await this.#process?.dismiss();
+  }
+}

@@ -1,0 +1,293 @@
+import type {
+  AddressChoice,
+  AdvertisedAddresses,
+  Attachment,
+  AttachmentRequest,
+  DockerStatus,
+  FollowOptions,
+  HostStatus,
+  JoinableNetwork,
+  ManagerAddress,
+} from "../../../model/mod.ts";
+import type {
+  AuthorityView,
+  BackupView,
+  CheckDigestView,
+  ClusterView,
+  EndpointRequest,
+  EndpointView,
+  EventQuery,
+  EventsView,
+  ManagersView,
+  NetworkCheckView,
+  NetworkPatch,
+  NetworkRequest,
+  NetworkView,
+  NodePatch,
+  NodeView,
+  OperatorCreated,
+  OperatorRequest,
+  OperatorView,
+  PlanView,
+  RootRotationRequest,
+  TokenCreated,
+  TokenRequest,
+  TokenView,
+  TrafficView,
+} from "../../../protocol/schema/mod.ts";
+import { RefusedError } from "../errors.ts";
+import { ApiCaller, PAGE_LIMIT } from "./api_caller.ts";
+
+/** The API of the agent on this host, over its unix socket; or that of the leader, for an operator. */
+export class AgentClient extends ApiCaller {
+  /** The address of a manager, for a command that a person types elsewhere. */
+  async managerAddress(): Promise<string> {
+    if (this.isRemote) {
+      const { items, leaderId } = await this.managers();
+      return items.find(({ id }) => id === leaderId)?.controlAddress ?? "ADDRESS";
+    }
+    const { leaderAddress, controlAddress } = await this.status();
+    return leaderAddress ?? controlAddress;
+  }
+
+  /** `GET /v1/self` */
+  status(): Promise<HostStatus> {
+    return this.get("/v1/self");
+  }
+
+  /** `GET /v1/attachments` */
+  async attachments(): Promise<readonly Attachment[]> {
+    const { items } = await this.get<{ readonly items: readonly Attachment[] }>("/v1/attachments");
+    return items;
+  }
+
+  /** `POST /v1/attachments` */
+  attach(body: AttachmentRequest): Promise<Attachment> {
+    return this.send("POST", "/v1/attachments", body);
+  }
+
+  /** `DELETE /v1/attachments/{attachment}`; it is no error when the attachment is gone. */
+  async detach(id: string): Promise<void> {
+    try {
+      await this.delete(`/v1/attachments/${id}`);
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.problem.code === "not-found")) throw error;
+    }
+  }
+
+  /** All pages of `GET /v1/nodes/{node}/networks`, for this node. */
+  async joinableNetworks(): Promise<JoinableNetwork[]> {
+    return this.list(`/v1/nodes/${(await this.status()).nodeId}/networks`);
+  }
+
+  /** `GET /v1/cluster` */
+  cluster(): Promise<ClusterView> {
+    return this.get("/v1/cluster");
+  }
+
+  /** `GET /v1/managers` */
+  managers(): Promise<ManagersView> {
+    return this.get("/v1/managers");
+  }
+
+  /** `POST /v1/self/addresses` */
+  advertise(choice: AddressChoice): Promise<AdvertisedAddresses> {
+    return this.send("POST", "/v1/self/addresses", choice);
+  }
+
+  /** `POST /v1/self/managers` */
+  follow(address: string, { force, root }: FollowOptions): Promise<ManagerAddress> {
+    return this.send("POST", "/v1/self/managers", { address, root, ...(force && { force }) });
+  }
+
+  /** `POST /v1/self/docker` */
+  enableDocker(networks: readonly string[]): Promise<DockerStatus> {
+    return this.send("POST", "/v1/self/docker", { networks });
+  }
+
+  /** `DELETE /v1/self/docker` */
+  disableDocker(): Promise<DockerStatus> {
+    return this.json({ method: "DELETE", target: "/v1/self/docker" });
+  }
+
+  /** `POST /v1/cluster/backup` */
+  backup(): Promise<BackupView> {
+    return this.send("POST", "/v1/cluster/backup");
+  }
+
+  /** `GET /metrics` */
+  metrics(): Promise<string> {
+    return this.request({ method: "GET", target: "/metrics" });
+  }
+
+  /** `GET /v1/plan` */
+  plan(): Promise<PlanView> {
+    return this.get("/v1/plan");
+  }
+
+  /** `POST /v1/networks` */
+  createNetwork(body: NetworkRequest): Promise<NetworkView> {
+    return this.send("POST", "/v1/networks", body);
+  }
+
+  /** All pages of `GET /v1/networks`. */
+  networks(): Promise<NetworkView[]> {
+    return this.list("/v1/networks");
+  }
+
+  /** `GET /v1/networks/{network}` */
+  network(network: string): Promise<NetworkView> {
+    return this.get(`/v1/networks/${encodeURIComponent(network)}`);
+  }
+
+  /** `PATCH /v1/networks/{network}`, unless it has changed since `revision` */
+  updateNetwork({ id, revision }: NetworkView, body: NetworkPatch): Promise<NetworkView> {
+    const target = `/v1/networks/${id}`;
+    return this.json({ method: "PATCH", target, body, ifRevision: revision });
+  }
+
+  /** `POST /v1/networks/{network}/rotate` */
+  rotateNetwork(network: string): Promise<NetworkView> {
+    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/rotate`);
+  }
+
+  /** `POST /v1/networks/{network}/check` */
+  checkNetwork(network: string): Promise<NetworkCheckView> {
+    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/check`);
+  }
+
+  /** `GET /v1/networks/{network}/check` */
+  networkCheck(network: string): Promise<NetworkCheckView> {
+    return this.get(`/v1/networks/${encodeURIComponent(network)}/check`);
+  }
+
+  /** `DELETE /v1/networks/{network}` */
+  async deleteNetwork(network: string): Promise<void> {
+    await this.delete(`/v1/networks/${encodeURIComponent(network)}`);
+  }
+
+  /** `POST /v1/networks/{network}/endpoints` */
+  createEndpoint(network: string, body: EndpointRequest): Promise<EndpointView> {
+    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/endpoints`, body);
+  }
+
+  /** All pages of `GET /v1/networks/{network}/endpoints`. */
+  endpoints(network: string): Promise<EndpointView[]> {
+    return this.list(`/v1/networks/${encodeURIComponent(network)}/endpoints`);
+  }
+
+  /** All pages of `GET /v1/endpoints`. */
+  allEndpoints(): Promise<EndpointView[]> {
+    return this.list("/v1/endpoints");
+  }
+
+  /** All pages of `GET /v1/checks`. */
+  checks(): Promise<CheckDigestView[]> {
+    return this.list("/v1/checks");
+  }
+
+  /** `GET /v1/traffic` */
+  traffic(): Promise<TrafficView> {
+    return this.get("/v1/traffic");
+  }
+
+  /** `DELETE /v1/endpoints/{endpoint}` */
+  async deleteEndpoint(endpoint: string): Promise<void> {
+    await this.delete(`/v1/endpoints/${encodeURIComponent(endpoint)}`);
+  }
+
+  /** All pages of `GET /v1/nodes`. */
+  nodes(): Promise<NodeView[]> {
+    return this.list("/v1/nodes");
+  }
+
+  /** `GET /v1/nodes/{node}` */
+  node(node: string): Promise<NodeView> {
+    return this.get(`/v1/nodes/${encodeURIComponent(node)}`);
+  }
+
+  /** `PATCH /v1/nodes/{node}` */
+  updateNode(node: string, body: NodePatch, departure: Departure = {}): Promise<NodeView> {
+    return this.send("PATCH", `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`, body);
+  }
+
+  /** `DELETE /v1/nodes/{node}` */
+  async removeNode(node: string, departure: Departure = {}): Promise<void> {
+    await this.delete(`/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`);
+  }
+
+  /** `GET /v1/ca/status` */
+  authority(): Promise<AuthorityView> {
+    return this.get("/v1/ca/status");
+  }
+
+  /** `POST /v1/ca/rotate` */
+  rotateRoot(body: RootRotationRequest): Promise<Pick<AuthorityView, "rootNumber">> {
+    return this.send("POST", "/v1/ca/rotate", body);
+  }
+
+  /** `POST /v1/ca/renew`; without a node, for all. */
+  async renewCertificates(node: string | undefined): Promise<void> {
+    await this.send("POST", "/v1/ca/renew", { node });
+  }
+
+  /** `POST /v1/ca/give-up` */
+  async giveUpNode(node: string): Promise<void> {
+    await this.request({ method: "POST", target: "/v1/ca/give-up", body: { node } });
+  }
+
+  /** `POST /v1/tokens` */
+  createToken(body: TokenRequest): Promise<TokenCreated> {
+    return this.send("POST", "/v1/tokens", body);
+  }
+
+  /** All pages of `GET /v1/tokens`. */
+  tokens(): Promise<TokenView[]> {
+    return this.list("/v1/tokens");
+  }
+
+  /** `DELETE /v1/tokens/{token}` */
+  async deleteToken(token: string): Promise<void> {
+    await this.delete(`/v1/tokens/${encodeURIComponent(token)}`);
+  }
+
+  /** `PATCH /v1/autolock`, unless the setting has changed since `ifRevision` */
+  async setAutolock(lockKey: string | null, ifRevision: number): Promise<void> {
+    await this.request({ method: "PATCH", target: "/v1/autolock", body: { lockKey }, ifRevision });
+  }
+
+  /** `POST /v1/self/unlock`, which only a locked agent has. */
+  async unlock(key: string): Promise<void> {
+    await this.request({ method: "POST", target: "/v1/self/unlock", body: { key } });
+  }
+
+  /** `POST /v1/operators` */
+  createOperator(body: OperatorRequest): Promise<OperatorCreated> {
+    return this.send("POST", "/v1/operators", body);
+  }
+
+  /** All pages of `GET /v1/operators`. */
+  operators(): Promise<OperatorView[]> {
+    return this.list("/v1/operators");
+  }
+
+  /** `DELETE /v1/operators/{operator}` */
+  async deleteOperator(name: string): Promise<void> {
+    await this.delete(`/v1/operators/${encodeURIComponent(name)}`);
+  }
+
+  /** `GET /v1/events` */
+  events({ after = 0, limit = PAGE_LIMIT }: EventQuery = {}): Promise<EventsView> {
+    return this.get(`/v1/events?after=${after}&limit=${limit}`);
+  }
+}
+
+/** What follows when a node stops being a manager. */
+interface Departure {
+  /** True: no root rotation. */
+  readonly keepRoot?: boolean;
+}
+
+function queryOf({ keepRoot }: Departure): string {
+  return keepRoot ? "?rotate=false" : "";
+}

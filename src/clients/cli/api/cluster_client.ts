@@ -1,0 +1,90 @@
+import type { Logins } from "../../login/mod.ts";
+import { CommandError } from "../errors.ts";
+import { EXIT_CODES } from "../exit.ts";
+import { DEFAULT_DIRECTORIES } from "../options.ts";
+import type { Ports } from "../ports.ts";
+import { socketPath } from "./api_caller.ts";
+import { AgentClient } from "./client.ts";
+
+/** Name of a login for which the user has chosen none. */
+export const DEFAULT_LOGIN = "default";
+/** After a reboot, a member whose agent does not start has no socket. Its root must not get a different cluster. */
+const MEMBERSHIP = `${DEFAULT_DIRECTORIES.stateDir}/node.json`;
+
+/**
+ * The client for a command about the cluster, not about this host. It uses the first of these:
+ *
+ * 1. the socket in a run directory that is not the default;
+ * 2. the login that `AGENT_CLUSTER` names;
+ * 3. this host's socket, if the user can see it or the host's membership;
+ * 4. the user's only login, or the default one.
+ */
+export async function clusterClient(ports: Ports, runDir: string): Promise<AgentClient> {
+  const isNamed = namedLogin(ports) !== undefined;
+  const isLocal = runDir !== DEFAULT_DIRECTORIES.runDir ||
+    (!isNamed && [socketPath(runDir), MEMBERSHIP].some(isVisible));
+  if (isLocal || (!isNamed && !mayHaveLogin(ports))) return new AgentClient(runDir);
+  const logins = await loadLogins(ports);
+  if (!isNamed && logins.names().length === 0) return new AgentClient(runDir);
+  const session = logins.open(chooseLogin(logins, namedLogin(ports)));
+  return new AgentClient(runDir, async ({ target, ...request }) => {
+    const answer = await session.send({ ...request, path: target }).catch(throwAsCommand);
+    return { status: answer.status, body: answer.text() };
+  });
+}
+
+/** Whether the user has ever logged in. It loads no code of logins. */
+export function mayHaveLogin(ports: Ports): boolean {
+  return isVisible(loginsDirectory(ports));
+}
+
+/** The login that the environment names. */
+export function namedLogin(ports: Ports): string | undefined {
+  return ports.process.environment().AGENT_CLUSTER || undefined;
+}
+
+/** The user's logins. Their code is large, so only an operator's machine loads it. */
+export async function loadLogins(ports: Ports): Promise<Logins> {
+  const directory = loginsDirectory(ports);
+  if (directory === "") {
+    throw new CommandError(EXIT_CODES.failed, "Set HOME or XDG_CONFIG_HOME: logins are kept there");
+  }
+  const { Logins } = await import("../../login/mod.ts");
+  return new Logins(directory);
+}
+
+/** The name of an existing login. @throws {CommandError} */
+export function chooseLogin(logins: Logins, named: string | undefined): string {
+  const names = logins.names();
+  const name = named ?? (names.length === 1 ? names[0] : undefined) ?? DEFAULT_LOGIN;
+  if (names.includes(name)) return name;
+  throw new CommandError(
+    EXIT_CODES.failed,
+    names.length === 0
+      ? "This user is not logged in: `agent operator add NAME` on a manager prints the command"
+      : `There is no login "${name}": set AGENT_CLUSTER to one of ${names.join(", ")}`,
+  );
+}
+
+/** Gives the failure of a login its exit code. */
+export async function throwAsCommand(error: unknown): Promise<never> {
+  const { LoginError } = await import("../../login/mod.ts");
+  if (!(error instanceof LoginError)) throw error;
+  throw new CommandError(EXIT_CODES[error.code], error.message, { cause: error });
+}
+
+/** Empty for a user without a home. */
+function loginsDirectory(ports: Ports): string {
+  const { XDG_CONFIG_HOME: config, HOME: home } = ports.process.environment();
+  if (config) return `${config}/agent`;
+  return home ? `${home}/.config/agent` : "";
+}
+
+function isVisible(path: string): boolean {
+  try {
+    Deno.statSync(path);
+    return true;
+  } catch {
+    return false;
+  }
+}

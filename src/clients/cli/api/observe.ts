@@ -1,0 +1,43 @@
+import type { Observation } from "../../../health/mod.ts";
+import type { HostStatus } from "../../../model/mod.ts";
+import { RefusedError } from "../errors.ts";
+import { AgentClient } from "./client.ts";
+
+/** Reads this host and, on a manager, the other managers and the authority. It reads no list of all nodes. */
+export async function observeHost(
+  agent: AgentClient,
+): Promise<Observation & { readonly host: HostStatus }> {
+  const [host, attachments] = await Promise.all([agent.status(), agent.attachments()]);
+  // Without a leader, a request would wait for ten seconds.
+  const mayAsk = host.role === "manager" && host.connected;
+  const more = mayAsk ? await observeManagers(agent).catch(failureOf) : {};
+  return { nowMs: Date.now(), host, attachments, ...more };
+}
+
+/** Reads this host, and all of the cluster that the caller may read. */
+export async function observe(agent: AgentClient): Promise<Observation> {
+  const near: Observation = agent.isRemote
+    ? { nowMs: Date.now(), ...await observeManagers(agent) }
+    : await observeHost(agent);
+  if (near.managers === undefined) return near;
+  const far = await Promise.all([agent.cluster(), agent.nodes(), agent.networks()])
+    .then(([cluster, nodes, networks]) => ({ cluster, nodes, networks }), failureOf);
+  return { ...near, ...far };
+}
+
+/** What `agent doctor` sees through the socket in this directory. */
+export function observeSocket(runDir: string): Promise<Observation> {
+  return observe(new AgentClient(runDir));
+}
+
+async function observeManagers(
+  agent: AgentClient,
+): Promise<Pick<Observation, "managers" | "authority">> {
+  const [managers, authority] = await Promise.all([agent.managers(), agent.authority()]);
+  return { managers, authority };
+}
+
+function failureOf(error: unknown): Pick<Observation, "failure"> {
+  if (error instanceof RefusedError) return { failure: error.problem.detail };
+  throw error;
+}

@@ -1,0 +1,44 @@
+import { type Command, group } from "./command.ts";
+import { autolock } from "./commands/cluster/autolock.ts";
+import { backup } from "./commands/cluster/backup.ts";
+import { ca } from "./commands/cluster/ca.ts";
+import { dashboard } from "./commands/cluster/dashboard.ts";
+import { events } from "./commands/cluster/events.ts";
+import { login, logout } from "./commands/cluster/login.ts";
+import { node } from "./commands/cluster/node.ts";
+import { operator } from "./commands/cluster/operator.ts";
+import { token } from "./commands/cluster/token.ts";
+import { advertise } from "./commands/host/advertise.ts";
+import { cni } from "./commands/host/cni.ts";
+import { completionsOf } from "./commands/host/completions.ts";
+import { docker } from "./commands/host/docker.ts";
+import { doctor } from "./commands/host/doctor.ts";
+import { follow } from "./commands/host/follow.ts";
+import { install, uninstall } from "./commands/host/install.ts";
+import { leave } from "./commands/host/leave.ts";
+import { init, join } from "./commands/host/membership.ts";
+import { metrics } from "./commands/host/metrics.ts";
+import { run } from "./commands/host/run.ts";
+import { plan, status } from "./commands/host/status.ts";
+import { unlock } from "./commands/host/unlock.ts";
+import { endpoint } from "./commands/network/endpoint.ts";
+import { exec } from "./commands/network/exec.ts";
+import { netns } from "./commands/network/netns.ts";
+import { network } from "./commands/network/network.ts";
+
+/** The whole program: the group of all commands. */
+export const commands: Command = group("agent", {
+  brief: "Overlay networks between Linux hosts.",
+  examples: [
+    "agent init",
+    "agent network create shop",
+    "agent exec shop -- curl http://10.64.0.2/",
+  ],
+  commands: [
+    ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
+    ...[network, endpoint, exec, netns, docker, cni, node, token, ca, plan, advertise, follow],
+    ...[events, operator, login, logout, autolock, unlock],
+    ...[install, uninstall],
+    completionsOf(() => commands),
+  ],
+});

@@ -1,0 +1,41 @@
+import { messageOf } from "../../../../base/mod.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { argument, command } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, text } from "../../options.ts";
+import { note, print } from "../../print.ts";
+
+/** `agent backup` */
+export const backup = command("backup", {
+  brief: "Write the cluster's whole state to an encrypted file.",
+  description:
+    "Writes the cluster's whole state to a file, encrypted with a key that is printed once and stored nowhere. Works only on a manager. Later changes are not in the backup.",
+  examples: ["agent backup /root/cluster.backup"],
+  parameters: {
+    ...client,
+    path: argument(text("FILE"), "Path of the new file; it must not exist yet."),
+  },
+  run: async (ports, { runDir, format, path }) => {
+    const agent = await clusterClient(ports, runDir);
+    const { file, key, ...about } = await agent.backup();
+    try {
+      ports.process.writeNewFile(path, Uint8Array.fromBase64(file, { alphabet: "base64url" }));
+    } catch (error) {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        `The backup cannot be written to ${path}: ${messageOf(error)}`,
+        { cause: error },
+      );
+    }
+    // Print the key only after the file is written: without the file it is useless.
+    print(ports, format, { file: path, ...about, recoveryKey: key }, () => `${key}\n`);
+    note(
+      ports,
+      `The state of cluster ${about.clusterId} as of revision ${about.revision} is in ${path}. Above is the ` +
+        "only key that opens it, shown this once. Keep the file and the key in different places. " +
+        "`agent init --restore` on a fresh host reads both.",
+    );
+    return EXIT_CODES.ok;
+  },
+});

@@ -1,0 +1,54 @@
+import type { DashboardSource } from "../../../dashboard/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { observe } from "../../api/observe.ts";
+import { command, option } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { integer, runDir } from "../../options.ts";
+import { note } from "../../print.ts";
+
+const DEFAULT_PORT = 7480;
+/** Maximum number of events that the page searches. */
+const MAX_EVENTS = 200;
+
+/** `agent dashboard` */
+export const dashboard = command("dashboard", {
+  brief: "Show the cluster on a page in your browser.",
+  description:
+    "Serves a page on 127.0.0.1, and prints a link that works once. The page only reads. From a different " +
+    "machine: ssh -t -L 7480:127.0.0.1:7480 root@HOST agent dashboard",
+  examples: ["agent dashboard", "agent dashboard --port 9000"],
+  parameters: {
+    runDir,
+    port: option("--port", integer("PORT", 0), "Port of the page; 7480 by default, 0 for any."),
+  },
+  run: async (ports, { runDir, port = DEFAULT_PORT }) => {
+    if (port > 65_535) throw new CommandError(EXIT_CODES.usage, "--port is at most 65535");
+    const source = sourceOf(await clusterClient(ports, runDir));
+    // Without an agent, this fails as other commands do.
+    await source.observe();
+    const { serveDashboard } = await import("../../../dashboard/mod.ts");
+    const { link, ended } = await serveDashboard(source, port).catch((cause) => {
+      if (!(cause instanceof Deno.errors.AddrInUse)) throw cause;
+      const message = `Port ${port} is in use: choose a different one with --port`;
+      throw new CommandError(EXIT_CODES.failed, message, { cause });
+    });
+    // No browser is started, because every local user can read the arguments of a program.
+    ports.process.stdout.write(`${link}\n`);
+    note(ports, "Open this link in a browser. It works once. Ctrl-C ends the dashboard.");
+    await ended;
+    note(ports, "The dashboard ends: no page was open for 30 minutes.");
+    return EXIT_CODES.ok;
+  },
+});
+
+function sourceOf(agent: AgentClient): DashboardSource {
+  return {
+    observe: () => observe(agent),
+    endpoints: () => agent.allEndpoints(),
+    checks: () => agent.checks(),
+    traffic: async () => (await agent.traffic()).items,
+    events: async () => (await agent.events({ limit: MAX_EVENTS })).items,
+  };
+}

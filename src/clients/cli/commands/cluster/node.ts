@@ -1,0 +1,174 @@
+import { lackingNotices } from "../../../../health/mod.ts";
+import type { NodeView } from "../../../../protocol/schema/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { argument, command, group, repeatedOption, severalArguments } from "../../command.ts";
+import { RefusedError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, labelOptions, reference, text } from "../../options.ts";
+import { note, print } from "../../print.ts";
+import { removeEach } from "../../remove.ts";
+import { formatFacts, formatLabels, formatTable } from "../../table.ts";
+import { formatIpsec } from "../host/ipsec_text.ts";
+import { formatNotices, formatUnguarded } from "../host/notice_text.ts";
+import { keepRoot, noteDeparture } from "./ca_text.ts";
+
+const ls = command("ls", {
+  brief: "List the nodes, whether they are alive, and what they lack.",
+  examples: ["agent node ls", "agent node ls --json"],
+  parameters: client,
+  run: async (ports, { runDir, format }) => {
+    const agent = await clusterClient(ports, runDir);
+    const nodes = await agent.nodes();
+    print(ports, format, { items: nodes, next: null }, () => formatNodes(nodes));
+    return EXIT_CODES.ok;
+  },
+});
+
+const inspect = command("inspect", {
+  brief: "Show a node.",
+  examples: ["agent node inspect host2"],
+  parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
+  run: async (ports, { runDir, format, node }) => {
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.node(node);
+    print(ports, format, view, () => formatNode(view));
+    return EXIT_CODES.ok;
+  },
+});
+
+const rm = command("rm", {
+  brief: "Remove nodes from the cluster, with their endpoints.",
+  description:
+    "Removes nodes, with their endpoints, and ends their connections at once. Removing a manager also replaces the root. On the node itself, agent leave does this and cleans up too.",
+  examples: ["agent node rm host2"],
+  parameters: {
+    ...client,
+    keepRoot,
+    nodes: severalArguments(reference("NODE"), "Ids or hostnames."),
+  },
+  run: async (ports, { runDir, format, keepRoot, nodes }) => {
+    const agent = await clusterClient(ports, runDir);
+    return removeEach(ports, format, nodes, async (node) => {
+      const wasManager = await isManager(agent, node);
+      await agent.removeNode(node, { keepRoot });
+      if (wasManager) noteDeparture(ports, node, { keepRoot });
+    });
+  },
+});
+
+const update = command("update", {
+  brief: "Change the labels of a node.",
+  examples: ["agent node update host2 --label zone=a --rm-label old"],
+  parameters: {
+    ...client,
+    node: argument(reference("NODE"), "Id or hostname."),
+    labels: labelOptions("--label", "A label to set; can be given several times."),
+    removed: repeatedOption(
+      "--rm-label",
+      text("KEY"),
+      "A label to remove; can be given several times.",
+    ),
+  },
+  run: async (ports, { runDir, format, node, labels, removed }) => {
+    const gone = Object.fromEntries(removed.map((key) => [key, null]));
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.updateNode(node, {
+      labels: { ...labels, ...gone },
+    });
+    print(ports, format, view, () => formatNode(view));
+    return EXIT_CODES.ok;
+  },
+});
+
+const promote = command("promote", {
+  brief: "Make a node a manager.",
+  description:
+    "Makes a node a manager: it gets the cluster's whole state, with all keys, and has a vote as soon as it has caught up. With three managers one may fail, with five two. An even number survives no more failures than the odd number below it.",
+  examples: ["agent node promote host2"],
+  parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
+  run: async (ports, { runDir, format, node }) => {
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.updateNode(node, { role: "manager" });
+    print(ports, format, view, () => formatNode(view));
+    if (format === "text") {
+      note(ports, "It has a vote as soon as it has caught up; agent status shows that.");
+    }
+    return EXIT_CODES.ok;
+  },
+});
+
+const demote = command("demote", {
+  brief: "Make a manager a worker.",
+  description:
+    "Makes a manager a worker. Its workloads and their networks continue. The root is replaced. This is refused if the remaining managers would not have a majority.",
+  examples: ["agent node demote host2"],
+  parameters: { ...client, keepRoot, node: argument(reference("NODE"), "Id or hostname.") },
+  run: async (ports, { runDir, format, keepRoot, node }) => {
+    const agent = await clusterClient(ports, runDir);
+    const wasManager = await isManager(agent, node);
+    const view = await agent.updateNode(node, { role: "worker" }, { keepRoot });
+    if (wasManager) noteDeparture(ports, node, { keepRoot });
+    print(ports, format, view, () => formatNode(view));
+    return EXIT_CODES.ok;
+  },
+});
+
+/** `agent node …` */
+export const node = group("node", {
+  brief: "Show, label, promote, demote and remove nodes.",
+  examples: ["agent node ls"],
+  commands: [ls, inspect, rm, update, promote, demote],
+});
+
+/** False also when this host may not read nodes: a worker may still remove itself. */
+async function isManager(agent: AgentClient, node: string): Promise<boolean> {
+  try {
+    return (await agent.node(node)).role === "manager";
+  } catch (error) {
+    if (error instanceof RefusedError && error.exitCode === EXIT_CODES.failed) return false;
+    throw error;
+  }
+}
+
+function formatNodes(nodes: readonly NodeView[]): string {
+  const table = formatTable(
+    ["ID", "HOSTNAME", "ROLE", "ALIVE", "ADDRESS", "VERSION", "ENCRYPTION", "GATEWAY", "LABELS"],
+    nodes.map((one) => [
+      one.id,
+      one.hostname,
+      one.role,
+      one.alive ? "yes" : "no",
+      one.controlAddress,
+      one.agentVersion,
+      one.encryption === "ok" ? "ok" : "no",
+      one.gateway === "ok" ? "ok" : "no",
+      formatLabels(one.labels),
+    ]),
+  );
+  const faults = nodes.flatMap(({ hostname, lastError }) =>
+    lastError === null ? [] : [`\n${hostname}: ${lastError}\n`]
+  );
+  return table + faults.join("") + formatNotices(lackingNotices("encryption", nodes)) +
+    formatNotices(lackingNotices("gateway", nodes)) + nodes.map(formatUnguarded).join("");
+}
+
+function formatNode(node: NodeView): string {
+  return formatFacts([
+    ["Node", node.hostname],
+    ["Id", node.id],
+    ["Role", node.role],
+    ["Alive", node.alive ? "yes" : `no, last seen ${node.lastSeenAt ?? "before the leader began"}`],
+    ["Last error", node.lastError ?? "-"],
+    ["Control address", node.controlAddress],
+    ["Overlay address", node.vtepAddress],
+    ["Underlay MTU", String(node.underlayMtuBytes)],
+    ["Host routes", node.hostRoutes.length === 0 ? "-" : node.hostRoutes.join(", ")],
+    ["Encryption", node.encryption],
+    ["Gateway", node.gateway],
+    ["Certificate until", node.certificates[0]?.notAfter ?? "-"],
+    ["Agent version", node.agentVersion],
+    ["Labels", formatLabels(node.labels)],
+    ["Joined", node.joinedAt],
+  ]) + formatIpsec(node.ipsec) + formatUnguarded(node);
+}

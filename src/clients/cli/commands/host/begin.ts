@@ -1,0 +1,87 @@
+import { flag, option, type Results } from "../../command.ts";
+import { format, logLevel, runDir, stateDir, text } from "../../options.ts";
+import type { BeginOptions, Lifecycle, Membership, Ports, Say } from "../../ports.ts";
+import { note } from "../../print.ts";
+
+/** Options of the commands that make this host a member, or restore its membership. */
+export const begin = {
+  stateDir,
+  runDir,
+  format,
+  logLevel,
+  advertise: option(
+    "--advertise",
+    text("ADDRESS"),
+    "Address at which other hosts reach this one, with or without a port; by default the source address of its route to them.",
+  ),
+  vtep: option(
+    "--vtep",
+    text("ADDRESS"),
+    "Address for packets of the networks; by default the same.",
+  ),
+  foreground: flag(
+    "--foreground",
+    "Run the agent in the foreground, for containers and supervisors.",
+  ),
+  noService: flag(
+    "--no-service",
+    "Start the agent as a plain process, which does not start again after a reboot.",
+  ),
+};
+
+/** The parsed values of {@linkcode begin}. */
+export type Begin = Results<typeof begin>;
+
+/** Converts the options to those of the lifecycle. */
+export function beginOptions(options: Begin): BeginOptions {
+  const { stateDir, runDir, advertise, vtep, foreground, noService } = options;
+  return {
+    stateDir,
+    runDir,
+    advertise,
+    vtep,
+    start: foreground ? "none" : "background",
+    service: noService ? "never" : "if-available",
+  };
+}
+
+/** Prints steps on stderr, for the user. */
+export function sayTo(ports: Ports): Say {
+  return (step) => note(ports, step);
+}
+
+/** Runs the agent in this process, and calls `announce` once it is ready. */
+export async function stay(
+  ports: Ports,
+  lifecycle: Lifecycle,
+  { stateDir, runDir, logLevel }: Begin,
+  announce: () => Promise<void>,
+): Promise<number> {
+  let announced = Promise.resolve();
+  const code = await lifecycle.run({
+    stateDir,
+    runDir,
+    logLevel,
+    mayBegin: () => Promise.resolve("now"),
+    onReady: () => {
+      // The agent goes on if this fails: `agent token create` makes a token too.
+      announced = announce().catch((error) => note(ports, `agent: ${error.message}`));
+    },
+  });
+  await announced;
+  return code;
+}
+
+/** Tells the user how the agent runs from now on. */
+export function noteHowItRuns(ports: Ports, { runs, logPath }: Membership): void {
+  if (runs === "as-service") {
+    note(
+      ports,
+      "The agent runs as agent.service, also after a reboot; `journalctl -u agent` shows its log.",
+    );
+  }
+  if (runs === "as-process") {
+    note(ports, `The agent runs in the background and logs to ${logPath}.`);
+    note(ports, "After a reboot, start it with `agent run`.");
+  }
+}

@@ -1,0 +1,83 @@
+import { AgentClient } from "../../api/client.ts";
+import { argument, command, flag, group, option } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, directory, integer, reference, stateDir } from "../../options.ts";
+import { reportFiles } from "../../print.ts";
+
+const load = () => import("../../../cni/mod.ts");
+
+const install = command("install", {
+  brief: "Install the plugin for CNI and netavark on this host.",
+  examples: ["agent cni install"],
+  parameters: {
+    ...client,
+    stateDir,
+    directory: option(
+      "--directory",
+      directory,
+      "Where to install it; by default where Podman, containerd and Nomad look.",
+    ),
+  },
+  run: async (ports, { format, directory, ...directories }) => {
+    // Only a member gets files, because `agent leave` removes them.
+    await new AgentClient(directories.runDir).status();
+    const { CniFiles } = await load();
+    const program = await (await ports.lifecycle()).ownCommand();
+    return reportFiles(
+      ports,
+      format,
+      "Wrote",
+      new CniFiles(directories).install(program, directory),
+    );
+  },
+});
+
+const network = command("network", {
+  brief: "Write the CNI configuration of a network on this host.",
+  description:
+    "Podman with netavark reads no CNI configuration. There, use `podman network create --driver agent NETWORK`.",
+  examples: ["agent cni network shop", "agent cni network shop --remove"],
+  parameters: {
+    ...client,
+    stateDir,
+    network: argument(reference("NETWORK"), "Its name."),
+    directory: option("--directory", directory, "Where to write it; /etc/cni/net.d by default."),
+    waitSeconds: option(
+      "--wait-seconds",
+      integer("N", 0),
+      "How long a starting container waits for the agent and a leader; 50 by default.",
+    ),
+    remove: flag("--remove", "Remove the configuration. The network stays in the cluster."),
+  },
+  run: async (ports, { format, stateDir, runDir, network, remove, ...options }) => {
+    const { CniFiles, findNetwork } = await load();
+    const files = new CniFiles({ stateDir, runDir });
+    if (remove) return reportFiles(ports, format, "Removed", files.removeNetwork(network));
+    const { name } = await findNetwork(new AgentClient(runDir), network);
+    if (!files.hasPlugin()) {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        "The plugin is not installed: run `agent cni install` first",
+      );
+    }
+    return reportFiles(ports, format, "Wrote", files.addNetwork(name, options));
+  },
+});
+
+const uninstall = command("uninstall", {
+  brief: "Remove the plugin and all configurations that `agent cni network` has written.",
+  examples: ["agent cni uninstall"],
+  parameters: { ...client, stateDir },
+  run: async (ports, { format, ...directories }) => {
+    const { CniFiles } = await load();
+    return reportFiles(ports, format, "Removed", new CniFiles(directories).removeAll());
+  },
+});
+
+/** `agent cni …` */
+export const cni = group("cni", {
+  brief: "Let Podman, containerd and other runtimes use the networks.",
+  examples: ["agent cni install", "agent cni network shop"],
+  commands: [install, network, uninstall],
+});

@@ -1,0 +1,63 @@
+import { AgentClient } from "../../api/client.ts";
+import { command, flag } from "../../command.ts";
+import { CommandError, RefusedError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { format, runDir, stateDir } from "../../options.ts";
+import type { Ports, Say } from "../../ports.ts";
+import { note, print } from "../../print.ts";
+import { keepRoot, noteDeparture } from "../cluster/ca_text.ts";
+/** `agent leave` */
+export const leave = command("leave", {
+  brief: "Remove this host from the cluster, and everything of the agent from this host.",
+  examples: ["agent leave", "agent leave --force"],
+  parameters: {
+    stateDir,
+    runDir,
+    format,
+    keepRoot,
+    force: flag(
+      "--force",
+      "Clean up this host even if no manager can be reached, or if it is the last manager; then the cluster is lost.",
+    ),
+  },
+  run: async (ports, { stateDir, runDir, format, keepRoot, force }) => {
+    const say: Say = (step) => note(ports, step);
+    // Load it first, so that the node does not leave the cluster if this program cannot clean up the host.
+    const lifecycle = await ports.lifecycle();
+    const isTold = await tellCluster(new AgentClient(runDir), ports, { keepRoot }).then(
+      () => true,
+      (error) => {
+        if (!force || !(error instanceof CommandError)) throw withWayOut(error);
+        note(ports, `Going on without the cluster: ${error.message}`);
+        return false;
+      },
+    );
+    await lifecycle.leave({ stateDir, runDir }, say);
+    print(ports, format, { left: true, clusterTold: isTold }, () => "This host has left.\n");
+    return EXIT_CODES.ok;
+  },
+});
+
+async function tellCluster(
+  agent: AgentClient,
+  ports: Ports,
+  departure: { readonly keepRoot: boolean },
+): Promise<void> {
+  const { nodeId, role, hostname } = await agent.status();
+  note(ports, "Telling the cluster that this node leaves");
+  await agent.removeNode(nodeId, departure);
+  if (role === "manager") noteDeparture(ports, hostname, departure);
+}
+
+/** Adds to the error how `--force` helps. */
+function withWayOut(error: unknown): unknown {
+  if (!(error instanceof CommandError)) return error;
+  const code = error instanceof RefusedError ? error.problem.code : null;
+  // The error says what to do. `agent node rm` would remove the original node.
+  if (code === "node-copied") return error;
+  const wayOut = code === "last-manager"
+    ? "To give up the whole cluster: `agent leave --force`"
+    : "To clean up without telling the cluster: `agent leave --force` here, and " +
+      "`agent node rm` on a manager";
+  return new CommandError(error.exitCode, `${error.message}. ${wayOut}`, { cause: error });
+}

@@ -1,0 +1,165 @@
+import { messageOf } from "../../../../base/mod.ts";
+import type { TokenCreated } from "../../../../protocol/schema/mod.ts";
+import { AgentClient } from "../../api/client.ts";
+import { argument, command, flag, option } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { joinCommand, noteToken } from "../../join_command.ts";
+import { text } from "../../options.ts";
+import type { Membership, Ports } from "../../ports.ts";
+import { print } from "../../print.ts";
+import { type Begin, begin, beginOptions, noteHowItRuns, sayTo, stay } from "./begin.ts";
+import { recoverHere, requireNone, restoreHere } from "./recover.ts";
+
+/** The first join token. It expires after a day, the default; `agent token create` makes further ones. */
+const FIRST_TOKEN = { role: "worker", uses: 100 } as const;
+
+/** `agent init` */
+export const init = command("init", {
+  brief: "Found a cluster with this host as its first manager, or recover one.",
+  description:
+    "Founds a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every join token and operator, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every join token and operator, and every write after the backup.",
+  examples: [
+    "agent init",
+    "agent init --advertise 192.0.2.1 --vtep 198.51.100.1",
+    "agent init --recover --dry-run",
+    "agent init --recover",
+    "agent init --restore /root/cluster.backup",
+  ],
+  parameters: {
+    ...begin,
+    pool: option(
+      "--pool",
+      text("CIDR"),
+      "Address range for all networks; 10.64.0.0/11 by default.",
+    ),
+    recover: flag(
+      "--recover",
+      "Do not found a cluster. Recover this manager's cluster when too many managers are lost for good. This host becomes the only manager, at once. Stop the agent first.",
+    ),
+    restore: option(
+      "--restore",
+      text("FILE"),
+      "Do not found a cluster. Restore the one in this backup, with this host as its only manager. The recovery key is read from the variable AGENT_RECOVERY_KEY, or from standard input.",
+    ),
+    dryRun: flag("--dry-run", "With --recover: only show what would be kept and discarded."),
+  },
+  run: async (ports, { pool, recover, restore, dryRun, ...options }) => {
+    if (recover) return await recoverHere(ports, { ...options, pool, restore, dryRun });
+    if (restore !== undefined) {
+      return await restoreHere(ports, { ...options, pool, restore, dryRun });
+    }
+    requireNone("a new cluster", { "--dry-run": dryRun });
+    const lifecycle = await ports.lifecycle();
+    const membership = await lifecycle.init({ ...beginOptions(options), pool }, sayTo(ports));
+    const announce = () => announceCluster(ports, options, membership);
+    if (options.foreground) return await stay(ports, lifecycle, options, announce);
+    await announce();
+    return EXIT_CODES.ok;
+  },
+});
+
+/** `agent join` */
+export const join = command("join", {
+  brief: "Make this host a node of a cluster.",
+  examples: [
+    "agent join 192.0.2.1 --token AGTKN-1-...",
+    "agent join 192.0.2.1:7443 --token-file /root/token",
+  ],
+  parameters: {
+    ...begin,
+    address: argument(text("ADDRESS"), "Address of a manager, with or without a port."),
+    token: option(
+      "--token",
+      text("TOKEN"),
+      "The join token that agent init or agent token create printed.",
+    ),
+    tokenFile: option(
+      "--token-file",
+      text("PATH"),
+      "A file with the token, or - for standard input; unlike --token, this never shows in ps.",
+    ),
+  },
+  run: async (ports, { address, token, tokenFile, ...options }) => {
+    const secret = readToken(ports, token, tokenFile);
+    const lifecycle = await ports.lifecycle();
+    const membership = await lifecycle.join(
+      { ...beginOptions(options), address, token: secret },
+      sayTo(ports),
+    );
+    const announce = () => {
+      print(
+        ports,
+        options.format,
+        shown(membership),
+        () => `This host is node ${membership.nodeId} of cluster ${membership.clusterId}.\n`,
+      );
+      noteHowItRuns(ports, membership);
+      return Promise.resolve();
+    };
+    if (options.foreground) return await stay(ports, lifecycle, options, announce);
+    await announce();
+    return EXIT_CODES.ok;
+  },
+});
+
+/** The token of `--token` or `--token-file`. It hides the first from `ps`. @throws {CommandError} */
+export function readToken(
+  ports: Ports,
+  token: string | undefined,
+  path: string | undefined,
+): string {
+  if (token !== undefined) ports.process.hideArgument(token);
+  if ((token === undefined) === (path === undefined)) {
+    throw new CommandError(EXIT_CODES.usage, "Give the token by --token or by --token-file");
+  }
+  if (path === undefined) return token?.trim() ?? "";
+  let text: string;
+  try {
+    text = ports.process.readText(path);
+  } catch (error) {
+    throw new CommandError(
+      EXIT_CODES.failed,
+      `Cannot read the token from ${path}: ${messageOf(error)}`,
+      { cause: error },
+    );
+  }
+  return text.trim();
+}
+
+async function announceCluster(
+  ports: Ports,
+  { runDir, format }: Begin,
+  membership: Membership,
+): Promise<void> {
+  let created: TokenCreated;
+  try {
+    created = await new AgentClient(runDir).createToken(FIRST_TOKEN);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    throw new CommandError(
+      error.exitCode,
+      `The cluster is founded and the agent runs, but there is no join token yet: ${error.message}. ` +
+        "`agent token create` makes one",
+      { cause: error },
+    );
+  }
+  const command = joinCommand(membership.controlAddress, created.token);
+  const { token } = created;
+  print(
+    ports,
+    format,
+    { ...shown(membership), token, joinCommand: command },
+    () =>
+      `Cluster ${membership.clusterId} is founded. On every other host run:\n\n    ${command}\n\n`,
+  );
+  noteToken(ports, created);
+  noteHowItRuns(ports, membership);
+}
+
+/** Only the fields that are a stable part of the output: at run time, the object may have more. */
+function shown(
+  { clusterId, nodeId, controlAddress, runs, logPath }: Membership,
+): Membership {
+  return { clusterId, nodeId, controlAddress, runs, logPath };
+}

@@ -1,0 +1,47 @@
+import { messageOf } from "../../../../base/mod.ts";
+import { command, option } from "../../command.ts";
+import { choice, integer, logLevel, runDir, stateDir, text } from "../../options.ts";
+
+/** `agent run` */
+export const run = command("run", {
+  brief: "Run the agent of a host that is a member.",
+  description:
+    "Runs the agent of a host that is a member, until a signal stops it. Its objects in the kernel remain and keep forwarding packets. It logs JSON lines to stderr.",
+  examples: ["agent run", "agent run --log-level debug"],
+  parameters: {
+    stateDir,
+    runDir,
+    logLevel,
+    metrics: option(
+      "--metrics",
+      text("ADDRESS"),
+      "Serve /metrics at this address by plain HTTP, to all who reach it; the port is 7444 by default.",
+    ),
+    // Descriptor for one line to the process that starts the agent in the background: `ready`, or the error.
+    readyFd: option("--ready-fd", integer("FD", 3)),
+    // `stdin`: begin when standard input has data, and end at its end. So the starting process can let the agent
+    // load while it waits for other things, and the agent ends if that process dies.
+    beginOn: option("--begin-on", choice("INPUT", ["stdin"])),
+  },
+  run: async (ports, { readyFd, beginOn, ...options }) => {
+    const say = async (line: string) => {
+      if (readyFd !== undefined) await ports.process.writeLast(readyFd, `${line}\n`);
+    };
+    let isReady = false;
+    try {
+      const lifecycle = await ports.lifecycle();
+      return await lifecycle.run({
+        ...options,
+        mayBegin: async () =>
+          beginOn === undefined || await ports.process.inputComes() ? "now" : "never",
+        onReady: () => {
+          isReady = true;
+          void say("ready");
+        },
+      });
+    } catch (error) {
+      if (!isReady) await say(messageOf(error));
+      throw error;
+    }
+  },
+});

@@ -1,0 +1,91 @@
+import { noticesOf } from "../../../../health/mod.ts";
+import type { HostStatus } from "../../../../model/mod.ts";
+import type { ManagersView } from "../../../../protocol/schema/mod.ts";
+import { AgentClient } from "../../api/client.ts";
+import { observeHost } from "../../api/observe.ts";
+import { command } from "../../command.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client } from "../../options.ts";
+import { note, print } from "../../print.ts";
+import { formatFacts, formatTable } from "../../table.ts";
+import { formatDocker } from "./docker.ts";
+import { formatIpsec } from "./ipsec_text.ts";
+import { formatNotices } from "./notice_text.ts";
+
+/** `agent status` */
+export const status = command("status", {
+  brief: "Show the state of this host.",
+  description:
+    "Shows the state of this host. On a manager it also shows all managers, how far each is behind the leader, and how many may fail. Ends with 5 when this host has no contact to the leader, or is not ready: its kernel lacks something, or its workloads do not reach all their peers.",
+  examples: ["agent status", "agent status --json"],
+  parameters: client,
+  run: async (ports, { runDir, format }) => {
+    const observation = await observeHost(new AgentClient(runDir));
+    const { host: view, managers = null } = observation;
+    print(
+      ports,
+      format,
+      view.manager === null ? view : { ...view, managers },
+      () => formatStatus(view) + formatManagers(managers) + formatNotices(noticesOf(observation)),
+    );
+    return view.ready && view.connected ? EXIT_CODES.ok : EXIT_CODES.notAsWanted;
+  },
+});
+
+/** `agent plan` */
+export const plan = command("plan", {
+  brief: "Show what the agent would change in this host's kernel now.",
+  description:
+    "Shows what the agent would change in this host's kernel now. Ends with 0 when that is nothing, with 5 otherwise.",
+  examples: ["agent plan"],
+  parameters: client,
+  run: async (ports, { runDir, format }) => {
+    const view = await new AgentClient(runDir).plan();
+    print(ports, format, view, () => view.operations.map((line) => `${line}\n`).join(""));
+    if (view.operations.length > 0) return EXIT_CODES.notAsWanted;
+    if (format === "text") note(ports, "Nothing to do: the kernel is as it should be.");
+    return EXIT_CODES.ok;
+  },
+});
+
+function formatStatus(view: HostStatus): string {
+  return formatFacts([
+    ["Node", `${view.hostname} (${view.nodeId})`],
+    ["Cluster", view.clusterId],
+    ["Incarnation", formatIncarnation(view)],
+    ["Role", view.role],
+    ["Ready", view.ready ? "yes" : "no"],
+    ["Encryption", view.encryption],
+    ["Gateway", view.gateway],
+    ["Leader", formatLeader(view)],
+    ["Control address", view.controlAddress],
+    ["Overlay address", view.vtepAddress],
+    ["Certificate until", view.certificateNotAfter],
+    ["Agent version", view.agentVersion],
+  ]) + formatIpsec(view.ipsec) +
+    (view.docker === undefined ? "" : `\n${formatDocker({ ...view.docker, problems: [] })}`);
+}
+
+function formatIncarnation({ incarnation }: HostStatus): string {
+  return incarnation === null ? "-" : `${incarnation.id}, generation ${incarnation.generation}`;
+}
+
+function formatManagers(managers: ManagersView | null): string {
+  if (managers === null) return "";
+  const { term, mayLose, items } = managers;
+  if (items.length === 1) return "";
+  const rows = items.map(({ hostname, controlAddress, standing, heard, lag }) => [
+    hostname,
+    controlAddress,
+    standing,
+    heard ? "yes" : "no",
+    lag === null ? "-" : `${lag}`,
+  ]);
+  return `\n${formatTable(["MANAGER", "ADDRESS", "ROLE", "ALIVE", "LAG"], rows)}\n` +
+    `Term ${term}. ${mayLose} of the managers may fail.\n`;
+}
+
+function formatLeader({ connected, leaderAddress }: HostStatus): string {
+  const address = leaderAddress ?? "unknown";
+  return connected ? `${address}, connected` : `${address}, no contact`;
+}

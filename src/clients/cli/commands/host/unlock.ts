@@ -1,0 +1,57 @@
+import { AgentClient } from "../../api/client.ts";
+import { pause } from "../../api/poll.ts";
+import { command } from "../../command.ts";
+import { RefusedError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { runDir } from "../../options.ts";
+import type { Ports } from "../../ports.ts";
+import { note } from "../../print.ts";
+
+/** How long an agent may take until its socket answers. */
+const START_MS = 60_000;
+const PAUSE_MS = 50;
+
+/** `agent unlock` */
+export const unlock = command("unlock", {
+  brief: "Give the unlock key to this manager, which waits for it after each start.",
+  description:
+    "Reads the key from the variable AGENT_UNLOCK_KEY, or from standard input. It is no error if the agent is not locked.",
+  examples: ["agent unlock"],
+  parameters: { runDir },
+  run: async (ports, { runDir }) => {
+    const agent = new AgentClient(runDir);
+    if (await isLocked(agent)) {
+      await agent.unlock(readUnlockKey(ports));
+      await whenStarted(() => agent.status());
+      note(
+        ports,
+        "This manager is unlocked. Changes go on when more than half of the managers are.",
+      );
+    } else note(ports, "This agent is not locked.");
+    return EXIT_CODES.ok;
+  },
+});
+
+/** It is never an argument, because every user of the host can read those. */
+export function readUnlockKey({ process }: Ports): string {
+  return process.takeVariable("AGENT_UNLOCK_KEY") ?? process.readSecret("Unlock key: ");
+}
+
+/** Repeats a request to an agent that is starting, until it succeeds. */
+export async function whenStarted(request: () => Promise<unknown>): Promise<void> {
+  for (const endMs = performance.now() + START_MS;;) {
+    try {
+      return void await request();
+    } catch (error) {
+      if (performance.now() > endMs) throw error;
+    }
+    await pause(PAUSE_MS);
+  }
+}
+
+function isLocked(agent: AgentClient): Promise<boolean> {
+  return agent.status().then(() => false, (error) => {
+    if (error instanceof RefusedError && error.problem.code === "locked") return true;
+    throw error;
+  });
+}

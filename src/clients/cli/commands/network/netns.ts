@@ -1,0 +1,98 @@
+import type { AttachmentRequest } from "../../../../model/mod.ts";
+import { AgentClient } from "../../api/client.ts";
+import { isAway, pause } from "../../api/poll.ts";
+import { resolvConf } from "../../become.ts";
+import { argument, command, flag, group, type Value } from "../../command.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, runDir } from "../../options.ts";
+import type { NamedWorkload, Ports } from "../../ports.ts";
+import { note, print } from "../../print.ts";
+import { requestOf, workloadOptions } from "../../workload_options.ts";
+
+/** How long `--wait` pauses between two attempts. */
+const RETRY_MS = 1_000;
+
+const namespaceName: Value<string> = {
+  metavar: "NAMESPACE",
+  read: (text) => {
+    if (/^(?!agent[-_])\w[\w.-]{0,63}$/.test(text)) return text;
+    throw new SyntaxError(`"${text}" is not a name such as web; agent-… is for the agent itself`);
+  },
+};
+
+const namespace = argument(namespaceName, "Its name in /run/netns.");
+
+const add = command("add", {
+  brief: "Make a named network namespace that is on a network.",
+  description:
+    "Makes /run/netns/NAMESPACE and /etc/netns/NAMESPACE/resolv.conf, for `ip netns exec` or for NetworkNamespacePath= of a systemd unit. After a reboot, run it again.",
+  examples: ["agent netns add web shop --name web --publish 8080:80"],
+  parameters: {
+    ...client,
+    namespace,
+    ...workloadOptions,
+    wait: flag("--wait", "Wait for the agent and a leader, however long that takes."),
+  },
+  run: async (ports, { runDir, format, namespace, wait, ...workload }) => {
+    const named = await (await ports.lifecycle()).namedWorkload(namespace);
+    const attempt = () => attach(new AgentClient(runDir), named, requestOf(workload));
+    const made = await (wait ? untilAvailable(ports, attempt) : attempt());
+    print(ports, format, made, () => made.interfaces.map(({ ip }) => `${ip}\n`).join(""));
+    return EXIT_CODES.ok;
+  },
+});
+
+const remove = command("rm", {
+  brief: "Remove a namespace that `agent netns add` has made.",
+  examples: ["agent netns rm web"],
+  parameters: { runDir, namespace },
+  run: async (ports, { runDir, namespace }) => {
+    const named = await (await ports.lifecycle()).namedWorkload(namespace);
+    await detach(new AgentClient(runDir), named).catch((error: unknown) => {
+      if (!isAway(error)) throw error;
+      note(ports, `${error.message}. The endpoint stays until this command is run again.`);
+    });
+    named.remove();
+    return EXIT_CODES.ok;
+  },
+});
+
+/** `agent netns …` */
+export const netns = group("netns", {
+  brief: "Put named network namespaces on networks, for instance for systemd units.",
+  examples: ["agent netns add web shop --name web"],
+  commands: [add, remove],
+});
+
+async function attach(agent: AgentClient, named: NamedWorkload, request: AttachmentRequest) {
+  // After a power cut, the attachment of the last boot still waits for this path.
+  if (!named.exists()) await detach(agent, named);
+  named.create();
+  try {
+    const made = await agent.attach({ ...request, netns: named.path });
+    named.setResolvConf(resolvConf(made.dns));
+    return made;
+  } catch (error) {
+    named.remove();
+    throw error;
+  }
+}
+
+async function detach(agent: AgentClient, { path }: NamedWorkload): Promise<void> {
+  for (const { id, netns } of await agent.attachments()) if (netns === path) await agent.detach(id);
+}
+
+async function untilAvailable<Result>(
+  ports: Ports,
+  attempt: () => Promise<Result>,
+): Promise<Result> {
+  for (let said = "";; await pause(RETRY_MS)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!isAway(error)) throw error;
+      if (error.message !== said) note(ports, `Waiting: ${error.message}`);
+      said = error.message;
+    }
+  }
+}

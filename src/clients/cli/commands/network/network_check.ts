@@ -1,0 +1,141 @@
+import type { NetworkCheckView, NodeView } from "../../../../protocol/schema/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { pause } from "../../api/poll.ts";
+import { argument, command } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, reference } from "../../options.ts";
+import { note, print } from "../../print.ts";
+import { formatTable } from "../../table.ts";
+import { formatUnguarded } from "../host/notice_text.ts";
+import { type Names, namesOf } from "./endpoint_rows.ts";
+
+const POLL_MS = 250;
+/** How long to wait for a check. It may wait for earlier checks of the network, each some seconds long. */
+const PATIENCE_MS = 60_000;
+
+/** `agent network check NETWORK` */
+export const check = command("check", {
+  brief: "Test whether the hosts of a network reach each other.",
+  description:
+    "Makes every host of a network send frames to every other one, on the same path as packets of workloads: small frames, and frames as large as the network's MTU allows. Shows which do not arrive, and whether the cause is a route, a firewall, the MTU, or on an encrypted network ESP or the key. It changes nothing. Ends with 5 when a frame does not arrive.",
+  examples: ["agent network check shop", "agent network check shop --json"],
+  parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
+  run: async (ports, { runDir, format, network }) => {
+    const agent = await clusterClient(ports, runDir);
+    const finished = await finish(agent, await agent.checkNetwork(network));
+    const text = format === "json" ? "" : await describe(agent, finished);
+    print(ports, format, finished, () => text);
+    const { directions, passed } = finished;
+    if (directions === 0 && format === "text") {
+      note(ports, "Nothing to check: fewer than two hosts have an endpoint on it.");
+    }
+    return passed === directions ? EXIT_CODES.ok : EXIT_CODES.notAsWanted;
+  },
+});
+
+/** The result of a check as text. */
+async function describe(agent: AgentClient, finished: NetworkCheckView): Promise<string> {
+  const nodes = await agent.nodes();
+  const { name } = await agent.network(finished.networkId);
+  return formatCheck(finished, namesOf([], nodes)) + formatUnguardedOn(name, nodes) +
+    await describeErrors(agent, finished, nodes);
+}
+
+/** What the hosts of the network report themselves. No frame shows that a firewall closes the way out. */
+async function describeErrors(
+  agent: AgentClient,
+  { networkId }: NetworkCheckView,
+  nodes: readonly NodeView[],
+): Promise<string> {
+  const faulty = nodes.filter(({ lastError }) => lastError !== null);
+  if (faulty.length === 0) return "";
+  const members = new Set((await agent.endpoints(networkId)).map(({ nodeId }) => nodeId));
+  return faulty.filter(({ id }) => members.has(id)).map(({ hostname, lastError }) =>
+    `\n${hostname}: ${lastError}\n`
+  ).join("");
+}
+
+/** A line for each host that does not guard the network. */
+function formatUnguardedOn(network: string, nodes: readonly NodeView[]): string {
+  return nodes.map(({ hostname, unguarded }) =>
+    formatUnguarded({
+      hostname,
+      unguarded: unguarded.filter(({ networkNames }) => networkNames.includes(network))
+        .map(({ reason }) => ({ networkNames: [network], reason })),
+    })
+  ).join("");
+}
+
+/** The newest check of a network, if this leader knows of one. */
+export async function newestCheck(
+  agent: AgentClient,
+  id: string,
+): Promise<NetworkCheckView | null> {
+  try {
+    return await agent.networkCheck(id);
+  } catch (error) {
+    // Show the rest of the network without the check.
+    if (error instanceof CommandError) return null;
+    throw error;
+  }
+}
+
+/** Known faults between the hosts of a network, or a line that there are none. */
+export function formatNewestCheck(check: NetworkCheckView | null, names: Names): string {
+  if (check === null) return "";
+  const { faults, finishedAt } = check;
+  if (faults.length === 0) {
+    const when = finishedAt === null ? "being checked now" : `last checked ${finishedAt}`;
+    return `\nNo fault is known between its hosts (${when}); agent network check tries all of them\n`;
+  }
+  const lines = faults.map(({ from, to, small, full }) =>
+    `- ${names.get(from) ?? from} to ${names.get(to) ?? to}: ${small.reason ?? full.reason}\n`
+  );
+  return `\nPackets do not arrive:\n${lines.join("")}`;
+}
+
+/** Polls the check until it has finished. */
+async function finish(agent: AgentClient, begun: NetworkCheckView): Promise<NetworkCheckView> {
+  const { id, networkId } = begun;
+  const looks = Math.ceil(PATIENCE_MS / POLL_MS);
+  for (let look = 0, now = begun; look < looks; look++, now = await agent.networkCheck(networkId)) {
+    if (now.id !== id) {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        "The check was lost or replaced by a newer one: the managers may have elected a new leader. Try again",
+      );
+    }
+    if (now.finishedAt !== null) return now;
+    await pause(POLL_MS);
+  }
+  throw new CommandError(
+    EXIT_CODES.failed,
+    `The check has not finished in ${PATIENCE_MS / 1000} s: ask for it with GET, or try again`,
+  );
+}
+
+/** A line for each direction, and one for each reason. */
+function formatCheck({ directions, passed, verdicts }: NetworkCheckView, names: Names): string {
+  const nameOf = (id: string) => names.get(id) ?? id;
+  const reasons = new Set(
+    verdicts.flatMap(({ small, full }) => [small.reason, full.reason])
+      .filter((reason) => reason !== null),
+  );
+  const left = directions - verdicts.length;
+  return [
+    formatTable(
+      ["FROM", "TO", "SMALL", "FULL SIZE"],
+      verdicts.map(({ from, to, small, full }) => [
+        nameOf(from),
+        nameOf(to),
+        small.outcome,
+        full.outcome,
+      ]),
+    ),
+    left > 0 ? `(and ${left} more)\n` : "",
+    `${passed} of ${directions} directions work\n`,
+    ...[...reasons].map((reason) => `- ${reason}\n`),
+  ].join("");
+}

@@ -1,0 +1,89 @@
+import { lackingNotices } from "../../../../health/mod.ts";
+import type {
+  EncryptionView,
+  EndpointView,
+  NetworkView,
+  NodeView,
+} from "../../../../protocol/schema/mod.ts";
+import { formatDurationMs } from "../../duration.ts";
+import { formatFacts, formatLabels, formatTable } from "../../table.ts";
+import { formatNotices } from "../host/notice_text.ts";
+import type { Names } from "./endpoint_rows.ts";
+
+/** Explains what hosts that do not report mean for the network's keys. */
+export const AWAY_MEANS =
+  "new keys do not wait for these hosts, which get them when they report again; remove those that are " +
+  "gone for good (agent node rm)";
+
+/** A network as text. Hosts are shown by name if `names` has them. */
+export function formatNetwork(network: NetworkView, names: Names): string {
+  const { id, name, subnet, vni, mtuBytes, encryption, allowedNodes, labels, createdAt } = network;
+  const { unguardedNodes, internal } = network;
+  const facts = formatFacts([
+    ["Network", name],
+    ["Id", id],
+    ["Subnet", subnet],
+    ["VNI", String(vni)],
+    ["MTU", mtuBytes === null ? "what the hosts' network carries" : String(mtuBytes)],
+    ["Way out", internal ? "no, it is internal" : "yes"],
+    ["Encrypted", encryption === null ? "no" : `yes, ESP around UDP port ${encryption.port}`],
+    ...(encryption === null ? [] : [["New key", formatInterval(encryption)] as const]),
+    ...(encryption === null || encryption.silent.length === 0
+      ? []
+      : [["No report from", formatNames(encryption.silent, names)] as const]),
+    ...(encryption === null || encryption.away.length === 0
+      ? []
+      : [["Away", `${formatNames(encryption.away, names)}: ${AWAY_MEANS}`] as const]),
+    ["Allowed nodes", allowedNodes === "any" ? "any" : formatAllowed(allowedNodes)],
+    ...(unguardedNodes.length === 0
+      ? []
+      : [["May be unguarded on", formatNames(unguardedNodes, names)] as const]),
+    ["Labels", formatLabels(labels)],
+    ["Created", createdAt],
+  ]);
+  return encryption === null ? facts : `${facts}\n${formatEpochs(encryption, names)}`;
+}
+
+/** Says which hosts of a network give its workloads no way out, although it is not internal. */
+export function formatWithoutWayOut(
+  { internal }: NetworkView,
+  endpoints: readonly EndpointView[],
+  nodes: readonly NodeView[],
+): string {
+  if (internal) return "";
+  const hosts = new Set(endpoints.map(({ nodeId }) => nodeId));
+  return formatNotices(lackingNotices("gateway", nodes.filter(({ id }) => hosts.has(id))));
+}
+
+/** Names of hosts, or a dash. */
+export function formatNames(ids: readonly string[], names: Names): string {
+  return ids.length === 0 ? "-" : ids.map((id) => names.get(id) ?? id).sort().join(", ");
+}
+
+function formatEpochs({ epochs }: EncryptionView, names: Names): string {
+  return formatTable(
+    ["EPOCH", "SINCE", "INSTALLED", "NOT INSTALLED", "STILL SENDING"],
+    epochs.map(({ epoch, since, installed, missing, sending }) => [
+      String(epoch),
+      since,
+      formatNames(installed, names),
+      formatNames(missing, names),
+      formatNames(sending, names),
+    ]),
+  );
+}
+
+function formatInterval({ rotationIntervalMs, rotation }: EncryptionView): string {
+  const every = rotationIntervalMs === null
+    ? "as often as the cluster's setting says"
+    : `every ${formatDurationMs(rotationIntervalMs)}`;
+  return rotation === "due" ? `${every}, and now, because a node was removed` : every;
+}
+
+function formatAllowed(
+  { ids, labels }: Exclude<NetworkView["allowedNodes"], "any">,
+): string {
+  const parts = [...ids];
+  if (Object.keys(labels).length > 0) parts.push(`those with ${formatLabels(labels)}`);
+  return parts.join(", ");
+}

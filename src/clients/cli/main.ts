@@ -1,0 +1,41 @@
+import { oneLine, shortageOf } from "../../base/mod.ts";
+import { mayHaveLogin } from "./api/cluster_client.ts";
+import { CommandError, NotRunningError } from "./errors.ts";
+import { EXIT_CODES } from "./exit.ts";
+import { pluginMain } from "./plugin.ts";
+import type { Ports } from "./ports.ts";
+import { parseCommandLine } from "./usage/parse.ts";
+
+/**
+ * Executes a command line.
+ *
+ * @param args without the program's name
+ * @returns the exit code; `exec` does not return when it succeeds
+ */
+export async function main(args: readonly string[], ports: Ports): Promise<number> {
+  try {
+    if (args[0] === "cni-plugin") return await pluginMain(args.slice(1), ports);
+    return await parseCommandLine(args)(ports);
+  } catch (error) {
+    const hint = error instanceof NotRunningError && mayHaveLogin(ports)
+      ? ". A login serves only commands about the whole cluster, such as `agent doctor`"
+      : "";
+    ports.process.stderr.write(`agent: ${withoutTokens(describe(error))}${hint}\n`);
+    return error instanceof CommandError ? error.exitCode : EXIT_CODES.failed;
+  }
+}
+
+/** One line for the user; for a defect of the agent, the stack trace. */
+function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const isDefect = error instanceof TypeError || error instanceof RangeError ||
+    error instanceof ReferenceError || error.name === "InvariantError";
+  return isDefect
+    ? `A defect of the agent: ${error.stack ?? error.message}`
+    : oneLine(shortageOf(error) ?? error.message).trim();
+}
+
+/** Removes secrets that an error quotes, for example after the mistake `agent join ADDRESS AGTKN-1-…`. */
+function withoutTokens(text: string): string {
+  return text.replace(/(AGTKN|AGTBAK|AGTOP|AGTKEY)-[\w-]+/g, "$1-…");
+}

@@ -1,0 +1,122 @@
+import type { LogLevel } from "../../base/mod.ts";
+import type { Directories } from "../../model/mod.ts";
+import { flag, map, option, type Parameter, repeatedOption, type Value } from "./command.ts";
+import { parseDurationMs } from "./duration.ts";
+
+/** How a result is printed. */
+export type Format = "json" | "text";
+
+/** Default directories of an agent. */
+export const DEFAULT_DIRECTORIES: Directories = {
+  stateDir: "/var/lib/agent",
+  runDir: "/run/agent",
+};
+
+/** Where the program is installed by default. */
+export const DEFAULT_PREFIX = "/usr/local";
+
+/** Any text, which the agent validates. */
+export function text(metavar: string): Value<string> {
+  return { metavar, read: (text) => text };
+}
+
+/** One of a few texts. */
+export function choice<const T extends string>(metavar: string, choices: readonly T[]): Value<T> {
+  const read = (text: string) => {
+    const chosen = choices.find((one) => one === text);
+    if (chosen !== undefined) return chosen;
+    throw new SyntaxError(`"${text}" is not one of ${choices.join(", ")}`);
+  };
+  return { metavar, choices, read };
+}
+
+/** A whole number. */
+export function integer(metavar: string, min: number): Value<number> {
+  const read = (text: string) => {
+    if (/^[0-9]{1,15}$/.test(text) && Number(text) >= min) return Number(text);
+    throw new SyntaxError(`"${text}" is not a whole number of at least ${min}`);
+  };
+  return { metavar, read };
+}
+
+/** Id or name of an existing object. It becomes a part of a URL path, so `.` and `..` are refused. */
+export function reference(
+  metavar: "NETWORK" | "NODE" | "ENDPOINT" | "TOKEN" | "OPERATOR",
+): Value<string> {
+  const read = (text: string) => {
+    if (!/^\.{0,2}$/.test(text)) return text;
+    throw new SyntaxError(`"${text}" is not an id or a name`);
+  };
+  return { metavar, read };
+}
+
+/** `30s`, `24h`, `90d`, as milliseconds. */
+export const duration: Value<number> = {
+  metavar: "DURATION",
+  read: (text) => {
+    const durationMs = parseDurationMs(text);
+    if (durationMs !== null) return durationMs;
+    throw new SyntaxError(`"${text}" is not a duration such as 30s, 15m, 24h or 90d`);
+  },
+};
+
+/** The path of a directory. */
+export const directory: Value<string> = {
+  metavar: "DIR",
+  read: (text) => {
+    if (text !== "") return text;
+    throw new SyntaxError("the name of the directory is empty");
+  },
+};
+
+const label: Value<readonly [key: string, value: string]> = {
+  metavar: "KEY=VALUE",
+  read: (text) => {
+    const [, key, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+    if (key !== undefined && value !== undefined) return [key, value];
+    throw new SyntaxError(`"${text}" is not KEY=VALUE`);
+  },
+};
+
+/** `--label key=value`, any number of them. */
+export function labelOptions(
+  name: `--${string}`,
+  brief: string,
+): Parameter<Readonly<Record<string, string>>> {
+  return map(repeatedOption(name, label, brief), (labels) => Object.fromEntries(labels));
+}
+
+/** `--json`. */
+export const format: Parameter<Format> = map(
+  flag("--json", "Print JSON for programs."),
+  (given) => given ? "json" : "text",
+);
+
+/** `--run-dir`. */
+export const runDir: Parameter<string> = map(
+  option("--run-dir", directory, "Directory of the agent's socket; /run/agent by default."),
+  (given) => given ?? DEFAULT_DIRECTORIES.runDir,
+);
+
+/** `--state-dir`. */
+export const stateDir: Parameter<string> = map(
+  option(
+    "--state-dir",
+    directory,
+    "Directory of the agent's files that survive a reboot; /var/lib/agent by default.",
+  ),
+  (given) => given ?? DEFAULT_DIRECTORIES.stateDir,
+);
+
+/** `--log-level`. */
+export const logLevel: Parameter<LogLevel> = map(
+  option(
+    "--log-level",
+    choice<LogLevel>("LEVEL", ["error", "warn", "info", "debug"]),
+    "The least important lines that are logged: error, warn, info (the default) or debug.",
+  ),
+  (given) => given ?? "info",
+);
+
+/** Options of all commands that use the agent's socket. */
+export const client = { runDir, format };

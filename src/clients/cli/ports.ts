@@ -1,0 +1,227 @@
+import type { LogLevel } from "../../base/mod.ts";
+import type { Directories, RecoveryReport } from "../../model/mod.ts";
+
+/** Options of a host that becomes a node. */
+export interface BeginOptions extends Directories {
+  /** Address at which other hosts reach this one, `192.0.2.1` or with a port; absent: derived from its routes. */
+  readonly advertise?: string | undefined;
+  /** Underlay address for the overlay's packets; absent: that of `advertise`. */
+  readonly vtep?: string | undefined;
+  /** With `background`, the agent is running and ready when the promise resolves. */
+  readonly start: "background" | "none";
+  /** Whether to install the agent as a service, if there is a service manager, so that it starts after a reboot. */
+  readonly service: "if-available" | "never";
+}
+
+/** Options for founding a cluster. */
+export interface InitOptions extends BeginOptions {
+  /** Address pool for subnets; absent: the default pool. */
+  readonly pool?: string | undefined;
+}
+
+/** Options for joining a cluster. */
+export interface JoinOptions extends BeginOptions {
+  /** Address of a manager: `192.0.2.1`, or with a port. */
+  readonly address: string;
+  /** `AGTKN-1-…`: a secret. */
+  readonly token: string;
+}
+
+/** Options for recovering the cluster of this manager after the loss of its quorum. */
+export interface RecoverOptions extends BeginOptions {
+  /** `look`: only report what would be kept and discarded. */
+  readonly mode: "recover" | "look";
+}
+
+/** Options for restoring a cluster on a fresh host. */
+export interface RestoreOptions extends BeginOptions {
+  /** Path of a file that `agent backup` has written. */
+  readonly file: string;
+  /** `AGTBAK-1-…`: a secret. */
+  readonly key: string;
+}
+
+/** Options for running the agent. */
+export interface RunOptions extends Directories {
+  /** The least important level that is logged. */
+  readonly logLevel: LogLevel;
+  /** Where to serve metrics by plain HTTP: `127.0.0.1`, or with a port; absent: nowhere. */
+  readonly metrics?: string | undefined;
+  /**
+   * Called after everything is loaded, and before the agent does anything. With "never" the agent ends with exit
+   * code 0, and has done nothing.
+   */
+  readonly mayBegin: () => Promise<"now" | "never">;
+  /** Called once, when the kernel has all of this node's projection. */
+  readonly onReady: () => void;
+}
+
+/** The new membership of a host. */
+export interface Membership {
+  /** Its cluster. */
+  readonly clusterId: string;
+  /** Its node id. */
+  readonly nodeId: string;
+  /** Address and port at which other hosts reach it. */
+  readonly controlAddress: string;
+  /** How the agent was started; `not` for `start: "none"`. */
+  readonly runs: "as-service" | "as-process" | "not";
+  /** Path of its log when it runs as a process. */
+  readonly logPath: string;
+}
+
+/** Reports a step to the user. */
+export type Say = (step: string) => void;
+
+/**
+ * The life of an agent on this host. Failures are an `Error` whose message is a sentence for the user. They leave
+ * nothing behind.
+ */
+export interface Lifecycle {
+  /** Founds a cluster with this host as its first manager. */
+  init(options: InitOptions, say: Say): Promise<Membership>;
+  /** Makes this host a node of an existing cluster. */
+  join(options: JoinOptions, say: Say): Promise<Membership>;
+  /**
+   * Makes this manager the only one of its cluster. Calls `tell` with the report before it starts the agent.
+   * Resolves with null in the mode `look`. Calls `unlockKey` if the disk is locked; then the started agent is
+   * locked too.
+   */
+  recover(
+    options: RecoverOptions,
+    say: Say,
+    tell: (report: RecoveryReport) => void,
+    unlockKey: () => string,
+  ): Promise<Membership | null>;
+  /** Makes this host the only manager of the cluster in a backup. Calls `tell` like `recover`. */
+  restore(
+    options: RestoreOptions,
+    say: Say,
+    tell: (report: RecoveryReport) => void,
+  ): Promise<Membership>;
+  /** Runs the node until it is told to stop; resolves with the exit code. */
+  run(options: RunOptions): Promise<number>;
+  /**
+   * Removes everything of the agent from this host: the process, if it still runs (it ends by itself when the cluster
+   * has removed the node), its objects in the kernel, its service and its files. It does not remove the node from
+   * the cluster.
+   */
+  leave(directories: Directories, say: Say): Promise<void>;
+  /** The command line that starts this program again, by an absolute path. */
+  ownCommand(): Promise<readonly string[]>;
+  /** Copies this program and its companion files below a prefix. Resolves with their paths. */
+  install(prefix: string): Promise<readonly string[]>;
+  /** Removes these files. Resolves with their paths. */
+  uninstall(prefix: string): Promise<readonly string[]>;
+  /** The namespace of this name, whether it exists or not. Rejects when a different program has the name. */
+  namedWorkload(name: string): Promise<NamedWorkload>;
+}
+
+/** A network namespace with a name, for a workload. */
+export interface NamedWorkload {
+  /** `/run/netns/web`. */
+  readonly path: string;
+  /** Whether it exists now. A reboot ends it. */
+  exists(): boolean;
+  /** Makes it, without interfaces. @throws when it exists */
+  create(): void;
+  /** Writes the `resolv.conf` for its programs. */
+  setResolvConf(text: string): void;
+  /** Removes its name and its `resolv.conf`, if they exist. */
+  remove(): void;
+}
+
+/** A connection that blocks the thread while it waits. */
+export interface BlockingStream {
+  /** Its descriptor, with the same number in the command that this process becomes. */
+  readonly fd: number;
+  /** Writes all of `bytes`. */
+  write(bytes: Uint8Array): void;
+  /** Reads 1 to `maxBytes` bytes; returns none at the end of the stream. */
+  read(maxBytes: number): Uint8Array;
+  /** Closing it again does nothing. */
+  close(): void;
+}
+
+/** The command that `exec` becomes. */
+export interface BecomeOptions {
+  /** The program, looked up in `PATH` unless it has a slash, and its arguments. */
+  readonly argv: readonly string[];
+  /** Its whole environment. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Descriptors above 2 that it inherits. */
+  readonly keepFds: readonly number[];
+  /** Runs in the new namespace, before the command; synchronous. */
+  prepare(): void;
+}
+
+/**
+ * The functions of the machine that `exec` needs. A failed system call throws an `Error` with the kernel's name of
+ * the error in `errnoName`, and the name of the call in `call`: `{call: "execvpe", errnoName: "ENOENT"}`.
+ */
+export interface ExecHost {
+  /** Connects to a unix socket. */
+  connectUnix(path: string): BlockingStream;
+  /**
+   * Gives this process and the command that it becomes an `/etc/resolv.conf` of their own. It cannot be undone.
+   *
+   * @param runDir directory of the agent, which restores the file when the host replaces its own
+   */
+  useResolvConf(text: string, runDir: string): void;
+  /** Becomes a command in a new network namespace; does not return. */
+  becomeCommand(options: BecomeOptions): never;
+}
+
+/** An output stream for text. */
+export interface TextOutput {
+  /** Writes all of `text`. It is no error when the reader has closed the stream. */
+  write(text: string): void;
+  /** True after a write has found that the reader has closed the stream. */
+  readonly isClosed?: boolean;
+}
+
+/** The process that the command line runs in. */
+export interface Process {
+  /** Its pid. */
+  readonly pid: number;
+  /** Its environment variables. */
+  environment(): Readonly<Record<string, string>>;
+  /** Reads a secret from the environment and deletes it there, so that no process started later inherits it. */
+  takeVariable(name: string): string | undefined;
+  /** Overwrites a secret in its arguments, so that `ps` no longer shows it. */
+  hideArgument(secret: string): void;
+  /** For results. */
+  readonly stdout: TextOutput;
+  /** For everything else. */
+  readonly stderr: TextOutput;
+  /** Width of the terminal; infinite without one. */
+  columns(): number;
+  /** Reads a text file; for `-`, standard input. */
+  readText(path: string): string;
+  /** Reads standard input. A terminal shows the prompt, takes one line, and does not show it. */
+  readSecret(prompt: string): string;
+  /**
+   * Makes a file that only its owner may read. The file is complete and durable when this returns. Throws when the
+   * file exists, and leaves no partial file when it fails.
+   */
+  writeNewFile(path: string, bytes: Uint8Array): void;
+  /** Resolves with true when standard input has data, with false at its end. */
+  inputComes(): Promise<boolean>;
+  /** Writes a few bytes to an inherited descriptor, and closes it. */
+  writeLast(fd: number, text: string): Promise<void>;
+}
+
+/**
+ * What the command line needs. Functions load the large parts, so that only the commands that use them load
+ * them.
+ */
+export interface Ports {
+  /** The process. */
+  readonly process: Process;
+  /** Version of this program. */
+  readonly version: string;
+  /** Loads the functions for founding, joining and running. */
+  lifecycle(): Promise<Lifecycle>;
+  /** Loads the functions for becoming a different command. */
+  execHost(): Promise<ExecHost>;
+}

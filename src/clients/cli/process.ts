@@ -1,0 +1,122 @@
+import { visible } from "../../base/mod.ts";
+import type { Process, TextOutput } from "./ports.ts";
+
+/** The real process. */
+export const systemProcess: Process = {
+  pid: Deno.pid,
+  environment: () => Deno.env.toObject(),
+  stdout: outputTo(Deno.stdout),
+  stderr: outputTo(Deno.stderr),
+  columns: () => {
+    try {
+      return Deno.consoleSize().columns || Infinity;
+    } catch {
+      return Infinity;
+    }
+  },
+  readText: (path) => path === "-" ? readStandardInput() : Deno.readTextFileSync(path),
+  readSecret: (prompt) => Deno.stdin.isTerminal() ? readHiddenLine(prompt) : readStandardInput(),
+  takeVariable: (name) => {
+    const value = Deno.env.get(name);
+    Deno.env.delete(name);
+    return value;
+  },
+  hideArgument,
+  writeNewFile,
+  inputComes: async () => await Deno.stdin.read(new Uint8Array(64)) !== null,
+  writeLast: async (fd, text) => {
+    // Loaded only here, because loading it makes every start 10 % slower.
+    const { closeSync, writeSync } = await import("node:fs");
+    writeSync(fd, text);
+    closeSync(fd);
+  },
+};
+
+function outputTo(stream: typeof Deno.stdout): TextOutput {
+  const output = {
+    isClosed: false,
+    write(text: string) {
+      let rest = new TextEncoder().encode(visible(text));
+      try {
+        while (rest.length > 0) rest = rest.subarray(stream.writeSync(rest));
+      } catch (error) {
+        // The reader needs no more output: `agent node ls | head -1`.
+        if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
+        output.isClosed = true;
+      }
+    },
+  };
+  return output;
+}
+
+/** `ps` reads the arguments from the memory of the process. Field 48 of `stat` says where they are: proc(5). */
+function hideArgument(secret: string): void {
+  try {
+    const offset = Deno.readFileSync("/proc/self/cmdline")
+      .reduce((text, byte) => text + String.fromCharCode(byte), "").indexOf(secret);
+    if (offset < 0) return;
+    const stat = Deno.readTextFileSync("/proc/self/stat");
+    const fromThird = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    using memory = Deno.openSync("/proc/self/mem", { write: true });
+    memory.seekSync(Number(fromThird[48 - 3]) + offset, Deno.SeekMode.Start);
+    memory.writeSync(new TextEncoder().encode("*".repeat(secret.length)));
+  } catch {
+    // A security module may forbid it. The argument then stays as the user has given it.
+  }
+}
+
+/** First makes an empty file with the final name, so that the rename cannot replace a file of a different program. */
+function writeNewFile(path: string, bytes: Uint8Array): void {
+  const options = { write: true, createNew: true, mode: 0o600 };
+  const partial = `${path}.partial`;
+  Deno.openSync(path, options).close();
+  try {
+    const file = Deno.openSync(partial, options);
+    try {
+      for (let rest = bytes; rest.length > 0;) rest = rest.subarray(file.writeSync(rest));
+      file.syncSync();
+      Deno.renameSync(partial, path);
+    } catch (error) {
+      Deno.removeSync(partial);
+      throw error;
+    } finally {
+      file.close();
+    }
+  } catch (error) {
+    Deno.removeSync(path);
+    throw error;
+  }
+  const directory = Deno.openSync(/^(.*)\/[^/]*$/.exec(path)?.[1] || (path[0] === "/" ? "/" : "."));
+  directory.syncSync();
+  directory.close();
+}
+
+/** Empty after Ctrl-C or Ctrl-D. */
+function readHiddenLine(prompt: string): string {
+  Deno.stdin.setRaw(true);
+  systemProcess.stderr.write(prompt);
+  try {
+    const byte = new Uint8Array(1);
+    for (let line = ""; Deno.stdin.readSync(byte) !== null;) {
+      const key = String.fromCharCode(...byte);
+      if ("\r\n".includes(key)) return line;
+      if ("\x03\x04".includes(key)) break;
+      line = "\b\x7f".includes(key) ? line.slice(0, -1) : line + key;
+    }
+    return "";
+  } finally {
+    Deno.stdin.setRaw(false);
+    systemProcess.stderr.write("\n");
+  }
+}
+
+function readStandardInput(): string {
+  const decoder = new TextDecoder();
+  const buffer = new Uint8Array(4096);
+  let text = "";
+  for (;;) {
+    const count = Deno.stdin.readSync(buffer);
+    if (count === null) return text + decoder.decode();
+    text += decoder.decode(buffer.subarray(0, count), { stream: true });
+  }
+}

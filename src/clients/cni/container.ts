@@ -1,0 +1,169 @@
+/**
+ * What both protocols do: connect a container to a network, and disconnect it.
+ *
+ * @module
+ */
+import { containerNames, findJoinable, messageOf } from "../../base/mod.ts";
+import type {
+  Attachment,
+  AttachmentInterface,
+  AttachmentRequest,
+  JoinableNetwork,
+  PublishRequest,
+  WorkloadDns,
+} from "../../model/mod.ts";
+import { PluginError } from "./errors.ts";
+import type { PluginAgent, PluginHost } from "./ports.ts";
+
+/** How long to wait for the agent and a leader by default. CRI-O ends a plugin after 60 s. */
+export const DEFAULT_WAIT_SECONDS = 50;
+/** How long a disconnect waits for an agent that restarts. */
+const DISCONNECT_WAIT_SECONDS = 3;
+/** How long to pause between two attempts. */
+const PAUSE_MS = 250;
+
+/** An interface that a runtime wants in a container. */
+export interface WantedInterface {
+  /** Becomes the `container` of the attachment. */
+  readonly key: string;
+  readonly netns: string;
+  readonly network: string;
+  readonly interface: string;
+  /** With or without a prefix length. */
+  readonly ips: readonly string[];
+  readonly mac: string | undefined;
+  readonly name: string | undefined;
+  readonly aliases: readonly string[];
+  readonly publish: readonly PublishRequest[];
+  readonly waitSeconds: number;
+}
+
+/** Attaches a container. It waits for the agent and a leader, because runtimes try only once after a reboot. */
+export function connect(
+  host: PluginHost,
+  wanted: WantedInterface,
+): Promise<AttachmentInterface & { readonly dns: WorkloadDns }> {
+  const { agent } = host;
+  const target = targetOf(wanted.netns);
+  const isHere = ({ netns, pid }: Attachment) => netns === target.netns || pid === target.pid;
+  let hasAsked = false;
+  return retry(host, wanted.waitSeconds, async () => {
+    const all = await agent.attachments();
+    // It is left from an earlier run of the container, or from an attempt whose answer was lost.
+    const stale = all.find((one) => one.container === wanted.key && (hasAsked || !isHere(one)));
+    if (stale !== undefined) await agent.detach(stale.id);
+    const others = all.filter((one) => one !== stale && isHere(one));
+    hasAsked = !others.some(({ container }) => container === wanted.key);
+    const { interfaces: [made], dns } = await agent.attach({
+      ...target,
+      ...planRequest(wanted, others),
+    });
+    if (made === undefined) {
+      throw new PluginError("refused", "The new endpoint was deleted at once");
+    }
+    return { ...made, dns };
+  });
+}
+
+/** The agent gets a process by its pid, because the path can later stand for a different process. */
+function targetOf(netns: string): Pick<AttachmentRequest, "netns" | "pid"> {
+  const [, pid] = /^\/proc\/(\d+)\/ns\/net$/.exec(netns) ?? [];
+  return pid === undefined ? { netns } : { pid: Number(pid) };
+}
+
+/** @param others the other attachments of the container */
+function planRequest(wanted: WantedInterface, others: readonly Attachment[]): AttachmentRequest {
+  const { network, mac } = wanted;
+  const ips = [...new Set(wanted.ips.map((ip) => ip.replace(/\/\d+$/, "")))];
+  if (ips.length > 1) {
+    throw new PluginError(
+      "invalid-configuration",
+      `An interface has one address: choose one of ${ips.join(", ")}`,
+    );
+  }
+  const { name, aliases } = containerNames(wanted.name, wanted.aliases);
+  // A name is unique in a network, so only the container's first interface there has it.
+  const isFirst = !others.flatMap(({ interfaces }) => interfaces)
+    .some(({ networkId, networkName }) => network === networkId || network === networkName);
+  // Runtimes pass all ports of a container for each of its networks.
+  const published = new Set(others.flatMap(({ ports }) => ports.map(formatPort)));
+  const ports = new Map(wanted.publish.map((port) => [formatPort(port), port]));
+  return {
+    container: wanted.key,
+    networks: [{ network, interface: wanted.interface, ip: ips[0], mac }],
+    name: isFirst ? name ?? undefined : undefined,
+    aliases,
+    publish: [...ports].filter(([text]) => !published.has(text)).map(([, port]) => port),
+  };
+}
+
+function formatPort(one: PublishRequest | Attachment["ports"][number]): string {
+  return `${one.hostAddress ?? ""}:${one.hostPort}:${one.port}/${one.protocol}`;
+}
+
+/** Translates a runtime's port mapping. */
+export function parsePort(
+  protocolText: string,
+  address: string | undefined,
+  ports: Pick<PublishRequest, "hostPort" | "port">,
+): PublishRequest {
+  const protocol = protocolText.toLowerCase();
+  if (protocol !== "tcp" && protocol !== "udp") {
+    throw new PluginError(
+      "unsupported-field",
+      `Port ${ports.hostPort} has the protocol ${protocol}: only tcp and udp can be published`,
+    );
+  }
+  return { protocol, hostAddress: address === "0.0.0.0" ? undefined : address, ...ports };
+}
+
+/**
+ * Detaches a container. It succeeds without an agent too, because after an error a runtime can keep the
+ * namespace for ever. The next agent finds that the namespace has ended.
+ */
+export async function disconnect(host: PluginHost, key: string): Promise<void> {
+  try {
+    await retry(host, DISCONNECT_WAIT_SECONDS, () => detachAll(host.agent, (one) => one === key));
+  } catch (error) {
+    if (!(error instanceof PluginError && error.code === "try-again")) throw error;
+  }
+}
+
+/** Detaches the attachments with these keys. An error is thrown after all were tried. */
+export async function detachAll(
+  agent: PluginAgent,
+  isMeant: (key: string) => boolean,
+): Promise<void> {
+  const errors: unknown[] = [];
+  for (const { id, container } of await agent.attachments()) {
+    if (container === null || !isMeant(container)) continue;
+    await agent.detach(id).catch((error) => errors.push(error));
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+/** Finds a network that this host may join, by its id or name. */
+export async function findNetwork(agent: PluginAgent, network: string): Promise<JoinableNetwork> {
+  const all = await agent.joinableNetworks();
+  return findJoinable(all, network, (message) => new PluginError("refused", message));
+}
+
+/** Repeats an attempt after transient errors. No attempt begins after `waitSeconds`. */
+async function retry<T>(
+  host: PluginHost,
+  waitSeconds: number,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  const endMs = performance.now() + waitSeconds * 1000;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!host.isTransient(error)) throw error;
+      if (performance.now() + PAUSE_MS > endMs) {
+        throw new PluginError("try-again", messageOf(error), { cause: error });
+      }
+    }
+    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+  }
+}

@@ -1,0 +1,104 @@
+import { type Clock, messageOf, plainDuration } from "../../base/mod.ts";
+import type { Observation } from "../../health/mod.ts";
+import type { PairRate } from "../../model/mod.ts";
+import type { CheckDigestView, EndpointView, EventView } from "../../protocol/schema/mod.ts";
+
+/** Minimum time between two reads of a list. The page asks every two seconds. */
+const MIN_PAUSE_MS = 1_500;
+/** How long to pause for each object that was read: the leader sends at most 500 a second of each list. */
+const PAUSE_PER_OBJECT_MS = 2;
+/** How long a read may take before the page says so. An agent waits ten seconds for a leader. */
+const PATIENCE_MS = 15_000;
+
+/** The parts of the API that the dashboard reads. */
+export interface DashboardSource {
+  /** The own host, and the cluster as far as the caller may read it. */
+  observe(): Promise<Observation>;
+  /** Of all networks. */
+  endpoints(): Promise<readonly EndpointView[]>;
+  /** Of all networks. */
+  checks(): Promise<readonly CheckDigestView[]>;
+  /** The busiest pairs first. */
+  traffic(): Promise<readonly PairRate[]>;
+  /** Oldest first. */
+  events(): Promise<readonly EventView[]>;
+}
+
+/** All that the dashboard knows at one moment. */
+export interface Sight extends Observation {
+  /** Absent on a worker, and when the leader does not answer. */
+  readonly details?: {
+    readonly endpoints: readonly EndpointView[];
+    readonly checks: readonly CheckDigestView[];
+    readonly traffic: readonly PairRate[];
+    readonly events: readonly EventView[];
+  };
+}
+
+/** Reads the API when a page asks, and no more often than the size of the answers allows. */
+export class Lookout {
+  readonly #source: DashboardSource;
+  readonly #clock: Clock;
+
+  constructor(source: DashboardSource, clock: Clock) {
+    const lengthOf = (list: readonly unknown[] = []) => list.length;
+    const sizeOf = ({ nodes, networks }: Observation) => lengthOf(nodes) + lengthOf(networks);
+    this.#clock = clock;
+    this.#source = {
+      observe: paced(clock, () => source.observe(), sizeOf),
+      endpoints: paced(clock, () => source.endpoints(), lengthOf),
+      checks: paced(clock, () => source.checks(), lengthOf),
+      traffic: paced(clock, () => source.traffic(), lengthOf),
+      events: paced(clock, () => source.events(), lengthOf),
+    };
+  }
+
+  /** Never rejects. A failure is part of the sight, and no older answer hides it. */
+  async sight(): Promise<Sight> {
+    const source = this.#source;
+    let seen: Observation = { nowMs: this.#clock.nowMs() };
+    try {
+      seen = await source.observe();
+      if (seen.nodes === undefined) return seen;
+      const [endpoints, checks, traffic, events] = await Promise.all(
+        [source.endpoints(), source.checks(), source.traffic(), source.events()],
+      );
+      return { ...seen, details: { endpoints, checks, traffic, events } };
+    } catch (error) {
+      return { ...seen, failure: messageOf(error) };
+    }
+  }
+}
+
+/** Gives the result of one read to all callers until its pause is over. No two reads run at once. */
+function paced<T>(
+  clock: Clock,
+  read: () => Promise<T>,
+  countOf: (value: NoInfer<T>) => number,
+): () => Promise<T> {
+  let result: Promise<T>;
+  let dueAtMs = -Infinity;
+  const begin = async () => {
+    dueAtMs = Infinity;
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
+    result = promise;
+    const late = `No answer has come within ${plainDuration(PATIENCE_MS)}`;
+    const cancel = clock.schedule(PATIENCE_MS, () => reject(new Error(late)));
+    let pauseMs = MIN_PAUSE_MS;
+    try {
+      const value = await read();
+      pauseMs = Math.max(pauseMs, PAUSE_PER_OBJECT_MS * countOf(value));
+      resolve(value);
+      // A late answer serves later callers.
+      result = Promise.resolve(value);
+    } catch (error) {
+      reject(error);
+    }
+    cancel();
+    dueAtMs = clock.monotonicMs() + pauseMs;
+  };
+  return () => {
+    if (clock.monotonicMs() >= dueAtMs) void begin();
+    return result;
+  };
+}

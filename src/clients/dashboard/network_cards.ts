@@ -1,0 +1,142 @@
+import { listed } from "../../health/mod.ts";
+import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
+import type { EndpointView } from "../../protocol/schema/mod.ts";
+import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
+import type { EndpointRow, Excerpt, NetworkCard, Remark } from "./summary.ts";
+import { compareNames, counted, excerptOf, formatCount, pastTime } from "./words.ts";
+
+/** Maximum number of cards. */
+const MAX_NETWORKS = 9;
+/** Maximum number of endpoints on a card among others, and on the only card. */
+const MAX_ENDPOINTS = { among: 6, alone: 50 };
+
+type ShownEndpoint = Pick<EndpointView, "name" | "aliases" | "ip" | "ports" | "attachment">;
+
+/** Networks with a failed check first, then those with a missing key, then the largest. */
+export function networkCards(
+  { networks, hostnameOf }: SearchResult,
+  nowMs: number,
+): Excerpt<NetworkCard> {
+  const faultsOf = ({ check }: FoundNetwork) => check?.faultCount ?? 0;
+  const ordered = networks.toSorted((a, b) =>
+    faultsOf(b) - faultsOf(a) || lackingKey(b).length - lackingKey(a).length ||
+    b.members.size - a.members.size
+  );
+  return excerptOf(ordered, MAX_NETWORKS, (network) => {
+    const { view: { name, subnet, encrypted, internal }, colour, endpoints } = network;
+    return {
+      name,
+      colour,
+      traits: [
+        subnet,
+        encrypted ? "encrypted" : "not encrypted",
+        ...(internal ? ["internal"] : []),
+      ],
+      endpoints: endpointRows(endpoints, networks.length, ({ nodeId }) => hostnameOf(nodeId)),
+      remarks: [
+        ...keyRemarks(network, hostnameOf, nowMs),
+        ...checkRemarks(network, hostnameOf, nowMs),
+      ],
+    };
+  });
+}
+
+/** The cards of a host that knows only its own workloads. */
+export function ownCards(
+  hostname: string,
+  attachments: readonly Attachment[],
+  matches: Matcher,
+): Excerpt<NetworkCard> {
+  const endpoints = attachments.flatMap(({ name, aliases, ports, interfaces }) =>
+    interfaces.map(({ networkName, ip }, index) => {
+      const own = index === 0 ? { aliases, ports } : { aliases: [], ports: [] };
+      return { networkName, name, ip, attachment: "attached" as const, ...own };
+    })
+  );
+  const names = [...new Set(endpoints.map(({ networkName }) => networkName))];
+  const found = endpoints.filter((one) =>
+    matches(hostname, one.networkName, ...endpointTexts(one))
+  );
+  const networks = [...Map.groupBy(found, ({ networkName }) => networkName)];
+  return excerptOf(networks, MAX_NETWORKS, ([name, some]) => ({
+    name,
+    colour: names.indexOf(name),
+    traits: ["only endpoints of this host"],
+    endpoints: endpointRows(some, networks.length, () => hostname),
+    remarks: [],
+  }));
+}
+
+/** Which packets a check has lost, and the cause as `agent network check` names it. */
+export function formatLoss({ small, full }: DirectionVerdict): string {
+  return small.outcome === "ok"
+    ? `large packets lost (${full.outcome})`
+    : `packets lost (${small.outcome})`;
+}
+
+/** Those with a published port first. */
+function endpointRows<Item extends ShownEndpoint>(
+  endpoints: readonly Item[],
+  cardCount: number,
+  hostOf: (endpoint: Item) => string,
+): Excerpt<EndpointRow> {
+  const ordered = endpoints.toSorted((a, b) =>
+    b.ports.length - a.ports.length || compareNames(a.ip, b.ip)
+  );
+  return excerptOf(ordered, MAX_ENDPOINTS[cardCount === 1 ? "alone" : "among"], (endpoint) => {
+    const { name, ip, aliases, ports, attachment } = endpoint;
+    const notes = [
+      ...(aliases.length === 0 ? [] : [`also called ${listed(aliases)}`]),
+      ...(ports.length === 0 ? [] : [`publishes ${listed(ports.map(plainPort))}`]),
+      ...(attachment === "attached" ? [] : ["no workload"]),
+    ];
+    return { name: name ?? "unnamed", ip, host: hostOf(endpoint), notes };
+  });
+}
+
+function plainPort({ mode, protocol, hostAddress, hostPort, port }: PublishedPort): string {
+  const where = mode === "ingress" ? "every host" : hostAddress;
+  return `${port}/${protocol} as ${hostPort}${where === null ? "" : ` on ${where}`}`;
+}
+
+/** Members of which the leader does not know that they have the newest key. */
+function lackingKey({ view, members }: FoundNetwork): readonly string[] {
+  const newest = view.encryption?.epochs[0];
+  return newest === undefined ? [] : [...members.difference(new Set(newest.installed))];
+}
+
+function* keyRemarks(
+  network: FoundNetwork,
+  hostnameOf: SearchResult["hostnameOf"],
+  nowMs: number,
+): Iterable<Remark> {
+  const newest = network.view.encryption?.epochs[0];
+  if (newest === undefined || network.members.size === 0) return;
+  const key = `Key ${newest.epoch}, made ${pastTime(newest.since, nowMs).text},`;
+  const lacking = listed(lackingKey(network).map(hostnameOf).sort(compareNames));
+  yield lacking === ""
+    ? { tone: "ok", text: `${key} is on all its hosts` }
+    : { tone: "warn", text: `${key} is not confirmed by ${lacking}` };
+}
+
+function* checkRemarks(
+  { check, members }: FoundNetwork,
+  hostnameOf: SearchResult["hostnameOf"],
+  nowMs: number,
+): Iterable<Remark> {
+  if (members.size < 2) return;
+  if (check === undefined) return yield { tone: "neutral", text: "Not checked yet" };
+  const { faults, faultCount, finishedAt, passed, directions } = check;
+  for (const fault of faults) {
+    const text = `${hostnameOf(fault.from)} to ${hostnameOf(fault.to)}: ${formatLoss(fault)}`;
+    yield { tone: "bad", text };
+  }
+  if (faultCount > faults.length) {
+    yield { tone: "bad", text: `${formatCount(faultCount)} directions fail in all` };
+  }
+  if (faultCount > 0) return;
+  if (finishedAt === null) return yield { tone: "neutral", text: "A check is running" };
+  const result = `${formatCount(passed)} of ${counted(directions, "direction")} passed`;
+  const tone = passed === directions ? "ok" : "neutral";
+  yield { tone, text: `Checked ${pastTime(finishedAt, nowMs).text}: ${result}` };
+}

@@ -1,0 +1,89 @@
+import type { Id } from "../../base/mod.ts";
+import type { Labels } from "../../model/mod.ts";
+import type {
+  CheckDigestView,
+  EndpointView,
+  NetworkView,
+  NodeView,
+} from "../../protocol/schema/mod.ts";
+import type { Sight } from "./lookout.ts";
+
+/** Whether one of the texts is what a person searches for. */
+export type Matcher = (...texts: readonly string[]) => boolean;
+
+/** Matches a part of a text in any case. In double quotes, it matches only whole words. */
+export function matcherOf(search: string): Matcher {
+  const wanted = search.trim().toLowerCase();
+  if (wanted === "") return () => true;
+  const [, word] = /^"(.+)"$/.exec(wanted) ?? [];
+  const matches = (text: string) =>
+    word === undefined
+      ? text.includes(wanted)
+      : text === word || text.split(/[:,]? /).includes(word);
+  return (...texts) => texts.some((text) => matches(text.toLowerCase()));
+}
+
+/** The texts by which an endpoint is found. */
+export function endpointTexts(
+  { name, aliases, ip, ports }: Pick<EndpointView, "name" | "aliases" | "ip" | "ports">,
+): readonly string[] {
+  return [name ?? "", ip, ...aliases, ...ports.map(({ hostPort }) => `${hostPort}`)];
+}
+
+/** A network, and all that is known about it. */
+export interface FoundNetwork {
+  readonly view: NetworkView;
+  readonly colour: number;
+  readonly check: CheckDigestView | undefined;
+  /** All hosts that have an endpoint on it. */
+  readonly members: ReadonlySet<Id>;
+  /** Those that the search has found. */
+  readonly endpoints: readonly EndpointView[];
+}
+
+/** The part of a cluster that a search has found. */
+export interface SearchResult {
+  readonly nodes: readonly NodeView[];
+  /** Oldest first. */
+  readonly networks: readonly FoundNetwork[];
+  /** The name of any host, found or not. */
+  readonly hostnameOf: (id: Id) => string;
+}
+
+/** A host or a network that matches brings its endpoints. An endpoint brings its host and its network. */
+export function find(
+  { nodes = [], networks = [], details }: Sight,
+  matches: Matcher,
+): SearchResult {
+  const { endpoints = [], checks = [] } = details ?? {};
+  const matching = new Set([
+    ...nodes.filter(({ hostname, vtepAddress, role, labels }) =>
+      matches(hostname, vtepAddress, role, ...labelTexts(labels))
+    ),
+    ...networks.filter(({ name, subnet, labels }) => matches(name, subnet, ...labelTexts(labels))),
+  ].map(({ id }) => id));
+  const isFound = (one: EndpointView) =>
+    matching.has(one.nodeId) || matching.has(one.networkId) || matches(...endpointTexts(one));
+  const found = new Set(matching);
+  for (const { nodeId, networkId } of endpoints.filter(isFound)) found.add(nodeId).add(networkId);
+
+  const endpointsOf = Map.groupBy(endpoints, ({ networkId }) => networkId);
+  const checkOf = new Map(checks.map((check) => [check.networkId, check]));
+  const hostnames = new Map(nodes.map(({ id, hostname }) => [id, hostname]));
+  const byAge = networks.toSorted((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt));
+  return {
+    nodes: nodes.filter(({ id }) => found.has(id)),
+    networks: byAge.flatMap((view, colour) => {
+      if (!found.has(view.id)) return [];
+      const all = endpointsOf.get(view.id) ?? [];
+      const members = new Set(all.map(({ nodeId }) => nodeId));
+      return { view, colour, check: checkOf.get(view.id), members, endpoints: all.filter(isFound) };
+    }),
+    // The lists are read at different moments, so a host may be missing.
+    hostnameOf: (id) => hostnames.get(id) ?? id,
+  };
+}
+
+function labelTexts(labels: Labels): readonly string[] {
+  return Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+}

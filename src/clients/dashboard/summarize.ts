@@ -1,0 +1,90 @@
+import { plainTime } from "../../base/mod.ts";
+import { headlineOf, leaderTimeMs, noticesOf } from "../../health/mod.ts";
+import { compareHosts, hostRows, ownRow } from "./host_rows.ts";
+import type { Sight } from "./lookout.ts";
+import { networkCards, ownCards } from "./network_cards.ts";
+import { find, type Matcher, matcherOf } from "./search.ts";
+import type { Summary } from "./summary.ts";
+import { talkMap } from "./talk_map.ts";
+import { clipped, counted, excerptOf, formatCount, pastTime } from "./words.ts";
+
+/** Maximum number of rows of each kind. */
+const MAX_ROWS = { notices: 20, hosts: 12, events: 6 };
+
+type Parts = Pick<Summary, "lead" | "map" | "hosts" | "networks" | "events">;
+
+/** Makes the page's content. Its size does not grow with the cluster. Pure. */
+export function summarize(sight: Sight, search: string): Summary {
+  const notices = noticesOf(sight);
+  const matches = matcherOf(search);
+  const { details } = sight;
+  const parts = details === undefined
+    ? ownParts(sight, matches)
+    : clusterParts({ ...sight, details, nowMs: leaderTimeMs(sight) }, matches);
+  return {
+    place: placeOf(sight),
+    asOf: plainTime(sight.nowMs),
+    headline: { tone: notices[0]?.tone ?? "ok", text: headlineOf(notices) },
+    notices: excerptOf(notices, MAX_ROWS.notices, (notice) => (
+      { ...notice, title: clipped(notice.title), text: clipped(notice.text) }
+    )),
+    found: search.trim() === "" ? "" : foundOf(parts),
+    ...parts,
+  };
+}
+
+function clusterParts(sight: Sight & Required<Pick<Sight, "details">>, matches: Matcher): Parts {
+  const { nowMs, details } = sight;
+  const result = find(sight, matches);
+  const rows = hostRows(sight);
+  const hosts = result.nodes.flatMap(({ id }) => rows.get(id) ?? []).sort(compareHosts);
+  const events = details.events.filter(({ text }) => matches(text)).reverse();
+  return {
+    lead: leadOf(sight),
+    map: talkMap(result, details.traffic, rows),
+    hosts: excerptOf(hosts, MAX_ROWS.hosts, (row) => row),
+    networks: networkCards(result, nowMs),
+    events: excerptOf(events, MAX_ROWS.events, ({ revision, text, at }) => (
+      { revision, text: clipped(text), when: pastTime(at, nowMs) }
+    )),
+  };
+}
+
+function ownParts(sight: Sight, matches: Matcher): Parts {
+  const { host, attachments = [] } = sight;
+  if (host === undefined) return { lead: "This page keeps asking." };
+  const rest = host.role === "worker"
+    ? "For the whole cluster, run `agent dashboard` on a manager."
+    : "The rest appears when the leader answers.";
+  return {
+    lead: `This is only what ${host.hostname} knows of itself. ${rest}`,
+    hosts: { items: [ownRow(host, sight)], total: 1 },
+    networks: ownCards(host.hostname, attachments, matches),
+  };
+}
+
+function leadOf({ nodes = [], networks = [], managers, details }: Sight): string {
+  const alive = nodes.filter((node) => node.alive).length;
+  const { items = [], mayLose = 0 } = managers ?? {};
+  return [
+    `${formatCount(alive)} of ${counted(nodes.length, "host")} ${
+      alive === 1 ? "answers" : "answer"
+    }.`,
+    `${counted(details?.endpoints.length ?? 0, "endpoint")} on ${
+      counted(networks.length, "network")
+    }.`,
+    ...(items.length > 1 ? [`${mayLose} of ${items.length} managers may fail.`] : []),
+  ].join(" ");
+}
+
+function placeOf({ cluster, host }: Sight): string {
+  const id = cluster?.id ?? host?.clusterId;
+  if (id === undefined) return "";
+  return `cluster ${id.slice(0, 7)}${host === undefined ? "" : `, from ${host.hostname}`}`;
+}
+
+function foundOf({ hosts, networks }: Parts): string {
+  return `Found ${counted(hosts?.total ?? 0, "host")} and ${
+    counted(networks?.total ?? 0, "network")
+  }.`;
+}

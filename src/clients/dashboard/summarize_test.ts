@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { host, NOW_MS } from "../../health/testing/observation.ts";
+import { summarize } from "./summarize.ts";
+import type { Excerpt } from "./summary.ts";
+import { crowd } from "./testing/sight.ts";
+
+const namesOf = (list?: Excerpt<{ name: string }>) => list?.items.map(({ name }) => name).join(" ");
+
+Deno.test("summary: 1,000 hosts and 4,000 networks take less than 16 KB, and faults come first", () => {
+  const summary = summarize(crowd(1000, 4000), "");
+  const { headline, hosts, networks, map } = summary;
+  assert(JSON.stringify(summary).length < 16_000);
+  assert.deepEqual(headline, { tone: "bad", text: "One thing needs a look." });
+  assert.deepEqual([hosts?.total, networks?.total], [1000, 4000]);
+  assert.match(`${namesOf(hosts)}`, /^host777 host1 host2 .* host9 host10 host11$/);
+  assert.deepEqual(hosts?.items[0]?.state, { tone: "bad", text: "Silent" });
+  assert.deepEqual(networks?.items[0]?.remarks, [
+    { tone: "bad", text: "host222 to host223: large packets lost (mtu)" },
+  ]);
+  assert.deepEqual([map?.talks.items[0]?.who, map?.hosts.length], ["host222 to host223", 12]);
+});
+
+Deno.test("summary: it stays small when every host has a long error and all share one network", () => {
+  const sight = crowd(1000, 1000);
+  const nodes = sight.nodes?.map((node) => ({ ...node, lastError: "x".repeat(4096) }));
+  const endpoints = sight.details.endpoints.map((one) => ({ ...one, networkId: "net2" }));
+  for (const search of ["", '"net2"']) {
+    const summary = summarize(
+      { ...sight, nodes, details: { ...sight.details, endpoints } },
+      search,
+    );
+    assert.equal(summary.notices.total, 1000);
+    assert(JSON.stringify(summary).length < 32_000);
+  }
+});
+
+Deno.test("summary: a search finds what is left out, and hides no notice", () => {
+  const sight = crowd(1000, 1000);
+  const cases = [
+    [" HOST901 ", "host901", "net899 net901 net900"],
+    ['"host9"', "host9", "net7 net9 net8"],
+    ["net640", "host640 host641 host642", "net640"],
+    ["api640", "host641", "net640"],
+    ["postgres640", "host642", "net640"],
+    ["30640", "host640", "net640"],
+    ["10.2.128.3", "host641", "net640"],
+    [".*", "", ""],
+  ] as const;
+  for (const [search, ...wanted] of cases) {
+    const { hosts, networks, notices } = summarize(sight, search);
+    assert.deepEqual([namesOf(hosts), namesOf(networks), notices.total], [...wanted, 1]);
+  }
+});
+
+Deno.test("summary: an encrypted network has rates and keys, a plain one only members and checks", () => {
+  const { map, networks } = summarize(crowd(4, 2), "");
+  assert.deepEqual(map?.talks.items.map(({ network, who, what }) => [network, who, what]), [
+    ["net1", "host1 and host2", "9.0 MB/s"],
+    ["net2", "host2, host3 and host4", "not measured"],
+  ]);
+  const checked = "Checked just now: 6 of 6 directions passed";
+  assert.deepEqual(networks?.items.map(({ remarks }) => remarks.map(({ text }) => text)), [
+    ["Key 2, made just now, is not confirmed by host1, host2 and host3", checked],
+    [checked],
+  ]);
+});
+
+Deno.test("summary: a worker, a manager without a leader and an operator each see what they can", () => {
+  const cases = [
+    [{ host: host() }, "ok", "host1", /only what host1 knows.* on a manager/],
+    [
+      { host: host({ role: "manager", connected: false }) },
+      "bad",
+      "host1",
+      /when the leader answers/,
+    ],
+    [{ ...crowd(3, 1), host: undefined }, "ok", "host1 host2 host3", /^3 of 3 hosts answer/],
+    [{ failure: "No agent runs here" }, "bad", undefined, /keeps asking/],
+  ] as const;
+  for (const [sight, tone, names, words] of cases) {
+    const { headline, hosts, lead } = summarize({ nowMs: NOW_MS, ...sight }, "");
+    assert.deepEqual([headline.tone, namesOf(hosts)], [tone, names]);
+    assert.match(lead, words);
+  }
+});
+
+Deno.test("summary: a wrong clock of the own host does not end the certificates of others", () => {
+  const clockAheadMs = 100 * 86_400_000;
+  const sight = { ...crowd(3, 1), nowMs: NOW_MS + clockAheadMs, host: host({ clockAheadMs }) };
+  const { state, certificate } = summarize(sight, "host2").hosts?.items[0] ?? {};
+  assert.deepEqual([state?.tone, certificate?.text], ["ok", "89 days left"]);
+});

@@ -1,0 +1,61 @@
+// Clusters of any size, for tests.
+import { after, node, vault, WELL } from "../../../health/testing/observation.ts";
+import type { CheckDigestView, EndpointView } from "../../../protocol/schema/mod.ts";
+import type { Sight } from "../lookout.ts";
+
+const upTo = (length: number) => Array.from({ length }, (_, index) => index + 1);
+
+/**
+ * `host1`, … and `net1`, …, of which the odd ones are encrypted. Each network has three endpoints on hosts that follow
+ * each other: `web1` on `host1`, `api1` on `host2`, `db1` on `host3`. `host777` is silent, and `net2222` fails a check.
+ */
+export function crowd(hosts: number, networks: number): Sight & Required<Pick<Sight, "details">> {
+  const hostOf = (index: number) => `id${(index - 1) % hosts + 1}`;
+  const endpointsOf = (index: number) =>
+    ["web", "api", "db"].map((kind, at): EndpointView => ({
+      id: `${kind}${index}`,
+      networkId: `net${index}`,
+      nodeId: hostOf(index + at),
+      name: `${kind}${index}`,
+      aliases: kind === "db" ? [`postgres${index}`] : [],
+      ports: kind === "web"
+        ? [{ mode: "host", protocol: "tcp", hostAddress: null, hostPort: 30_000 + index, port: 80 }]
+        : [],
+      ip: `10.${index >> 8}.${index & 255}.${at + 2}`,
+      mac: "02:00:00:00:00:01",
+      attachment: "attached",
+      createdAt: after(0),
+      revision: 1,
+    }));
+  const checkOf = (index: number): CheckDigestView => {
+    const small = { outcome: "ok", reason: null } as const;
+    const full = { outcome: "mtu", reason: "the route carries less" } as const;
+    const faults = index === 2222
+      ? [{ from: hostOf(index), to: hostOf(index + 1), small, full }]
+      : [];
+    const counts = { directions: 6, passed: 6 - faults.length, faultCount: faults.length };
+    return { networkId: `net${index}`, finishedAt: after(0), faults, ...counts };
+  };
+  return {
+    ...WELL,
+    nodes: upTo(hosts).map((index) =>
+      node(index, { role: index > 3 ? "worker" : "manager", alive: index !== 777 })
+    ),
+    networks: upTo(networks).map((index) => ({
+      ...vault(),
+      id: `net${index}`,
+      name: `net${index}`,
+      ...(index % 2 === 0 ? { encrypted: false, encryption: null } : {}),
+    })),
+    details: {
+      endpoints: upTo(networks).flatMap(endpointsOf),
+      checks: upTo(networks).map(checkOf),
+      traffic: upTo(networks).filter((index) => index % 2 === 1).slice(0, 1000).map((index) => ({
+        networkId: `net${index}`,
+        nodeIds: [hostOf(index), hostOf(index + 1)],
+        bytesPerSecond: Math.round(9e6 / index),
+      })),
+      events: [],
+    },
+  };
+}

@@ -1,0 +1,38 @@
+import { plainDuration, plainTime, truncate } from "../../base/mod.ts";
+import type { Timestamp } from "../../model/mod.ts";
+import type { Excerpt, ShownTime } from "./summary.ts";
+
+/** Maximum length of a text that a host or a person has chosen. */
+const MAX_TEXT_LENGTH = 600;
+
+/** Orders `host2` before `host10`. */
+export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
+
+/** Cuts a long text. */
+export function clipped(text: string): string {
+  return truncate(text, MAX_TEXT_LENGTH);
+}
+
+/** `1,000` */
+export const formatCount: (count: number) => string = new Intl.NumberFormat("en").format;
+
+/** `1 host`, `1,000 hosts`. */
+export function counted(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** A time in the past. It has no seconds, so that the page stays still. */
+export function pastTime(time: Timestamp, nowMs: number): ShownTime {
+  const atMs = Date.parse(time);
+  const text = ["just now", "a minute ago"][Math.max(0, Math.floor((nowMs - atMs) / 60_000))];
+  return { text: text ?? `${plainDuration(nowMs - atMs)} ago`, exact: plainTime(atMs) };
+}
+
+/** Makes rows of the first `limit` items, and counts all. */
+export function excerptOf<Item, Row>(
+  all: readonly Item[],
+  limit: number,
+  rowOf: (item: Item) => Row,
+): Excerpt<Row> {
+  return { items: all.slice(0, limit).map(rowOf), total: all.length };
+}

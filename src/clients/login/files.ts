@@ -1,0 +1,76 @@
+import { encodeUtf8, messageOf, parseSocketAddress, present } from "../../base/mod.ts";
+import {
+  certificateToPem,
+  clusterIdOfRoot,
+  pemToCertificates,
+  pemToPrivateKey,
+  type Trust,
+} from "../../lib/ca/mod.ts";
+import { lockFile, writeFileDurably } from "../../lib/sys/mod.ts";
+import type { TlsIdentity } from "../../lib/tls/mod.ts";
+import type { ManagerRecord } from "../../model/mod.ts";
+import { isManagerList } from "../../protocol/mod.ts";
+import { LoginError } from "./login_error.ts";
+
+/** A directory with this file has a login. It is written last. */
+export const RECORD_FILE = "login.json";
+
+/** What an operator's machine keeps of one cluster. The PEM files also serve curl and Prometheus. */
+export interface Login {
+  /** `key.pem` and `certificate.pem`. */
+  readonly identity: TlsIdentity;
+  /** `roots.pem`. */
+  readonly trust: Trust;
+  /** The request for this key, base64url. Each renewal sends it again. */
+  readonly csr: string;
+  /** Address and port that is asked first. */
+  readonly leader: string;
+  /** As that leader has named them. Empty: a person has given the address, and vouches for it. */
+  readonly managers: readonly ManagerRecord[];
+  /** By this machine's clock, ms since 1970. */
+  readonly renewedAtMs: number;
+}
+
+/** @throws {LoginError} when a file is missing or damaged */
+export function readLogin(directory: string): Login {
+  const read = (name: string) => Deno.readTextFileSync(`${directory}/${name}`);
+  try {
+    const { csr, leader, managers, renewedAtMs } = JSON.parse(read(RECORD_FILE));
+    if (!isManagerList(managers)) throw new SyntaxError(`${RECORD_FILE} lists no managers`);
+    const roots = pemToCertificates(read("roots.pem"));
+    const identity = { privateKeyPem: read("key.pem"), certificatePem: read("certificate.pem") };
+    pemToPrivateKey(identity.privateKeyPem);
+    pemToCertificates(identity.certificatePem);
+    return {
+      identity,
+      trust: { clusterId: clusterIdOfRoot(present(roots[0], "a root")), roots },
+      csr: String(csr),
+      leader: parseSocketAddress(String(leader)).address,
+      managers,
+      renewedAtMs: Number(renewedAtMs),
+    };
+  } catch (cause) {
+    throw new LoginError(
+      "failed",
+      `The login in ${directory} cannot be read (${messageOf(cause)}): \`agent logout\` deletes it`,
+    );
+  }
+}
+
+/** Durable when it returns. @throws when the directory cannot be written, or a different command writes it now */
+export function writeLogin(directory: string, { identity, trust, ...record }: Login): void {
+  const answer = lockFile(`${directory}/lock`);
+  if (answer.kind === "held") {
+    throw new LoginError("unavailable", `A different command writes ${directory}`);
+  }
+  const write = (name: string, text: string) =>
+    writeFileDurably(`${directory}/${name}`, encodeUtf8(text), 0o600);
+  try {
+    write("key.pem", identity.privateKeyPem);
+    write("certificate.pem", identity.certificatePem);
+    write("roots.pem", trust.roots.map(certificateToPem).join(""));
+    write(RECORD_FILE, `${JSON.stringify(record, null, 2)}\n`);
+  } finally {
+    answer.lock.release();
+  }
+}

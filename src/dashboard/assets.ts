@@ -1,8 +1,0 @@
-/** What the browser runs. */
-export interface PageAssets {
-  readonly script: string;
-  readonly style: string;
-}
-
-/** `scripts/page_assets.ts` replaces these placeholders in the bundled program. */
-export const PAGE_ASSETS: PageAssets = { script: "@PAGE_SCRIPT@", style: "@PAGE_STYLE@" };

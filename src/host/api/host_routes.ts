@@ -1,0 +1,164 @@
+import type { Projection } from "../../model/mod.ts";
+import { ApiProblem, type Route } from "../../protocol/http/mod.ts";
+import { healthView } from "../../protocol/schema/cluster.ts";
+import {
+  addressChoice,
+  advertisedAddresses,
+  dockerRequest,
+  dockerStatus,
+  followRequest,
+  hostStatus,
+  managerFollowed,
+  planView,
+  projection,
+} from "../../protocol/schema/host.ts";
+import type { ProjectionView } from "../../protocol/schema/mod.ts";
+import { noQuery, nothing } from "../../protocol/schema/parts.ts";
+import { type HostContext, hostRoute } from "./host_context.ts";
+
+const getStatus = hostRoute({
+  method: "GET",
+  path: "/v1/self",
+  operationId: "getStatus",
+  summary: "Status of this host, even when no manager can be reached",
+  access: "local-root",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: hostStatus,
+  handle: async ({ context }) => ({ body: await context.host.status() }),
+});
+
+const getPlan = hostRoute({
+  method: "GET",
+  path: "/v1/plan",
+  operationId: "getPlan",
+  summary: "What this host would change in its kernel now",
+  access: "local-root",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: planView,
+  handle: async ({ context }) => ({ body: await context.host.plan() }),
+});
+
+const getProjection = hostRoute({
+  method: "GET",
+  path: "/v1/self/projection",
+  operationId: "getProjection",
+  summary: "What this host should have, as it last heard from a leader",
+  access: "local-root",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: projection,
+  handle: ({ context }) => {
+    const newest = context.host.projection();
+    if (newest !== null) return { body: shownOf(newest) };
+    throw new ApiProblem("not-found", "This host has not heard from a leader since it started");
+  },
+});
+
+const follow = hostRoute({
+  method: "POST",
+  path: "/v1/self/managers",
+  operationId: "followManager",
+  repeats: "by-content",
+  summary: "Use this manager from now on: for a host that knows no manager that still answers",
+  access: "local-root",
+  status: 200,
+  problems: [],
+  body: followRequest,
+  query: noQuery,
+  reply: managerFollowed,
+  handle: async ({ context, body }) => ({
+    body: await context.host.follow(body.address, { force: body.force === true, root: body.root }),
+  }),
+});
+
+const advertise = hostRoute({
+  method: "POST",
+  path: "/v1/self/addresses",
+  operationId: "advertiseAddresses",
+  repeats: "by-content",
+  summary: "Use these addresses of this host from now on",
+  access: "local-root",
+  status: 200,
+  problems: ["node-copied"],
+  body: addressChoice,
+  query: noQuery,
+  reply: advertisedAddresses,
+  handle: async ({ context, body }) => ({ body: await context.host.advertise(body) }),
+});
+
+const enableDocker = hostRoute({
+  method: "POST",
+  path: "/v1/self/docker",
+  operationId: "enableDocker",
+  repeats: "by-content",
+  summary: "Keep networks of the cluster in this host's Docker from now on",
+  access: "local-root",
+  status: 200,
+  problems: ["not-found"],
+  body: dockerRequest,
+  query: noQuery,
+  reply: dockerStatus,
+  handle: async ({ context, body }) => ({
+    body: await context.host.docker.enable(body.networks ?? []),
+  }),
+});
+
+const disableDocker = hostRoute({
+  method: "DELETE",
+  path: "/v1/self/docker",
+  operationId: "disableDocker",
+  repeats: "by-content",
+  summary: "Take the cluster's networks out of this host's Docker",
+  access: "local-root",
+  status: 200,
+  problems: ["in-use"],
+  body: nothing,
+  query: noQuery,
+  reply: dockerStatus,
+  handle: async ({ context }) => ({ body: await context.host.docker.disable() }),
+});
+
+const getHealth = hostRoute({
+  method: "GET",
+  path: "/healthz",
+  operationId: "getHostHealth",
+  summary: "This host's agent answers",
+  access: "local-root",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: healthView,
+  handle: () => ({ body: { status: "ok" } }),
+});
+
+/** Removes the secrets of networks. Only the kernel needs them, so not even this host's root sees them here. */
+function shownOf(projection: Projection): ProjectionView {
+  const networks = projection.networks.map(({ encryption, ...network }) => ({
+    ...network,
+    encryption: encryption === null
+      ? null
+      : { ...encryption, epochs: encryption.epochs.map(({ epoch }) => epoch) },
+  }));
+  return { ...projection, networks };
+}
+
+/** Routes about this host alone, except attachments. */
+export const hostRoutes: readonly Route<HostContext>[] = [
+  getStatus,
+  getPlan,
+  getProjection,
+  follow,
+  advertise,
+  enableDocker,
+  disableDocker,
+  getHealth,
+];

@@ -1,0 +1,82 @@
+import { parseXfrmStat } from "../../lib/netlink/mod.ts";
+import type { ReportedRefusal } from "../../model/mod.ts";
+
+/**
+ * Meaning of the kernel's IPsec error counters (`Documentation/networking/xfrm_proc.rst`) for encrypted
+ * networks. They count all IPsec of the host's network namespace, including that of other programs.
+ */
+const MEANINGS: Readonly<Record<string, string>> = {
+  XfrmInError: "a received ESP packet was refused for a reason that has no counter of its own",
+  XfrmInBufferError: "a received ESP packet was dropped for lack of memory",
+  XfrmInHdrError: "a received ESP packet had an invalid header",
+  XfrmInNoStates:
+    "this host has no key for a received ESP packet, for example because its epoch is unknown here",
+  XfrmInStateProtoError:
+    "a received ESP packet was forged or damaged, or the two hosts have different keys",
+  XfrmInStateModeError: "a received ESP packet was not in transport mode",
+  XfrmInStateSeqError: "a received ESP packet was a replay, or arrived much too late",
+  XfrmInStateExpired: "a received ESP packet used an expired key",
+  XfrmInStateMismatch:
+    "a received ESP packet used a key for different addresses, ports or networks",
+  XfrmInStateInvalid: "a received ESP packet used a key that is being deleted",
+  XfrmInTmplMismatch:
+    "cleartext of an encrypted network, possibly forged, was received and dropped",
+  XfrmInNoPols: "there is no policy for a packet that was decrypted",
+  XfrmInPolBlock: "cleartext from or to a port of an encrypted network was received and dropped",
+  XfrmInPolError: "the policy for a received packet could not be determined",
+  XfrmOutError: "a packet could not be encrypted for a reason that has no counter of its own",
+  XfrmOutBundleGenError:
+    "a packet could not be sent: the kernel found no way to encrypt and route it",
+  XfrmOutBundleCheckError: "a packet could not be sent: its route or policy has changed meanwhile",
+  XfrmOutNoStates: "a packet was dropped because there is no key for its receiver",
+  XfrmOutStateProtoError: "a packet could not be encrypted",
+  XfrmOutStateModeError: "a packet could not be put into transport mode",
+  XfrmOutStateSeqError: "a key has no sequence numbers left",
+  XfrmOutStateExpired: "a packet was to be sent with an expired key",
+  XfrmOutPolBlock:
+    "cleartext for an encrypted network was dropped: this host shares no key with the receiver",
+  XfrmOutPolDead: "the policy for a packet to be sent is being deleted",
+  XfrmOutPolError: "the policy for a packet to be sent could not be determined",
+  XfrmOutStateInvalid: "a packet was to be sent with a key that is being deleted",
+  XfrmAcquireError: "the kernel could not request a key",
+  XfrmFwdHdrError: "a packet that was to be forwarded encrypted had an invalid header",
+  XfrmOutStateDirError: "a packet was to be sent with a key for receiving",
+  XfrmInStateDirError: "a received ESP packet used a key for sending",
+  XfrmInIptfsError:
+    "a received ESP packet with aggregated packets was invalid; it is not one of ours",
+  XfrmOutNoQueueSpace: "the queue of packets to be encrypted was full",
+};
+
+/** Adds the meaning to the count of a counter. */
+export function refusalOf(name: string, packets: number): ReportedRefusal {
+  const meaning = MEANINGS[name] ?? "see the kernel's xfrm_proc.rst";
+  return { name, networkName: null, packets, meaning };
+}
+
+/** Counts the packets that IPsec has refused since this object was created. */
+export class XfrmCounters {
+  readonly #read: () => string | null;
+  readonly #atStart: ReadonlyMap<string, number>;
+
+  /** @param read the text of `/proc/net/xfrm_stat`; null when the kernel has none */
+  constructor(read: () => string | null) {
+    this.#read = read;
+    this.#atStart = this.#now();
+  }
+
+  /** The counters that have increased, each with its meaning. */
+  refusals(): readonly ReportedRefusal[] {
+    const refusals: ReportedRefusal[] = [];
+    for (const [name, count] of this.#now()) {
+      const packets = count - (this.#atStart.get(name) ?? 0);
+      if (packets <= 0) continue;
+      refusals.push(refusalOf(name, packets));
+    }
+    return refusals;
+  }
+
+  #now(): ReadonlyMap<string, number> {
+    const text = this.#read();
+    return text === null ? new Map() : parseXfrmStat(text);
+  }
+}

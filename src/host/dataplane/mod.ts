@@ -1,0 +1,9 @@
+/**
+ * Connects the host's agent with the kernel side. {@linkcode ReconciledOverlay} is the `Overlay` that `host` declares.
+ * {@linkcode EncryptionProbe} finds out whether this kernel can encrypt.
+ *
+ * @module
+ */
+export { EncryptionFile } from "./encryption_memory.ts";
+export { ENCRYPTION_UNTRIED, EncryptionProbe, inTime } from "./encryption_probe.ts";
+export { ReconciledOverlay } from "./overlay_adapter.ts";

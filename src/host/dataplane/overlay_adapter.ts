@@ -1,0 +1,120 @@
+import type { KeyRing } from "../../kernel/ipsec/mod.ts";
+import {
+  buildDesired,
+  type Desired,
+  Reconciler,
+  type ReconcileResult,
+  type ReconcilerOptions,
+} from "../../kernel/mod.ts";
+import type { LocalEndpoint, Projection } from "../../model/mod.ts";
+import type { Overlay, OverlayStatus } from "../mod.ts";
+import type { LastingNames } from "../names/mod.ts";
+
+const NOTHING: OverlayStatus = {
+  applied: null,
+  attached: new Set(),
+  gone: new Set(),
+  problems: new Map(),
+  encryption: new Map(),
+  unguarded: [],
+  guardAlarm: null,
+  gateway: null,
+  gatewayAlarm: null,
+  bootKey: null,
+};
+
+/** Origin of a desired state. */
+interface Origin {
+  readonly digest: string;
+  /** The boot key at that time. */
+  readonly bootKey: KeyRing["pair"];
+}
+
+/** The reconciler as the node's data plane: remembers which projection a desired state came from. */
+export class ReconciledOverlay implements Overlay {
+  readonly #reconciler: Reconciler;
+  readonly #onStatus: (status: OverlayStatus) => void;
+  readonly #keys: KeyRing;
+  readonly #names: LastingNames | undefined;
+  readonly #origins = new WeakMap<Desired, Origin>();
+  #status = NOTHING;
+
+  /** Creates the reconciler. Calls `onStatus` with each new status. */
+  constructor(
+    options: Omit<ReconcilerOptions, "onResult" | "keys" | "names"> & {
+      readonly keys: KeyRing;
+      /** Gets the names of each projection. */
+      readonly names?: LastingNames;
+    },
+    onStatus: (status: OverlayStatus) => void,
+  ) {
+    this.#onStatus = onStatus;
+    this.#keys = options.keys;
+    this.#names = options.names;
+    this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
+  }
+
+  /** The newest status. */
+  get status(): OverlayStatus {
+    return this.#status;
+  }
+
+  /** Sets what the kernel should have. Only the latest call counts. */
+  setDesired(projection: Projection, local: readonly LocalEndpoint[]): void {
+    this.#names?.update(projection, local);
+    const desired = buildDesired(projection, local);
+    this.#origins.set(desired, { digest: projection.digest, bootKey: this.#keys.pair });
+    this.#reconciler.setDesired(desired);
+    // A desired state that changes nothing in the kernel must be reported as applied, too.
+    this.#reconciler.settled().then((result) => this.#take(result));
+  }
+
+  /** Resolves when the latest desired state has been applied as far as possible. */
+  async settled(): Promise<OverlayStatus> {
+    this.#take(await this.#reconciler.settled());
+    return this.#status;
+  }
+
+  /** The operations that are due now, one line each. */
+  plan(): Promise<readonly string[]> {
+    return this.#reconciler.plan();
+  }
+
+  /** Figures of the reconciler since the start. */
+  get stats(): Reconciler["stats"] {
+    return this.#reconciler.stats;
+  }
+
+  /** Removes everything of the agent from the kernel. */
+  removeAll(): ReturnType<Reconciler["removeAll"]> {
+    this.#names?.closeUnused();
+    return this.#reconciler.removeAll();
+  }
+
+  /** Stops; the kernel stays as it is. */
+  close(): Promise<void> {
+    this.#names?.close();
+    return this.#reconciler.close();
+  }
+
+  #take(result: ReconcileResult): void {
+    const { desired, problems, attached, gone, encryption, unguarded } = result;
+    if (desired !== null) this.#names?.closeUnused();
+    const origin = desired === null ? undefined : this.#origins.get(desired);
+    this.#status = {
+      applied: problems.length === 0 ? origin?.digest ?? null : null,
+      attached: new Set(attached),
+      gone: new Set(gone),
+      problems: new Map(
+        problems.map((problem) => [problem.endpointId ?? problem.networkId ?? "", problem.message]),
+      ),
+      encryption,
+      unguarded,
+      guardAlarm: result.guardAlarm,
+      gateway: result.gateway,
+      gatewayAlarm: result.gatewayAlarm,
+      bootKey: origin?.bootKey ?? null,
+    };
+    this.#onStatus(this.#status);
+  }
+}

@@ -1,0 +1,140 @@
+import { type Clock, containerNames, type Id, messageOf } from "../../base/mod.ts";
+import type { Attachment, AttachmentInterface, EndpointNames } from "../../model/mod.ts";
+import { engine } from "./engine.ts";
+import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
+import { leadsTo } from "./networks.ts";
+
+/** How long an attachment waits for its container. dockerd repeats a call for at most 30 s. */
+const JOIN_MS = 60_000;
+
+/** An endpoint as dockerd has it. */
+interface Member {
+  readonly containerId: string;
+  readonly Name: string;
+  readonly EndpointID: string;
+}
+
+/** What a comparison has found. */
+export interface ContainersReport {
+  /** Whether a container is just starting, so that dockerd does not tell its names yet. */
+  readonly isStarting: boolean;
+  /** Whether an attachment has ended, whose address a container may have waited for. */
+  readonly hasFreed: boolean;
+  readonly problems: readonly string[];
+}
+
+/** Compares Docker's attachments with its containers. */
+export class Containers {
+  readonly #host: DockerHost;
+  readonly #clock: Clock;
+  /** By attachment: the name that its container had when the endpoint got all its names. */
+  #named = new Map<Id, string>();
+
+  constructor(host: DockerHost, clock: Clock) {
+    this.#host = host;
+    this.#clock = clock;
+  }
+
+  /** Names endpoints, and ends attachments whose containers were removed while the agent was away. */
+  async synchronize(): Promise<ContainersReport> {
+    // Read before dockerd is asked, so that dockerd knows each one that has joined.
+    const attachments = dockerAttachments(this.#host);
+    const members = await findMembers(attachments.flatMap(({ interfaces }) => interfaces));
+    const named = new Map<Id, string>();
+    const problems: string[] = [];
+    let isStarting = false;
+    let hasFreed = false;
+    await Promise.all(attachments.map(async (attachment) => {
+      const { id, container, netns, createdAt, interfaces: [endpoint] } = attachment;
+      // A restarted agent knows the interfaces only when it has heard from a leader.
+      if (endpoint === undefined) return;
+      const member = members.get(container ?? "");
+      const isNew = Math.abs(this.#clock.nowMs() - Date.parse(createdAt)) < JOIN_MS;
+      try {
+        if (member === undefined) {
+          if (netns === null && isNew) return;
+          await this.#host.detach(id);
+          hasFreed = true;
+        } else if (
+          this.#named.get(id) === member.Name || await this.#name(attachment, endpoint, member)
+        ) {
+          named.set(id, member.Name);
+        } else isStarting ||= isNew;
+      } catch (error) {
+        // The container has just ended, or the host's status says already that no leader answers.
+        if (hasCode(error, "not-found") || hasCode(error, "unavailable")) return;
+        if (!hasCode(error, "name-taken")) throw error;
+        problems.push(
+          `The container ${member?.Name} lacks one of its names. ${
+            messageOf(error)
+          }: rename one of the two`,
+        );
+      }
+    }));
+    this.#named = named;
+    return { isStarting, hasFreed, problems: problems.sort() };
+  }
+
+  /** False: dockerd does not tell the names yet. */
+  async #name(
+    attachment: Attachment,
+    { endpointId }: AttachmentInterface,
+    member: Member,
+  ): Promise<boolean> {
+    const container = await engine.container(member.containerId);
+    const settings = Object.values(container?.NetworkSettings.Networks ?? {})
+      .find(({ EndpointID }) => EndpointID === member.EndpointID);
+    if (settings === undefined) return false;
+    const { name, aliases } = containerNames(member.Name, [
+      ...settings.Aliases ?? [],
+      ...settings.DNSNames ?? [],
+    ]);
+    await this.#rename(attachment, endpointId, { name, aliases });
+    return true;
+  }
+
+  /**
+   * Gives the endpoint those of the names that are free. For example, one compose file on two hosts gives two containers
+   * the same name, and their service's alias must work all the same.
+   *
+   * @throws a refusal, if there was one
+   */
+  async #rename(
+    before: EndpointNames,
+    endpointId: Id,
+    { name, aliases }: EndpointNames,
+  ): Promise<void> {
+    if (name === before.name && aliases.join() === before.aliases.join()) return;
+    try {
+      await this.#host.rename(endpointId, { name, aliases });
+    } catch (error) {
+      if (!hasCode(error, "name-taken") || !("field" in error)) throw error;
+      const rest = {
+        name: error.field === "/name" ? null : name,
+        aliases: aliases.filter((_, index) => error.field !== `/aliases/${index}`),
+      };
+      if (rest.name !== name || rest.aliases.length < aliases.length) {
+        await this.#rename(before, endpointId, rest);
+      }
+      throw error;
+    }
+  }
+}
+
+/** Docker's endpoints on the networks of these interfaces, by the `container` of their attachments. */
+async function findMembers(
+  interfaces: readonly AttachmentInterface[],
+): Promise<ReadonlyMap<string, Member>> {
+  const members = new Map<string, Member>();
+  if (interfaces.length === 0) return members;
+  for (const network of await engine.networks()) {
+    if (
+      !interfaces.some(({ networkId: id, networkName: name }) => leadsTo(network, { id, name }))
+    ) continue;
+    const containers = (await engine.network(network.Id))?.Containers ?? {};
+    for (const [containerId, endpoint] of Object.entries(containers)) {
+      members.set(CONTAINER_PREFIX + endpoint.EndpointID, { containerId, ...endpoint });
+    }
+  }
+  return members;
+}

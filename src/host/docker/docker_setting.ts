@@ -1,0 +1,124 @@
+import { decodeUtf8, encodeUtf8, findJoinable, type Logger, messageOf } from "../../base/mod.ts";
+import { systemClock } from "../../lib/sys/mod.ts";
+import type { DockerStatus } from "../../model/mod.ts";
+import { inTime } from "../dataplane/mod.ts";
+import { type HostAgent, HostError, type NodeFiles } from "../mod.ts";
+import type { ContainerResolvers, DockerHost } from "./host.ts";
+import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
+
+/** Exists while Docker is enabled. It has the names of the chosen networks, one on each line. */
+const FILE = "docker";
+
+/** What a {@linkcode DockerSetting} works with. */
+export interface DockerSettingOptions {
+  readonly agent: HostAgent;
+  readonly files: NodeFiles;
+  readonly resolvers: ContainerResolvers;
+  readonly logger: Logger;
+}
+
+/** Whether this host's Docker has the cluster's networks. Runs the plugin while it has. */
+export class DockerSetting {
+  readonly #files: NodeFiles;
+  readonly #options: DockerPluginOptions;
+  readonly #closing = new AbortController();
+  #plugin: DockerPlugin | null = null;
+  /** The status while Docker is enabled and the plugin could not start. */
+  #failure: DockerStatus | undefined;
+  /** The removal that is under way. It uses the plugin's socket. */
+  #removal: Promise<readonly string[]> = Promise.resolve([]);
+
+  /** Starts the plugin if Docker is enabled. */
+  constructor({ agent, files, resolvers, logger }: DockerSettingOptions) {
+    this.#files = files;
+    this.#options = {
+      host: dockerHost(agent, this.#closing.signal),
+      resolvers,
+      clock: systemClock,
+      logger,
+    };
+    const saved = files.read(FILE);
+    if (saved === null) return;
+    try {
+      this.#plugin = new DockerPlugin(this.#options, decodeUtf8(saved).match(/\S+/g) ?? []);
+    } catch (error) {
+      // The host's other workloads still need their agent.
+      const problem = `The plugin did not start (${
+        messageOf(error)
+      }): mend that, then run \`agent docker enable\``;
+      this.#failure = { networks: [], problems: [problem] };
+    }
+  }
+
+  /** Undefined while Docker is not enabled. */
+  status(): DockerStatus | undefined {
+    return this.#plugin?.status() ?? this.#failure;
+  }
+
+  /** Gives Docker these networks, or all. @throws {HostError} `not-found`, `unavailable` */
+  async enable(wanted: readonly string[]): Promise<DockerStatus> {
+    const joinable = await this.#options.host.joinableNetworks();
+    const networks = wanted.map((one, at) => {
+      const field = `/networks/${at}`;
+      return findJoinable(joinable, one, (text) => new HostError("not-found", text, { field }))
+        .name;
+    });
+    await this.#removal;
+    const plugin = this.#plugin ??= new DockerPlugin(this.#options, networks);
+    this.#files.write(FILE, encodeUtf8(networks.map((name) => `${name}\n`).join("")));
+    plugin.chosen = networks;
+    await plugin.synchronize();
+    return plugin.status();
+  }
+
+  /** Takes all networks out of Docker. @throws {HostError} `in-use` */
+  async disable(): Promise<DockerStatus> {
+    if (this.#plugin?.hasContainers) {
+      throw new HostError("in-use", "Containers are on the cluster's networks: remove them first");
+    }
+    this.#removal = Promise.all([this.#removal, this.#plugin?.close()]).then(() =>
+      disableDocker(this.#files)
+    );
+    this.#failure = undefined;
+    this.#plugin = null;
+    return { networks: [], problems: await this.#removal };
+  }
+
+  /** A command on this host has changed a network. Resolves when Docker has it too, so that the next command can use it. */
+  async networksChanged(): Promise<void> {
+    if (this.#plugin !== null) await inTime(this.#plugin.synchronize(), systemClock);
+  }
+
+  /** Stops the plugin; the setting stays. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#plugin?.close();
+  }
+}
+
+/** Undoes `agent docker enable` while no plugin runs. Resolves with what a person has to do, if anything. */
+export async function disableDocker(files: NodeFiles): Promise<readonly string[]> {
+  if (files.read(FILE) === null) return [];
+  const problems = await removeFromDocker().then(() => [], (error) => [
+    `Docker may still have networks of the driver "agent" (${
+      messageOf(error)
+    }): remove them with \`docker network rm\``,
+  ]);
+  files.remove(FILE);
+  return problems;
+}
+
+function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
+  return {
+    attach: (request, signal) =>
+      agent.attach({ request, requestId: agent.newId(), origin: "drawn", bodyHash: "", signal }),
+    claim: (id, claim) => agent.claim(id, claim),
+    detach: (id) => agent.detach(id),
+    attachments: () => agent.attachments(),
+    started: () => inTime(agent.ready, systemClock),
+    hasWayOut: (networkId) =>
+      agent.projection()?.networks.find(({ id }) => id === networkId)?.internal === false,
+    joinableNetworks: () => agent.joinableNetworks(closing),
+    rename: (endpointId, names) => agent.rename(endpointId, names, closing),
+  };
+}

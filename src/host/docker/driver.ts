@@ -1,0 +1,184 @@
+/**
+ * The network driver and the IPAM driver (libnetwork, `docs/remote.md` and `docs/ipam.md`). For each network of a
+ * container that starts, dockerd calls:
+ *
+ * 1. `RequestAddress`: the leader makes the endpoint, and its interface waits in the host's namespace.
+ * 2. `CreateEndpoint`, with that address: the attachment gets Docker's id of the endpoint.
+ * 3. `Join`: the attachment gets the path of the container's namespace. Then dockerd moves the interface there.
+ *
+ * `DeleteEndpoint` ends the attachment. `ReleaseAddress` follows and does nothing, because the address may belong to
+ * the next container by then. If dockerd gives up before step 2, `containers.ts` ends the attachment.
+ */
+import * as z from "zod";
+import { Cidr, findJoinable, type JsonObject, messageOf, present } from "../../base/mod.ts";
+import type { Attachment, AttachmentInterface } from "../../model/mod.ts";
+import { nameServerIn } from "../../protocol/mod.ts";
+import { CONTAINER_PREFIX, type DockerHost, DRIVER, hasCode } from "./host.ts";
+import { IDLE_METHODS, type Methods } from "./protocol.ts";
+import { PASSING } from "./stranded.ts";
+
+const HOW_TO_CREATE = "`agent docker enable` makes Docker's networks. To make one by hand: " +
+  `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME`;
+
+const options = z.record(z.string(), z.string()).nullish();
+const poolCall = z.object({
+  Pool: z.string(),
+  SubPool: z.string(),
+  V6: z.boolean(),
+  Options: options,
+});
+const addressCall = z.object({ PoolID: z.string(), Address: z.string(), Options: options });
+const networkCall = z.object({
+  IPv4Data: z.array(z.object({ AddressSpace: z.string() })).nullable(),
+  Options: z.object({ "com.docker.network.generic": options }),
+});
+const endpointCall = z.object({ EndpointID: z.string().min(1) });
+const creationCall = endpointCall.extend({
+  Interface: z.object({ Address: z.string(), MacAddress: z.string() }),
+});
+const joinCall = endpointCall.extend({ SandboxKey: z.string() });
+
+/** What the driver tells the rest of the plugin. */
+export interface DriverListener {
+  /** A container has joined a network or left it. */
+  onChange(): void;
+  /** A container could not start, but a later try may succeed. */
+  onStranded(): void;
+}
+
+/** The methods of both drivers. */
+export function driverMethods(host: DockerHost, listener: DriverListener): Methods {
+  const read = <Call>(schema: z.ZodType<Call>, body: unknown): Call => {
+    if (body !== null) return schema.parse(body);
+    // Older versions of dockerd repeat a call without its body.
+    listener.onStranded();
+    throw new Error(`${PASSING.interrupted}: try again`);
+  };
+  return {
+    ...IDLE_METHODS,
+    "IpamDriver.RequestPool": (body) => requestPool(host, read(poolCall, body)),
+    "NetworkDriver.CreateNetwork": (body) => createNetwork(read(networkCall, body)),
+    "IpamDriver.RequestAddress": (body, signal) =>
+      requestAddress(host, read(addressCall, body), signal).catch((cause: unknown) => {
+        if (hasCode(cause, "address-taken")) {
+          throw new Error(`${PASSING.addressTaken}: ${messageOf(cause)}`, { cause });
+        }
+        if (!hasCode(cause, "unavailable")) throw cause;
+        listener.onStranded();
+        throw new Error(`${PASSING.noLeader}: ${messageOf(cause)}`, { cause });
+      }),
+    "NetworkDriver.CreateEndpoint": (body) => createEndpoint(host, read(creationCall, body)),
+    "NetworkDriver.Join": async (body) => {
+      const answer = await join(host, read(joinCall, body));
+      listener.onChange();
+      return answer;
+    },
+    "NetworkDriver.DeleteEndpoint": async (body) => {
+      const attachment = findClaimed(host, read(endpointCall, body));
+      if (attachment !== undefined) await host.detach(attachment.id);
+      listener.onChange();
+      return {};
+    },
+  };
+}
+
+async function requestPool(
+  host: DockerHost,
+  { Pool, SubPool, V6, Options }: z.infer<typeof poolCall>,
+): Promise<JsonObject> {
+  if (V6) throw new Error("The agent's networks have no IPv6 yet: leave out --ipv6");
+  if (SubPool !== "") throw new Error("The cluster chooses the addresses: leave out --ip-range");
+  const wanted = Options?.network;
+  if (wanted === undefined) throw new Error(`No network of the cluster is named. ${HOW_TO_CREATE}`);
+  const network = findJoinable(await host.joinableNetworks(), wanted, Error);
+  if (Pool !== "" && Pool !== network.subnet) {
+    throw new Error(`The subnet of ${network.name} is ${network.subnet}, not ${Pool}`);
+  }
+  const subnet = Cidr.parse(network.subnet);
+  // Without this, dockerd requests an address for a gateway. It routes nothing there unless `Join` says so.
+  const Data = { "com.docker.network.gateway": `${nameServerIn(subnet)}/${subnet.prefixLength}` };
+  return { PoolID: network.id, Pool: network.subnet, Data };
+}
+
+function createNetwork({ IPv4Data, Options }: z.infer<typeof networkCall>): JsonObject {
+  if (IPv4Data?.length !== 1 || IPv4Data[0]?.AddressSpace !== DRIVER) {
+    throw new Error(`The addresses of an agent network come from its cluster. ${HOW_TO_CREATE}`);
+  }
+  // Swarm's `-o encrypted` above all must not seem to work.
+  const [option] = Object.keys(Options["com.docker.network.generic"] ?? {});
+  if (option === undefined) return {};
+  throw new Error(
+    `The driver has no option "${option}": \`agent network create\` says what a network is like`,
+  );
+}
+
+async function requestAddress(
+  host: DockerHost,
+  { PoolID, Address, Options }: z.infer<typeof addressCall>,
+  signal: AbortSignal,
+): Promise<JsonObject> {
+  if (Options?.RequestAddressType !== undefined) {
+    throw new Error("An agent network has no gateway address: leave out --gateway");
+  }
+  const networks = [{ network: PoolID, ip: Address === "" ? undefined : Address }];
+  const made = await host.attach({ handover: true, container: CONTAINER_PREFIX, networks }, signal);
+  const { ip, prefixLength } = present(made.interfaces[0], "The interface of a new attachment");
+  return { Address: `${ip}/${prefixLength}` };
+}
+
+async function createEndpoint(
+  host: DockerHost,
+  call: z.infer<typeof creationCall>,
+): Promise<JsonObject> {
+  const { Address, MacAddress } = call.Interface;
+  await host.started();
+  // Newer versions of dockerd repeat a call whose answer was lost.
+  const { id, mac } = requireInterface(
+    findClaimed(host, call) ?? findUnclaimed(host, Address.replace(/\/.*/, "")),
+  );
+  if (MacAddress !== "" && MacAddress !== mac) {
+    await host.detach(id);
+    throw new Error(
+      "On an agent network the MAC address follows from the IP address: leave out --mac-address",
+    );
+  }
+  host.claim(id, { container: CONTAINER_PREFIX + call.EndpointID, netns: null });
+  // A driver may fill in only what dockerd has left empty.
+  return MacAddress === "" ? { Interface: { MacAddress: mac } } : {};
+}
+
+async function join(host: DockerHost, call: z.infer<typeof joinCall>): Promise<JsonObject> {
+  await host.started();
+  const { id, networkId, interface: SrcName } = requireInterface(findClaimed(host, call));
+  host.claim(id, { container: CONTAINER_PREFIX + call.EndpointID, netns: call.SandboxKey });
+  return {
+    InterfaceName: { SrcName, DstPrefix: "eth" },
+    DisableGatewayService: !host.hasWayOut(networkId),
+  };
+}
+
+function findClaimed(
+  host: DockerHost,
+  { EndpointID }: z.infer<typeof endpointCall>,
+): Attachment | undefined {
+  return host.attachments().find(({ container }) => container === CONTAINER_PREFIX + EndpointID);
+}
+
+/** The address is enough, because the subnets of a cluster do not overlap. */
+function findUnclaimed(host: DockerHost, ip: string): Attachment | undefined {
+  return host.attachments().find(({ container, interfaces }) =>
+    container === CONTAINER_PREFIX && interfaces[0]?.ip === ip
+  );
+}
+
+function requireInterface(
+  attachment: Attachment | undefined,
+): Pick<Attachment, "id"> & AttachmentInterface {
+  const [first] = attachment?.interfaces ?? [];
+  if (attachment !== undefined && first !== undefined && first.interface !== null) {
+    return { id: attachment.id, ...first };
+  }
+  throw new Error(
+    "The container's endpoint is gone: see `agent status`, then start the container again",
+  );
+}

@@ -1,0 +1,83 @@
+/** The few calls of the Docker Engine API that the plugin needs. They are the same from version 1.41 on. */
+import { existsSync } from "node:fs";
+import { type IncomingMessage, request } from "node:http";
+import { text } from "node:stream/consumers";
+import * as z from "zod";
+import type { JsonObject } from "../../base/mod.ts";
+
+const SOCKET = "/run/docker.sock";
+const PID_FILE = "/run/docker.pid";
+/** How long dockerd may take. It does not answer about a container while that container starts. */
+const ANSWER_MS = 30_000;
+
+const texts = z.record(z.string(), z.string()).nullish();
+const network = z.object({
+  Id: z.string(),
+  Name: z.string(),
+  Driver: z.string(),
+  Labels: texts,
+  IPAM: z.object({ Options: texts }),
+  /** By the id of the container. Lists of networks leave them out. */
+  Containers: z.record(z.string(), z.object({ Name: z.string(), EndpointID: z.string() }))
+    .nullish(),
+});
+const names = z.array(z.string()).nullish();
+const container = z.object({
+  Name: z.string(),
+  State: z.object({ Error: z.string() }),
+  HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
+  NetworkSettings: z.object({
+    Networks: z.record(
+      z.string(),
+      z.object({ EndpointID: z.string(), Aliases: names, DNSNames: names }),
+    ).nullish(),
+  }),
+});
+
+/** A network as dockerd has it. */
+export type DockerNetwork = z.infer<typeof network>;
+
+/**
+ * Whether dockerd seems to run. Ask this first: a connection to its socket has systemd start dockerd, also after an
+ * administrator has stopped it.
+ */
+export function dockerdRuns(): boolean {
+  return existsSync(PID_FILE);
+}
+
+/** Each function rejects with dockerd's own words. What does not exist is null, and no error. */
+export const engine = {
+  networks: async () => z.array(network).parse(await call("GET", "/networks")),
+  network: async (id: string) => network.nullable().parse(await call("GET", `/networks/${id}`)),
+  createNetwork: (body: JsonObject) => call("POST", "/networks/create", body),
+  deleteNetwork: (id: string) => call("DELETE", `/networks/${id}`),
+  disconnect: (id: string, Container: string) =>
+    call("POST", `/networks/${id}/disconnect`, { Container, Force: true }),
+  container: async (id: string) =>
+    container.nullable().parse(await call("GET", `/containers/${id}/json`)),
+  start: (id: string) => call("POST", `/containers/${id}/start`),
+  async containers(filter: { readonly status: ["exited"] } | { readonly network: [string] }) {
+    const filters = encodeURIComponent(JSON.stringify(filter));
+    return z.array(z.object({ Id: z.string() })).parse(
+      await call("GET", `/containers/json?all=1&filters=${filters}`),
+    );
+  },
+};
+
+async function call(
+  method: "GET" | "POST" | "DELETE",
+  path: string,
+  body?: JsonObject,
+): Promise<unknown> {
+  const headers = { "content-type": "application/json" };
+  const signal = AbortSignal.timeout(ANSWER_MS);
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request({ socketPath: SOCKET, agent: false, method, path, headers, signal }, resolve)
+      .on("error", reject).end(body === undefined ? undefined : JSON.stringify(body));
+  });
+  const answer: unknown = JSON.parse(await text(response) || "null");
+  const { statusCode = 0 } = response;
+  if (statusCode < 400) return answer;
+  if (statusCode === 404 && method !== "POST") return null;
+  throw new Error(z.object({ message: z.string() }).parse(answer).message);
+}

@@ -1,0 +1,52 @@
+import type { Id } from "../../base/mod.ts";
+import type {
+  Attachment,
+  AttachmentRequest,
+  EndpointNames,
+  HandoverClaim,
+  JoinableNetwork,
+} from "../../model/mod.ts";
+
+/** The agent of this host. Its errors have a `code`, which is `unavailable` when no leader answers. */
+export interface DockerHost {
+  /** Resolves when the interfaces exist. */
+  attach(request: AttachmentRequest, signal: AbortSignal): Promise<Attachment>;
+  /** Notes what dockerd has said about an interface; durable when it returns. */
+  claim(id: Id, claim: HandoverClaim): void;
+  /** Resolves when the interfaces are gone. */
+  detach(id: Id): Promise<void>;
+  /** Also those that are not Docker's. */
+  attachments(): readonly Attachment[];
+  /** Resolves when attachments have their interfaces again after a restart, or that takes too long. */
+  started(): Promise<unknown>;
+  /** Whether workloads of a network may reach the outside; false when this host does not know the network. */
+  hasWayOut(networkId: Id): boolean;
+  /** Asks the leader. */
+  joinableNetworks(): Promise<readonly JoinableNetwork[]>;
+  /** Has the leader replace the names of an endpoint. */
+  rename(endpointId: Id, names: EndpointNames): Promise<void>;
+}
+
+/** Answers the names of the cluster inside containers, in front of Docker's own resolver. */
+export interface ContainerResolvers {
+  /** Answers in the namespaces at these paths as soon as they exist, and in no others. */
+  keep(paths: ReadonlySet<string>): void;
+  /** Why it does not answer in some of them, one line for each reason. */
+  problems(): readonly string[];
+}
+
+/** The name of both drivers. */
+export const DRIVER = "agent";
+
+/** Docker's attachments have this as their `container`, followed by Docker's id of the endpoint once that is known. */
+export const CONTAINER_PREFIX = "docker/";
+
+/** The attachments that were made for Docker. */
+export function dockerAttachments(host: Pick<DockerHost, "attachments">): readonly Attachment[] {
+  return host.attachments().filter(({ container }) => container?.startsWith(CONTAINER_PREFIX));
+}
+
+/** Whether an error of the {@linkcode DockerHost} has this code. */
+export function hasCode(error: unknown, code: string): error is Error {
+  return error instanceof Error && "code" in error && error.code === code;
+}

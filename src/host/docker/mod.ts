@@ -1,0 +1,30 @@
+/**
+ * Docker's containers on the cluster's networks. The agent is dockerd's network driver and its IPAM driver, both
+ * called `agent` (`driver.ts`). It is also a client of dockerd, for all that dockerd does not tell a driver:
+ *
+ * - `networks.ts` makes a Docker network for each network that this host may join;
+ * - `containers.ts` gives endpoints the names of their containers, and deletes those that dockerd has forgotten;
+ * - `stranded.ts` starts containers that their restart policy could not start while the cluster was away.
+ *
+ * Contract:
+ * - The driver never waits for dockerd's API. While dockerd starts, that API waits for the driver.
+ * - This folder keeps nothing on disk. The host's attachments have all that a restarted agent needs.
+ * - Published ports and the way out are Docker's own, over its bridge `docker_gwbridge`. Docker before version 28
+ *   makes a container's namespace after its last request to a driver, so the agent's gateway would come too late.
+ *
+ * ```ts
+ * import { DockerPlugin, type DockerPluginOptions } from "./mod.ts";
+ *
+ * async function example(options: DockerPluginOptions) {
+ *   const plugin = new DockerPlugin(options, ["shop"]);
+ *   await plugin.synchronize();
+ *   for (const problem of plugin.status().problems) console.error(problem);
+ * }
+ * ```
+ *
+ * @module
+ */
+export type { ContainerResolvers, DockerHost } from "./host.ts";
+export { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
+export { DockerResolvers } from "./docker_resolvers.ts";
+export { disableDocker, DockerSetting } from "./docker_setting.ts";

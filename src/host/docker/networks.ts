@@ -1,0 +1,100 @@
+/** Keeps a Docker network for each chosen network of the cluster. */
+import { messageOf } from "../../base/mod.ts";
+import type { DockerStatus, JoinableNetwork } from "../../model/mod.ts";
+import { type DockerNetwork, engine } from "./engine.ts";
+import { DRIVER } from "./host.ts";
+
+/** Marks the Docker networks that the agent has made. Its value is the id of the cluster's network. */
+const LABEL = "agent.network";
+
+/** What to change in Docker. Deletions come first, because they may free a name. */
+export interface NetworksPlan extends DockerStatus {
+  readonly deletions: readonly DockerNetwork[];
+  readonly creations: readonly JoinableNetwork[];
+}
+
+/**
+ * Compares Docker's networks with the cluster's. Networks that a person has made are never deleted. Pure.
+ *
+ * @param chosen names of networks; none: all
+ */
+export function planNetworks(
+  chosen: readonly string[],
+  joinable: readonly JoinableNetwork[],
+  found: readonly DockerNetwork[],
+): NetworksPlan {
+  const wanted = joinable.filter(({ name }) => chosen.length === 0 || chosen.includes(name));
+  const deletions = found.filter(({ Driver, Labels }) =>
+    Driver === DRIVER && Labels?.[LABEL] !== undefined &&
+    !wanted.some(({ id }) => id === Labels[LABEL])
+  );
+  const problems = chosen.filter((name) => !wanted.some((network) => network.name === name))
+    .map((name) =>
+      `There is no network ${name} that this host may join: create it, or run \`agent docker enable\` without it`
+    );
+  const creations: JoinableNetwork[] = [];
+  const networks: string[] = [];
+  for (const network of wanted) {
+    const { name } = network;
+    const holder = found.find((one) => one.Name === name && !deletions.includes(one));
+    if (holder === undefined) creations.push(network);
+    else if (leadsTo(holder, network)) networks.push(name);
+    else {problems.push(
+        `Docker's network ${name} is not the cluster's: remove one of the two`,
+      );}
+  }
+  return { deletions, creations, networks, problems };
+}
+
+/** Whether the containers of a Docker network are on this network of the cluster. */
+export function leadsTo(
+  { Driver, IPAM }: DockerNetwork,
+  { id, name }: Pick<JoinableNetwork, "id" | "name">,
+): boolean {
+  return Driver === DRIVER && [id, name].includes(IPAM.Options?.network ?? "");
+}
+
+/** Does as much of a plan as dockerd allows. */
+export async function applyNetworks(plan: NetworksPlan): Promise<DockerStatus> {
+  const networks = [...plan.networks];
+  const problems = [...plan.problems];
+  for (const { Id, Name } of plan.deletions) {
+    // dockerd would delete a network of stopped containers. They would not start again, not even on a new one.
+    if ((await engine.containers({ network: [Name] })).length > 0) {
+      problems.push(
+        `Docker's network ${Name} stays until its containers are removed: see \`docker ps -a -f network=${Name}\``,
+      );
+      continue;
+    }
+    await engine.deleteNetwork(Id)
+      .catch((error) =>
+        problems.push(`Docker does not delete its network ${Name}: ${messageOf(error)}`)
+      );
+  }
+  for (const { id, name, subnet, internal } of plan.creations) {
+    await engine.createNetwork({
+      Name: name,
+      CheckDuplicate: true,
+      Driver: DRIVER,
+      Internal: internal,
+      EnableIPv6: false,
+      Labels: { [LABEL]: id },
+      // Docker allows `--ip` only if the subnet was named here.
+      IPAM: { Driver: DRIVER, Config: [{ Subnet: subnet }], Options: { network: id } },
+    }).then(
+      () => networks.push(name),
+      (error) => problems.push(`Docker does not create the network ${name}: ${messageOf(error)}`),
+    );
+  }
+  return { networks: networks.sort(), problems };
+}
+
+/** Deletes all networks of the driver, and disconnects their containers first. */
+export async function deleteAllNetworks(): Promise<void> {
+  for (const { Id, Driver } of await engine.networks()) {
+    if (Driver !== DRIVER) continue;
+    const containers = (await engine.network(Id))?.Containers ?? {};
+    for (const { Name } of Object.values(containers)) await engine.disconnect(Id, Name);
+    await engine.deleteNetwork(Id);
+  }
+}

@@ -1,0 +1,156 @@
+import {
+  type Clock,
+  keepServing,
+  type LastingServer,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+} from "../../base/mod.ts";
+import type { DockerStatus } from "../../model/mod.ts";
+import { Containers } from "./containers.ts";
+import { driverMethods } from "./driver.ts";
+import { dockerdRuns, engine } from "./engine.ts";
+import { type ContainerResolvers, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
+import { applyNetworks, deleteAllNetworks, planNetworks } from "./networks.ts";
+import { IDLE_METHODS, removePluginSocket, servePlugin } from "./protocol.ts";
+import { startStranded } from "./stranded.ts";
+
+/** How often to compare Docker with the cluster. */
+const INTERVAL_MS = 3_000;
+/** How often to ask for the names of a container that is starting. */
+const STARTING_MS = 50;
+
+const NOT_RUNNING = "dockerd does not run: start it";
+
+/** What a {@linkcode DockerPlugin} works with. */
+export interface DockerPluginOptions {
+  /** The agent. */
+  readonly host: DockerHost;
+  /** Names inside containers. */
+  readonly resolvers: ContainerResolvers;
+  /** Time. */
+  readonly clock: Clock;
+  /** Where log lines go. */
+  readonly logger: Logger;
+}
+
+/** The agent as a plugin of this host's dockerd, which may start and stop at any time. */
+export class DockerPlugin {
+  /** Names of the networks that Docker gets; none: all that this host may join. */
+  chosen: readonly string[];
+  readonly #options: DockerPluginOptions;
+  readonly #server: LastingServer;
+  readonly #containers: Containers;
+  /** Two tasks, because the first waits for the leader, and the second for containers that start. */
+  readonly #tasks: { readonly networks: RepeatingTask; readonly containers: RepeatingTask };
+  readonly #problems = new Map<RepeatingTask, readonly string[]>();
+  #networks: readonly string[] = [];
+  #mayHaveStranded = true;
+
+  /** Answers dockerd from now on, whether or not a leader is known. */
+  constructor(options: DockerPluginOptions, chosen: readonly string[]) {
+    this.#options = options;
+    this.chosen = chosen;
+    this.#containers = new Containers(options.host, options.clock);
+    this.#tasks = {
+      networks: this.#repeat(() => this.#keepNetworks()),
+      containers: this.#repeat(() => this.#keepContainers()),
+    };
+    const methods = driverMethods(options.host, {
+      onChange: () => {
+        this.#keepResolvers();
+        this.#tasks.containers.later(STARTING_MS);
+      },
+      onStranded: () => this.#mayHaveStranded = true,
+    });
+    this.#server = keepServing(options.clock, () => servePlugin(methods));
+    this.#keepResolvers();
+    for (const task of Object.values(this.#tasks)) task.later(0);
+  }
+
+  /** Whether a container is on a network of the cluster. */
+  get hasContainers(): boolean {
+    return dockerAttachments(this.#options.host).length > 0;
+  }
+
+  /** Compares Docker's networks with the cluster's now. Never rejects: the status has what went wrong. */
+  synchronize(): Promise<void> {
+    return this.#tasks.networks.want();
+  }
+
+  /** As of the last comparison. */
+  status(): DockerStatus {
+    const problems = [...this.#problems.values(), this.#options.resolvers.problems()].flat();
+    return { networks: this.#networks, problems: [...new Set(problems)] };
+  }
+
+  /** Stops answering. Containers keep their interfaces. */
+  async close(): Promise<void> {
+    for (const task of Object.values(this.#tasks)) task.close();
+    await this.#server.shutdown();
+    this.#options.resolvers.keep(new Set());
+  }
+
+  /** @param work resolves with the problems that it has found */
+  #repeat(work: () => Promise<readonly string[]>): RepeatingTask {
+    const task: RepeatingTask = new RepeatingTask(this.#options.clock, async () => {
+      this.#problems.set(task, dockerdRuns() ? await work().catch(describeFailure) : [NOT_RUNNING]);
+      task.later(INTERVAL_MS);
+    });
+    return task;
+  }
+
+  async #keepNetworks(): Promise<readonly string[]> {
+    const { host, logger } = this.#options;
+    const joinable = await host.joinableNetworks();
+    const plan = planNetworks(this.chosen, joinable, await engine.networks());
+    if (this.#tasks.networks.isClosed) return [];
+    const { networks, problems } = await applyNetworks(plan);
+    this.#networks = networks;
+    if (this.#mayHaveStranded) {
+      this.#mayHaveStranded = false;
+      await startStranded(logger).catch((error) => {
+        this.#mayHaveStranded = true;
+        throw error;
+      });
+    }
+    return problems;
+  }
+
+  async #keepContainers(): Promise<readonly string[]> {
+    const { isStarting, hasFreed, problems } = await this.#containers.synchronize();
+    this.#mayHaveStranded ||= hasFreed;
+    if (isStarting) this.#tasks.containers.later(STARTING_MS);
+    this.#keepResolvers();
+    return problems;
+  }
+
+  #keepResolvers(): void {
+    if (this.#tasks.containers.isClosed) return;
+    const { host, resolvers } = this.#options;
+    resolvers.keep(new Set(dockerAttachments(host).flatMap(({ netns }) => netns ?? [])));
+  }
+}
+
+function describeFailure(error: unknown): readonly string[] {
+  return hasCode(error, "unavailable")
+    ? ["No container can start until this host reaches its leader"]
+    : [`Docker could not be compared with the cluster (${messageOf(error)}): see \`docker info\``];
+}
+
+/**
+ * Takes the driver's networks out of Docker, while no {@linkcode DockerPlugin} runs. If they stayed, dockerd would
+ * wait for their driver at each start.
+ *
+ * @throws {Error} when dockerd does not run, or refuses
+ */
+export async function removeFromDocker(): Promise<void> {
+  const server = servePlugin(IDLE_METHODS);
+  try {
+    if (!dockerdRuns()) throw new Error("dockerd does not run");
+    await deleteAllNetworks();
+  } finally {
+    await server.shutdown();
+    removePluginSocket();
+  }
+}

@@ -1,0 +1,25 @@
+/**
+ * The files of the state directory and of the run directory: their names, and how they are written. Short commands
+ * load this, so it imports nothing but `sys`.
+ *
+ * ```ts
+ * import { pathsOf } from "./mod.ts";
+ *
+ * pathsOf({ stateDir: "/var/lib/agent", runDir: "/run/agent" }).socket; // "/run/agent/agent.sock"
+ * ```
+ *
+ * @module
+ */
+export { StateFiles } from "./files.ts";
+export {
+  isThere,
+  MEMBERSHIP_ENTRIES,
+  NAMES_FILE,
+  pathsOf,
+  readIfThere,
+  removeIfEmpty,
+  removeIfThere,
+  removeUnlessMounted,
+  RUN_ENTRIES,
+} from "./paths.ts";
+export { RunDirectory } from "./run_files.ts";

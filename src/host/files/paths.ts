@@ -1,0 +1,90 @@
+import type { Directories } from "../../model/mod.ts";
+
+/** Paths of an agent's files, by purpose. */
+export function pathsOf({ stateDir, runDir }: Directories) {
+  return {
+    lock: `${stateDir}/lock`,
+    store: `${stateDir}/store`,
+    /** A recovery makes the new store here, then renames it to `store`. */
+    newStore: `${stateDir}/store.new`,
+    /** The previous store, until the recovery is complete. */
+    oldStore: `${stateDir}/store.old`,
+    attachments: `${stateDir}/attachments.db`,
+    log: `${stateDir}/agent.log`,
+    /** Directory into which the single file unpacks the program. */
+    runtime: `${stateDir}/runtime`,
+    socket: `${runDir}/agent.sock`,
+  };
+}
+
+/** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
+export const MEMBERSHIP_ENTRIES = [
+  "node.json",
+  "tls",
+  "autolock.json",
+  "autolock.json.new",
+  "store",
+  "store.new",
+  "store.old",
+  "attachments.db",
+  "attachments.db-wal",
+  "attachments.db-shm",
+  "agent.log",
+  "encryption",
+] as const;
+
+/** The file of the run directory with the names of workloads. */
+export const NAMES_FILE = "names.json";
+
+/** Files of the run directory that belong to a membership, except the socket. */
+export const RUN_ENTRIES = ["boot.id", "boot.key", "journal", NAMES_FILE] as const;
+
+/** The text of a file; null when it does not exist. */
+export function readIfThere(path: string): string | null {
+  try {
+    return Deno.readTextFileSync(path);
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return null;
+    throw error;
+  }
+}
+
+/** Removes a file, or a directory with all that is in it. */
+export function removeIfThere(path: string): void {
+  try {
+    Deno.removeSync(path, { recursive: true });
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) throw error;
+  }
+}
+
+/** As {@linkcode removeIfThere}, but a mount point keeps its files: other hosts may share them. */
+export function removeUnlessMounted(path: string): void {
+  try {
+    Deno.removeSync(path);
+  } catch (error) {
+    // rmdir(2) says this of a mount point, whether it is empty or not.
+    if (error instanceof Error && "code" in error && error.code === "EBUSY") return;
+    removeIfThere(path);
+  }
+}
+
+/** Removes a directory if nothing is in it. */
+export function removeIfEmpty(directory: string): void {
+  try {
+    Deno.removeSync(directory);
+  } catch {
+    // The directory has files of other programs, or does not exist: both are fine.
+  }
+}
+
+/** Whether a file or a directory exists. */
+export function isThere(path: string): boolean {
+  try {
+    Deno.statSync(path);
+    return true;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return false;
+    throw error;
+  }
+}

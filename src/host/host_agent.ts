@@ -1,0 +1,317 @@
+import { type Id, newId } from "../base/mod.ts";
+import type { Trust } from "../lib/ca/mod.ts";
+import type { TlsIdentity } from "../lib/tls/mod.ts";
+import type {
+  Attachment,
+  AttachRequest,
+  EndpointNames,
+  FollowOptions,
+  HandoverClaim,
+  HostStatus,
+  JoinableNetwork,
+  ManagerAddress,
+  Projection,
+} from "../model/mod.ts";
+import { DEFAULT_SETTINGS } from "../protocol/mod.ts";
+import type { HostAgentOptions } from "./host_agent_options.ts";
+import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
+import { ManagerContact } from "./identity/manager_contact.ts";
+import { greetNamedManager } from "./identity/named_manager.ts";
+import { Renewal } from "./identity/renewal.ts";
+import { Checker } from "./leader/checker.ts";
+import { LeaderRequests } from "./leader/leader_requests.ts";
+import { NewestProjection } from "./leader/newest_projection.ts";
+import { ProjectionStream } from "./leader/projection_stream.ts";
+import type { OverlayStatus } from "./ports.ts";
+import { HostCondition } from "./report/host_condition.ts";
+import { Reporter } from "./report/reporter.ts";
+import type { OpenLease } from "./workloads/attachment_lives.ts";
+import { type AttachmentRecord, AttachmentStore } from "./workloads/attachment_store.ts";
+import { Attachments } from "./workloads/attachments.ts";
+import { viewAttachment } from "./workloads/host_views.ts";
+
+/** A node's half of the agent: one for each host, managers included. */
+export class HostAgent {
+  /** The node's record as it was when this process started. */
+  readonly record: NodeRecord;
+  readonly #options: HostAgentOptions;
+  readonly #identity: IdentityStore;
+  readonly #contact: ManagerContact;
+  readonly #requests: LeaderRequests;
+  readonly #attachments: Attachments;
+  readonly #reporter: Reporter;
+  readonly #checker: Checker;
+  readonly #stream: ProjectionStream;
+  readonly #renewal: Renewal;
+  readonly #projection: NewestProjection;
+  readonly #condition: HostCondition;
+  #role: NodeRecord["role"];
+
+  /** Reads the node's identity from disk, and begins to work. */
+  constructor(options: HostAgentOptions) {
+    this.#options = options;
+    const { files, clock, random, logger } = options;
+    this.#identity = new IdentityStore(files);
+    this.record = this.#identity.readRecord();
+    this.#role = this.#identity.readTls().role;
+    this.#contact = new ManagerContact(this.#identity, options);
+    const { link } = this.#contact;
+    this.#requests = new LeaderRequests(link, clock, random, options.ownLeader);
+    this.#projection = new NewestProjection(clock);
+    this.#reporter = new Reporter({
+      link,
+      ownLeader: options.ownLeader,
+      clock,
+      logger,
+      report: () => this.#condition.report(),
+      peerCounts: options.peerCounts,
+      onTaken: (report, reply) => this.#condition.answered(report, reply),
+    });
+    this.#checker = new Checker({
+      link,
+      logger,
+      projection: () => this.#projection.value,
+      check: options.check,
+      // The leader's verdict comes with the answer to a report.
+      onReported: () => this.#reporter.sendSoon(),
+    });
+    this.#attachments = this.#openAttachments();
+    this.#renewal = new Renewal({
+      link,
+      ownLeader: options.ownLeader,
+      store: this.#identity,
+      clock,
+      random,
+      logger,
+      skew: () => this.#condition.skew,
+      onRenewed: (fresh, roots) => this.#onRenewed(fresh, roots),
+      onRoots: (roots) => {
+        this.#contact.dialer.setTrust(roots);
+        options.onIdentity(this.#identity.readTls().identity, roots);
+      },
+    });
+    this.#stream = this.#openStream();
+    this.#condition = new HostCondition(options, {
+      contact: this.#contact,
+      requests: this.#requests,
+      projection: this.#projection,
+      attachments: this.#attachments,
+      renewal: this.#renewal,
+      stream: this.#stream,
+      reporter: this.#reporter,
+    });
+  }
+
+  /** Role that the present certificate grants. */
+  get role(): NodeRecord["role"] {
+    return this.#role;
+  }
+
+  /** Resolves when the kernel first has the newest projection, and the leader has accepted a report. */
+  get ready(): Promise<void> {
+    return this.#condition.ready;
+  }
+
+  /** The cluster's pool of addresses, as far as this node knows. */
+  get addressPool(): string {
+    return this.#projection.value?.addressPool ?? this.record.addressPool ??
+      DEFAULT_SETTINGS.addressPool;
+  }
+
+  /** Whether the stream from the leader is up. */
+  get connected(): boolean {
+    return this.#stream.connected;
+  }
+
+  /** The leader's words while it refuses this machine as a copy, or null. */
+  get refusalAsCopy(): string | null {
+    return this.#condition.refusalAsCopy;
+  }
+
+  /** Makes all connections anew after a change of address: the old ones would only time out. */
+  reconnect(): void {
+    this.#stream.reopen();
+    this.#contact.dialer.closeAll();
+    void this.#reporter.send();
+  }
+
+  /** A known manager, perhaps this host, has a new address. */
+  relocate(manager: ManagerAddress): void {
+    this.#contact.relocate(manager);
+  }
+
+  /** Whether this known manager answers at this address within 3 s. */
+  finds(manager: ManagerAddress): Promise<boolean> {
+    return this.#contact.finds(manager);
+  }
+
+  /** The overlay's status has changed. */
+  overlayChanged(status: OverlayStatus): void {
+    if (status.gone.size > 0) this.#attachments.endpointsGone(status.gone);
+    this.#condition.overlayChanged(status);
+    void this.#reporter.send();
+  }
+
+  /** The facts about the host have changed. */
+  factsChanged(): void {
+    void this.#reporter.send();
+  }
+
+  /** Draws an id for a request. */
+  newId(): Id {
+    return newId(this.#options.random);
+  }
+
+  /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
+  async attach(request: AttachRequest): Promise<Attachment> {
+    const record = await this.#attachments.attach(request.request, request);
+    return this.#view(record);
+  }
+
+  /** Opens a lease of an attachment. Closing it only triggers a check of the workload. */
+  openLease(id: Id): OpenLease {
+    return this.#attachments.openLease(id);
+  }
+
+  /** Notes what a runtime has said about an interface that was handed over to it. */
+  claim(id: Id, claim: HandoverClaim): void {
+    this.#attachments.claim(id, claim);
+  }
+
+  /** Has the leader replace the names of an endpoint of this host. @throws {HostError} */
+  rename(endpointId: Id, names: EndpointNames, signal: AbortSignal): Promise<void> {
+    return this.#requests.renameEndpoint(endpointId, names, signal);
+  }
+
+  /** Asks the leader for the networks that this host may join. @throws {HostError} */
+  joinableNetworks(signal: AbortSignal): Promise<readonly JoinableNetwork[]> {
+    return this.#requests.joinableNetworks(this.record.nodeId, signal);
+  }
+
+  /** All attachments, ordered by id. */
+  attachments(): readonly Attachment[] {
+    return this.#attachments.list().map((record) => this.#view(record));
+  }
+
+  /** Takes a workload off its networks, and tells the leader. */
+  async detach(id: Id): Promise<void> {
+    await this.#attachments.detach(id);
+    // Without a leader, a later report tells it. Waiting would only delay the end of each container.
+    if (this.#stream.connected) await this.#reporter.send();
+  }
+
+  /** The operations that the reconciler would do now. */
+  async plan(): Promise<{ readonly operations: readonly string[] }> {
+    return { operations: await this.#options.overlay.plan() };
+  }
+
+  /** The newest projection. */
+  projection(): Projection | null {
+    return this.#projection.value;
+  }
+
+  /** Sends a request to the leader with the node's own certificate. */
+  forward(request: Request): Promise<Response> {
+    const isOwnRemoval = request.method === "DELETE" &&
+      [this.record.nodeId, this.#options.facts().hostname].some((name) =>
+        new URL(request.url).pathname === `/v1/nodes/${name}`
+      );
+    return isOwnRemoval
+      ? this.#requests.forwardOwnRemoval(request)
+      : this.#requests.forward(request);
+  }
+
+  /** Adds an address at which there may be an unknown manager. */
+  consider(address: string): void {
+    this.#contact.link.consider(address);
+  }
+
+  /**
+   * Asks the manager at this address from now on, also after a restart.
+   *
+   * @throws {HostError} `unavailable` when no manager of this cluster answers there; then nothing changes
+   */
+  async follow(address: string, options: FollowOptions): Promise<ManagerAddress> {
+    const parts = { store: this.#identity, renewal: this.#renewal, clock: this.#options.clock };
+    const found = await greetNamedManager(address, options, parts);
+    this.#contact.follow(address, found, options);
+    this.reconnect();
+    return { id: found.peer.id, address };
+  }
+
+  /** Status of this host. `counters` is empty: the caller adds them. */
+  status(): Omit<HostStatus, "manager"> {
+    const { nodeId, clusterId } = this.record;
+    return { nodeId, clusterId, role: this.#role, ...this.#condition.status() };
+  }
+
+  /** Stops working; the kernel goes on forwarding. */
+  close(): void {
+    this.#stream.close();
+    this.#renewal.close();
+    this.#reporter.close();
+    this.#checker.close();
+    this.#attachments.close();
+    this.#contact.close();
+  }
+
+  #openAttachments(): Attachments {
+    const { workloads, overlay, clock, random } = this.#options;
+    return new Attachments({
+      requireResources: (attachments) => this.#options.requireResources?.(attachments),
+      store: new AttachmentStore(this.#options.attachmentsPath),
+      projection: this.#projection,
+      workloads,
+      overlay,
+      clock,
+      random,
+      createEndpoints: (wanted, signal) => this.#requests.createEndpoints(wanted, signal),
+      onChange: () => void this.#reporter.send(),
+      tellLeader: () => this.#reporter.send(),
+    });
+  }
+
+  #openStream(): ProjectionStream {
+    const { clock, random, logger, onRemoved } = this.#options;
+    return new ProjectionStream({
+      link: this.#contact.link,
+      clock,
+      random,
+      logger,
+      onProjection: (projection) => {
+        const { addressPool } = projection;
+        if (addressPool !== this.addressPool) {
+          this.#identity.writeRecord({ ...this.#identity.readRecord(), addressPool });
+        }
+        this.#projection.set(projection);
+        this.#options.bootKeys.projected(projection);
+        this.#attachments.projectionChanged();
+      },
+      onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),
+      onReceived: () => void this.#reporter.send(),
+      check: (projection) => this.#contact.incarnation.check(projection),
+      onManagers: (received) => this.#contact.take(received),
+      onStateTime: (stateTimeMs) => this.#condition.setStateTime(stateTimeMs),
+      onCheck: (order) => this.#checker.take(order),
+      onConnected: (link) => void (link === "up" && this.#reporter.send()),
+      askMembership: () => this.#renewal.renew(),
+      onRemoved: () => {
+        this.#requests.removed();
+        onRemoved();
+      },
+    });
+  }
+
+  #view(record: AttachmentRecord): Attachment {
+    const view = viewAttachment(record, this.#projection.value, this.#options.overlay.status);
+    return { ...view, joinsNetworks: this.#attachments.joinsNetworks(record) };
+  }
+
+  #onRenewed(identity: TlsIdentity, trust: Trust): void {
+    this.#contact.dialer.setTrust(trust);
+    this.#contact.dialer.setIdentity(identity);
+    this.#options.onIdentity(identity, trust);
+    this.#role = this.#identity.readTls().role;
+    void this.#stream.replace();
+  }
+}

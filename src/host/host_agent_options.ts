@@ -1,0 +1,63 @@
+import type { Clock, Id, Logger, Random } from "../base/mod.ts";
+import type { Trust } from "../lib/ca/mod.ts";
+import type { TlsIdentity } from "../lib/tls/mod.ts";
+import type {
+  CheckOrder,
+  CheckReport,
+  NodeFacts,
+  Projection,
+  ReportedIpsec,
+} from "../model/mod.ts";
+import type { BootId } from "./keys/boot_id.ts";
+import type { BootKeys } from "./keys/boot_keys.ts";
+import type { AddressState, NodeFiles, Overlay, OwnLeader, Workloads } from "./ports.ts";
+import type { PeerCounts } from "./report/rate_meter.ts";
+
+/** Ports and callbacks of {@linkcode HostAgent}. */
+export interface HostAgentOptions {
+  /** Small files of the state directory. */
+  readonly files: NodeFiles;
+  /** Path of the file in which attachments are kept. */
+  readonly attachmentsPath: string;
+  /** Called before each attachment; throws when the host cannot hold this many. */
+  readonly requireResources?: (attachments: number) => void;
+  /** Processes and namespaces. */
+  readonly workloads: Workloads;
+  /** The data plane. */
+  readonly overlay: Overlay;
+  /** Distinguishes this machine from a copy of it. */
+  readonly boot: BootId;
+  /** The boot key, which the data plane uses, too. */
+  readonly bootKeys: BootKeys;
+  /** The manager in this process, which may come and go; null: this process can have none. */
+  readonly ownLeader: OwnLeader | null;
+  /** Time. */
+  readonly clock: Clock;
+  /** Randomness. */
+  readonly random: Random;
+  /** Where log lines go. */
+  readonly logger: Logger;
+  /** Present facts about the host. */
+  readonly facts: () => NodeFacts;
+  /** Whether this machine is where the cluster knows the node. */
+  readonly addresses: AddressState;
+  /** IPsec traffic and errors, a few seconds old. */
+  readonly ipsec: () => ReportedIpsec | null;
+  /** The same reading, by peer. */
+  readonly peerCounts: () => PeerCounts;
+  /** Changes whenever something changes that affects packets to other hosts. */
+  readonly pathRevision: () => number;
+  /** Probes the peers of a network. */
+  readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
+  /** Called with a renewed certificate or different roots, for other connections of this process. */
+  readonly onIdentity: (identity: TlsIdentity, trust: Trust) => void;
+  /**
+   * The leader has accepted the newest certificate, whose role may differ from this host's earlier one.
+   * `incarnation` is the cluster's.
+   */
+  readonly onAccepted: (incarnation: Id) => void;
+  /** The managers in the record on disk were updated. */
+  readonly onManagers: () => void;
+  /** The cluster no longer knows this node. */
+  readonly onRemoved: () => void;
+}

@@ -1,0 +1,268 @@
+import {
+  type Bytes,
+  type Clock,
+  decodeBase64url,
+  encodeBase32,
+  encodeBase64url,
+  encodeUtf8,
+  type Id,
+  isObject,
+  pause,
+  type Random,
+} from "../../base/mod.ts";
+import {
+  createKeyAndCsr,
+  parseToken,
+  type PeerIdentity,
+  PeerRejectedError,
+  type ShownRoots,
+  TokenRejectedError,
+  type Trust,
+  verifyPeer,
+} from "../../lib/ca/mod.ts";
+import { Dialer, type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
+import type { JoinReply, JoinRequest, NodeFacts } from "../../model/mod.ts";
+import { Header } from "../../protocol/mod.ts";
+import { checkPin, fetchRoots, JoinError, NodeError } from "../../protocol/trust/mod.ts";
+import type { IdentityStore, NodeRecord } from "./identity.ts";
+import { ProbeResponder } from "./probe_responder.ts";
+
+const TIMEOUT_MS = 10_000;
+/** Maximum number of redirects to the leader: more mean that no manager leads. */
+const MAX_HOPS = 3;
+/** Maximum number of lost answers: a person is waiting. */
+const MAX_TRIES = 2;
+/** How long to wait before asking again while the managers elect a leader. */
+const ELECTION_PAUSE_MS = 200;
+
+/** What a host needs to join. */
+export interface JoinClusterOptions {
+  /** A manager, `192.0.2.1:7443`. */
+  readonly address: string;
+  /** `AGTKN-1-…`. */
+  readonly token: string;
+  /** Facts about the host. */
+  readonly facts: NodeFacts;
+  /** Where the membership is kept. */
+  readonly store: IdentityStore;
+  /** Time. */
+  readonly clock: Clock;
+  /** Randomness. */
+  readonly random: Random;
+  /** Called before each step, with a description for a person. */
+  readonly onStep: (step: string) => void;
+  /**
+   * Called if the host joins as a manager: creates the files that only a manager has, for this incarnation.
+   * It runs before the membership is on disk, because from then on the host counts as a manager.
+   */
+  readonly becomeManager: (incarnation: Id) => Promise<void>;
+}
+
+/**
+ * Makes this host a member of a cluster. The membership is on disk when this resolves.
+ *
+ * 1. Fetch the root certificate from a server that is not verified yet.
+ * 2. Compare it with the token's pin.
+ * 3. Send the token's secret and a CSR, over TLS that this root verifies, and only to a manager.
+ *
+ * @throws {JoinError} with the reason in one sentence; nothing is left behind
+ */
+export async function joinCluster(options: JoinClusterOptions): Promise<NodeRecord> {
+  const token = parseTokenText(options.token);
+  options.onStep(`Fetching the cluster's root certificate from ${options.address}`);
+  const { shown, probePort } = await fetchRoots(options);
+  options.onStep("Checking it against the pin in the token");
+  const { root, clusterId } = checkPin(shown, token.pin, options);
+  options.onStep("Asking for a certificate");
+  const { privateKey, csr } = createKeyAndCsr();
+  const probe = options.random.bytes(16);
+  const request: JoinRequest = {
+    v: 1,
+    secret: encodeBase32(token.secret),
+    csr: encodeBase64url(csr),
+    facts: options.facts,
+    probe: encodeBase64url(probe),
+    nowMs: options.clock.nowMs(),
+  };
+  const responder = await ProbeResponder.start(options.facts, probePort, probe);
+  const trust = { clusterId, roots: [root] };
+  const dialer = new Dialer({ identity: null, trust, clock: options.clock });
+  try {
+    return await keep(await postJoin(dialer, request, options, shown), privateKey, options);
+  } finally {
+    responder.close();
+    dialer.closeAll();
+  }
+}
+
+function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Array } {
+  try {
+    const { rootSpkiPin, secret } = parseToken(text);
+    return { pin: rootSpkiPin, secret };
+  } catch (error) {
+    if (!(error instanceof TokenRejectedError)) throw error;
+    throw new JoinError("bad-token", error.message, { cause: error });
+  }
+}
+
+/** Asks again if an answer was lost: the same token and key get the same answer. */
+async function postJoin(
+  dialer: Dialer,
+  request: JoinRequest,
+  { address: firstAddress, clock }: JoinClusterOptions,
+  { roots }: ShownRoots,
+): Promise<JoinReply> {
+  let address = firstAddress;
+  let triesLeft = MAX_TRIES;
+  const endMs = clock.monotonicMs() + TIMEOUT_MS;
+  for (let hop = 0; hop < MAX_HOPS;) {
+    const answer = await postOnce(dialer, request, address);
+    // In the first seconds of a root rotation, managers still show certificates of the old root.
+    const isEarly = answer instanceof TlsDialError
+      ? roots.length > 1 && answer.code === "peer-rejected"
+      : answer.status === 503;
+    if (isEarly && clock.monotonicMs() < endMs) {
+      await pause(clock, ELECTION_PAUSE_MS);
+      continue;
+    }
+    if (answer instanceof TlsDialError) {
+      if (--triesLeft === 0 || !isLost(answer)) throw dialFailure(answer);
+      continue;
+    }
+    const leader = answer.headers.get(Header.leader);
+    if (answer.status !== 421 || leader === null) return parseReply(answer);
+    address = leader;
+    hop++;
+  }
+  throw new JoinError(
+    "no-answer",
+    `No manager leads: the last one named was ${address}. Try again`,
+  );
+}
+
+async function postOnce(
+  dialer: Dialer,
+  request: JoinRequest,
+  address: string,
+): Promise<DialResponse | TlsDialError> {
+  try {
+    return await dialer.request({
+      address,
+      method: "POST",
+      path: "/v1/join",
+      headers: { "content-type": "application/json" },
+      body: encodeUtf8(JSON.stringify(request)),
+      timeoutMs: TIMEOUT_MS,
+    });
+  } catch (error) {
+    if (error instanceof TlsDialError) return error;
+    throw error;
+  }
+}
+
+function isLost({ code }: TlsDialError): boolean {
+  return code === "closed" || code === "timeout";
+}
+
+function dialFailure(error: TlsDialError): JoinError {
+  const { address, cause } = error;
+  if (error.code === "not-a-manager") {
+    return new JoinError(
+      "not-a-manager",
+      `${address} shows a certificate of a worker, not of a manager: join at a manager. ` +
+        "Nothing secret was sent",
+      { cause: error },
+    );
+  }
+  if (error.code === "clock") return clockFailure(address, cause);
+  if (error.code === "peer-rejected") {
+    return new JoinError(
+      "not-verified",
+      `${address} cannot prove that it is a manager of this cluster: ${error.message}. ` +
+        "Nothing secret was sent",
+      { cause: error },
+    );
+  }
+  return new JoinError("no-answer", error.message, { cause: error });
+}
+
+function clockFailure(address: string, cause: unknown): JoinError {
+  const reason = cause instanceof PeerRejectedError ? `: ${cause.message}` : "";
+  return new JoinError(
+    "clock",
+    `Cannot trust ${address}${reason}. Compare the clocks of both hosts (\`date\`), set the one that is ` +
+      "wrong, then join again",
+    { cause },
+  );
+}
+
+function parseReply(answer: DialResponse): JoinReply {
+  const body = answer.json();
+  if (answer.status === 200 && isJoinReply(body)) return body;
+  const detail = isObject(body) && "detail" in body
+    ? String(body.detail)
+    : `it answered ${answer.status}`;
+  throw new JoinError("refused", `The cluster refuses this host: ${detail}`);
+}
+
+function isJoinReply(value: unknown): value is JoinReply {
+  if (value === null || typeof value !== "object") return false;
+  const reply = value as Partial<Record<keyof JoinReply, unknown>>;
+  return reply.v === 1 && typeof reply.nodeId === "string" && typeof reply.clusterId === "string" &&
+    typeof reply.certificate === "string" && Array.isArray(reply.roots) &&
+    Array.isArray(reply.managers) && typeof reply.incarnation === "string";
+}
+
+async function keep(
+  reply: JoinReply,
+  privateKeyPem: string,
+  options: JoinClusterOptions,
+): Promise<NodeRecord> {
+  const { store, facts } = options;
+  const roots = reply.roots.map((root) => decodeBase64url(root));
+  const certificate = decodeBase64url(reply.certificate);
+  const trust = { clusterId: reply.clusterId, roots };
+  const { id, role } = verifyOwn(certificate, trust, options);
+  if (id !== reply.nodeId) {
+    throw new JoinError(
+      "not-verified",
+      "The certificate in the answer belongs to a different node",
+    );
+  }
+  const record: NodeRecord = {
+    v: 1,
+    clusterId: reply.clusterId,
+    nodeId: reply.nodeId,
+    role: role === "manager" ? "manager" : "worker",
+    controlAddress: facts.controlAddress,
+    vtepAddress: facts.vtepAddress,
+    managers: reply.managers,
+  };
+  try {
+    store.writeTls(privateKeyPem, certificate, roots);
+  } catch (error) {
+    if (!(error instanceof NodeError)) throw error;
+    throw new JoinError("not-verified", error.message, { cause: error });
+  }
+  if (record.role === "manager") await options.becomeManager(reply.incarnation);
+  store.writeRecord(record);
+  return record;
+}
+
+function verifyOwn(certificate: Bytes, trust: Trust, options: JoinClusterOptions): PeerIdentity {
+  try {
+    return verifyPeer(certificate, trust, options.clock.nowMs());
+  } catch (error) {
+    if (!(error instanceof PeerRejectedError)) throw error;
+    if (error.code === "expired" || error.code === "not-yet-valid") {
+      throw clockFailure(options.address, error);
+    }
+    throw new JoinError(
+      "not-verified",
+      `The certificate in the answer is not valid: ${error.message}`,
+      {
+        cause: error,
+      },
+    );
+  }
+}

@@ -1,0 +1,103 @@
+import { Dialer } from "../../lib/tls/mod.ts";
+import type { FollowOptions, ManagerAddress } from "../../model/mod.ts";
+import { Header } from "../../protocol/mod.ts";
+import { ManagerKeys } from "../../protocol/trust/mod.ts";
+import type { HostAgentOptions } from "../host_agent_options.ts";
+import { LeaderLink } from "../leader/leader_link.ts";
+import type { ReceivedProjection } from "../leader/projection_assembly.ts";
+import { type Greeting, greetManager } from "./greet_manager.ts";
+import type { IdentityStore } from "./identity.ts";
+import { KnownIncarnation } from "./known_incarnation.ts";
+
+/** How long a manager may take to answer. The kernel gives up on an unused address of its link after this time, too. */
+const FIND_TIMEOUT_MS = 3_000;
+
+/** The managers that this node believes, and its connections to them. */
+export class ManagerContact {
+  readonly incarnation: KnownIncarnation;
+  readonly dialer: Dialer;
+  readonly link: LeaderLink;
+  readonly #options: HostAgentOptions;
+  readonly #keys: ManagerKeys;
+  /** The projection that came last. */
+  #received: ReceivedProjection | null = null;
+
+  constructor(store: IdentityStore, options: HostAgentOptions) {
+    this.#options = options;
+    const { clock, random, logger } = options;
+    const { nodeId, managers } = store.readRecord();
+    const { identity, trust } = store.readTls();
+    this.incarnation = new KnownIncarnation(store, options.onManagers);
+    const keys = new ManagerKeys(() => this.incarnation.managers, clock);
+    this.#keys = keys;
+    this.dialer = new Dialer({
+      identity,
+      trust,
+      clock,
+      screen: (peer, address) => keys.screen(peer, address, this.incarnation),
+      onLaterRoots: () => {},
+    });
+    this.link = new LeaderLink({
+      dialer: this.dialer,
+      managers,
+      keys,
+      clock,
+      random,
+      logger,
+      selfId: nodeId,
+      headers: () => this.#headers(),
+      onConfirmed: () => this.#takeManagers(),
+    });
+  }
+
+  /** Takes the managers that came with a projection. */
+  take(received: ReceivedProjection): void {
+    this.#received = received;
+    this.#takeManagers();
+  }
+
+  /** A known manager, perhaps this host, has a new address. Ends the tries at the old one. */
+  relocate(manager: ManagerAddress): void {
+    if (this.link.relocate(manager)) this.dialer.closeAll();
+  }
+
+  /** Whether this known manager answers at this address within 3 s. */
+  async finds({ id, address }: ManagerAddress): Promise<boolean> {
+    const { managers } = this.incarnation;
+    if (!managers.some((manager) => manager.id === id)) return false;
+    const found = await greetManager(this.dialer, address, FIND_TIMEOUT_MS, managers);
+    return !(found instanceof Error) && found.peer.id === id && this.#keys.knows(found.peer);
+  }
+
+  /** Replaces all managers by the one that a person has named. */
+  follow(address: string, found: Greeting, options: FollowOptions): void {
+    const { id, spkiHash } = found.peer;
+    const managers = [{ id, address, keys: [spkiHash] }];
+    this.incarnation.follow(managers, found.incarnation, options);
+    this.link.setManagers(managers);
+    this.link.forgetLeader();
+  }
+
+  close(): void {
+    this.link.close();
+    this.dialer.closeAll();
+  }
+
+  /** What this node says of itself in each request. */
+  #headers(): Readonly<Record<string, string>> {
+    const incarnation = this.incarnation.text;
+    const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
+    const { change } = this.#options.addresses;
+    return {
+      ...known,
+      ...(change !== null && { [Header.machine]: change }),
+      [Header.boot]: this.#options.boot.text,
+    };
+  }
+
+  #takeManagers(): void {
+    if (this.#received === null) return;
+    const leader = this.link.isConfirmed ? "confirmed" : "unconfirmed";
+    this.link.setManagers(this.incarnation.take(this.#received, leader));
+  }
+}

@@ -1,0 +1,79 @@
+import { encodeUtf8, type Id, type Logger, messageOf } from "../../base/mod.ts";
+import type { CheckOrder, CheckReport, Projection } from "../../model/mod.ts";
+import type { LeaderLink } from "./leader_link.ts";
+
+/** How long to try to send a report. A busy leader may be slow; it waits 30 s for reports. */
+const DEADLINE_MS = 20_000;
+
+/** Ports of {@linkcode Checker}. */
+export interface CheckerOptions {
+  readonly link: LeaderLink;
+  readonly logger: Logger;
+  readonly projection: () => Projection | null;
+  /** Probes the peers of a network. If it cannot, the report says why. */
+  readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
+  /** The leader has the result of a check. */
+  readonly onReported: () => void;
+}
+
+/** Runs the checks that the leader orders, and reports the results to it. */
+export class Checker {
+  readonly #options: CheckerOptions;
+  /** The last check of each network: checks of one network run one after the other. */
+  readonly #turns = new Map<Id, Promise<void>>();
+  readonly #closing = new AbortController();
+
+  constructor(options: CheckerOptions) {
+    this.#options = options;
+  }
+
+  /** Runs the check when earlier ones of the same network are done. */
+  take(order: CheckOrder): void {
+    const { networkId } = order;
+    const turn = (this.#turns.get(networkId) ?? Promise.resolve()).then(() => this.#run(order));
+    this.#turns.set(networkId, turn);
+    void turn.then(() => {
+      if (this.#turns.get(networkId) === turn) this.#turns.delete(networkId);
+    });
+  }
+
+  /** Begins no more checks, and sends no more reports. */
+  close(): void {
+    this.#closing.abort();
+  }
+
+  /** Never rejects: the leader lists the hosts whose report is missing. */
+  async #run(order: CheckOrder): Promise<void> {
+    const { check, projection, link, logger } = this.#options;
+    const { signal } = this.#closing;
+    if (signal.aborted) return;
+    try {
+      const report = await check(order, projection());
+      if (signal.aborted) return;
+      const { status } = await link.request({
+        method: "POST",
+        path: "/v1/self/check",
+        headers: { "content-type": "application/json" },
+        body: encodeUtf8(JSON.stringify(report)),
+        deadlineMs: DEADLINE_MS,
+      });
+      if (status !== 204) throw new Error(`the leader answered ${status}`);
+      this.#options.onReported();
+    } catch (error) {
+      if (signal.aborted) return;
+      logger.warn("The leader was not told what a check has found", {
+        network: order.networkId,
+        reason: messageOf(error),
+      });
+    }
+  }
+}
+
+/** @returns null when the frame's header is not an order */
+export function orderOf(header: Readonly<Record<string, unknown>>): CheckOrder | null {
+  const { networkId, checkId, nodeIds } = header;
+  if (typeof networkId !== "string" || typeof checkId !== "string") return null;
+  if (nodeIds === null) return { networkId, checkId, nodeIds };
+  if (!Array.isArray(nodeIds) || !nodeIds.every((id) => typeof id === "string")) return null;
+  return { networkId, checkId, nodeIds };
+}

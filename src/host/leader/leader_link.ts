@@ -1,0 +1,288 @@
+import { pause, type Random } from "../../base/mod.ts";
+import type { PeerIdentity } from "../../lib/ca/mod.ts";
+import {
+  type Dialer,
+  type DialRequest,
+  type DialResponse,
+  type DialStream,
+  TlsDialError,
+} from "../../lib/tls/mod.ts";
+import type { ManagerAddress } from "../../model/mod.ts";
+import { Header, NOT_LEADING } from "../../protocol/mod.ts";
+import { type ManagerKeys, NodeError } from "../../protocol/trust/mod.ts";
+import { type Claimant, LeaderCheck } from "./leader_check.ts";
+import { LeaderChoice } from "./leader_choice.ts";
+import { LeaderWatch } from "./leader_watch.ts";
+import { ManagerList, type ManagerListOptions } from "./manager_list.ts";
+import { noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
+import { SearchPace } from "./search_pace.ts";
+
+const FIRST_PAUSE_MS = 50;
+const LONGEST_PAUSE_MS = 1_000;
+/** Maximum time for one try: a manager that drops packets must not use up the deadline. */
+const TRY_TIMEOUT_MS = 4_000;
+/** Minimum time for one try: a shorter one would fail, and wrongly blame the manager or the network. */
+const SHORTEST_TRY_MS = 1_000;
+
+/** Ports and callbacks of {@linkcode LeaderLink}. */
+export interface LeaderLinkOptions extends ManagerListOptions {
+  readonly dialer: Dialer;
+  /** Tells which managers can be witnesses. The link closes it. */
+  readonly keys: ManagerKeys;
+  readonly random: Random;
+  /** Headers that identify this node in each request, beside its certificate. */
+  readonly headers?: () => Readonly<Record<string, string>>;
+  /** A leader that was accepted without confirmation is now confirmed by a second manager. */
+  readonly onConfirmed?: () => void;
+}
+
+/**
+ * A request to the leader. It is sent again if no answer comes. So the leader must recognize a repeat, or a
+ * repeat must do no harm.
+ */
+export type LeaderRequest = Omit<DialRequest, "address" | "timeoutMs" | "body"> & {
+  /** The whole body, or a function that makes a new one for each try. */
+  readonly body?: Uint8Array | (() => Uint8Array);
+  /** How long to look for a leader that answers, over all tries. */
+  readonly deadlineMs: number;
+  /** Maximum time for one try, if the answer takes the leader seconds. */
+  readonly tryMs?: number;
+  /**
+   * Maximum pause between two tries, and how long a manager may be silent before the others are asked who
+   * leads; 1 s by default. Shorter where a person waits.
+   */
+  readonly longestPauseMs?: number;
+  /** Asked before each try. True ends the search as if it had found no leader. */
+  readonly isNeedless?: () => boolean;
+};
+
+interface Answer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly peer: PeerIdentity;
+}
+
+/** A streamed response, and the leader's address. */
+export interface LeaderStream {
+  readonly stream: DialStream;
+  readonly address: string;
+}
+
+/**
+ * Finds the leader among the managers, and sends requests to it. The search begins again after a 421 (which
+ * names the leader), a 503, or no answer. If this node knows several managers, it accepts a leader only when
+ * a second one names it, or if none of the others objects.
+ */
+export class LeaderLink {
+  readonly #options: LeaderLinkOptions;
+  readonly #closing = new AbortController();
+  readonly #managers: ManagerList;
+  #leader: string | null = null;
+  readonly #pace: SearchPace;
+  readonly #choice: LeaderChoice;
+  readonly #watch: LeaderWatch;
+  /** The stream that was opened last. */
+  #stream: DialStream | null = null;
+
+  /** Begins without a known leader. */
+  constructor(options: LeaderLinkOptions) {
+    this.#options = options;
+    this.#pace = new SearchPace(options.clock);
+    this.#managers = new ManagerList(options);
+    const { dialer, keys, clock, onConfirmed = () => {} } = options;
+    const ports = { dialer, keys, clock, headers: () => this.#headers() };
+    this.#watch = new LeaderWatch({
+      ...ports,
+      othersThan: (address) => this.#managers.othersThan(address),
+      adopt: (claimant) => this.#adopt(claimant),
+    });
+    this.#choice = new LeaderChoice({
+      check: new LeaderCheck(ports),
+      clock,
+      managersToAsk: ({ address }) => this.#managers.witnessesOf(address),
+      onConfirmed,
+      onDisputed: () => {
+        this.forgetLeader();
+        this.#stream?.close();
+      },
+    });
+  }
+
+  /** Address at which the leader last answered, or null. */
+  get leaderAddress(): string | null {
+    return this.#leader;
+  }
+
+  /** Whether a second manager has confirmed the leader. Also true if this node knows only one. */
+  get isConfirmed(): boolean {
+    return this.#choice.isConfirmed;
+  }
+
+  /** Adds an address at which there may be an unknown manager: it is asked, too, if no leader is found. */
+  consider(address: string): void {
+    this.#managers.consider(address);
+  }
+
+  /** A known manager has a new address. Returns whether that is news. */
+  relocate(manager: ManagerAddress): boolean {
+    const oldAddress = this.#managers.relocate(manager);
+    if (oldAddress === null) return false;
+    if (this.#leader === oldAddress) this.#leader = manager.address;
+    return true;
+  }
+
+  /** Replaces the known managers, for example when a leader has named them. */
+  setManagers(managers: readonly ManagerAddress[]): void {
+    this.#managers.replace(managers);
+  }
+
+  /**
+   * Avoids the manager at this address, because it belongs to a different incarnation. If no other manager is
+   * known, streams are still tried: it may join the right cluster again.
+   */
+  avoid(address: string): void {
+    this.#managers.avoid(address);
+    if (this.#leader === address) this.#leader = null;
+  }
+
+  /** The next request goes to this address first. The manager there is checked like any other that claims to lead. */
+  tryFirst(address: string): void {
+    this.#leader = address;
+  }
+
+  /** Forgets which manager leads: the next request goes to any manager. */
+  forgetLeader(): void {
+    this.#leader = null;
+    this.#choice.forget();
+  }
+
+  /**
+   * Sends a request to the leader and gives the complete answer, whatever its status.
+   *
+   * @throws {NodeError} `unavailable` when no leader has answered in time
+   */
+  request(request: LeaderRequest): Promise<DialResponse> {
+    return this.#seek(request, "trusted", (dialled) => this.#options.dialer.request(dialled));
+  }
+
+  /**
+   * Opens a streamed response from the leader.
+   *
+   * @throws {NodeError} `unavailable` when no leader has answered in time
+   */
+  async openStream(request: LeaderRequest): Promise<LeaderStream> {
+    // Streams last long: the leader of the previous one may have been removed since.
+    this.#choice.forget();
+    const found = await this.#seek(request, "all", async (dialled) => {
+      const stream = await this.#options.dialer.openStream(dialled);
+      const { status, headers, peer } = stream;
+      if (NOT_LEADING.includes(status)) stream.close();
+      return { stream, address: dialled.address, status, headers, peer };
+    }, ({ stream }) => stream.close());
+    this.#stream = found.stream;
+    return found;
+  }
+
+  /** Aborts the requests that are under way. */
+  close(): void {
+    this.#closing.abort(new NodeError("unavailable", "The agent is stopping"));
+    this.#options.keys.close();
+  }
+
+  async #seek<Found extends Answer>(
+    { deadlineMs, tryMs, body, longestPauseMs = LONGEST_PAUSE_MS, ...request }: LeaderRequest,
+    among: "trusted" | "all",
+    ask: (request: DialRequest) => Promise<Found>,
+    discard: (found: Found) => void = () => {},
+  ): Promise<Found> {
+    const { clock, random, keys, dialer } = this.#options;
+    const closing = this.#closing.signal;
+    const signal = request.signal ? AbortSignal.any([request.signal, closing]) : closing;
+    const endMs = clock.monotonicMs() + deadlineMs;
+    let pauseMs = FIRST_PAUSE_MS;
+    let isRedirected = false;
+    /** Why a claim to lead was not accepted: the most useful error if no leader is found. */
+    let rejection: Error | null = null;
+    let turn = random.below(Math.max(1, this.#managers.size));
+    for (;;) {
+      const isPaced = this.#pace.failure !== null && among === "trusted" && !isRedirected;
+      const late = isPaced ? await this.#pace.turn(endMs, signal) : null;
+      if (late !== null) throw noLeader(rejection ?? late);
+      signal.throwIfAborted();
+      if (request.isNeedless?.()) throw noLeader(new Error("the leader has changed"));
+      // A try at the named leader does not use up a turn: it may be dead while all others still name it.
+      const address = this.#leader ?? this.#managers.at(turn++, among);
+      const leftMs = endMs - clock.monotonicMs();
+      let failure: Error;
+      try {
+        // A second try would cost a busy leader a handshake, and the same work again.
+        const longestMs = this.#watch.isBusy(address) ? leftMs : TRY_TIMEOUT_MS;
+        const timeoutMs = tryMs ?? Math.max(SHORTEST_TRY_MS, Math.min(leftMs, longestMs));
+        const sent = typeof body === "function" ? body() : body;
+        const whole = sent === undefined ? request : { ...request, body: sent };
+        const headers = { ...request.headers, ...this.#headers() };
+        const dialled = { ...whole, headers, address, signal, timeoutMs };
+        const answer = await this.#watch.during(dialled, longestPauseMs, ask);
+        keys.hear(answer);
+        // A connection shows the key of its handshake for ever. The manager may have retired that key since.
+        if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) {
+          dialer.retire(answer.peer);
+        }
+        if (!NOT_LEADING.includes(answer.status)) {
+          // A refused stream only makes this node ask for a certificate, and that answer decides.
+          const wantsRenewal = among === "all" && answer.headers.has("retry-after");
+          const refuses = (answer.status === 401 || answer.status === 403) && !wantsRenewal;
+          if (await this.#adopt({ ...answer.peer, address, refuses })) {
+            this.#pace.failure = null;
+            this.#watch.noteAnswer(address);
+            return answer;
+          }
+          discard(answer);
+          // The other managers may know of that before this node does.
+          if (keys.has(answer.peer)) dialer.retire(answer.peer);
+          rejection = rejectionOf(address, { refuses });
+        }
+        const said = answer.headers.get(Header.leader);
+        if (said !== null && keys.has(answer.peer)) this.#choice.name(said, answer.peer.id);
+        // After a rejected claim, the managers that were asked may have named the leader.
+        const leader = NOT_LEADING.includes(answer.status) ? said : this.#choice.namedAddress;
+        this.#leader = leader !== null && this.#managers.isAvoided(leader) ? null : leader;
+        failure = new Error(
+          answer.status === 421
+            ? `${address} does not lead`
+            : `${address} has no quorum, or is busy`,
+        );
+        if (answer.headers.has(Header.incarnation)) rejection = otherIncarnation(address);
+        // Follow a redirect at once, but not two in a row: during an election, managers may name each other.
+        isRedirected = !isRedirected && this.#leader !== null && this.#leader !== address;
+        if (isRedirected) continue;
+        // A former manager could keep this node from the others by redirects without end.
+        if (NOT_LEADING.includes(answer.status)) this.#leader = null;
+      } catch (error) {
+        if (!(error instanceof TlsDialError)) throw error;
+        const isBusy = error.code === "timeout" && this.#watch.isBusy(address);
+        if (this.#leader === address && !isBusy) this.#leader = null;
+        else if (this.#leader !== null) pauseMs = FIRST_PAUSE_MS;
+        failure = error;
+        isRedirected = false;
+      }
+      this.#pace.failure = failure;
+      if (clock.monotonicMs() + pauseMs >= endMs) throw noLeader(rejection ?? failure);
+      await pause(clock, pauseMs / 2 + random.below(Math.ceil(pauseMs / 2)), signal);
+      pauseMs = Math.min(pauseMs * 2, longestPauseMs);
+    }
+  }
+
+  /** Takes the claimant as the leader, if this node accepts it. */
+  async #adopt(claimant: Claimant): Promise<boolean> {
+    if (!await this.#choice.accepts(claimant)) return false;
+    this.#leader = claimant.address;
+    // The stream of a leader that has died without a word would stay open for seconds.
+    if (this.#stream?.peer.id !== claimant.id) this.#stream?.close();
+    return true;
+  }
+
+  #headers(): Readonly<Record<string, string>> {
+    return this.#options.headers?.() ?? {};
+  }
+}

@@ -1,0 +1,68 @@
+import { type Clock, findOrdered, type Id } from "../../base/mod.ts";
+import type { Projection } from "../../model/mod.ts";
+
+/** The newest projection that a leader has sent to this node. */
+export class NewestProjection {
+  readonly #clock: Clock;
+  #value: Projection | null = null;
+  readonly #waiters = new Set<() => void>();
+
+  /** Begins without a projection. */
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Null before the first. */
+  get value(): Projection | null {
+    return this.#value;
+  }
+
+  /** Replaces the projection. */
+  set(projection: Projection): void {
+    this.#value = projection;
+    for (const wake of [...this.#waiters]) wake();
+  }
+
+  /** Whether the projection has this endpoint. */
+  has(endpointId: Id): boolean {
+    const networks = this.#value?.networks ?? [];
+    return networks.some(({ endpoints }) =>
+      findOrdered(endpoints, ({ id }) => id, endpointId) !== null
+    );
+  }
+
+  /**
+   * Waits until the projection has all these endpoints.
+   *
+   * @returns false when the deadline passes first
+   * @throws the signal's reason when it aborts
+   */
+  async including(
+    endpointIds: readonly Id[],
+    options: { readonly deadlineMs: number; readonly signal: AbortSignal },
+  ): Promise<boolean> {
+    const { deadlineMs, signal } = options;
+    const endMs = this.#clock.monotonicMs() + deadlineMs;
+    for (;;) {
+      signal.throwIfAborted();
+      if (endpointIds.every((id) => this.has(id))) return true;
+      const leftMs = endMs - this.#clock.monotonicMs();
+      if (leftMs <= 0) return false;
+      await this.#change(leftMs, signal);
+    }
+  }
+
+  #change(timeoutMs: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = () => {
+        cancel();
+        signal.removeEventListener("abort", wake);
+        this.#waiters.delete(wake);
+        resolve();
+      };
+      const cancel = this.#clock.schedule(timeoutMs, wake);
+      signal.addEventListener("abort", wake);
+      this.#waiters.add(wake);
+    });
+  }
+}

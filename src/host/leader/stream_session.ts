@@ -1,0 +1,60 @@
+import {
+  type Cancel,
+  type Clock,
+  type Frame,
+  FrameDecoder,
+  messageOf,
+  plainDuration,
+} from "../../base/mod.ts";
+import type { DialStream } from "../../lib/tls/mod.ts";
+
+/** How long a stream may be silent before it counts as dead: a little more than three heartbeats. */
+const SILENCE_MS = 7_000;
+
+/** Reads one stream from a leader until it ends. */
+export class StreamSession {
+  /** Resolves with the reason when the stream has ended. */
+  readonly ended: Promise<string>;
+  readonly #stream: DialStream;
+  readonly #clock: Clock;
+  #cancelWatchdog: Cancel = () => {};
+  #reason: string | null = null;
+
+  /** Begins to read. After `close`, `onFrame` is no longer called. */
+  constructor(stream: DialStream, clock: Clock, onFrame: (frame: Frame) => void) {
+    this.#stream = stream;
+    this.#clock = clock;
+    this.#watch();
+    this.ended = this.#listen(onFrame).then(
+      () => this.close("The leader has ended the stream"),
+      (error) => this.close(messageOf(error)),
+    );
+  }
+
+  /** Ends the stream. Returns the reason of the first call. */
+  close(reason: string): string {
+    this.#reason ??= reason;
+    this.#cancelWatchdog();
+    this.#stream.close();
+    return this.#reason;
+  }
+
+  async #listen(onFrame: (frame: Frame) => void): Promise<void> {
+    const decoder = new FrameDecoder();
+    for await (const chunk of this.#stream.chunks) {
+      for (const frame of decoder.push(chunk)) {
+        // The stream still delivers chunks that arrived before it was closed.
+        if (this.#reason !== null) return;
+        this.#watch();
+        onFrame(frame);
+      }
+    }
+  }
+
+  #watch(): void {
+    this.#cancelWatchdog();
+    this.#cancelWatchdog = this.#clock.schedule(SILENCE_MS, () => {
+      this.close(`Nothing came from the leader for ${plainDuration(SILENCE_MS)}`);
+    });
+  }
+}

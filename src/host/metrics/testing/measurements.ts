@@ -1,0 +1,46 @@
+import { host, vault, WELL } from "../../../health/testing/observation.ts";
+import type { Measurements } from "../measurements.ts";
+
+const COUNTS = { sentPackets: 1, sentBytes: 100, receivedPackets: 2, receivedBytes: 200 };
+const FAULTS = { replays: 3, integrityFailures: 4, faulty: [] };
+
+/** A leader on an encrypted network: it has every family. */
+export const OF_LEADER: Measurements = {
+  observation: {
+    ...WELL,
+    networks: [vault(0, ["id2"])],
+    host: host({
+      role: "manager",
+      agentVersion: 'a "b"\\\n',
+      manager: {
+        role: "leader",
+        term: 7,
+        leaderId: "id1",
+        lastIndex: 42,
+        commitIndex: 42,
+        appliedIndex: 42,
+        voters: ["id1", "id2", "id3"],
+        learners: [],
+      },
+      ipsec: {
+        networks: [{ networkId: "vault", networkName: "vault", ...COUNTS, ...FAULTS }],
+        refused: [
+          { name: "guard-ingress", networkName: "vault", packets: 5, meaning: "" },
+          { name: "XfrmInNoStates", networkName: null, packets: 6, meaning: "" },
+        ],
+        unreadable: null,
+      },
+    }),
+  },
+  traffic: [{ networkName: "vault", ...COUNTS }],
+  reconciler: {
+    rounds: 9,
+    lastRoundMs: 5,
+    lastNoopMs: null,
+    repairs: 0,
+    longestSliceMs: 3,
+    eventLoopDelayMs: 1,
+  },
+  api: { socket: { inFlight: 1, busy: 0, denied: 0, failed: 0 } },
+  process: { cpuSeconds: 1.5, residentBytes: 75e6, startedAtMs: 0 },
+};

@@ -1,0 +1,47 @@
+/**
+ * Every host's half of the agent. {@linkcode joinCluster} makes a host a member. {@linkcode HostAgent} does
+ * the rest: it receives this node's projection from the leader, reports the host's status, renews the
+ * certificate, forwards requests of the host's root to the leader, and attaches workloads. It hands the
+ * projection to the {@linkcode Overlay}, a port that this folder declares.
+ *
+ * Losing the leader changes nothing on the host: workloads stay attached, and packets flow.
+ *
+ * ```ts
+ * import { HostAgent, type HostAgentOptions } from "./mod.ts";
+ *
+ * async function example(options: HostAgentOptions, pid: number, signal: AbortSignal) {
+ *   const agent = new HostAgent(options);
+ *   await agent.ready;
+ *   const request = { pid, networks: [{ network: "shop" }] };
+ *   return agent.attach({ request, requestId: "shop-1", origin: "client", bodyHash: "", signal });
+ * }
+ * ```
+ *
+ * @module
+ */
+export type { OpenLease } from "./workloads/attachment_lives.ts";
+export { lostAttachmentsAdvice } from "./workloads/attachment_store.ts";
+export { BootId } from "./keys/boot_id.ts";
+export { BootKeys, type BootKeysOptions, type ReportedKey } from "./keys/boot_keys.ts";
+export { HostAgent } from "./host_agent.ts";
+export type { HostAgentOptions } from "./host_agent_options.ts";
+export { HostError } from "./host_error.ts";
+export {
+  IDENTITY_FILE,
+  IdentityStore,
+  type KnownInterface,
+  NODE_FILE,
+  type NodeRecord,
+  type PendingKey,
+  ROOTS_FILE,
+} from "./identity/identity.ts";
+export { joinCluster, type JoinClusterOptions } from "./identity/join.ts";
+export * from "./ports.ts";
+export type { PeerCounts } from "./report/rate_meter.ts";
+export {
+  checkAttachments,
+  checkCredentials,
+  holdsMembership,
+  protectDirectory,
+  readCheckedRecord,
+} from "./identity/state_directory.ts";

@@ -1,0 +1,136 @@
+import {
+  type Cancel,
+  Cidr,
+  type Clock,
+  decodeUtf8,
+  encodeUtf8,
+  type Id,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+} from "../../base/mod.ts";
+import { type Host, type NameService, type Namespace, sandboxName } from "../../kernel/mod.ts";
+import type { LocalEndpoint, Projection } from "../../model/mod.ts";
+import { nameServerIn } from "../../protocol/mod.ts";
+import { NAMES_FILE } from "../files/mod.ts";
+import type { RunFiles } from "../mod.ts";
+import type { NetworkNames } from "./server/directory.ts";
+import type { NameServer } from "./server/name_server.ts";
+
+/** How long a change waits before it is written: a busy cluster sends many projections in a second. */
+const WRITE_DELAY_MS = 1_000;
+
+interface Names {
+  readonly networks: readonly NetworkNames[];
+  readonly local: readonly LocalEndpoint[];
+}
+
+interface Ports {
+  readonly host: Host;
+  readonly server: NameServer;
+  readonly service: NameService;
+  readonly files: RunFiles;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Keeps the names in the run directory, so that a restarted agent answers before it has found a leader. Workloads
+ * ask it for outside names, too. The file lasts as long as the networks in the kernel do: until the next boot.
+ */
+export class LastingNames implements NameService {
+  readonly #ports: Ports;
+  readonly #writes: RepeatingTask;
+  /** The sockets that were opened at the start, until the reconciler takes them over. */
+  readonly #early = new Map<string, Cancel>();
+  #unwritten: Names | null = null;
+
+  /** Begins to answer with the names of the last process, in the sandboxes that it has left. */
+  constructor(ports: Ports) {
+    this.#ports = ports;
+    this.#writes = new RepeatingTask(ports.clock, () => this.#write());
+    try {
+      const bytes = ports.files.read(NAMES_FILE);
+      if (bytes !== null) this.#resume(JSON.parse(decodeUtf8(bytes)));
+    } catch (error) {
+      ports.logger.warn("Names are not answered until a leader is found", {
+        reason: messageOf(error),
+      });
+    }
+  }
+
+  /** Answers with these names from now on. */
+  update({ networks }: Projection, local: readonly LocalEndpoint[]): void {
+    this.#ports.server.update({ networks }, local);
+    this.#unwritten = { networks, local };
+    this.#writes.later(WRITE_DELAY_MS);
+  }
+
+  open(sandbox: Namespace, networkId: Id, ip: string): Cancel {
+    const key = keyOf(sandbox, networkId);
+    const early = this.#early.get(key);
+    this.#early.delete(key);
+    return early ?? this.#ports.service.open(sandbox, networkId, ip);
+  }
+
+  /** Closes the sockets that the reconciler has not taken over: each keeps its sandbox alive. */
+  closeUnused(): void {
+    for (const cancel of this.#early.values()) cancel();
+    this.#early.clear();
+  }
+
+  /** Writes the last change, and stops. */
+  close(): void {
+    this.closeUnused();
+    this.#writes.close();
+    this.#write();
+  }
+
+  #resume(names: Names): void {
+    const { host, server, service } = this.#ports;
+    server.update(names, names.local);
+    for (const { id, name, subnet } of names.networks) {
+      const sandbox = host.openNamed(sandboxName(name));
+      if (sandbox === null) continue;
+      try {
+        const ip = nameServerIn(Cidr.parse(subnet)).toString();
+        this.#early.set(keyOf(sandbox, id), service.open(sandbox, id, ip));
+      } finally {
+        sandbox.close();
+      }
+    }
+  }
+
+  #write(): void {
+    if (this.#unwritten === null) return;
+    const { files, logger } = this.#ports;
+    try {
+      // If the write fails, no names are better than outdated ones.
+      files.remove(NAMES_FILE);
+      files.replace(NAMES_FILE, encodeNames(this.#unwritten));
+      this.#unwritten = null;
+    } catch (error) {
+      logger.debug("The names were not written", { reason: messageOf(error) });
+      this.#writes.later(WRITE_DELAY_MS);
+    }
+  }
+}
+
+function keyOf({ identity }: Namespace, networkId: Id): string {
+  return `${identity.inode} ${networkId}`;
+}
+
+/** Copies field by field, because the networks of a projection have secrets. */
+function encodeNames({ networks, local }: Names): Uint8Array {
+  const names: Names = {
+    networks: networks.map(({ id, name, internal, subnet, endpoints }) => ({
+      id,
+      name,
+      internal,
+      subnet,
+      endpoints: endpoints.map(({ id, name, aliases, ip }) => ({ id, name, aliases, ip })),
+    })),
+    local,
+  };
+  return encodeUtf8(JSON.stringify(names));
+}

@@ -1,0 +1,152 @@
+import type { Bytes, Cancel, Id } from "../base/mod.ts";
+import type { BootKeyPair } from "../lib/esp/mod.ts";
+import type {
+  AttachmentRequest,
+  CertifyReply,
+  CertifyRequest,
+  EncryptionStatus,
+  LocalEndpoint,
+  MachineChange,
+  NodeAddresses,
+  Projection,
+  ReportReply,
+  UnguardedNetworks,
+  WorkloadTarget,
+} from "../model/mod.ts";
+
+/** Small files of the node, named relative to the state directory. */
+export interface NodeFiles {
+  /** The file's bytes, or null when there is none. */
+  read(name: string): Bytes | null;
+  /** Replaces the file; durable when it returns. Only its owner may read it. */
+  write(name: string, bytes: Uint8Array): void;
+  /** Does nothing if the file does not exist. */
+  remove(name: string): void;
+}
+
+/**
+ * Small files of the run directory, which is in memory: a reboot removes them. Only their owner may read
+ * them.
+ */
+export interface RunFiles {
+  /** The file's bytes, or null when there is none. */
+  read(name: string): Bytes | null;
+  /** Length of the file in bytes, or null when there is none. */
+  size(name: string): number | null;
+  /** Replaces the file atomically. Creates the file and its directory if needed. */
+  replace(name: string, bytes: Uint8Array): void;
+  /**
+   * Appends to a file that is `length` bytes long now. Once this returns, the data survives a kill of this
+   * process.
+   *
+   * @returns `other-file` if the file has a different length or does not exist: then nothing was written
+   * @throws if the write fails; part of the data may be in the file
+   */
+  append(name: string, bytes: Uint8Array, length: number): "appended" | "other-file";
+  /** Does nothing if the file does not exist. */
+  remove(name: string): void;
+}
+
+/**
+ * One network namespace of one boot, as text: the boot id and the kernel's cookie for the namespace. The
+ * kernel reuses inode numbers, but never a cookie.
+ */
+export type NamespaceKey = string;
+
+/** A workload that was found on this host. */
+export interface LocatedWorkload {
+  /** As the client named it. */
+  readonly target: WorkloadTarget;
+  /** Its network namespace. For a handover it has only the boot. */
+  readonly namespace: NamespaceKey;
+}
+
+/** The host's workloads: processes in network namespaces. */
+export interface Workloads {
+  /**
+   * Finds the workload, and keeps track of its namespace until {@linkcode Workloads.release}.
+   *
+   * @throws an error with code `invalid-value` and the field at fault when there is no such
+   * workload, or its namespace is the host's own or a sandbox of the agent
+   */
+  locate(
+    wanted: Pick<AttachmentRequest, "netns" | "pid" | "handover">,
+  ): LocatedWorkload;
+  /** As {@linkcode Workloads.locate} after a restart; null when that workload is gone. */
+  adopt(workload: LocatedWorkload): LocatedWorkload | null;
+  /** Whether it was located since the host has booted. */
+  isOfThisBoot(workload: LocatedWorkload): boolean;
+  /** Ends what `locate` or `adopt` began. Call it once for each of their calls. */
+  release(workload: LocatedWorkload): void;
+  /** Names of the interfaces that are in the workload now; none when it is gone. */
+  interfaceNames(workload: LocatedWorkload): readonly string[];
+  /** Whether the workload's namespace forwards packets from one interface to a different one. */
+  forwards(workload: LocatedWorkload): boolean;
+  /** Calls `callback` once, asynchronously, when the namespace has no process left or is gone. */
+  onEmpty(workload: LocatedWorkload, callback: () => void): Cancel;
+}
+
+/** State of the data plane in the kernel. */
+export interface OverlayStatus {
+  /** Digest of the projection that the kernel has in full, or null. */
+  readonly applied: string | null;
+  /** Endpoints whose interface is in their workload. */
+  readonly attached: ReadonlySet<Id>;
+  /** Endpoints whose workload is gone. */
+  readonly gone: ReadonlySet<Id>;
+  /** Why the kernel does not have all that it should: an error message for each endpoint or network. */
+  readonly problems: ReadonlyMap<Id, string>;
+  /** By network. Networks that this host has left are included while the kernel still has SAs of them. */
+  readonly encryption: ReadonlyMap<Id, EncryptionStatus>;
+  /** Networks that are on this host although its kernel cannot guard them. */
+  readonly unguarded: readonly UnguardedNetworks[];
+  /** Networks whose outgoing cleartext the guard dropped within the last minute, and why; null: none. */
+  readonly guardAlarm: string | null;
+  /** `ok`, or why this host cannot have published ports and a way out, and what to do; null before the first look. */
+  readonly gateway: string | null;
+  /** Why published ports or ways out fail although the host has all that it should have; null: they do not. */
+  readonly gatewayAlarm: string | null;
+  /** The boot key of the SAs in `encryption`; null when no boot key was usable. */
+  readonly bootKey: BootKeyPair | null;
+}
+
+/**
+ * The manager in this process, while there is one. Once its certificate has expired, no manager accepts its
+ * connections, not even itself. The only manager of a cluster must therefore certify itself without a
+ * connection.
+ */
+export interface OwnLeader {
+  /** Rejects while this process does not lead. */
+  certify(request: CertifyRequest): Promise<CertifyReply>;
+  /** Whether this process leads. */
+  leads(): boolean;
+  /** The leader's answer to a request of this host's root; null: this process does not lead. */
+  fetch(request: Request): Promise<Response | null>;
+}
+
+/** The data plane of this host. */
+export interface Overlay {
+  /** Sets what the kernel should have. Returns at once; only the latest call counts. */
+  setDesired(projection: Projection, local: readonly LocalEndpoint[]): void;
+  /** Resolves when the latest `setDesired` has been applied as far as possible. */
+  settled(): Promise<OverlayStatus>;
+  /** The newest status. */
+  readonly status: OverlayStatus;
+  /** The operations that are due now, one line each; does none of them. */
+  plan(): Promise<readonly string[]>;
+}
+
+/** Whether this machine is where the cluster knows the node. */
+export interface AddressState {
+  /** What the leader has to know of this machine; null: nothing. */
+  readonly change: MachineChange | null;
+  /** Why the other hosts cannot reach this one at the addresses that they know, and the remedy; or null. */
+  fault(): string | null;
+  /** The name of an interface with one of the addresses that is down or has no carrier; or null. */
+  deadInterface(): string | null;
+  /** The leader has answered a report with these addresses. */
+  answered(
+    reported: NodeAddresses,
+    reply: Pick<ReportReply, "keepsOldAddresses" | "objection">,
+  ): void;
+}

@@ -1,0 +1,63 @@
+import type { Id } from "../../base/mod.ts";
+import type { NodeFacts, NodeReport, ReportedEpochs, ReportedIpsec } from "../../model/mod.ts";
+import type { BootKeys } from "../keys/boot_keys.ts";
+import type { OverlayStatus } from "../ports.ts";
+
+/** Maximum length of `lastError` in characters: the leader refuses a report with a longer one. */
+const MAX_ERROR_LENGTH = 1024;
+
+/** Inputs of a report. */
+export interface ReportParts {
+  /** Digest of the newest projection. */
+  readonly received: string | null;
+  /** State of the data plane. */
+  readonly status: OverlayStatus;
+  /** Why the kernel does not have all that it should, or null. */
+  readonly lastError: string | null;
+  /** Endpoints that the leader should delete. */
+  readonly gone: readonly Id[];
+  /** Gives the report its number. Never keep a report to send it after a newer one. */
+  readonly bootKeys: Pick<BootKeys, "pair" | "nextReport">;
+  /** IPsec traffic and errors. */
+  readonly ipsec: ReportedIpsec | null;
+  /** Changes whenever something changes that affects packets to other hosts. */
+  readonly pathRevision: number;
+  /** Facts about the host. */
+  readonly facts: NodeFacts;
+}
+
+/** Makes a report of the present state. */
+export function reportOf(parts: ReportParts): NodeReport {
+  const { received, status, lastError, gone, bootKeys, ipsec, pathRevision, facts } = parts;
+  return {
+    v: 1,
+    received,
+    applied: status.applied,
+    attached: [...status.attached],
+    gone,
+    lastError: lastError?.slice(0, MAX_ERROR_LENGTH) ?? null,
+    ...bootKeys.nextReport(),
+    epochs: epochsOf(status, bootKeys),
+    ipsec,
+    unguarded: status.unguarded,
+    pathRevision,
+    facts,
+  };
+}
+
+/** The most serious fault of the data plane, or null. */
+export function lastErrorOf(
+  { problems, guardAlarm, gatewayAlarm }: OverlayStatus,
+): string | null {
+  const [problem = null] = problems.values();
+  return guardAlarm ?? problem ?? gatewayAlarm;
+}
+
+/** Null until the data plane has checked its SAs with the present boot key. */
+function epochsOf(
+  { encryption, bootKey }: OverlayStatus,
+  { pair }: Pick<BootKeys, "pair">,
+): readonly ReportedEpochs[] | null {
+  if (bootKey === null || bootKey !== pair) return null;
+  return [...encryption].map(([networkId, status]) => ({ networkId, ...status }));
+}

@@ -1,0 +1,90 @@
+import type { Directories } from "../../model/mod.ts";
+
+/** The unit's name, for `systemctl` and `journalctl -u`. */
+export const UNIT = "agent.service";
+
+/** First line of the agent's unit. A unit without it was not written by the agent. */
+const MARK = "# Written by `agent`: change it with `systemctl edit agent`, not here.";
+
+/** Status that `agent run` sends by sd_notify(3) once the kernel has the newest projection. */
+export const READY_STATUS = "Ready";
+
+/**
+ * Capabilities that the agent keeps, and what it needs them for:
+ * - CAP_NET_ADMIN: netlink, and loading the kernel's modules for what it asks for;
+ * - CAP_NET_RAW: packet sockets, which announce new addresses and test whether hosts reach each other;
+ * - CAP_NET_BROADCAST: to receive events of all namespaces on one socket (`NETLINK_LISTEN_ALL_NSID`);
+ * - CAP_SYS_ADMIN: `unshare`, `setns` and the mounts that give namespaces their names;
+ * - CAP_SYS_CHROOT: to enter the mounts of a workload, whose `/etc/resolv.conf` it restores;
+ * - CAP_SYS_PTRACE: to open the namespace of a workload's process, whichever user runs it;
+ * - CAP_DAC_READ_SEARCH: a namespace's file may be in a directory that only a different user may enter;
+ * - CAP_NET_BIND_SERVICE: name servers have port 53, and the control port may be below 1024.
+ */
+const CAPABILITIES = [
+  "CAP_NET_ADMIN",
+  "CAP_NET_RAW",
+  "CAP_NET_BROADCAST",
+  "CAP_SYS_ADMIN",
+  "CAP_SYS_CHROOT",
+  "CAP_SYS_PTRACE",
+  "CAP_DAC_READ_SEARCH",
+  "CAP_NET_BIND_SERVICE",
+] as const;
+
+/**
+ * The unit that keeps an agent running.
+ *
+ * Nothing in it may give the agent mounts of its own (`ProtectSystem`, `PrivateTmp`, `ReadWritePaths`, …): no
+ * other process would see a namespace that it names in `/run/netns`.
+ *
+ * @param command command line that starts this program
+ */
+export function unitText(command: readonly string[], { stateDir, runDir }: Directories): string {
+  const line = [...command, "run", "--state-dir", stateDir, "--run-dir", runDir];
+  return `${MARK}
+[Unit]
+Description=Overlay networks of this host (agent)
+Wants=network-online.target
+After=network-online.target
+# Container runtimes need the agent when they start and stop containers.
+Before=docker.service containerd.service podman-restart.service
+# A host whose managers are away for an hour comes back by itself.
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+NotifyAccess=main
+ExecStart=${line.map(quoted).join(" ")}
+# An agent that was removed from its cluster, or was told to stop, ends well and stays away.
+Restart=on-failure
+RestartSec=1
+# Only the agent itself: what the kernel has of it goes on forwarding, and so do workloads.
+KillMode=process
+TimeoutStopSec=20
+CapabilityBoundingSet=${CAPABILITIES.join(" ")}
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** Whether a unit's text was made by {@linkcode unitText} for an agent with these directories. */
+export function isUnitOf(text: string, { stateDir, runDir }: Directories): boolean {
+  const words = ["", "run", "--state-dir", stateDir, "--run-dir", runDir];
+  const directories = words.map(quoted).slice(1).join(" ");
+  return text.startsWith(`${MARK}\n`) &&
+    text.split("\n").some((line) =>
+      line.startsWith("ExecStart=") && line.endsWith(` ${directories}`)
+    );
+}
+
+/**
+ * Quotes a word of a command line for systemd.service(5) and systemd.unit(5). systemd expands variables in
+ * every word except the first, which is the program.
+ */
+function quoted(word: string, position: number): string {
+  const named = word.replaceAll("%", "%%");
+  const plain = position === 0 ? named : named.replaceAll("$", "$$$$");
+  if (/^[\w@%+=:,./$-]+$/.test(plain)) return plain;
+  return `"${plain.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
+}

@@ -1,0 +1,112 @@
+import {
+  hostOf,
+  IpAddress,
+  parseSocketAddress,
+  type SocketAddress,
+  socketAddress,
+} from "../../base/mod.ts";
+import { type Host, hostInterfaces, missingAddresses, sourceAddressFor } from "../../kernel/mod.ts";
+import type { AddressChoice, NodeAddresses } from "../../model/mod.ts";
+
+/** An address is not valid, or a person has to choose one. */
+export class AddressError extends Error {
+  /** `AddressError`. */
+  override name = "AddressError";
+}
+
+/**
+ * Chooses the addresses at which other hosts reach this one: those in `choice`, or else the source address of
+ * the route to `leader` (null: of the default route).
+ *
+ * @throws {AddressError} when the choice is ambiguous (the message lists the candidates), or an address is
+ * not valid or not this host's
+ */
+export function chooseAddresses(
+  host: Host,
+  choice: AddressChoice,
+  leader: string | null,
+  defaultPort: number,
+): NodeAddresses {
+  const control = choice.advertise === undefined
+    ? socketAddress(defaultAddress(host, leader), defaultPort)
+    : parseGivenAddress(choice.advertise, defaultPort);
+  const vtepAddress = choice.vtep === undefined ? control.host : parseVtep(choice.vtep);
+  const [missing] = missingAddresses(host, [control.host, vtepAddress]);
+  if (missing !== undefined) {
+    throw new AddressError(
+      `${missing} is not an address of this host: give one that is. Hosts have to reach each other without NAT`,
+    );
+  }
+  return { controlAddress: control.address, vtepAddress };
+}
+
+/**
+ * Applies a person's choice to the addresses of a member. Its port stays, and so does a separate VTEP address.
+ *
+ * @throws {AddressError} as {@linkcode chooseAddresses}
+ */
+export function changeAddresses(
+  host: Host,
+  choice: AddressChoice,
+  { controlAddress, vtepAddress }: NodeAddresses,
+): NodeAddresses {
+  const separate = vtepAddress === hostOf(controlAddress) ? undefined : vtepAddress;
+  const { advertise = controlAddress, vtep = separate } = choice;
+  return chooseAddresses(host, { advertise, vtep }, null, parseSocketAddress(controlAddress).port);
+}
+
+/** Tells a person that the host has other addresses than the chosen one, which may be a VPN's; null: it has none. */
+export function noteOnChoice(host: Host, { controlAddress }: NodeAddresses): string | null {
+  const chosen = IpAddress.parse(hostOf(controlAddress));
+  const others = hostInterfaces(host).flatMap(({ name, addresses }) =>
+    addresses.map(({ address }) => IpAddress.parse(address))
+      .filter((other) => other.family === chosen.family && !other.equals(chosen))
+      .map((other) => `${other} (${name})`)
+  );
+  if (others.length === 0) return null;
+  return `Other hosts have to reach this one at ${chosen}. It also has ${others.join(", ")}: ` +
+    "`agent advertise ADDRESS` changes the choice later";
+}
+
+/**
+ * Reads an address that a person has given, with or without a port.
+ *
+ * @throws {AddressError} when it is not one
+ */
+export function parseGivenAddress(text: string, defaultPort: number): SocketAddress {
+  try {
+    return parseSocketAddress(text, defaultPort);
+  } catch {
+    const [, bare] = /^[a-z]+:\/\/([^/]+)/i.exec(text) ?? [];
+    if (bare !== undefined) throw new AddressError(`Give an address, not a URL: ${bare}`);
+    throw new AddressError(
+      `${text} is not an IP address such as 192.0.2.1 or 192.0.2.1:${defaultPort}; names are not used ` +
+        "between hosts",
+    );
+  }
+}
+
+function parseVtep(text: string): string {
+  try {
+    return String(IpAddress.parse(text));
+  } catch {
+    throw new AddressError(
+      `--vtep: ${text} is not an IP address; names are not used between hosts`,
+    );
+  }
+}
+
+function defaultAddress(host: Host, leader: string | null): string {
+  const source = sourceAddressFor(host, leader);
+  if (source.kind === "found") return source.address;
+  const choices = source.choices.map(({ address, interfaceName }) =>
+    `${address} (${interfaceName})`
+  );
+  const route = leader === null ? "has no default route" : `has no route to ${leader}`;
+  throw new AddressError(
+    choices.length === 0
+      ? `This host ${route} and no address that others could reach: give it one`
+      : `This host ${route}, so its address has to be chosen: --advertise with one of ` +
+        choices.join(", "),
+  );
+}

@@ -1,0 +1,25 @@
+/**
+ * This host on the network between hosts: its addresses and how they move, the facts that it reports, and its part in the
+ * checks of paths. `address_watch.ts` has the steps of a move.
+ *
+ * ```ts
+ * import { parseGivenAddress } from "./mod.ts";
+ *
+ * parseGivenAddress("192.0.2.1", 7443).address; // "192.0.2.1:7443"
+ * ```
+ *
+ * @module
+ */
+export { AddressWatch } from "./address_watch.ts";
+export {
+  AddressError,
+  changeAddresses,
+  chooseAddresses,
+  noteOnChoice,
+  parseGivenAddress,
+} from "./addresses.ts";
+export { Announcements } from "./announcements.ts";
+export { HostDescription } from "./describe.ts";
+export { OwnAddresses } from "./own_addresses.ts";
+export { checkAsOrdered } from "./pair_checks.ts";
+export { PathWatch } from "./path_watch.ts";

@@ -1,0 +1,142 @@
+import assert from "node:assert/strict";
+import type { HostInterface } from "../../kernel/mod.ts";
+import type { NodeRecord } from "../mod.ts";
+import { OwnAddresses } from "./own_addresses.ts";
+
+/** A machine whose interfaces are written as `name mac address/length …`, separated by commas. */
+class Machine {
+  text: string;
+  record: NodeRecord;
+  isFull = false;
+
+  constructor(text: string, vtepAddress = "192.0.2.2") {
+    this.text = text;
+    this.record = {
+      v: 1,
+      clusterId: "c",
+      nodeId: "n",
+      role: "worker",
+      managers: [],
+      controlAddress: "192.0.2.2:443",
+      vtepAddress,
+    };
+    this.start().confirm();
+  }
+
+  start(): OwnAddresses {
+    return new OwnAddresses({
+      identity: {
+        readRecord: () => this.record,
+        writeRecord: (record) => {
+          if (this.isFull) throw new Error("No space left on device");
+          this.record = record;
+        },
+      },
+      missing: (ips) => ips.filter((ip) => !this.text.includes(` ${ip}/`)),
+      interfaces: () => this.text.split(", ").map(parseInterface),
+    });
+  }
+}
+
+function parseInterface(text: string): HostInterface {
+  const [name = "", mac = "", ...prefixes] = text.split(" ");
+  const addresses = prefixes.map((prefix) => prefix.split("/"))
+    .map(([address = "", length]) => ({ address, prefixLength: Number(length) }));
+  return { name, mac, addresses };
+}
+
+const HOME = "eth0 aa 192.0.2.2/24 192.0.2.9/24";
+const MOVED = "eth0 aa 192.0.2.22/24";
+const TAKEN = /^192.0.2.22:443$/;
+
+/** The interfaces now, and the new control address or the advice. */
+const TABLE: Readonly<Record<string, readonly [string, RegExp]>> = {
+  "one new address is taken": [MOVED, TAKEN],
+  "other families and interfaces do not count": [
+    `${MOVED} 2001:db8::2/64, tun0 - 10.8.0.6/24`,
+    TAKEN,
+  ],
+  "a virtual address does not count": [`${MOVED} 192.0.2.100/32`, TAKEN],
+  "an address that was passed over is not taken": [
+    "eth0 aa 192.0.2.9/24",
+    /again, or run `agent advertise 192.0.2.9`$/,
+  ],
+  "of two new addresses none is taken": [
+    `${MOVED} 192.0.2.23/24`,
+    /ADDRESS` with one of 192.0.2.22, 192.0.2.23$/,
+  ],
+  "a different interface is not taken": [
+    "eth0 aa, tun0 - 10.8.0.6/24",
+    /again, or run `agent advertise 10.8.0.6`$/,
+  ],
+  "no command is named without an address": ["eth0 aa", /no other address either$/],
+  "different hardware takes nothing": ["eth0 bb 192.0.2.22/24", /If it is a copy/],
+};
+
+for (const [name, [text, expected]] of Object.entries(TABLE)) {
+  Deno.test(`a host has lost its address: ${name}`, () => {
+    const machine = new Machine(HOME);
+    machine.text = text;
+    const addresses = machine.start();
+    assert.match(addresses.look()?.controlAddress ?? addresses.fault() ?? "", expected);
+  });
+}
+
+Deno.test("a separate VTEP address moves alone, also to an address that was added beforehand", () => {
+  const machine = new Machine(`${HOME}, eth1 bb 10.0.0.2/24`, "10.0.0.2");
+  const addresses = machine.start();
+  machine.text += " 10.1.0.2/24";
+  addresses.confirm();
+  addresses.confirm();
+  machine.text = `${HOME}, eth1 bb 10.1.0.2/24`;
+  assert.equal(addresses.look(), null, "one look is not enough");
+  assert.deepEqual(addresses.look(), { controlAddress: "192.0.2.2:443", vtepAddress: "10.1.0.2" });
+});
+
+Deno.test("a copy with the same MAC address stays foreign after it was refused once", () => {
+  const machine = new Machine(HOME);
+  machine.text = MOVED;
+  const addresses = machine.start();
+  addresses.move = addresses.look();
+  assert.equal(addresses.change, "moved");
+  addresses.disown();
+  const later = machine.start();
+  assert.deepEqual([later.look(), later.change, later.current.vtepAddress], [
+    null,
+    "foreign",
+    "192.0.2.2",
+  ]);
+});
+
+Deno.test("an address that has stayed beside the host's, in its subnet, is never taken", () => {
+  const machine = new Machine(HOME);
+  const addresses = machine.start();
+  const confirmWith = (text: string) => {
+    machine.text = text;
+    addresses.confirm();
+  };
+  const takenWith = (text: string) => {
+    machine.text = text;
+    return machine.start().look()?.vtepAddress;
+  };
+  const virtual = "192.0.2.100/24";
+  confirmWith(`${HOME} ${virtual}`);
+  assert.equal(takenWith(`eth0 aa ${virtual}`), "192.0.2.100", "it was added a moment ago");
+  confirmWith(`${HOME} ${virtual}`);
+  confirmWith(HOME);
+  assert.equal(takenWith(`eth0 aa ${virtual}`), undefined);
+  assert.equal(takenWith(`${MOVED} ${virtual}`), "192.0.2.22");
+});
+
+Deno.test("a move on a full disk counts, and is written when there is room", () => {
+  const machine = new Machine(HOME);
+  machine.text = MOVED;
+  machine.isFull = true;
+  const addresses = machine.start();
+  addresses.move = addresses.look();
+  assert.throws(() => addresses.confirm(), /No space/);
+  assert.deepEqual([addresses.fault(), addresses.current.vtepAddress], [null, "192.0.2.22"]);
+  machine.isFull = false;
+  addresses.confirm();
+  assert.deepEqual([machine.record.vtepAddress, machine.record.hasMoved], ["192.0.2.22", true]);
+});

@@ -1,0 +1,201 @@
+import { type Id, newId, present, type Random } from "../../base/mod.ts";
+import type {
+  AttachmentNetworkRequest,
+  AttachmentRequest,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+  PublishRequest,
+} from "../../model/mod.ts";
+import { HostError } from "../host_error.ts";
+import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
+
+/** An endpoint that the leader is asked to create. */
+export interface WantedEndpoint {
+  readonly id: Id;
+  readonly network: string;
+  readonly name?: string;
+  readonly aliases?: readonly string[];
+  readonly publish?: readonly PublishRequest[];
+  readonly ip?: string;
+  readonly mac?: string;
+}
+
+/** Facts that the choice of endpoints depends on. */
+export interface DraftFacts {
+  /** Names of the interfaces that are in the workload. */
+  readonly interfaceNames: readonly string[];
+  readonly projection: Projection | null;
+  /** Endpoints of other attachments. */
+  readonly taken: ReadonlySet<Id>;
+  readonly random: Random;
+}
+
+/**
+ * Chooses endpoints and interface names. The record keeps both, so that interfaces keep their names through
+ * repairs.
+ *
+ * @throws {HostError} `interface-taken`, or `name-taken` when a reserved endpoint lacks what is asked for
+ */
+export function draftEndpoints(request: AttachmentRequest, facts: DraftFacts): AttachedEndpoint[] {
+  const names = chooseNames(request.networks, facts.interfaceNames);
+  const taken = new Set(facts.taken);
+  return request.networks.map((wanted, index) => {
+    const reserved = findReserved(wanted, request.name, facts.projection, taken);
+    if (reserved !== null && index === 0) requireReserved(request, reserved.endpoint);
+    const endpointId = reserved?.endpoint.id ?? newId(facts.random);
+    const endpoint = {
+      endpointId,
+      networkId: reserved?.networkId ?? null,
+      // An interface that is handed over needs a name that is free on the host.
+      interfaceName: request.handover === true
+        ? wanted.interface ?? `ag${endpointId.slice(0, 13)}`
+        : present(names[index], "a name for each network"),
+      reserved: reserved !== null,
+    };
+    taken.add(endpoint.endpointId);
+    return endpoint;
+  });
+}
+
+/**
+ * Refuses a network that the workload is on already, unless the request names a further interface for it.
+ *
+ * @param earlier the other attachments of the workload
+ * @throws {HostError} `already-attached`
+ */
+export function refuseAttached(
+  request: AttachmentRequest,
+  earlier: readonly AttachmentRecord[],
+  projection: Projection | null,
+): void {
+  for (const wanted of request.networks) {
+    const network = findNetwork(projection, wanted);
+    const isSame = ({ networkId, interfaceName }: AttachedEndpoint) =>
+      networkId === network?.id && (wanted.interface ?? interfaceName) === interfaceName;
+    const record = earlier.find(({ endpoints }) => endpoints.some(isSame));
+    if (record === undefined) continue;
+    throw new HostError(
+      "already-attached",
+      `This workload is on ${wanted.network} already: delete its attachment ${record.id} first`,
+      { field: request.pid === undefined ? "/netns" : "/pid" },
+    );
+  }
+}
+
+/** The endpoints of a record that have to be created, and the index of each in the request's networks. */
+export function wantedEndpoints(
+  { endpoints, name }: AttachmentRecord,
+  { networks, aliases, publish }: AttachmentRequest,
+): { readonly wanted: readonly WantedEndpoint[]; readonly places: readonly number[] } {
+  const wanted: WantedEndpoint[] = [];
+  const places: number[] = [];
+  networks.forEach(({ network, ip, mac }, place) => {
+    const endpoint = endpoints[place];
+    if (endpoint === undefined || endpoint.reserved) return;
+    places.push(place);
+    wanted.push({
+      id: endpoint.endpointId,
+      network,
+      ...(name === null ? {} : { name }),
+      ...(aliases === undefined || place > 0 ? {} : { aliases }),
+      ...(publish === undefined || place > 0 ? {} : { publish }),
+      ...(ip === undefined ? {} : { ip }),
+      ...(mac === undefined ? {} : { mac }),
+    });
+  });
+  return { wanted, places };
+}
+
+/**
+ * Translates the leader's refusal for the client: `/endpoints/1/ip` in the leader's request is the `ip` of
+ * one of the client's networks. Name, aliases and ports are not in the client's list of networks.
+ */
+export function inClientTerms(refusal: HostError, places: readonly number[]): HostError {
+  const { code, message, field, details, cause } = refusal;
+  const [, position, member] = /^\/endpoints\/(\d+)\/(\w+.*)$/.exec(field ?? "") ?? [];
+  const place = places[Number(position)];
+  const clientField = place === undefined || /^(name|aliases|publish)\b/.test(member ?? "")
+    ? member && `/${member}`
+    : `/networks/${place}/${member}`;
+  return new HostError(code, message, {
+    ...(clientField === undefined ? {} : { field: clientField }),
+    ...(details === undefined ? {} : { details }),
+    cause,
+  });
+}
+
+function findNetwork(
+  projection: Projection | null,
+  { network }: AttachmentNetworkRequest,
+): ProjectedNetwork | undefined {
+  return projection?.networks.find(({ id, name }) => id === network || name === network);
+}
+
+function chooseNames(
+  networks: readonly AttachmentNetworkRequest[],
+  interfaceNames: readonly string[],
+): string[] {
+  const taken = new Set(interfaceNames);
+  networks.forEach(({ interface: wanted }, index) => {
+    if (wanted === undefined) return;
+    if (taken.has(wanted)) {
+      const who = interfaceNames.includes(wanted)
+        ? "The workload"
+        : "A different network of this request";
+      throw new HostError("interface-taken", `${who} has an interface ${wanted} already`, {
+        field: `/networks/${index}/interface`,
+      });
+    }
+    taken.add(wanted);
+  });
+  let next = 0;
+  return networks.map(({ interface: wanted }) => {
+    if (wanted !== undefined) return wanted;
+    while (taken.has(`eth${next}`)) next++;
+    return `eth${next++}`;
+  });
+}
+
+/** An endpoint that a person has reserved for a workload of this name on this host. */
+function findReserved(
+  wanted: AttachmentNetworkRequest,
+  name: string | undefined,
+  projection: Projection | null,
+  taken: ReadonlySet<Id>,
+): { readonly endpoint: ProjectedEndpoint; readonly networkId: Id } | null {
+  if (name === undefined || projection === null) return null;
+  const network = findNetwork(projection, wanted);
+  const endpoint = network?.endpoints.find((candidate) =>
+    candidate.nodeId === projection.node.id && candidate.name === name &&
+    !taken.has(candidate.id) && (wanted.ip === undefined || wanted.ip === candidate.ip) &&
+    (wanted.mac === undefined || wanted.mac.toLowerCase() === candidate.mac)
+  );
+  if (network === undefined || endpoint === undefined) return null;
+  return { endpoint, networkId: network.id };
+}
+
+/** Attaching does not change a reserved endpoint, so it must have everything that the request asks for. */
+function requireReserved(
+  { aliases = [], publish = [] }: AttachmentRequest,
+  { name, aliases: ownAliases, ports }: ProjectedEndpoint,
+): void {
+  const refuse = (what: string, field: string): never => {
+    throw new HostError(
+      "name-taken",
+      `The endpoint ${name} is reserved without ${what}: reserve it with that, or leave that out`,
+      { field },
+    );
+  };
+  aliases.forEach((alias, index) => {
+    if (!ownAliases.includes(alias)) refuse(`the alias ${alias}`, `/aliases/${index}`);
+  });
+  publish.forEach((asked, index) => {
+    const { mode = "host", protocol = "tcp", hostAddress = null, hostPort, port } = asked;
+    const isReserved = ports.some((own) =>
+      own.mode === mode && own.protocol === protocol && own.hostAddress === hostAddress &&
+      own.hostPort === hostPort && own.port === port
+    );
+    if (!isReserved) refuse(`the published port ${hostPort}`, `/publish/${index}`);
+  });
+}

@@ -1,0 +1,121 @@
+import { DatabaseSync } from "node:sqlite";
+import { type Id, messageOf, shortageOf } from "../../base/mod.ts";
+import { HostError } from "../host_error.ts";
+import type { LocatedWorkload } from "../ports.ts";
+
+/** One interface of an attachment. */
+export interface AttachedEndpoint {
+  readonly endpointId: Id;
+  /** Null until the leader has resolved the network's name. */
+  readonly networkId: Id | null;
+  /** Name in the workload: the client's choice, or the first `ethN` that was free at the time. */
+  readonly interfaceName: string;
+  /** The endpoint existed before the attachment, and stays when the attachment ends. */
+  readonly reserved: boolean;
+}
+
+/**
+ * Phase of an attachment:
+ *
+ * - `asking`: its endpoints may or may not exist at the leader;
+ * - `present`: its endpoints exist, and belong into the kernel;
+ * - `leaving`: its endpoints are being removed from the kernel and from the cluster;
+ * - `abandoned`: as `leaving`, but the request that creates the endpoints may still be on its way.
+ */
+export type AttachmentPhase = "asking" | "present" | "leaving" | "abandoned";
+
+/** An attachment as it is on this host's disk. It is never in the replicated log. */
+export interface AttachmentRecord {
+  readonly v: 1;
+  readonly id: Id;
+  readonly phase: AttachmentPhase;
+  readonly requestId: string;
+  readonly bodyHash: string;
+  readonly workload: LocatedWorkload;
+  /** What its runtime calls it; absent: the workload is not a container. */
+  readonly container?: string | undefined;
+  /** The name with which its endpoints were made. */
+  readonly name: string | null;
+  readonly lease: boolean;
+  readonly endpoints: readonly AttachedEndpoint[];
+  readonly createdAtMs: number;
+}
+
+/** What a person can do when the file at this path is damaged or missing. */
+export function lostAttachmentsAdvice(path: string): string {
+  return `Put a good copy back, or begin with an empty one: \`truncate -s 0 ${path}\`. Then ` +
+    "workloads have to be attached again, and `agent endpoint rm` frees their old endpoints";
+}
+
+/**
+ * Attachments on disk. A record is written before any request to the leader and any change to the kernel, so
+ * a crash leaves no endpoint without a record.
+ *
+ * All methods throw a {@linkcode HostError} that names the file.
+ */
+export class AttachmentStore {
+  readonly #path: string;
+  readonly #database: DatabaseSync;
+
+  /** Opens the file, or makes it. */
+  constructor(path: string) {
+    this.#path = path;
+    this.#database = this.#use(() => {
+      const database = new DatabaseSync(path);
+      // SQLite gives the write-ahead log the same mode.
+      Deno.chmodSync(path, 0o600);
+      return database;
+    });
+    // With an exclusive lock, SQLite needs no file for shared memory. So the database also opens on a full disk.
+    this.#use(() =>
+      this.#database.exec(`
+        PRAGMA locking_mode = EXCLUSIVE;
+        PRAGMA journal_mode = WAL;
+        PRAGMA synchronous = FULL;
+        CREATE TABLE IF NOT EXISTS attachment (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT;
+      `)
+    );
+  }
+
+  /** All of them, oldest first. */
+  readAll(): AttachmentRecord[] {
+    return this.#use(() => {
+      const rows = this.#database.prepare("SELECT record FROM attachment ORDER BY rowid").all();
+      // Only this program writes the file; `v` is the version of the record's format.
+      return rows.map((row) => JSON.parse(String(row.record)) as AttachmentRecord);
+    });
+  }
+
+  /** Adds or replaces; durable when it returns. */
+  write(record: AttachmentRecord): void {
+    // A row keeps its number when it is updated, and so its place in the order.
+    const sql = "INSERT INTO attachment (id, record) VALUES (?, ?) " +
+      "ON CONFLICT (id) DO UPDATE SET record = excluded.record";
+    this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(record)));
+  }
+
+  /** Does nothing if there is no such record. */
+  remove(id: Id): void {
+    this.#use(() => this.#database.prepare("DELETE FROM attachment WHERE id = ?").run(id));
+  }
+
+  /** Closes the file. */
+  close(): void {
+    this.#database.close();
+  }
+
+  /** The messages of SQLite name no file. */
+  #use<Result>(work: () => Result): Result {
+    try {
+      return work();
+    } catch (cause) {
+      const reason = messageOf(cause);
+      const isDamaged = cause instanceof SyntaxError ||
+        /malformed|not a database|no such/.test(reason);
+      const message = isDamaged
+        ? `${this.#path} is damaged (${reason}). ${lostAttachmentsAdvice(this.#path)}`
+        : `Cannot use ${this.#path}: ${shortageOf(cause) ?? reason}`;
+      throw new HostError("host-exhausted", message, { cause });
+    }
+  }
+}

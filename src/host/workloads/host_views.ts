@@ -1,0 +1,76 @@
+import { Cidr } from "../../base/mod.ts";
+import type {
+  Attachment,
+  AttachmentInterface,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+  WorkloadDns,
+} from "../../model/mod.ts";
+import { nameServerIn } from "../../protocol/mod.ts";
+import type { OverlayStatus } from "../ports.ts";
+import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
+
+/** Makes the client's view of an attachment, from the present projection and kernel state. */
+export function viewAttachment(
+  record: AttachmentRecord,
+  projection: Projection | null,
+  status: OverlayStatus,
+): Omit<Attachment, "joinsNetworks"> {
+  const { id, workload, name, lease, endpoints, createdAtMs } = record;
+  const { target } = workload;
+  const places = endpoints.flatMap((endpoint) => placeOf(endpoint, projection));
+  const [first] = places;
+  return {
+    id,
+    netns: target.kind === "pid" ? null : target.path,
+    pid: target.kind === "pid" ? target.pid : null,
+    container: record.container ?? null,
+    name: first === undefined ? name : first.endpoint.name,
+    aliases: first?.endpoint.aliases ?? [],
+    ports: first?.endpoint.ports ?? [],
+    dns: dnsOf(first?.network),
+    lease,
+    interfaces: places.map((place) => viewInterface(place, status)),
+    createdAt: new Date(createdAtMs).toISOString(),
+  };
+}
+
+/** An endpoint of an attachment, with what the projection says of it. */
+interface Place extends AttachedEndpoint {
+  readonly network: ProjectedNetwork;
+  readonly endpoint: ProjectedEndpoint;
+}
+
+/** Empty while the projection does not have the endpoint, for example soon after a restart. */
+function placeOf(attached: AttachedEndpoint, projection: Projection | null): Place[] {
+  for (const network of projection?.networks ?? []) {
+    const endpoint = network.endpoints.find(({ id }) => id === attached.endpointId);
+    if (endpoint !== undefined) return [{ ...attached, network, endpoint }];
+  }
+  return [];
+}
+
+function viewInterface(
+  { endpointId, interfaceName, network, endpoint }: Place,
+  status: OverlayStatus,
+): AttachmentInterface {
+  return {
+    endpointId,
+    networkId: network.id,
+    networkName: network.name,
+    interface: status.attached.has(endpointId) ? interfaceName : null,
+    ip: endpoint.ip,
+    prefixLength: Cidr.parse(network.subnet).prefixLength,
+    mac: endpoint.mac,
+    mtuBytes: network.mtuBytes,
+  };
+}
+
+/** The name server of one network answers for all networks of the workload that asks. */
+function dnsOf(network: ProjectedNetwork | undefined): WorkloadDns {
+  if (network === undefined) return { nameservers: [], options: [] };
+  const nameserver = nameServerIn(Cidr.parse(network.subnet));
+  // Names without a dot are looked up as they are, before any search domain.
+  return { nameservers: [nameserver.toString()], options: ["ndots:0"] };
+}

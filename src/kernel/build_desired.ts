@@ -1,0 +1,149 @@
+import {
+  type Bytes,
+  Cidr,
+  decodeBase64url,
+  findOrdered,
+  type Id,
+  SecretBytes,
+} from "../base/mod.ts";
+import type {
+  InstalledEpochs,
+  LocalEndpoint,
+  ProjectedEncryption,
+  ProjectedHolder,
+  ProjectedNetwork,
+  Projection,
+} from "../model/mod.ts";
+import { defaultMac, nameServerIn } from "../protocol/mod.ts";
+import { buildGateway } from "./build_gateway.ts";
+import type { DesiredEncryption, DesiredPeer } from "./ipsec/mod.ts";
+import type {
+  Desired,
+  DesiredEndpoint,
+  DesiredNetwork,
+  NameServerAddress,
+} from "./round/desired.ts";
+
+/**
+ * Joins the cluster's projection with this host's attachments. Returns a network for each one in the
+ * projection, and an endpoint for each attachment that the projection confirms. An attachment whose endpoint
+ * is not in the projection (not yet, or no longer) has no address, so it is left out.
+ */
+export function buildDesired(
+  projection: Projection,
+  attachments: readonly LocalEndpoint[],
+): Desired {
+  const { node, clusterId, incarnation, retained } = projection;
+  const networks = new Map(projection.networks.map((network) => [network.id, network]));
+  const installed = new Map(projection.installed.map((one) => [one.networkId, one.members]));
+  const endpoints = attachments.flatMap((attachment) => {
+    const network = networks.get(attachment.networkId);
+    return network === undefined ? [] : buildEndpoint(node.id, network, attachment) ?? [];
+  });
+  return {
+    host: {
+      clusterId,
+      incarnation,
+      nodeId: node.id,
+      index: node.index,
+      vtepAddress: node.vtepAddress,
+      bootPublicKey: decodeKey(node.bootKey),
+    },
+    networks: projection.networks.map((network) =>
+      buildNetwork(node, network, installed.get(network.id) ?? [])
+    ),
+    endpoints,
+    retained,
+    gateway: buildGateway(projection, endpoints),
+  };
+}
+
+/** Null: in the projection it is not an endpoint of this host. */
+function buildEndpoint(
+  here: Id,
+  network: ProjectedNetwork,
+  { endpointId, ...local }: LocalEndpoint,
+): DesiredEndpoint | null {
+  const endpoint = findOrdered(network.endpoints, ({ id }) => id, endpointId);
+  if (endpoint?.nodeId !== here) return null;
+  return {
+    ...local,
+    id: endpointId,
+    ip: endpoint.ip,
+    prefixLength: Cidr.parse(network.subnet).prefixLength,
+    mac: endpoint.mac,
+    mtuBytes: network.mtuBytes,
+    nameServer: nameServerOf(network),
+  };
+}
+
+function buildNetwork(
+  node: Projection["node"],
+  network: ProjectedNetwork,
+  members: readonly InstalledEpochs[],
+): DesiredNetwork {
+  const { id, name, vni, port, mtuBytes, encryption, unguardedNodes, endpoints } = network;
+  return {
+    id,
+    name,
+    vni,
+    port,
+    mtuBytes,
+    encryption: encryption === null ? null : buildEncryption(node.id, encryption, members),
+    mayBeUnguarded: unguardedNodes.includes(node.id),
+    vtepAddress: node.vtepAddress,
+    nameServer: nameServerOf(network),
+    remotes: endpoints.filter(({ nodeId }) => nodeId !== node.id),
+  };
+}
+
+function nameServerOf({ subnet, vni }: ProjectedNetwork): NameServerAddress {
+  const prefix = Cidr.parse(subnet);
+  const address = nameServerIn(prefix);
+  return {
+    ip: `${address}`,
+    prefixLength: prefix.prefixLength,
+    mac: defaultMac(vni, Number(address.value)),
+  };
+}
+
+function buildEncryption(
+  here: Id,
+  { slot, epochs, holders, upTo }: ProjectedEncryption,
+  members: readonly InstalledEpochs[],
+): DesiredEncryption {
+  const reports = new Map(members.map((member) => [member.nodeId, member]));
+  const own = findOrdered(holders, ({ nodeId }) => nodeId, here) ?? null;
+  return {
+    slot,
+    epochs: epochs.map(({ epoch, secret }) => ({
+      epoch,
+      secret: new SecretBytes(decodeBase64url(secret)),
+    })),
+    peers: holders.filter(({ nodeId }) => nodeId !== here)
+      .map((holder) => buildPeer(holder, reports.get(holder.nodeId) ?? null, own)),
+    upTo,
+  };
+}
+
+function buildPeer(
+  { nodeId, index, vtepAddress, bootKey, state, revision }: ProjectedHolder,
+  report: InstalledEpochs | null,
+  own: ProjectedHolder | null,
+): DesiredPeer {
+  let receives: readonly number[] | null = null;
+  if (report !== null && own !== null) {
+    // A peer that reported before this host's last change cannot receive from it, whatever epochs it has.
+    receives = report.upTo >= own.revision ? report.epochs : [];
+    for (const refused of report.except ?? []) {
+      if (refused.nodeId === own.nodeId) {
+        receives = receives.filter((epoch) => epoch !== refused.epoch);
+      }
+    }
+  }
+  return { nodeId, index, vtepAddress, bootKey, state, receives, revision };
+}
+
+function decodeKey(text: string | null): Bytes | null {
+  return text === null ? null : decodeBase64url(text);
+}

@@ -1,0 +1,116 @@
+import { messageOf, type Slicer } from "../base/mod.ts";
+import type { HostTable } from "./filters/host_table.ts";
+import type { Host } from "./host.ts";
+import { BRIDGE, portName, sandboxName } from "./names.ts";
+import type { EndpointKind, Endpoints } from "./networks/endpoints.ts";
+import { linkNamed } from "./networks/model.ts";
+import { formatOperation } from "./networks/operation.ts";
+import { deviceOf } from "./networks/plan.ts";
+import type { SandboxApplier } from "./networks/sandbox_applier.ts";
+import type { Sandboxes } from "./networks/sandboxes.ts";
+import { bySandbox } from "./networks/wanted.ts";
+import type { Desired, DesiredEndpoint } from "./round/desired.ts";
+import type { KernelPart, Round } from "./round/kernel_part.ts";
+import type { ReconcileResult } from "./round/result.ts";
+
+/** What an {@linkcode EndpointPart} works with. */
+export interface EndpointPartOptions {
+  readonly host: Host;
+  readonly sandboxes: Sandboxes;
+  readonly applier: SandboxApplier;
+  readonly slicer: Slicer;
+  readonly endpoints: Endpoints;
+  /** The host's filters. */
+  readonly tables: readonly HostTable[];
+  /** Has the next round look at a sandbox. */
+  readonly expect: (name: string) => void;
+}
+
+/** The interfaces of this host's workloads. */
+export class EndpointPart implements KernelPart {
+  readonly #options: EndpointPartOptions;
+
+  constructor(options: EndpointPartOptions) {
+    this.#options = options;
+  }
+
+  readAgain(): void {
+    this.#options.endpoints.readAgain(null);
+  }
+
+  /** Finds paths of workloads that have appeared. */
+  poll(desired: Desired): readonly string[] {
+    const { host, endpoints } = this.#options;
+    const found: string[] = [];
+    for (const [name, ofSandbox] of bySandbox(desired).endpoints) {
+      for (const { id, target } of ofSandbox) {
+        const kind = endpoints.kindOf(id);
+        if (target.kind !== "path" || (kind !== "waiting" && kind !== "gone")) continue;
+        const namespace = host.openTarget(target);
+        namespace?.close();
+        if (namespace !== null) found.push(name);
+      }
+    }
+    return found;
+  }
+
+  /** In the order in which they were requested, across all networks: the first becomes `eth0`. */
+  async apply(round: Round): Promise<void> {
+    const { desired, names, problems, isOverAll } = round;
+    const places = new Map(desired.networks.map(({ id, name }) => [id, sandboxName(name)]));
+    for (const endpoint of desired.endpoints) {
+      const name = places.get(endpoint.networkId);
+      if (name === undefined || !names.has(name) || problems.has(endpoint.id)) continue;
+      if (!round.isNewest()) return;
+      await this.#attach(name, endpoint, round);
+      await this.#options.slicer.pause();
+    }
+    if (isOverAll) this.#options.endpoints.keepOnly(desired.endpoints);
+  }
+
+  status(desired: Desired): Pick<ReconcileResult, "attached" | "waiting" | "gone"> {
+    const ofKind = (kind: EndpointKind) =>
+      desired.endpoints.map(({ id }) => id).filter((id) =>
+        this.#options.endpoints.kindOf(id) === kind
+      );
+    return { attached: ofKind("attached"), waiting: ofKind("waiting"), gone: ofKind("gone") };
+  }
+
+  endRound(): void {
+    this.#options.endpoints.endRound();
+  }
+
+  async #attach(name: string, endpoint: DesiredEndpoint, round: Round): Promise<void> {
+    const { sandboxes, applier, endpoints, tables, expect } = this.#options;
+    const { problems } = round;
+    const network = round.wanted.networks.get(name);
+    const live = sandboxes.get(name);
+    const bridge = live === null ? null : linkNamed(live.sandbox.links, BRIDGE);
+    if (network === undefined || live === null || bridge === null || problems.isDown(name)) {
+      // The problem of its network is reported already.
+      return endpoints.noteUnusable(endpoint, live);
+    }
+    const { id, networkId, ip } = endpoint;
+    const what = `endpoint ${ip} of network ${network.name}`;
+    let failures: readonly string[] = tables.flatMap((one) => one.refusal(endpoint, network) ?? []);
+    if (failures.length > 0 && linkNamed(live.sandbox.links, portName(id)) === null) {
+      endpoints.noteUnusable(endpoint, live);
+      return problems.set(id, what, failures, { networkId, endpointId: id });
+    }
+    try {
+      const context = applier.context(network);
+      const done = await endpoints.round(context, live, deviceOf(bridge), endpoint);
+      const { operations } = done;
+      round.note(name, operations.length, done.wasAttached ? operations.map(formatOperation) : []);
+      failures = done.failures;
+      if (done.wasAttached && failures.length > 0) {
+        // A notification may not have arrived yet, and the sandbox may need a repair first.
+        live.readAgain();
+        return expect(name);
+      }
+    } catch (error) {
+      failures = [messageOf(error)];
+    }
+    problems.set(id, what, failures, { networkId, endpointId: id });
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * A container can have a default route over its runtime's own bridge. If it loses its overlay interface, packets for its
+ * peers take that route, and would leave the host in the clear. It can also send there with its overlay address, which
+ * the runtime does not translate. So a host with containers has this table:
+ *
+ * ```
+ * table ip agent_containers {
+ *   chain forward {
+ *     type filter hook forward priority -220
+ *     ip saddr 10.64.0.0/24 drop                             # each network that has a container here
+ *     ip daddr 10.64.0.0/24 reject
+ *     iifname "docker_gwbridge" ip daddr 10.64.0.0/11 reject # also networks that the container has left
+ *   }
+ *   chain prerouting {
+ *     type filter hook prerouting priority -220
+ *     iifname "docker_gwbridge" udp dport 19999 drop         # Docker lets containers forge a member's address
+ *   }
+ * }
+ * ```
+ *
+ * The whole address pool is closed only for Docker's way out. The host may route other parts of it for other programs.
+ */
+import { Cidr, IpAddress } from "../../base/mod.ts";
+import { type NftRule, type NftTable, packetField } from "../../lib/netlink/mod.ts";
+import { IPPROTO_UDP } from "../ipsec/mod.ts";
+import type { Desired } from "../round/desired.ts";
+import type { HostFilter } from "./host_table.ts";
+
+const TABLE = { family: "ip", name: "agent_containers" } as const;
+
+/** Docker connects a container to this bridge when none of its networks has a gateway. */
+const DOCKER_WAY_OUT = "docker_gwbridge";
+
+/** Before the chains with which the gateway counts what other programs drop. */
+const PRIORITY = -220;
+
+const { iifname, ipDaddr, ipSaddr, l4proto, thDport } = packetField;
+const FROM_DOCKER = { field: iifname, is: DOCKER_WAY_OUT };
+
+/** No packet with an overlay address leaves by the bridge of a container runtime. */
+export const CONTAINER_FILTER: HostFilter = {
+  table: TABLE,
+  title: "the filter of containers' packets",
+  build: containerTable,
+  guards: ({ isContainer }) => isContainer === true,
+};
+
+function containerTable({ networks, endpoints, gateway }: Desired): NftTable | null {
+  const used = new Set(endpoints.filter((one) => one.isContainer).map((one) => one.networkId));
+  if (used.size === 0) return null;
+  const subnets = networks.filter(({ id }) => used.has(id))
+    .map(({ nameServer: { ip, prefixLength } }) =>
+      Cidr.containing(IpAddress.parse(ip), prefixLength)
+    );
+  const refuse = (
+    prefix: Cidr,
+  ): NftRule => [{ field: ipDaddr, is: prefix }, { reject: "admin-prohibited" }];
+  const rules = [
+    ...subnets.flatMap((
+      subnet,
+    ): NftRule[] => [[{ field: ipSaddr, is: subnet }, "drop"], refuse(subnet)]),
+    ...gateway.overlayPrefixes.map((
+      prefix,
+    ) => [FROM_DOCKER, ...refuse(Cidr.parse(prefix))]),
+  ];
+  const vxlan = gateway.vxlanPorts.map((port): NftRule => [
+    FROM_DOCKER,
+    { field: l4proto, is: IPPROTO_UDP },
+    { field: thDport, is: port },
+    "drop",
+  ]);
+  return {
+    ...TABLE,
+    sets: [],
+    chains: [
+      { name: "forward", hook: "forward", priority: PRIORITY, rules },
+      { name: "prerouting", hook: "prerouting", priority: PRIORITY, rules: vxlan },
+    ],
+  };
+}

@@ -1,0 +1,124 @@
+import { present, type Slicer } from "../../base/mod.ts";
+import type { NftTable } from "../../lib/netlink/mod.ts";
+import type { UnguardedNetworks } from "../../model/mod.ts";
+import type { Host, Namespace } from "../host.ts";
+import { findTableLack, guardTable } from "../ipsec/mod.ts";
+import type { Desired, DesiredNetwork } from "../round/desired.ts";
+import type { KernelPart } from "../round/kernel_part.ts";
+import { portTable } from "./port_security.ts";
+import { vxlanTable } from "./vxlan_filter.ts";
+
+/** One of the nftables tables that guard networks. */
+interface GuardKind {
+  readonly name: "senders" | "members" | "cleartext";
+  /** Which networks it guards. */
+  readonly guards: (network: Pick<DesiredNetwork, "encryption">) => boolean;
+  /** What can happen without it. */
+  readonly risk: string;
+  /** An example that has every kind of rule that the table ever has. */
+  readonly table: NftTable;
+}
+
+const PLAIN = {
+  vni: 4096,
+  port: 4789,
+  vtepAddress: "192.0.2.1",
+  encryption: null,
+  remotes: [],
+} as const;
+
+const GUARDS: readonly GuardKind[] = [
+  {
+    name: "senders",
+    guards: () => true,
+    risk: "workloads could send with the addresses of others",
+    // Its chain needs an interface that exists.
+    table: portTable("lo", { mac: "02:00:00:00:00:01", ip: "192.0.2.1" }),
+  },
+  {
+    name: "members",
+    guards: ({ encryption }) => encryption === null,
+    risk: "hosts that are not on the network could send packets into it",
+    table: present(vxlanTable([PLAIN]), "The table of a plain network"),
+  },
+  {
+    name: "cleartext",
+    guards: ({ encryption }) => encryption !== null,
+    risk:
+      "packets could leave in the clear when a different program changes the host's IPsec policies",
+    table: guardTable([PLAIN.port]),
+  },
+];
+
+/**
+ * Knows which guards this host's kernel supports. A network that lacks one is refused, unless an operator has
+ * allowed that network on this host.
+ */
+export class GuardSupport implements KernelPart {
+  readonly #host: Host;
+  readonly #namespace: Namespace;
+  readonly #slicer: Slicer;
+  /** For each guard that the kernel refuses, its reason. */
+  #lacks: ReadonlyMap<GuardKind["name"], string> = new Map();
+  #isStale = true;
+
+  /** Knows nothing before {@linkcode look}. */
+  constructor(host: Host, namespace: Namespace, slicer: Slicer) {
+    this.#host = host;
+    this.#namespace = namespace;
+    this.#slicer = slicer;
+  }
+
+  /** Has the next look try the missing guards again: a module may be installed by now. */
+  readAgain(): void {
+    this.#isStale ||= this.#lacks.size > 0;
+  }
+
+  /** Has the kernel check each guard's table, without making it. */
+  async look(): Promise<void> {
+    if (!this.#isStale) return;
+    const lacks = new Map<GuardKind["name"], string>();
+    const lackOf = (tables: readonly NftTable[]) =>
+      this.#slicer.offThread(() => findTableLack(this.#host, this.#namespace, tables));
+    const hasAll = await lackOf(GUARDS.map(({ table }) => table)) === null;
+    for (const { name, table } of hasAll ? [] : GUARDS) {
+      const reason = await lackOf([table]);
+      if (reason !== null) lacks.set(name, reason);
+    }
+    this.#lacks = lacks;
+    this.#isStale = false;
+  }
+
+  /** Whether the kernel does not support this guard. */
+  lacks(guard: GuardKind["name"]): boolean {
+    return this.#lacks.has(guard);
+  }
+
+  /** Why the network must not be on this host; null when it may. */
+  refusal(network: DesiredNetwork): string | null {
+    const lack = network.mayBeUnguarded ? null : this.#describeLack(network);
+    return lack === null
+      ? null
+      : `${lack}. Install nf_tables for this kernel (Linux 5.7 or newer), or allow it: ` +
+        `agent network update ${network.name} --allow-unguarded ${this.#host.hostname()}`;
+  }
+
+  /** The networks that are on this host without a guard, because an operator has allowed it. */
+  status({ networks }: Desired): { readonly unguarded: readonly UnguardedNetworks[] } {
+    const names = new Map<string, string[]>();
+    for (const network of networks) {
+      const lack = network.mayBeUnguarded ? this.#describeLack(network) : null;
+      if (lack !== null) names.set(lack, [...names.get(lack) ?? [], network.name]);
+    }
+    return { unguarded: [...names].map(([reason, networkNames]) => ({ networkNames, reason })) };
+  }
+
+  #describeLack(network: DesiredNetwork): string | null {
+    const missing = GUARDS.filter(({ name, guards }) => this.lacks(name) && guards(network));
+    const [first] = missing;
+    if (first === undefined) return null;
+    return "the host's kernel does not support the nftables rules that guard networks " +
+      `(${this.#lacks.get(first.name)}), so ` +
+      missing.map(({ risk }) => risk).join(", and ");
+  }
+}

@@ -1,0 +1,145 @@
+import { messageOf, type Slicer } from "../../base/mod.ts";
+import {
+  changeNftTable,
+  deleteNftTable,
+  hasNftTable,
+  type NftTable,
+  type NftTableId,
+  type Request,
+} from "../../lib/netlink/mod.ts";
+import type { Host, Namespace } from "../host.ts";
+import { type NftSocket, openNftSocket } from "../ipsec/mod.ts";
+import type { Desired, DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
+import type { KernelPart, Round } from "../round/kernel_part.ts";
+import type { GuardSupport } from "./guard_support.ts";
+
+/** A filter in the host's namespace. */
+export interface HostFilter {
+  readonly table: NftTableId;
+  /** Names it in messages. */
+  readonly title: string;
+  /** Null when nothing needs it. Pure. */
+  build(desired: Desired): NftTable | null;
+  /** Whether an endpoint must not be attached without the table. Pure. */
+  guards(endpoint: DesiredEndpoint, network: DesiredNetwork): boolean;
+}
+
+/** What a {@linkcode HostTable} works with. */
+export interface HostTableOptions {
+  readonly host: Host;
+  /** The host's. */
+  readonly namespace: Namespace;
+  readonly slicer: Slicer;
+  readonly support: Pick<GuardSupport, "lacks">;
+  /** Called when a different program has changed the table. */
+  readonly onNews: () => void;
+}
+
+/** Keeps the table of a filter right. The table stays when the agent ends. */
+export class HostTable implements KernelPart {
+  readonly #filter: HostFilter;
+  readonly #options: HostTableOptions;
+  #socket: NftSocket | null = null;
+  /**
+   * What the table was last made right for. It is compared by identity, which is enough: a desired
+   * state never changes, and after a new one the table is only read once more than necessary.
+   */
+  #desired: Desired | null = null;
+  #stale = true;
+  /** Why the last attempt failed; null when it succeeded. */
+  #failure: string | null = null;
+
+  constructor(filter: HostFilter, options: HostTableOptions) {
+    this.#filter = filter;
+    this.#options = options;
+  }
+
+  /** Whether the table may have been changed. */
+  get hasWork(): boolean {
+    return this.#stale;
+  }
+
+  /** Why the endpoint must not be attached now; null when it may. */
+  refusal(endpoint: DesiredEndpoint, network: DesiredNetwork): string | null {
+    if (this.#failure === null || !this.#filter.guards(endpoint, network)) return null;
+    return `the kernel has refused ${this.#filter.title}: ${this.#failure}`;
+  }
+
+  /** Has the table read again. */
+  readAgain(): void {
+    this.#stale = true;
+  }
+
+  /** What would be done, one line each. @throws {NetlinkError} */
+  plan({ desired }: Round): Promise<readonly string[]> {
+    const requests = this.#plan(this.#tableOf(desired));
+    return Promise.resolve(requests.map((request) => `host: ${request.describe()}`));
+  }
+
+  /** Makes the table right, before later parts make the interfaces that need it. */
+  async apply(round: Round): Promise<void> {
+    if (this.#tableOf(round.desired) !== null) await this.#correct(round);
+  }
+
+  /** Deletes the table when nothing needs it. */
+  async sweep(round: Round): Promise<void> {
+    if (this.#tableOf(round.desired) === null) await this.#correct(round);
+  }
+
+  /** Stops watching; the kernel goes on. */
+  close(): void {
+    this.#socket?.close();
+    this.#socket = null;
+  }
+
+  async #correct(round: Round): Promise<void> {
+    const { table, title } = this.#filter;
+    const isSame = this.#desired === round.desired;
+    if (isSame && !this.#stale) return;
+    const failures: string[] = [];
+    // Reset before the table is read, so that no later change is missed.
+    this.#stale = false;
+    // Until it has succeeded: a failure is reported in each round.
+    this.#desired = null;
+    try {
+      const requests = this.#plan(this.#tableOf(round.desired));
+      // Off the thread: the first table has the kernel load modules.
+      if (requests.length > 0) {
+        await this.#options.slicer.offThread(() =>
+          this.#open().connection.transactOffThread(requests)
+        );
+        round.note("host", 1, isSame ? [title] : []);
+      }
+      this.#desired = round.desired;
+    } catch (error) {
+      failures.push(messageOf(error));
+    }
+    this.#failure = failures[0] ?? null;
+    round.problems.set(table.name, title, failures);
+  }
+
+  /** Null when nothing needs the table, or the kernel does not support such tables. */
+  #tableOf(desired: Desired): NftTable | null {
+    return this.#options.support.lacks("members") ? null : this.#filter.build(desired);
+  }
+
+  #plan(table: NftTable | null): readonly Request[] {
+    if (table !== null) return changeNftTable(this.#open().connection, table);
+    try {
+      return hasNftTable(this.#open().connection, this.#filter.table)
+        ? [deleteNftTable(this.#filter.table)]
+        : [];
+    } catch {
+      // A kernel without nf_tables has no table, and this host needs none.
+      return [];
+    }
+  }
+
+  #open(): NftSocket {
+    const { host, namespace, onNews } = this.#options;
+    return this.#socket ??= openNftSocket(host, namespace, [this.#filter.table], () => {
+      this.readAgain();
+      onNews();
+    });
+  }
+}

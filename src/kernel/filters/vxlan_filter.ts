@@ -1,0 +1,119 @@
+/**
+ * Which hosts may send packets of plain networks to this one, as `nft list table inet agent_vxlan` shows it:
+ *
+ * ```
+ * table inet agent_vxlan {
+ *   set members {                                           # VTEP and VNI of the other hosts on each network
+ *     typeof ip saddr . @th,96,24
+ *     elements = { 192.0.2.2 . 0x1000, … }
+ *   }
+ *   set networks { typeof @th,96,24 }                       # VNIs of the networks that this host is on
+ *   chain input {
+ *     type filter hook input priority 0
+ *     udp dport 19999 ip saddr . @th,96,24 @members accept
+ *     udp dport 19999 drop
+ *   }
+ *   chain forward {                                         # NAT would give a container this host's address
+ *     type filter hook forward priority 0
+ *     udp dport 19999 ip saddr . @th,96,24 @members accept
+ *     udp dport 19999 @th,96,24 @networks drop
+ *   }
+ * }
+ * ```
+ *
+ * One set has all networks. With a rule for each network, packets of the tenth would take 12 % longer.
+ * The tunnel between the gateways counts as one more network.
+ *
+ * It trusts a packet's source address. Encrypted networks do not need it: an SA proves which host has sent a
+ * packet.
+ */
+import { IpAddress } from "../../base/mod.ts";
+import {
+  type NftChain,
+  type NftRule,
+  type NftSet,
+  type NftTable,
+  packetField,
+} from "../../lib/netlink/mod.ts";
+import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
+import { IPPROTO_UDP } from "../ipsec/mod.ts";
+import type { DesiredNetwork } from "../round/desired.ts";
+import type { HostFilter } from "./host_table.ts";
+
+const TABLE = { family: "inet", name: "agent_vxlan" } as const;
+
+/** Where a packet's source address is. Rules name the family too, or `nft` cannot load what it lists. */
+const SOURCES = {
+  4: { nfproto: 2, address: packetField.ipSaddr },
+  6: { nfproto: 10, address: packetField.ip6Saddr },
+} as const;
+
+/** The properties of a network that the table depends on. */
+interface FilteredNetwork
+  extends Pick<DesiredNetwork, "vni" | "port" | "vtepAddress" | "encryption"> {
+  readonly remotes: readonly { readonly vtepAddress: string }[];
+}
+
+function asNetwork({ local, port, peers }: DesiredTunnel): FilteredNetwork {
+  const remotes = peers.map((vtepAddress) => ({ vtepAddress }));
+  return { vni: TUNNEL_VNI, port, vtepAddress: local, encryption: null, remotes };
+}
+
+/** The table for these networks; null when none of them is plain. Pure. */
+export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | null {
+  const plain = networks.filter(({ encryption }) => encryption === null);
+  const [first] = plain;
+  if (first === undefined) return null;
+  // A host has one VTEP address for all its networks.
+  const { family } = IpAddress.parse(first.vtepAddress);
+  const { nfproto, address } = SOURCES[family];
+  const fields = [address, packetField.vxlanVni];
+  const members: NftSet = {
+    name: "members",
+    key: fields.map(({ type }) => type),
+    typeOf: fields,
+    counting: false,
+    elements: plain.flatMap(({ vni, remotes }) =>
+      [...new Set(remotes.map(({ vtepAddress }) => vtepAddress))]
+        .map((vtepAddress) => IpAddress.parse(vtepAddress))
+        // One element of a different family would make the whole table fail.
+        .filter((peer) => peer.family === family).map((peer) => [peer, vni])
+    ),
+  };
+  const vni = [packetField.vxlanVni];
+  const own: NftSet = {
+    name: "networks",
+    key: vni.map(({ type }) => type),
+    typeOf: vni,
+    counting: false,
+    elements: plain.map((network) => [network.vni]),
+  };
+  const rulesWith = (refusal: NftRule) =>
+    [...new Set(plain.map(({ port }) => port))].flatMap((port): NftRule[] => {
+      const isVxlan = [
+        { field: packetField.l4proto, is: IPPROTO_UDP },
+        { field: packetField.thDport, is: port },
+      ];
+      const isIp = { field: packetField.nfproto, is: nfproto };
+      return [[isIp, ...isVxlan, { fields, in: members.name }, "accept"], [...isVxlan, ...refusal]];
+    });
+  const chains: NftChain[] = [
+    { name: "input", hook: "input", priority: 0, rules: rulesWith(["drop"]) },
+    {
+      name: "forward",
+      hook: "forward",
+      priority: 0,
+      rules: rulesWith([{ fields: vni, in: own.name }, "drop"]),
+    },
+  ];
+  return { ...TABLE, sets: [members, own], chains };
+}
+
+/** Plain networks take packets from their members only. */
+export const VXLAN_FILTER: HostFilter = {
+  table: TABLE,
+  title: "the filter of plain networks' packets",
+  build: ({ networks, gateway: { tunnel } }) =>
+    vxlanTable(tunnel === null ? networks : [...networks, asNetwork(tunnel)]),
+  guards: (_endpoint, { encryption }) => encryption === null,
+};

@@ -1,0 +1,110 @@
+import { messageOf, type Slicer } from "../../base/mod.ts";
+import {
+  type Connection,
+  createLink,
+  deleteFlow,
+  dumpFlows,
+  type Request,
+} from "../../lib/netlink/mod.ts";
+import type { Firewalls } from "./firewalls.ts";
+import type { GatewayHost } from "./host.ts";
+import type { Places } from "./places.ts";
+import { IP_FORWARD } from "./settings.ts";
+import { type EndedFlows, formatStep, type Step } from "./step.ts";
+
+/** What {@linkcode applySteps} works with. */
+export interface ApplyOptions {
+  readonly host: GatewayHost;
+  readonly places: Places;
+  readonly firewalls: Firewalls;
+  readonly slicer: Slicer;
+  /** Called with a line for each change that was made. */
+  readonly onDone: (line: string) => void;
+}
+
+/**
+ * Does the steps in their order.
+ *
+ * @returns why a step failed, and none after it was done; null: all were done
+ */
+export async function applySteps(
+  steps: readonly Step[],
+  options: ApplyOptions,
+): Promise<string | null> {
+  for (const step of steps) {
+    const [line = ""] = formatStep(step);
+    if (step.kind === "refuse") return step.reason;
+    try {
+      await options.slicer.offThread(() => applyStep(step, options));
+    } catch (error) {
+      return `${line} failed: ${messageOf(error)}`;
+    }
+    options.onDone(line);
+  }
+  return null;
+}
+
+async function applyStep(
+  step: Exclude<Step, { kind: "refuse" }>,
+  { host, places, firewalls, slicer }: ApplyOptions,
+): Promise<void> {
+  switch (step.kind) {
+    case "make-gateway":
+      return places.makeGateway();
+    case "remove-gateway":
+      return await places.removeGateway();
+    case "make-tunnel": {
+      const namespaceFd = places.at("gateway").namespace.fd;
+      return await places.host.connection.requestOffThread(
+        createLink({ ...step.link, namespaceFd }),
+      );
+    }
+    case "setting": {
+      const { namespace } = places.at(step.place);
+      // A kernel without IPv6 has no settings of it.
+      if (host.readSysctls(namespace, [step.name]).size === 0) return;
+      return host.writeSysctl(namespace, step.name, step.value);
+    }
+    case "request":
+      return await places.at(step.place).connection.requestOffThread(step.request);
+    case "deletion":
+      return await deleteUnlessGone(places.at(step.place).connection, step.request);
+    case "rules":
+      try {
+        return await places.rulesAt(step.place).transactOffThread(step.requests);
+      } catch (error) {
+        // Without its rules, the gateway would connect workloads of different networks.
+        if (step.place === "gateway") {
+          host.writeSysctl(places.at(step.place).namespace, IP_FORWARD, "0");
+        }
+        throw error;
+      }
+    case "foreign-rules":
+      return await firewalls.change(places.rulesAt("host"), step);
+    case "firewalld":
+      return firewalls.firewalld.start(step.change);
+    case "end-flows":
+      return await endFlows(places.rulesAt(step.place), step.flows, slicer);
+  }
+}
+
+async function deleteUnlessGone(connection: Connection, request: Request): Promise<void> {
+  const [error] = await connection.batchOffThread([request]);
+  const isGone = error?.code === "ENODEV" || error?.code === "ESRCH" || error?.code === "ENOENT";
+  if (error !== null && error !== undefined && !isGone) throw error;
+}
+
+async function endFlows(
+  connection: Connection,
+  { protocol, hostPort: destinationPort, target, mark }: EndedFlows,
+  slicer: Slicer,
+): Promise<void> {
+  const asked = dumpFlows({ family: 4, protocol, destinationPort });
+  const all = await connection.dumpInParts(asked, () => slicer.pause());
+  const flows = all.filter(({ answeredBy }) => target === null || answeredBy.equals(target))
+    .filter((flow) => mark === undefined || flow.mark === mark);
+  for (const error of connection.batch(flows.map(deleteFlow))) {
+    // ENOENT: the flow has just ended by itself.
+    if (error !== null && error.code !== "ENOENT") throw error;
+  }
+}

@@ -1,0 +1,97 @@
+/** What is to do in one namespace, compared with what was found there. */
+import type { IpAddress } from "../../base/mod.ts";
+import {
+  addAddress,
+  addRoute,
+  type Link,
+  type LinkChanges,
+  type NewAddress,
+  type NewRoute,
+  type Request,
+  type Route,
+  setLink,
+} from "../../lib/netlink/mod.ts";
+import type { FoundNamespace } from "./found.ts";
+import type { Setting } from "./settings.ts";
+import type { Step, StepPlace } from "./step.ts";
+
+/** A step that is one request. */
+export function request(place: StepPlace, request: Request): Step {
+  return { kind: "request", place, request };
+}
+
+/** A step that deletes something. It may be gone by then. */
+export function deletion(place: StepPlace, request: Request): Step {
+  return { kind: "deletion", place, request };
+}
+
+/**
+ * Sets a link up, and what else differs.
+ *
+ * @param found undefined when the link is still to be made; then it has its address already
+ */
+export function planLink(
+  place: StepPlace,
+  found: Link | undefined,
+  index: number,
+  { alias, address }: Pick<LinkChanges, "alias" | "address"> = {},
+): readonly Step[] {
+  const changes: LinkChanges = {
+    ...(alias !== undefined && alias !== found?.alias ? { alias } : {}),
+    ...(address !== undefined && found !== undefined && address !== found.address
+      ? { address }
+      : {}),
+    ...(found?.up === true ? {} : { up: true }),
+  };
+  return Object.keys(changes).length === 0 ? [] : [request(place, setLink(index, changes))];
+}
+
+/** Adds an address that is missing. */
+export function planAddress(
+  place: StepPlace,
+  found: FoundNamespace,
+  address: NewAddress,
+): readonly Step[] {
+  const has = hasAddress(found, address.address, address.index);
+  return has ? [] : [request(place, addAddress(address))];
+}
+
+/** Whether a link has the address. `index`: only this link. */
+export function hasAddress(
+  { addresses }: FoundNamespace,
+  wanted: IpAddress,
+  index?: number,
+): boolean {
+  return addresses.some((one) =>
+    one.address.equals(wanted) && (index === undefined || one.index === index)
+  );
+}
+
+/** Sets what differs. */
+export function planSettings(
+  place: StepPlace,
+  { settings }: FoundNamespace,
+  wanted: readonly Setting[],
+): readonly Step[] {
+  return wanted.filter(([name, value]) => settings.get(name) !== value)
+    .map(([name, value]) => ({ kind: "setting", place, name, value }));
+}
+
+/** Adds routes that are missing. */
+export function planRoutes(
+  place: StepPlace,
+  { routes }: FoundNamespace,
+  wanted: readonly NewRoute[],
+): readonly Step[] {
+  return wanted.filter((one) => !routes.some((route) => isRoute(route, one)))
+    .map((route) => request(place, addRoute(route)));
+}
+
+/** Whether a route is the wanted one. */
+export function isRoute(found: Route, wanted: NewRoute): boolean {
+  const [hop] = found.nextHops;
+  const { destination, type = "unicast", metric = 0, index, gateway, preferredSource } = wanted;
+  return found.destination.equals(destination) && found.type === type && found.metric === metric &&
+    hop?.index === index && `${hop?.gateway ?? ""}` === `${gateway ?? ""}` &&
+    (preferredSource === undefined || `${found.preferredSource}` === `${preferredSource}`);
+}

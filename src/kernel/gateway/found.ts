@@ -1,0 +1,112 @@
+import type { Id } from "../../base/mod.ts";
+import {
+  type Connection,
+  dumpAddresses,
+  dumpFdb,
+  dumpLinks,
+  dumpMarkRules,
+  dumpNeighbours,
+  dumpRoutes,
+  type FdbEntry,
+  type InterfaceAddress,
+  type Link,
+  type MarkRule,
+  type Neighbour,
+  type Request,
+  type Route,
+  RT_TABLE_MAIN,
+} from "../../lib/netlink/mod.ts";
+import type { FirewalldChange } from "./firewalld.ts";
+import type { ForeignChange } from "./firewalls.ts";
+import { TUNNEL_INDEX } from "./names.ts";
+import type { EndedFlows } from "./step.ts";
+
+/** What matters to the gateway in a namespace. */
+export interface FoundNamespace {
+  /** By ifindex. */
+  readonly links: ReadonlyMap<number, Link>;
+  /** IPv4 only. */
+  readonly addresses: readonly InterfaceAddress[];
+  /** IPv4 routes of the main table; none of the host. */
+  readonly routes: readonly Route[];
+  /** IPv4 only; none of the host and of workloads. */
+  readonly neighbours: readonly Neighbour[];
+  /** By name, below `/proc/sys`. */
+  readonly settings: ReadonlyMap<string, string>;
+}
+
+/** A namespace at the other end of one of the gateway's links. */
+export interface FoundPeer extends FoundNamespace {
+  /** An open descriptor of it. */
+  readonly fd: number;
+  /** Id that it has in the gateway's namespace; null when it has none: then no link connects the two. */
+  readonly namespaceId: number | null;
+}
+
+/** What the gateway's namespace has only for the tunnel. */
+export interface FoundTunnel {
+  readonly entries: readonly FdbEntry[];
+  /** Those by the tunnel to a next router, of all tables. */
+  readonly routes: readonly Route[];
+  readonly rules: readonly MarkRule[];
+}
+
+/** A gateway without a tunnel. */
+export const NO_TUNNEL: FoundTunnel = { entries: [], routes: [], rules: [] };
+
+/** Everything that matters to the gateway on a host. */
+export interface FoundGateway {
+  /** Null when there is none. */
+  readonly gateway: FoundNamespace | null;
+  readonly tunnel: FoundTunnel;
+  readonly host: FoundPeer;
+  /** By id; without those that are gone, or not there yet. */
+  readonly workloads: ReadonlyMap<Id, FoundPeer>;
+  /** What is to do to the tables of `tables.ts`. */
+  readonly rules: { readonly gateway: readonly Request[]; readonly host: readonly Request[] };
+  /** What is to do to the chains of other programs. */
+  readonly foreignRules: readonly ForeignChange[];
+  /** What is to do about firewalld; null when it does not run, or all is right. */
+  readonly firewalld: FirewalldChange | null;
+  /** Flows that began with rules which are to change. */
+  readonly ended: { readonly gateway: readonly EndedFlows[]; readonly host: readonly EndedFlows[] };
+  /** Names of the host's interfaces that forward packets only for the gateway, or will. */
+  readonly opened: readonly string[];
+}
+
+/** A namespace that does not exist yet. */
+export const NOTHING: FoundNamespace = {
+  links: new Map(),
+  addresses: [],
+  routes: [],
+  neighbours: [],
+  settings: new Map(),
+};
+
+/** Reads the host's namespace, but not its routes and neighbours, which can be very many. */
+export function readHost(connection: Connection): FoundNamespace {
+  const links = new Map(connection.dump(dumpLinks()).map((link) => [link.index, link]));
+  return { ...NOTHING, links, addresses: connection.dump(dumpAddresses({ family: 4 })) };
+}
+
+/** Reads a workload's namespace. */
+export function readWorkload(connection: Connection): FoundNamespace {
+  const routes = connection.dump(dumpRoutes({ family: 4, table: RT_TABLE_MAIN }));
+  return { ...readHost(connection), routes };
+}
+
+/** Reads the gateway's own namespace. */
+export function readGateway(connection: Connection): FoundNamespace {
+  const neighbours = connection.dump(dumpNeighbours({ family: 4 }));
+  return { ...readWorkload(connection), neighbours };
+}
+
+/** Reads what belongs to the tunnel. Routing rules stay when its link is deleted. */
+export function readTunnel(connection: Connection, { links }: FoundNamespace): FoundTunnel {
+  const rules = connection.dump(dumpMarkRules(4));
+  const index = TUNNEL_INDEX;
+  if (!links.has(index)) return { ...NO_TUNNEL, rules };
+  const routes = connection.dump(dumpRoutes({ family: 4, index }))
+    .filter(({ nextHops }) => nextHops.some(({ gateway }) => gateway !== null));
+  return { entries: connection.dump(dumpFdb({ index })), routes, rules };
+}

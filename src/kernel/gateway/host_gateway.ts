@@ -1,0 +1,300 @@
+import { type Cancel, type Clock, type Id, messageOf, type Slicer } from "../../base/mod.ts";
+import { type Connection, NetlinkError } from "../../lib/netlink/mod.ts";
+import type { Namespace } from "../ipsec/mod.ts";
+import { applySteps } from "./apply.ts";
+import { type DesiredGateway, isNeeded } from "./desired.ts";
+import { Firewalls } from "./firewalls.ts";
+import { HeldPorts } from "./held_ports.ts";
+import type { GatewayHost, HostPort } from "./host.ts";
+import { look } from "./look.ts";
+import { Places } from "./places.ts";
+import { type GatewayPlan, planGateway, planRemoval } from "./plan.ts";
+import { SeenWorkloads } from "./seen_workloads.ts";
+import { HOST_SETTING_NAMES } from "./settings.ts";
+import { formatStep } from "./step.ts";
+import { GATEWAY_UNTRIED, probeGateway } from "./support.ts";
+
+/**
+ * How long notifications wait after the agent has made a desired change. Most come from that change itself, but
+ * the kernel does not say which. To read everything again at once would delay a new workload's first packets.
+ */
+const ECHO_MS = 250;
+
+/** What a {@linkcode HostGateway} works with. */
+export interface HostGatewayOptions {
+  /** The machine. */
+  readonly host: GatewayHost;
+  /** The host's. */
+  readonly namespace: Namespace;
+  /** An rtnetlink connection in it. */
+  readonly connection: Connection;
+  /** Its time. */
+  readonly clock: Clock;
+  /** Gives the thread back in between. */
+  readonly slicer: Slicer;
+  /** A call of `probeGateway` that was begun already. It replaces the first own one. */
+  readonly firstProbe?: Promise<string> | undefined;
+  /** Names the program that has a port. */
+  readonly describeHolder: (port: HostPort) => string;
+  /** Called when something may have been changed. */
+  readonly onNews: () => void;
+}
+
+/** Why something of the gateway is not as it should be. */
+export interface GatewayProblem {
+  /** The endpoint that lacks it; null: all that need the gateway. */
+  readonly endpointId: Id | null;
+  /** For a person, with the kernel's own words. */
+  readonly reason: string;
+}
+
+/** What a round did. */
+export interface GatewayReport {
+  /** One line for each change. */
+  readonly done: readonly string[];
+  /** Whether all was right before, and the same was desired. Then the changes are repairs. */
+  readonly wasRight: boolean;
+  /** Empty when all is as desired. */
+  readonly problems: readonly GatewayProblem[];
+}
+
+/** The gateway in a host's kernel: looks, plans and applies. */
+export class HostGateway {
+  readonly #options: HostGatewayOptions;
+  readonly #places: Places;
+  readonly #ports: HeldPorts;
+  readonly #firewalls: Firewalls;
+  readonly #seen = new SeenWorkloads();
+  #support: string | null = null;
+  /** Pending while the kernel's support is being found out. */
+  #probing: Promise<void> | null = null;
+  #mustProbe = true;
+  #stale = true;
+  /** Why a port of every host is not published here; null: all are. */
+  #unpublished: string | null = null;
+  /** What was desired when all was found right, as text. */
+  #right: string | null = null;
+  /** What {@linkcode poll} has last seen, as text. */
+  #polled = "";
+  /** Monotonic time until which notifications wait. */
+  #echoEndsAtMs = -Infinity;
+  #cancelEcho: Cancel = () => {};
+
+  /** Does nothing before the first {@linkcode look}. */
+  constructor(options: HostGatewayOptions) {
+    this.#options = options;
+    const { host, clock, describeHolder, onNews } = options;
+    this.#places = new Places(host, options, {
+      onLinks: (namespaceId) => this.#hearLinks(namespaceId),
+      onRules: () => this.#wantRound(),
+      onOverrun: () => {
+        this.readAgain();
+        onNews();
+      },
+    });
+    this.#ports = new HeldPorts(host, describeHolder);
+    this.#firewalls = new Firewalls(clock, host);
+  }
+
+  /** `ok`, or why this host cannot have a gateway, and what to do; null before the first look. */
+  get support(): string | null {
+    return this.#support;
+  }
+
+  /**
+   * Why this host does not lead a port of every host to workloads, or which program's rules have dropped connections
+   * within the last minute; null: all is well. It is no problem of {@linkcode apply}: the host has all that it needs.
+   */
+  get alarm(): string | null {
+    return this.#unpublished ?? this.#firewalls.alarm;
+  }
+
+  /** Whether something may have been changed. */
+  get hasWork(): boolean {
+    return this.#stale;
+  }
+
+  /** Has the next round read everything again. */
+  readAgain(): void {
+    this.#seen.clear();
+    this.#mustProbe = true;
+    this.#stale = true;
+  }
+
+  /** Looks at what the kernel does not notify of: names, settings and dropped connections. */
+  poll(): void {
+    if (!this.#places.hasGateway) return;
+    const { host, namespace } = this.#options;
+    let dropped = false;
+    try {
+      dropped = this.#firewalls.count(this.#places.rulesAt("host"));
+    } catch (error) {
+      // The table was just deleted, and a notification is about to say so.
+      if (!(error instanceof NetlinkError)) throw error;
+    }
+    const settings = [...host.readSysctls(namespace, HOST_SETTING_NAMES)];
+    const polled = JSON.stringify([settings, this.alarm]);
+    const isRenamed = !this.#places.isGatewayNamed();
+    if (dropped || isRenamed || polled !== this.#polled) this.#stale = true;
+    this.#polled = polled;
+  }
+
+  /**
+   * Begins to find out whether the kernel supports the gateway, unless that is known. Only a host that needs the
+   * gateway waits for it: a slow kernel takes half a minute to load its modules.
+   */
+  look(): void {
+    if (this.#support === "ok" || !this.#mustProbe || this.#probing !== null) return;
+    this.#mustProbe = false;
+    this.#probing = this.#probe();
+  }
+
+  /** Makes the gateway as desired, or removes it when no workload needs it. Does nothing when all is right. */
+  async apply(desired: DesiredGateway): Promise<GatewayReport> {
+    await this.#probed(desired);
+    const text = JSON.stringify(desired);
+    const wasRight = this.#right === text;
+    if (!this.#stale && wasRight) return { done: [], wasRight, problems: [] };
+    // Reset before anything is read, so that no later change is missed.
+    this.#stale = false;
+    this.#cancelEcho();
+    this.#right = null;
+    const problems: GatewayProblem[] = [];
+    const done: string[] = [];
+    if (this.#support === "ok") {
+      const { workloads, forwarded } = desired;
+      const own = workloads.flatMap(({ ports, holdsPorts }) => holdsPorts ? [] : ports);
+      const refused = this.#ports.keep([...own, ...forwarded]);
+      for (const [port, reason] of refused) {
+        if ("endpointId" in port) problems.push({ endpointId: port.endpointId, reason });
+      }
+      this.#unpublished = describeUnpublished(forwarded.flatMap((port) => refused.get(port) ?? []));
+      const onDone = (line: string) => {
+        done.push(line);
+        if (!wasRight) this.#echoEndsAtMs = this.#options.clock.monotonicMs() + ECHO_MS;
+      };
+      problems.push(...await this.#apply(this.#possible(desired), onDone));
+    } else {
+      // Without a way out, a workload still reaches its networks.
+      const ports = desired.workloads.flatMap((workload) => workload.ports);
+      const reason = this.#support ?? GATEWAY_UNTRIED;
+      problems.push(...ports.map(({ endpointId }) => ({ endpointId, reason })));
+      this.#unpublished = describeUnpublished(desired.forwarded.map(() => reason));
+    }
+    if (problems.length === 0) this.#right = text;
+    return { done, wasRight, problems };
+  }
+
+  /** What {@linkcode apply} would do, one line for each change. */
+  async preview(desired: DesiredGateway): Promise<readonly string[]> {
+    await this.#probed(desired);
+    if (this.#support !== "ok") return [];
+    return await this.#withPlan(
+      this.#possible(desired),
+      ({ common, workloads, tunnel }) =>
+        Promise.resolve([common, ...workloads.values(), tunnel].flat().flatMap(formatStep)),
+    );
+  }
+
+  /** Gives the held ports back and stops watching; the kernel goes on. */
+  close(): void {
+    this.#ports.keep([]);
+    this.#places.close();
+    this.#cancelEcho();
+  }
+
+  #hearLinks(namespaceId: number | null): void {
+    if (namespaceId !== null) this.#seen.hear(namespaceId);
+    const { clock } = this.#options;
+    const waitMs = this.#echoEndsAtMs - clock.monotonicMs();
+    this.#cancelEcho();
+    if (waitMs > 0) this.#cancelEcho = clock.schedule(waitMs, () => this.#wantRound());
+    else this.#wantRound();
+  }
+
+  #wantRound(): void {
+    this.#stale = true;
+    this.#options.onNews();
+  }
+
+  async #probe(): Promise<void> {
+    const before = this.#support;
+    const { host, firstProbe } = this.#options;
+    this.#support = await (before === null && firstProbe ? firstProbe : probeGateway(host))
+      .catch((error: unknown) => `unavailable (${messageOf(error)})`);
+    this.#probing = null;
+    if (this.#support !== before) this.#wantRound();
+  }
+
+  /** Resolves when the kernel's support is known, or is not needed. */
+  async #probed(desired: DesiredGateway): Promise<void> {
+    const probing = this.#probing;
+    if (isNeeded(desired) && probing !== null) {
+      await this.#options.slicer.offThread(() => probing);
+    }
+  }
+
+  /** Without the ports that other programs have. */
+  #possible(desired: DesiredGateway): DesiredGateway {
+    const isPossible = (port: HostPort) => !this.#ports.isRefused(port);
+    const workloads = desired.workloads.map((workload) => ({
+      ...workload,
+      ports: workload.ports.filter(isPossible),
+    }));
+    return { ...desired, workloads, forwarded: desired.forwarded.filter(isPossible) };
+  }
+
+  async #apply(
+    desired: DesiredGateway,
+    onDone: (line: string) => void,
+  ): Promise<readonly GatewayProblem[]> {
+    const { host, slicer } = this.#options;
+    const options = { host, slicer, places: this.#places, firewalls: this.#firewalls, onDone };
+    const needing = desired.workloads.flatMap(({ ports: [port] }) => port?.endpointId ?? []);
+    const problemsOfAll = (reason: string) =>
+      [null, ...needing].map((endpointId) => ({ endpointId, reason }));
+    try {
+      return await this.#withPlan(desired, async ({ common, workloads, tunnel }) => {
+        const failure = await applySteps(common, options);
+        if (failure !== null) return problemsOfAll(failure);
+        const problems: GatewayProblem[] = [];
+        for (const [endpointId, steps] of workloads) {
+          const reason = await applySteps(steps, options);
+          if (reason !== null) problems.push({ endpointId, reason });
+        }
+        const reason = await applySteps(tunnel, options);
+        if (reason !== null) problems.push({ endpointId: null, reason });
+        return problems;
+      });
+    } catch (error) {
+      return problemsOfAll(messageOf(error));
+    }
+  }
+
+  /** Looks, plans, and runs `work` while the workloads' namespaces are open. */
+  async #withPlan<Result>(
+    desired: DesiredGateway,
+    work: (plan: GatewayPlan) => Promise<Result>,
+  ): Promise<Result> {
+    const { host, slicer } = this.#options;
+    const places = this.#places;
+    const seen = this.#seen;
+    const options = { host, slicer, places, firewalls: this.#firewalls, seen };
+    try {
+      const found = await look(desired, options);
+      if (!isNeeded(desired)) return await work(planRemoval(found));
+      const plan = planGateway(desired, found);
+      const unread = [...plan.workloads.keys()].filter((id) => !places.hasWorkload(id));
+      for (const id of unread) seen.forget(id);
+      for (const [id, peer] of found.workloads) if (!plan.workloads.has(id)) seen.keep(id, peer);
+      if (unread.length === 0) return await work(plan);
+      return await work(planGateway(desired, await look(desired, options)));
+    } finally {
+      this.#places.closeWorkloads();
+    }
+  }
+}
+
+function describeUnpublished([reason]: readonly string[]): string | null {
+  return reason === undefined ? null : `This host does not publish a port of every host: ${reason}`;
+}

@@ -1,0 +1,57 @@
+import { Cidr, type Id, IpAddress, type MacText } from "../../base/mod.ts";
+
+/** Name of the gateway's namespace. No network's namespace has it: their names begin with `agent-`. */
+export const GATEWAY = "agent_gateway";
+
+/** Alias of the gateway's `lo`, which marks the namespace as ours, and of the links that lead to it. */
+export const ALIAS = "agent gateway";
+
+/** The host's end of the link to the gateway. */
+export const HOST_LINK = "agent0";
+/** The gateway's end of that link. */
+export const UPLINK = "uplink0";
+/** A workload's end of its link to the gateway. */
+export const WORKLOAD_LINK = "gw0";
+
+/**
+ * Ifindex of these three links, each in its own namespace. It is far above those that the kernel chooses, and
+ * different from the ifindex of VXLAN devices, which must be free in the host's namespace.
+ */
+export const LINK_INDEX = 0x41474e55;
+
+/** The VXLAN device to the other gateways. It is made from the host's namespace, where name and ifindex must be free. */
+export const TUNNEL = "agent_tunnel";
+export const TUNNEL_INDEX = 0x41474e53;
+
+/** VNI of the tunnel between the gateways. Those of networks begin at 4096. */
+export const TUNNEL_VNI = 4095;
+
+/** The mark of connections that go to a peer or come from it, and the number of its routing table: its IPv4 address. */
+export function markOf(peer: string): number {
+  return Number(IpAddress.parse(peer).value);
+}
+
+/** All links in the gateway are in this group, so that one request deletes them. */
+export const LINK_GROUP = 0x41474e54;
+
+/** Addresses of the link between the host and the gateway. */
+export const HOST_ADDRESS = IpAddress.parse("169.254.71.1");
+export const UPLINK_ADDRESS = IpAddress.parse("169.254.71.2");
+export const UPLINK_PREFIX_LENGTH = 30;
+
+/** The gateway, as all workloads see it. */
+export const GATEWAY_ADDRESS = IpAddress.parse("169.254.1.1");
+
+/** MAC address of every {@linkcode WORKLOAD_LINK}. Each is alone with the gateway on its link. */
+export const WORKLOAD_MAC: MacText = "02:00:a9:fe:01:02";
+
+/** Destination of a default route. */
+export const ANYWHERE = Cidr.parse("0.0.0.0/0");
+
+/** RFC 3927, section 7: a router must not forward these. Clouds answer with credentials at 169.254.169.254. */
+export const LINK_LOCAL = Cidr.parse("169.254.0.0/16");
+
+/** Name of the gateway's end of a workload's link. A link's name has at most 15 bytes. */
+export function gatewayPort(workloadId: Id): string {
+  return `gw${workloadId.slice(0, 13)}`;
+}

@@ -1,0 +1,220 @@
+import { type Cancel, type Id, present } from "../../base/mod.ts";
+import {
+  Connection,
+  decodeNotifications,
+  deleteLinkGroup,
+  dumpLinks,
+  getNamespaceId,
+  type Notification,
+  RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_IPV4_ROUTE,
+  RTNLGRP_IPV4_RULE,
+  RTNLGRP_LINK,
+  setLink,
+  throwIfRefused,
+} from "../../lib/netlink/mod.ts";
+import type { WorkloadTarget } from "../../model/mod.ts";
+import { type Namespace, type NftSocket, openNftSocket } from "../ipsec/mod.ts";
+import { FIREWALLD } from "./firewalld.ts";
+import type { GatewayHost } from "./host.ts";
+import { ALIAS, GATEWAY, LINK_GROUP, LINK_INDEX } from "./names.ts";
+import type { StepPlace } from "./step.ts";
+import { TABLE } from "./tables.ts";
+
+/** A namespace with an rtnetlink connection in it. */
+export interface OpenPlace {
+  readonly namespace: Namespace;
+  readonly connection: Connection;
+}
+
+/** Hears what the kernel notifies of. */
+export interface PlaceListener {
+  /** Links, addresses or routes have changed, in a workload if there is an id. The agent's own changes count, too. */
+  onLinks(namespaceId: number | null): void;
+  /** A different program has changed rules, or may have. */
+  onRules(): void;
+  /** So much has changed that notifications were lost. */
+  onOverrun(): void;
+}
+
+/**
+ * The namespaces that the gateway connects. That of the host stays open, and that of the gateway as long as it exists;
+ * both are watched for changes. Those of workloads are open during a round: an open descriptor keeps a namespace alive,
+ * which hides the end of the workload.
+ */
+export class Places {
+  readonly host: OpenPlace;
+  readonly #machine: GatewayHost;
+  readonly #listener: PlaceListener;
+  readonly #workloads = new Map<Id, OpenPlace>();
+  #gateway: OpenPlace | null = null;
+  #cancelWatch: Cancel = () => {};
+  readonly #rules = new Map<"gateway" | "host", NftSocket>();
+
+  constructor(machine: GatewayHost, host: OpenPlace, listener: PlaceListener) {
+    this.#machine = machine;
+    this.host = host;
+    this.#listener = listener;
+  }
+
+  /** An open place. */
+  at(place: StepPlace): OpenPlace {
+    if (place === "host") return this.host;
+    return present(
+      place === "gateway" ? this.#gateway : this.#workloads.get(place),
+      "A namespace in which something is to do",
+    );
+  }
+
+  /** Whether the gateway's namespace is open. */
+  get hasGateway(): boolean {
+    return this.#gateway !== null;
+  }
+
+  /** A connection for the rules of a namespace. */
+  rulesAt(place: "gateway" | "host"): Connection {
+    const tables = place === "host" ? [TABLE, FIREWALLD] : [TABLE];
+    const socket = this.#rules.get(place) ??
+      openNftSocket(this.#machine, this.at(place).namespace, tables, this.#listener.onRules);
+    this.#rules.set(place, socket);
+    return socket.connection;
+  }
+
+  /** Whether the open namespace still has its name. */
+  isGatewayNamed(): boolean {
+    const named = this.#machine.openNamed(GATEWAY);
+    named?.close();
+    return named !== null && isSame(named, this.#gateway?.namespace);
+  }
+
+  /** Finds the gateway's namespace; null when there is none. @throws when a foreign namespace has its name */
+  findGateway(): OpenPlace | null {
+    const named = this.#machine.openNamed(GATEWAY);
+    if (named === null) {
+      // A namespace cannot get its name back. It ends here, and a new one is made.
+      this.#closeGateway();
+      return null;
+    }
+    if (isSame(named, this.#gateway?.namespace)) {
+      named.close();
+      return this.#gateway;
+    }
+    const found = this.#open(named);
+    const loopback = found.connection.dump(dumpLinks()).find((link) => link.loopback);
+    if (loopback?.alias === ALIAS) return found;
+    this.#closeGateway();
+    throw new Error(`there is a network namespace ${GATEWAY} that is not the agent's: rename it`);
+  }
+
+  /** Makes the gateway's namespace. It is marked before it has a name: a killed agent leaves none that counts as foreign. */
+  makeGateway(): void {
+    this.#open(this.#machine.createNamed(GATEWAY, (unnamed) => {
+      const connection = new Connection(this.#machine.openTransport(unnamed));
+      try {
+        throwIfRefused(connection.batch([setLink("lo", { alias: ALIAS })]));
+      } finally {
+        connection.close();
+      }
+    }));
+  }
+
+  /** Deletes the gateway's namespace with all its links. */
+  async removeGateway(): Promise<void> {
+    const { connection } = this.at("gateway");
+    const [error] = await connection.batchOffThread([deleteLinkGroup(LINK_GROUP)]);
+    // ENODEV: the group has no links.
+    if (error !== null && error !== undefined && error.code !== "ENODEV") throw error;
+    this.#closeGateway();
+    this.#machine.deleteNamed(GATEWAY);
+  }
+
+  /** Opens a workload's namespace until {@linkcode closeWorkloads}; null when there is none. */
+  openWorkload(id: Id, target: WorkloadTarget): OpenPlace | null {
+    const known = this.#workloads.get(id);
+    if (known !== undefined) return known;
+    const namespace = this.#machine.openTarget(target);
+    if (namespace === null) return null;
+    const place = this.#connect(namespace);
+    this.#workloads.set(id, place);
+    return place;
+  }
+
+  /** Whether a workload's namespace is open. */
+  hasWorkload(id: Id): boolean {
+    return this.#workloads.has(id);
+  }
+
+  closeWorkloads(): void {
+    for (const place of this.#workloads.values()) close(place);
+    this.#workloads.clear();
+  }
+
+  /** Closes what was opened here, which is all but the host's namespace. The kernel goes on. */
+  close(): void {
+    this.#closeGateway();
+    this.#closeRules("host");
+  }
+
+  /** Takes over the namespace, also when no descriptor is left for the connection. */
+  #connect(namespace: Namespace): OpenPlace {
+    try {
+      return { namespace, connection: new Connection(this.#machine.openTransport(namespace)) };
+    } catch (error) {
+      namespace.close();
+      throw error;
+    }
+  }
+
+  #open(namespace: Namespace): OpenPlace {
+    this.#closeGateway();
+    const place = this.#connect(namespace);
+    this.#gateway = place;
+    const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE];
+    let hostId: number | null = null;
+    this.#cancelWatch = this.#machine.watch(namespace, groups, {
+      onDatagram: (datagram, namespaceId) => {
+        // The host has an id here as soon as a link leads to it.
+        hostId ??= place.connection.get(getNamespaceId({ fd: this.host.namespace.fd }));
+        if (namespaceId === null || namespaceId !== hostId) this.#listener.onLinks(namespaceId);
+        else if (concernsGateway(datagram)) this.#listener.onLinks(null);
+      },
+      onOverrun: this.#listener.onOverrun,
+    });
+    return place;
+  }
+
+  #closeGateway(): void {
+    if (this.#gateway === null) return;
+    this.#cancelWatch();
+    this.#closeRules("gateway");
+    close(this.#gateway);
+    this.#gateway = null;
+  }
+
+  #closeRules(place: "gateway" | "host"): void {
+    this.#rules.get(place)?.close();
+    this.#rules.delete(place);
+  }
+}
+
+function isSame({ identity }: Namespace, other: Namespace | undefined): boolean {
+  return identity.device === other?.identity.device && identity.inode === other.identity.inode;
+}
+
+function close({ connection, namespace }: OpenPlace): void {
+  connection.close();
+  namespace.close();
+}
+
+/** Whether notifications from the host's namespace concern the gateway. The host's routes can change all the time. */
+function concernsGateway(datagram: Uint8Array): boolean {
+  const isRelevant = (notification: Notification) =>
+    notification.kind === "address" ||
+    notification.kind === "link" && notification.link.index === LINK_INDEX;
+  try {
+    return decodeNotifications(datagram).some(isRelevant);
+  } catch {
+    // A notification that cannot be decoded may be about anything.
+    return true;
+  }
+}

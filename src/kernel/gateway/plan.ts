@@ -1,0 +1,271 @@
+/**
+ * What is to do for the gateway, as pure functions. The order keeps it closed whatever fails in between:
+ *
+ * 1. The gateway's namespace, without links.
+ * 2. Its rules, which drop all that they do not accept.
+ * 3. Routes that refuse overlay addresses: packets to them never leave, whatever the rules say.
+ * 4. The link to the host, still down.
+ * 5. The host's rules.
+ * 6. The link goes up, and both sides begin to forward.
+ * 7. Each workload's link and routes.
+ * 8. The tunnel to the other gateways. It is last because the rest works without it.
+ */
+import { Cidr, type Id, IpAddress } from "../../base/mod.ts";
+import {
+  deleteLink,
+  deleteRoute,
+  type NewRoute,
+  replaceNeighbour,
+  type Request,
+  RT_SCOPE_LINK,
+} from "../../lib/netlink/mod.ts";
+import {
+  deletion,
+  hasAddress,
+  isRoute,
+  planAddress,
+  planLink,
+  planRoutes,
+  planSettings,
+  request,
+} from "./compare.ts";
+import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
+import type { ForeignChange } from "./firewalls.ts";
+import { type FoundGateway, type FoundNamespace, type FoundPeer, NOTHING } from "./found.ts";
+import {
+  ALIAS,
+  ANYWHERE,
+  GATEWAY_ADDRESS,
+  gatewayPort,
+  HOST_ADDRESS,
+  HOST_LINK,
+  LINK_GROUP,
+  LINK_INDEX,
+  LINK_LOCAL,
+  TUNNEL_INDEX,
+  UPLINK,
+  UPLINK_ADDRESS,
+  UPLINK_PREFIX_LENGTH,
+  WORKLOAD_LINK,
+  WORKLOAD_MAC,
+} from "./names.ts";
+import { afterPair, findLink, planPair } from "./pair.ts";
+import { forwardingOf, GATEWAY_SETTINGS, HOST_LINK_SETTINGS, IP_FORWARD } from "./settings.ts";
+import type { EndedFlows, Step } from "./step.ts";
+import { planTunnel } from "./tunnel.ts";
+
+/** Ifindex of `lo` in every namespace. */
+const LOOPBACK_INDEX = 1;
+
+/** Metric of a workload's default route: every other default route goes first. */
+const LAST_METRIC = 0x41474e;
+
+/** `RTPROT_KERNEL`: the kernel has made the route with an address, and removes it with that. */
+const RTPROT_KERNEL = 2;
+
+/** The due changes. */
+export interface GatewayPlan {
+  /** Those that all workloads need. */
+  readonly common: readonly Step[];
+  /** Then those for each workload that has some. */
+  readonly workloads: ReadonlyMap<Id, readonly Step[]>;
+  /** Then those for the tunnel. */
+  readonly tunnel: readonly Step[];
+}
+
+/** Compares the gateway with what it should be. If all is right, there are no steps. */
+export function planGateway(desired: DesiredGateway, found: FoundGateway): GatewayPlan {
+  const gateway = found.gateway ?? NOTHING;
+  const ports = numberPorts(desired.workloads, gateway);
+  const workloads = new Map<Id, readonly Step[]>();
+  for (const [workload, index] of ports) {
+    const peer = found.workloads.get(workload.id);
+    const steps = peer === undefined ? [] : planWorkload(workload, index, gateway, peer);
+    if (steps.length > 0) workloads.set(workload.id, steps);
+  }
+  const tunnel = planTunnel(desired.tunnel, gateway, found.tunnel);
+  return { common: planCommon(desired, found, ports), workloads, tunnel };
+}
+
+/** Ends the gateway: the host's part first, so that no interface forwards without the host's rules. */
+export function planRemoval(found: FoundGateway): GatewayPlan {
+  const { gateway, host, opened } = found;
+  const link = host.links.get(LINK_INDEX);
+  const common: readonly Step[] = [
+    ...planSettings("host", host, opened.map((name) => [forwardingOf(name), "0"])),
+    ...planHostRules(found),
+    ...(link?.name === HOST_LINK ? [deletion("host", deleteLink(LINK_INDEX))] : []),
+    ...(gateway === null ? [] : [{ kind: "remove-gateway" } as const]),
+  ];
+  return { common, workloads: new Map(), tunnel: [] };
+}
+
+/** Ifindexes of the gateway's ends of the workloads' links, also of those that are still to be made. */
+function numberPorts(
+  workloads: readonly GatewayWorkload[],
+  { links }: FoundNamespace,
+): ReadonlyMap<GatewayWorkload, number> {
+  const byName = new Map([...links.values()].map(({ name, index }) => [name, index]));
+  let last = Math.max(LINK_INDEX, ...links.keys());
+  return new Map(workloads.map((one) => [one, byName.get(gatewayPort(one.id)) ?? ++last]));
+}
+
+function planCommon(
+  { overlayPrefixes }: DesiredGateway,
+  found: FoundGateway,
+  ports: ReadonlyMap<GatewayWorkload, number>,
+): readonly Step[] {
+  const gateway = found.gateway ?? NOTHING;
+  const host = afterPair(gateway, found.host, LINK_INDEX);
+  const uplink = { name: UPLINK, index: LINK_INDEX, peerName: HOST_LINK, peerMac: null };
+  const refused = [LINK_LOCAL, ...overlayPrefixes.map((prefix) => Cidr.parse(prefix))];
+  const barriers = refused.map((destination): NewRoute => ({ destination, type: "unreachable" }));
+  const wayOut: NewRoute = { destination: ANYWHERE, gateway: HOST_ADDRESS, index: LINK_INDEX };
+  const toWorkloads = [...ports].flatMap(([workload, index]) => routesTo(workload, index));
+  const index = LINK_INDEX;
+  const prefixLength = UPLINK_PREFIX_LENGTH;
+  // The scope keeps programs from taking it for an address of the host.
+  const hostAddress = { index, address: HOST_ADDRESS, prefixLength, scope: RT_SCOPE_LINK };
+  return [
+    ...(found.gateway === null ? [{ kind: "make-gateway" } as const] : []),
+    // A kernel without IPv6 has no settings of it.
+    ...planSettings(
+      "gateway",
+      gateway,
+      GATEWAY_SETTINGS.filter(([name]) => found.gateway === null || gateway.settings.has(name)),
+    ),
+    ...planLink("gateway", gateway.links.get(LOOPBACK_INDEX), LOOPBACK_INDEX),
+    ...planAddress("gateway", gateway, {
+      index: LOOPBACK_INDEX,
+      address: GATEWAY_ADDRESS,
+      prefixLength: 32,
+    }),
+    ...planRules("gateway", found.rules.gateway),
+    ...planRoutes("gateway", gateway, barriers),
+    ...removeOthers(gateway, new Set(ports.values()), [...barriers, wayOut, ...toWorkloads]),
+    ...planPair("host", gateway, found.host, uplink),
+    ...planAddress("gateway", gateway, { index, address: UPLINK_ADDRESS, prefixLength }),
+    ...planAddress("host", host, hostAddress),
+    ...planHostRules(found),
+    ...planLink("gateway", findLink(gateway, found.host, index), index),
+    ...planLink("host", host.links.get(index), index, { alias: ALIAS }),
+    ...planRoutes("gateway", gateway, [wayOut]),
+    ...planSettings("gateway", gateway, [[IP_FORWARD, "1"]]),
+    ...planSettings("host", host, HOST_LINK_SETTINGS),
+    ...planSettings("host", host, found.opened.map((name) => [forwardingOf(name), "1"])),
+  ];
+}
+
+function planWorkload(
+  workload: GatewayWorkload,
+  index: number,
+  gateway: FoundNamespace,
+  found: FoundPeer,
+): readonly Step[] {
+  const { id } = workload;
+  const near = findLink(gateway, found, index);
+  const peer = afterPair(gateway, found, index);
+  const [source] = workload.addresses.map((address) => IpAddress.parse(address));
+  const link = { name: gatewayPort(id), index, peerName: WORKLOAD_LINK, peerMac: WORKLOAD_MAC };
+  return [
+    ...planPair(id, gateway, found, link),
+    ...planLink("gateway", near, index),
+    ...planLink(id, peer.links.get(LINK_INDEX), LINK_INDEX, {
+      alias: ALIAS,
+      address: WORKLOAD_MAC,
+    }),
+    ...planNeighbours(workload, index, near === undefined ? NOTHING : gateway),
+    ...planRoutes("gateway", near === undefined ? NOTHING : gateway, routesTo(workload, index)),
+    // The kernel refuses a route whose source address the workload does not have.
+    ...(source !== undefined && hasAddress(peer, source) ? planWayOut(id, peer, source) : []),
+  ];
+}
+
+/** The workload's kernel may not answer ARP for an address of a different interface (`arp_ignore`). */
+function planNeighbours(
+  { addresses }: GatewayWorkload,
+  index: number,
+  { neighbours }: FoundNamespace,
+): readonly Step[] {
+  const mac = WORKLOAD_MAC;
+  const known = new Set(
+    neighbours.filter((one) => one.index === index && one.mac === mac && one.state === "permanent")
+      .map(({ address }) => `${address}`),
+  );
+  return addresses.filter((address) => !known.has(address)).map((address) =>
+    request(
+      "gateway",
+      replaceNeighbour({ index, address: IpAddress.parse(address), mac, state: "permanent" }),
+    )
+  );
+}
+
+/** A workload that has a default route keeps it, and gets only a route to the gateway itself. */
+function planWayOut(id: Id, peer: FoundPeer, preferredSource: IpAddress): readonly Step[] {
+  const toGateway = { index: LINK_INDEX, preferredSource };
+  const ownDefault: NewRoute = {
+    ...toGateway,
+    destination: ANYWHERE,
+    gateway: GATEWAY_ADDRESS,
+    onLink: true,
+    metric: LAST_METRIC,
+  };
+  if (!hasOtherWayOut(peer)) return planRoutes(id, peer, [ownDefault]);
+  return [
+    ...peer.routes.filter((route) => isRoute(route, ownDefault))
+      .map(() => deletion(id, deleteRoute(ownDefault))),
+    ...planRoutes(id, peer, [{ ...toGateway, destination: new Cidr(GATEWAY_ADDRESS, 32) }]),
+  ];
+}
+
+/** Whether a workload has a default route that does not lead to the gateway. */
+export function hasOtherWayOut({ routes }: FoundNamespace): boolean {
+  return routes.some(({ destination, type, nextHops }) =>
+    destination.prefixLength === 0 && type === "unicast" &&
+    nextHops.every(({ index }) => index !== LINK_INDEX)
+  );
+}
+
+/** Links and routes in the gateway that nothing needs any more. */
+function removeOthers(
+  { links, routes }: FoundNamespace,
+  ports: ReadonlySet<number>,
+  wanted: readonly NewRoute[],
+): readonly Step[] {
+  const gone = [...links.values()].filter(({ index, group }) =>
+    group === LINK_GROUP && index !== LINK_INDEX && index !== TUNNEL_INDEX && !ports.has(index)
+  ).map(({ index }) => index);
+  const left = routes.filter((route) =>
+    route.protocol !== RTPROT_KERNEL && !wanted.some((one) => isRoute(route, one)) &&
+    !route.nextHops.some(({ index }) => gone.includes(index))
+  );
+  return [
+    ...gone.map((index) => deletion("gateway", deleteLink(index))),
+    ...left.map(({ destination, metric }) =>
+      deletion("gateway", deleteRoute({ destination, metric }))
+    ),
+  ];
+}
+
+/** The host's rules, those of other programs, and the end of flows that began with former rules. */
+function planHostRules(
+  { rules, foreignRules, firewalld, ended, gateway }: FoundGateway,
+): readonly Step[] {
+  const endFlows = (place: "gateway" | "host") =>
+    ended[place].map((flows: EndedFlows): Step => ({ kind: "end-flows", place, flows }));
+  return [
+    ...planRules("host", rules.host),
+    ...foreignRules.map((change: ForeignChange): Step => ({ kind: "foreign-rules", ...change })),
+    ...(firewalld === null ? [] : [{ kind: "firewalld", change: firewalld } as const]),
+    ...(gateway === null ? [] : endFlows("gateway")),
+    ...endFlows("host"),
+  ];
+}
+
+function planRules(place: "gateway" | "host", requests: readonly Request[]): readonly Step[] {
+  return requests.length === 0 ? [] : [{ kind: "rules", place, requests }];
+}
+
+function routesTo({ addresses }: GatewayWorkload, index: number): readonly NewRoute[] {
+  return addresses.map((ip) => ({ destination: new Cidr(IpAddress.parse(ip), 32), index }));
+}

@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { Cidr, IpAddress } from "../../base/mod.ts";
+import type { Link, Route } from "../../lib/netlink/mod.ts";
+import { LINK } from "../../lib/netlink/testing/link.ts";
+import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
+import { type FoundGateway, type FoundPeer, NO_TUNNEL, NOTHING } from "./found.ts";
+import { ALIAS, LINK_INDEX } from "./names.ts";
+import { planGateway, planRemoval } from "./plan.ts";
+import { formatStep } from "./step.ts";
+import { interfacesToOpen } from "./ways_out.ts";
+
+const WEB: GatewayWorkload = {
+  id: "webwebwebwebwebwebwebwebwe",
+  target: { kind: "path", path: "/run/netns/web" },
+  addresses: ["10.64.0.2"],
+  hasWayOut: true,
+  ports: [],
+};
+const DESIRED: DesiredGateway = {
+  workloads: [WEB],
+  forwarded: [],
+  tunnel: null,
+  overlayPrefixes: ["10.64.0.0/11"],
+  vxlanPorts: [19_999],
+};
+
+function link(index: number, name: string, more: Partial<Link> = {}): Link {
+  return { ...LINK, index, name, up: true, lowerUp: true, ...more };
+}
+
+function address(index: number, text: string, scope = 0) {
+  return {
+    index,
+    address: IpAddress.parse(text),
+    prefixLength: 24,
+    peer: null,
+    scope,
+    permanent: true,
+    temporary: false,
+    tentative: false,
+    duplicate: false,
+  };
+}
+
+const peer = (more: Partial<FoundPeer> = {}): FoundPeer => ({
+  ...NOTHING,
+  fd: 9,
+  namespaceId: null,
+  ...more,
+});
+
+const EMPTY: FoundGateway = {
+  gateway: null,
+  tunnel: NO_TUNNEL,
+  host: peer({ addresses: [address(2, "192.0.2.1")], links: new Map([[2, link(2, "eth0")]]) }),
+  workloads: new Map([[WEB.id, peer({ addresses: [address(5, "10.64.0.2")] })]]),
+  rules: { gateway: [], host: [] },
+  foreignRules: [],
+  firewalld: null,
+  ended: { gateway: [], host: [] },
+  opened: ["eth0"],
+};
+
+Deno.test("no interface forwards before the routes that refuse overlay addresses", () => {
+  const { common, workloads } = planGateway(DESIRED, EMPTY);
+  const lines = common.flatMap(formatStep);
+  const placeOf = (pattern: RegExp) => {
+    const place = lines.findIndex((line) => pattern.test(line));
+    assert.notEqual(place, -1, `${pattern} in ${lines.join("\n")}`);
+    return place;
+  };
+  const barriers = [/unreachable .*169\.254\.0\.0\/16/, /unreachable .*10\.64\.0\.0\/11/];
+  const forwarding = [/ip_forward=1/, /agent0\/forwarding=1/, /eth0\/forwarding=1/];
+  for (const barrier of barriers) {
+    assert.ok(placeOf(barrier) < placeOf(/create veth link uplink0/));
+    for (const one of forwarding) assert.ok(placeOf(barrier) < placeOf(one));
+  }
+  assert.match(workloads.get(WEB.id)?.flatMap(formatStep)[0] ?? "", /create veth link gw/);
+});
+
+Deno.test("a foreign interface with a name of ours is left alone, and named", () => {
+  const links = new Map([[3, link(3, "agent0")]]);
+  const { common } = planGateway(DESIRED, { ...EMPTY, host: { ...EMPTY.host, links } });
+  const refusal = common.find(({ kind }) => kind === "refuse");
+  assert.ok(refusal?.kind === "refuse");
+  assert.match(refusal.reason, /this host has an interface agent0 that is not the agent's/);
+});
+
+Deno.test("the host's interfaces stop forwarding before the host's rules go", () => {
+  const rule = { describe: () => "delete table", type: 0, flags: 0, payload: new Uint8Array() };
+  const found: FoundGateway = {
+    ...EMPTY,
+    gateway: NOTHING,
+    host: peer({ links: new Map([[LINK_INDEX, link(LINK_INDEX, "agent0", { alias: ALIAS })]]) }),
+    rules: { gateway: [], host: [rule] },
+  };
+  assert.deepEqual(planRemoval(found).common.flatMap(formatStep), [
+    "host: sysctl net/ipv4/conf/eth0/forwarding=0",
+    "host: delete table",
+    `host: delete link with ifindex ${LINK_INDEX}`,
+    "agent_gateway: netns delete",
+  ]);
+});
+
+Deno.test("a workload keeps a default route of its own", () => {
+  const route: Route = {
+    family: 4,
+    destination: Cidr.parse("0.0.0.0/0"),
+    source: null,
+    type: "unicast",
+    table: 254,
+    protocol: 3,
+    scope: 0,
+    nextHops: [{ index: 7, gateway: IpAddress.parse("172.17.0.1"), weight: 1 }],
+    preferredSource: null,
+    metric: 0,
+    mtuBytes: null,
+    mtuLearned: false,
+  };
+  const pod = peer({ addresses: [address(5, "10.64.0.2")], routes: [route] });
+  const { workloads } = planGateway(DESIRED, { ...EMPTY, workloads: new Map([[WEB.id, pod]]) });
+  const lines = workloads.get(WEB.id)?.flatMap(formatStep).join("\n") ?? "";
+  assert.match(lines, /add route to 169\.254\.1\.1\/32/);
+  assert.doesNotMatch(lines, /0\.0\.0\.0\/0/);
+});
+
+Deno.test("only interfaces that did not forward before are opened for the gateway", () => {
+  const forwarding = (name: string) => `net/ipv4/conf/${name}/forwarding`;
+  const host = (forwards: string, router: string) => ({
+    ...EMPTY.host,
+    settings: new Map([["net/ipv4/ip_forward", router], [forwarding("eth0"), forwards]]),
+  });
+  assert.deepEqual(interfacesToOpen(host("0", "0"), null), ["eth0"]);
+  // An administrator's, and one that an earlier agent has opened.
+  assert.deepEqual(interfacesToOpen(host("1", "0"), new Set()), []);
+  assert.deepEqual(interfacesToOpen(host("1", "0"), new Set(["eth0"])), ["eth0"]);
+  assert.deepEqual(interfacesToOpen(host("1", "1"), new Set(["eth0"])), []);
+});

@@ -1,0 +1,95 @@
+import type { Id, IpAddress } from "../../base/mod.ts";
+import type { NewLink, Request } from "../../lib/netlink/mod.ts";
+import { FIREWALLD_CHANGES, type FirewalldChange } from "./firewalld.ts";
+import { GATEWAY } from "./names.ts";
+
+/** Where something is changed: in the gateway's namespace, in the host's, or in that of a workload. */
+export type StepPlace = "gateway" | "host" | Id;
+
+/** Flows to a port of the host that leads elsewhere now, or nowhere. */
+export interface EndedFlows {
+  /** 6 for TCP, 17 for UDP. */
+  readonly protocol: number;
+  readonly hostPort: number;
+  /** Only those to this address: the port still leads to others. Null: all of them. */
+  readonly target: IpAddress | null;
+  /** Only those with this mark: they go on to that peer. */
+  readonly mark?: number;
+}
+
+/** One change that is due. */
+export type Step =
+  /** Makes the gateway's namespace, marked as ours. */
+  | { readonly kind: "make-gateway" }
+  /** Deletes it with all its links. */
+  | { readonly kind: "remove-gateway" }
+  /** Makes the VXLAN device in the gateway. The request goes to the host's namespace, so that its socket is there. */
+  | { readonly kind: "make-tunnel"; readonly link: NewLink }
+  | {
+    readonly kind: "setting";
+    readonly place: StepPlace;
+    readonly name: string;
+    readonly value: string;
+  }
+  /** Links, addresses, routes and neighbours. */
+  | { readonly kind: "request"; readonly place: StepPlace; readonly request: Request }
+  /** The same, for something that may be gone already. */
+  | { readonly kind: "deletion"; readonly place: StepPlace; readonly request: Request }
+  /** Changes of nf_tables: all at once. */
+  | {
+    readonly kind: "rules";
+    readonly place: "gateway" | "host";
+    readonly requests: readonly Request[];
+  }
+  /** The same, in a chain of a different program. It may refuse that. */
+  | {
+    readonly kind: "foreign-rules";
+    /** Name of its table. */
+    readonly table: string;
+    readonly requests: readonly Request[];
+  }
+  /** Has firewalld accept the gateway's packets, or no longer. */
+  | { readonly kind: "firewalld"; readonly change: FirewalldChange }
+  /**
+   * Ends the flows to a port of the host. They follow the rules that they began with: without this, a client that
+   * goes on sending would never reach the port's next user.
+   */
+  | { readonly kind: "end-flows"; readonly place: "gateway" | "host"; readonly flows: EndedFlows }
+  /** Something that is not ours is in the way. The steps after it are not done. */
+  | { readonly kind: "refuse"; readonly reason: string };
+
+/** For a person, one line for each change. */
+export function formatStep(step: Step): readonly string[] {
+  switch (step.kind) {
+    case "make-gateway":
+      return [`${GATEWAY}: netns add`];
+    case "remove-gateway":
+      return [`${GATEWAY}: netns delete`];
+    case "make-tunnel":
+      return [`${GATEWAY}: create vxlan link ${step.link.name}`];
+    case "refuse":
+      return [`${GATEWAY}: refused: ${step.reason}`];
+    case "setting":
+      return [`${formatPlace(step.place)}: sysctl ${step.name}=${step.value}`];
+    case "foreign-rules":
+      return step.requests.map((request) => `host: ${request.describe()}`);
+    case "firewalld":
+      return [`host: firewall-cmd ${FIREWALLD_CHANGES[step.change].join(" ")}`];
+    case "end-flows": {
+      const { protocol, hostPort, target, mark } = step.flows;
+      const to = mark === undefined ? target : `the peer with mark 0x${mark.toString(16)}`;
+      const which = `${hostPort}${to === null ? "" : ` that go to ${to}`}`;
+      return [`${formatPlace(step.place)}: end flows of protocol ${protocol} to port ${which}`];
+    }
+    case "request":
+    case "deletion":
+      return [`${formatPlace(step.place)}: ${step.request.describe()}`];
+    case "rules":
+      return step.requests.map((request) => `${formatPlace(step.place)}: ${request.describe()}`);
+  }
+}
+
+function formatPlace(place: StepPlace): string {
+  if (place === "host") return place;
+  return place === "gateway" ? GATEWAY : `workload of endpoint ${place}`;
+}

@@ -1,0 +1,56 @@
+import { IpAddress } from "../../base/mod.ts";
+import { type Connection, getRoute, type Link, NetlinkError } from "../../lib/netlink/mod.ts";
+import type { FoundNamespace } from "./found.ts";
+import { HOST_LINK, LINK_INDEX } from "./names.ts";
+import { forwardingOf, IP_FORWARD } from "./settings.ts";
+
+/** An address that no host has (RFC 5737), to ask for the route to the outside. */
+const OUTSIDE = IpAddress.parse("203.0.113.1");
+
+/** Ifindex of the link of the default route; null when there is none. */
+export function findDefaultLink(connection: Connection): number | null {
+  try {
+    return connection.get(getRoute({ destination: OUTSIDE })).nextHops[0]?.index ?? null;
+  } catch (error) {
+    if (error instanceof NetlinkError) return null;
+    throw error;
+  }
+}
+
+/**
+ * Names of the host's interfaces that lead to other hosts. A bridge leads to containers or virtual machines of this host,
+ * unless the default route leads there, too.
+ */
+export function findWaysOut(host: FoundNamespace, defaultLink: number | null): readonly string[] {
+  return usableLinks(host)
+    .filter(({ index, info }) => info?.kind !== "bridge" || index === defaultLink)
+    .map(({ name }) => name);
+}
+
+/**
+ * Names of the host's interfaces that forward packets only for the gateway, or will. A host that is a router anyway
+ * (`ip_forward`) has none.
+ *
+ * @param known those that the kernel's rules name; null when there are no such rules: then all that forward do it for
+ *   the gateway, if there is one
+ */
+export function interfacesToOpen(
+  host: FoundNamespace,
+  known: ReadonlySet<string> | null,
+): readonly string[] {
+  const { links, settings } = host;
+  if (settings.get(IP_FORWARD) === "1") return [];
+  const hasGateway = links.get(LINK_INDEX)?.name === HOST_LINK;
+  return usableLinks(host).map(({ name }) => name).filter((name) => {
+    const isOurs = known === null ? hasGateway : known.has(name);
+    return isOurs || settings.get(forwardingOf(name)) === "0";
+  });
+}
+
+/** Links that are up and have an address which is valid beyond the link (scope 0). */
+function usableLinks({ links, addresses }: FoundNamespace): readonly Link[] {
+  const usable = new Set(addresses.filter(({ scope }) => scope === 0).map(({ index }) => index));
+  return [...links.values()].filter(({ index, up, loopback }) =>
+    up && !loopback && index !== LINK_INDEX && usable.has(index)
+  );
+}

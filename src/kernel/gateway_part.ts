@@ -1,0 +1,58 @@
+import type { Id } from "../base/mod.ts";
+import type { HostGateway } from "./gateway/mod.ts";
+import type { KernelPart, Round } from "./round/kernel_part.ts";
+import type { ReconcileResult } from "./round/result.ts";
+
+/** The way out of workloads, and their published ports. */
+export class GatewayPart implements KernelPart {
+  readonly #gateway: HostGateway;
+
+  constructor(gateway: HostGateway) {
+    this.#gateway = gateway;
+  }
+
+  get hasWork(): boolean {
+    return this.#gateway.hasWork;
+  }
+
+  readAgain(): void {
+    this.#gateway.readAgain();
+  }
+
+  poll(): readonly string[] {
+    this.#gateway.poll();
+    return [];
+  }
+
+  look(): Promise<void> {
+    this.#gateway.look();
+    return Promise.resolve();
+  }
+
+  plan({ desired }: Round): Promise<readonly string[]> {
+    return this.#gateway.preview(desired.gateway);
+  }
+
+  /** After the workloads' own interfaces, whose addresses the routes need. */
+  async apply(round: Round): Promise<void> {
+    const { desired: { gateway, endpoints }, problems } = round;
+    const { done, wasRight, problems: found } = await this.#gateway.apply(gateway);
+    round.note("gateway", done.length, wasRight ? done : []);
+    const reasonsOf = (id: Id | null) =>
+      found.filter(({ endpointId }) => endpointId === id).map(({ reason }) => reason);
+    problems.set("gateway", "the gateway of this host", reasonsOf(null));
+    for (const { id: endpointId, networkId, ip } of endpoints) {
+      const subject = { networkId, endpointId };
+      const what = `the way between ${ip} and the outside`;
+      problems.set(`gateway ${endpointId}`, what, reasonsOf(endpointId), subject);
+    }
+  }
+
+  status(): Pick<ReconcileResult, "gateway" | "gatewayAlarm"> {
+    return { gateway: this.#gateway.support, gatewayAlarm: this.#gateway.alarm };
+  }
+
+  close(): void {
+    this.#gateway.close();
+  }
+}

@@ -1,0 +1,213 @@
+import { type Clock, Slicer } from "../base/mod.ts";
+import { EndpointPart } from "./endpoint_part.ts";
+import { CONTAINER_FILTER } from "./filters/container_filter.ts";
+import { GuardSupport } from "./filters/guard_support.ts";
+import { HostTable } from "./filters/host_table.ts";
+import { VXLAN_FILTER } from "./filters/vxlan_filter.ts";
+import { HostGateway } from "./gateway/mod.ts";
+import { GatewayPart } from "./gateway_part.ts";
+import type { Host, NameService } from "./host.ts";
+import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
+import { IpsecPart } from "./ipsec_part.ts";
+import { NamePart } from "./name_part.ts";
+import { NetworkPart } from "./network_part.ts";
+import { Endpoints } from "./networks/endpoints.ts";
+import { describeHolder } from "./networks/port_holder.ts";
+import { SandboxApplier } from "./networks/sandbox_applier.ts";
+import { Sandboxes } from "./networks/sandboxes.ts";
+import type { Desired } from "./round/desired.ts";
+import { type KernelPart, Round } from "./round/kernel_part.ts";
+import { Problems } from "./round/problems.ts";
+import type { Problem, ReconcileResult } from "./round/result.ts";
+
+/** The overlay networks in one host's kernel, as a list of parts. */
+export class HostKernel {
+  readonly slicer: Slicer;
+  readonly #parts: readonly KernelPart[];
+  readonly #problems = new Problems();
+  /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
+  #pending: Set<string> | "all" = new Set();
+  #full = true;
+
+  /** @param onWork called when the kernel notifies of a change that makes a round necessary */
+  constructor(
+    host: Host,
+    clock: Clock,
+    keys: KeyRing,
+    names: NameService | null,
+    onWork: () => void,
+    gatewayProbe?: Promise<string>,
+  ) {
+    const slicer = this.slicer = new Slicer(clock);
+    const expect = (name: string) => this.#expect(name);
+    const sandboxes = new Sandboxes(host, slicer, {
+      onChange: (name) => {
+        expect(name);
+        onWork();
+      },
+      onPeerChange: (name, port) => {
+        endpoints.readAgain(port);
+        expect(name);
+        onWork();
+      },
+    });
+    const { hostNamespace: namespace, hostConnection: connection } = sandboxes;
+    const endpoints = new Endpoints(host, namespace);
+    const support = new GuardSupport(host, namespace, slicer);
+    const applier = new SandboxApplier(host, sandboxes, slicer, support);
+    const ofHost = { host, namespace, slicer, onNews: onWork };
+    const ipsec = new IpsecPart(
+      new HostIpsec({
+        ...ofHost,
+        connection,
+        clock,
+        keys,
+        canGuard: () => !support.lacks("cleartext"),
+        portsInUse: () => sandboxes.encryptedPorts,
+      }),
+    );
+    const tables = [VXLAN_FILTER, CONTAINER_FILTER]
+      .map((filter) => new HostTable(filter, { ...ofHost, support }));
+    this.#parts = [
+      support,
+      ...tables,
+      ipsec,
+      new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
+      ...(names === null ? [] : [new NamePart(sandboxes, names)]),
+      new EndpointPart({ host, sandboxes, applier, slicer, endpoints, tables, expect }),
+      new GatewayPart(
+        new HostGateway({
+          ...ofHost,
+          connection,
+          clock,
+          firstProbe: gatewayProbe,
+          describeHolder: ({ protocol, hostPort }) => describeHolder(host, protocol, hostPort),
+        }),
+      ),
+    ];
+  }
+
+  /** Whether a round is necessary. */
+  get hasWork(): boolean {
+    return this.#pending === "all" || this.#pending.size > 0 ||
+      this.#parts.some(({ hasWork }) => hasWork === true);
+  }
+
+  /** Has the next round go over everything. */
+  expectAll(): void {
+    this.#pending = "all";
+  }
+
+  /** Has the next round read everything again. */
+  readAllAgain(): void {
+    this.#full = true;
+    for (const part of this.#parts) part.readAgain?.();
+    this.expectAll();
+  }
+
+  /** Looks at what the kernel does not notify of. */
+  poll(desired: Desired): void {
+    for (const part of this.#parts) {
+      const names = part.poll?.(desired) ?? [];
+      if (names === "all") this.expectAll();
+      else for (const name of names) this.#expect(name);
+    }
+  }
+
+  /**
+   * Looks, applies and sweeps.
+   *
+   * @param isNewest when it returns false, the round ends before its next step
+   * @returns null when the round was ended; then the next one goes over everything
+   */
+  async round(desired: Desired, isNewest: () => boolean): Promise<Round | null> {
+    return await this.#within(desired, isNewest, async (round) => {
+      for (const part of this.#parts) {
+        await part.apply?.(round);
+        if (isNewest()) continue;
+        this.expectAll();
+        this.#full ||= round.full;
+        return null;
+      }
+      for (const part of this.#parts.toReversed()) await part.sweep?.(round);
+      return round;
+    });
+  }
+
+  /** The result of the last round. */
+  status(desired: Desired): Partial<ReconcileResult> {
+    const statuses = this.#parts.map((part) => part.status?.(desired) ?? {});
+    return statuses.reduce((all, one) => ({ ...all, ...one }), { problems: this.#problems.all });
+  }
+
+  /** Reads everything again and returns what a round would do, one line for each operation. */
+  async preview(desired: Desired): Promise<readonly string[]> {
+    this.readAllAgain();
+    return await this.#within(desired, () => true, async (round) => {
+      // What was found is only planned here, so the next round has to do it.
+      this.expectAll();
+      const lines: string[] = [];
+      for (const part of this.#parts) lines.push(...await part.plan?.(round) ?? []);
+      for (const part of this.#parts.toReversed()) lines.push(...part.planSweep?.(round) ?? []);
+      return lines;
+    });
+  }
+
+  /** Removes every sandbox of ours, also those that an earlier agent has left. */
+  async removeAll(): Promise<readonly Problem[]> {
+    this.readAllAgain();
+    await this.round(NOTHING_DESIRED, () => true);
+    const waitMs = Math.max(...this.#parts.map(({ sweepInMs }) => sweepInMs ?? -1));
+    if (waitMs >= 0) {
+      await this.slicer.sleep(waitMs);
+      this.expectAll();
+      await this.round(NOTHING_DESIRED, () => true);
+    }
+    return this.#problems.all;
+  }
+
+  /** Closes everything; the kernel goes on forwarding. */
+  close(): void {
+    for (const part of this.#parts) part.close?.();
+  }
+
+  #expect(name: string): void {
+    if (this.#pending !== "all") this.#pending.add(name);
+  }
+
+  /** Begins a round, has all parts look, and does `work`. */
+  async #within<Result>(
+    desired: Desired,
+    isNewest: () => boolean,
+    work: (round: Round) => Promise<Result>,
+  ): Promise<Result> {
+    this.slicer.begin();
+    const names = this.#pending;
+    const full = this.#full && names === "all";
+    this.#pending = new Set();
+    if (full) this.#full = false;
+    if (names === "all") this.#problems.clear();
+    const round = new Round({ desired, names, full, isNewest, problems: this.#problems });
+    try {
+      for (const part of this.#parts) await part.look?.(round);
+      return await work(round);
+    } finally {
+      for (const part of this.#parts) part.endRound?.();
+    }
+  }
+}
+
+const NOTHING_DESIRED: Desired = {
+  host: {
+    clusterId: "",
+    incarnation: "",
+    nodeId: "",
+    index: 0,
+    vtepAddress: "0.0.0.0",
+    bootPublicKey: null,
+  },
+  networks: [],
+  endpoints: [],
+  retained: [],
+  gateway: { workloads: [], forwarded: [], tunnel: null, overlayPrefixes: [], vxlanPorts: [] },
+};

@@ -1,0 +1,189 @@
+/**
+ * The second guard as one nftables table for the whole host, as `nft list table inet agent_guard` shows it:
+ *
+ * ```
+ * table inet agent_guard {
+ *   set egress { type inet_service; counter }     # ports of the encrypted networks of this host
+ *   set ingress { type inet_service; counter }    # the same
+ *   set quoted { typeof @th,240,16; counter }     # the same, as an ICMP error quotes them
+ *   chain egress {                                # just before a packet is cut into fragments
+ *     type filter hook postrouting priority 2147483646
+ *     rt ipsec exists accept                      # its route ends in an SA
+ *     udp dport @egress drop
+ *     udp sport @egress drop
+ *     …                                           # ICMP errors that quote a decrypted packet
+ *   }
+ *   chain ingress {                               # just before a socket, after reassembly
+ *     type filter hook input priority 2147483646
+ *     meta ipsec exists accept                    # it came in through an SA
+ *     udp dport @ingress drop
+ *   }
+ * }
+ * ```
+ *
+ * The rules check the packet's own route and history, so they depend on no device, peer, route or policy. Each
+ * element counts the packets that were dropped because of it.
+ */
+import {
+  type Connection,
+  dumpNftElements,
+  hasNftTable,
+  NetlinkError,
+  type NftRule,
+  type NftSet,
+  type NftTable,
+  packetField,
+} from "../../../lib/netlink/mod.ts";
+import { IPPROTO_UDP } from "../operation.ts";
+
+/** Its family and name. */
+export const GUARD_TABLE = { family: "inet", name: "agent_guard" } as const;
+
+/** Out of the host, or into it. */
+export type GuardSide = "egress" | "ingress";
+
+/** Both. */
+export const GUARD_SIDES: readonly GuardSide[] = ["egress", "ingress"];
+
+/**
+ * Priority of the chains. They come after address translation, which may change a packet's route. Only the
+ * kernel's own hooks come later.
+ */
+const LAST = 0x7ffffffe;
+
+const IPPROTO_ICMP = 1;
+const IPPROTO_ICMPV6 = 58;
+
+/** Destination unreachable, source quench, redirect, time exceeded, parameter problem: RFC 1122, 3.2.2. */
+const ICMP_ERRORS = [3, 4, 5, 11, 12] as const;
+/** Lower types of ICMPv6 are errors: RFC 4443, 2.1. */
+const ICMPV6_FIRST_INFORMATION = 128;
+
+/** Length of an ICMP header; the packet that the error is about follows. */
+const ICMP_BYTES = 8;
+/** Lengths of IP headers without options (VXLAN packets have none), and offsets of the protocol in them. */
+const QUOTED = {
+  4: { headerBytes: 20, protocolOffset: 9 },
+  6: { headerBytes: 40, protocolOffset: 6 },
+} as const;
+
+const { l4proto, thSport, thDport, icmpType, icmpv6Type, rtIpsec, metaIpsec } = packetField;
+const isUdp = { field: l4proto, is: IPPROTO_UDP };
+
+/** The same ports as a different type: `nft` cannot compare bytes at an offset with an `inet_service`. */
+const QUOTED_SET = {
+  name: "quoted",
+  key: ["integer16"],
+  counting: true,
+  typeOf: [quotedPort(4)],
+} as const;
+
+/** The set of ports of one side. */
+function guardSet(side: GuardSide, ports: readonly number[]): NftSet {
+  return {
+    name: side,
+    key: ["inet_service"],
+    counting: true,
+    elements: ports.map((port) => [port]),
+  };
+}
+
+/**
+ * How many packets the guard has dropped on one side, by port.
+ *
+ * @throws {NetlinkError} `ENOENT` when there is no guard
+ */
+export function readDropped(connection: Connection, side: GuardSide): ReadonlyMap<number, bigint> {
+  const sets = side === "egress" ? [guardSet(side, []), QUOTED_SET] : [guardSet(side, [])];
+  const dropped = new Map<number, bigint>();
+  for (const set of sets) {
+    for (
+      const { key: [port], packets } of connection.dump(dumpNftElements(GUARD_TABLE, set)).flat()
+    ) {
+      dropped.set(Number(port), packets + (dropped.get(Number(port)) ?? 0n));
+    }
+  }
+  return dropped;
+}
+
+/** How many packets the guard has dropped, by port. */
+export type GuardDrops = Readonly<Record<GuardSide, ReadonlyMap<number, bigint>>>;
+
+/** Reads what the guard has dropped on both sides; nothing when there is none. @throws {NetlinkError} */
+export function readGuardDrops(connection: Connection): GuardDrops {
+  try {
+    if (hasNftTable(connection, GUARD_TABLE)) {
+      return {
+        egress: readDropped(connection, "egress"),
+        ingress: readDropped(connection, "ingress"),
+      };
+    }
+  } catch (error) {
+    if (!isLack(error)) throw error;
+  }
+  return { egress: new Map(), ingress: new Map() };
+}
+
+/** Whether a request was refused because the kernel has no nf_tables, or lacks a part that the rules need. */
+export function isLack(error: unknown): error is NetlinkError {
+  const codes = ["EAFNOSUPPORT", "EINVAL", "ENOENT", "EOPNOTSUPP", "EPROTONOSUPPORT"];
+  return error instanceof NetlinkError && codes.includes(error.code);
+}
+
+/** The table for these ports. */
+export function guardTable(ports: readonly number[]): NftTable {
+  return {
+    ...GUARD_TABLE,
+    sets: [
+      ...GUARD_SIDES.map((side) => guardSet(side, ports)),
+      { ...QUOTED_SET, elements: ports.map((port) => [port]) },
+    ],
+    chains: [
+      {
+        name: "egress",
+        hook: "postrouting",
+        priority: LAST,
+        rules: [
+          [{ field: rtIpsec, is: 1 }, "accept"],
+          [isUdp, { fields: [thDport], in: "egress" }, "drop"],
+          [isUdp, { fields: [thSport], in: "egress" }, "drop"],
+          ...ICMP_ERRORS.map((type): NftRule => [
+            { field: l4proto, is: IPPROTO_ICMP },
+            { field: icmpType, is: type },
+            ...quotesOurs(4),
+          ]),
+          [
+            { field: l4proto, is: IPPROTO_ICMPV6 },
+            { field: icmpv6Type, below: ICMPV6_FIRST_INFORMATION },
+            ...quotesOurs(6),
+          ],
+        ],
+      },
+      {
+        name: "ingress",
+        hook: "input",
+        priority: LAST,
+        rules: [
+          [{ field: metaIpsec, is: 1 }, "accept"],
+          [isUdp, { fields: [thDport], in: "ingress" }, "drop"],
+        ],
+      },
+    ],
+  };
+}
+
+/** Drops ICMP errors about packets of an encrypted network, because they quote decrypted data. */
+function quotesOurs(family: 4 | 6): NftRule {
+  const offset = ICMP_BYTES + QUOTED[family].protocolOffset;
+  return [
+    { field: { type: "inet_proto", from: "transport", offset }, is: IPPROTO_UDP },
+    { fields: [quotedPort(family)], in: QUOTED_SET.name },
+    "drop",
+  ];
+}
+
+/** The port that a packet was for, in an ICMP error about it. */
+function quotedPort(family: 4 | 6) {
+  const offset = ICMP_BYTES + QUOTED[family].headerBytes + thDport.offset;
+  return { type: "integer16", from: "transport", offset } as const;
+}

@@ -1,0 +1,75 @@
+import type { Bytes, Id, IpAddress } from "../../../base/mod.ts";
+import {
+  contextDigest,
+  contextOf,
+  type Installation,
+  type KeyContext,
+} from "../../../lib/esp/mod.ts";
+import type { SaToMake } from "../operation.ts";
+
+/** The inputs of an SA's key except its epoch and the secrets, as `contextOf` takes them. */
+export interface KeyParts {
+  readonly salt: Bytes;
+  readonly sender: Bytes;
+  readonly receiver: Bytes;
+}
+
+/** An SA that the kernel should have. */
+export class DesiredSa implements SaToMake {
+  readonly slot: number;
+  readonly port: number;
+  readonly epoch: number;
+  readonly peer: Id;
+  readonly direction: "in" | "out";
+  readonly source: IpAddress;
+  readonly destination: IpAddress;
+  readonly spi: number;
+  /** Null while the boot key of either host is unknown. */
+  readonly #parts: KeyParts | null;
+  readonly #network: Id;
+  #installation: Installation | null = null;
+
+  constructor(place: SaToMake, network: Id, parts: KeyParts | null) {
+    this.slot = place.slot;
+    this.port = place.port;
+    this.epoch = place.epoch;
+    this.peer = place.peer;
+    this.direction = place.direction;
+    this.source = place.source;
+    this.destination = place.destination;
+    this.spi = place.spi;
+    this.#network = network;
+    this.#parts = parts;
+  }
+
+  /** The inputs of its key except the secrets; null while {@linkcode installation} is null. */
+  get context(): KeyContext | null {
+    if (this.#parts === null) return null;
+    const { salt, sender, receiver } = this.#parts;
+    return contextOf(salt, this.epoch, sender, receiver);
+  }
+
+  /**
+   * Its record in the journal; null while the boot key of either host is unknown. It is cached, because the
+   * digest costs more than all the rest.
+   */
+  get installation(): Installation | null {
+    if (this.#installation !== null) return this.#installation;
+    const known = this.context;
+    if (known !== null) {
+      const { direction, peer, epoch, spi } = this;
+      const context = contextDigest(known);
+      const destination = `${this.destination}`;
+      this.#installation = {
+        direction,
+        peer,
+        destination,
+        network: this.#network,
+        epoch,
+        spi,
+        context,
+      };
+    }
+    return this.#installation;
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Sets up one host's kernel as the cluster wants it. Each network has a sandbox: a namespace with a bridge, a
+ * VXLAN device, forwarding entries and neighbours, and a veth into each workload.
+ *
+ * `buildDesired` joins the node's projection with its local attachments. `planSandbox` and `planEndpoint`
+ * compare the result with the kernel's state and return a list of operations, empty when all is right. A
+ * {@linkcode Reconciler} looks, plans, applies, follows the kernel's notifications and repairs.
+ *
+ * Contract:
+ * - The newest desired state wins. Anything that is right already is not touched, so a restarted agent
+ *   disturbs no packet.
+ * - All our objects carry our alias (`agent network <id>`, `agent endpoint <id>`). Nothing else is changed or
+ *   removed: a foreign object with a name that we need causes an error that names it.
+ * - Nothing is learned and nothing flooded: every MAC address is a static entry, every remote address a
+ *   permanent neighbour that the VXLAN device answers ARP from. A network's packets leave its sandbox only
+ *   for the VTEPs of its members and for its local workloads.
+ * - The thread is never held for more than about 10 ms.
+ *
+ * ```ts
+ * import type { Clock, Logger } from "../base/mod.ts";
+ * import type { KeyRing } from "./ipsec/mod.ts";
+ * import type { Projection } from "../model/mod.ts";
+ * import { buildDesired, type Host, Reconciler } from "./mod.ts";
+ *
+ * interface Parts { host: Host; clock: Clock; logger: Logger; keys: KeyRing }
+ *
+ * async function example(parts: Parts, projection: Projection) {
+ *   const { logger } = parts;
+ *   const reconciler = new Reconciler(parts);
+ *   reconciler.setDesired(buildDesired(projection, []));
+ *   const { problems } = await reconciler.settled();
+ *   for (const { message } of problems) logger.error(message);
+ *   await reconciler.close(); // the kernel goes on forwarding
+ * }
+ * ```
+ *
+ * @module
+ */
+export type {
+  Desired,
+  DesiredEndpoint,
+  DesiredNetwork,
+  NameServerAddress,
+  RemoteEndpoint,
+} from "./round/desired.ts";
+export { buildDesired } from "./build_desired.ts";
+export type {
+  FrameChannel,
+  FrameListener,
+  FrameSender,
+  Host,
+  NameService,
+  Namespace,
+  NotificationListener,
+  ProcessName,
+} from "./host.ts";
+export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
+export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
+export { pathDigest } from "./check/path_digest.ts";
+export { SANDBOX_PREFIX, sandboxName } from "./names.ts";
+export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
+export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
+export {
+  deadInterface,
+  type HostInterface,
+  hostInterfaces,
+  hostRoutes,
+  missingAddresses,
+  type SourceAddress,
+  sourceAddressFor,
+  type SourceChoice,
+  underlayMtu,
+} from "./route.ts";
+export { type NetworkTraffic, readTraffic } from "./networks/traffic.ts";

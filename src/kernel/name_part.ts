@@ -1,0 +1,47 @@
+import { type Cancel, messageOf } from "../base/mod.ts";
+import type { NameService } from "./host.ts";
+import type { LiveSandbox } from "./networks/live_sandbox.ts";
+import type { Sandboxes } from "./networks/sandboxes.ts";
+import type { KernelPart, Round } from "./round/kernel_part.ts";
+
+/** Has the names of each network answered in its sandbox. */
+export class NamePart implements KernelPart {
+  readonly #sandboxes: Sandboxes;
+  readonly #service: NameService;
+  /** An open socket keeps a sandbox alive, so it is closed when the sandbox is no longer open. */
+  readonly #answered = new Map<LiveSandbox, Cancel>();
+
+  constructor(sandboxes: Sandboxes, service: NameService) {
+    this.#sandboxes = sandboxes;
+    this.#service = service;
+  }
+
+  apply({ names, wanted, problems }: Round): Promise<void> {
+    for (const [live, cancel] of this.#answered) {
+      if (this.#sandboxes.get(live.name) === live) continue;
+      cancel();
+      this.#answered.delete(live);
+    }
+    for (const name of names) {
+      const live = this.#sandboxes.get(name);
+      const network = wanted.networks.get(name);
+      if (live === null || network === undefined || problems.isDown(name)) continue;
+      if (this.#answered.has(live)) continue;
+      const failures: string[] = [];
+      try {
+        const { id, nameServer: { ip } } = network;
+        this.#answered.set(live, this.#service.open(live.namespace, id, ip));
+      } catch (error) {
+        failures.push(messageOf(error));
+      }
+      const subject = { networkId: network.id, endpointId: null };
+      problems.set(`names of ${name}`, `names on network ${network.name}`, failures, subject);
+    }
+    return Promise.resolve();
+  }
+
+  close(): void {
+    for (const cancel of this.#answered.values()) cancel();
+    this.#answered.clear();
+  }
+}

@@ -1,0 +1,330 @@
+import { assert, IpAddress, messageOf, type Slicer } from "../../base/mod.ts";
+import {
+  addAddress,
+  type BatchResult,
+  type Connection,
+  deleteLink,
+  deleteLinkGroup,
+  getLink,
+  NetlinkError,
+  replaceNeighbour,
+  type Request,
+  setLink,
+  throwIfRefused,
+} from "../../lib/netlink/mod.ts";
+import type { GuardSupport } from "../filters/guard_support.ts";
+import type { Host, Namespace } from "../host.ts";
+import { endpointAlias, LINK_GROUP, VXLAN } from "../names.ts";
+import type { LiveSandbox } from "./live_sandbox.ts";
+import {
+  type AttachOperation,
+  formatOperation,
+  formatTarget,
+  isUnclaimed,
+  type Operation,
+} from "./operation.ts";
+import { describePortHolder, describeVniHolder } from "./port_holder.ts";
+import { attachRequests, linkChangesOf, sandboxRequests, vxlanRequest } from "./requests.ts";
+import { inTarget } from "./workload.ts";
+
+/** What operations on a sandbox need. */
+export interface ApplyContext {
+  readonly host: Host;
+  readonly hostNamespace: Namespace;
+  /** In the host's namespace. */
+  readonly hostConnection: Connection;
+  readonly slicer: Slicer;
+  readonly support: Pick<GuardSupport, "lacks">;
+  /** Alias of the network's own links. */
+  readonly alias: string;
+  /** UDP port of its VXLAN device; an error names the program that holds it. */
+  readonly port: number;
+}
+
+/** Maximum number of operations in a batch. The rest of the program waits about 2 ms for it. */
+const BATCH = 100;
+
+/** How long to wait for a VNI. A namespace holds it for 20 ms or more after its name is deleted. */
+const VNI_WAIT_MS = 25;
+const VNI_ATTEMPTS = 40;
+
+/**
+ * Applies the operations of one step in order, except `make-sandbox` and `remove-sandbox`. Consecutive
+ * requests are sent in batches.
+ *
+ * @returns one reason for each operation that failed; the others of the step are still applied
+ */
+export async function applyOperations(
+  context: ApplyContext,
+  live: LiveSandbox,
+  operations: readonly Operation[],
+): Promise<readonly string[]> {
+  const failures: string[] = [];
+  const done: Operation[] = [];
+  let batch: { operation: Operation; requests: readonly Request[] }[] = [];
+  const flush = async () => {
+    if (batch.length === 0) return;
+    const results = live.connection.batch(batch.flatMap(({ requests }) => requests));
+    for (const { operation, requests } of batch) {
+      const error = firstError(results.splice(0, requests.length));
+      if (error === null) {
+        record(live, operation);
+        done.push(operation);
+      } else if (!isGoneAlready(operation, error)) {
+        failures.push(explain(context, operation, error));
+      }
+    }
+    const isFull = batch.length >= BATCH;
+    batch = [];
+    if (isFull) await context.slicer.pause();
+  };
+  for (const operation of operations) {
+    const requests = sandboxRequests(operation, context.alias);
+    if (requests !== null) {
+      batch.push({ operation, requests });
+      if (batch.length >= BATCH) await flush();
+      continue;
+    }
+    await flush();
+    try {
+      await applyOne(context, live, operation);
+      done.push(operation);
+    } catch (error) {
+      failures.push(explain(context, operation, error));
+    }
+  }
+  await flush();
+  await announce(context, live, done);
+  return failures;
+}
+
+/** Called when all entries are in place, so that each announced address can be reached. */
+async function announce(
+  { slicer }: ApplyContext,
+  live: LiveSandbox,
+  operations: readonly Operation[],
+): Promise<void> {
+  for (const [place, operation] of operations.entries()) {
+    if (operation.kind !== "replace-neighbour" && operation.kind !== "attach") continue;
+    live.announce(operation);
+    if (place % BATCH === BATCH - 1) await slicer.pause();
+  }
+}
+
+/** Deletes all our links in a sandbox; the namespace keeps its name. */
+export async function removeLinks(slicer: Slicer, connection: Connection): Promise<void> {
+  const request = deleteLinkGroup(LINK_GROUP);
+  await slicer.offThread(async () => {
+    const [error] = await connection.batchOffThread([request]);
+    // ENODEV: the group has no links.
+    if (error !== null && error !== undefined && error.code !== "ENODEV") throw error;
+  });
+}
+
+/** Updates what we know of the sandbox, so that the kernel need not be asked again. */
+function record(live: LiveSandbox, operation: Operation): void {
+  switch (operation.kind) {
+    case "replace-bridge-entry":
+    case "delete-bridge-entry":
+      live.recordEntry(
+        {
+          ...ENTRY,
+          index: operation.device.index,
+          table: "master",
+          mac: operation.mac,
+          state: "static",
+        },
+        operation.kind === "replace-bridge-entry" ? "set" : "removed",
+      );
+      break;
+    case "replace-vxlan-entry":
+      live.recordEntry({
+        ...ENTRY,
+        index: operation.device.index,
+        table: "self",
+        mac: operation.mac,
+        destination: IpAddress.parse(operation.vtepAddress),
+      }, "set");
+      break;
+    case "delete-vxlan-entry":
+      live.recordEntry(
+        { ...ENTRY, index: operation.device.index, table: "self", mac: operation.mac },
+        "removed",
+      );
+      break;
+    case "replace-neighbour":
+    case "delete-neighbour":
+      live.recordNeighbour({
+        index: operation.device.index,
+        address: IpAddress.parse(operation.ip),
+        mac: operation.kind === "replace-neighbour" ? operation.mac : null,
+        state: "permanent",
+      }, operation.kind === "replace-neighbour" ? "set" : "removed");
+      break;
+    default:
+      live.readLinksAgain();
+  }
+}
+
+const ENTRY = {
+  state: "permanent",
+  vlan: null,
+  master: null,
+  destination: null,
+  externallyLearned: false,
+} as const;
+
+async function applyOne(
+  context: ApplyContext,
+  live: LiveSandbox,
+  operation: Operation,
+): Promise<void> {
+  switch (operation.kind) {
+    case "make-vxlan":
+      live.readAgain();
+      return await makeVxlan(context, live, operation);
+    case "delete-link":
+      live.readAgain();
+      return await deleteOffThread(context, live, operation.device.index);
+    case "set-setting":
+      live.readAgain();
+      return context.host.writeSysctl(live.namespace, operation.name, operation.value);
+    case "set-sender":
+      return setSender(live, operation);
+    case "delete-sender":
+      return live.portTables.delete(operation.port);
+    case "attach":
+      live.readLinksAgain();
+      await attach(context, live, operation);
+      return record(live, {
+        kind: "replace-bridge-entry",
+        mac: operation.mac,
+        device: operation.port,
+      });
+    case "set-interface":
+    case "add-address": {
+      const requests = interfaceRequests(operation);
+      const results = inTarget(context.host, operation.target, (inside) => inside.batch(requests));
+      return throwIfRefused(results ?? []);
+    }
+    default:
+      assert(false, `${operation.kind} is not done here`);
+  }
+}
+
+function interfaceRequests(
+  operation: Extract<Operation, { kind: "set-interface" | "add-address" }>,
+): Request[] {
+  const { index } = operation.device;
+  if (operation.kind === "set-interface") {
+    return [setLink(index, linkChangesOf(operation.changes))];
+  }
+  const address = IpAddress.parse(operation.ip);
+  return [addAddress({ index, address, prefixLength: operation.prefixLength })];
+}
+
+async function makeVxlan(
+  { hostConnection, slicer }: ApplyContext,
+  live: LiveSandbox,
+  operation: Extract<Operation, { kind: "make-vxlan" }>,
+): Promise<void> {
+  const request = vxlanRequest(operation, live.namespace.fd);
+  for (let attempt = 1;; attempt++) {
+    const [error] = hostConnection.batch([request]);
+    if (error === null || error === undefined) return;
+    if (error.code !== "EEXIST" || attempt === VNI_ATTEMPTS) throw error;
+    await slicer.sleep(VNI_WAIT_MS);
+  }
+}
+
+async function deleteOffThread(
+  { slicer }: ApplyContext,
+  live: LiveSandbox,
+  index: number,
+): Promise<void> {
+  await slicer.offThread(async () => {
+    const [error] = await live.connection.batchOffThread([deleteLink(index)]);
+    if (error !== null && error !== undefined && error.code !== "ENODEV") throw error;
+  });
+}
+
+/** A port whose table cannot be installed goes down, so that its workload sends nothing unchecked. */
+function setSender(
+  live: LiveSandbox,
+  { device, sender }: Extract<Operation, { kind: "set-sender" }>,
+): void {
+  try {
+    live.portTables.set(device.name, sender);
+  } catch (error) {
+    live.readLinksAgain();
+    throwIfRefused(live.connection.batch([setLink(device.index, { up: false })]));
+    throw error;
+  }
+}
+
+async function attach(
+  context: ApplyContext,
+  live: LiveSandbox,
+  operation: AttachOperation,
+): Promise<void> {
+  const { host, support } = context;
+  const { port, target, interfaceName, endpointId, prefixLength, mac, ip, nameServer } = operation;
+  let made = false;
+  const makePort = (namespace: Namespace) => {
+    const results = live.connection.batch(attachRequests(operation, namespace.fd));
+    made = results[0] === null;
+    throwIfRefused(results);
+    if (!support.lacks("senders")) live.portTables.set(port.name, { mac, ip });
+    throwIfRefused(live.connection.batch([setLink(port.index, { up: true })]));
+  };
+  try {
+    if (isUnclaimed(target)) return makePort(context.hostNamespace);
+    const done = inTarget(host, target, (inside, namespace) => {
+      makePort(namespace);
+      const { index } = inside.get(getLink(interfaceName));
+      const address = IpAddress.parse(ip);
+      throwIfRefused(inside.batch([
+        // The kernel ignores "up" in the peer's part of the request above.
+        setLink(index, { alias: endpointAlias(endpointId), up: true }),
+        addAddress({ index, address, prefixLength }),
+        replaceNeighbour({
+          index,
+          address: IpAddress.parse(nameServer.ip),
+          mac: nameServer.mac,
+          state: "permanent",
+        }),
+      ]));
+      return true;
+    });
+    if (done === null) throw new Error(`${formatTarget(target)} is gone`);
+  } catch (error) {
+    if (made) await deleteOffThread(context, live, port.index);
+    throw error;
+  }
+}
+
+function firstError(results: readonly BatchResult[]): NetlinkError | null {
+  return results.find((result) => result !== null) ?? null;
+}
+
+/** Whether the object was deleted already, by a different program or with its device. */
+function isGoneAlready(operation: Operation, error: NetlinkError): boolean {
+  return operation.kind.startsWith("delete-") &&
+    (error.code === "ENOENT" || error.code === "ENODEV");
+}
+
+function explain(context: ApplyContext, operation: Operation, error: unknown): string {
+  const { host, hostConnection, port } = context;
+  const reason = messageOf(error);
+  const what = `${formatOperation(operation)} failed: ${reason}`;
+  if (!(error instanceof NetlinkError)) return what;
+  if (operation.kind === "make-vxlan" && error.code === "EEXIST") {
+    return `${what}; ${describeVniHolder(hostConnection, operation.vni, port)}`;
+  }
+  const goesUp = operation.kind === "set-link" && operation.device.name === VXLAN &&
+    operation.changes.up === true;
+  if (goesUp && error.code === "EADDRINUSE") {
+    return `${what}; ${describePortHolder(host, hostConnection, port)}`;
+  }
+  return what;
+}

@@ -1,0 +1,143 @@
+import type { Id } from "../../base/mod.ts";
+import type { Connection } from "../../lib/netlink/mod.ts";
+import type { Host, Namespace } from "../host.ts";
+import { portName } from "../names.ts";
+import type { DesiredEndpoint } from "../round/desired.ts";
+import { type ApplyContext, applyOperations } from "./apply.ts";
+import type { LiveSandbox } from "./live_sandbox.ts";
+import { EMPTY_SANDBOX, linkNamed, type Sandbox, type TargetState } from "./model.ts";
+import type { Device, Operation } from "./operation.ts";
+import { type EndpointPlan, planEndpoint } from "./plan_endpoint.ts";
+import { WorkloadLooks } from "./workload.ts";
+
+/** State of an endpoint; "refused" is reported as a problem. */
+export type EndpointKind = EndpointPlan["kind"];
+
+interface EndpointState {
+  readonly kind: EndpointKind;
+  /** Whether it has been attached since this agent started. */
+  readonly seen: "seen" | "unseen";
+  /** The {@linkcode signature} with which its workload was last found right. */
+  readonly verified: string | null;
+  /** How often its workload had to be read again. */
+  readonly rereads: number;
+}
+
+const UNKNOWN: EndpointState = { kind: "waiting", seen: "unseen", verified: null, rereads: 0 };
+
+/** What a step for one endpoint did. */
+export interface EndpointReport {
+  readonly operations: readonly Operation[];
+  readonly failures: readonly string[];
+  /** Whether it was attached before. Then the operations are repairs. */
+  readonly wasAttached: boolean;
+}
+
+/** The endpoints of one host: keeps their states and attaches them. */
+export class Endpoints {
+  readonly #hostNamespace: Namespace;
+  readonly #states = new Map<Id, EndpointState>();
+  /** What was read from workloads in this round, since the last change that we made in one. */
+  readonly #looks: WorkloadLooks;
+
+  constructor(host: Host, hostNamespace: Namespace) {
+    this.#hostNamespace = hostNamespace;
+    this.#looks = new WorkloadLooks(host);
+  }
+
+  /** Ends a round: what was read from workloads is forgotten. */
+  endRound(): void {
+    this.#looks.close();
+  }
+
+  /** Its state when it was last looked at. */
+  kindOf(id: Id): EndpointKind {
+    return (this.#states.get(id) ?? UNKNOWN).kind;
+  }
+
+  /** Has the next round read the workloads again: all of them, or that of one port. */
+  readAgain(port: string | null): void {
+    this.#looks.close();
+    for (const [id, state] of this.#states) {
+      if (port === null || portName(id) === port) {
+        this.#states.set(id, { ...state, verified: null, rereads: state.rereads + 1 });
+      }
+    }
+  }
+
+  /** Forgets all endpoints but these. */
+  keepOnly(endpoints: readonly DesiredEndpoint[]): void {
+    const ids = new Set(endpoints.map(({ id }) => id));
+    for (const id of this.#states.keys()) {
+      if (!ids.has(id)) this.#states.delete(id);
+    }
+  }
+
+  /** Notes that the endpoint's network cannot be had. While the endpoint has its port, its state stays. */
+  noteUnusable({ id }: DesiredEndpoint, live: LiveSandbox | null): void {
+    const port = live === null ? null : linkNamed(live.sandbox.links, portName(id));
+    if (port !== null) return;
+    const before = this.#states.get(id) ?? UNKNOWN;
+    this.#states.set(id, { ...before, kind: "refused", verified: null });
+  }
+
+  /** Plans what to do for one endpoint, from the present state. */
+  plan(endpoint: DesiredEndpoint, live: LiveSandbox | null, bridge: Device): EndpointPlan {
+    const sandbox = live?.sandbox ?? EMPTY_SANDBOX;
+    const target = this.#lookAtTarget(endpoint, sandbox, live?.connection ?? null);
+    const { seen } = this.#states.get(endpoint.id) ?? UNKNOWN;
+    return planEndpoint(endpoint, sandbox, bridge, target, seen);
+  }
+
+  /** Plans one endpoint and applies the plan. */
+  async round(
+    context: ApplyContext,
+    live: LiveSandbox,
+    bridge: Device,
+    endpoint: DesiredEndpoint,
+  ): Promise<EndpointReport> {
+    const before = this.#states.get(endpoint.id) ?? UNKNOWN;
+    const wasAttached = before.kind === "attached";
+    const plan = this.plan(endpoint, live, bridge);
+    if (plan.kind !== "attached") {
+      this.#states.set(endpoint.id, { ...before, kind: plan.kind, verified: null });
+      const failures = plan.kind === "refused" ? [plan.reason] : [];
+      return { operations: [], failures, wasAttached };
+    }
+    const { operations } = plan;
+    if (operations.length > 0) this.#looks.close();
+    const failures = await applyOperations(context, live, operations);
+    await live.look(this.#hostNamespace, () => context.slicer.pause());
+    // A failure may have left nothing of the endpoint: the next look shows it.
+    const done = failures.length === 0;
+    const { rereads } = this.#states.get(endpoint.id) ?? UNKNOWN;
+    const isCurrent = done && rereads === before.rereads;
+    this.#states.set(endpoint.id, {
+      kind: done ? "attached" : "refused",
+      seen: done ? "seen" : before.seen,
+      verified: isCurrent ? signature(endpoint, live.sandbox) : null,
+      rereads,
+    });
+    return { operations, failures, wasAttached };
+  }
+
+  /** A workload that was right is not read again until a change in it is reported. */
+  #lookAtTarget(
+    endpoint: DesiredEndpoint,
+    sandbox: Sandbox,
+    connection: Connection | null,
+  ): TargetState {
+    const now = signature(endpoint, sandbox);
+    const verified = this.#states.get(endpoint.id)?.verified ?? null;
+    if (now !== null && now === verified) return { kind: "absent" };
+    return this.#looks.look(connection, endpoint.target);
+  }
+}
+
+/** Changes when the desired endpoint or its port changes; null when it has no port. */
+function signature(endpoint: DesiredEndpoint, sandbox: Sandbox): string | null {
+  const port = linkNamed(sandbox.links, portName(endpoint.id));
+  if (port === null) return null;
+  const { index, linkIndex, linkNamespaceId } = port;
+  return JSON.stringify([endpoint, index, linkIndex, linkNamespaceId]);
+}

@@ -1,0 +1,288 @@
+import type { Cancel } from "../../base/mod.ts";
+import {
+  type ComparableDump,
+  Connection,
+  decodeNotifications,
+  dumpAddresses,
+  dumpFdb,
+  dumpLinks,
+  dumpNeighbours,
+  type FdbEntry,
+  getNamespaceId,
+  type InterfaceAddress,
+  type Link,
+  type Neighbour,
+  type Notification,
+  RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_LINK,
+  RTNLGRP_NEIGH,
+  TableDigest,
+} from "../../lib/netlink/mod.ts";
+import { PortTables } from "../filters/port_tables.ts";
+import type { FrameSender, Host, Namespace } from "../host.ts";
+import { BRIDGE, maybePortName, VXLAN } from "../names.ts";
+import { type Announced, encodeAnnouncement } from "./announcement.ts";
+import { EntryTables } from "./entry_tables.ts";
+import { linkNamed, type Sandbox } from "./model.ts";
+import { SETTING_NAMES } from "./plan.ts";
+
+/** Called when something has changed since it was last read. */
+export interface SandboxListener {
+  /** Something in the sandbox has changed. */
+  onChange(): void;
+  /** The workload's end of a port's veth has changed. */
+  onPeerChange(portName: string): void;
+}
+
+/** Which parts of the sandbox have to be read again. */
+type Stale = "nothing" | "links" | "everything";
+
+type TableNotification = Extract<Notification, { kind: "fdb" | "neighbour" }>;
+
+/**
+ * A sandbox that is open: its netlink connection, and its state in the kernel, kept up to date by
+ * notifications.
+ *
+ * Links are read again when any of them changes: there are few, and notifications about them come in parts.
+ * Entries and neighbours are many, so each notification updates only one. Notifications that arrive during a
+ * dump are applied after it, because the dump may have read the object earlier. A notification that was
+ * queued before the dump can make the tables wrong for a moment; later ones in the queue correct them.
+ *
+ * The namespace is held open, so it goes on forwarding if its name is deleted, until that is repaired. It
+ * costs five descriptors, and a sixth after the first announcement.
+ */
+export class LiveSandbox {
+  readonly name: string;
+  readonly namespace: Namespace;
+  readonly connection: Connection;
+  readonly portTables: PortTables;
+  readonly #host: Host;
+  readonly #listener: SandboxListener;
+  #cancelWatch: Cancel | null;
+  /** Kept open, because closing a packet socket waits until no processor uses it. */
+  #frames: FrameSender | null = null;
+  #stale: Stale = "everything";
+  #tables = new EntryTables(null);
+  #hostNamespaceId: number | null = null;
+  #links: ReadonlyMap<number, Link> = new Map();
+  #addresses: readonly InterfaceAddress[] = [];
+  #settings: ReadonlyMap<string, string> = new Map();
+  readonly #dumped = { fdb: new TableDigest(), neighbours: new TableDigest() };
+  /** The tables are as they were dumped: no notification has changed them since. */
+  #asDumped = false;
+  /** Notifications that arrive while the tables are dumped; null when no dump is under way. */
+  #heardMeanwhile: TableNotification[] | null = null;
+
+  /** Takes over `namespace`. */
+  constructor(host: Host, name: string, namespace: Namespace, listener: SandboxListener) {
+    this.#host = host;
+    this.name = name;
+    this.namespace = namespace;
+    this.#listener = listener;
+    this.connection = new Connection(host.openTransport(namespace));
+    const onNews = () => {
+      this.#stale = "everything";
+      this.#listener.onChange();
+    };
+    this.portTables = new PortTables(host, namespace, onNews);
+    // Watched before the first dump, so that nothing is missed in between.
+    this.#cancelWatch = host.watch(
+      namespace,
+      [RTNLGRP_LINK, RTNLGRP_NEIGH, RTNLGRP_IPV4_IFADDR],
+      {
+        onDatagram: (datagram, nsid) => this.#hear(datagram, nsid),
+        onOverrun: onNews,
+      },
+    );
+  }
+
+  /** The sandbox as it was last read. */
+  get sandbox(): Sandbox {
+    return {
+      links: this.#links,
+      addresses: this.#addresses,
+      hostNamespaceId: this.#hostNamespaceId,
+      settings: this.#settings,
+      senders: this.portTables.senders,
+      bridgeEntries: this.#tables.bridgeEntries,
+      vxlanEntries: this.#tables.vxlanEntries,
+      neighbours: this.#tables.neighbours,
+    };
+  }
+
+  /** Has {@linkcode look} read everything. */
+  readAgain(): void {
+    this.#stale = "everything";
+  }
+
+  /** Has {@linkcode look} read the links: our own operations have changed them. */
+  readLinksAgain(): void {
+    if (this.#stale === "nothing") this.#stale = "links";
+  }
+
+  /**
+   * Reads again what may have changed.
+   *
+   * @param pause awaited between parts
+   */
+  async look(hostNamespace: Namespace, pause: () => Promise<void>): Promise<void> {
+    const stale = this.#stale;
+    if (stale === "nothing") return;
+    this.#stale = "nothing";
+    try {
+      await this.#lookAtLinks(pause);
+      const vxlanIndex = linkNamed(this.#links, VXLAN)?.index ?? null;
+      const replaced = vxlanIndex !== this.#tables.vxlanIndex;
+      if (replaced || stale === "everything" && !await this.#areTablesAsDumped(pause)) {
+        await this.#lookAtTables(vxlanIndex, pause);
+      }
+      if (stale === "links") return;
+      // The id stays the same as long as both namespaces live, and both are held open.
+      this.#hostNamespaceId ??= this.connection.get(getNamespaceId({ fd: hostNamespace.fd }));
+      this.#settings = this.#host.readSysctls(this.namespace, SETTING_NAMES);
+      await this.portTables.look(pause);
+    } catch (error) {
+      this.#stale = "everything";
+      throw error;
+    }
+  }
+
+  async #lookAtLinks(pause: () => Promise<void>): Promise<void> {
+    const dumped = await this.connection.dumpInParts(dumpLinks(), pause);
+    this.#links = new Map(dumped.map((link) => [link.index, link]));
+    this.#addresses = this.connection.dump(dumpAddresses({ family: 4 }));
+  }
+
+  async #areTablesAsDumped(pause: () => Promise<void>): Promise<boolean> {
+    const { fdb, neighbours } = this.#dumped;
+    const { vxlanIndex } = this.#tables;
+    return this.#asDumped && await this.connection.isAsNoted(dumpFdb(), fdb, pause) &&
+      (vxlanIndex === null ||
+        await this.connection.isAsNoted(neighboursOf(vxlanIndex), neighbours, pause));
+  }
+
+  async #lookAtTables(index: number | null, pause: () => Promise<void>): Promise<void> {
+    this.#heardMeanwhile = [];
+    try {
+      await this.#dumpTables(index, pause);
+    } finally {
+      const heard = this.#heardMeanwhile;
+      this.#heardMeanwhile = null;
+      for (const notification of heard) this.#record(notification);
+    }
+  }
+
+  async #dumpTables(index: number | null, pause: () => Promise<void>): Promise<void> {
+    const { fdb, neighbours } = this.#dumped;
+    const entries = await this.connection.dumpNoting(dumpFdb(), fdb, pause);
+    const found = index === null
+      ? []
+      : await this.connection.dumpNoting(neighboursOf(index), neighbours, pause);
+    this.#tables = new EntryTables(index);
+    for (const entry of entries) this.recordEntry(entry, "set");
+    for (const neighbour of found) this.recordNeighbour(neighbour, "set");
+    this.#asDumped = true;
+  }
+
+  /** Records that a forwarding entry is there now, or is gone; returns whether that is a change. */
+  recordEntry(entry: FdbEntry, change: "set" | "removed"): boolean {
+    return this.#noteNews(this.#tables.recordEntry(entry, change));
+  }
+
+  /** The same for a neighbour. */
+  recordNeighbour(neighbour: Neighbour, change: "set" | "removed"): boolean {
+    return this.#noteNews(this.#tables.recordNeighbour(neighbour, change));
+  }
+
+  /**
+   * Tells the workloads on the bridge which MAC address an IP address has. A workload may have sent an ARP
+   * request before the VXLAN device could answer. Its kernel then holds the packets, and repeats the request
+   * only after a second (`retrans_time_ms`).
+   */
+  announce(announced: Announced): void {
+    const links = [...this.#links.values()];
+    const bridge = linkNamed(this.#links, BRIDGE);
+    if (bridge === null || !links.some(({ name }) => maybePortName(name))) return;
+    this.#frames ??= this.#host.openFrameSender(this.namespace);
+    try {
+      this.#frames.send(bridge.index, encodeAnnouncement(announced));
+    } catch {
+      // The bridge is down or gone and will be repaired. Then the workloads' kernels repeat their requests.
+    }
+  }
+
+  /** Stops watching and closes; the kernel goes on. */
+  close(): void {
+    if (this.#cancelWatch === null) return;
+    this.#cancelWatch();
+    this.#cancelWatch = null;
+    this.connection.close();
+    this.portTables.close();
+    this.#frames?.close();
+    this.namespace.close();
+  }
+
+  #hear(datagram: Uint8Array, nsid: number | null): void {
+    let notifications: Notification[];
+    try {
+      notifications = decodeNotifications(datagram);
+    } catch {
+      // A notification that cannot be decoded may be about anything.
+      this.#stale = "everything";
+      this.#listener.onChange();
+      return;
+    }
+    for (const notification of notifications) {
+      if (nsid !== null) this.#hearOfPeer(notification, nsid);
+      else if (this.#isNews(notification)) this.#listener.onChange();
+    }
+  }
+
+  #isNews(notification: Notification): boolean {
+    switch (notification.kind) {
+      case "link":
+      case "bridge-port":
+      case "address":
+        this.readLinksAgain();
+        return true;
+      case "fdb":
+      case "neighbour":
+        if (this.#heardMeanwhile === null) return this.#record(notification);
+        this.#heardMeanwhile.push(notification);
+        return true;
+      default:
+        return false;
+    }
+  }
+
+  #record(notification: TableNotification): boolean {
+    const { change } = notification;
+    return notification.kind === "fdb"
+      ? this.recordEntry(notification.entry, change)
+      : this.recordNeighbour(notification.neighbour, change);
+  }
+
+  #noteNews(isNews: boolean): boolean {
+    if (isNews) this.#asDumped = false;
+    return isNews;
+  }
+
+  /** A workload's namespace has an id here because it holds one end of a veth of ours. */
+  #hearOfPeer(notification: Notification, nsid: number): void {
+    const index = notification.kind === "link"
+      ? notification.link.index
+      : notification.kind === "address"
+      ? notification.address.index
+      : null;
+    if (index === null) return;
+    for (const port of this.#links.values()) {
+      if (port.linkNamespaceId === nsid && port.linkIndex === index) {
+        this.#listener.onPeerChange(port.name);
+      }
+    }
+  }
+}
+
+function neighboursOf(index: number): ComparableDump<Neighbour> {
+  return dumpNeighbours({ family: 4, index });
+}

@@ -1,0 +1,128 @@
+import type { Id, MacText } from "../../base/mod.ts";
+import type { FdbEntry, InterfaceAddress, Link } from "../../lib/netlink/mod.ts";
+import type { Sender } from "../filters/port_security.ts";
+import { BRIDGE, LINK_GROUP, networkOfAlias, VXLAN, VXLAN_INDEX } from "../names.ts";
+
+/** The parts of a sandbox that matter to us. */
+export interface Sandbox {
+  /** By ifindex. */
+  readonly links: ReadonlyMap<number, Link>;
+  /** Its IPv4 addresses. */
+  readonly addresses: readonly InterfaceAddress[];
+  /** Id that the host's namespace has in this one; null when it has none. */
+  readonly hostNamespaceId: number | null;
+  /** By name, below `/proc/sys`; settings that the kernel does not have are left out. */
+  readonly settings: ReadonlyMap<string, string>;
+  /** The addresses that each port lets through, by its name; null when its table was changed. */
+  readonly senders: ReadonlyMap<string, Sender | null>;
+  /** FDB entries of the bridge. Permanent ones are addresses of the bridge itself and of its ports. */
+  readonly bridgeEntries: ReadonlyMap<MacText, BridgeEntry>;
+  /** FDB entries of the VXLAN device. */
+  readonly vxlanEntries: ReadonlyMap<MacText, VxlanEntry>;
+  /** Permanent neighbours of the VXLAN device: MAC address by IP address. */
+  readonly neighbours: ReadonlyMap<string, MacText>;
+}
+
+/** Where a bridge sends frames for a MAC address. */
+export interface BridgeEntry {
+  /** Ifindex of the port. */
+  readonly port: number;
+  readonly state: FdbEntry["state"];
+}
+
+/** Where a VXLAN device sends frames for a MAC address. */
+export interface VxlanEntry {
+  /** Null: not to a VTEP. */
+  readonly vtepAddress: string | null;
+  readonly state: FdbEntry["state"];
+}
+
+/** The parts of a workload's namespace that matter to us. */
+export interface WorkloadNamespace {
+  /** Id that the namespace has in the sandbox; null when it has none: then no veth connects the two. */
+  readonly namespaceId: number | null;
+  /** By ifindex. */
+  readonly links: ReadonlyMap<number, Link>;
+  readonly addresses: readonly InterfaceAddress[];
+}
+
+/** Whether an endpoint's target exists, and what is in it. */
+export type TargetState =
+  | { readonly kind: "here"; readonly workload: WorkloadNamespace }
+  /** The path stands for no namespace, or the process has ended. */
+  | { readonly kind: "absent" };
+
+/** A sandbox just made: only `lo`, and the kernel's defaults. */
+export const EMPTY_SANDBOX: Sandbox = {
+  links: new Map(),
+  addresses: [],
+  hostNamespaceId: null,
+  settings: new Map(),
+  senders: new Map(),
+  bridgeEntries: new Map(),
+  vxlanEntries: new Map(),
+  neighbours: new Map(),
+};
+
+/**
+ * The network that the sandbox belongs to, by the alias of `lo`. If that was removed, the bridge and the
+ * VXLAN device have it too. Null when the sandbox is not ours.
+ */
+export function networkOf(sandbox: Sandbox): Id | null {
+  let found: Id | null = null;
+  for (const link of sandbox.links.values()) {
+    const id = networkOfAlias(link.alias);
+    if (id !== null && link.loopback) return id;
+    if (id !== null && (link.name === BRIDGE || link.name === VXLAN)) found = id;
+  }
+  return found;
+}
+
+/** Whether we made the link. Either mark is enough, so that the other can be restored. */
+export function isOurs(link: Link, alias: string): boolean {
+  return link.alias === alias || link.group === LINK_GROUP;
+}
+
+/** The link of this name, or null. */
+export function linkNamed(links: ReadonlyMap<number, Link>, name: string): Link | null {
+  for (const link of links.values()) {
+    if (link.name === name) return link;
+  }
+  return null;
+}
+
+/** Whether a link has this IPv4 address. */
+export function hasAddress(
+  addresses: readonly InterfaceAddress[],
+  { index }: { readonly index: number },
+  { ip, prefixLength }: { readonly ip: string; readonly prefixLength: number },
+): boolean {
+  return addresses.some((one) =>
+    one.index === index && one.prefixLength === prefixLength && `${one.address}` === ip
+  );
+}
+
+/** A free ifindex above those that the kernel assigns; never the VXLAN device's, which is reserved. */
+export function freeIndex(links: ReadonlyMap<number, Link>): number {
+  return Math.max(VXLAN_INDEX, ...links.keys()) + 1;
+}
+
+/** The sandbox after a link has been deleted: the entries that lead to it go too. */
+export function withoutLink(sandbox: Sandbox, index: number): Sandbox {
+  const links = new Map(sandbox.links);
+  links.delete(index);
+  const deleted = sandbox.links.get(index);
+  const isBridge = deleted?.info?.kind === "bridge";
+  const isVxlan = deleted?.info?.kind === "vxlan";
+  const bridgeEntries = [...sandbox.bridgeEntries].filter(([, { port }]) =>
+    !isBridge && port !== index
+  );
+  return {
+    ...sandbox,
+    links,
+    addresses: sandbox.addresses.filter((address) => address.index !== index),
+    bridgeEntries: new Map(bridgeEntries),
+    vxlanEntries: isVxlan ? new Map() : sandbox.vxlanEntries,
+    neighbours: isVxlan ? new Map() : sandbox.neighbours,
+  };
+}

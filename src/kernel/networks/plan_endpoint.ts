@@ -1,0 +1,198 @@
+import type { Link } from "../../lib/netlink/mod.ts";
+import { endpointAlias, endpointOfAlias, portName } from "../names.ts";
+import type { DesiredEndpoint } from "../round/desired.ts";
+import {
+  freeIndex,
+  hasAddress,
+  isOurs,
+  linkNamed,
+  type Sandbox,
+  type TargetState,
+  type WorkloadNamespace,
+} from "./model.ts";
+import {
+  type Device,
+  type DeviceChanges,
+  formatTarget,
+  isUnclaimed,
+  type Operation,
+} from "./operation.ts";
+import { deviceOf, isRightPort, linkChanges } from "./plan.ts";
+import { planBridgeEntry } from "./plan_entries.ts";
+
+/** What to do for one endpoint, and its state afterwards. */
+export type EndpointPlan =
+  | { readonly kind: "attached"; readonly operations: readonly Operation[] }
+  /** There is nothing to attach it to: not yet, or no longer. */
+  | { readonly kind: "waiting" | "gone" }
+  | { readonly kind: "refused"; readonly reason: string };
+
+/**
+ * Compares an endpoint with its port on the bridge and its interface in the workload. Pure.
+ *
+ * The interface's name is chosen only once, because a workload may rename it.
+ *
+ * @param bridge that of its network's sandbox; it may not exist yet
+ * @param seen whether it has been attached since this agent started
+ */
+export function planEndpoint(
+  endpoint: DesiredEndpoint,
+  sandbox: Sandbox,
+  bridge: Device,
+  target: TargetState,
+  seen: "seen" | "unseen",
+): EndpointPlan {
+  const port = linkNamed(sandbox.links, portName(endpoint.id));
+  if (port !== null && !isPortOf(port, endpoint)) {
+    const reason = `its network's namespace has a link ${port.name} that is not its own: delete it`;
+    return { kind: "refused", reason };
+  }
+  if (endpoint.target.kind === "handover") {
+    return planHandover(endpoint, sandbox, bridge, target, seen);
+  }
+  if (target.kind === "absent") {
+    // The veth exists, so its workload does too: it has outlived the process or the path that we know.
+    if (port !== null) return attached(planPort(endpoint, sandbox, port, bridge));
+    // A path can come back, as after a reboot; a process cannot.
+    return { kind: endpoint.target.kind === "pid" || seen === "seen" ? "gone" : "waiting" };
+  }
+  const { workload } = target;
+  const inside = port === null ? null : peerOf(port, workload);
+  if (port !== null && inside !== null) {
+    return attached([
+      ...planPort(endpoint, sandbox, port, bridge),
+      ...planInterface(endpoint, workload, inside),
+    ]);
+  }
+  const interfaceName = endpoint.interfaceName ?? firstFreeName(workload);
+  if (linkNamed(workload.links, interfaceName) !== null) {
+    const where = formatTarget(endpoint.target);
+    return {
+      kind: "refused",
+      reason: `there is an interface ${interfaceName} in ${where} already: choose another name`,
+    };
+  }
+  const attach = planAttach(endpoint, sandbox, bridge, interfaceName);
+  // A port that exists here leads into a namespace that is no longer the target's.
+  if (port === null) return attached([attach]);
+  return attached([{ kind: "delete-link", device: deviceOf(port) }, attach]);
+}
+
+/**
+ * The runtime moves the interface and sets it up, at a time that it does not tell. So the interface is left alone
+ * wherever it is, except for its MTU, which changes with the members of the network.
+ */
+function planHandover(
+  endpoint: DesiredEndpoint,
+  sandbox: Sandbox,
+  bridge: Device,
+  found: TargetState,
+  seen: "seen" | "unseen",
+): EndpointPlan {
+  const { id, target, interfaceName, mtuBytes } = endpoint;
+  const port = linkNamed(sandbox.links, portName(id));
+  if (port !== null) {
+    const operations = planPort(endpoint, sandbox, port, bridge);
+    const inside = found.kind === "here" ? peerOf(port, found.workload) : null;
+    if (inside !== null && inside.mtuBytes !== mtuBytes) {
+      const device = deviceOf(inside);
+      operations.push({ kind: "set-interface", target, device, changes: { mtuBytes } });
+    }
+    return attached(operations);
+  }
+  // The runtime does not move a second interface, so one that was deleted is restored in its place.
+  if (found.kind === "here") {
+    return attached([planAttach(endpoint, sandbox, bridge, firstFreeName(found.workload))]);
+  }
+  if (!isUnclaimed(target) || seen === "seen" || interfaceName === null) return { kind: "gone" };
+  return attached([planAttach(endpoint, sandbox, bridge, interfaceName)]);
+}
+
+function planAttach(
+  endpoint: DesiredEndpoint,
+  sandbox: Sandbox,
+  bridge: Device,
+  interfaceName: string,
+): Operation {
+  const { id: endpointId, ip, prefixLength, mac, mtuBytes, nameServer } = endpoint;
+  return {
+    kind: "attach",
+    endpointId,
+    port: { index: freeIndex(sandbox.links), name: portName(endpointId) },
+    bridge,
+    target: endpoint.target,
+    interfaceName,
+    ip,
+    prefixLength,
+    mac,
+    mtuBytes,
+    nameServer,
+  };
+}
+
+/** By its alias, or, if that was removed, by the group of all our links. */
+function isPortOf(port: Link, endpoint: DesiredEndpoint): boolean {
+  const other = endpointOfAlias(port.alias);
+  return other === null ? isOurs(port, endpointAlias(endpoint.id)) : other === endpoint.id;
+}
+
+function attached(operations: readonly Operation[]): EndpointPlan {
+  return { kind: "attached", operations };
+}
+
+/** The other end of the port's veth, if it is in this workload. */
+function peerOf(port: Link, workload: WorkloadNamespace): Link | null {
+  const { linkIndex, linkNamespaceId } = port;
+  if (port.info?.kind !== "veth" || linkIndex === null || linkNamespaceId === null) return null;
+  if (linkNamespaceId !== workload.namespaceId) return null;
+  return workload.links.get(linkIndex) ?? null;
+}
+
+function planPort(
+  endpoint: DesiredEndpoint,
+  sandbox: Sandbox,
+  port: Link,
+  bridge: Device,
+): Operation[] {
+  const device = deviceOf(port);
+  const operations: Operation[] = [];
+  const wrongMaster = port.master !== bridge.index;
+  const changes: DeviceChanges = {
+    ...linkChanges(port, { alias: endpointAlias(endpoint.id), mtuBytes: endpoint.mtuBytes }),
+    ...(wrongMaster ? { master: bridge } : {}),
+  };
+  if (Object.keys(changes).length > 0) operations.push({ kind: "set-link", device, changes });
+  if (wrongMaster || !isRightPort(port)) operations.push({ kind: "set-port", device });
+  operations.push(...planBridgeEntry(endpoint.mac, sandbox, device));
+  return operations;
+}
+
+function planInterface(
+  endpoint: DesiredEndpoint,
+  workload: WorkloadNamespace,
+  inside: Link,
+): Operation[] {
+  const { target, ip, prefixLength, mac } = endpoint;
+  const device = deviceOf(inside);
+  const operations: Operation[] = [];
+  // The group belongs to the workload: it is not a mark of ours there.
+  const { group: _, ...changes } = linkChanges(inside, {
+    alias: endpointAlias(endpoint.id),
+    mtuBytes: endpoint.mtuBytes,
+  });
+  const all: DeviceChanges = inside.address === mac ? changes : { ...changes, address: mac };
+  if (Object.keys(all).length > 0) {
+    operations.push({ kind: "set-interface", target, device, changes: all });
+  }
+  if (!hasAddress(workload.addresses, inside, endpoint)) {
+    operations.push({ kind: "add-address", target, device, ip, prefixLength });
+  }
+  return operations;
+}
+
+function firstFreeName(workload: WorkloadNamespace): string {
+  const taken = new Set([...workload.links.values()].map(({ name }) => name));
+  for (let number = 0;; number++) {
+    if (!taken.has(`eth${number}`)) return `eth${number}`;
+  }
+}

@@ -1,0 +1,69 @@
+import { type Connection, dumpLinks } from "../../lib/netlink/mod.ts";
+import type { Host } from "../host.ts";
+
+/**
+ * Names the holder of a UDP port that a VXLAN device could not bind.
+ *
+ * @param connection one in the host's namespace
+ */
+export function describePortHolder(host: Host, connection: Connection, port: number): string {
+  const holders: string[] = [];
+  for (const name of ["udp", "udp6"]) {
+    for (const inode of socketInodes(host.readHostNetFile(name) ?? "", port)) {
+      // The kernel's own sockets have no inode.
+      if (inode === 0) holders.push(...vxlanDevices(connection, port));
+      else {
+        for (const { pid, command } of host.processesWithSocket(inode)) {
+          holders.push(`process ${pid} (${command})`);
+        }
+      }
+    }
+  }
+  const found = holders.length > 0 ? [...new Set(holders)].join(", ") : "an unknown program";
+  return `UDP port ${port} is held by ${found}: stop that, or choose a different port for the cluster`;
+}
+
+/** Names the programs that have a port of the host: `nginx (pid 812)`. */
+export function describeHolder(host: Host, protocol: "tcp" | "udp", port: number): string {
+  const found = [protocol, `${protocol}6`].flatMap((name) => {
+    const [heading = "", ...lines] = (host.readHostNetFile(name) ?? "").split("\n");
+    // Without the connections of a server (state 0A is "listen"), which have its port too.
+    const holding = lines.filter((line) => protocol === "udp" || / 0A /.test(line));
+    return socketInodes([heading, ...holding].join("\n"), port);
+  }).flatMap((inode) => host.processesWithSocket(inode));
+  const names = new Set(found.map(({ command, pid }) => `${command} (pid ${pid})`));
+  return names.size > 0 ? [...names].join(", ") : "an unknown program";
+}
+
+/** Names the device that has a VNI on a UDP port already, as far as the host's namespace shows it. */
+export function describeVniHolder(connection: Connection, vni: number, port: number): string {
+  const names = connection.dump(dumpLinks({ kind: "vxlan" })).flatMap(({ name, info }) =>
+    info?.kind === "vxlan" && info.vni === vni && info.port === port ? [name] : []
+  );
+  const found = names.length > 0
+    ? `the device ${names.join(", ")} of this host`
+    : "a device in a different namespace (ip -all netns exec ip -d link show type vxlan)";
+  return `VNI ${vni} on UDP port ${port} is taken by ${found}: delete that`;
+}
+
+function vxlanDevices(connection: Connection, port: number): string[] {
+  const names = connection.dump(dumpLinks({ kind: "vxlan" })).flatMap(({ name, info }) =>
+    info?.kind === "vxlan" && info.port === port ? [`the VXLAN device ${name}`] : []
+  );
+  return names.length > 0 ? names : ["a tunnel device of the kernel's"];
+}
+
+/**
+ * Inodes of the sockets that are bound to a port, of proc_net(5): after a heading, lines of
+ * `slot: address:port remote:port state queues timer retransmits uid timeout inode …`, the
+ * addresses in hexadecimal.
+ */
+export function socketInodes(text: string, port: number): number[] {
+  const suffix = `:${port.toString(16).toUpperCase().padStart(4, "0")}`;
+  const inodes: number[] = [];
+  for (const line of text.split("\n").slice(1)) {
+    const fields = line.trim().split(/\s+/);
+    if (fields[1]?.endsWith(suffix) === true) inodes.push(Number(fields[9]));
+  }
+  return inodes;
+}

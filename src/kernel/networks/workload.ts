@@ -1,0 +1,83 @@
+import { Connection, dumpAddresses, dumpLinks, getNamespaceId } from "../../lib/netlink/mod.ts";
+import type { WorkloadTarget } from "../../model/mod.ts";
+import type { Host, Namespace } from "../host.ts";
+import type { TargetState, WorkloadNamespace } from "./model.ts";
+import { formatTarget } from "./operation.ts";
+
+/** A workload's namespace and its contents, which are the same for all sandboxes. */
+interface Look extends Omit<WorkloadNamespace, "namespaceId"> {
+  readonly namespace: Namespace;
+}
+
+/**
+ * Reads each workload only once, because it may be on many networks. Close it soon: an open descriptor keeps
+ * a namespace alive, which hides the end of the workload.
+ */
+export class WorkloadLooks {
+  readonly #host: Host;
+  readonly #looks = new Map<string, Look>();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** @param sandbox a connection in the sandbox that may have a port to it; null when there is none */
+  look(sandbox: Connection | null, target: WorkloadTarget): TargetState {
+    const found = this.#looks.get(formatTarget(target)) ?? this.#lookInside(target);
+    if (found === null) return { kind: "absent" };
+    const { links, addresses, namespace: { fd } } = found;
+    const namespaceId = sandbox?.get(getNamespaceId({ fd })) ?? null;
+    return { kind: "here", workload: { links, addresses, namespaceId } };
+  }
+
+  /** Forgets what was read. */
+  close(): void {
+    for (const { namespace } of this.#looks.values()) namespace.close();
+    this.#looks.clear();
+  }
+
+  #lookInside(target: WorkloadTarget): Look | null {
+    const namespace = this.#host.openTarget(target);
+    if (namespace === null) return null;
+    try {
+      const look = connected(this.#host, namespace, (connection) => ({
+        namespace,
+        links: new Map(connection.dump(dumpLinks()).map((link) => [link.index, link])),
+        addresses: connection.dump(dumpAddresses({ family: 4 })),
+      }));
+      this.#looks.set(formatTarget(target), look);
+      return look;
+    } catch (error) {
+      namespace.close();
+      throw error;
+    }
+  }
+}
+
+/** Runs `action` with a connection in a workload's namespace; null when there is none. */
+export function inTarget<T>(
+  host: Host,
+  target: WorkloadTarget,
+  action: (connection: Connection, namespace: Namespace) => T,
+): T | null {
+  const namespace = host.openTarget(target);
+  if (namespace === null) return null;
+  try {
+    return connected(host, namespace, (connection) => action(connection, namespace));
+  } finally {
+    namespace.close();
+  }
+}
+
+function connected<T>(
+  host: Host,
+  namespace: Namespace,
+  action: (connection: Connection) => T,
+): T {
+  const connection = new Connection(host.openTransport(namespace));
+  try {
+    return action(connection);
+  } finally {
+    connection.close();
+  }
+}

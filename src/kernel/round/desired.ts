@@ -1,0 +1,75 @@
+import type { Id, MacText } from "../../base/mod.ts";
+import type { WorkloadTarget } from "../../model/mod.ts";
+import type { DesiredGateway } from "../gateway/mod.ts";
+import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
+
+/** An endpoint on another host. */
+export interface RemoteEndpoint {
+  /** Its address in the network. */
+  readonly ip: string;
+  /** Its Ethernet address. */
+  readonly mac: MacText;
+  /** Underlay address of its host. */
+  readonly vtepAddress: string;
+}
+
+/** All that this host should have in its kernel. */
+export interface Desired extends DesiredIpsec {
+  /** Ordered by id. */
+  readonly networks: readonly DesiredNetwork[];
+  /** In the order in which interfaces are made: `eth0` is the first that was requested. */
+  readonly endpoints: readonly DesiredEndpoint[];
+  /** For those of the endpoints that have a way out or published ports. */
+  readonly gateway: DesiredGateway;
+}
+
+/** A network on which this host has an endpoint. */
+export interface DesiredNetwork extends IpsecNetwork {
+  /** VXLAN network identifier. */
+  readonly vni: number;
+  /** Underlay address of this host. */
+  readonly vtepAddress: string;
+  /** The largest packet of a workload. */
+  readonly mtuBytes: number;
+  /** Where this host's agent answers the names that the network's workloads ask for. */
+  readonly nameServer: NameServerAddress;
+  /** Endpoints on other hosts, ordered by id. */
+  readonly remotes: readonly RemoteEndpoint[];
+}
+
+/**
+ * The addresses of a network's bridge. They are the same on every host, so each host answers its own workloads,
+ * also those that come from a different host.
+ */
+export interface NameServerAddress {
+  /** The first address of the subnet, which no endpoint gets. */
+  readonly ip: string;
+  /** Length of the subnet's prefix. */
+  readonly prefixLength: number;
+  /** The default MAC address of that IP address, which no endpoint can ask for. */
+  readonly mac: MacText;
+}
+
+/** An endpoint of this host with what it is attached to. */
+export interface DesiredEndpoint {
+  /** Its id in the cluster's state. */
+  readonly id: Id;
+  /** The network it is on. */
+  readonly networkId: Id;
+  /** Its address in the network. */
+  readonly ip: string;
+  /** Length of the subnet's prefix. */
+  readonly prefixLength: number;
+  /** Its Ethernet address. */
+  readonly mac: MacText;
+  /** The network's. */
+  readonly mtuBytes: number;
+  /** The network's. */
+  readonly nameServer: NameServerAddress;
+  /** The workload. */
+  readonly target: WorkloadTarget;
+  /** Name of the interface in the workload; null: the first free `ethN`. */
+  readonly interfaceName: string | null;
+  /** Whether a container runtime has made the workload. */
+  readonly isContainer?: boolean;
+}

@@ -1,0 +1,260 @@
+import { Cidr, IpAddress, type IpFamily } from "../base/mod.ts";
+import {
+  Connection,
+  dumpAddresses,
+  dumpLinks,
+  dumpRoutes,
+  getRoute,
+  type Link,
+  NetlinkError,
+  type NextHop,
+  type Route,
+  RT_TABLE_MAIN,
+} from "../lib/netlink/mod.ts";
+import { isSummaryRoute } from "../protocol/mod.ts";
+import { mergePrefixes } from "./filters/prefixes.ts";
+import type { Host } from "./host.ts";
+import { endpointOfAlias } from "./names.ts";
+
+/** The address that a host would send from. */
+export type SourceAddress =
+  | { readonly kind: "found"; readonly address: string }
+  /** The host has several, and a person has to choose. Empty: the host has none. */
+  | { readonly kind: "ambiguous"; readonly choices: readonly SourceChoice[] };
+
+/** An address of the host. */
+export interface SourceChoice {
+  /** As text. */
+  readonly address: string;
+  /** The interface that has it, or that its route leaves by. */
+  readonly interfaceName: string;
+}
+
+/** A network interface of the host. */
+export interface HostInterface {
+  /** `eth0`. */
+  readonly name: string;
+  /** Its hardware address; tunnels have none. */
+  readonly mac: string | null;
+  /** Its addresses that are valid beyond the link, except temporary ones; prefix lengths are in bits. */
+  readonly addresses: readonly { readonly address: string; readonly prefixLength: number }[];
+}
+
+/** Maximum number of routes of a host: every node's are in the cluster's state, and more are of no use. */
+const MAX_HOST_ROUTES = 256;
+
+/** `RT_SCOPE_UNIVERSE`: an address that is good beyond its link. */
+const SCOPE_UNIVERSE = 0;
+
+/** Addresses that no host has (RFC 5737, RFC 3849), to ask for the route of a packet to the outside. */
+const OUTSIDE: Readonly<Record<IpFamily, string>> = { 4: "203.0.113.1", 6: "2001:db8::1" };
+
+/** Types of routes that lead nowhere a workload could be. */
+const IRRELEVANT: ReadonlySet<Route["type"]> = new Set(["broadcast", "multicast", "unspec"]);
+
+/**
+ * The source address of packets to a target, or, without one, of the default route. Where there is
+ * no default route, the host's only address.
+ */
+export function sourceAddressFor(host: Host, target: string | null): SourceAddress {
+  return inHost(host, (connection, links) => {
+    if (target !== null) {
+      const source = sourceTo(connection, IpAddress.parse(target), undefined);
+      if (source !== null && !isLoopback(source)) return { kind: "found", address: `${source}` };
+      return choose(globalAddresses(connection, links));
+    }
+    for (const family of [4, 6] as const) {
+      const hops = defaultNextHops(connection, family);
+      const choices = hops.flatMap(({ index, gateway }) => {
+        const destination = gateway?.family === family ? gateway : IpAddress.parse(OUTSIDE[family]);
+        const source = sourceTo(connection, destination, index);
+        const interfaceName = links.get(index)?.name ?? `ifindex ${index}`;
+        return source === null ? [] : [{ address: `${source}`, interfaceName }];
+      });
+      if (choices.length > 0) return choose(choices);
+    }
+    return choose(globalAddresses(connection, links));
+  });
+}
+
+/**
+ * Routes of the host that overlap a pool of addresses. A subnet there would cut the host off from the
+ * destinations of these routes. Default and summary routes and the routes of our own endpoints are left out.
+ *
+ * @returns at most 256 prefixes in ascending order, none within a wider one; if there were more, the
+ *   narrowest have been widened
+ */
+export function hostRoutes(host: Host, pool: Cidr): readonly string[] {
+  return inHost(host, (connection, links) => {
+    const isOurs = ({ index }: NextHop) =>
+      endpointOfAlias(links.get(index)?.alias ?? null) !== null;
+    const routes = connection.dump(dumpRoutes({ family: pool.family })).filter((route) =>
+      !isSummaryRoute(route.destination) && !IRRELEVANT.has(route.type) &&
+      route.destination.overlaps(pool) && !route.nextHops.some(isOurs)
+    );
+    const prefixes = routes.map(({ destination }) => destination);
+    return mergePrefixes(prefixes, MAX_HOST_ROUTES).map(String);
+  });
+}
+
+/**
+ * The largest packet, in bytes, that the host's underlay carries: the minimum of the link of its VTEP address
+ * and the routes to its peers, learned path MTUs included.
+ *
+ * @param peers VTEP addresses of the other members, as far as they are known
+ */
+export function underlayMtu(host: Host, vtepAddress: string, peers: readonly string[]): number {
+  return inHost(host, (connection, links) => {
+    const mtus: number[] = [];
+    const addresses = connection.dump(dumpAddresses());
+    for (const { index, address } of addresses) {
+      const link = links.get(index);
+      if (`${address}` === vtepAddress && link?.loopback === false) mtus.push(link.mtuBytes);
+    }
+    for (const peer of peers) {
+      const route = routeTo(connection, IpAddress.parse(peer), undefined);
+      const hops = (route?.nextHops ?? []).flatMap(({ index }) => links.get(index) ?? []);
+      // A peer on this very host sets no limit.
+      for (const link of hops.filter(({ loopback }) => !loopback)) {
+        mtus.push(Math.min(route?.mtuBytes ?? link.mtuBytes, link.mtuBytes));
+      }
+    }
+    if (mtus.length > 0) return Math.min(...mtus);
+    // A VTEP address on the loopback link, and no peer yet: any link may be the way.
+    const others = [...links.values()].filter(({ up, loopback }) => up && !loopback);
+    return Math.min(65_535, ...others.map(({ mtuBytes }) => mtuBytes));
+  });
+}
+
+/** Which of these addresses the host has on none of its interfaces. */
+export function missingAddresses(host: Host, wanted: readonly string[]): readonly string[] {
+  return connected(host, (connection) => {
+    const present = new Set(connection.dump(dumpAddresses()).map(({ address }) => `${address}`));
+    return wanted.filter((text) => !present.has(`${IpAddress.parse(text)}`));
+  });
+}
+
+/** The name of an interface that has one of these addresses, and is down or has no carrier; or null. */
+export function deadInterface(host: Host, wanted: readonly string[]): string | null {
+  return inHost(host, (connection, links) => {
+    const ips = wanted.map((text) => IpAddress.parse(text));
+    return connection.dump(dumpAddresses())
+      .filter(({ address }) => ips.some((ip) => ip.equals(address)))
+      .map(({ index }) => links.get(index))
+      .find((link) => link?.lowerUp === false)?.name ?? null;
+  });
+}
+
+/** The interfaces of the host. */
+export function hostInterfaces(host: Host): readonly HostInterface[] {
+  return inHost(host, (connection, links) => {
+    const usable = connection.dump(dumpAddresses()).filter((
+      { address, scope, tentative, temporary },
+    ) =>
+      scope === SCOPE_UNIVERSE && !tentative && !temporary && !`${address}`.startsWith("169.254.")
+    );
+    const byLink = Map.groupBy(usable, ({ index }) => index);
+    return [...links.values()].map(({ index, name, address: mac }) => ({
+      name,
+      mac,
+      addresses: (byLink.get(index) ?? []).map(({ address, prefixLength }) => (
+        { address: `${address}`, prefixLength }
+      )),
+    }));
+  });
+}
+
+function inHost<T>(
+  host: Host,
+  action: (connection: Connection, links: ReadonlyMap<number, Link>) => T,
+): T {
+  return connected(host, (connection) => {
+    const links = connection.dump(dumpLinks());
+    return action(connection, new Map(links.map((link) => [link.index, link])));
+  });
+}
+
+function connected<T>(host: Host, action: (connection: Connection) => T): T {
+  const namespace = host.openHostNamespace();
+  try {
+    const connection = new Connection(host.openTransport(namespace));
+    try {
+      return action(connection);
+    } finally {
+      connection.close();
+    }
+  } finally {
+    namespace.close();
+  }
+}
+
+/** Null when there is no route. */
+function routeTo(
+  connection: Connection,
+  destination: IpAddress,
+  index: number | undefined,
+): Route | null {
+  try {
+    return connection.get(getRoute(index === undefined ? { destination } : { destination, index }));
+  } catch (error) {
+    // ENETUNREACH, EHOSTUNREACH, or the error of a route of type blackhole or prohibit.
+    if (error instanceof NetlinkError) return null;
+    throw error;
+  }
+}
+
+/** In the place of a temporary address, the one from which the kernel has made it. */
+function sourceTo(
+  connection: Connection,
+  destination: IpAddress,
+  index: number | undefined,
+): IpAddress | null {
+  const source = routeTo(connection, destination, index)?.preferredSource ?? null;
+  if (source === null) return null;
+  const addresses = connection.dump(dumpAddresses({ family: source.family }));
+  const own = addresses.find(({ address }) => address.equals(source));
+  if (own?.temporary !== true) return source;
+  const subnet = Cidr.containing(source, own.prefixLength);
+  return addresses.find(({ index, address, temporary }) =>
+    index === own.index && !temporary && subnet.contains(address)
+  )?.address ?? source;
+}
+
+/**
+ * Next hops of the default routes with the lowest metric. With `net.ipv4.nexthop_compat_mode=0` the kernel
+ * lists a route by a next hop object (`ip nexthop`) without its next hops: then the next hop of a packet to
+ * the outside.
+ */
+function defaultNextHops(connection: Connection, family: IpFamily): readonly NextHop[] {
+  const defaults = connection.dump(dumpRoutes({ family, table: RT_TABLE_MAIN })).filter((route) =>
+    route.destination.prefixLength === 0 && route.type === "unicast"
+  );
+  const lowest = Math.min(...defaults.map(({ metric }) => metric));
+  const hops = defaults.filter(({ metric }) => metric === lowest)
+    .flatMap(({ nextHops }) => nextHops);
+  if (defaults.length === 0 || hops.length > 0) return hops;
+  return routeTo(connection, IpAddress.parse(OUTSIDE[family]), undefined)?.nextHops ?? [];
+}
+
+function globalAddresses(
+  connection: Connection,
+  links: ReadonlyMap<number, Link>,
+): readonly SourceChoice[] {
+  return connection.dump(dumpAddresses()).flatMap(({ index, address, scope, temporary }) => {
+    const link = links.get(index);
+    const usable = scope === SCOPE_UNIVERSE && !temporary && link?.up === true && !link.loopback &&
+      endpointOfAlias(link.alias) === null;
+    return usable ? [{ address: `${address}`, interfaceName: link.name }] : [];
+  });
+}
+
+function choose(choices: readonly SourceChoice[]): SourceAddress {
+  const addresses = [...new Set(choices.map(({ address }) => address))];
+  const [only] = addresses;
+  if (only !== undefined && addresses.length === 1) return { kind: "found", address: only };
+  return { kind: "ambiguous", choices };
+}
+
+function isLoopback(address: IpAddress): boolean {
+  return address.family === 4 ? address.value >> 24n === 127n : address.value === 1n;
+}

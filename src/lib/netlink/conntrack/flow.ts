@@ -1,0 +1,120 @@
+import type { IpAddress, IpFamily } from "../../../base/mod.ts";
+import { AttributeReader, type Filling } from "../attribute_reader.ts";
+import { AttributeWriter } from "../attribute_writer.ts";
+import { NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
+import type { Message } from "../message.ts";
+import { encodeNfgenmsg, NFGENMSG_BYTES } from "../nft/nfgenmsg.ts";
+import type { Dump, Request } from "../request.ts";
+import * as c from "./constants.ts";
+
+/**
+ * A connection of TCP, or the packets of UDP between two ports. The kernel translates the addresses of later packets
+ * as it did for the first one, even when the rules have changed since.
+ */
+export interface Flow {
+  /** Number of the protocol: 6 for TCP, 17 for UDP. */
+  readonly protocol: number;
+  /** Source of the first packet, before any translation. */
+  readonly source: IpAddress;
+  /** Port of the source. */
+  readonly sourcePort: number;
+  /** Destination of the first packet, before any translation. */
+  readonly destination: IpAddress;
+  /** Port of the destination. */
+  readonly destinationPort: number;
+  /** Source of the answers: where the packets go after any translation. */
+  readonly answeredBy: IpAddress;
+  /** The mark that a rule has given it; 0: none. */
+  readonly mark: number;
+}
+
+/** Limits a dump of flows. */
+export interface FlowFilter {
+  /** Only IPv4 or only IPv6. */
+  readonly family: IpFamily;
+  /** Only those of this protocol. */
+  readonly protocol: number;
+  /** Only those whose first packet was for this port, before any translation. */
+  readonly destinationPort: number;
+}
+
+/** Asks for the flows that conntrack follows in the namespace. */
+export function dumpFlows({ family, protocol, destinationPort }: FlowFilter): Dump<Flow> {
+  return {
+    answer: "many",
+    describe: () => `dump flows of protocol ${protocol} to port ${destinationPort}`,
+    type: c.IPCTNL_MSG_CT_GET,
+    flags: NLM_F_REQUEST | NLM_F_DUMP,
+    payload: encodeNfgenmsg(family === 4 ? "ip" : "ip6"),
+    // Kernels before 5.8 cannot filter by port.
+    decode(message) {
+      const flow = decodeFlow(message);
+      const isAskedFor = flow?.protocol === protocol && flow.destinationPort === destinationPort;
+      return isAskedFor ? flow : null;
+    },
+  };
+}
+
+/** Makes the kernel forget a flow: its next packet meets the rules as a new one. `ENOENT` when there is none. */
+export function deleteFlow(flow: Omit<Flow, "answeredBy" | "mark">): Request {
+  const { protocol, source, sourcePort, destination, destinationPort } = flow;
+  const isIpv4 = source.family === 4;
+  const writer = new AttributeWriter(encodeNfgenmsg(isIpv4 ? "ip" : "ip6"));
+  writer.flaggedNest(c.CTA_TUPLE_ORIG, () =>
+    writer
+      .flaggedNest(c.CTA_TUPLE_IP, () =>
+        writer.ip(isIpv4 ? c.CTA_IP_V4_SRC : c.CTA_IP_V6_SRC, source)
+          .ip(isIpv4 ? c.CTA_IP_V4_DST : c.CTA_IP_V6_DST, destination))
+      .flaggedNest(c.CTA_TUPLE_PROTO, () =>
+        writer.u8(c.CTA_PROTO_NUM, protocol)
+          .u16be(c.CTA_PROTO_SRC_PORT, sourcePort)
+          .u16be(c.CTA_PROTO_DST_PORT, destinationPort)));
+  return {
+    describe: () => `delete flow from ${source} to port ${destinationPort} of ${destination}`,
+    type: c.IPCTNL_MSG_CT_DELETE,
+    flags: NLM_F_REQUEST | NLM_F_ACK,
+    payload: writer.finish(),
+  };
+}
+
+/** Null for a protocol without ports. @throws {DecodeError} */
+function decodeFlow({ payload }: Message): Flow | null {
+  const reader = new AttributeReader(payload, NFGENMSG_BYTES);
+  let first: Tuple | null = null;
+  let answer: Tuple | null = null;
+  let mark = 0;
+  while (reader.next()) {
+    if (reader.type === c.CTA_TUPLE_ORIG) first = readTuple(reader.nest());
+    else if (reader.type === c.CTA_TUPLE_REPLY) answer = readTuple(reader.nest());
+    else if (reader.type === c.CTA_MARK) mark = reader.u32be();
+  }
+  return first === null || answer === null ? null : { ...first, answeredBy: answer.source, mark };
+}
+
+/** Addresses and ports of the packets in one direction. */
+type Tuple = Omit<Flow, "answeredBy" | "mark">;
+
+function readTuple(tuple: AttributeReader): Tuple | null {
+  const flow: Partial<Filling<Tuple>> = {};
+  while (tuple.next()) {
+    const part = tuple.nest();
+    if (tuple.type === c.CTA_TUPLE_IP) {
+      while (part.next()) {
+        if (part.type === c.CTA_IP_V4_SRC || part.type === c.CTA_IP_V6_SRC) flow.source = part.ip();
+        else flow.destination = part.ip();
+      }
+    } else if (tuple.type === c.CTA_TUPLE_PROTO) {
+      while (part.next()) {
+        if (part.type === c.CTA_PROTO_NUM) flow.protocol = part.u8();
+        else if (part.type === c.CTA_PROTO_SRC_PORT) flow.sourcePort = part.u16be();
+        else if (part.type === c.CTA_PROTO_DST_PORT) flow.destinationPort = part.u16be();
+      }
+    }
+  }
+  const { protocol, source, sourcePort, destination, destinationPort } = flow;
+  if (
+    protocol === undefined || source === undefined || sourcePort === undefined ||
+    destination === undefined || destinationPort === undefined
+  ) return null;
+  return { protocol, source, sourcePort, destination, destinationPort };
+}

@@ -1,0 +1,238 @@
+/**
+ * Netlink, the kernel's own interface to its network: a pure codec for messages and attributes, for
+ * rtnetlink's links, addresses, routes, neighbours, forwarding entries and namespace ids, for xfrm's SAs and
+ * policies (IPsec), for nf_tables and the flows that conntrack follows, and a {@linkcode Connection} that sends
+ * requests, matches acks and reads dumps over a {@linkcode Transport} that the caller implements.
+ *
+ * Contract:
+ * - A function named by a verb (`createLink`, `replaceNeighbour`, `dumpRoutes`, …) makes one
+ *   {@linkcode Request}; it throws `RangeError` or `TypeError` when a value cannot be encoded, and
+ *   does nothing else. Interfaces are named by their index, or by name where the kernel takes one.
+ * - A {@linkcode Connection} sends requests synchronously. When the call returns, the kernel has done the work, or
+ *   refused it: then a {@linkcode NetlinkError} has the kernel's own text. Calls that take the kernel long have a
+ *   variant that works off the thread.
+ * - Messages from the kernel are decoded once, here. Unknown attributes and kinds are skipped. Bytes that
+ *   cannot be right are a {@linkcode DecodeError}, and decoders throw nothing else.
+ * - Keys of SAs go in, as `SecretBytes`, and never come out: decoded objects have none, and a request shows
+ *   none. The bytes that a transport carries do contain them: never log those.
+ * - rtnetlink, xfrm and netfilter are three kinds of sockets, with the same numbers for different messages. Each
+ *   has its own decoder: {@linkcode decodeNotifications}, {@linkcode decodeXfrmNotifications},
+ *   {@linkcode decodeNftNotifications}.
+ * - Changes to nf_tables go through {@linkcode Connection.transact}. An {@linkcode NftTable} describes a whole
+ *   table. {@linkcode replaceNftTable} installs it in one step, and {@linkcode findNftDifference} tells whether the
+ *   kernel still has it like that.
+ * - No clock, no randomness, no timers, no system calls.
+ *
+ * ```ts
+ * import { IpAddress } from "../../base/mod.ts";
+ * import { addAddress, Connection, createLink, dumpLinks, type Transport } from "./mod.ts";
+ *
+ * function example(transport: Transport) {
+ *   const connection = new Connection(transport);
+ *   const address = IpAddress.parse("10.64.0.2");
+ *   connection.batch([
+ *     createLink({ name: "eth0", index: 7, up: true, kind: { kind: "bridge" } }),
+ *     addAddress({ index: 7, address, prefixLength: 24 }),
+ *   ]); // one result per request: null, or the NetlinkError
+ *   return connection.dump(dumpLinks()).map((link) => link.name);
+ * }
+ * ```
+ *
+ * @module
+ */
+export {
+  type BatchResult,
+  Connection,
+  type ConnectionOptions,
+  throwIfRefused,
+} from "./connection.ts";
+export { DecodeError, type ErrnoName, type ExtendedAck, NetlinkError } from "./errors.ts";
+export { decodeMessages, type Message } from "./message.ts";
+export type { ComparableDump, Dump, Query, Request } from "./request.ts";
+export { TableDigest } from "./table_digest.ts";
+export { OverrunError, type Transport } from "./transport.ts";
+export {
+  RT_SCOPE_LINK,
+  RT_TABLE_MAIN,
+  RTN_LOCAL,
+  RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_IPV4_ROUTE,
+  RTNLGRP_IPV4_RULE,
+  RTNLGRP_IPV6_IFADDR,
+  RTNLGRP_IPV6_ROUTE,
+  RTNLGRP_IPV6_RULE,
+  RTNLGRP_LINK,
+  RTNLGRP_NEIGH,
+  RTNLGRP_NSID,
+} from "./rtnl/constants.ts";
+export {
+  addAddress,
+  type AddressFilter,
+  deleteAddress,
+  dumpAddresses,
+  type InterfaceAddress,
+  type NewAddress,
+  replaceAddress,
+} from "./rtnl/address.ts";
+export type { Bridge, BridgeInfo } from "./rtnl/bridge.ts";
+export { type BridgePort, setBridgePort } from "./rtnl/bridge_port.ts";
+export {
+  deleteFdbEntry,
+  dumpFdb,
+  type FdbEntry,
+  type FdbFilter,
+  type FdbKey,
+  type FdbTable,
+  type NewFdbEntry,
+  replaceFdbEntry,
+} from "./rtnl/fdb.ts";
+export {
+  createLink,
+  deleteLink,
+  deleteLinkGroup,
+  dumpLinks,
+  getLink,
+  type LinkChanges,
+  type LinkFilter,
+  type LinkRef,
+  type NewLink,
+  renameLink,
+  setLink,
+} from "./rtnl/link.ts";
+export type { LinkInfo, LinkKind, OtherInfo, Veth, VethInfo, VethPeer } from "./rtnl/link_kind.ts";
+export type { Link, LinkStatistics } from "./rtnl/link_message.ts";
+export {
+  deleteNeighbour,
+  dumpNeighbours,
+  type Neighbour,
+  type NeighbourFilter,
+  type NeighbourState,
+  type NewNeighbour,
+  replaceNeighbour,
+} from "./rtnl/neighbour.ts";
+export { type Change, decodeNotifications, type Notification } from "./rtnl/notification.ts";
+export {
+  dumpNamespaceIds,
+  getNamespaceId,
+  type NamespaceRef,
+  setNamespaceId,
+} from "./rtnl/nsid.ts";
+export {
+  addRoute,
+  deleteRoute,
+  dumpRoutes,
+  getRoute,
+  type NewRoute,
+  type OldRoute,
+  replaceRoute,
+  type RouteFilter,
+  type RouteLookup,
+} from "./rtnl/route.ts";
+export { addMarkRule, deleteMarkRule, dumpMarkRules, type MarkRule } from "./rtnl/mark_rule.ts";
+export type { NextHop, Route, RouteType } from "./rtnl/route_message.ts";
+export type { PortRange, Vxlan, VxlanChanges, VxlanInfo } from "./rtnl/vxlan.ts";
+export { NFNLGRP_NFTABLES } from "./nft/constants.ts";
+export {
+  addNftElements,
+  changeNftElements,
+  deleteNftElements,
+  dumpNftElements,
+  type NftElement,
+} from "./nft/element.ts";
+export { dumpNftCounters, type NftCounter } from "./nft/counter.ts";
+export {
+  conntrackState,
+  conntrackStatus,
+  type NftField,
+  type NftMark,
+  packetField,
+} from "./nft/field.ts";
+export {
+  deleteForwardRule,
+  dumpForwardChains,
+  dumpForwardRules,
+  dumpRulesWith,
+  type ForwardChain,
+  type ForwardRule,
+  insertForwardRule,
+  type InstalledForwardRule,
+} from "./nft/forward_rule.ts";
+export {
+  changeNftTable,
+  compareNftContent,
+  findNftDifference,
+  hasNftTable,
+  type NftContent,
+  readComparedValues,
+  readNftTables,
+} from "./nft/installed.ts";
+export type { NftNatTarget } from "./nft/nat.ts";
+export type { NftFamily, NftTableId } from "./nft/nfgenmsg.ts";
+export { decodeNftNotifications, type NftNotification } from "./nft/notification.ts";
+export type { NftRejection } from "./nft/reject.ts";
+export type { NftRule, NftStatement, NftVerdict } from "./nft/rule.ts";
+export type { NftSet, NftSetId } from "./nft/set.ts";
+export {
+  deleteNftTable,
+  type NftBaseChain,
+  type NftChain,
+  type NftHook,
+  type NftRegularChain,
+  type NftTable,
+  replaceNftTable,
+} from "./nft/table.ts";
+export type { NftKey, NftType, NftValue } from "./nft/value.ts";
+export { deleteFlow, dumpFlows, type Flow, type FlowFilter } from "./conntrack/flow.ts";
+export type { Aead, AeadInfo } from "./xfrm/aead.ts";
+export {
+  IPPROTO_ESP,
+  XFRMNLGRP_ACQUIRE,
+  XFRMNLGRP_AEVENTS,
+  XFRMNLGRP_EXPIRE,
+  XFRMNLGRP_POLICY,
+  XFRMNLGRP_SA,
+} from "./xfrm/constants.ts";
+export { countPolicies, countSas, type PolicyCount } from "./xfrm/counts.ts";
+export type { Lifetimes, LifetimeUse } from "./xfrm/lifetime.ts";
+export type { Mark } from "./xfrm/mark.ts";
+export type { XfrmMode, XfrmModeInfo } from "./xfrm/mode.ts";
+export {
+  type Acquire,
+  decodeXfrmNotifications,
+  type ExpiredSa,
+  type Limit,
+  type XfrmNotification,
+} from "./xfrm/notification.ts";
+export {
+  addPolicy,
+  deletePolicy,
+  dumpPolicies,
+  flushPolicies,
+  getPolicy,
+  type NewPolicy,
+  type PolicyId,
+  replacePolicy,
+} from "./xfrm/policy.ts";
+export type { Policy, PolicyAction, PolicyDirection } from "./xfrm/policy_message.ts";
+export type { Replay } from "./xfrm/replay.ts";
+export {
+  getReplayState,
+  type ReplayState,
+  type ReplayTarget,
+  setReplayState,
+} from "./xfrm/replay_state.ts";
+export {
+  addSa,
+  deleteSa,
+  dumpSas,
+  flushSas,
+  formatSpi,
+  getSa,
+  type NewSa,
+  type SaId,
+  updateLarvalSa,
+} from "./xfrm/sa.ts";
+export type { Sa, SaRefusals } from "./xfrm/sa_message.ts";
+export type { PortMatch, Selector } from "./xfrm/selector.ts";
+export { parseXfrmStat } from "./xfrm/stat.ts";
+export type { NewTemplate, Template } from "./xfrm/template.ts";

@@ -1,0 +1,174 @@
+import { AttributeReader } from "../attribute_reader.ts";
+import { AttributeWriter } from "../attribute_writer.ts";
+import type { Connection } from "../connection.ts";
+import { NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
+import type { Dump, Request } from "../request.ts";
+import * as c from "./constants.ts";
+import { hasAttributes } from "./contains.ts";
+import { changeNftElements, dumpNftElements } from "./element.ts";
+import {
+  describeTable,
+  encodeNfgenmsg,
+  NFGENMSG_BYTES,
+  type NftFamily,
+  type NftTableId,
+} from "./nfgenmsg.ts";
+import { createNftTable, type NftTable, replaceNftTable } from "./table.ts";
+
+/** For each kind of object: the type of the message that makes one, and of the message that dumps all. */
+const KINDS = [
+  [c.NFT_MSG_NEWTABLE, c.NFT_MSG_GETTABLE],
+  [c.NFT_MSG_NEWCHAIN, c.NFT_MSG_GETCHAIN],
+  [c.NFT_MSG_NEWSET, c.NFT_MSG_GETSET],
+  [c.NFT_MSG_NEWRULE, c.NFT_MSG_GETRULE],
+] as const;
+
+/** Whether a table of this name exists, with any content. @throws {NetlinkError} @throws {DecodeError} */
+export function hasNftTable(connection: Connection, { family, name }: NftTableId): boolean {
+  return connection.dump(dumpObjects(family, name, c.NFT_MSG_GETTABLE)).length > 0;
+}
+
+/**
+ * The requests that install this table, for {@linkcode Connection.transact}; none when the kernel already has it.
+ * Elements that stay keep their counters, unless the table was changed and is replaced.
+ *
+ * @throws {NetlinkError}
+ * @throws {DecodeError}
+ */
+export function changeNftTable(connection: Connection, table: NftTable): readonly Request[] {
+  if (findNftDifference(connection, table) !== null) return replaceNftTable(table);
+  return table.sets.flatMap((set) => {
+    const installed = connection.dump(dumpNftElements(table, set)).flat();
+    return changeNftElements(table, set, set.elements, installed);
+  });
+}
+
+/**
+ * Compares the kernel's table with the one that {@linkcode replaceNftTable} makes. Anything more in it is a
+ * difference too. Elements of sets are not compared: see {@linkcode changeNftElements}.
+ *
+ * This decodes no rules. The kernel answers in the form of requests, so an object is as wanted when the answer has
+ * every attribute of the request that makes it.
+ *
+ * @returns the first difference, for a log; null when there is none
+ * @throws {NetlinkError}
+ * @throws {DecodeError}
+ */
+export function findNftDifference(connection: Connection, table: NftTable): string | null {
+  const { family, name } = table;
+  return findDifference(
+    table,
+    (kind) => connection.dump(dumpObjects(family, name, kind)).map(({ attributes }) => attributes),
+  );
+}
+
+/** What a table contains: the attributes of its objects of each kind, as the kernel answers them. */
+export type NftContent = ReadonlyMap<number, readonly Uint8Array[]>;
+
+/**
+ * Reads all tables of a family, by their names. It awaits `pause` between parts.
+ *
+ * @throws {NetlinkError}
+ * @throws {DecodeError}
+ */
+export async function readNftTables(
+  connection: Connection,
+  family: NftFamily,
+  pause: () => Promise<void>,
+): Promise<ReadonlyMap<string, NftContent>> {
+  const tables = new Map<string, Map<number, Uint8Array[]>>();
+  for (const [, kind] of KINDS) {
+    const objects = await connection.dumpInParts(dumpObjects(family, null, kind), pause);
+    for (const { table, attributes } of objects) {
+      const content = tables.get(table) ?? new Map<number, Uint8Array[]>();
+      tables.set(table, content.set(kind, [...content.get(kind) ?? [], attributes]));
+    }
+  }
+  return tables;
+}
+
+/** Like {@linkcode findNftDifference}, for a table that was read already. */
+export function compareNftContent(content: NftContent, table: NftTable): string | null {
+  return findDifference(table, (kind) => content.get(kind) ?? []);
+}
+
+/** The values that the rules of a table compare with, in their order. @throws {DecodeError} */
+export function readComparedValues(content: NftContent): readonly Uint8Array[] {
+  const rules = content.get(c.NFT_MSG_GETRULE) ?? [];
+  return rules.flatMap((rule) =>
+    nestsIn(new AttributeReader(rule, 0), c.NFTA_RULE_EXPRESSIONS)
+      .flatMap((list) => nestsIn(list, c.NFTA_LIST_ELEM))
+      .flatMap(readComparedValue)
+  );
+}
+
+function readComparedValue(expression: AttributeReader): readonly Uint8Array[] {
+  let name = "";
+  while (expression.next()) {
+    if (expression.type === c.NFTA_EXPR_NAME) name = expression.string();
+    if (expression.type !== c.NFTA_EXPR_DATA || name !== "cmp") continue;
+    const [data] = nestsIn(expression.nest(), c.NFTA_CMP_DATA);
+    if (data?.next()) return [data.bytes()];
+  }
+  return [];
+}
+
+function nestsIn(reader: AttributeReader, type: number): AttributeReader[] {
+  const nests: AttributeReader[] = [];
+  while (reader.next()) {
+    if (reader.type === type) nests.push(reader.nest());
+  }
+  return nests;
+}
+
+function findDifference(
+  table: NftTable,
+  installedOf: (kind: number) => readonly Uint8Array[],
+): string | null {
+  const sets = table.sets.map((set) => ({ ...set, elements: [] }));
+  const requests = createNftTable({ ...table, sets });
+  for (const [makes, kind] of KINDS) {
+    const wanted = requests.filter(({ type }) => type === makes);
+    const installed = installedOf(kind);
+    for (const [place, { payload, describe }] of wanted.entries()) {
+      const found = installed[place];
+      if (found === undefined) return `missing: ${describe()}`;
+      if (!hasAttributes(found, payload.subarray(NFGENMSG_BYTES))) return `changed: ${describe()}`;
+    }
+    if (installed.length > wanted.length) return `not ours: something in ${describeTable(table)}`;
+  }
+  return null;
+}
+
+/** An object of a table. */
+interface InstalledObject {
+  readonly table: string;
+  readonly attributes: Uint8Array;
+}
+
+/** All objects of a kind in a table, or in all tables if `name` is null. */
+function dumpObjects(
+  family: NftFamily,
+  name: string | null,
+  kind: number,
+): Dump<InstalledObject> {
+  const filter = new AttributeWriter(encodeNfgenmsg(family));
+  // The kernel filters rules and sets by table, but returns tables and chains of the whole family.
+  if (name !== null) filter.string(c.NFTA_TABLE_NAME, name);
+  return {
+    answer: "many",
+    describe: () =>
+      name === null ? `dump tables ${family}` : `dump ${describeTable({ family, name })}`,
+    type: kind,
+    flags: NLM_F_REQUEST | NLM_F_DUMP,
+    payload: filter.finish(),
+    decode({ payload }) {
+      const reader = new AttributeReader(payload, NFGENMSG_BYTES);
+      // The first attribute of every kind of object is the name of its table.
+      while (reader.next() && reader.type !== c.NFTA_TABLE_NAME);
+      const table = reader.string();
+      const isAsked = name === null || table === name;
+      return isAsked ? { table, attributes: payload.subarray(NFGENMSG_BYTES) } : null;
+    },
+  };
+}

@@ -1,0 +1,94 @@
+/**
+ * The only access to the machine: system calls by FFI, netlink sockets, network namespaces,
+ * processes, files that survive a power cut, and the real clock, randomness and log.
+ *
+ * Contract:
+ * - every failed system call throws {@linkcode SyscallError}, which names the call, the object,
+ *   and the errno;
+ * - the caller closes what it opens here; children do not inherit it (`FD_CLOEXEC`), and once closed it leaves
+ *   nothing in the event loop;
+ * - only synchronous code enters a namespace, and it always leaves it again: a thread that starts in between
+ *   would stay there.
+ *
+ * ```ts
+ * import { createNamedNamespace, deleteNamedNamespace, openNetlinkSocket } from "./mod.ts";
+ *
+ * const sandbox = createNamedNamespace("agent-shop");
+ * const socket = openNetlinkSocket({ family: "route", namespace: sandbox });
+ * socket.close();
+ * sandbox.close();
+ * deleteNamedNamespace("agent-shop");
+ * ```
+ *
+ * @module
+ */
+export { systemClock } from "./clock.ts";
+export { becomeCommand, type CommandOptions } from "./processes/command.ts";
+export { dropTrustEnvironment } from "./processes/environment.ts";
+export { type AnyErrnoName, SyscallError } from "./errors.ts";
+export {
+  type FileLock,
+  fsyncDirectory,
+  type LockAnswer,
+  lockFile,
+  writeFileDurably,
+} from "./file.ts";
+export { descriptorUse, freeBytes } from "./processes/resources.ts";
+export type { FrameChannel, FrameFilter, FrameListener } from "./sockets/frame_socket.ts";
+export {
+  connectTcp,
+  type DatagramChannel,
+  type DatagramListener,
+  listenTcp,
+  type LocalAddress,
+} from "./sockets/inet_socket.ts";
+export { holdPort, type PortSocket, type PortToHold } from "./sockets/port_socket.ts";
+export { createLogger, type LoggerOptions } from "./logger.ts";
+export { returnFreeMemory } from "./processes/memory.ts";
+export {
+  createNamedNamespace,
+  deleteNamedNamespace,
+  identifyNamedNamespace,
+  listNamedNamespaces,
+  namedNamespacePath,
+} from "./namespaces/named_namespace.ts";
+export {
+  inNamespace,
+  NetworkNamespace,
+  openCurrentNamespace,
+  openNamespace,
+  openNamespaceOfPid,
+  readSysctls,
+  sameNamespace,
+  writeSysctl,
+} from "./namespaces/namespace.ts";
+export { notifyServiceManager } from "./processes/notify.ts";
+export {
+  type NetlinkFamily,
+  NetlinkSocket,
+  type NetlinkSocketOptions,
+  openNetlinkSocket,
+} from "./sockets/netlink_socket.ts";
+export type { NotificationListener, SubscriptionOptions } from "./sockets/notification_socket.ts";
+export { PacketSocket } from "./sockets/packet_socket.ts";
+export {
+  bootId,
+  hostname,
+  identifyProcess,
+  isRoot,
+  isRunning,
+  pidsInNamespace,
+  type ProcessIdentity,
+} from "./processes/process.ts";
+export { onProcessor, processors } from "./processes/processors.ts";
+export { systemRandom } from "./random.ts";
+export { namespaceCookie } from "./namespaces/namespace_cookie.ts";
+export {
+  identifyResolvConf,
+  RESOLV_CONF,
+  RESOLV_CONF_DIRECTORY,
+  restoreResolvConfs,
+  useResolvConf,
+} from "./namespaces/resolv_conf.ts";
+export { BlockingUnixStream } from "./sockets/unix_stream.ts";
+export { Watcher } from "./watcher.ts";

@@ -1,0 +1,50 @@
+// needs: root
+import assert from "node:assert/strict";
+import { type Bytes, encodeUtf8, type SocketAddress, socketAddress } from "../../../base/mod.ts";
+import { Connection, setLink } from "../../netlink/mod.ts";
+import {
+  inNewNamespace,
+  type NetworkNamespace,
+  openCurrentNamespace,
+} from "../namespaces/namespace.ts";
+import { Watcher } from "../watcher.ts";
+import { listenTcp } from "./inet_socket.ts";
+import { openNetlinkSocket } from "./netlink_socket.ts";
+
+/** A new namespace in which 127.0.0.0/8 works. */
+function openLoopback(): NetworkNamespace {
+  const namespace = inNewNamespace(openCurrentNamespace);
+  const connection = new Connection(openNetlinkSocket({ family: "route", namespace }));
+  connection.request(setLink("lo", { up: true }));
+  connection.close();
+  return namespace;
+}
+
+Deno.test("datagrams are received and sent at an address of a namespace", async () => {
+  using namespace = openLoopback();
+  await using watcher = new Watcher();
+  const server = watcher.openDatagrams(
+    { namespace, ip: "127.0.0.1", port: 53 },
+    (datagram, from) => server.send(datagram, from),
+  );
+  const { promise, resolve } = Promise.withResolvers<[Bytes, SocketAddress]>();
+  const client = watcher.openDatagrams(
+    { namespace, ip: "127.0.0.2", port: 1234 },
+    (datagram, from) => resolve([datagram, from]),
+  );
+  client.send(encodeUtf8("hello"), socketAddress("127.0.0.1", 53));
+  assert.deepEqual(await promise, [encodeUtf8("hello"), socketAddress("127.0.0.1", 53)]);
+  server.close();
+  server.send(encodeUtf8("late"), socketAddress("127.0.0.2", 1234));
+});
+
+Deno.test("an address that the namespace does not have is an error", async () => {
+  using namespace = openLoopback();
+  await using watcher = new Watcher();
+  const address = { namespace, ip: "10.64.0.1", port: 53 };
+  assert.throws(
+    () => watcher.openDatagrams(address, () => {}),
+    /bind 10\.64\.0\.1:53 .*ADDRNOTAVAIL/,
+  );
+  assert.throws(() => listenTcp(address), /bind 10\.64\.0\.1:53 .*ADDRNOTAVAIL/);
+});

@@ -1,0 +1,240 @@
+import type { Cancel } from "../../base/mod.ts";
+import { EFD_CLOEXEC, EFD_NONBLOCK, POLLIN, SYS_pidfd_open } from "./constants.ts";
+import { closeDescriptor, readDescriptor, writeDescriptor } from "./descriptor.ts";
+import { check, isErrno, SyscallError } from "./errors.ts";
+import { lastErrno, libc, pinnedBytes } from "./libc.ts";
+import {
+  type FrameChannel,
+  type FrameFilter,
+  type FrameListener,
+  FrameSocket,
+} from "./sockets/frame_socket.ts";
+import {
+  type DatagramChannel,
+  type DatagramListener,
+  type LocalAddress,
+  UdpSocket,
+} from "./sockets/inet_socket.ts";
+import { DATAGRAMS_AT_ONCE } from "./sockets/netlink_receiver.ts";
+import {
+  type NotificationListener,
+  NotificationSocket,
+  type SubscriptionOptions,
+} from "./sockets/notification_socket.ts";
+
+/** struct pollfd: i32 fd, i16 events, i16 revents. */
+const POLLFD_BYTES = 8;
+
+/** Maximum number of datagrams that a callback gets in a row, before other work of the event loop runs. */
+const DATAGRAMS_PER_TURN = 256;
+
+/** The same for UDP, where any workload can send as many as it likes. */
+const UDP_DATAGRAMS_PER_TURN = 32;
+
+/** A watched descriptor, with the callback for when it is readable. */
+interface Watched {
+  readonly fd: number;
+  onReadable(): void;
+}
+
+/**
+ * Reports kernel notifications, received frames and datagrams, and the ends of processes. Deno's event loop cannot watch foreign
+ * descriptors, so all of them share one blocking `poll` off the thread. It takes one of the runtime's pool threads,
+ * and no CPU time while nothing happens. An eventfd wakes it, because closing a descriptor would not.
+ *
+ * Callbacks run one after the other, from the event loop, and must not throw.
+ *
+ * ```ts
+ * const watcher = new Watcher();
+ * const cancel = watcher.watchProcess(Deno.ppid, () => console.log("alone"));
+ * cancel();
+ * await watcher.close();
+ * ```
+ */
+export class Watcher implements AsyncDisposable {
+  readonly #wake = check(libc.eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd");
+  readonly #watched = new Set<Watched>();
+  /** The loop that polls; null until the first descriptor is watched. */
+  #running: Promise<void> | null = null;
+  #closed = false;
+
+  /**
+   * Follows multicast groups of a netlink family.
+   *
+   * @returns a function that ends it
+   * @throws {SyscallError}
+   */
+  subscribe(options: SubscriptionOptions, listener: NotificationListener): Cancel {
+    this.#assertOpen();
+    const socket = new NotificationSocket(options);
+    const watched = { fd: socket.fd, onReadable: () => this.#deliver(watched, socket, listener) };
+    return this.#watch(watched);
+  }
+
+  /**
+   * Sends frames at an interface, and receives those of one EtherType there.
+   *
+   * @throws {SyscallError} `ENODEV` when there is no such interface
+   */
+  openFrames(filter: FrameFilter, listener: FrameListener): FrameChannel {
+    this.#assertOpen();
+    const socket = new FrameSocket(filter);
+    const watched: Watched = {
+      fd: socket.fd,
+      onReadable: () => {
+        for (let turn = 0; turn < DATAGRAMS_PER_TURN && this.#watched.has(watched); turn++) {
+          const received = socket.receive();
+          if (received === null) return;
+          if (received !== "lost") {
+            listener.onFrame(received);
+            continue;
+          }
+          close();
+          listener.onLost();
+        }
+      },
+    };
+    const close = this.#watch(watched);
+    return {
+      send: (frame) => {
+        if (!this.#watched.has(watched)) throw new TypeError("Cannot send a frame: it is closed");
+        socket.send(frame);
+      },
+      close,
+    };
+  }
+
+  /**
+   * Receives and sends UDP datagrams at an address of a namespace.
+   *
+   * @throws {SyscallError} `EADDRNOTAVAIL` when the namespace does not have the address
+   */
+  openDatagrams(address: LocalAddress, listener: DatagramListener): DatagramChannel {
+    this.#assertOpen();
+    const socket = new UdpSocket(address);
+    const watched: Watched = {
+      fd: socket.fd,
+      onReadable: () => {
+        for (let turn = 0; turn < UDP_DATAGRAMS_PER_TURN && this.#watched.has(watched); turn++) {
+          const received = socket.receive();
+          if (received === null) return;
+          listener(received.datagram, received.from);
+        }
+      },
+    };
+    const close = this.#watch(watched);
+    return {
+      send: (datagram, to) => {
+        if (this.#watched.has(watched)) socket.send(datagram, to);
+      },
+      close,
+    };
+  }
+
+  /**
+   * Calls `onExit` once, when a process has ended with all its threads, whether or not its parent has waited for
+   * it. From this call on, the watch cannot move to a different process with the same pid. Call `isRunning`
+   * afterwards, to make sure that the pid was not reused before.
+   *
+   * @returns a function that ends it
+   * @throws {SyscallError} `ESRCH` when there is no such process
+   */
+  watchProcess(pid: number, onExit: () => void): Cancel {
+    this.#assertOpen();
+    const fd = Number(libc.syscall(BigInt(SYS_pidfd_open), BigInt(pid), 0n));
+    check(fd, "pidfd_open", `process ${pid}`);
+    const cancel = this.#watch({
+      fd,
+      onReadable: () => {
+        cancel();
+        onExit();
+      },
+    });
+    return cancel;
+  }
+
+  /** Ends all watches, and leaves nothing in the event loop. */
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    for (const { fd } of this.#watched) closeDescriptor(fd);
+    this.#watched.clear();
+    this.#wakeUp();
+    await this.#running;
+    closeDescriptor(this.#wake);
+  }
+
+  /** For `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #deliver(watched: Watched, socket: NotificationSocket, listener: NotificationListener): void {
+    for (let count = 0; count < DATAGRAMS_PER_TURN;) {
+      const received = socket.receive();
+      for (const one of received) {
+        if (one.kind === "overrun") listener.onOverrun();
+        else listener.onDatagram(one.datagram, one.nsid);
+        // The callback may have ended its own subscription. Then the descriptor is closed.
+        if (!this.#watched.has(watched)) return;
+      }
+      // The next poll reports further datagrams. That is cheaper than an attempt to receive them.
+      if (received.length < DATAGRAMS_AT_ONCE) return;
+      count += received.length;
+    }
+  }
+
+  #assertOpen(): void {
+    if (this.#closed) throw new TypeError("Cannot watch: the watcher is closed");
+  }
+
+  #watch(watched: Watched): Cancel {
+    this.#watched.add(watched);
+    this.#running ??= this.#run();
+    this.#wakeUp();
+    return () => {
+      // A poll that is under way keeps the open file alive until the eventfd has ended the poll.
+      if (this.#watched.delete(watched)) closeDescriptor(watched.fd);
+      if (!this.#closed) this.#wakeUp();
+    };
+  }
+
+  #wakeUp(): void {
+    // This adds to the eventfd's counter, which ends any poll that has not seen it.
+    writeDescriptor(this.#wake, new Uint8Array(new BigUint64Array([1n]).buffer));
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#closed) {
+      const polled = [...this.#watched];
+      const fds = pinnedBytes((1 + polled.length) * POLLFD_BYTES);
+      const view = new DataView(fds.buffer);
+      for (const [index, fd] of [this.#wake, ...polled.map((one) => one.fd)].entries()) {
+        view.setInt32(index * POLLFD_BYTES, fd, true);
+        view.setInt16(index * POLLFD_BYTES + 4, POLLIN, true);
+      }
+      await pollReadable(fds, 1 + polled.length);
+      if (view.getInt16(6, true) !== 0) this.#sleepAgain();
+      for (const [index, one] of polled.entries()) {
+        const readable = view.getInt16((1 + index) * POLLFD_BYTES + 6, true) !== 0;
+        // An earlier callback may have ended this watch, and its descriptor's number may be reused.
+        if (readable && this.#watched.has(one)) one.onReadable();
+      }
+    }
+  }
+
+  #sleepAgain(): void {
+    try {
+      readDescriptor(this.#wake, 8);
+    } catch (error) {
+      if (!isErrno(error, "EAGAIN")) throw error;
+    }
+  }
+}
+
+/** Waits until a descriptor is readable, or a signal arrives. */
+async function pollReadable(fds: Uint8Array<ArrayBuffer>, count: number): Promise<void> {
+  if (await libc.pollOffThread(fds, BigInt(count), -1) !== -1) return;
+  // The errno stayed on the other thread. So poll again here, without waiting.
+  if (libc.poll(fds, BigInt(count), 0) === -1) throw new SyscallError("poll", lastErrno());
+}

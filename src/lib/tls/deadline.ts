@@ -1,0 +1,63 @@
+import type { Cancel, Clock } from "../../base/mod.ts";
+import { lateAnswerError, timeoutError } from "./dialing/dial_error.ts";
+
+/** Options of {@linkcode Deadline}. */
+export interface DeadlineOptions {
+  readonly clock: Clock;
+  /** The dialled address, for the error message. */
+  readonly address: string;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+  /** Whether the host has accepted the TCP connection; by default that is not known. */
+  readonly isConnected?: () => boolean;
+}
+
+/** Ends an exchange on a timeout or when its caller aborts it, whichever is first. */
+export class Deadline {
+  /** Why the exchange was ended; `null` before that. */
+  error: Error | null = null;
+  readonly #signal: AbortSignal | undefined;
+  readonly #cancelTimer: Cancel;
+  readonly #onAbort: () => void;
+  #listeners: ((error: Error) => void)[] = [];
+
+  constructor({ clock, address, timeoutMs, signal, isConnected }: DeadlineOptions) {
+    this.#cancelTimer = clock.schedule(
+      timeoutMs,
+      () => this.#end((isConnected?.() ? lateAnswerError : timeoutError)(address, timeoutMs)),
+    );
+    this.#onAbort = () => {
+      const reason: unknown = signal?.reason;
+      this.#end(reason instanceof Error ? reason : new DOMException("Aborted", "AbortError"));
+    };
+    this.#signal = signal;
+    signal?.addEventListener("abort", this.#onAbort);
+    if (signal?.aborted) this.#onAbort();
+  }
+
+  /** Calls `listener` when the exchange is ended, or at once if it has been. */
+  onEnd(listener: (error: Error) => void): void {
+    if (this.error !== null) listener(this.error);
+    else this.#listeners.push(listener);
+  }
+
+  /** Stops the timeout. The signal can still end the exchange. */
+  cancelTimer(): void {
+    this.#cancelTimer();
+  }
+
+  /** Stops the timeout and ignores the signal. */
+  cancel(): void {
+    this.#cancelTimer();
+    this.#signal?.removeEventListener("abort", this.#onAbort);
+    this.#listeners = [];
+  }
+
+  #end(error: Error): void {
+    if (this.error !== null) return;
+    this.error = error;
+    const listeners = this.#listeners;
+    this.cancel();
+    for (const listener of listeners) listener(error);
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Keeps strangers from crowding others out. A connection passes three stages, and each has its own places:
+ *
+ * 1. It waits for its first byte, then for the turn of its source. Until then it costs no work of TLS.
+ * 2. It shakes hands.
+ * 3. If it is not a member's, it makes its one request.
+ *
+ * Places and turns are shared fairly among sources. A source is an IPv4 address or an IPv6 /64, because one host can
+ * use all addresses of a /64. The address of a member is a source of its own: strangers may be on its link.
+ */
+import type { Socket } from "node:net";
+import { Cidr, type Clock, IpAddress, Pace, socketAddress } from "../../../base/mod.ts";
+import { FairPlaces } from "./fair_places.ts";
+import type { ListenerLimits } from "./limits.ts";
+
+/** How long a source waits for each handshake beyond a burst. One takes about 2 ms with its request. */
+const HANDSHAKE_MS = 100;
+/** How long a sender waits for each body of its maximum size beyond a burst. To check 1 MiB takes about 50 ms. */
+const FULL_BODY_MS = 500;
+/** Maximum number of such bodies that are handled without waiting. */
+const BODY_BURST = 4;
+
+/** What a {@linkcode ConnectionQuota} needs. */
+export interface ConnectionQuotaOptions {
+  readonly limits: ListenerLimits;
+  readonly clock: Clock;
+  /** Whether a member has this IPv6 address, in canonical text. */
+  readonly isMemberAddress: (address: string) => boolean;
+}
+
+/** The places and turns of one listener. */
+export class ConnectionQuota {
+  readonly #options: ConnectionQuotaOptions;
+  readonly #waiting: FairPlaces;
+  readonly #handshakes: FairPlaces;
+  readonly #strangers: FairPlaces;
+  readonly #handshakePace: Pace;
+  readonly #bodyPace: Pace;
+  /** The TCP sockets under TLS sockets that shake hands, by the address and port of the other end. */
+  readonly #underneath = new Map<string, Socket>();
+
+  constructor(options: ConnectionQuotaOptions) {
+    const { limits, clock } = options;
+    this.#options = options;
+    this.#waiting = new FairPlaces(limits.waiting);
+    this.#handshakes = new FairPlaces(limits.handshakes);
+    this.#strangers = new FairPlaces(limits.strangers);
+    this.#handshakePace = new Pace(clock, (limits.handshakeBurst - 1) * HANDSHAKE_MS);
+    this.#bodyPace = new Pace(clock, (BODY_BURST - 1) * FULL_BODY_MS);
+  }
+
+  /** Takes a new TCP connection. Calls `startTls` when its turn has come, unless it has ended before. */
+  accept(socket: Socket, startTls: () => void): void {
+    const { clock, limits: { handshakeTimeoutMs } } = this.#options;
+    const source = this.#sourceOf(socket);
+    let cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
+    socket.on("error", () => {}).once("close", () => cancel());
+    this.#waiting.take(socket, source);
+    const begin = () => {
+      if (socket.destroyed) return;
+      this.#handshakeStarts(socket, source);
+      startTls();
+    };
+    socket.once("readable", () => {
+      cancel();
+      const waitMs = this.#handshakePace.waitMs(source);
+      if (socket.readableLength === 0 || waitMs > handshakeTimeoutMs) return void socket.destroy();
+      this.#handshakePace.charge(source, HANDSHAKE_MS);
+      if (waitMs === 0) begin();
+      else cancel = clock.schedule(waitMs, begin);
+    });
+  }
+
+  /** Notes that the handshake of a TLS socket is over, however it ended. */
+  handshakeDone(socket: Socket): void {
+    const underneath = this.#underneath.get(addressOf(socket));
+    if (underneath !== undefined) this.#handshakes.leave(underneath);
+  }
+
+  /** A member has made this handshake, so it does not count against its source. */
+  noteMember(socket: Socket): void {
+    this.#handshakePace.charge(this.#sourceOf(socket), -HANDSHAKE_MS);
+  }
+
+  /** Ends every connection that has not finished its handshake. */
+  closeHandshakes(): void {
+    this.#waiting.closeAll();
+    this.#handshakes.closeAll();
+  }
+
+  /**
+   * Takes one of the places for strangers until the socket closes; false if none is due to it.
+   *
+   * @param sender a key that the peer has proved and that the cluster knows; by default the connection's source
+   */
+  takeStranger(socket: Socket, sender: string = this.#sourceOf(socket)): boolean {
+    if (!this.#strangers.isDueTo(sender)) return false;
+    this.#strangers.take(socket, sender);
+    return true;
+  }
+
+  /**
+   * Resolves when a body may be handled, or when its connection has closed. So no sender can hold the thread.
+   *
+   * @param share size of the body as a share of its limit, 0 … 1
+   * @param sender id of a member; by default the connection's source
+   */
+  async awaitTurn(
+    socket: Socket,
+    share: number,
+    sender: string = this.#sourceOf(socket),
+  ): Promise<void> {
+    const waitMs = this.#bodyPace.waitMs(sender);
+    this.#bodyPace.charge(sender, share * FULL_BODY_MS);
+    if (waitMs > 0 && !socket.destroyed) {
+      const { promise, resolve } = Promise.withResolvers<unknown>();
+      const cancel = this.#options.clock.schedule(waitMs, () => resolve(null));
+      socket.once("close", resolve);
+      await promise;
+      cancel();
+      socket.off("close", resolve);
+    }
+    // Otherwise a sender's debt would outlast its flood.
+    if (socket.destroyed) this.#bodyPace.charge(sender, -share * FULL_BODY_MS);
+  }
+
+  #handshakeStarts(socket: Socket, source: string): void {
+    const key = addressOf(socket);
+    this.#waiting.leave(socket);
+    this.#handshakes.take(socket, source);
+    this.#underneath.set(key, socket);
+    socket.once("close", () => {
+      if (this.#underneath.get(key) === socket) this.#underneath.delete(key);
+    });
+  }
+
+  #sourceOf(socket: Socket): string {
+    const [ip = ""] = ipOf(socket).split("%");
+    if (!ip.includes(":") || this.#options.isMemberAddress(ip)) return ip;
+    return `${Cidr.containing(IpAddress.parse(ip), 64)}`;
+  }
+}
+
+/** IP address of the other end. For an IPv4 client on an IPv6 socket it is the IPv4 address. */
+function ipOf(socket: Socket): string {
+  return (socket.remoteAddress ?? "").replace(/^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/, "");
+}
+
+/** IP address and port of the other end, `192.0.2.1:40000` or `[2001:db8::1]:40000`. */
+export function addressOf(socket: Socket): string {
+  return socketAddress(ipOf(socket), socket.remotePort ?? 0).address;
+}

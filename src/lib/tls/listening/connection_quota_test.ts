@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Listener } from "../mod.ts";
+import { eventually, GET, listen, RawClient, TestCluster } from "../testing/cluster.ts";
+
+const cluster = await TestCluster.create();
+const manager = await cluster.card("manager");
+const worker = await cluster.card("worker");
+const PATIENT = { strangerLifetimeMs: 60_000, handshakeTimeoutMs: 60_000 };
+
+async function connectPlainly({ port }: Listener, localAddress: string) {
+  const socket = connect({ host: "127.0.0.1", port, localAddress }).on("error", () => {}).resume();
+  await once(socket, "connect");
+  return socket;
+}
+
+async function assertAnswered(client: RawClient, request = GET): Promise<void> {
+  client.send(request);
+  assert.match(await client.until("hello"), /^HTTP\/1\.1 200 /);
+  await client.close();
+}
+
+for (const [stage, firstBytes] of [["waiting", ""], ["handshakes", "\x16"]] as const) {
+  Deno.test(`the source with most places loses one, not the oldest connection: ${stage}`, async () => {
+    const listener = await listen(cluster, manager.identity, {
+      limits: { ...PATIENT, [stage]: 4 },
+    });
+    const sockets: Awaited<ReturnType<typeof connectPlainly>>[] = [];
+    for (const ip of ["127.0.0.2", ...Array(9).fill("127.0.0.3")]) {
+      sockets.push(await connectPlainly(listener, ip));
+      sockets.at(-1)?.write(firstBytes);
+    }
+    await eventually(() => sockets.filter(({ destroyed }) => !destroyed).length === 4);
+    await assertAnswered(new RawClient(listener, worker.identity, "127.0.0.3"));
+    assert.equal(sockets[0]?.destroyed, false);
+    for (const socket of sockets) socket.destroy();
+    await listener.close();
+  });
+}
+
+Deno.test("idle strangers give way to a different source, and to a member that recovers at their own address", async () => {
+  let greeted = 0;
+  const listener = await listen(cluster, manager.identity, {
+    limits: { ...PATIENT, strangers: 4 },
+    authorize: ({ presentedSpkiHash }) => {
+      greeted++;
+      return presentedSpkiHash === null ? "stranger" : "recovering";
+    },
+  });
+  const idle = Array.from({ length: 6 }, () => new RawClient(listener, undefined, "127.0.0.2"));
+  await eventually(() => idle.filter(({ socket }) => !socket.destroyed).length === 4);
+  const joiner = new RawClient(listener, undefined, "127.0.0.3");
+  await eventually(() => greeted === 7);
+  await assertAnswered(new RawClient(listener, worker.identity, "127.0.0.2"));
+  await assertAnswered(joiner);
+  for (const client of idle) await client.close();
+  await listener.close();
+});
+
+Deno.test("strangers of one source get ten handshakes a second", async () => {
+  const listener = await listen(cluster, manager.identity, { limits: { handshakeBurst: 1 } });
+  const beganMs = performance.now();
+  await Promise.all(Array.from({ length: 6 }, () => assertAnswered(new RawClient(listener))));
+  assert.ok(performance.now() - beganMs > 490);
+  await listener.close();
+});
+
+Deno.test("a first message in pieces is not lost while its connection waits for a turn", async () => {
+  const listener = await listen(cluster, manager.identity, { limits: { handshakeBurst: 1 } });
+  const relay = createServer(async (near) => {
+    const far = connect({ host: "127.0.0.1", port: listener.port, noDelay: true });
+    far.on("error", () => {}).on("close", () => near.destroy()).pipe(
+      near.on("error", () => {}).on("close", () => far.destroy()),
+    );
+    await once(near, "readable");
+    for (let piece = 0; piece < 5; piece++) {
+      far.write(near.read(20));
+      await pause(30);
+    }
+    near.on("data", (part) => far.write(part)).on("end", () => near.destroy());
+  }).listen(0, "127.0.0.1");
+  await once(relay, "listening");
+  const address = relay.address();
+  assert.ok(typeof address === "object" && address !== null);
+  await Promise.all([1, 2, 3].map(() => assertAnswered(new RawClient(address))));
+  await once(relay.close(), "close");
+  await listener.close();
+});
+
+Deno.test("a member's large bodies are handled two a second, on however many connections", async () => {
+  const listener = await listen(cluster, manager.identity, { limits: { memberBodyBytes: 4 } });
+  const post = "POST /x HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nfull";
+  const beganMs = performance.now();
+  await Promise.all(
+    [1, 2, 3, 4, 5].map((host) =>
+      assertAnswered(new RawClient(listener, worker.identity, `127.0.0.${host}`), post)
+    ),
+  );
+  assert.ok(performance.now() - beganMs > 490);
+  await listener.close();
+});

@@ -1,0 +1,326 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { createServer, type Server } from "node:https";
+import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+import {
+  type Clock,
+  type Id,
+  keepAccepting,
+  type Logger,
+  RefusalLog,
+  socketAddress,
+} from "../../../base/mod.ts";
+import { PeerVerifier, type Trust } from "../../ca/mod.ts";
+import { OUTDATED_FOR_MS } from "../outdated.ts";
+import type { PeerInfo, Standing, TlsIdentity } from "../peer.ts";
+import { ConnectionQuota } from "./connection_quota.ts";
+import { ConnectionTable } from "./connection_table.ts";
+import { createExchange } from "./exchange.ts";
+import { assess, evidenceOf, type Guest, idOf, standingOf } from "./guest.ts";
+import { DEFAULT_LIMITS, type ListenerLimits } from "./limits.ts";
+import { answerUpgrade, type Upgrade } from "./upgrade.ts";
+
+/** Options of {@linkcode Listener.start}. */
+export interface ListenerOptions {
+  /** The address to listen on; by default all, IPv6 and IPv4. */
+  readonly host?: string;
+  /** 0: any free port. */
+  readonly port: number;
+  /** The key and certificate that clients see; a manager's. */
+  readonly identity: TlsIdentity;
+  /** The cluster whose certificates it trusts. */
+  readonly trust: Trust;
+  /** For dates, idle times and limits. */
+  readonly clock: Clock;
+  /** Logs refused connections. */
+  readonly logger: Logger;
+  /** Limits that differ from the defaults. */
+  readonly limits?: Partial<ListenerLimits>;
+  /** Whether a member has this IPv6 address; by default none has. Called on every connection, so it must be cheap. */
+  readonly isMemberAddress?: (address: string) => boolean;
+  /**
+   * Decides the standing of a peer, by its certificate and the state: neither alone is enough. Called on
+   * every connection, before every request and by {@linkcode Listener.recheck}, so it must be cheap.
+   */
+  authorize(peer: PeerInfo): Standing;
+  /**
+   * Answers a request whose body has been read whole, within the limit. `request.signal` aborts
+   * when the client goes away, also while the response's body is being sent.
+   */
+  handle(request: Request, peer: PeerInfo, standing: Standing): Response | Promise<Response>;
+  /**
+   * A protocol that peers with a manager's certificate may use instead of HTTP. The listener checks such a
+   * connection as it does every other.
+   */
+  readonly upgrade?: Upgrade;
+}
+
+/** How often the runtime checks for requests that take too long. */
+const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
+/** Maximum number of connections that the kernel keeps while the thread is busy. It drops further ones, of members too. */
+const BACKLOG = 4096;
+const MAX_HEADER_BYTES = 16 * 1024;
+
+/** The cluster's TCP port. */
+export class Listener {
+  readonly #options: ListenerOptions;
+  readonly #limits: ListenerLimits;
+  readonly #server: Server;
+  readonly #quota: ConnectionQuota;
+  readonly #guests: ConnectionTable<Guest>;
+  readonly #refusals: RefusalLog;
+  readonly #verifier: PeerVerifier;
+  readonly #exchange: ReturnType<typeof createExchange>;
+  #closed: Promise<void> | null = null;
+
+  private constructor(options: ListenerOptions) {
+    this.#options = options;
+    this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
+    this.#verifier = new PeerVerifier(options.trust);
+    const { clock, isMemberAddress = () => false } = options;
+    this.#quota = new ConnectionQuota({ limits: this.#limits, clock, isMemberAddress });
+    this.#guests = new ConnectionTable(options.clock);
+    this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#exchange = createExchange({
+      logger: options.logger,
+      awaitTurn: ({ socket, peer, standing }, share) =>
+        this.#quota.awaitTurn(socket, share, standing === "member" ? idOf(peer) : undefined),
+      handle: (request, guest) => options.handle(request, guest.peer, guest.standing),
+    });
+    this.#server = createServer({
+      ...secureContext(options.identity),
+      requestCert: true,
+      // The listener verifies peers itself, because the runtime's verdict is wrong on resumed sessions.
+      rejectUnauthorized: false,
+      handshakeTimeout: this.#limits.handshakeTimeoutMs,
+      headersTimeout: this.#limits.headersTimeoutMs,
+      requestTimeout: this.#limits.requestTimeoutMs,
+      keepAliveTimeout: this.#limits.idleTimeoutMs,
+      connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
+      maxHeaderSize: MAX_HEADER_BYTES,
+    });
+    // The server's own handler would begin TLS at once.
+    const [startTls] = this.#server.listeners("connection");
+    this.#server.removeAllListeners("connection").on("connection", (socket: Socket) => {
+      this.#quota.accept(socket, () => startTls?.call(this.#server, socket));
+    });
+    this.#server.on("tlsClientError", (error, socket) => {
+      this.#quota.handshakeDone(socket);
+      options.logger.debug("A TLS handshake failed", { error: error.message });
+      socket.destroy();
+    });
+    // Runs after node:https's own handler, which attaches the HTTP parser. Both run before a request is
+    // parsed.
+    this.#server.on("secureConnection", (socket) => this.#greet(socket));
+    this.#server.on("request", (incoming, outgoing) => this.#serve(incoming, outgoing));
+    this.#server.on(
+      "upgrade",
+      (incoming: IncomingMessage, _socket: unknown, head: Uint8Array) =>
+        this.#upgrade(incoming, head),
+    );
+  }
+
+  /** Listens; resolves when connections are accepted. */
+  static async start(options: ListenerOptions): Promise<Listener> {
+    const listener = new Listener(options);
+    const server = listener.#server;
+    await new Promise<void>((resolve, reject) => {
+      server.once("error", reject);
+      server.listen({
+        port: options.port,
+        backlog: BACKLOG,
+        ...(options.host && { host: options.host }),
+      }, () => {
+        server.off("error", reject).on("error", (error) => {
+          options.logger.error("The listener failed", { error: error.message });
+        });
+        resolve();
+      });
+    });
+    server.once("close", keepAccepting(options.clock, server, BACKLOG));
+    return listener;
+  }
+
+  /** The address on which it listens: `192.0.2.1:7443` or `[::]:7443`. */
+  get address(): string {
+    const { address, port } = this.#bound();
+    return socketAddress(address, port).address;
+  }
+
+  /** The port it listens on. */
+  get port(): number {
+    return this.#bound().port;
+  }
+
+  /** Shows this certificate on new connections. Open ones are not disturbed. */
+  setIdentity(identity: TlsIdentity): void {
+    this.#server.setSecureContext(secureContext(identity));
+  }
+
+  /** Trusts only these roots from now on, and ends connections whose certificate they do not cover. */
+  setTrust(trust: Trust): void {
+    this.#verifier.setTrust(trust);
+    this.recheck();
+  }
+
+  /** Ends the open connections of a removed node at once. */
+  closePeer(nodeId: Id): void {
+    for (const guest of this.#guests.values()) {
+      if (idOf(guest.peer) === nodeId) this.#end(guest, "it has been removed");
+    }
+  }
+
+  /** Verifies every open connection again, and ends those that have lost their standing. */
+  recheck(): void {
+    const nowMs = this.#options.clock.nowMs();
+    for (const guest of this.#guests.values()) {
+      const { peer } = assess(guest.evidence, this.#verifier, nowMs);
+      const isSame = peer.identity?.id === guest.peer.identity?.id;
+      if (!isSame || !this.#keepsStanding(guest)) this.#end(guest, "it has lost its standing");
+    }
+  }
+
+  /** Accepts no more connections, gives open requests `graceMs` to finish, and ends the rest. */
+  close(options: { readonly graceMs?: number } = {}): Promise<void> {
+    this.#closed ??= this.#shutDown(options.graceMs ?? 0);
+    return this.#closed;
+  }
+
+  async #shutDown(graceMs: number): Promise<void> {
+    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    this.#quota.closeHandshakes();
+    for (const guest of this.#guests.values()) {
+      if (guest.requestsUnderWay === 0) guest.socket.destroy();
+    }
+    const cancel = this.#options.clock.schedule(graceMs, () => this.#guests.closeAll());
+    await closed;
+    cancel();
+  }
+
+  #bound(): { readonly address: string; readonly port: number } {
+    const bound = this.#server.address();
+    if (bound === null || typeof bound === "string") {
+      throw new TypeError("Cannot tell the listener's address: it is closed");
+    }
+    return bound;
+  }
+
+  /** Decides the standing of a new connection, before any of its requests is handled. */
+  #greet(socket: TLSSocket): void {
+    this.#quota.handshakeDone(socket);
+    if (socket.destroyed) return;
+    const { clock } = this.#options;
+    const evidence = evidenceOf(socket);
+    const { peer, reason } = assess(evidence, this.#verifier, clock.nowMs());
+    const standing = standingOf(evidence, peer, this.#options.authorize(peer));
+    const guest: Guest = {
+      socket,
+      evidence,
+      peer,
+      standing,
+      notAfterMs: standing === "outdated"
+        ? clock.nowMs() + OUTDATED_FOR_MS
+        : peer.identity?.notAfterMs ?? Infinity,
+      requestsUnderWay: 0,
+      requestsServed: 0,
+    };
+    const refusal = this.#refusalOf(guest, reason);
+    if (refusal !== null) return this.#end(guest, refusal);
+    this.#guests.add(guest);
+    if (standing === "member" || standing === "outdated") return this.#quota.noteMember(socket);
+    const cancel = clock.schedule(this.#limits.strangerLifetimeMs, () => socket.destroy());
+    socket.once("close", cancel);
+  }
+
+  /** Why this connection must end at once, or `null`. Takes a stranger's place for it if it needs one. */
+  #refusalOf(guest: Guest, reason: string | null): string | null {
+    const { peer, standing, socket } = guest;
+    if (this.#closed !== null) return "the agent is stopping";
+    if (standing === "member" || standing === "outdated") {
+      // A former manager can forge this id, and must not use up the member's connections.
+      const open = this.#guests.values().filter((other) =>
+        other.standing !== "refused" && idOf(other.peer) === idOf(peer)
+      );
+      return open.length < this.#limits.connectionsPerMember ? null : "it has too many connections";
+    }
+    // A removed node gets an answer (403), also after a root rotation. Any other refusal ends the connection.
+    if (standing === "refused" && peer.identity === null && !peer.isOfReplacedRoot) {
+      return reason ?? "it may not connect";
+    }
+    const key = standing === "recovering" ? peer.presentedSpkiHash : null;
+    return this.#quota.takeStranger(socket, key ?? undefined)
+      ? null
+      : "too many strangers are connected";
+  }
+
+  #serve(incoming: IncomingMessage, outgoing: ServerResponse): void {
+    const guest = this.#admit(incoming);
+    if (guest === null) return;
+    const isMember = guest.standing === "member";
+    guest.requestsUnderWay++;
+    guest.requestsServed++;
+    if (!isMember || this.#closed !== null) outgoing.shouldKeepAlive = false;
+    outgoing.once("close", () => {
+      guest.requestsUnderWay--;
+      if (this.#closed !== null && guest.requestsUnderWay === 0) guest.socket.destroySoon();
+    });
+    const limit = isMember ? this.#limits.memberBodyBytes : this.#limits.strangerBodyBytes;
+    void this.#exchange(incoming, outgoing, guest, limit);
+  }
+
+  #upgrade(incoming: IncomingMessage, head: Uint8Array): void {
+    const guest = this.#admit(incoming);
+    if (guest === null) return;
+    guest.requestsServed++;
+    const refusal = answerUpgrade(guest, incoming, head, {
+      offered: this.#closed === null ? this.#options.upgrade : undefined,
+      nowMs: this.#options.clock.nowMs(),
+    });
+    if (refusal !== null) this.#refusals.note(refusal, { peer: guest.peer.address });
+  }
+
+  /** The connection of this request; `null` if it was ended because of the request. */
+  #admit({ socket }: IncomingMessage): Guest | null {
+    const guest = socket instanceof TLSSocket ? this.#guests.get(socket) : undefined;
+    if (guest === undefined) {
+      socket.destroy();
+      return null;
+    }
+    const refusal = this.#refusalOfRequest(guest);
+    if (refusal === null) return guest;
+    this.#end(guest, refusal);
+    return null;
+  }
+
+  #refusalOfRequest(guest: Guest): string | null {
+    const isMember = guest.standing === "member";
+    if (guest.notAfterMs <= this.#options.clock.nowMs()) return "its certificate has run out";
+    if (!this.#keepsStanding(guest)) return "it has lost its standing";
+    if (guest.requestsUnderWay >= (isMember ? this.#limits.requestsPerConnection : 1)) {
+      return "it has too many requests under way";
+    }
+    return !isMember && guest.requestsServed > 0 ? "it had its one request" : null;
+  }
+
+  #keepsStanding(guest: Guest): boolean {
+    const granted = this.#options.authorize(guest.peer);
+    return standingOf(guest.evidence, guest.peer, granted) === guest.standing;
+  }
+
+  #end(guest: Guest, why: string): void {
+    const { identity, address } = guest.peer;
+    this.#refusals.note(`Ended a connection: ${why}`, {
+      peer: address,
+      ...(identity !== null && { principal: `${identity.role}:${identity.id}` }),
+    });
+    guest.socket.destroy();
+  }
+}
+
+function secureContext(identity: TlsIdentity) {
+  return {
+    key: identity.privateKeyPem,
+    cert: identity.certificatePem,
+    minVersion: "TLSv1.3",
+  } as const;
+}

@@ -1,0 +1,141 @@
+import type { Id } from "../../base/mod.ts";
+import type {
+  Backup,
+  CertifyReply,
+  CertifyRequest,
+  CheckReport,
+  DirectionVerdict,
+  ExternalRoot,
+  JoinReply,
+  JoinRequest,
+  Liveness,
+  LoginReply,
+  LoginRequest,
+  MemberReport,
+  NetworkCheck,
+  NetworkWriteRequest,
+  NewOperator,
+  NodeHeaders,
+  NodePrincipal,
+  NodeReport,
+  Outcome,
+  PairRate,
+  PeerFault,
+  Quorum,
+  ReclaimRequest,
+  ReportReply,
+  RequestOrigin,
+  RootFacts,
+  RotateRequest,
+  TokenOutcome,
+  TokenWriteRequest,
+  WriteRequest,
+} from "../../model/mod.ts";
+import type { CaReply } from "../../protocol/schema/mod.ts";
+import type { ClusterState } from "../state/mod.ts";
+
+/** The functions of a manager that the API needs. All of them may throw a {@linkcode PortError}. */
+export interface Control {
+  /** Draws an id for an object or a request. */
+  newId(): Id;
+  /** The state time that an entry would carry now: this manager's wall clock. Needs no quorum. */
+  stateTimeMs(): number;
+  /** The steady time, by which requests are dated. Needs no quorum. */
+  steadyMs(): number;
+  /**
+   * Records that a node calls from this address and port. If this manager leads, it throws when the node must get
+   * no answer: `unavailable` when the node is in a later or a parallel incarnation, `node-copied` when a different
+   * machine has the identity of the node.
+   */
+  heard(nodeId: Id, headers: NodeHeaders, peer: string): void;
+  /** The trusted roots that this manager knows. Every manager answers, even without a quorum. */
+  ca(): CaReply;
+  /** The functions of the leader. Throws `not-leader` or `unavailable` when this manager does not lead. */
+  leader(): LeaderControl;
+}
+
+/**
+ * The functions that only the leader has. They throw or reject with a {@linkcode PortError}: with `not-leader` or
+ * `unavailable` when the leadership ends or there is no quorum, with `not-found` when the calling node is no
+ * longer a member.
+ */
+export interface LeaderControl {
+  /** Adds operators, and lets them in. */
+  readonly operators: OperatorControl;
+  /** The state, linearizable: it includes every write that was acknowledged before the call. */
+  read(): Promise<View>;
+  /** The whole current state, sealed. The key is drawn for this answer, and not kept. */
+  backup(): Promise<Backup>;
+  /**
+   * Proposes the command, and resolves when it is committed and applied. A retry (same principal, request id and
+   * body hash) gets the outcome of the first attempt.
+   *
+   * The answer to the client is made from the outcome alone. So a retry gets the same answer, even if the object
+   * has changed since.
+   */
+  write(request: WriteRequest): Promise<Outcome>;
+  /** Draws a secret if the network is to be encrypted, and writes `network.create`. */
+  createNetwork(request: NetworkWriteRequest): Promise<Outcome>;
+  /** Draws a secret, and writes `network.rotate`. It may take some seconds when keys change very often. */
+  rotateNetwork(request: RotateRequest): Promise<Outcome>;
+  /** Makes a root or checks the one from outside, cross-signs it, and writes `ca.rotate`. */
+  rotateRoot(origin: RequestOrigin, external: ExternalRoot | null): Promise<Outcome>;
+  /** Draws a secret, writes `token.create` with its hash, and returns the token's text. */
+  createToken(request: TokenWriteRequest): Promise<TokenOutcome>;
+  /**
+   * Admits a new member; the same token and key get the same answer again. `peerAddress` is the address and port
+   * that it calls from.
+   */
+  join(request: JoinRequest, peerAddress: string): Promise<JoinReply>;
+  /** Issues a certificate for a new key, to a member or to a recovering one. */
+  certify(principal: NodePrincipal, request: CertifyRequest): Promise<CertifyReply>;
+  /** The same for a caller without a certificate, if the links lead from a key on record to the new one. */
+  reclaim(request: ReclaimRequest): Promise<CertifyReply>;
+  /**
+   * Makes the hosts of a network probe each other, and does not wait for them. If a check is already running, it
+   * returns that one.
+   */
+  checkNetwork(networkId: Id): Promise<NetworkCheck>;
+  /** Receives a node's results of a check. */
+  checked(nodeId: Id, report: CheckReport): void;
+  /**
+   * Receives a node's report: what it has applied, which endpoints are gone, and its host's facts. When this
+   * resolves, these endpoints are deleted.
+   */
+  report(nodeId: Id, report: NodeReport): Promise<ReportReply>;
+  /**
+   * The node stream: frames with projections. It ends when `signal` aborts (the client has disconnected), when a
+   * newer stream of that node replaces it, or when this manager no longer leads.
+   */
+  openStream(nodeId: Id, signal: AbortSignal): Promise<ReadableStream<Uint8Array>>;
+}
+
+/** The state at one moment. Use it before the next `await`: afterwards it may have changed. */
+export interface View {
+  /** The replicated state, without the authority's secret key. */
+  readonly state: Omit<ClusterState, "apply" | "authority">;
+  /** What the leader knows of a node from its reports. */
+  liveness(nodeId: Id): Liveness;
+  /** Reports of the nodes that hold an encrypted network's keys, ordered by node; none for other networks. */
+  members(networkId: Id): readonly MemberReport[];
+  /** The newest check of a network, running or finished; null when there was none since this leader was elected. */
+  check(networkId: Id): NetworkCheck | null;
+  /** Directions in which packets did not arrive in the last check of that direction. */
+  faults(networkId: Id): readonly DirectionVerdict[];
+  /** The busiest pairs of hosts, at most 1,000. Hosts report them only for 30 s after a call. */
+  traffic(): readonly PairRate[];
+  /** The faults that concern one node, a line each. */
+  faultsOfNode(nodeId: Id): readonly PeerFault[];
+  /** The trusted roots; the first signs. */
+  roots(): readonly RootFacts[];
+  /** State of the managers. */
+  quorum(): Quorum;
+}
+
+/** The leader's functions for operators. */
+export interface OperatorControl {
+  /** Draws a secret, writes `operator.create` with its hash, and returns the login token. */
+  create(origin: RequestOrigin, operator: NewOperator): Promise<TokenOutcome>;
+  /** Signs a certificate for a key that comes with a token, or that is on record. */
+  login(request: LoginRequest): Promise<LoginReply>;
+}

@@ -1,0 +1,40 @@
+import * as z from "zod";
+import type { Route } from "../../../protocol/http/mod.ts";
+import type { AutolockView } from "../../../protocol/schema/mod.ts";
+import { bytesText, noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { awaitsAutolock } from "../../state/mod.ts";
+import { type ClusterContext, clusterRoute, submit } from "../cluster_context.ts";
+import type { View } from "../control.ts";
+
+const setAutolock = clusterRoute({
+  method: "PATCH",
+  path: "/v1/autolock",
+  operationId: "setAutolock",
+  summary:
+    "Make the managers lock their disks with this public key, or with none; /v1/managers shows the progress",
+  access: "manager",
+  status: 204,
+  conditional: "if-match",
+  problems: ["revision-mismatch"],
+  body: z.strictObject({ lockKey: bytesText(43).nullable() }),
+  query: noQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const { body, ifRevision } = call;
+    await submit(call, {
+      kind: "autolock.set",
+      body: { ...body, ...(ifRevision !== null && { ifRevision }) },
+    });
+    return { body: undefined };
+  },
+});
+
+/** `/v1/autolock`. */
+export const autolockRoutes: readonly Route<ClusterContext>[] = [setAutolock];
+
+/** Undefined if autolock was never set. */
+export function autolockView({ autolock, nodes }: View["state"]): AutolockView | undefined {
+  if (autolock.revision === 0) return undefined;
+  const pending = [...nodes.values()].filter((node) => awaitsAutolock(node, autolock));
+  return { ...autolock, pending: pending.map(({ facts }) => facts.hostname).sort() };
+}

@@ -1,0 +1,169 @@
+import type { Settings } from "../../../model/mod.ts";
+import type { Answer, Route } from "../../../protocol/http/mod.ts";
+import {
+  backupView,
+  caReply,
+  clusterPatch,
+  clusterView,
+  healthView,
+} from "../../../protocol/schema/cluster.ts";
+import type { ClusterPatch, ClusterView } from "../../../protocol/schema/mod.ts";
+import { joinReply, joinRequest } from "../../../protocol/schema/node.ts";
+import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { valueOf } from "../../state/mod.ts";
+import { type ClusterContext, clusterRoute, submit } from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { backupResponse } from "./backup_response.ts";
+
+const getCluster = clusterRoute({
+  method: "GET",
+  path: "/v1/cluster",
+  operationId: "getCluster",
+  summary: "The cluster and its settings",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: clusterView,
+  handle: async ({ context }) => {
+    const { state } = await context.control.leader().read();
+    return answerOf(state, state.settings, state.settingsRevision);
+  },
+});
+
+const updateCluster = clusterRoute({
+  method: "PATCH",
+  path: "/v1/cluster",
+  operationId: "updateCluster",
+  summary: "Change settings of the cluster",
+  access: "operator",
+  status: 200,
+  conditional: "if-match",
+  problems: ["revision-mismatch"],
+  body: clusterPatch,
+  query: noQuery,
+  reply: clusterView,
+  handle: async (call) => {
+    const { state } = await call.context.control.leader().read();
+    const value = await submit(call, {
+      kind: "cluster.update",
+      body: {
+        settings: changedSettings(call.body),
+        ...(call.ifRevision === null ? {} : { ifRevision: call.ifRevision }),
+      },
+    });
+    const { settings, settingsRevision } = valueOf("cluster.update", value);
+    return answerOf(state, settings, settingsRevision);
+  },
+});
+
+const backup = clusterRoute({
+  method: "POST",
+  path: "/v1/cluster/backup",
+  operationId: "backup",
+  // Each answer is a new backup under a new key.
+  repeats: "by-content",
+  summary: "All of the cluster's state, sealed; the key that opens it is shown in this answer only",
+  access: "manager",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: backupView,
+  handle: async ({ context }) => backupResponse(await context.control.leader().backup()),
+});
+
+const getCa = clusterRoute({
+  method: "GET",
+  path: "/v1/ca",
+  operationId: "getCa",
+  summary: "The certificates that this cluster trusts; every manager answers",
+  access: "anyone",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: caReply,
+  handle: ({ context: { control, principal } }) => ({
+    body: { ...control.ca(), ...(principal.kind === "anonymous" && { incarnation: undefined }) },
+  }),
+});
+
+const join = clusterRoute({
+  method: "POST",
+  path: "/v1/join",
+  operationId: "join",
+  repeats: "by-content",
+  summary: "Become a member; the same token and key a second time get the same answer",
+  access: "anyone",
+  status: 200,
+  problems: [
+    "token-unknown",
+    "token-expired",
+    "token-used-up",
+    "token-dead",
+    "node-exists",
+    "csr-rejected",
+    "address-unreachable",
+    "indexes-exhausted",
+  ],
+  body: joinRequest,
+  query: noQuery,
+  reply: joinReply,
+  handle: async ({ context, body }) => ({
+    body: await context.control.leader().join(body, context.peerAddress),
+  }),
+});
+
+const getHealth = clusterRoute({
+  method: "GET",
+  path: "/healthz",
+  operationId: "getHealth",
+  summary: "This manager's process answers",
+  access: "anyone",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: healthView,
+  handle: () => ({ body: { status: "ok" } }),
+});
+
+const getReadiness = clusterRoute({
+  method: "GET",
+  path: "/readyz",
+  operationId: "getReadiness",
+  summary: "This manager leads and can read the state; the others answer 421",
+  access: "known",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: healthView,
+  handle: async ({ context }) => {
+    await context.control.leader().read();
+    return { body: { status: "ok" } };
+  },
+});
+
+/** `/v1/cluster`, and the routes for hosts that are not members yet. */
+export const clusterRoutes: readonly Route<ClusterContext>[] = [
+  getCluster,
+  updateCluster,
+  backup,
+  getCa,
+  join,
+  getHealth,
+  getReadiness,
+];
+
+function answerOf(state: View["state"], settings: Settings, revision: number): Answer<ClusterView> {
+  const { clusterId, incarnation } = state;
+  return { body: { id: clusterId, incarnation, settings, revision }, revision };
+}
+
+/** The settings of a patch. Its type also allows `undefined`, which JSON does not have. */
+function changedSettings({ settings = {} }: ClusterPatch): Partial<Settings> {
+  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+}

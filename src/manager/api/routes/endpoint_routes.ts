@@ -1,0 +1,331 @@
+import { type Id, jsonDigest } from "../../../base/mod.ts";
+import type { Endpoint, NewEndpoint, PublishedPort, PublishRequest } from "../../../model/mod.ts";
+import {
+  type Answer,
+  ApiProblem,
+  assertOwn,
+  callerOf,
+  type Route,
+} from "../../../protocol/http/mod.ts";
+import {
+  endpointPatch,
+  endpointRequest,
+  endpointsReply,
+  endpointsRequest,
+  endpointView,
+} from "../../../protocol/schema/endpoint.ts";
+import type { EndpointRequest, EndpointView } from "../../../protocol/schema/mod.ts";
+import {
+  formatTime,
+  noQuery,
+  nothing,
+  pageOf as pageSchema,
+  pageQuery,
+} from "../../../protocol/schema/parts.ts";
+import { valueOf } from "../../state/mod.ts";
+import {
+  type ClusterCall,
+  type ClusterContext,
+  clusterRoute,
+  type FieldNames,
+  Found,
+  idFromPath,
+  notFound,
+  submit,
+} from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { pageOf } from "../page.ts";
+
+const NETWORK_IN_PATH = { in: "path", field: "network" } as const;
+const ENDPOINT_IN_PATH = { in: "path", field: "endpoint" } as const;
+const PROBLEMS_OF_CREATION = [
+  "not-found",
+  "node-not-allowed",
+  "encryption-unavailable",
+  "gateway-unavailable",
+  "name-taken",
+  "address-taken",
+  "address-outside-subnet",
+  "mac-taken",
+  "port-taken",
+  "subnet-exhausted",
+  "quota-exceeded",
+] as const;
+
+const createEndpoint = clusterRoute({
+  method: "POST",
+  path: "/v1/networks/{network}/endpoints",
+  operationId: "createEndpoint",
+  summary: "Reserve an endpoint on a network; a worker for itself only",
+  access: "operatorOrOwn",
+  status: 201,
+  problems: PROBLEMS_OF_CREATION,
+  body: endpointRequest,
+  query: noQuery,
+  reply: endpointView,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const networkId = found.network(call.param, NETWORK_IN_PATH).id;
+    const endpoint = newEndpoint({ call, found, asked: call.body, networkId, field: "" });
+    const value = await submit(withCaller(call, [call.body]), {
+      kind: "endpoints.create",
+      body: { endpoints: [endpoint], byWorker: callerOf(call.context.principal) === "worker" },
+    }, { found, fieldOf: fieldOfOne });
+    const [created] = valueOf("endpoints.create", value).endpoints.map(newViewOf);
+    if (created === undefined) throw new TypeError("The state made no endpoint");
+    return {
+      body: created,
+      revision: created.revision,
+      location: `/v1/endpoints/${created.id}`,
+    };
+  },
+});
+
+const createEndpoints = clusterRoute({
+  method: "POST",
+  path: "/v1/endpoints",
+  operationId: "createEndpoints",
+  summary: "Reserve endpoints on several networks, all or none; a worker for itself only",
+  access: "operatorOrOwn",
+  status: 201,
+  problems: PROBLEMS_OF_CREATION,
+  body: endpointsRequest,
+  query: noQuery,
+  reply: endpointsReply,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const endpoints = call.body.endpoints.map((asked, index) => {
+      const field = `/endpoints/${index}`;
+      const networkId = found.network(asked.network, { field: `${field}/network` }).id;
+      const endpoint = newEndpoint({ call, found, asked, networkId, field });
+      return { ...endpoint, id: asked.id ?? endpoint.id };
+    });
+    const value = await submit(withCaller(call, call.body.endpoints), {
+      kind: "endpoints.create",
+      body: { endpoints, byWorker: callerOf(call.context.principal) === "worker" },
+    }, { found, fieldOf: fieldOfSeveral });
+    return { body: { endpoints: valueOf("endpoints.create", value).endpoints.map(newViewOf) } };
+  },
+});
+
+const listEndpoints = clusterRoute({
+  method: "GET",
+  path: "/v1/networks/{network}/endpoints",
+  operationId: "listEndpoints",
+  summary: "Endpoints of a network, ordered by id",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(endpointView),
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id } = found.must(found.network(call.param, NETWORK_IN_PATH).object);
+    return { body: pageOf(view.state.endpointsOf(id), call.query, viewOfIn(view)) };
+  },
+});
+
+const listAllEndpoints = clusterRoute({
+  method: "GET",
+  path: "/v1/endpoints",
+  operationId: "listAllEndpoints",
+  summary: "Endpoints of all networks, ordered by id",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(endpointView),
+  handle: async ({ context, query }) => {
+    const view = await context.control.leader().read();
+    return { body: pageOf(view.state.endpoints.values(), query, viewOfIn(view)) };
+  },
+});
+
+const getEndpoint = clusterRoute({
+  method: "GET",
+  path: "/v1/endpoints/{endpoint}",
+  operationId: "getEndpoint",
+  summary: "One endpoint",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: endpointView,
+  handle: async (call): Promise<Answer<EndpointView>> => {
+    const view = await call.context.control.leader().read();
+    const endpoint = view.state.endpoints.get(call.param);
+    if (endpoint === undefined) throw notFound("endpoint", call.param, ENDPOINT_IN_PATH);
+    return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
+  },
+});
+
+const renameEndpoint = clusterRoute({
+  method: "PATCH",
+  path: "/v1/endpoints/{endpoint}",
+  operationId: "renameEndpoint",
+  summary: "Change the name or the aliases of an endpoint; a worker its own only",
+  access: "operatorOrOwn",
+  status: 200,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "name-taken"],
+  body: endpointPatch,
+  query: noQuery,
+  reply: endpointView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
+    if (object !== undefined) {
+      assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
+    }
+    const { name = object?.name, aliases = object?.aliases } = call.body;
+    const value = await submit(call, {
+      kind: "endpoint.rename",
+      body: { id, name: name ?? null, aliases: aliases ?? [], ...found.revisionFor(object) },
+    }, { found, fieldOf: idFromPath });
+    const endpoint = valueOf("endpoint.rename", value);
+    return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
+  },
+});
+
+const deleteEndpoint = clusterRoute({
+  method: "DELETE",
+  path: "/v1/endpoints/{endpoint}",
+  operationId: "deleteEndpoint",
+  summary: "Delete an endpoint; a worker its own only",
+  access: "operatorOrOwn",
+  status: 204,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch"],
+  body: nothing,
+  query: noQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
+    if (object !== undefined) {
+      assertOwn(call.context.principal, object.nodeId, "delete an endpoint");
+    }
+    const value = await submit(call, {
+      kind: "endpoints.delete",
+      body: { ids: [id], ...found.revisionAsked() },
+    }, { found, fieldOf: () => null });
+    if (valueOf("endpoints.delete", value).ids.length === 0) {
+      // The state accepts deleting an endpoint that is gone. For a client that names it, this is an error.
+      throw notFound("endpoint", call.param, ENDPOINT_IN_PATH);
+    }
+    return { body: undefined };
+  },
+});
+
+/** `/v1/endpoints` and `/v1/networks/{network}/endpoints`. */
+export const endpointRoutes: readonly Route<ClusterContext>[] = [
+  createEndpoint,
+  createEndpoints,
+  listEndpoints,
+  listAllEndpoints,
+  getEndpoint,
+  renameEndpoint,
+  deleteEndpoint,
+];
+
+function newEndpoint(
+  { call, found, asked, networkId, field }: {
+    readonly call: Pick<ClusterCall<unknown, unknown>, "context">;
+    readonly found: Found;
+    readonly asked: EndpointRequest;
+    readonly networkId: Id;
+    /** JSON pointer to `asked`. */
+    readonly field: string;
+  },
+): NewEndpoint {
+  const { control, principal } = call.context;
+  const { node, name, aliases, publish, ip, mac } = asked;
+  if (node === undefined && principal.kind !== "node") {
+    throw new ApiProblem(
+      "invalid-value",
+      "Name the node of the endpoint: an operator has none of its own",
+      {
+        field: `${field}/node`,
+      },
+    );
+  }
+  const nodeId = node === undefined && principal.kind === "node"
+    ? principal.id
+    : found.node(node ?? "", { field: `${field}/node` }).id;
+  assertOwn(principal, nodeId, "create an endpoint");
+  return {
+    id: control.newId(),
+    networkId,
+    nodeId,
+    ...(name === undefined ? {} : { name }),
+    ...(aliases === undefined ? {} : { aliases }),
+    ...(publish === undefined ? {} : { ports: publish.map(portOf) }),
+    ...(ip === undefined ? {} : { ip }),
+    ...(mac === undefined ? {} : { mac }),
+  };
+}
+
+/** An endpoint without a node is for the caller's host. From a different host, the same text is a different request. */
+function withCaller(
+  call: ClusterCall<unknown, unknown>,
+  asked: readonly EndpointRequest[],
+): ClusterCall<unknown, unknown> {
+  const { context: { principal }, mark } = call;
+  if (principal.kind !== "node" || asked.every(({ node }) => node !== undefined)) return call;
+  return { ...call, mark: { ...mark, bodyHash: jsonDigest([mark.bodyHash, principal.id]) } };
+}
+
+function portOf({ mode, protocol, hostAddress, hostPort, port }: PublishRequest): PublishedPort {
+  return {
+    mode: mode ?? "host",
+    protocol: protocol ?? "tcp",
+    hostAddress: hostAddress ?? null,
+    hostPort,
+    port,
+  };
+}
+
+/** The command has `networkId`, `nodeId` and `ports` where the client's request has `network`, `node` and `publish`. */
+function fieldOfSeveral(field: string): string {
+  return field.replace(/\/(network|node)Id$/, "/$1")
+    .replace(/^(\/endpoints\/\d+)\/ports/, "$1/publish");
+}
+
+/** A request for one endpoint has no list, and its network is in the path. */
+const fieldOfOne: FieldNames = (field) => {
+  const own = fieldOfSeveral(field).replace(/^\/endpoints\/0/, "");
+  return own === "" || own === "/network" ? null : own;
+};
+
+function viewOfIn(view: View): (endpoint: Endpoint) => EndpointView {
+  return (endpoint) => ({
+    ...newViewOf(endpoint),
+    attachment: view.liveness(endpoint.nodeId).attached.has(endpoint.id)
+      ? "attached"
+      : "unattached",
+  });
+}
+
+/** The endpoint at its creation, so that a retry gets the same answer. */
+function newViewOf(endpoint: Endpoint): EndpointView {
+  const { id, networkId, nodeId, name, aliases, ports, ip, mac, createdAtMs, revision } = endpoint;
+  return {
+    id,
+    networkId,
+    nodeId,
+    name,
+    aliases,
+    ports,
+    ip,
+    mac,
+    attachment: "unattached",
+    createdAt: formatTime(createdAtMs),
+    revision,
+  };
+}

@@ -1,0 +1,113 @@
+import type { DirectionVerdict, NetworkCheck } from "../../../model/mod.ts";
+import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
+import { checkDigest, networkCheck } from "../../../protocol/schema/check.ts";
+import type { CheckDigestView, NetworkCheckView } from "../../../protocol/schema/mod.ts";
+import {
+  formatTime,
+  noQuery,
+  nothing,
+  pageOf as pageSchema,
+  pageQuery,
+} from "../../../protocol/schema/parts.ts";
+import { type ClusterContext, clusterRoute, Found } from "../cluster_context.ts";
+import { pageOf } from "../page.ts";
+
+const IN_PATH = { in: "path", field: "network" } as const;
+const PATH = "/v1/networks/{network}/check";
+/** Maximum number of faults of each network in the list of all checks. */
+const MAX_LISTED_FAULTS = 4;
+
+const checkNetwork = clusterRoute({
+  method: "POST",
+  path: PATH,
+  operationId: "checkNetwork",
+  // A retry joins the running check, or begins a new one, which is harmless.
+  repeats: "by-content",
+  summary: "Make the hosts of a network send each other packets now; GET returns the result",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: networkCheck,
+  handle: async (call) => {
+    const { control } = call.context;
+    const view = await control.leader().read();
+    const found = new Found(view, call);
+    const { id } = found.must(found.network(call.param, IN_PATH).object);
+    return { body: viewOf(await control.leader().checkNetwork(id), view.faults(id)) };
+  },
+});
+
+const getCheck = clusterRoute({
+  method: "GET",
+  path: PATH,
+  operationId: "getNetworkCheck",
+  summary: "The newest check of a network, running or finished",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: networkCheck,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id, name } = found.must(found.network(call.param, IN_PATH).object);
+    const check = view.check(id);
+    if (check !== null) return { body: viewOf(check, view.faults(id)) };
+    throw new ApiProblem(
+      "not-found",
+      `${name} was not checked since this manager became the leader: begin a check with POST`,
+    );
+  },
+});
+
+const listChecks = clusterRoute({
+  method: "GET",
+  path: "/v1/checks",
+  operationId: "listChecks",
+  summary: "The newest check of each network that has one, in short, ordered by the network's id",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(checkDigest),
+  handle: async ({ context, query }) => {
+    const view = await context.control.leader().read();
+    const checked = [...view.state.networks.keys()].flatMap((id) => {
+      const check = view.check(id);
+      return check === null ? [] : { id, check };
+    });
+    return {
+      body: pageOf(checked, query, ({ id, check }) => digestOf(viewOf(check, view.faults(id)))),
+    };
+  },
+});
+
+/** `/v1/networks/{network}/check` and `/v1/checks`. */
+export const networkCheckRoutes: readonly Route<ClusterContext>[] = [
+  checkNetwork,
+  getCheck,
+  listChecks,
+];
+
+function digestOf(check: NetworkCheckView): CheckDigestView {
+  const { networkId, finishedAt, directions, passed } = check;
+  const faults = check.faults.slice(0, MAX_LISTED_FAULTS);
+  return { networkId, finishedAt, directions, passed, faultCount: check.faults.length, faults };
+}
+
+function viewOf(
+  { checkId, startedAtMs, finishedAtMs, ...same }: NetworkCheck,
+  faults: readonly DirectionVerdict[],
+): NetworkCheckView {
+  return {
+    ...same,
+    faults,
+    id: checkId,
+    startedAt: formatTime(startedAtMs),
+    finishedAt: finishedAtMs === null ? null : formatTime(finishedAtMs),
+  };
+}

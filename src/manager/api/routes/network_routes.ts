@@ -1,0 +1,307 @@
+import type { AllowedNodes, MemberReport, Network } from "../../../model/mod.ts";
+import {
+  type Answer,
+  ApiProblem,
+  assertOwn,
+  checkBody,
+  type Route,
+} from "../../../protocol/http/mod.ts";
+import type {
+  AllowedNodesRequest,
+  NetworkRequest,
+  NetworkView,
+} from "../../../protocol/schema/mod.ts";
+import {
+  joinableNetwork,
+  networkPatch,
+  networkRequest,
+  networkView,
+  patchedNetwork,
+} from "../../../protocol/schema/network.ts";
+import {
+  formatTime,
+  noQuery,
+  nothing,
+  pageOf as pageSchema,
+  pageQuery,
+} from "../../../protocol/schema/parts.ts";
+import { isAllowed, valueOf } from "../../state/mod.ts";
+import {
+  asJson,
+  type ClusterContext,
+  clusterRoute,
+  doneOf,
+  type FieldNames,
+  Found,
+  idFromPath,
+  originOf,
+  submit,
+} from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { mergePatch } from "../merge_patch.ts";
+import { pageOf } from "../page.ts";
+import { encryptionView } from "./encryption_view.ts";
+
+const IN_PATH = { in: "path", field: "network" } as const;
+
+const createNetwork = clusterRoute({
+  method: "POST",
+  path: "/v1/networks",
+  operationId: "createNetwork",
+  summary: "Make a network",
+  access: "operator",
+  status: 201,
+  problems: [
+    "name-taken",
+    "subnet-taken",
+    "subnet-in-use-on-host",
+    "pool-exhausted",
+    "vnis-exhausted",
+    "slots-exhausted",
+    "not-found",
+  ],
+  body: networkRequest,
+  query: noQuery,
+  reply: networkView,
+  handle: async (call) => {
+    const { name, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, internal } = call.body;
+    const { control } = call.context;
+    const { state } = await control.leader().read();
+    const outcome = await control.leader().createNetwork({
+      ...originOf(call),
+      network: {
+        id: control.newId(),
+        name,
+        ...(subnet === undefined ? {} : { subnet }),
+        labels: labels ?? {},
+        ...(mtuBytes === undefined ? {} : { mtuBytes }),
+        allowedNodes: allowedNodesOf(allowedNodes),
+        ...(unguardedNodes === undefined ? {} : { unguardedNodes }),
+        internal: internal ?? false,
+        ...encryptionOf(call.body),
+      },
+    });
+    const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
+    return { ...answerOf(network, state, []), location: `/v1/networks/${network.id}` };
+  },
+});
+
+const listNetworks = clusterRoute({
+  method: "GET",
+  path: "/v1/networks",
+  operationId: "listNetworks",
+  summary: "Networks, ordered by id",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(networkView),
+  handle: async ({ context, query }) => {
+    const view = await context.control.leader().read();
+    const shown = (network: Network) => viewOf(network, view.state, view.members(network.id));
+    return { body: pageOf(view.state.networks.values(), query, shown) };
+  },
+});
+
+const listJoinableNetworks = clusterRoute({
+  method: "GET",
+  path: "/v1/nodes/{node}/networks",
+  operationId: "listJoinableNetworks",
+  summary: "Networks on which a node may have endpoints, ordered by id; a worker for itself only",
+  access: "operatorOrOwn",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(joinableNetwork),
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const node = found.must(found.node(call.param, { in: "path", field: "node" }).object);
+    assertOwn(call.context.principal, node.id, "list the networks");
+    const networks = [...view.state.networks.values()]
+      .filter(({ allowedNodes }) => isAllowed(allowedNodes, node));
+    const shown = ({ id, name, subnet, internal, keys }: Network) => (
+      { id, name, subnet, internal, encrypted: keys !== null }
+    );
+    return { body: pageOf(networks, call.query, shown) };
+  },
+});
+
+const getNetwork = clusterRoute({
+  method: "GET",
+  path: "/v1/networks/{network}",
+  operationId: "getNetwork",
+  summary: "One network, by id or name",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: networkView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const network = found.must(found.network(call.param, IN_PATH).object);
+    return answerOf(network, view.state, view.members(network.id));
+  },
+});
+
+const updateNetwork = clusterRoute({
+  method: "PATCH",
+  path: "/v1/networks/{network}",
+  operationId: "updateNetwork",
+  summary:
+    "Change labels, MTU, who may attach, where it may be unguarded, or how often keys change",
+  access: "operator",
+  status: 200,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "in-use", "not-encrypted"],
+  body: networkPatch,
+  query: noQuery,
+  reply: networkView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const { state } = view;
+    const found = new Found(view, call);
+    const { id, object } = found.network(call.param, IN_PATH);
+    const { body } = call;
+    const before = object === undefined ? {} : {
+      labels: object.labels,
+      allowedNodes: object.allowedNodes,
+    };
+    const after = checkBody(patchedNetwork, mergePatch(asJson(before), asJson(body)));
+    const value = await submit(call, {
+      kind: "network.update",
+      body: {
+        id,
+        ...(body.labels === undefined ? {} : { labels: after.labels ?? {} }),
+        ...(body.mtuBytes === undefined ? {} : { mtuBytes: after.mtuBytes ?? null }),
+        ...(body.allowedNodes === undefined
+          ? {}
+          : { allowedNodes: allowedNodesOf(after.allowedNodes) }),
+        ...(body.unguardedNodes === undefined
+          ? {}
+          : { unguardedNodes: after.unguardedNodes ?? [] }),
+        ...(body.rotationIntervalMs === undefined
+          ? {}
+          : { rotationIntervalMs: after.rotationIntervalMs ?? null }),
+        ...found.revisionFor(object),
+      },
+    }, { found, fieldOf: idFromPath });
+    return answerOf(valueOf("network.update", value), state, view.members(id));
+  },
+});
+
+const rotateNetwork = clusterRoute({
+  method: "POST",
+  path: "/v1/networks/{network}/rotate",
+  operationId: "rotateNetwork",
+  summary:
+    "Give an encrypted network a new key now; hosts move to it one by one, and lose no packet",
+  access: "operator",
+  status: 200,
+  problems: ["not-found", "not-encrypted", "epoch-conflict"],
+  body: nothing,
+  query: noQuery,
+  reply: networkView,
+  handle: async (call) => {
+    const { control } = call.context;
+    const view = await control.leader().read();
+    const { state } = view;
+    const found = new Found(view, call);
+    const { id } = found.network(call.param, IN_PATH);
+    const outcome = await control.leader().rotateNetwork({ ...originOf(call), networkId: id });
+    const network = valueOf("network.rotate", doneOf(outcome, { found, fieldOf: () => null }));
+    return answerOf(network, state, []);
+  },
+});
+
+const deleteNetwork = clusterRoute({
+  method: "DELETE",
+  path: "/v1/networks/{network}",
+  operationId: "deleteNetwork",
+  summary: "Delete a network that has no endpoints",
+  access: "operator",
+  status: 204,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "in-use"],
+  body: nothing,
+  query: noQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { id } = found.network(call.param, IN_PATH);
+    await submit(call, {
+      kind: "network.delete",
+      body: { id, ...found.revisionAsked() },
+    }, { found, fieldOf: idFromPath });
+    return { body: undefined };
+  },
+});
+
+/** `/v1/networks`. */
+export const networkRoutes: readonly Route<ClusterContext>[] = [
+  createNetwork,
+  listNetworks,
+  listJoinableNetworks,
+  getNetwork,
+  updateNetwork,
+  rotateNetwork,
+  deleteNetwork,
+];
+
+/** @param members none in answers that have to be the same for a retry */
+function answerOf(
+  network: Network,
+  state: View["state"],
+  members: readonly MemberReport[],
+): Answer<NetworkView> {
+  return { body: viewOf(network, state, members), revision: network.revision };
+}
+
+function viewOf(
+  network: Network,
+  state: View["state"],
+  members: readonly MemberReport[],
+): NetworkView {
+  const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
+  const { internal, createdAtMs, revision } = network;
+  return {
+    id,
+    name,
+    vni,
+    subnet,
+    labels,
+    mtuBytes,
+    allowedNodes: allowedNodesOf(allowedNodes),
+    unguardedNodes,
+    internal,
+    encrypted: keys !== null,
+    encryption: keys === null ? null : encryptionView(keys, state, members),
+    createdAt: formatTime(createdAtMs),
+    revision,
+  };
+}
+
+function encryptionOf({ encrypted, rotationIntervalMs }: NetworkRequest) {
+  if (encrypted !== true) {
+    if (rotationIntervalMs === undefined) return {};
+    throw new ApiProblem(
+      "invalid-value",
+      '"rotationIntervalMs" is of encrypted networks only: add "encrypted": true, or leave it out',
+      { field: "/rotationIntervalMs" },
+    );
+  }
+  return { encryption: rotationIntervalMs === undefined ? {} : { rotationIntervalMs } };
+}
+
+/** The client's request has `encrypted` where the command has secrets. */
+const fieldOfCreation: FieldNames = (field) =>
+  field.startsWith("/encryption") ? "/encrypted" : field;
+
+function allowedNodesOf(asked: AllowedNodesRequest | undefined): AllowedNodes {
+  if (asked === undefined || asked === "any") return "any";
+  return { ids: asked.ids ?? [], labels: asked.labels ?? {} };
+}

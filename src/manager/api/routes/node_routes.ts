@@ -1,0 +1,217 @@
+import type { Node, Quorum } from "../../../model/mod.ts";
+import {
+  type Answer,
+  assertNoOperator,
+  assertOwn,
+  checkBody,
+  type Route,
+} from "../../../protocol/http/mod.ts";
+import { departureQuery } from "../../../protocol/schema/authority.ts";
+import { managersView } from "../../../protocol/schema/cluster.ts";
+import type { ManagerView, NodeView } from "../../../protocol/schema/mod.ts";
+import { nodePatch, nodeView, patchedNode } from "../../../protocol/schema/node.ts";
+import {
+  formatTime,
+  noQuery,
+  nothing,
+  pageOf as pageSchema,
+  pageQuery,
+} from "../../../protocol/schema/parts.ts";
+import { valueOf } from "../../state/mod.ts";
+import {
+  asJson,
+  type ClusterContext,
+  clusterRoute,
+  Found,
+  idFromPath,
+  submit,
+} from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { mergePatch } from "../merge_patch.ts";
+import { pageOf } from "../page.ts";
+import { autolockView } from "./autolock_routes.ts";
+
+const IN_PATH = { in: "path", field: "node" } as const;
+
+const listNodes = clusterRoute({
+  method: "GET",
+  path: "/v1/nodes",
+  operationId: "listNodes",
+  summary: "Nodes, ordered by id, and whether they are alive",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(nodeView),
+  handle: async ({ context, query }) => {
+    const view = await context.control.leader().read();
+    return { body: pageOf(view.state.nodes.values(), query, (node) => viewOf(node, view)) };
+  },
+});
+
+const getNode = clusterRoute({
+  method: "GET",
+  path: "/v1/nodes/{node}",
+  operationId: "getNode",
+  summary: "One node, by id or hostname",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: nodeView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    return answerOf(found.must(found.node(call.param, IN_PATH).object), view);
+  },
+});
+
+const updateNode = clusterRoute({
+  method: "PATCH",
+  path: "/v1/nodes/{node}",
+  operationId: "updateNode",
+  summary: "Change a node's labels, or its role",
+  access: "operator",
+  status: 200,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "in-use", "last-manager", "quorum-at-risk"],
+  body: nodePatch,
+  query: departureQuery,
+  reply: nodeView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id, object } = found.node(call.param, IN_PATH);
+    const before = { labels: object?.labels ?? {}, role: object?.role ?? "worker" };
+    const after = checkBody(patchedNode, mergePatch(asJson(before), asJson(call.body)));
+    if (after.role !== before.role) {
+      assertNoOperator(call.context.principal, "change the role of a node");
+    }
+    // A new role alone is merged with nothing. So it holds even if the node renews meanwhile, as in a root rotation.
+    const merged = after.role !== before.role && call.body.labels === undefined
+      ? found.revisionAsked()
+      : { labels: after.labels ?? {}, ...found.revisionFor(object) };
+    const value = await submit(call, {
+      kind: "node.update",
+      body: { id, role: after.role, ...keepRootOf(call.query), ...merged },
+    }, { found, fieldOf: idFromPath });
+    return answerOf(valueOf("node.update", value), view);
+  },
+});
+
+const removeNode = clusterRoute({
+  method: "DELETE",
+  path: "/v1/nodes/{node}",
+  operationId: "removeNode",
+  summary: "Remove a node and its endpoints; a worker itself only",
+  access: "operatorOrOwn",
+  status: 204,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "last-manager", "quorum-at-risk"],
+  body: nothing,
+  query: departureQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { id, object } = found.node(call.param, IN_PATH);
+    if (object !== undefined) assertOwn(call.context.principal, id, "remove the membership");
+    if (object?.role === "manager") assertNoOperator(call.context.principal, "remove a manager");
+    // The worker may be promoted before this is written.
+    const condition = call.context.principal.kind === "operator"
+      ? found.revisionFor(object)
+      : found.revisionAsked();
+    await submit(call, {
+      kind: "node.remove",
+      body: { id, ...keepRootOf(call.query), ...condition },
+    }, { found, fieldOf: idFromPath });
+    return { body: undefined };
+  },
+});
+
+const listManagers = clusterRoute({
+  method: "GET",
+  path: "/v1/managers",
+  operationId: "listManagers",
+  summary: "The managers as the leader knows them, and how many of them may fail",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: managersView,
+  handle: async ({ context }) => {
+    const view = await context.control.leader().read();
+    const { members, ...quorum } = view.quorum();
+    const items = [...view.state.nodes.values()]
+      .filter(({ role }) => role === "manager")
+      .map((node) => managerOf(node, quorum.leaderId, members))
+      .sort((left, right) => left.id < right.id ? -1 : 1);
+    return { body: { ...quorum, autolock: autolockView(view.state), items } };
+  },
+});
+
+/** `/v1/nodes` and `/v1/managers`. */
+export const nodeRoutes: readonly Route<ClusterContext>[] = [
+  listManagers,
+  listNodes,
+  getNode,
+  updateNode,
+  removeNode,
+];
+
+function keepRootOf(
+  { rotate }: { readonly rotate?: string | undefined },
+): { readonly keepRoot?: true } {
+  return rotate === "false" ? { keepRoot: true } : {};
+}
+
+function managerOf({ id, facts }: Node, leaderId: string, members: Quorum["members"]): ManagerView {
+  const { hostname, controlAddress } = facts;
+  const known = { id, hostname, controlAddress };
+  if (id === leaderId) return { ...known, standing: "leader", heard: true, silentMs: 0, lag: 0 };
+  const member = members.find((one) => one.id === id);
+  if (member === undefined) {
+    return { ...known, standing: "joining", heard: false, silentMs: null, lag: null };
+  }
+  const { voter, isHeard, silentMs, lag } = member;
+  return { ...known, standing: voter ? "voter" : "learner", heard: isHeard, silentMs, lag };
+}
+
+function answerOf(node: Node, view: View): Answer<NodeView> {
+  return { body: viewOf(node, view), revision: node.revision };
+}
+
+function viewOf(node: Node, view: View): NodeView {
+  const { id, index, role, labels, facts, certificates, joinedAtMs, revision } = node;
+  const { alive, lastSeenAtMs, lastError, ipsec, unguarded, clockAheadMs } = view.liveness(id);
+  return {
+    id,
+    index,
+    role,
+    labels,
+    hostname: facts.hostname,
+    controlAddress: facts.controlAddress,
+    vtepAddress: facts.vtepAddress,
+    underlayMtuBytes: facts.underlayMtuBytes,
+    hostRoutes: facts.hostRoutes,
+    encryption: facts.encryption,
+    gateway: facts.gateway,
+    agentVersion: facts.agentVersion,
+    featureLevel: facts.featureLevel,
+    certificates: certificates.map(({ serial, notAfterMs }) => ({
+      serial,
+      notAfter: formatTime(notAfterMs),
+    })),
+    joinedAt: formatTime(joinedAtMs),
+    revision,
+    alive,
+    ...(clockAheadMs !== undefined && { clockAheadMs }),
+    lastSeenAt: lastSeenAtMs === null ? null : formatTime(lastSeenAtMs),
+    lastError,
+    faults: view.faultsOfNode(id),
+    ipsec,
+    unguarded,
+  };
+}

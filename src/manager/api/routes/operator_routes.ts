@@ -1,0 +1,151 @@
+import type { Moment, Operator } from "../../../model/mod.ts";
+import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
+import { dateMs } from "../../../protocol/mod.ts";
+import type { OperatorView } from "../../../protocol/schema/mod.ts";
+import {
+  loginReply,
+  loginRequest,
+  operatorCreated,
+  operatorRequest,
+  operatorView,
+} from "../../../protocol/schema/operator.ts";
+import {
+  formatTime,
+  noQuery,
+  nothing,
+  pageOf as pageSchema,
+  pageQuery,
+} from "../../../protocol/schema/parts.ts";
+import { operatorRemainingMs, valueOf } from "../../state/mod.ts";
+import {
+  type ClusterContext,
+  clusterRoute,
+  doneOf,
+  Found,
+  originOf,
+  submit,
+} from "../cluster_context.ts";
+import { pageOf } from "../page.ts";
+
+const DEFAULT_LIFETIME_MS = 90 * 24 * 3_600_000;
+
+const createOperator = clusterRoute({
+  method: "POST",
+  path: "/v1/operators",
+  operationId: "createOperator",
+  summary: "Add an operator; its login token is shown in this answer only",
+  access: "manager",
+  status: 201,
+  problems: ["name-taken", "in-use", "token-already-shown"],
+  body: operatorRequest,
+  query: noQuery,
+  reply: operatorCreated,
+  handle: async (call) => {
+    const { control } = call.context;
+    const { name, role = "viewer", lifetimeMs = DEFAULT_LIFETIME_MS } = call.body;
+    const wanted = { id: control.newId(), name, role, lifetimeMs };
+    const { outcome, text } = await control.leader().operators.create(originOf(call), wanted);
+    const operator = valueOf("operator.create", doneOf(outcome));
+    if (text === null) {
+      throw new ApiProblem(
+        "token-already-shown",
+        `${name} was added, but only the first answer had its token: agent operator rm ${name}, then add it again`,
+      );
+    }
+    return {
+      body: { ...viewOf(operator, operator.created), token: text },
+      revision: operator.revision,
+    };
+  },
+});
+
+const listOperators = clusterRoute({
+  method: "GET",
+  path: "/v1/operators",
+  operationId: "listOperators",
+  summary: "Operators, ordered by id",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(operatorView),
+  handle: async ({ context: { control }, query }) => {
+    const { state } = await control.leader().read();
+    const now = { timeMs: control.stateTimeMs(), steadyMs: control.steadyMs() };
+    return { body: pageOf(state.operators.values(), query, (one) => viewOf(one, now)) };
+  },
+});
+
+const deleteOperator = clusterRoute({
+  method: "DELETE",
+  path: "/v1/operators/{operator}",
+  operationId: "deleteOperator",
+  summary:
+    "Remove an operator, by id or name, with its connections and the join tokens that it has made",
+  access: "manager",
+  status: 204,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch"],
+  body: nothing,
+  query: noQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { operators } = found.view.state;
+    const named = operators.values().find(({ name }) => name === call.param);
+    const { id } = named ?? found.byId("operator", operators, call.param);
+    await submit(call, { kind: "operator.delete", body: { id, ...found.revisionAsked() } }, {
+      found,
+    });
+    return { body: undefined };
+  },
+});
+
+const login = clusterRoute({
+  method: "POST",
+  path: "/v1/login",
+  operationId: "login",
+  repeats: "by-content",
+  summary: "A certificate for an operator: the first with its token, later ones for the same key",
+  access: "anyone",
+  status: 200,
+  problems: [
+    "token-unknown",
+    "token-expired",
+    "token-used-up",
+    "token-dead",
+    "not-found",
+    "csr-rejected",
+    "clock-skewed",
+  ],
+  body: loginRequest,
+  query: noQuery,
+  reply: loginReply,
+  handle: async ({ context, body }) => ({
+    body: await context.control.leader().operators.login(body),
+  }),
+});
+
+/** `/v1/operators` and `/v1/login`. */
+export const operatorRoutes: readonly Route<ClusterContext>[] = [
+  createOperator,
+  listOperators,
+  deleteOperator,
+  login,
+];
+
+function viewOf(operator: Operator, now: Moment): OperatorView {
+  const { id, name, role, spkiHash, lifetimeMs, revision } = operator;
+  const createdAtMs = dateMs(operator.created, now);
+  const living = spkiHash === null ? "invited" : "active";
+  return {
+    id,
+    name,
+    role,
+    state: operatorRemainingMs(operator, now) > 0 ? living : "expired",
+    createdAt: formatTime(createdAtMs),
+    expiresAt: formatTime(createdAtMs + lifetimeMs),
+    revision,
+  };
+}

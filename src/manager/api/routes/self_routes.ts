@@ -1,0 +1,109 @@
+import { assert, type Id, type Principal } from "../../../base/mod.ts";
+import type { NodePrincipal } from "../../../model/mod.ts";
+import type { Route } from "../../../protocol/http/mod.ts";
+import { checkReport } from "../../../protocol/schema/check.ts";
+import {
+  certifyReply,
+  certifyRequest,
+  nodeReport,
+  reportReply,
+} from "../../../protocol/schema/node.ts";
+import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
+
+/** Maximum length of a report. It has the id of every endpoint of its host, and 30,000 of them fit. */
+const MAX_REPORT_BYTES = 1024 * 1024;
+/** Media type of the node stream, which consists of frames. */
+const STREAM_TYPE = "application/vnd.agent.frames";
+
+const openStream = clusterRoute({
+  method: "GET",
+  path: "/v1/self/projection",
+  operationId: "openProjectionStream",
+  summary: "The stream of what the calling node should have",
+  access: "node",
+  status: 200,
+  streamType: STREAM_TYPE,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: nothing,
+  handle: async ({ context, request }) => {
+    const stream = await context.control.leader().openStream(
+      nodeOf(context.principal).id,
+      request.signal,
+    );
+    return new Response(stream, {
+      headers: { "content-type": STREAM_TYPE, "cache-control": "no-store" },
+    });
+  },
+});
+
+const report = clusterRoute({
+  method: "POST",
+  path: "/v1/self/report",
+  operationId: "report",
+  repeats: "by-content",
+  summary: "What the calling node has applied, and its status",
+  access: "node",
+  status: 200,
+  // Every node reports every few seconds.
+  audit: "never",
+  bodyLimitBytes: MAX_REPORT_BYTES,
+  problems: [],
+  body: nodeReport,
+  query: noQuery,
+  reply: reportReply,
+  handle: async ({ context, body }) => ({
+    body: await context.control.leader().report(nodeOf(context.principal).id, body),
+  }),
+});
+
+const check = clusterRoute({
+  method: "POST",
+  path: "/v1/self/check",
+  operationId: "reportCheck",
+  repeats: "by-content",
+  summary: "What the calling node has found in a check that the leader ordered",
+  access: "node",
+  status: 204,
+  audit: "never",
+  bodyLimitBytes: MAX_REPORT_BYTES,
+  problems: [],
+  body: checkReport,
+  query: noQuery,
+  reply: nothing,
+  handle: async ({ context, body }) => {
+    await context.control.leader().checked(nodeOf(context.principal).id, body);
+    return { body: undefined };
+  },
+});
+
+const certify = clusterRoute({
+  method: "POST",
+  path: "/v1/self/certificate",
+  operationId: "certify",
+  repeats: "by-content",
+  summary: "A certificate for a new key of the calling node",
+  access: "renewal",
+  status: 200,
+  problems: ["not-found", "csr-rejected", "clock-skewed", "recovering-too-often", "node-exists"],
+  body: certifyRequest,
+  query: noQuery,
+  reply: certifyReply,
+  handle: async ({ context, body }) => ({
+    body: await context.control.leader().certify(nodeOf(context.principal), body),
+  }),
+});
+
+/** `/v1/self`: routes that a node calls with its own certificate. */
+export const selfRoutes: readonly Route<ClusterContext>[] = [openStream, report, check, certify];
+
+/** The access rules of these routes admit only nodes. */
+function nodeOf(principal: Principal): NodePrincipal & { readonly id: Id } {
+  assert(
+    principal.kind === "node" || principal.kind === "recovering",
+    "a route under /v1/self is for nodes",
+  );
+  return principal;
+}

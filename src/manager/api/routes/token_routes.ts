@@ -1,0 +1,162 @@
+import type { Moment, Token } from "../../../model/mod.ts";
+import {
+  ApiProblem,
+  assertNoOperator,
+  problemOfRejection,
+  type Route,
+} from "../../../protocol/http/mod.ts";
+import { dateMs } from "../../../protocol/mod.ts";
+import { tokenCreated, tokenRequest, tokenView } from "../../../protocol/schema/cluster.ts";
+import type { TokenView } from "../../../protocol/schema/mod.ts";
+import {
+  formatTime,
+  noQuery,
+  nothing,
+  pageOf as pageSchema,
+  pageQuery,
+} from "../../../protocol/schema/parts.ts";
+import { isTokenDead, valueOf } from "../../state/mod.ts";
+import {
+  type ClusterContext,
+  clusterRoute,
+  Found,
+  idFromPath,
+  notFound,
+  originOf,
+  sameFields,
+  submit,
+} from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { pageOf } from "../page.ts";
+
+const DEFAULT_LIFETIME_MS = 24 * 3_600_000;
+const IN_PATH = { in: "path", field: "token" } as const;
+
+const createToken = clusterRoute({
+  method: "POST",
+  path: "/v1/tokens",
+  operationId: "createToken",
+  summary: "Make a join token; its text is shown in this answer only",
+  access: "operator",
+  status: 201,
+  problems: ["token-already-shown"],
+  body: tokenRequest,
+  query: noQuery,
+  reply: tokenCreated,
+  handle: async (call) => {
+    const { control, principal } = call.context;
+    const { role, lifetimeMs, uses } = call.body;
+    if (role === "manager") assertNoOperator(principal, "make a token for managers");
+    const { outcome, text } = await control.leader().createToken({
+      ...originOf(call),
+      token: {
+        id: control.newId(),
+        role: role ?? "worker",
+        lifetimeMs: lifetimeMs ?? DEFAULT_LIFETIME_MS,
+        uses: uses ?? 1,
+        ...(principal.kind === "operator" && { operatorId: principal.id }),
+      },
+    });
+    if (!outcome.ok) throw problemOfRejection(outcome.rejection, sameFields);
+    const token = valueOf("token.create", outcome.value);
+    if (text === null) {
+      throw new ApiProblem(
+        "token-already-shown",
+        `The token ${token.id} was made by this request before, and its text was shown then. ` +
+          "Delete it and make a new one",
+        { details: { token: token.id } },
+      );
+    }
+    return {
+      body: { ...viewOf(token, token.created), token: text },
+      revision: token.revision,
+      location: `/v1/tokens/${token.id}`,
+    };
+  },
+});
+
+const listTokens = clusterRoute({
+  method: "GET",
+  path: "/v1/tokens",
+  operationId: "listTokens",
+  summary: "Join tokens, ordered by id, without their texts",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(tokenView),
+  handle: async ({ context, query }) => {
+    const { state } = await context.control.leader().read();
+    return { body: pageOf(state.tokens.values(), query, (token) => presentViewOf(token, state)) };
+  },
+});
+
+const getToken = clusterRoute({
+  method: "GET",
+  path: "/v1/tokens/{token}",
+  operationId: "getToken",
+  summary: "One join token, without its text",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: tokenView,
+  handle: async ({ context, param }) => {
+    const { state } = await context.control.leader().read();
+    const token = state.tokens.get(param);
+    if (token === undefined) throw notFound("token", param, IN_PATH);
+    return { body: presentViewOf(token, state), revision: token.revision };
+  },
+});
+
+const deleteToken = clusterRoute({
+  method: "DELETE",
+  path: "/v1/tokens/{token}",
+  operationId: "deleteToken",
+  summary: "Delete a join token: no further node can join with it",
+  access: "operator",
+  status: 204,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch"],
+  body: nothing,
+  query: noQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id } = found.byId("token", view.state.tokens, call.param);
+    await submit(call, {
+      kind: "token.delete",
+      body: { id, ...found.revisionAsked() },
+    }, { found, fieldOf: idFromPath });
+    return { body: undefined };
+  },
+});
+
+/** `/v1/tokens`. */
+export const tokenRoutes: readonly Route<ClusterContext>[] = [
+  createToken,
+  listTokens,
+  getToken,
+  deleteToken,
+];
+
+function presentViewOf(token: Token, { now, rootHistory }: View["state"]): TokenView {
+  return { ...viewOf(token, now), ...(isTokenDead(token, rootHistory) && { dead: true }) };
+}
+
+/** The token without the hash of its secret, which no client may see. */
+function viewOf(token: Token, now: Moment): TokenView {
+  const { id, role, usesLeft, lifetimeMs, revision } = token;
+  const createdAtMs = dateMs(token.created, now);
+  return {
+    id,
+    role,
+    usesLeft,
+    createdAt: formatTime(createdAtMs),
+    expiresAt: formatTime(createdAtMs + lifetimeMs),
+    revision,
+  };
+}

@@ -1,0 +1,147 @@
+// Who may call what. `access_test.ts` checks the routes against this table, and the suite `security` a real manager.
+import type { Json } from "../../../base/mod.ts";
+import { bytesText, factsOf } from "./control.ts";
+
+const WRITE = "manager operator";
+const READ = "manager operator viewer";
+
+/** Allowed callers of each route, written by hand and not taken from the code. `worker*`: only for itself. */
+export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
+  "GET /v1/cluster": READ,
+  "PATCH /v1/cluster": WRITE,
+  "POST /v1/cluster/backup": "manager",
+  "GET /v1/ca": "anonymous worker manager operator viewer",
+  "GET /v1/ca/status": READ,
+  "POST /v1/ca/rotate": WRITE,
+  "POST /v1/ca/renew": WRITE,
+  "POST /v1/ca/give-up": WRITE,
+  "POST /v1/reclaim": "anonymous worker manager operator viewer",
+  "POST /v1/join": "anonymous worker manager operator viewer",
+  "GET /healthz": "anonymous worker manager operator viewer",
+  "GET /readyz": "worker manager operator viewer recovering",
+  "POST /v1/networks": WRITE,
+  "GET /v1/networks": READ,
+  "GET /v1/networks/{network}": READ,
+  "PATCH /v1/networks/{network}": WRITE,
+  "POST /v1/networks/{network}/rotate": WRITE,
+  "POST /v1/networks/{network}/check": WRITE,
+  "GET /v1/networks/{network}/check": READ,
+  "DELETE /v1/networks/{network}": WRITE,
+  "POST /v1/networks/{network}/endpoints": "worker* manager operator",
+  "POST /v1/endpoints": "worker* manager operator",
+  "GET /v1/networks/{network}/endpoints": READ,
+  "GET /v1/endpoints/{endpoint}": READ,
+  "DELETE /v1/endpoints/{endpoint}": "worker* manager operator",
+  "PATCH /v1/endpoints/{endpoint}": "worker* manager operator",
+  "GET /v1/nodes/{node}/networks": "worker* manager operator viewer",
+  "GET /v1/endpoints": READ,
+  "GET /v1/traffic": READ,
+  "GET /v1/checks": READ,
+  "GET /v1/managers": READ,
+  "GET /v1/nodes": READ,
+  "GET /v1/nodes/{node}": READ,
+  "PATCH /v1/nodes/{node}": WRITE,
+  "DELETE /v1/nodes/{node}": "worker* manager operator",
+  "POST /v1/tokens": WRITE,
+  "GET /v1/tokens": READ,
+  "GET /v1/tokens/{token}": READ,
+  "DELETE /v1/tokens/{token}": WRITE,
+  "PATCH /v1/autolock": "manager",
+  "POST /v1/operators": "manager",
+  "GET /v1/operators": READ,
+  "DELETE /v1/operators/{operator}": "manager",
+  "POST /v1/login": "anonymous worker manager operator viewer",
+  "GET /v1/events": READ,
+  "GET /metrics": READ,
+  "GET /v1/self/projection": "worker manager",
+  "POST /v1/self/report": "worker manager",
+  "POST /v1/self/check": "worker manager",
+  "POST /v1/self/certificate": "worker manager recovering",
+  "GET /openapi.json": "worker manager operator viewer",
+};
+
+/** Ids of the objects that requests are about. */
+export interface Subjects {
+  readonly node: string;
+  /** On that node. */
+  readonly endpoint: string;
+  readonly token: string;
+}
+
+/** Makes all that {@linkcode requestFor} names. `make` posts a body, and returns the id of the new object. */
+export async function makeSubjects(
+  make: (path: string, body: Json) => Promise<string>,
+  node: string,
+): Promise<Subjects> {
+  await make("/v1/operators", { name: "alice", role: "operator" });
+  await make("/v1/networks", { name: "shop" });
+  await make("/v1/networks", { name: "empty" });
+  await make("/v1/networks", { name: "bank", encrypted: true });
+  await make("/v1/networks/bank/check", {});
+  const endpoint = await make("/v1/networks/shop/endpoints", { node });
+  return { node, endpoint, token: await make("/v1/tokens", {}) };
+}
+
+/** A request to a route that succeeds for an allowed caller. */
+export function requestFor(route: string, { node, endpoint, token }: Subjects) {
+  const [method = "", pattern = ""] = route.split(" ");
+  const path = pattern
+    .replace("{network}/rotate", "bank/rotate")
+    .replace("{network}/check", "bank/check")
+    .replace("{network}", method === "DELETE" ? "empty" : "shop")
+    .replace("{endpoint}", endpoint)
+    .replace("{operator}", "alice")
+    .replace("{node}", node)
+    .replace("{token}", token);
+  const bodies: Readonly<Record<string, Json>> = {
+    "PATCH /v1/cluster": { settings: { keyRotationIntervalMs: 60_000 } },
+    "POST /v1/reclaim": { v: 1, nodeId: node, csr: bytesText("csr"), keyLinks: [] },
+    "POST /v1/ca/rotate": {},
+    "POST /v1/ca/renew": { node },
+    "POST /v1/ca/give-up": { node },
+    "POST /v1/join": {
+      v: 1,
+      secret: "unknown",
+      csr: bytesText("csr"),
+      facts: { ...factsOf("host9", 9) },
+      probe: bytesText("0123456789abcdef"),
+      nowMs: 1,
+    },
+    "POST /v1/networks": { name: "another" },
+    "PATCH /v1/networks/{network}": { labels: { tier: "front" } },
+    "POST /v1/networks/{network}/endpoints": { node },
+    "POST /v1/endpoints": { endpoints: [{ network: "shop", node }] },
+    "PATCH /v1/nodes/{node}": { labels: { rack: "a" } },
+    "PATCH /v1/endpoints/{endpoint}": { name: "web" },
+    "POST /v1/tokens": {},
+    "POST /v1/operators": { name: "bob" },
+    "PATCH /v1/autolock": { lockKey: null },
+    "POST /v1/login": { csr: bytesText("csr") },
+    "POST /v1/self/report": {
+      v: 1,
+      received: null,
+      applied: null,
+      attached: [],
+      gone: [],
+      lastError: null,
+      number: 1,
+      bootKey: null,
+      epochs: [],
+      ipsec: null,
+      unguarded: [],
+      pathRevision: 1,
+      facts: { ...factsOf("host2", 2) },
+    },
+    "POST /v1/self/check": {
+      v: 1,
+      networkId: "wwwwwwwwwwwwwwwwwwwwwwwwwe",
+      checkId: "wwwwwwwwwwwwwwwwwwwwwwwwwe",
+      problem: null,
+      neededMtuBytes: 1500,
+      refused: [],
+      peers: [],
+    },
+    "POST /v1/self/certificate": { v: 1, csr: bytesText("csr") },
+  };
+  return { method, path, body: bodies[route] };
+}

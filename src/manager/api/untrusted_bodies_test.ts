@@ -1,0 +1,44 @@
+/** Goes through the schemas themselves, so that a new field without limits fails. */
+import assert from "node:assert/strict";
+import * as z from "zod";
+import { ACCESS } from "../../protocol/http/mod.ts";
+import { CLUSTER_ROUTES } from "./testing/client.ts";
+
+const FORGED = "1\nh9  manager\u202e";
+
+/** Every text and list in a schema that lacks a limit, by its path. */
+function* unlimited(schema: z.core.$ZodType, path: string): Iterable<string> {
+  const accepts = (value: unknown) => z.safeParse(schema, value).success;
+  const inner = schema instanceof z.ZodPipe ? schema.out : schema;
+  if (inner instanceof z.ZodObject) {
+    for (const [key, field] of Object.entries(inner.shape)) {
+      yield* unlimited(field, `${path}/${key}`);
+    }
+  } else if (inner instanceof z.ZodArray) {
+    const faults = z.safeParse(schema, Array(1000).fill(true)).error?.issues.length;
+    if (faults !== 1) yield `${path}: use listOf`;
+    yield* unlimited(inner.element, `${path}/0`);
+  } else if (inner instanceof z.ZodUnion) {
+    for (const option of inner.options) yield* unlimited(option, path);
+  } else if ("unwrap" in inner && typeof inner.unwrap === "function") {
+    yield* unlimited(inner.unwrap(), path);
+  } else if (accepts({ any: "key" }) || accepts({ any: 1 })) {
+    yield `${path}: name its fields`;
+  } else if (accepts("a".repeat(20_000)) || z.safeParse(schema, FORGED).data === FORGED) {
+    yield `${path}: use lineOfText`;
+  }
+}
+
+Deno.test("each text that a worker or a stranger sends is one short line, and each list has a limit", () => {
+  const routes = CLUSTER_ROUTES.filter(({ access }) =>
+    access !== "local-root" &&
+    ACCESS[access].callers.some((one) => one === "worker" || one === "anonymous")
+  );
+  assert.ok(routes.some(({ path }) => path === "/v1/self/report"));
+  assert.deepEqual(routes.flatMap(({ path, body }) => [...unlimited(body, `${path} `)]), []);
+});
+
+Deno.test("a field without a limit is found", () => {
+  const body = z.strictObject({ a: z.array(z.string().max(64).nullable()).optional() });
+  assert.deepEqual([...unlimited(body, "")], ["/a: use listOf", "/a/0: use lineOfText"]);
+});

@@ -1,0 +1,142 @@
+import type { Id, Logger } from "../../../base/mod.ts";
+import type { DirectionVerdict, PeerFault } from "../../../model/mod.ts";
+import type { ClusterState } from "../../state/mod.ts";
+import { hostnameOf } from "../nodes/lookup.ts";
+
+/** Maximum number of faults kept for a network: a host behind a closed firewall has one with each peer. */
+const MAX_FAULTS = 1_000;
+/** Maximum number of faults that `agent status` shows on a host. */
+const MAX_LINES = 5;
+/** Maximum number of lines that one check writes into the log. */
+const MAX_LOGGED = 20;
+
+/** What {@linkcode Faults} needs. */
+export interface FaultsOptions {
+  readonly logger: Logger;
+  readonly state: () => ClusterState;
+  /** Whether a node's stream is open. */
+  readonly isConnected: (nodeId: Id) => boolean;
+}
+
+/**
+ * Directions in which packets did not come through when they were last tried, in any check. It belongs to one
+ * leadership.
+ */
+export class Faults {
+  readonly #options: FaultsOptions;
+  /** By network, then by sender and receiver. */
+  readonly #faults = new Map<Id, Map<string, DirectionVerdict>>();
+  /** By host: what its `agent status` shows. */
+  #lines = new Map<Id, readonly PeerFault[]>();
+  /** Lines that the current check has written into the log. */
+  #logged = 0;
+
+  constructor(options: FaultsOptions) {
+    this.#options = options;
+  }
+
+  /** Faults of a network, oldest first. */
+  of(networkId: Id): readonly DirectionVerdict[] {
+    return [...this.#faults.get(networkId)?.values() ?? []];
+  }
+
+  /** One line for each fault between this host and a peer. */
+  linesFor(nodeId: Id): readonly PeerFault[] {
+    return this.#lines.get(nodeId) ?? [];
+  }
+
+  /** Takes one verdict of a check. Call {@linkcode Faults.settle} after the last one. */
+  take(networkId: Id, verdict: DirectionVerdict): void {
+    const { from, to } = verdict;
+    const { outcome } = faultOf(verdict);
+    const faults = this.#faults.get(networkId) ?? new Map<string, DirectionVerdict>();
+    const key = `${from} ${to}`;
+    const before = faults.get(key);
+    if (outcome === "not-checked") {
+      // A busy host keeps its faults. One that is off has none: `agent node ls` says that it is off.
+      if (![from, to].every(this.#options.isConnected)) faults.delete(key);
+      return;
+    }
+    if (before === undefined && (outcome === "ok" || faults.size >= MAX_FAULTS)) return;
+    this.#faults.set(networkId, faults);
+    if (outcome === "ok") faults.delete(key);
+    else faults.set(key, verdict);
+    if (before !== undefined && outcome === faultOf(before).outcome) return;
+    if (this.#logged++ < MAX_LOGGED) this.#log(networkId, verdict);
+  }
+
+  /** The check is over: updates the lines for the hosts. */
+  settle(): void {
+    this.#logged = 0;
+    this.#updateLines();
+  }
+
+  /** Forgets faults between hosts that no longer share the network. */
+  prune(): void {
+    if (this.#faults.size === 0) return;
+    let isChanged = false;
+    for (const [networkId, faults] of this.#faults) {
+      const nodes = new Set(this.#options.state().nodesOfNetwork(networkId));
+      for (const [key, { from, to }] of faults) {
+        if (!nodes.has(from) || !nodes.has(to)) isChanged = faults.delete(key);
+      }
+      if (faults.size === 0) this.#faults.delete(networkId);
+    }
+    if (isChanged) this.#updateLines();
+  }
+
+  #log(networkId: Id, verdict: DirectionVerdict): void {
+    const { logger } = this.#options;
+    const { outcome, reason } = faultOf(verdict);
+    const fields = {
+      network: this.#options.state().networks.get(networkId)?.name ?? networkId,
+      from: hostnameOf(this.#options.state(), verdict.from),
+      to: hostnameOf(this.#options.state(), verdict.to),
+    };
+    if (outcome === "ok") {
+      logger.info("Packets reach the other host again", fields);
+    } else {
+      logger.warn("Packets do not reach the other host", {
+        ...fields,
+        size: verdict.small.outcome === "ok" ? "full" : "all",
+        blame: outcome,
+        reason,
+      });
+    }
+  }
+
+  #updateLines(): void {
+    const byNode = new Map<Id, PeerFault[]>();
+    for (const [networkId, faults] of this.#faults) {
+      const network = this.#options.state().networks.get(networkId)?.name ?? networkId;
+      for (const verdict of faults.values()) {
+        const { from, to } = verdict;
+        const [near, far] = [
+          hostnameOf(this.#options.state(), from),
+          hostnameOf(this.#options.state(), to),
+        ];
+        const { outcome, reason } = faultOf(verdict);
+        const line = { outcome, text: `${network}, ${near} to ${far}: ${reason}` };
+        for (const nodeId of [from, to]) {
+          const lines = byNode.get(nodeId);
+          if (lines === undefined) byNode.set(nodeId, [line]);
+          else lines.push(line);
+        }
+      }
+    }
+    this.#lines = new Map([...byNode].map(([nodeId, lines]) => [nodeId, shortened(lines)]));
+  }
+}
+
+/** When small packets fail, large ones fail for the same reason. */
+function faultOf({ small, full }: DirectionVerdict): DirectionVerdict["small"] {
+  return small.outcome === "ok" ? full : small;
+}
+
+function shortened(lines: readonly PeerFault[]): readonly PeerFault[] {
+  const rest = Map.groupBy(lines.slice(MAX_LINES), ({ outcome }) => outcome);
+  const more = [...rest].map(([outcome, { length }]) => (
+    { outcome, text: `${length} more of this kind: see agent network inspect on a manager` }
+  ));
+  return [...lines.slice(0, MAX_LINES), ...more];
+}

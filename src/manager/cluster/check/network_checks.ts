@@ -1,0 +1,269 @@
+import {
+  type Clock,
+  type Id,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+  Slicer,
+} from "../../../base/mod.ts";
+import type {
+  CheckCause,
+  CheckOrder,
+  CheckReport,
+  DirectionVerdict,
+  NetworkCheck,
+} from "../../../model/mod.ts";
+import type { ClusterState } from "../../state/mod.ts";
+import { hostnameOf } from "../nodes/lookup.ts";
+import { type CheckedEnd, type CheckedNetwork, diagnose } from "./diagnose_pair.ts";
+import { Faults } from "./faults.ts";
+
+/** Maximum time that a connected host may take. It needs three seconds when a peer does not answer. */
+const REPORTS_WITHIN_MS = 30_000;
+/** How often the leader checks whether hosts that have not reported are still connected. */
+const LOOK_MS = 1_000;
+/** Maximum number of verdicts in a result: more are of no use to a person. Faults come first. */
+const MAX_VERDICTS = 1_000;
+/** How long the result of a check that a person asked for is kept, even if other checks finish meanwhile. */
+const KEEP_ASKED_MS = 60_000;
+
+/** What {@linkcode NetworkChecks} needs. */
+export interface NetworkChecksOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly state: () => ClusterState;
+  readonly newId: () => Id;
+  /** Whether a node's stream is open. */
+  readonly isConnected: (nodeId: Id) => boolean;
+  /** Sends an order to those of the nodes that have a stream. */
+  readonly order: (nodeIds: readonly Id[], order: CheckOrder) => void;
+}
+
+interface ReceivedReport {
+  readonly report: CheckReport;
+  readonly atMs: number;
+}
+
+interface Running {
+  readonly order: CheckOrder;
+  readonly participants: readonly Id[];
+  readonly reports: Map<Id, ReceivedReport>;
+  /** Hosts that have opened a stream since the order was sent. It may have been lost with their old one. */
+  readonly reconnected: Set<Id>;
+  readonly done: () => void;
+}
+
+/**
+ * Makes the hosts of a network probe each other, collects their reports, and names the cause where packets
+ * did not come through. It only reports: it changes no firewall and no route. The results belong to one
+ * leadership.
+ */
+export class NetworkChecks {
+  /** Faults that the checks have found. */
+  readonly faults: Faults;
+  readonly #options: NetworkChecksOptions;
+  readonly #running = new Map<Id, Running>();
+  readonly #newest = new Map<Id, NetworkCheck>();
+  /** Lets one check of a network run at a time: two would disturb each other on the hosts. */
+  readonly #turns = new Map<Id, Promise<void>>();
+  #closed = false;
+
+  constructor(options: NetworkChecksOptions) {
+    this.#options = options;
+    this.faults = new Faults(options);
+  }
+
+  /** The newest check of a network, running or finished; null: there was none in this leadership. */
+  of(networkId: Id): NetworkCheck | null {
+    return this.#newest.get(networkId) ?? null;
+  }
+
+  /** Whether a check of this network runs, or waits. */
+  isBusy(networkId: Id): boolean {
+    return this.#turns.has(networkId);
+  }
+
+  /**
+   * Begins a check, or joins one of all pairs that has not finished.
+   *
+   * @param nodeIds only pairs with one of these; null: all pairs
+   */
+  start(networkId: Id, cause: CheckCause, nodeIds: readonly Id[] | null): NetworkCheck {
+    const before = this.#newest.get(networkId);
+    if (before !== undefined && before.finishedAtMs === null && before.cause === "asked") {
+      return before;
+    }
+    const { clock, newId } = this.#options;
+    const begun: NetworkCheck = {
+      checkId: newId(),
+      networkId,
+      cause,
+      startedAtMs: clock.nowMs(),
+      finishedAtMs: null,
+      directions: 0,
+      passed: 0,
+      verdicts: [],
+    };
+    // A check that the leader begins by itself is shown when it has finished.
+    if (cause === "asked") this.#newest.set(networkId, begun);
+    const turn = (this.#turns.get(networkId) ?? Promise.resolve())
+      .then(() => this.#run(begun, nodeIds))
+      .catch((error) => this.#fail(begun, error));
+    this.#turns.set(networkId, turn);
+    void turn.then(() => {
+      if (this.#turns.get(networkId) === turn) this.#turns.delete(networkId);
+    });
+    return begun;
+  }
+
+  /** Takes what a node has found. Ignores it when it is not of a running check. */
+  take(nodeId: Id, report: CheckReport): void {
+    const running = this.#running.get(report.networkId);
+    if (running?.order.checkId !== report.checkId || !running.participants.includes(nodeId)) return;
+    running.reports.set(nodeId, { report, atMs: this.#options.clock.monotonicMs() });
+    this.#look(running);
+  }
+
+  /** A node has opened a stream. A firewall that is loaded often cuts the old one without a word. */
+  connected(nodeId: Id): void {
+    for (const { reconnected } of this.#running.values()) reconnected.add(nodeId);
+  }
+
+  /** Forgets what no longer concerns a network and its hosts. */
+  prune(): void {
+    const { networks } = this.#options.state();
+    for (const id of this.#newest.keys()) if (!networks.has(id)) this.#newest.delete(id);
+    this.faults.prune();
+  }
+
+  /** Ends running checks without a result. */
+  close(): void {
+    this.#closed = true;
+    for (const { done } of this.#running.values()) done();
+  }
+
+  async #run(begun: NetworkCheck, nodeIds: readonly Id[] | null): Promise<void> {
+    if (this.#closed) return;
+    const { networkId, checkId } = begun;
+    let running = await this.#collect({ networkId, checkId, nodeIds });
+    // All hosts repeat it, because both ends of a pair have to probe at the same time.
+    if (!this.#closed && hasLostOrder(running)) {
+      running = await this.#collect({ networkId, checkId: this.#options.newId(), nodeIds });
+    }
+    if (!this.#closed) this.#show(await this.#judge(begun, running));
+  }
+
+  /** Sends the order, and waits for the reports. */
+  async #collect(order: CheckOrder): Promise<Running> {
+    const { clock, state } = this.#options;
+    const { networkId } = order;
+    const participants = state().nodesOfNetwork(networkId);
+    const { promise, resolve: done } = Promise.withResolvers<void>();
+    const reports = new Map<Id, ReceivedReport>();
+    const running = { order, participants, reports, reconnected: new Set<Id>(), done };
+    if (participants.length < 2) done();
+    else {
+      this.#running.set(networkId, running);
+      this.#options.order(participants, order);
+    }
+    const cancel = clock.schedule(REPORTS_WITHIN_MS, done);
+    const looks = new RepeatingTask(clock, () => {
+      looks.later(LOOK_MS);
+      this.#look(running);
+    });
+    looks.later(LOOK_MS);
+    await promise;
+    cancel();
+    looks.close();
+    this.#running.delete(networkId);
+    return running;
+  }
+
+  /** Ends the check when all hosts have reported whose stream has lasted. */
+  #look({ participants, reports, reconnected, done }: Running): void {
+    const { isConnected } = this.#options;
+    if (participants.every((id) => reports.has(id) || reconnected.has(id) || !isConnected(id))) {
+      done();
+    }
+  }
+
+  async #judge(begun: NetworkCheck, { order, participants, reports }: Running) {
+    const { clock, state, isConnected, logger } = this.#options;
+    const { networkId } = begun;
+    const ends = participants.map((nodeId): CheckedEnd => {
+      const { report = null, atMs = 0 } = reports.get(nodeId) ?? {};
+      const peers = new Map(report?.peers.map((peer) => [peer.nodeId, peer]));
+      const hostname = hostnameOf(state(), nodeId);
+      return {
+        nodeId,
+        hostname,
+        isConnected: isConnected(nodeId),
+        report,
+        reportedAtMs: atMs,
+        peers,
+      };
+    });
+    const network = checkedNetwork(state(), networkId);
+    const concerns = order.nodeIds === null ? null : new Set(order.nodeIds);
+    const bad: DirectionVerdict[] = [];
+    const good: DirectionVerdict[] = [];
+    let [directions, passed] = [0, 0];
+    const slicer = new Slicer(clock);
+    for (const from of ends) {
+      // 1,000 hosts are a million pairs: other work has its turn in between.
+      await slicer.pause();
+      for (const to of ends) {
+        const isMeant = concerns === null || concerns.has(from.nodeId) || concerns.has(to.nodeId);
+        if (from === to || !isMeant) continue;
+        directions++;
+        const verdict = diagnose(from, to, network);
+        this.faults.take(networkId, verdict);
+        const isGood = verdict.small.outcome === "ok" && verdict.full.outcome === "ok";
+        if (isGood) passed++;
+        const list = isGood ? good : bad;
+        if (list.length < MAX_VERDICTS) list.push(verdict);
+      }
+    }
+    this.faults.settle();
+    const verdicts = [...bad, ...good].slice(0, MAX_VERDICTS);
+    const name = state().networks.get(networkId)?.name ?? networkId;
+    const found = { network: name, cause: begun.cause, directions, passed };
+    if (begun.cause === "asked") logger.info("Hosts of a network have probed each other", found);
+    return { ...begun, finishedAtMs: clock.nowMs(), directions, passed, verdicts };
+  }
+
+  #fail(begun: NetworkCheck, error: unknown): void {
+    const { clock, logger } = this.#options;
+    this.#running.delete(begun.networkId);
+    this.#show({ ...begun, finishedAtMs: clock.nowMs() });
+    logger.error("A check of a network failed", {
+      network: begun.networkId,
+      reason: messageOf(error),
+    });
+  }
+
+  /** Replaces the previous check, unless a person may still wait for that one. */
+  #show(finished: NetworkCheck): void {
+    const { networkId, checkId, cause } = finished;
+    const before = this.#newest.get(networkId);
+    if (before?.cause === "asked" && before.checkId !== checkId && cause !== "asked") {
+      const isWaitedFor = before.finishedAtMs === null ||
+        Math.abs(this.#options.clock.nowMs() - before.finishedAtMs) < KEEP_ASKED_MS;
+      if (isWaitedFor) return;
+    }
+    this.#newest.set(networkId, finished);
+  }
+}
+
+function hasLostOrder({ participants, reports, reconnected }: Running): boolean {
+  return participants.some((id) => reconnected.has(id) && !reports.has(id));
+}
+
+function checkedNetwork(state: ClusterState, networkId: Id): CheckedNetwork {
+  const keys = state.networks.get(networkId)?.keys ?? null;
+  const { plainVxlanPort, encryptedVxlanPortBase } = state.settings;
+  return {
+    encrypted: keys !== null,
+    port: keys === null ? plainVxlanPort : encryptedVxlanPortBase + keys.slot,
+  };
+}

@@ -1,0 +1,114 @@
+import { type Clock, encodeBase64url, type Id, newId, type Random } from "../../base/mod.ts";
+import { checkCsr, createRoot, issue } from "../../lib/ca/mod.ts";
+import type { CommandEntry, NodeFacts, Settings } from "../../model/mod.ts";
+import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
+import { type Applied, encodeEntry } from "../state/mod.ts";
+import { createStore, openSingleStore } from "../store/mod.ts";
+import { ClusterMachine } from "./cluster_machine.ts";
+import { recordOf } from "./join/issuer.ts";
+import { RejectedError } from "./rejected_error.ts";
+
+/** What a new cluster begins with. */
+export interface FoundOptions {
+  /** Where the store is made; it must not exist yet. */
+  readonly directory: string;
+  /** Time. */
+  readonly clock: Clock;
+  /** Randomness. */
+  readonly random: Random;
+  /** PKCS #10 DER of the first manager's key. */
+  readonly csr: Uint8Array;
+  /** Facts of the host. */
+  readonly facts: NodeFacts;
+  /** Settings that differ from the defaults. */
+  readonly settings: Partial<Settings>;
+}
+
+/** What the new cluster's first member has to know of itself. */
+export interface Founded {
+  /** The cluster. */
+  readonly clusterId: Id;
+  /** The node. */
+  readonly nodeId: Id;
+  /** DER, base64url. */
+  readonly certificate: string;
+  /** DER of the root, base64url. */
+  readonly root: string;
+}
+
+/**
+ * Makes a cluster of one manager: its authority, the manager's certificate, and the store with the
+ * command that creates it all. Durable when it resolves.
+ */
+export async function foundCluster(options: FoundOptions): Promise<Founded> {
+  const { directory, clock, random, facts } = options;
+  const settings = { ...DEFAULT_SETTINGS, ...options.settings };
+  const nowMs = clock.nowMs();
+  const clusterId = newId(random);
+  const nodeId = newId(random);
+  const root = await createRoot({ clusterId, serial: random.bytes(16), nowMs });
+  const certificate = await issue({
+    root: root.certificate,
+    rootKey: root.privateKey,
+    publicKey: checkCsr(options.csr).publicKey,
+    clusterId,
+    role: "manager",
+    id: nodeId,
+    serial: random.bytes(16),
+    nowMs,
+    lifetimeMs: settings.certificateValidityMs,
+  });
+  const founded = {
+    clusterId,
+    nodeId,
+    certificate: encodeBase64url(certificate),
+    root: encodeBase64url(root.certificate),
+  };
+  const entry: CommandEntry = {
+    v: 1,
+    kind: "cluster.create",
+    requestId: newId(random),
+    principal: `manager:${nodeId}`,
+    bodyHash: founded.clusterId,
+    from: nowMs,
+    at: nowMs,
+    body: {
+      clusterId,
+      incarnation: newId(random),
+      authority: { roots: [founded.root], rootKey: encodeBase64url(root.privateKey) },
+      settings,
+      node: {
+        id: nodeId,
+        role: "manager",
+        labels: {},
+        facts,
+        certificate: recordOf(certificate, { clusterId, roots: [root.certificate] }, nowMs),
+      },
+    },
+  };
+  await writeFirstEntry(directory, entry, random);
+  return founded;
+}
+
+async function writeFirstEntry(
+  directory: string,
+  entry: CommandEntry,
+  random: Random,
+): Promise<void> {
+  if (entry.kind !== "cluster.create") throw new TypeError(`${entry.kind} creates no cluster`);
+  const { incarnation, node: { id: founder } } = entry.body;
+  createStore({ directory, incarnation, random, founder });
+  const store = openSingleStore<Applied>({
+    directory,
+    machine: new ClusterMachine(),
+    random,
+    // The proposal below is rejected with the same error, and ends the founding.
+    onFailure: () => {},
+  });
+  try {
+    const { outcome } = await store.propose(encodeEntry(entry));
+    if (!outcome.ok) throw new RejectedError(outcome.rejection);
+  } finally {
+    await store.close();
+  }
+}

@@ -1,0 +1,262 @@
+import assert from "node:assert/strict";
+import { createSocket, type Socket } from "node:dgram";
+import { decodeBase64url, encodeBase32, encodeBase64url, equalBytes } from "../../../base/mod.ts";
+import { HandClock } from "../../../base/testing/clock.ts";
+import { checkCsr, createKeyAndCsr, verifyPeer } from "../../../lib/ca/mod.ts";
+import type { JoinRequest } from "../../../model/mod.ts";
+import { RejectedError } from "../mod.ts";
+import { factsOf, TestPlane, testRandom } from "../testing/plane.ts";
+
+const sanitized = { sanitizeOps: true, sanitizeResources: true };
+
+/** A host that answers probes, like one that joins. No other test uses its address. */
+class Joiner implements AsyncDisposable {
+  readonly address: string;
+  readonly probe = testRandom.bytes(16);
+  /** Where probes came from. */
+  readonly senders: string[] = [];
+  readonly #socket: Socket;
+  readonly port: number;
+
+  private constructor(address: string, socket: Socket) {
+    this.address = address;
+    this.#socket = socket;
+    this.port = socket.address().port;
+  }
+
+  static async start(
+    answer: (probe: Uint8Array) => Uint8Array | null = (probe) => probe,
+    port = 0,
+  ): Promise<Joiner> {
+    const address = `127.77.${testRandom.below(256)}.${1 + testRandom.below(254)}`;
+    const socket = createSocket("udp4");
+    await new Promise<void>((resolve) => socket.bind(port, address, resolve));
+    const joiner = new Joiner(address, socket);
+    socket.on("message", (message: Uint8Array, sender) => {
+      if (!equalBytes(message, joiner.probe)) return;
+      joiner.senders.push(sender.address);
+      const answered = answer(message);
+      if (answered !== null) socket.send(answered, sender.port, sender.address, () => {});
+    });
+    return joiner;
+  }
+
+  request(secret: Uint8Array, changes: Partial<JoinRequest> = {}): JoinRequest {
+    return {
+      v: 1,
+      secret: encodeBase32(secret),
+      csr: encodeBase64url(createKeyAndCsr().csr),
+      facts: factsOf("joiner", {
+        controlAddress: `${this.address}:7443`,
+        vtepAddress: this.address,
+      }),
+      probe: encodeBase64url(this.probe),
+      nowMs: Date.now(),
+      ...changes,
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await new Promise<void>((resolve) => void this.#socket.close(() => resolve()));
+  }
+}
+
+function refusal(code: string, text = /./): (error: unknown) => boolean {
+  return (error) =>
+    error instanceof RejectedError && error.code === code && text.test(error.message);
+}
+
+async function setUp(answer?: (probe: Uint8Array) => Uint8Array | null) {
+  const joiner = await Joiner.start(answer);
+  const cluster = await TestPlane.found({
+    settings: { plainVxlanPort: joiner.port },
+    facts: factsOf("first", { vtepAddress: "127.0.0.1" }),
+  });
+  return { joiner, cluster };
+}
+
+Deno.test("a host with a token that answers the probe becomes a member", sanitized, async () => {
+  const { joiner, cluster } = await setUp();
+  await using _ = joiner;
+  await using __ = cluster;
+  const { secret, id: tokenId } = await cluster.token();
+  const request = joiner.request(secret);
+  const reply = await cluster.plane.leader().join(request, "192.0.2.7");
+  const trust = { clusterId: reply.clusterId, roots: reply.roots.map(decodeBase64url) };
+  const identity = verifyPeer(decodeBase64url(reply.certificate), trust, Date.now());
+  assert.deepEqual([identity.id, identity.role], [reply.nodeId, "worker"]);
+  const node = cluster.plane.state.nodes.get(reply.nodeId);
+  assert.deepEqual(node?.facts, request.facts);
+  assert.equal(node?.tokenId, tokenId);
+  assert.deepEqual(reply.managers, [{
+    keys: [checkCsr(cluster.key.csr).spkiHash],
+    id: cluster.founded.nodeId,
+    address: factsOf("").controlAddress,
+  }]);
+});
+
+Deno.test(
+  "a repeated join with the same token and key gets the same answer, and counts as one use",
+  sanitized,
+  async () => {
+    const { joiner, cluster } = await setUp();
+    await using _ = joiner;
+    await using __ = cluster;
+    const { secret, id } = await cluster.token();
+    const request = joiner.request(secret);
+    const first = await cluster.plane.leader().join(request, "192.0.2.7");
+    const again = await cluster.plane.leader().join(request, "192.0.2.7");
+    assert.equal(again.nodeId, first.nodeId);
+    assert.equal(again.certificate, first.certificate);
+    assert.equal(cluster.plane.state.tokens.get(id)?.usesLeft, 0);
+    assert.equal(cluster.plane.state.nodes.size, 2);
+    const another = joiner.request(secret, {
+      facts: { ...request.facts, hostname: "another" },
+    });
+    await assert.rejects(
+      cluster.plane.leader().join(another, "192.0.2.7"),
+      refusal("token-used-up"),
+    );
+  },
+);
+
+Deno.test("no host can join with an unknown or an expired token", sanitized, async () => {
+  const joiner = await Joiner.start();
+  await using _ = joiner;
+  const clock = new HandClock();
+  await using cluster = await TestPlane.found({
+    clock,
+    settings: { plainVxlanPort: joiner.port },
+  });
+  const guess = joiner.request(testRandom.bytes(16));
+  await assert.rejects(cluster.plane.leader().join(guess, "192.0.2.7"), refusal("token-unknown"));
+  for (const secret of ["", "not base32!"]) {
+    await assert.rejects(
+      cluster.plane.leader().join({ ...guess, secret }, "192.0.2.7"),
+      (error) => error instanceof RejectedError && error.code !== "clock-skewed",
+    );
+  }
+  const { secret } = await cluster.token({ lifetimeMs: 60_000 });
+  clock.jump(60_000);
+  const late = joiner.request(secret, { nowMs: clock.nowMs() });
+  // The probe's timers run by the test's clock: nothing is sent before it is turned.
+  const joining = cluster.plane.leader().join(late, "192.0.2.7");
+  const refused = assert.rejects(joining, refusal("token-expired"));
+  while (clock.timers < 4) await new Promise((resolve) => setTimeout(resolve, 1));
+  clock.pass(0);
+  await refused;
+  assert.equal(cluster.plane.state.nodes.size, 1);
+});
+
+Deno.test("clocks may differ by at most five minutes", sanitized, async () => {
+  const { joiner, cluster } = await setUp();
+  await using _ = joiner;
+  await using __ = cluster;
+  const { secret } = await cluster.token();
+  const skewed: [number, RegExp][] = [
+    [86_400_000, /24 hours ahead/],
+    [-360_000, /6 minutes behind/],
+  ];
+  for (const [offMs, text] of skewed) {
+    const request = joiner.request(secret, { nowMs: Date.now() + offMs });
+    await assert.rejects(
+      cluster.plane.leader().join(request, "192.0.2.7"),
+      refusal("clock-skewed", text),
+    );
+  }
+  await cluster.plane.leader().join(
+    joiner.request(secret, { nowMs: Date.now() + 240_000 }),
+    "192.0.2.7",
+  );
+});
+
+Deno.test("a host that cannot be reached learns at which address", sanitized, async () => {
+  const silent = await setUp(() => null);
+  await using _ = silent.joiner;
+  await using __ = silent.cluster;
+  const { secret } = await silent.cluster.token();
+  const request = await silent.joiner.request(secret);
+  const expected = new RegExp(silent.joiner.address.replaceAll(".", "\\."));
+  await assert.rejects(
+    silent.cluster.plane.leader().join(request, "192.0.2.7"),
+    refusal("address-unreachable", expected),
+  );
+  assert.equal(silent.cluster.plane.state.nodes.size, 1);
+});
+
+Deno.test("an answer that differs from the probe does not count", sanitized, async () => {
+  const { joiner, cluster } = await setUp(() => new Uint8Array(16));
+  await using _ = joiner;
+  await using __ = cluster;
+  const { secret } = await cluster.token();
+  const request = joiner.request(secret);
+  await assert.rejects(
+    cluster.plane.leader().join(request, "192.0.2.7"),
+    refusal("address-unreachable"),
+  );
+});
+
+Deno.test("each address is probed, and a lost packet is sent again", sanitized, async () => {
+  let heard = 0;
+  const { joiner, cluster } = await setUp((probe) => ++heard === 1 ? null : probe);
+  await using _ = joiner;
+  await using __ = cluster;
+  const { secret } = await cluster.token();
+  const request = joiner.request(secret);
+  // Nothing answers at the control address.
+  const facts = { ...request.facts, controlAddress: "127.78.0.1:7443" };
+  await assert.rejects(
+    cluster.plane.leader().join({ ...request, facts }, "192.0.2.7"),
+    refusal("address-unreachable", /127\.78\.0\.1 /),
+  );
+  heard = 0;
+  await cluster.plane.leader().join(request, "192.0.2.7");
+  // A late answer lets a third probe leave.
+  assert.ok(heard >= 2, `${heard} probes`);
+});
+
+Deno.test(
+  "a host is probed from the address from which packets of the overlay will come",
+  sanitized,
+  async () => {
+    await using joiner = await Joiner.start();
+    await using cluster = await TestPlane.found({
+      settings: { plainVxlanPort: joiner.port },
+      facts: factsOf("first", { vtepAddress: "127.79.0.1" }),
+    });
+    const { secret } = await cluster.token();
+    await cluster.plane.leader().join(joiner.request(secret), "192.0.2.7");
+    assert.deepEqual([...new Set(joiner.senders)].sort(), ["127.0.0.1", "127.79.0.1"]);
+  },
+);
+
+Deno.test("an invalid request is refused before any address is probed", sanitized, async () => {
+  let heard = 0;
+  const { joiner, cluster } = await setUp((probe) => {
+    heard++;
+    return probe;
+  });
+  await using _ = joiner;
+  await using __ = cluster;
+  const { secret } = await cluster.token();
+  const good = joiner.request(secret);
+  const bad: [Partial<JoinRequest>, string, string][] = [
+    [{ csr: "AAAA" }, "csr-rejected", "/csr"],
+    [{ probe: "" }, "invalid-value", "/probe"],
+    [{ probe: "AAAA" }, "invalid-value", "/probe"],
+    [{ facts: { ...good.facts, vtepAddress: "host.example" } }, "invalid-value", "/facts"],
+    [{ secret: "a1" }, "invalid-value", "/secret"],
+  ];
+  for (const [changes, code, field] of bad) {
+    await assert.rejects(
+      cluster.plane.leader().join({ ...good, ...changes }, "192.0.2.7"),
+      (error) => {
+        assert(error instanceof RejectedError);
+        assert.deepEqual([error.code, error.field], [code, field]);
+        return true;
+      },
+    );
+  }
+  assert.equal(heard, 0);
+  assert.equal(cluster.plane.state.nodes.size, 1);
+});

@@ -1,0 +1,147 @@
+import {
+  type Clock,
+  formatPrincipal,
+  type Id,
+  type Logger,
+  type Random,
+} from "../../../base/mod.ts";
+import type {
+  MemberReport,
+  NetworkWriteRequest,
+  NodeReport,
+  Outcome,
+  RotateRequest,
+} from "../../../model/mod.ts";
+import type { Applied, InstalledSource } from "../../state/mod.ts";
+import type { LeaderLog } from "../leader_log.ts";
+import { BootKeyPublisher } from "./boot_key_publisher.ts";
+import { EpochReports } from "./epoch_reports.ts";
+import { FreedNumbers } from "./freed_numbers.ts";
+import { KeyRotation } from "./key_rotation.ts";
+import { ProjectionRefresher } from "./projection_refresher.ts";
+
+/** All that a leader does about the keys of encrypted networks. */
+export class EncryptionKeys {
+  readonly #log: LeaderLog;
+  readonly #epochs: EpochReports;
+  readonly #bootKeys: BootKeyPublisher;
+  readonly #freed = new FreedNumbers();
+  readonly #rotation: KeyRotation;
+  readonly #refresher: ProjectionRefresher;
+
+  /** `refresh` makes new projections for these nodes; it resolves when that is done. */
+  constructor(
+    log: LeaderLog,
+    refresh: (nodeIds: ReadonlySet<Id>) => Promise<void>,
+    ports: { readonly clock: Clock; readonly random: Random; readonly logger: Logger },
+  ) {
+    this.#log = log;
+    this.#epochs = new EpochReports(() => log.state);
+    this.#bootKeys = new BootKeyPublisher(log, this.#epochs, ports);
+    this.#refresher = new ProjectionRefresher(
+      ports.clock,
+      (networkIds) =>
+        refresh(new Set([...networkIds].flatMap((id) => log.state.nodesOfNetwork(id)))),
+    );
+    this.#rotation = new KeyRotation(log, this.#epochs, this.#freed, ports);
+    this.#rotation.begin();
+  }
+
+  /** Installed epochs, for projections. */
+  get installed(): InstalledSource {
+    return this.#epochs;
+  }
+
+  /** A projection is sent. */
+  sent(nodeId: Id, digest: string, goneUpTo: number): void {
+    this.#freed.sent(nodeId, digest, goneUpTo);
+  }
+
+  /** Records a report's number. Call it in the order of arrival. Returns `seenBefore` for the answer. */
+  see(nodeId: Id, report: NodeReport): number {
+    const seenBefore = this.#epochs.see(nodeId, report);
+    if (report.number > seenBefore && this.#freed.applied(nodeId, report.applied)) {
+      this.#rotation.checkSoon();
+    }
+    return seenBefore;
+  }
+
+  /** Takes a report whose number {@linkcode EncryptionKeys.see} has recorded. */
+  async take(nodeId: Id, report: NodeReport): Promise<void> {
+    const { receiving, any } = await this.#bootKeys.take(nodeId, report);
+    this.#refresher.add(receiving);
+    if (any.length > 0) this.#rotation.checkSoon();
+  }
+
+  /** Reports about a network's epochs, from nodes that have an endpoint on it or had one. */
+  members(networkId: Id): readonly Omit<MemberReport, "alive">[] {
+    const keys = this.#log.state.networks.get(networkId)?.keys ?? null;
+    if (keys === null) return [];
+    const reports = new Map(
+      this.#epochs.members(networkId).map(({ nodeId, report }) => [nodeId, report]),
+    );
+    return keys.holders.map(({ nodeId, leftAtEpoch }) => {
+      const report = reports.get(nodeId) ?? null;
+      return {
+        nodeId,
+        state: leftAtEpoch === null ? "attached" : "left",
+        report: report && { installed: report.installed, oldestSending: report.oldestSending },
+      };
+    });
+  }
+
+  onApplied({ changed }: Applied): void {
+    for (const nodeId of changed.removedNodes) {
+      this.#epochs.remove(nodeId);
+      this.#bootKeys.forget(nodeId);
+      this.#freed.forget(nodeId);
+    }
+    if (changed.removedNodes.size > 0) this.#rotation.checkSoon();
+    else this.#rotation.begin();
+  }
+
+  /** Makes a network. Its first secret is drawn here and never shown. */
+  createNetwork({ network, ...origin }: NetworkWriteRequest): Promise<Outcome> {
+    const { encryption, ...body } = network;
+    return this.#log.write({
+      ...origin,
+      command: {
+        kind: "network.create",
+        body: encryption === undefined
+          ? body
+          : { ...body, encryption: { ...encryption, secret: this.#rotation.newSecret() } },
+      },
+    });
+  }
+
+  /**
+   * Begins a network's next epoch, after a short wait when several have just begun. A request that was
+   * answered before gets the same answer, even if the network has changed since.
+   */
+  async rotate({ networkId, ...origin }: RotateRequest): Promise<Outcome> {
+    const { state } = this.#log;
+    const principal = formatPrincipal(origin.principal);
+    const isAnswered = () => state.answered({ ...origin, principal }) !== null;
+    const asked = state.networks.get(networkId);
+    if (asked !== undefined && !isAnswered()) await this.#rotation.waitForTurn(asked);
+    return await this.#rotation.exclusively(async () => {
+      const network = state.networks.get(networkId);
+      const epoch = network === undefined || network.keys === null || isAnswered()
+        ? 1
+        : await this.#rotation.prepareNext(network);
+      return await this.#log.write({
+        ...origin,
+        command: {
+          kind: "network.rotate",
+          // The state rejects this when the network does not exist or is not encrypted.
+          body: { id: networkId, epoch, secret: this.#rotation.newSecret() },
+        },
+      });
+    });
+  }
+
+  close(): void {
+    this.#rotation.close();
+    this.#refresher.close();
+  }
+}

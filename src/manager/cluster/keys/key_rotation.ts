@@ -1,0 +1,214 @@
+import {
+  type Clock,
+  encodeBase64url,
+  type Id,
+  type Logger,
+  messageOf,
+  pause,
+  present,
+  type Random,
+  RepeatingTask,
+} from "../../../base/mod.ts";
+import {
+  cutOffMembers,
+  epochInTheWay,
+  NETWORK_SECRET_BYTES,
+  nextEpoch,
+  retiringEpochs,
+} from "../../../lib/esp/mod.ts";
+import type { Command, Epoch, Network } from "../../../model/mod.ts";
+import { ageMs } from "../../../protocol/mod.ts";
+import type { LeaderLog } from "../leader_log.ts";
+import { hostnameOf } from "../nodes/lookup.ts";
+import { EpochPace } from "./epoch_pace.ts";
+import type { EpochReports } from "./epoch_reports.ts";
+import type { FreedNumbers } from "./freed_numbers.ts";
+
+/** How often all networks are checked. The shortest rotation interval is five times as long. */
+const TICK_MS = 1000;
+/** How long changes are collected before the networks are checked. */
+const COLLECT_MS = 20;
+/** Maximum number of networks that are checked at the same time. */
+const AT_ONCE = 64;
+
+type KeyLog = Pick<LeaderLog, "state" | "now" | "commit">;
+type KeyEpochs = Pick<EpochReports, "members" | "wantsAfter">;
+
+/**
+ * The leader's work on keys: it begins epochs, retires them, and frees numbers. It keeps nothing that a new
+ * leader would need: the next tick, here or on the new leader, finds again what has not been done.
+ */
+export class KeyRotation {
+  readonly #log: KeyLog;
+  readonly #epochs: KeyEpochs;
+  readonly #freed: Pick<FreedNumbers, "free">;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #logger: Logger;
+  readonly #pace: EpochPace;
+  readonly #warned = new Set<string>();
+  readonly #checks: RepeatingTask;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    log: KeyLog,
+    epochs: KeyEpochs,
+    freed: Pick<FreedNumbers, "free">,
+    ports: { readonly clock: Clock; readonly random: Random; readonly logger: Logger },
+  ) {
+    this.#log = log;
+    this.#epochs = epochs;
+    this.#freed = freed;
+    this.#clock = ports.clock;
+    this.#random = ports.random;
+    this.#logger = ports.logger;
+    this.#pace = new EpochPace(ports.clock);
+    this.#checks = new RepeatingTask(ports.clock, async () => {
+      await this.exclusively(() => this.#checkAll());
+      this.begin();
+    });
+  }
+
+  /** Schedules the next check of all networks, if there is anything to check. */
+  begin(): void {
+    if (this.#isNeeded()) this.#checks.later(TICK_MS);
+  }
+
+  /** Something has changed: checks all networks soon. */
+  checkSoon(): void {
+    if (this.#isNeeded()) this.#checks.later(COLLECT_MS);
+  }
+
+  /** Begins nothing new; work that is under way is finished. */
+  close(): void {
+    this.#checks.close();
+  }
+
+  /** Runs `work` alone, so that no other epoch begins in between. */
+  exclusively<Result>(work: () => Promise<Result>): Promise<Result> {
+    const done = this.#turn.then(work, work);
+    this.#turn = done.catch(() => {});
+    return done;
+  }
+
+  /** Resolves when the network's next epoch may begin: at once, unless several have begun just now. */
+  async waitForTurn({ id, keys }: Network): Promise<void> {
+    const waitMs = this.#pace.take(id, keys?.holders.length ?? 0);
+    if (waitMs > 0) await pause(this.#clock, waitMs);
+  }
+
+  /** Makes room for a network's next epoch, and returns its number. */
+  async prepareNext({ id }: Network): Promise<number> {
+    const { networks } = this.#log.state;
+    const inTheWay = epochInTheWay(epochsOf(networks.get(id)), this.#epochs.members(id));
+    if (inTheWay !== null) await this.#retire(id, [inTheWay]);
+    return nextEpoch(epochsOf(networks.get(id)));
+  }
+
+  /** 32 random bytes, in base64url. */
+  newSecret(): string {
+    return encodeBase64url(this.#random.bytes(NETWORK_SECRET_BYTES));
+  }
+
+  /** Without encrypted networks and waiting numbers, nothing becomes due. */
+  #isNeeded(): boolean {
+    const { state } = this.#log;
+    for (const _ of state.waitingNumbers) return true;
+    return state.hasEncryptedNetworks;
+  }
+
+  async #checkAll(): Promise<void> {
+    if (this.#checks.isClosed) return;
+    const { state } = this.#log;
+    const numbers = this.#freed.free(state);
+    if (numbers !== null) await this.#write({ kind: "numbers.free", body: numbers }, "numbers");
+    const encrypted = [...state.networks.values()].filter(({ keys }) => keys !== null);
+    for (let start = 0; start < encrypted.length && !this.#checks.isClosed; start += AT_ONCE) {
+      await Promise.all(
+        encrypted.slice(start, start + AT_ONCE).map(({ id }) => this.#checkNetwork(id)),
+      );
+    }
+  }
+
+  async #checkNetwork(id: Id): Promise<void> {
+    const { state } = this.#log;
+    const epochs = retiringEpochs(epochsOf(state.networks.get(id)), this.#epochs.members(id), {
+      nowMs: this.#log.now().steadyMs,
+      limitMs: state.settings.epochLimitMs,
+    });
+    if (epochs.length > 0) await this.#retire(id, epochs);
+    const network = state.networks.get(id);
+    if (this.#checks.isClosed || network === undefined) return;
+    const reason = this.#reasonToRotate(network);
+    const members = network.keys?.holders.length ?? 0;
+    if (reason === null || this.#pace.waitMs(id, members) > 0) return;
+    this.#pace.take(id, members);
+    const epoch = await this.prepareNext(network);
+    const secret = this.newSecret();
+    const done = await this.#write({ kind: "network.rotate", body: { id, epoch, secret } }, id);
+    if (done) {
+      this.#logger.info("A network has a new key", { network: network.name, epoch, reason });
+    }
+  }
+
+  /** Retires epochs, and logs the members that have none of the live ones left. */
+  async #retire(id: Id, epochs: readonly number[]): Promise<void> {
+    const { state } = this.#log;
+    const before = epochsOf(state.networks.get(id));
+    if (!await this.#write({ kind: "network.retire", body: { id, epochs } }, id)) return;
+    const network = state.networks.get(id);
+    const cutOff = cutOffMembers(before, epochsOf(network), this.#epochs.members(id));
+    if (cutOff.length === 0) return;
+    this.#logger.warn(
+      "Hosts have missed all live keys of a network, and are cut off from it until they report again: " +
+        "remove those that are gone for good (agent node rm)",
+      {
+        network: network?.name ?? id,
+        nodes: cutOff.map((nodeId) => hostnameOf(state, nodeId)).join(", "),
+      },
+    );
+  }
+
+  #reasonToRotate({ id, keys }: Network): "due" | "wanted" | "interval" | null {
+    if (keys === null) return null;
+    if (keys.rotation === "due") return "due";
+    const newest = present(keys.epochs[0], "The newest epoch");
+    if (this.#epochs.wantsAfter(id, newest.epoch)) return "wanted";
+    // Without holders no host has the key, so it needs no change.
+    if (keys.holders.length === 0) return null;
+    const intervalMs = keys.rotationIntervalMs ?? this.#log.state.settings.keyRotationIntervalMs;
+    return ageMs(newest.since, this.#log.now()) >= intervalMs ? "interval" : null;
+  }
+
+  /** Returns whether it was done; if not, the next tick tries again. */
+  async #write(command: Command, subject: string): Promise<boolean> {
+    const what = `${command.kind} ${subject}`;
+    try {
+      await this.#log.commit("leader", command);
+      this.#warned.delete(what);
+      return true;
+    } catch (error) {
+      if (!this.#checks.isClosed) {
+        this.#warnOnce(what, "A change of keys failed, and is tried again", {
+          command: command.kind,
+          subject,
+          reason: messageOf(error),
+        });
+      }
+      return false;
+    }
+  }
+
+  /** Logs a problem once, not each second. */
+  #warnOnce(what: string, message: string, fields: Parameters<Logger["warn"]>[1]): void {
+    if (this.#warned.has(what)) return;
+    if (this.#warned.size > 10_000) this.#warned.clear();
+    this.#warned.add(what);
+    this.#logger.warn(message, fields);
+  }
+}
+
+/** Epochs of an encrypted network, newest first; empty for a plain one. */
+function epochsOf(network: Network | undefined): readonly Epoch[] {
+  return network?.keys?.epochs ?? [];
+}

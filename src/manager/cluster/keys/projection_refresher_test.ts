@@ -1,0 +1,151 @@
+import assert from "node:assert/strict";
+import { crank, eventually, HandClock } from "../../../base/testing/clock.ts";
+import type { Projection } from "../../../model/mod.ts";
+import { Follower } from "../testing/follower.ts";
+import { KeyMember, pairOnBank, reported } from "../testing/members.ts";
+import { commit } from "../testing/plane.ts";
+import { ProjectionRefresher } from "./projection_refresher.ts";
+
+const sanitized = { sanitizeOps: true, sanitizeResources: true };
+
+Deno.test(
+  "reports of several members reach the others together, and a repeated report reaches none",
+  sanitized,
+  async () => {
+    const { clock, cluster, one, two, id } = await pairOnBank();
+    await using _ = cluster;
+    await one.report();
+    await two.report();
+    const follower = await Follower.open(cluster, two);
+    await follower.next();
+    assert.deepEqual(follower.installed(), []);
+    // This starts a read. A read that starts later would get the newest projection at once.
+    assert(await follower.isQuiet());
+    await one.report([reported(id, [1])]);
+    assert(await follower.isQuiet());
+    clock.pass(20);
+    await follower.next();
+    assert.deepEqual(follower.installed(), [[one.id, [1]]]);
+    assert(await follower.isQuiet());
+    await one.report([reported(id, [1])]);
+    // A change that concerns only the leader is not sent either.
+    await one.report([reported(id, [1], { oldestSending: null })]);
+    clock.pass(500);
+    assert(await follower.isQuiet());
+    for (let upTo = 1; upTo <= 100; upTo++) await one.report([reported(id, [1], { upTo })]);
+    assert(await follower.isQuiet());
+    clock.pass(20);
+    assert.equal((await follower.next()).installed[0]?.members[0]?.upTo, 100);
+    clock.pass(500);
+    assert(await follower.isQuiet());
+    const except = [{ nodeId: two.id, epoch: 1 }];
+    await one.report([reported(id, [1], { upTo: 100, except })]);
+    clock.pass(20);
+    assert.deepEqual((await follower.next()).installed[0]?.members[0]?.except, except);
+    const members = (await cluster.plane.leader().read()).members(id);
+    assert.deepEqual(members.find(({ nodeId }) => nodeId === one.id)?.report?.installed, []);
+  },
+);
+
+Deno.test(
+  "peers learn of live epochs and attached nodes only",
+  sanitized,
+  async () => {
+    const { clock, cluster, one, two, last, id } = await pairOnBank();
+    await using _ = cluster;
+    const stranger = await KeyMember.join(cluster, "host3");
+    await stranger.report([reported(id, [1])]);
+    await one.report([reported(id, [1])]);
+    await two.report([reported(id, [1, 5, 6])]);
+    clock.pass(20);
+    const follower = await Follower.open(cluster, one);
+    await follower.next();
+    const both = [[one.id, [1]], [two.id, [1]]].sort();
+    assert.deepEqual(follower.installed(), both);
+    await commit(cluster.plane, cluster.manager, {
+      kind: "endpoints.delete",
+      body: { ids: [last] },
+    });
+    await follower.next();
+    assert.deepEqual(follower.installed(), [[one.id, [1]]]);
+  },
+);
+
+Deno.test("a slot is free when all hosts have removed its network", sanitized, async () => {
+  const { clock, cluster, one, two, last, id } = await pairOnBank();
+  await using _ = cluster;
+  const waiting = () => [...cluster.plane.state.waitingNumbers].map((one) => one.nodes);
+  const ids = cluster.plane.state.endpointsOf(id).map((endpoint) => endpoint.id);
+  assert(ids.includes(last));
+  const [a, b] = [await Follower.open(cluster, one), await Follower.open(cluster, two)];
+  await one.report();
+  await two.report();
+  const before = [await a.next(), await b.next()];
+  await commit(cluster.plane, cluster.manager, { kind: "endpoints.delete", body: { ids } });
+  for (const follower of [a, b]) await follower.until(({ retained }) => retained.length === 1);
+  await commit(cluster.plane, cluster.manager, { kind: "network.delete", body: { id } });
+  const isGone = ({ goneUpTo }: Projection) => goneUpTo > 0;
+  const [gone, alsoGone] = [await a.until(isGone), await b.until(isGone)];
+  assert.equal(gone.goneUpTo, cluster.plane.state.revision);
+  await one.report(null, { applied: gone.digest });
+  // An earlier projection, or a digest that was never sent, confirms nothing.
+  for (const applied of [before[1]?.digest ?? null, gone.digest.replace(/^./, "_"), null]) {
+    await two.report(null, { applied });
+  }
+  clock.pass(5_000);
+  await new Promise((resolve) => setTimeout(resolve, 20));
+  assert.deepEqual(waiting(), [[one.id, two.id].sort()]);
+  await two.report(null, { applied: alsoGone.digest });
+  clock.pass(20);
+  await eventually(() => waiting().length === 0);
+  await a.until(({ goneUpTo }) => goneUpTo === 0);
+});
+
+Deno.test(
+  "a number that waits to be freed does not wait for removed nodes",
+  sanitized,
+  async () => {
+    const { clock, cluster, one, two } = await pairOnBank();
+    await using _ = cluster;
+    const follower = await Follower.open(cluster, one);
+    await follower.next();
+    await commit(cluster.plane, cluster.manager, { kind: "node.remove", body: { id: two.id } });
+    assert.deepEqual(
+      [...cluster.plane.state.waitingNumbers].map(({ kind, nodes }) => [kind, nodes]),
+      [
+        ["index", [one.id]],
+      ],
+    );
+    const { digest } = await follower.until(({ goneUpTo }) => goneUpTo > 0);
+    await one.report(null, { applied: digest });
+    await crank(clock, () => [...cluster.plane.state.waitingNumbers].length === 0);
+  },
+);
+
+Deno.test("the longer a refresh of all members takes, the rarer it is", async () => {
+  const clock = new HandClock();
+  const refreshed: string[] = [];
+  const refresher = new ProjectionRefresher(clock, (ids) => {
+    refreshed.push([...ids].join());
+    // A refresh takes 100 ms.
+    clock.pass(100);
+    return Promise.resolve();
+  });
+  refresher.add(["a"]);
+  refresher.add(["b", "a"]);
+  clock.pass(20);
+  assert.deepEqual(refreshed, ["a,b"]);
+  // The next refresh is not scheduled before this one is done.
+  refresher.add(["c"]);
+  assert.equal(clock.timers, 0);
+  await eventually(() => clock.timers === 1);
+  clock.pass(399);
+  assert.deepEqual(refreshed, ["a,b"]);
+  clock.pass(1);
+  assert.deepEqual(refreshed, ["a,b", "c"]);
+  refresher.add(["d"]);
+  await eventually(() => clock.timers === 1);
+  refresher.close();
+  refresher.add(["e"]);
+  assert.equal(clock.timers, 0);
+});

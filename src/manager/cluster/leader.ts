@@ -1,0 +1,332 @@
+import {
+  type Bytes,
+  type Clock,
+  decodeBase64url,
+  type Id,
+  type Logger,
+  newId,
+  type Random,
+} from "../../base/mod.ts";
+import { describeRoot } from "../../lib/ca/mod.ts";
+import type {
+  Backup,
+  CertifyReply,
+  CertifyRequest,
+  CheckReport,
+  ExternalRoot,
+  JoinReply,
+  JoinRequest,
+  Moment,
+  NetworkCheck,
+  NetworkWriteRequest,
+  Node,
+  NodeHeaders,
+  NodePrincipal,
+  NodeReport,
+  Outcome,
+  ReclaimRequest,
+  ReportReply,
+  RequestOrigin,
+  RotateRequest,
+  TokenOutcome,
+  TokenWriteRequest,
+  WriteRequest,
+} from "../../model/mod.ts";
+import { sameAddresses } from "../../protocol/mod.ts";
+import type { LeaderControl, View } from "../api/mod.ts";
+import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
+import type { Leadership, Store } from "../store/mod.ts";
+import { Renewals } from "./authority/renewals.ts";
+import { RootRotation } from "./authority/root_rotation.ts";
+import { CheckSchedule } from "./check/check_schedule.ts";
+import { NetworkChecks } from "./check/network_checks.ts";
+import { MemberAdmission } from "./join/admission.ts";
+import { Certifier } from "./join/certifier.ts";
+import { Issuer } from "./join/issuer.ts";
+import { createToken } from "./join/join_token.ts";
+import { OperatorAdmission } from "./join/operator_admission.ts";
+import { EncryptionKeys } from "./keys/encryption_keys.ts";
+import { LeaderLog } from "./leader_log.ts";
+import { requireNoVote } from "./managers/role_changes.ts";
+import { Voters } from "./managers/voters.ts";
+import { Copies } from "./nodes/copies.ts";
+import { IncarnationCheck } from "./nodes/incarnation_check.ts";
+import { NodeReports } from "./nodes/node_reports.ts";
+import { NodeStreams } from "./nodes/node_streams.ts";
+import { Presence } from "./nodes/presence.ts";
+import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
+import { TrafficWatch } from "./nodes/traffic_watch.ts";
+import { makeBackup } from "./recovery/backup.ts";
+import { RejectedError } from "./rejected_error.ts";
+import { Timekeeper } from "./timekeeper.ts";
+
+/** What {@linkcode Leader} needs. */
+export interface LeaderOptions {
+  readonly store: Store<Applied>;
+  readonly leadership: Leadership;
+  readonly state: () => ClusterState;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** What a manager does and knows as the leader of one term. A new leader begins without this knowledge. */
+export class Leader implements LeaderControl {
+  readonly operators: OperatorAdmission;
+  readonly #options: LeaderOptions;
+  readonly #log: LeaderLog;
+  readonly #incarnations: IncarnationCheck;
+  readonly #copies: Copies;
+  readonly #presence: Presence;
+  readonly #traffic: TrafficWatch;
+  readonly #timekeeper: Timekeeper;
+  readonly #serving: ServingEndpoints;
+  readonly #streams: NodeStreams;
+  readonly #admission: MemberAdmission;
+  readonly #certifier: Certifier;
+  readonly #renewals: Renewals;
+  readonly #rotation: RootRotation;
+  readonly #reports: NodeReports;
+  readonly #keys: EncryptionKeys;
+  readonly #checks: NetworkChecks;
+  readonly #schedule: CheckSchedule;
+  readonly #voters: Voters;
+
+  /** Begins to serve; {@linkcode Leader.close} ends it. */
+  constructor(options: LeaderOptions) {
+    this.#options = options;
+    const { clock, random, state } = options;
+    this.#voters = new Voters(options);
+    const log = new LeaderLog({ ...options, voters: this.#voters });
+    this.#log = log;
+    this.#presence = new Presence(clock);
+    this.#traffic = new TrafficWatch(clock);
+    this.#timekeeper = new Timekeeper({
+      ...options,
+      log,
+      skewOf: (id) => this.#presence.skewOf(id),
+    });
+    this.#serving = new ServingEndpoints({
+      clock,
+      presence: this.#presence,
+      endpoints: () => ingressEndpoints(state()),
+      onChange: () => this.#streams.refreshAll(),
+    });
+    this.#streams = new NodeStreams({
+      clock,
+      state,
+      stateTimeMs: () => log.stateTimeMs(),
+      installed: () => this.#keys.installed,
+      serving: () => this.#serving.ids,
+      onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
+    });
+    const isConnected = (nodeId: Id) => this.#streams.isConnected(nodeId);
+    this.#incarnations = new IncarnationCheck(options);
+    this.#copies = new Copies({
+      ...options,
+      isConnected,
+      onReplaced: (nodeId) => this.#streams.drop(nodeId),
+    });
+    this.#keys = new EncryptionKeys(log, (nodeIds) => this.#streams.refresh(nodeIds), options);
+    this.#checks = new NetworkChecks({
+      ...options,
+      newId: () => newId(random),
+      isConnected,
+      order: (nodeIds, order) => this.#streams.order(nodeIds, order),
+    });
+    this.#schedule = new CheckSchedule({
+      ...options,
+      checks: this.#checks,
+      isConnected,
+      isUpToDate: (nodeId) => !this.#streams.isWaiting(nodeId) && this.#presence.hasApplied(nodeId),
+    });
+    this.#schedule.begin();
+    const issuer = new Issuer(clock, random);
+    this.#admission = new MemberAdmission(log, issuer, options);
+    this.#certifier = new Certifier(log, issuer, clock);
+    this.operators = new OperatorAdmission(log, issuer, random, () => this.#rotation.begun());
+    this.#renewals = new Renewals(log, clock);
+    this.#rotation = new RootRotation(log, options);
+    this.#reports = new NodeReports(log, options);
+  }
+
+  /** @throws {UnavailableError | RejectedError} when the node must get no answer */
+  heard(nodeId: Id, { incarnation, bootId, machine }: NodeHeaders, peer: string): void {
+    if (incarnation !== null) this.#incarnations.check(this.#log.state, nodeId, incarnation);
+    if (bootId !== null) this.#copies.heard(nodeId, bootId, peer, machine);
+  }
+
+  async read(): Promise<View> {
+    await this.#log.read();
+    const liveness = (nodeId: Id) => this.#presence.of(nodeId, this.#streams.isConnected(nodeId));
+    return {
+      state: this.#log.state,
+      liveness: (nodeId) => {
+        const known = liveness(nodeId);
+        return {
+          ...known,
+          lastError: this.#copies.faultOf(nodeId) ?? known.lastError ??
+            this.#reports.refusalOf(nodeId),
+        };
+      },
+      members: (networkId) =>
+        this.#keys.members(networkId).map((member) => ({
+          ...member,
+          alive: liveness(member.nodeId).alive,
+        })),
+      check: (networkId) => this.#checks.of(networkId),
+      faults: (networkId) => this.#checks.faults.of(networkId),
+      traffic: () => this.#traffic.ask(this.#log.state),
+      faultsOfNode: (nodeId) => this.#checks.faults.linesFor(nodeId),
+      roots: () => this.#log.state.authority.roots.map(decodeBase64url).map(describeRoot),
+      quorum: () => {
+        const { id: leaderId, term, commitIndex, members, mayLose } = this.#options.store.status();
+        return { leaderId, term, commitIndex, members, mayLose: mayLose ?? 0 };
+      },
+    };
+  }
+
+  /** The moment that the next entry would carry. */
+  now(): Moment {
+    return this.#log.now();
+  }
+
+  async backup(): Promise<Backup> {
+    await this.#log.read();
+    return makeBackup(this.#log.state, this.#options.random);
+  }
+
+  write(request: WriteRequest): Promise<Outcome> {
+    return this.#log.write(request);
+  }
+
+  createNetwork(request: NetworkWriteRequest): Promise<Outcome> {
+    return this.#keys.createNetwork(request);
+  }
+
+  async rotateNetwork(request: RotateRequest): Promise<Outcome> {
+    await this.#log.read();
+    return await this.#keys.rotate(request);
+  }
+
+  async rotateRoot(origin: RequestOrigin, external: ExternalRoot | null): Promise<Outcome> {
+    await this.#log.read();
+    return await this.#rotation.rotate(origin, external);
+  }
+
+  async createToken(request: TokenWriteRequest): Promise<TokenOutcome> {
+    await this.#rotation.begun();
+    return await createToken(this.#log, request);
+  }
+
+  async join(request: JoinRequest, peerAddress: string): Promise<JoinReply> {
+    await this.#log.read();
+    const { id } = this.#options.store.status();
+    return await this.#admission.join(request, peerAddress, this.#member(id).facts);
+  }
+
+  async certify(principal: NodePrincipal, request: CertifyRequest): Promise<CertifyReply> {
+    await this.#log.read();
+    const member = this.#member(principal.id);
+    // With this certificate a demoted host deletes its log.
+    if (member.role === "worker") requireNoVote(member, this.#options.store);
+    return await this.#certifier.certify(principal, member, request);
+  }
+
+  async reclaim(request: ReclaimRequest): Promise<CertifyReply> {
+    await this.#log.read();
+    return await this.certify(this.#certifier.identify(request), request);
+  }
+
+  async checkNetwork(networkId: Id): Promise<NetworkCheck> {
+    await this.#log.read();
+    return this.#checks.start(networkId, "asked", null);
+  }
+
+  checked(nodeId: Id, report: CheckReport): void {
+    this.#member(nodeId);
+    this.#checks.take(nodeId, report);
+  }
+
+  async openStream(nodeId: Id, signal: AbortSignal): Promise<ReadableStream<Bytes>> {
+    await this.#log.read();
+    this.#member(nodeId);
+    this.#checks.connected(nodeId);
+    return this.#streams.open(nodeId, signal);
+  }
+
+  async report(nodeId: Id, report: NodeReport): Promise<ReportReply> {
+    // A deposed leader that has not noticed may not know an endpoint yet, and would call it deleted.
+    if (report.gone.length > 0) await this.#log.read();
+    const node = this.#member(nodeId);
+    const seenBefore = this.#keys.see(nodeId, report);
+    const faults = this.#checks.faults.linesFor(nodeId);
+    const { timeMs: stateTimeMs, steadyMs } = this.now();
+    const reply: ReportReply = { v: 1, stateTimeMs, steadyMs, seenBefore, faults };
+    // The report is late, or from a copy of the machine: it does not describe the node.
+    if (report.number <= seenBefore) return reply;
+    if (this.#presence.record(nodeId, report) === "changed") this.#schedule.changed(nodeId);
+    void this.#timekeeper.look();
+    this.#streams.heard(nodeId, report.received);
+    await this.#reports.take(node, report);
+    await this.#keys.take(nodeId, report);
+    this.#traffic.take(nodeId, report.peerRates);
+    const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
+    const objection = this.#reports.refusalOf(nodeId) ?? this.#copies.faultOf(nodeId);
+    const { facts } = this.#log.state.nodes.get(nodeId) ?? node;
+    return {
+      ...reply,
+      ...(objection !== null && { objection }),
+      ...(!sameAddresses(facts, report.facts) && { keepsOldAddresses: true }),
+      ...(credentials && { credentials }),
+      ...(this.#traffic.isWatched && { wantsRates: true }),
+    };
+  }
+
+  /** Entries were applied: sends nodes what concerns them. */
+  onApplied(results: readonly Applied[]): void {
+    this.#serving.begin();
+    this.#rotation.look();
+    for (const applied of results) {
+      const { changed } = applied;
+      this.#keys.onApplied(applied);
+      this.#schedule.begin();
+      if (changed.managers === "changed") this.#streams.refreshAll();
+      else void this.#streams.refresh(changed.nodes);
+      for (const nodeId of changed.removedNodes) {
+        this.#streams.drop(nodeId);
+        this.#presence.forget(nodeId);
+        this.#reports.forget(nodeId);
+        this.#copies.forget(nodeId);
+        this.#renewals.forget(nodeId);
+        this.#certifier.forget(nodeId);
+      }
+      // The node connects again, and is told to ask for a certificate of its new role.
+      for (const nodeId of changed.reroledNodes) {
+        this.#streams.drop(nodeId);
+        this.#certifier.forget(nodeId);
+      }
+      if (changed.managers === "changed") this.#voters.look();
+    }
+  }
+
+  /** Ends every stream and every duty at once. Resolves when no root is being made any more. */
+  close(): Promise<void> {
+    this.#log.close();
+    this.#voters.close();
+    this.#keys.close();
+    this.#schedule.close();
+    this.#checks.close();
+    this.#serving.close();
+    this.#streams.closeAll();
+    return this.#rotation.close();
+  }
+
+  /** @throws {RejectedError} when the node is not a member */
+  #member(nodeId: Id): Node {
+    const node = this.#log.state.nodes.get(nodeId);
+    if (node !== undefined) return node;
+    const message = `${nodeId} is no longer a member of this cluster`;
+    throw new RejectedError({ code: "not-found", message });
+  }
+}

@@ -1,0 +1,130 @@
+import {
+  type Clock,
+  type Id,
+  jsonDigest,
+  type Logger,
+  Pace,
+  type Principal,
+} from "../../../base/mod.ts";
+import type { CommandBodies, Node, NodeFacts, NodeReport } from "../../../model/mod.ts";
+import type { LeaderLog } from "../leader_log.ts";
+import { RejectedError } from "../rejected_error.ts";
+import { WantedMoves } from "./wanted_moves.ts";
+
+/** Maximum number of ids in one command. */
+const MAX_IDS = 1024;
+/** How long refused facts are not proposed again. They may become valid, as when a hostname becomes free. */
+const ASK_AGAIN_MS = 60_000;
+/** How long a node waits for each change of its facts beyond a burst. A change can make all peers rebuild devices. */
+const CHANGE_MS = 10_000;
+/** Maximum number of changes one right after the other. */
+const CHANGE_BURST = 20;
+const HOSTNAME = "/facts/hostname";
+
+interface RefusedFacts {
+  readonly digest: string;
+  readonly askAgainAtMs: number;
+  /** The member that had the name or the address. When it changes, the facts are proposed again at once. */
+  readonly holder: Node | undefined;
+  readonly message: string;
+}
+
+/** Writes into the log what nodes report and the state needs: changed facts, and endpoints that are gone. */
+export class NodeReports {
+  readonly #log: LeaderLog;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #pace: Pace;
+  readonly #moves: WantedMoves;
+  readonly #refused = new Map<Id, RefusedFacts>();
+
+  constructor(
+    log: LeaderLog,
+    ports: { readonly clock: Clock; readonly logger: Logger },
+  ) {
+    this.#log = log;
+    this.#clock = ports.clock;
+    this.#logger = ports.logger;
+    this.#moves = new WantedMoves(ports.clock);
+    this.#pace = new Pace(ports.clock, (CHANGE_BURST - 1) * CHANGE_MS);
+  }
+
+  /** Resolves when all endpoints in `gone` are deleted, and changed facts are in the log or were refused. */
+  async take(node: Node, report: NodeReport): Promise<void> {
+    const principal: Principal = { kind: "node", id: node.id, role: node.role };
+    // The state keeps routes in this order. In a different one, each report would look like a change.
+    const hostRoutes = report.facts.hostRoutes.toSorted();
+    await this.#describe(node, { ...report.facts, hostRoutes }, principal);
+    const { endpoints } = this.#log.state;
+    // A node deletes no endpoint but its own, whatever it reports.
+    const gone = [...new Set(report.gone)].filter((id) => endpoints.get(id)?.nodeId === node.id);
+    for (let start = 0; start < gone.length; start += MAX_IDS) {
+      const ids = gone.slice(start, start + MAX_IDS);
+      await this.#log.commit(principal, { kind: "endpoints.delete", body: { ids } });
+    }
+  }
+
+  /** Why the facts that the node reports are refused, for people; null: they are not. */
+  refusalOf(nodeId: Id): string | null {
+    return this.#refused.get(nodeId)?.message ?? null;
+  }
+
+  /** The node is no longer a member. */
+  forget(nodeId: Id): void {
+    this.#refused.delete(nodeId);
+    this.#moves.forget(nodeId);
+  }
+
+  /**
+   * Writes changed facts. A report repeats its facts every few seconds: refused ones must not fill the
+   * log.
+   */
+  async #describe(node: Node, facts: NodeFacts, principal: Principal): Promise<void> {
+    const digest = jsonDigest({ ...facts });
+    if (digest === jsonDigest({ ...node.facts })) return this.forget(node.id);
+    const refused = this.#refused.get(node.id);
+    const nowMs = this.#clock.monotonicMs();
+    const isHeld = refused?.holder === undefined ||
+      this.#log.state.nodes.get(refused.holder.id)?.facts === refused.holder.facts;
+    const isRefused = refused?.digest === digest && isHeld && nowMs < refused.askAgainAtMs;
+    const partners = this.#moves.take(node, facts);
+    if (isRefused && partners.length === 0) return;
+    if (this.#pace.waitMs(node.id) > 0) return;
+    this.#pace.charge(node.id, CHANGE_MS);
+    const body = { id: node.id, facts, ...(partners.length > 0 && { partners }) };
+    let error = await this.#propose(body, principal);
+    if (error === null) return this.forget(node.id);
+    // A refused name must not hold back a new address or MTU.
+    const rest = { ...facts, hostname: node.facts.hostname };
+    if (error.field === HOSTNAME && jsonDigest(rest) !== jsonDigest({ ...node.facts })) {
+      error = await this.#propose({ ...body, facts: rest }, principal) ?? error;
+    }
+    const what = error.field === HOSTNAME
+      ? `name ${node.facts.hostname}`
+      : "earlier addresses and facts";
+    this.#refused.set(node.id, {
+      digest,
+      askAgainAtMs: nowMs + ASK_AGAIN_MS,
+      holder: this.#log.state.nodes.get(`${error.details?.node}`),
+      message: `The cluster keeps the ${what} of this host. ${error.message}`,
+    });
+    this.#logger.warn("The new facts of a host are refused", {
+      node: node.id,
+      reason: error.message,
+    });
+  }
+
+  /** Returns why the state has refused the facts, or null. */
+  async #propose(
+    body: CommandBodies["node.describe"],
+    principal: Principal,
+  ): Promise<RejectedError | null> {
+    try {
+      await this.#log.commit(principal, { kind: "node.describe", body });
+      return null;
+    } catch (error) {
+      if (error instanceof RejectedError) return error;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,164 @@
+import { type Bytes, type Cancel, encodeFrame, encodeNews, type Id } from "../../../base/mod.ts";
+import type { CheckOrder, ProjectionHeader } from "../../../model/mod.ts";
+import { StreamFrame } from "../../../protocol/mod.ts";
+import { type PiecedProjection, project } from "../../state/mod.ts";
+import { isRootExposed, managerAddresses } from "./lookup.ts";
+import type { NodeStreamsOptions } from "./node_streams.ts";
+
+const HEARTBEAT_MS = 2_000;
+/**
+ * How long a node may take to report that it has its projection. After that its stream is closed: the node
+ * opens a new one, and until then nothing piles up for it.
+ */
+const PATIENCE_MS = 30_000;
+/** Maximum size of a part: with its header it must fit into a frame. */
+const PART_BYTES = 512 * 1024;
+
+/**
+ * One stream to a node, with a window of one: the next projection is sent when the node has acknowledged
+ * the last. TLS gives no back-pressure here, and a slow node needs only the latest projection.
+ *
+ * Nothing is added either while a frame waits unread. Reports do not come on this stream, so a node could
+ * report and never read.
+ */
+export class NodeStream {
+  readonly readable: ReadableStream<Bytes>;
+  readonly #nodeId: Id;
+  readonly #options: NodeStreamsOptions;
+  readonly #onSent: (projection: PiecedProjection) => void;
+  readonly #onClose: () => void;
+  #controller: ReadableStreamDefaultController<Bytes> | null = null;
+  readonly #orders = new Map<Id, CheckOrder>();
+  /** The last projection that was sent. The node has its pieces, so they are not sent again. */
+  #sent: PiecedProjection | null = null;
+  /** The managers are sent with a projection, but are not part of its digest. */
+  #sentManagers: string | null = null;
+  #acknowledged = true;
+  #closed = false;
+  #cancelHeartbeat: Cancel;
+  #cancelDeadline: Cancel;
+
+  /** Sends no projection before the first {@linkcode NodeStream.refresh}. */
+  constructor(
+    nodeId: Id,
+    options: NodeStreamsOptions,
+    { onSent, onClose }: {
+      readonly onSent: (projection: PiecedProjection) => void;
+      readonly onClose: () => void;
+    },
+  ) {
+    this.#nodeId = nodeId;
+    this.#options = options;
+    this.#onSent = onSent;
+    this.#onClose = onClose;
+    this.readable = new ReadableStream<Bytes>({
+      start: (controller) => void (this.#controller = controller),
+      // Called when all frames have been read.
+      pull: () => {
+        this.refresh();
+        this.#sendOrders();
+      },
+      cancel: () => this.close(),
+    }, { highWaterMark: 0 });
+    this.#cancelHeartbeat = this.#scheduleHeartbeat();
+    this.#cancelDeadline = this.#scheduleDeadline();
+  }
+
+  /** Sends the node's projection, if it has changed and the window is open. */
+  refresh(): void {
+    if (this.#closed || !this.#acknowledged || this.#isBehind()) return;
+    const state = this.#options.state();
+    const { installed, serving } = this.#options;
+    const projection = project(state, this.#nodeId, installed(), serving());
+    if (projection === null) return this.close();
+    const about = { managers: managerAddresses(state), isRootExposed: isRootExposed(state) };
+    const managersText = JSON.stringify(about);
+    const before = this.#sent;
+    if (projection.digest === before?.digest && managersText === this.#sentManagers) return;
+    // Set these before a frame is enqueued: a read may call this function again.
+    this.#sent = projection;
+    this.#sentManagers = managersText;
+    this.#acknowledged = false;
+    this.#onSent(projection);
+    const header: Omit<ProjectionHeader, "part" | "parts"> = {
+      revision: state.revision,
+      stateTimeMs: this.#options.stateTimeMs(),
+      digest: projection.digest,
+      ...about,
+    };
+    for (const frame of projectionFrames(encodeNews(projection, before), header)) {
+      this.#controller?.enqueue(frame);
+    }
+  }
+
+  /** The node has reported, and has the projection that was sent here, or a later one. */
+  heard(): void {
+    if (this.#closed) return;
+    this.#acknowledged = true;
+    this.#cancelDeadline();
+    this.#cancelDeadline = this.#scheduleDeadline();
+    this.refresh();
+  }
+
+  /** Sends an order for a check once, when all earlier frames have been read. */
+  order(order: CheckOrder): void {
+    // Only the latest order for a network is sent: the leader no longer waits for an earlier one.
+    this.#orders.set(order.networkId, order);
+    this.#sendOrders();
+  }
+
+  #sendOrders(): void {
+    for (const [networkId, order] of this.#orders) {
+      if (this.#closed || this.#isBehind()) return;
+      this.#orders.delete(networkId);
+      const header = { stateTimeMs: this.#options.stateTimeMs(), ...order };
+      const frame = { kind: StreamFrame.check, header, body: new Uint8Array() };
+      this.#controller?.enqueue(encodeFrame(frame));
+    }
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#cancelHeartbeat();
+    this.#cancelDeadline();
+    try {
+      this.#controller?.close();
+    } catch {
+      // The reader has cancelled it already.
+    }
+    this.#onClose();
+  }
+
+  /** Whether a frame has not been read yet. */
+  #isBehind(): boolean {
+    return (this.#controller?.desiredSize ?? 0) < 0;
+  }
+
+  #scheduleDeadline(): Cancel {
+    return this.#options.clock.schedule(PATIENCE_MS, () => this.close());
+  }
+
+  #scheduleHeartbeat(): Cancel {
+    return this.#options.clock.schedule(HEARTBEAT_MS, () => {
+      this.#cancelHeartbeat = this.#scheduleHeartbeat();
+      if (this.#isBehind()) return;
+      const header = { stateTimeMs: this.#options.stateTimeMs() };
+      const frame = { kind: StreamFrame.heartbeat, header, body: new Uint8Array() };
+      this.#controller?.enqueue(encodeFrame(frame));
+    });
+  }
+}
+
+function projectionFrames(
+  news: Bytes,
+  { managers, ...header }: Omit<ProjectionHeader, "part" | "parts">,
+): Bytes[] {
+  const parts = Math.ceil(news.length / PART_BYTES);
+  return Array.from({ length: parts }, (_, part) =>
+    encodeFrame({
+      kind: StreamFrame.projection,
+      header: { ...header, part, parts, managers: managers.map((one) => ({ ...one })) },
+      body: news.subarray(part * PART_BYTES, (part + 1) * PART_BYTES),
+    }));
+}

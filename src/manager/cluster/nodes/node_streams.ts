@@ -1,0 +1,151 @@
+import { type Bytes, type Clock, type Id, Slicer } from "../../../base/mod.ts";
+import type { CheckOrder } from "../../../model/mod.ts";
+import type { ClusterState, InstalledSource, PiecedProjection } from "../../state/mod.ts";
+import { NodeStream } from "./node_stream.ts";
+
+/** Maximum number of streams to a node: an old one, and the new one that replaces it. */
+const MAX_STREAMS_PER_NODE = 2;
+
+/** Maximum number of unacknowledged projections remembered for a node. Each stream has at most one. */
+const MAX_SENDS_PER_NODE = 8;
+
+/** What {@linkcode NodeStreams} needs. */
+export interface NodeStreamsOptions {
+  readonly clock: Clock;
+  /** The state as it is now. */
+  readonly state: () => ClusterState;
+  /** The time that the next entry would carry. */
+  readonly stateTimeMs: () => number;
+  /** What nodes have reported about their SAs. */
+  readonly installed: () => InstalledSource;
+  /** The endpoints that get new connections to ports of every host. */
+  readonly serving: () => ReadonlySet<Id>;
+  /** Called with each projection that is sent. */
+  readonly onSent: (nodeId: Id, projection: PiecedProjection) => void;
+}
+
+/** A projection that the node has not acknowledged. */
+interface Send {
+  readonly stream: NodeStream;
+  readonly digest: string;
+}
+
+/** The streams on which nodes receive their projections. */
+export class NodeStreams {
+  readonly #options: NodeStreamsOptions;
+  /** Streams of each node, oldest first. A node without a stream has no entry. */
+  readonly #streams = new Map<Id, Set<NodeStream>>();
+  /** Unacknowledged projections of each node, oldest first, also from streams that have ended. */
+  readonly #sends = new Map<Id, Send[]>();
+  /** Nodes for which the state has changed, and whose streams have not been refreshed yet. */
+  readonly #due = new Set<Id>();
+  #isRefreshing = false;
+  #refreshed: Promise<void> = Promise.resolve();
+
+  constructor(options: NodeStreamsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Opens a stream to a member. It may have two for a while: the new one starts before the old
+   * one is closed, so that a renewed certificate leaves no gap.
+   */
+  open(nodeId: Id, signal: AbortSignal): ReadableStream<Bytes> {
+    const stream: NodeStream = new NodeStream(nodeId, this.#options, {
+      onSent: (projection) => this.#noteSend(nodeId, stream, projection),
+      onClose: () => this.#forget(nodeId, stream),
+    });
+    const ofNode = this.#streams.get(nodeId) ?? new Set();
+    this.#streams.set(nodeId, ofNode.add(stream));
+    const [oldest] = ofNode;
+    if (ofNode.size > MAX_STREAMS_PER_NODE) oldest?.close();
+    signal.addEventListener("abort", () => stream.close(), { once: true });
+    if (signal.aborted) stream.close();
+    else stream.refresh();
+    return stream.readable;
+  }
+
+  isConnected(nodeId: Id): boolean {
+    return this.#streams.has(nodeId);
+  }
+
+  /** Whether the node has yet to acknowledge a projection. */
+  isWaiting(nodeId: Id): boolean {
+    return (this.#sends.get(nodeId)?.length ?? 0) > 0;
+  }
+
+  /**
+   * The state has changed for these nodes. A change of a network concerns all its members, and on a large
+   * network each projection takes 0.1 ms or more to make. So other work has its turn in between, above all
+   * Raft's heartbeats. A node that waits meanwhile gets several changes at once.
+   *
+   * @returns resolves when all projections that can be sent now have been sent
+   */
+  refresh(nodeIds: Iterable<Id>): Promise<void> {
+    for (const nodeId of nodeIds) this.#due.add(nodeId);
+    if (!this.#isRefreshing) this.#refreshed = this.#refreshDue();
+    return this.#refreshed;
+  }
+
+  /** Sends an order for a check to those of the nodes that have a stream. */
+  order(nodeIds: Iterable<Id>, order: CheckOrder): void {
+    for (const nodeId of nodeIds) {
+      for (const stream of this.#streams.get(nodeId) ?? []) stream.order(order);
+    }
+  }
+
+  /** Something has changed that concerns all nodes. */
+  refreshAll(): void {
+    void this.refresh([...this.#streams.keys()]);
+  }
+
+  /**
+   * The node has reported; `received` is the digest of the newest projection that it has. This acknowledges
+   * all earlier ones too, on any stream: a node may receive two on two streams before it reports.
+   */
+  heard(nodeId: Id, received: string | null): void {
+    const sends = this.#sends.get(nodeId) ?? [];
+    sends.splice(0, sends.findLastIndex(({ digest }) => digest === received) + 1);
+    const waiting = new Set(sends.map(({ stream }) => stream));
+    for (const stream of [...this.#streams.get(nodeId) ?? []]) {
+      if (!waiting.has(stream)) stream.heard();
+    }
+  }
+
+  /** Ends all streams of a node. */
+  drop(nodeId: Id): void {
+    for (const stream of [...this.#streams.get(nodeId) ?? []]) stream.close();
+  }
+
+  async #refreshDue(): Promise<void> {
+    this.#isRefreshing = true;
+    const slicer = new Slicer(this.#options.clock);
+    // The loop also reaches nodes that are added meanwhile.
+    for (const nodeId of this.#due) {
+      this.#due.delete(nodeId);
+      for (const stream of [...this.#streams.get(nodeId) ?? []]) stream.refresh();
+      await slicer.pause();
+    }
+    this.#isRefreshing = false;
+  }
+
+  #noteSend(nodeId: Id, stream: NodeStream, projection: PiecedProjection): void {
+    const sends = this.#sends.get(nodeId) ?? [];
+    this.#sends.set(nodeId, sends);
+    sends.push({ stream, digest: projection.digest });
+    if (sends.length > MAX_SENDS_PER_NODE) sends.shift();
+    this.#options.onSent(nodeId, projection);
+  }
+
+  #forget(nodeId: Id, stream: NodeStream): void {
+    const others = this.#streams.get(nodeId);
+    others?.delete(stream);
+    if (others?.size !== 0) return;
+    this.#streams.delete(nodeId);
+    this.#sends.delete(nodeId);
+  }
+
+  closeAll(): void {
+    for (const nodeId of [...this.#streams.keys()]) this.drop(nodeId);
+  }
+}

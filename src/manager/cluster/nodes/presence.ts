@@ -1,0 +1,94 @@
+import type { Clock, Id } from "../../../base/mod.ts";
+import type { ClockSkew, Endpoint, Liveness, NodeReport } from "../../../model/mod.ts";
+import { clockSkew } from "../../../protocol/mod.ts";
+
+/** How long a node may be silent and still count as alive: it reports every three seconds. */
+export const SILENCE_MS = 10_000;
+
+interface Sighting {
+  readonly report: NodeReport;
+  readonly seenAtMs: number;
+  readonly seenAtMonotonicMs: number;
+}
+
+const NEVER_SEEN: Liveness = {
+  alive: false,
+  lastSeenAtMs: null,
+  lastError: null,
+  ipsec: null,
+  unguarded: [],
+  attached: new Set(),
+};
+
+/** The newest report of every node. It belongs to one leadership and is lost with it. */
+export class Presence {
+  readonly #clock: Clock;
+  readonly #beganAtMonotonicMs: number;
+  readonly #sightings = new Map<Id, Sighting>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#beganAtMonotonicMs = clock.monotonicMs();
+  }
+
+  /** @returns `changed` when a route, a policy or the agent has changed on the host since its last report */
+  record(nodeId: Id, report: NodeReport): "changed" | "same" {
+    const before = this.#sightings.get(nodeId)?.report.pathRevision ?? report.pathRevision;
+    this.#sightings.set(nodeId, {
+      report,
+      seenAtMs: this.#clock.nowMs(),
+      seenAtMonotonicMs: this.#clock.monotonicMs(),
+    });
+    return before === report.pathRevision ? "same" : "changed";
+  }
+
+  /** Whether its kernel has all that the node has received. */
+  hasApplied(nodeId: Id): boolean {
+    const { received = null, applied = null } = this.#sightings.get(nodeId)?.report ?? {};
+    return received !== null && applied === received;
+  }
+
+  /** `connected`: whether its stream is open. The kernel closes it at once when the agent dies. */
+  of(nodeId: Id, connected: boolean): Liveness {
+    const sighting = this.#sightings.get(nodeId);
+    if (sighting === undefined) return { ...NEVER_SEEN, alive: connected };
+    const silentForMs = this.#clock.monotonicMs() - sighting.seenAtMonotonicMs;
+    // This leader's clock may have been set since.
+    const { clockAheadMs = 0 } = clockSkew(sighting.seenAtMs + silentForMs, this.#clock.nowMs());
+    return {
+      alive: connected && silentForMs < SILENCE_MS,
+      ...this.skewOf(nodeId),
+      lastSeenAtMs: sighting.seenAtMs - clockAheadMs,
+      lastError: sighting.report.lastError,
+      ipsec: sighting.report.ipsec,
+      unguarded: sighting.report.unguarded,
+      attached: new Set(sighting.report.attached),
+    };
+  }
+
+  /**
+   * Whether an endpoint has a workload on a host that reports. A closed stream does not count: an agent may just restart.
+   *
+   * @returns null when this leader or the host's agent has only just begun, and does not know yet
+   */
+  serves({ id, nodeId }: Pick<Endpoint, "id" | "nodeId">): boolean | null {
+    const sighting = this.#sightings.get(nodeId);
+    const silentSinceMs = sighting?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
+    if (this.#clock.monotonicMs() - silentSinceMs >= SILENCE_MS) return false;
+    if (sighting === undefined) return null;
+    if (sighting.report.attached.includes(id)) return true;
+    return sighting.report.applied === null ? null : false;
+  }
+
+  /** How the node's clock differs from this leader's, if it has reported recently. */
+  skewOf(nodeId: Id): ClockSkew {
+    const sighting = this.#sightings.get(nodeId);
+    if (sighting?.report.nowMs === undefined) return {};
+    if (this.#clock.monotonicMs() - sighting.seenAtMonotonicMs >= SILENCE_MS) return {};
+    return clockSkew(sighting.report.nowMs, sighting.seenAtMs);
+  }
+
+  forget(nodeId: Id): void {
+    this.#sightings.delete(nodeId);
+  }
+}

@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { HandClock } from "../../../base/testing/clock.ts";
+import { factsOf, reportOf } from "../testing/plane.ts";
+import { Presence } from "./presence.ts";
+
+Deno.test("a node is alive while it reports and its stream is open", () => {
+  const clock = new HandClock();
+  const presence = new Presence(clock);
+  assert.deepEqual(presence.of("a", false), {
+    alive: false,
+    lastSeenAtMs: null,
+    lastError: null,
+    ipsec: null,
+    unguarded: [],
+    attached: new Set(),
+  });
+  // A stream that has just been opened, before the first report.
+  assert.equal(presence.of("a", true).alive, true);
+  const seenAtMs = clock.nowMs();
+  presence.record("a", reportOf(factsOf("a"), { lastError: "no VXLAN", attached: ["e"] }));
+  clock.pass(9_999);
+  assert.deepEqual(presence.of("a", true), {
+    alive: true,
+    lastSeenAtMs: seenAtMs,
+    lastError: "no VXLAN",
+    ipsec: null,
+    unguarded: [],
+    attached: new Set(["e"]),
+  });
+  assert.equal(presence.of("a", false).alive, false);
+  clock.pass(1);
+  assert.equal(presence.of("a", true).alive, false);
+});
+
+Deno.test("setting the wall clock changes no node's liveness", () => {
+  const clock = new HandClock();
+  const presence = new Presence(clock);
+  presence.record("a", reportOf(factsOf("a")));
+  clock.jump(3_600_000);
+  assert.equal(presence.of("a", true).alive, true);
+  clock.pass(10_000);
+  clock.jump(-7_200_000);
+  assert.equal(presence.of("a", true).lastSeenAtMs, clock.nowMs() - 10_000);
+  assert.equal(presence.of("a", true).alive, false);
+});
+
+Deno.test("a removed node counts as never seen", () => {
+  const presence = new Presence(new HandClock());
+  presence.record("a", reportOf(factsOf("a")));
+  presence.forget("a");
+  assert.equal(presence.of("a", false).lastSeenAtMs, null);
+});

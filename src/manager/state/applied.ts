@@ -1,0 +1,44 @@
+import type { Id } from "../../base/mod.ts";
+import type { Outcome } from "../../model/mod.ts";
+import type { Touched } from "./decision.ts";
+
+/** What an entry has changed, so that only the affected projections are made again. */
+export interface ChangeSet {
+  /** Members whose projection may have changed, and new members. */
+  readonly nodes: ReadonlySet<Id>;
+  /** Nodes that are no longer members. */
+  readonly removedNodes: ReadonlySet<Id>;
+  /** Members that have a new role. */
+  readonly reroledNodes: ReadonlySet<Id>;
+  /** Any setting. */
+  readonly settings: "changed" | "same";
+  /** Roots, their key, or a member's key that was retired. */
+  readonly authority: "changed" | "same";
+  /** The set of managers, or the address of a manager. */
+  readonly managers: "changed" | "same";
+}
+
+/** The result of an entry. */
+export interface Applied {
+  /** Done, or why not. */
+  readonly outcome: Outcome;
+  /** Whether this is the answer of an earlier entry with the same request. */
+  readonly repeated: boolean;
+  /** Empty when it was rejected or repeated. */
+  readonly changed: ChangeSet;
+}
+
+/** The change set of a command, from what it has touched. */
+export function changeSetOf(touched: Touched): ChangeSet {
+  return {
+    nodes: new Set(touched.nodes ?? []),
+    removedNodes: new Set(touched.removedNodes ?? []),
+    reroledNodes: new Set(touched.reroledNodes ?? []),
+    settings: touched.settings ? "changed" : "same",
+    authority: touched.authority ? "changed" : "same",
+    managers: touched.managers ? "changed" : "same",
+  };
+}
+
+/** For a command that was rejected, repeated or had nothing to change. */
+export const NOTHING_CHANGED: ChangeSet = changeSetOf({});

@@ -1,0 +1,150 @@
+import { SLOTS } from "../../lib/esp/mod.ts";
+import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../model/mod.ts";
+import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
+import { subnet } from "./networks/subnet.ts";
+import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
+import {
+  aliases,
+  allowedNodes,
+  authority,
+  certificateRecord,
+  der,
+  endpointName,
+  id,
+  key32,
+  labels,
+  mac,
+  mtuBytes,
+  name,
+  nodeFacts,
+  nodeIds,
+  nodeMove,
+  operatorRole,
+  overlayAddress,
+  ports,
+  revision,
+  role,
+  sha256Text,
+} from "./validate.ts";
+
+const SECOND_MS = 1000;
+const TEN_YEARS_MS = 3650 * 24 * 60 * 60 * SECOND_MS;
+/** Maximum lengths of the lists in one command, which limit its work. */
+const MAX_CREATED = 64;
+const MAX_DELETED = 1024;
+const MAX_FREED = 1024;
+const MAX_PARTNERS = 1024;
+const MAX_RETIRED = 6;
+
+const epoch = integer(1, Number.MAX_SAFE_INTEGER);
+
+const newNode: Check<NewNode> = object(
+  { id, role, labels, facts: nodeFacts, certificate: certificateRecord },
+  {},
+);
+
+const newEndpoint: Check<NewEndpoint> = object(
+  { id, networkId: id, nodeId: id },
+  { name: endpointName, aliases, ports, ip: overlayAddress, mac },
+);
+
+const identified = object({ id }, { ifRevision: revision });
+
+/** Checks the body of each command, field by field and without the state. */
+const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
+  "cluster.create": object(
+    { clusterId: id, incarnation: id, authority, settings, node: newNode },
+    {},
+  ),
+  "cluster.update": object({ settings: partialSettings }, { ifRevision: revision }),
+  "token.create": object({
+    id,
+    secretHash: sha256Text,
+    role,
+    lifetimeMs: integer(SECOND_MS, TEN_YEARS_MS),
+    uses: integer(1, 100_000),
+  }, { operatorId: id, rootNumber: revision }),
+  "token.delete": identified,
+  "node.join": object({ secretHash: sha256Text, node: newNode }, {}),
+  "node.certify": object({ id, certificate: certificateRecord }, {}),
+  "node.describe": object({ id, facts: nodeFacts }, { partners: array(nodeMove, 0, MAX_PARTNERS) }),
+  "node.update": object({ id }, { labels, role, keepRoot: flag, ifRevision: revision }),
+  "node.remove": object({ id }, { keepRoot: flag, ifRevision: revision }),
+  "node.retire-key": object({ id, serial: text(1, 64) }, {}),
+  "ca.rotate": object({ rootNumber: revision, root: der, rootKey: der, crossCertificate: der }, {}),
+  "ca.finish": object({ rootNumber: revision }, {}),
+  "ca.give-up": object({ id }, {}),
+  "ca.renew": object({}, { id }),
+  "network.create": object(
+    { id, name, labels, allowedNodes },
+    {
+      subnet: subnet(8, 29),
+      mtuBytes,
+      unguardedNodes: nodeIds,
+      internal: flag,
+      encryption: object({ secret: key32 }, { rotationIntervalMs }),
+    },
+  ),
+  "network.update": object(
+    { id },
+    {
+      labels,
+      mtuBytes: nullable(mtuBytes),
+      allowedNodes,
+      unguardedNodes: nodeIds,
+      rotationIntervalMs: nullable(rotationIntervalMs),
+      ifRevision: revision,
+    },
+  ),
+  "network.rotate": object({ id, epoch, secret: key32 }, {}),
+  "network.retire": object({ id, epochs: array(epoch, 1, MAX_RETIRED) }, {}),
+  "node.publish-key": object({
+    id,
+    incarnation: id,
+    bootKey: object({ publicKey: key32, bootId: text(1, 64), reportNumber: revision }, {}),
+  }, {}),
+  "time.tick": object({}, {}),
+  "numbers.free": object({
+    slots: array(integer(0, SLOTS - 1), 0, MAX_FREED),
+    indexes: array(integer(1, 65535), 0, MAX_FREED),
+    upTo: revision,
+  }, {}),
+  "cluster.recover": object(
+    { incarnation: id, secrets: array(key32, 0, SLOTS) },
+    { keep: id, node: newNode },
+  ),
+  "autolock.set": object({ lockKey: nullable(key32) }, { ifRevision: revision }),
+  "operator.create": object({
+    id,
+    name,
+    role: operatorRole,
+    secretHash: sha256Text,
+    lifetimeMs: integer(SECOND_MS, TEN_YEARS_MS),
+  }, {}),
+  "operator.login": object({ id, spkiHash: sha256Text }, {}),
+  "operator.delete": identified,
+  "network.delete": identified,
+  "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, { byWorker: flag }),
+  "endpoint.rename": object({ id, name: nullable(endpointName), aliases }, {
+    ifRevision: revision,
+  }),
+  "endpoints.delete": object({ ids: array(id, 1, MAX_DELETED) }, { ifRevision: revision }),
+};
+
+/** Whether this program knows a command of that name. */
+export function isCommandKind(kind: string): kind is CommandKind {
+  return Object.hasOwn(bodies, kind);
+}
+
+/**
+ * Reads a command's body.
+ *
+ * @throws {Rejected} `invalid-value`, naming the field
+ */
+export function checkBody<Kind extends CommandKind>(
+  kind: Kind,
+  body: unknown,
+): CommandBodies[Kind] {
+  const check: Check<CommandBodies[Kind]> = bodies[kind];
+  return check(body, "");
+}

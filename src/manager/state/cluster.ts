@@ -1,0 +1,84 @@
+import { canonicalJson } from "../../base/mod.ts";
+import type { Settings } from "../../model/mod.ts";
+import { firstRoot } from "./authority/root_history.ts";
+import type { Decide } from "./decision.ts";
+import { newMember } from "./nodes/nodes.ts";
+import { reject, rejectValue, requireRevision } from "./rejected.ts";
+import { requireConsistent } from "./settings.ts";
+import type { Tables } from "./tables.ts";
+
+export const createCluster: Decide<"cluster.create"> = (tables, body) => {
+  if (tables.cluster !== null) {
+    reject("cluster-exists", `The cluster ${tables.cluster.clusterId} exists already`);
+  }
+  requireConsistent(body.settings, "/settings");
+  if (body.node.role !== "manager") {
+    reject("invalid-value", "The first node must be a manager", { field: "/node/role" });
+  }
+  const addMember = newMember(tables, body.node, null);
+  return {
+    commit: (revision) => {
+      const { clusterId, incarnation, authority, settings } = body;
+      tables.setCluster({
+        clusterId,
+        incarnation,
+        generation: 0,
+        authority,
+        rootHistory: firstRoot(tables.timeMs),
+        settings,
+        settingsRevision: revision,
+      });
+      addMember(revision);
+      return {
+        value: { id: body.node.id },
+        touched: { nodes: [body.node.id], settings: true, authority: true, managers: true },
+      };
+    },
+  };
+};
+
+export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
+  const cluster = tables.requireCluster();
+  requireRevision(cluster.settingsRevision, body.ifRevision);
+  const settings: Settings = { ...cluster.settings, ...body.settings };
+  requireConsistent(settings, "/settings");
+  if (canonicalJson({ ...settings }) === canonicalJson({ ...cluster.settings })) {
+    return { value: { settings, settingsRevision: cluster.settingsRevision } };
+  }
+  if (settings.controlPort !== cluster.settings.controlPort) {
+    rejectValue(
+      "/settings/controlPort",
+      "Each manager has its own control port: run `agent advertise ADDRESS:PORT` on it",
+    );
+  }
+  requirePortsUnused(tables, settings);
+  return {
+    commit: (revision) => {
+      tables.setCluster({ ...cluster, settings, settingsRevision: revision });
+      const projected = settings.plainVxlanPort !== cluster.settings.plainVxlanPort ||
+        settings.addressPool !== cluster.settings.addressPool ||
+        settings.minUnderlayMtuBytes !== cluster.settings.minUnderlayMtuBytes;
+      return {
+        value: { settings, settingsRevision: revision },
+        touched: { nodes: projected ? tables.nodes.keys() : [], settings: true },
+      };
+    },
+  };
+};
+
+/** The port is in the selectors of SAs and policies: after a change none of them would match. */
+function requirePortsUnused(tables: Tables, settings: Settings): void {
+  if (settings.encryptedVxlanPortBase === tables.requireCluster().settings.encryptedVxlanPortBase) {
+    return;
+  }
+  const encrypted = [...tables.networks.values()].filter(({ keys }) => keys !== null);
+  if (encrypted.length === 0) return;
+  reject(
+    "in-use",
+    `Encrypted networks (${encrypted.length}) have ports from there on: delete them first`,
+    {
+      field: "/settings/encryptedVxlanPortBase",
+      details: { networks: encrypted.slice(0, 100).map(({ id }) => id) },
+    },
+  );
+}

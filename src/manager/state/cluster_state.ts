@@ -1,0 +1,377 @@
+import { type Id, quote } from "../../base/mod.ts";
+import type {
+  Authority,
+  Autolock,
+  ClusterEvent,
+  CommandEntry,
+  CommandKind,
+  Endpoint,
+  Moment,
+  Network,
+  Node,
+  Operator,
+  RequestRecord,
+  RootHistory,
+  Settings,
+  Token,
+  WaitingNumber,
+} from "../../model/mod.ts";
+import { type Applied, changeSetOf, NOTHING_CHANGED } from "./applied.ts";
+import {
+  askForRenewal,
+  finishRotation,
+  giveUpMember,
+  retireKey,
+  rotateRoot,
+} from "./authority/authority.ts";
+import { setAutolock } from "./authority/autolock.ts";
+import { createOperator, deleteOperator, logInOperator } from "./authority/operators.ts";
+import { checkBody, isCommandKind } from "./bodies.ts";
+import { createCluster, updateCluster } from "./cluster.ts";
+import type { Decide } from "./decision.ts";
+import { checkEnvelope } from "./entry.ts";
+import { beginEvent, type EntryCaller } from "./events/events.ts";
+import { freeNumbers, publishKey, retireEpochs, rotateNetwork } from "./keys/keys.ts";
+import { createEndpoints, deleteEndpoints, renameEndpoint } from "./networks/endpoints.ts";
+import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
+import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
+import { createToken, deleteToken } from "./nodes/tokens.ts";
+import { jsonOf } from "./outcome.ts";
+import { recoverCluster } from "./recover.ts";
+import { reject, Rejected } from "./rejected.ts";
+import { AnsweredRequests } from "./requests.ts";
+import { Tables } from "./tables.ts";
+
+const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
+  "cluster.create": createCluster,
+  "cluster.update": updateCluster,
+  "token.create": createToken,
+  "token.delete": deleteToken,
+  "node.join": joinNode,
+  "node.certify": certifyNode,
+  "node.describe": describeNode,
+  "node.update": updateNode,
+  "node.remove": removeNode,
+  "node.retire-key": retireKey,
+  "ca.rotate": rotateRoot,
+  "ca.finish": finishRotation,
+  "ca.give-up": giveUpMember,
+  "ca.renew": askForRenewal,
+  "network.create": createNetwork,
+  "network.update": updateNetwork,
+  "network.delete": deleteNetwork,
+  "network.rotate": rotateNetwork,
+  "network.retire": retireEpochs,
+  "node.publish-key": publishKey,
+  "time.tick": () => ({ value: {} }),
+  "numbers.free": freeNumbers,
+  "cluster.recover": recoverCluster,
+  "autolock.set": setAutolock,
+  "operator.create": createOperator,
+  "operator.login": logInOperator,
+  "operator.delete": deleteOperator,
+  "endpoints.create": createEndpoints,
+  "endpoint.rename": renameEndpoint,
+  "endpoints.delete": deleteEndpoints,
+};
+
+/** The contents of a {@linkcode ClusterState}, for snapshots and projections. */
+export interface Internals {
+  readonly tables: Tables;
+  readonly requests: AnsweredRequests;
+}
+
+let reveal: (state: ClusterState) => Internals;
+let assemble: (internals: Internals) => ClusterState;
+
+/**
+ * The state of the cluster. It changes only in {@linkcode ClusterState.apply}. Readers see the maps
+ * themselves, so what they read is consistent only until the next `await`. The objects in the maps never
+ * change: a changed network is a new object.
+ */
+export class ClusterState {
+  readonly #tables: Tables;
+  readonly #requests: AnsweredRequests;
+
+  private constructor(internals: Internals) {
+    this.#tables = internals.tables;
+    this.#requests = internals.requests;
+  }
+
+  static {
+    reveal = (state) => ({ tables: state.#tables, requests: state.#requests });
+    assemble = (internals) => new ClusterState(internals);
+  }
+
+  /** Before the first command: no cluster yet. */
+  static empty(): ClusterState {
+    return new ClusterState({ tables: new Tables(), requests: new AnsweredRequests() });
+  }
+
+  /** Whether `cluster.create` was applied. Before that, some of the getters below throw. */
+  get exists(): boolean {
+    return this.#tables.cluster !== null;
+  }
+
+  /**
+   * The cluster to which the certificates, streams and keys belong.
+   *
+   * @throws {InvariantError} before the cluster exists
+   */
+  get clusterId(): Id {
+    return this.#tables.requireCluster().clusterId;
+  }
+
+  /**
+   * Changes with each restore or recovery.
+   *
+   * @throws {InvariantError} before the cluster exists
+   */
+  get incarnation(): Id {
+    return this.#tables.requireCluster().incarnation;
+  }
+
+  /** How many incarnations there were before. @throws {InvariantError} before the cluster exists */
+  get generation(): number {
+    return this.#tables.requireCluster().generation;
+  }
+
+  /**
+   * Roots and the key that signs.
+   *
+   * @throws {InvariantError} before the cluster exists
+   */
+  get authority(): Authority {
+    return this.#tables.requireCluster().authority;
+  }
+
+  /** How the authority came to its present root. @throws {InvariantError} before the cluster exists */
+  get rootHistory(): RootHistory {
+    return this.#tables.requireCluster().rootHistory;
+  }
+
+  /**
+   * All settings.
+   *
+   * @throws {InvariantError} before the cluster exists
+   */
+  get settings(): Settings {
+    return this.#tables.requireCluster().settings;
+  }
+
+  /** Revision of the last change of the settings; 0 before the cluster exists. */
+  get settingsRevision(): number {
+    return this.#tables.cluster?.settingsRevision ?? 0;
+  }
+
+  /** How many commands have changed the state. */
+  get revision(): number {
+    return this.#tables.revision;
+  }
+
+  /** The moment of the last entry. A leader writes one at least every minute. */
+  get now(): Moment {
+    return this.#tables.now;
+  }
+
+  /** The leader's wall clock at the last entry. It may go back. */
+  get timeMs(): number {
+    return this.#tables.timeMs;
+  }
+
+  /** All members. */
+  get nodes(): ReadonlyMap<Id, Node> {
+    return this.#tables.nodes;
+  }
+
+  /** All networks. */
+  get networks(): ReadonlyMap<Id, Network> {
+    return this.#tables.networks;
+  }
+
+  /** Whether a network has endpoints on several nodes. */
+  get hasSharedNetworks(): boolean {
+    return this.#tables.sharedNetworks.size > 0;
+  }
+
+  /** Whether a network is encrypted. */
+  get hasEncryptedNetworks(): boolean {
+    return this.#tables.keys.secrets.size > 0;
+  }
+
+  /** All endpoints. */
+  get endpoints(): ReadonlyMap<Id, Endpoint> {
+    return this.#tables.endpoints;
+  }
+
+  /** All tokens. An expired one is kept for a week, so that it can be told from an unknown one. */
+  get tokens(): ReadonlyMap<Id, Token> {
+    return this.#tables.tokens;
+  }
+
+  /** Whether managers lock their disks. */
+  get autolock(): Autolock {
+    return this.#tables.autolock;
+  }
+
+  /** All operators. An expired one is kept until a person removes it. */
+  get operators(): ReadonlyMap<Id, Operator> {
+    return this.#tables.operators;
+  }
+
+  /** The newest 1,000 events, oldest first. */
+  events(): readonly ClusterEvent[] {
+    return this.#tables.events.all();
+  }
+
+  /** Slots and indexes of removed networks and nodes, while a member may still have SAs of them. */
+  get waitingNumbers(): Iterable<WaitingNumber> {
+    return this.#tables.keys.waiting;
+  }
+
+  /** The kept answer to a request, or null. A repeated request gets it, even if the state has changed. */
+  answered(
+    request: Pick<CommandEntry, "principal" | "requestId" | "bodyHash">,
+  ): RequestRecord | null {
+    return this.#requests.kept(request, this.#tables.steadyMs);
+  }
+
+  /** The member of that host name, in either case. */
+  nodeByName(hostname: string): Node | undefined {
+    return this.#tables.nodeByName.get(hostname.toLowerCase());
+  }
+
+  /** The member whose current or previous certificate has this key. */
+  nodeBySpki(spkiHash: string): Node | undefined {
+    return this.#tables.nodeBySpki.get(spkiHash);
+  }
+
+  /** Whether a member has this control or VTEP address, in canonical text and without a port. */
+  isMemberAddress(address: string): boolean {
+    return this.#tables.memberAddresses.has(address);
+  }
+
+  /** The network of that name. */
+  networkByName(name: string): Network | undefined {
+    return this.#tables.networkByName.get(name);
+  }
+
+  /** The token with this hash of its secret. */
+  tokenBySecret(secretHash: string): Token | undefined {
+    return this.#tables.tokenBySecret.get(secretHash);
+  }
+
+  /** The endpoint of that name in a network. */
+  endpointByName(networkId: Id, name: string): Endpoint | undefined {
+    if (!this.#tables.networks.has(networkId)) return undefined;
+    return this.#tables.networkIndex(networkId).byName.get(name);
+  }
+
+  /** Endpoints of a network, ordered by id; none when there is no such network. */
+  endpointsOf(networkId: Id): readonly Endpoint[] {
+    if (!this.#tables.networks.has(networkId)) return [];
+    return this.#tables.networkIndex(networkId).endpoints.ordered();
+  }
+
+  /** Endpoints on a node, ordered by id; none when there is no such node. */
+  endpointsOnNode(nodeId: Id): readonly Endpoint[] {
+    if (!this.#tables.nodes.has(nodeId)) return [];
+    return this.#tables.nodeIndex(nodeId).endpoints.ordered();
+  }
+
+  /** Ids of the networks on which a node has an endpoint. */
+  networksOfNode(nodeId: Id): readonly Id[] {
+    if (!this.#tables.nodes.has(nodeId)) return [];
+    return [...this.#tables.nodeIndex(nodeId).networks.keys()];
+  }
+
+  /** Ids of the nodes that have an endpoint on a network. */
+  nodesOfNetwork(networkId: Id): readonly Id[] {
+    if (!this.#tables.networks.has(networkId)) return [];
+    return [...this.#tables.networkIndex(networkId).nodes.keys()];
+  }
+
+  /** Applies a committed entry, or returns why it is rejected. Never throws, for any entry. */
+  apply(entry: CommandEntry): Applied {
+    const tables = this.#tables;
+    const given: unknown = entry;
+    const envelope = attempt(() => checkEnvelope(given));
+    if ("rejection" in envelope) return unchanged(envelope.rejection);
+    const { at, steadyMs = at } = envelope.value;
+    tables.timeMs = at;
+    tables.steadyMs = Math.max(tables.steadyMs, steadyMs);
+    this.#requests.drop(tables.steadyMs);
+    const verdict = this.#requests.judge(envelope.value, tables.steadyMs);
+    if (verdict.kind !== "new") {
+      return {
+        outcome: verdict.outcome,
+        repeated: verdict.kind === "repeated",
+        changed: NOTHING_CHANGED,
+      };
+    }
+    const { kind, body } = envelope.value;
+    const done = attempt(() => this.#run(kind, body, envelope.value));
+    const applied = "rejection" in done ? unchanged(done.rejection) : done.value;
+    this.#requests.keep(envelope.value, tables.steadyMs, applied.outcome);
+    return applied;
+  }
+
+  #run(kind: string, body: unknown, caller: EntryCaller): Applied {
+    if (!isCommandKind(kind)) {
+      reject("unknown-command", `This version of agent knows no command ${quote(kind)}`);
+    }
+    if (kind !== "cluster.create" && this.#tables.cluster === null) {
+      reject("no-cluster", "There is no cluster yet: agent init makes one");
+    }
+    return this.#decide(kind, body, caller);
+  }
+
+  #decide<Kind extends CommandKind>(kind: Kind, body: unknown, caller: EntryCaller): Applied {
+    const tables = this.#tables;
+    const decide: Decide<Kind> = deciders[kind];
+    const checked = checkBody(kind, body);
+    const decision = decide(tables, checked);
+    if ("value" in decision) {
+      const value = jsonOf(kind, decision.value);
+      return {
+        outcome: { ok: true, revision: tables.revision, value },
+        repeated: false,
+        changed: NOTHING_CHANGED,
+      };
+    }
+    const revision = ++tables.revision;
+    const addEvent = beginEvent(tables, kind, checked, caller);
+    const { value, touched } = decision.commit(revision);
+    addEvent();
+    return {
+      outcome: { ok: true, revision, value: jsonOf(kind, value) },
+      repeated: false,
+      changed: changeSetOf(touched),
+    };
+  }
+}
+
+/** Only for other files of this folder. */
+export function internalsOf(state: ClusterState): Internals {
+  return reveal(state);
+}
+
+/** Only for other files of this folder. */
+export function stateOf(internals: Internals): ClusterState {
+  return assemble(internals);
+}
+
+function attempt<T>(
+  work: () => T,
+): { readonly value: T } | { readonly rejection: Rejected["rejection"] } {
+  try {
+    return { value: work() };
+  } catch (error) {
+    if (error instanceof Rejected) return { rejection: error.rejection };
+    throw error;
+  }
+}
+
+function unchanged(rejection: Rejected["rejection"]): Applied {
+  return { outcome: { ok: false, rejection }, repeated: false, changed: NOTHING_CHANGED };
+}

@@ -1,0 +1,192 @@
+import type { Id } from "../../../base/mod.ts";
+import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
+import type { Tables } from "../tables.ts";
+
+/** What events may show of an object. Fields are picked one by one, so that no secret gets in. */
+export interface Shown extends EventObject {
+  /** The most important first. Null and undefined: it has no value. */
+  readonly fields: Readonly<Record<string, string | number | boolean | null | undefined>>;
+}
+
+/** How a command becomes an event. */
+export interface EventRule<Body> {
+  /** The verb between actor and object. With `changed`, there is an event only if a shown field differs. */
+  readonly action: string;
+  /** Called before and after the change; undefined while the object does not exist. */
+  readonly show: (tables: Tables, body: Body) => Shown | undefined;
+  /**
+   * `always`: the event is routine. Use it for all that a worker can repeat at will. `by-leader`: it is routine if
+   * the leader acts by itself. Absent: it never is.
+   */
+  readonly routine?: "always" | "by-leader";
+  /** There is an event only if an operator or the command line has asked. */
+  readonly onlyByPeople?: true;
+}
+
+/** Workloads come and go all the time. */
+const ENDPOINTS = { routine: "always", onlyByPeople: true } as const;
+
+/** The event of each command; null: it has none. */
+export const EVENT_RULES: {
+  readonly [Kind in CommandKind]: EventRule<CommandBodies[Kind]> | null;
+} = {
+  "cluster.create": { action: "founded", show: showManagers },
+  "cluster.update": { action: "changed", show: showSettings },
+  "cluster.recover": { action: "recovered", show: showManagers },
+  "token.create": { action: "created", show: showToken },
+  "token.delete": { action: "removed", show: showToken },
+  "node.join": { action: "joined", show: (tables, { node }) => showNode(tables, node) },
+  "node.certify": null,
+  "node.describe": { action: "changed", show: showNode, routine: "always" },
+  "node.update": { action: "changed", show: showNode },
+  "node.remove": { action: "removed", show: showNode },
+  "node.publish-key": null,
+  "node.retire-key": null,
+  "ca.rotate": { action: "rotated", show: showAuthority },
+  "ca.finish": { action: "changed", show: showAuthority },
+  "ca.give-up": { action: "changed", show: showAuthority },
+  "ca.renew": {
+    action: "renewed",
+    show: (tables, { id }) => id === undefined ? showCluster(tables, {}) : showNode(tables, { id }),
+  },
+  "network.create": { action: "created", show: showNetwork },
+  "network.update": { action: "changed", show: showNetwork },
+  "network.delete": { action: "removed", show: showNetwork },
+  "network.rotate": { action: "rekeyed", show: showNetwork, routine: "by-leader" },
+  "network.retire": null,
+  "time.tick": null,
+  "numbers.free": null,
+  "autolock.set": { action: "changed", show: showAutolock },
+  "operator.create": { action: "added", show: showOperator },
+  "operator.login": { action: "logged in", show: showOperator },
+  "operator.delete": { action: "removed", show: showOperator },
+  "endpoints.create": {
+    ...ENDPOINTS,
+    action: "created",
+    show: (tables, { endpoints }) => showEndpoints(tables, endpoints.map(({ id }) => id)),
+  },
+  "endpoint.rename": {
+    ...ENDPOINTS,
+    action: "changed",
+    show: (tables, { id }) => showEndpoints(tables, [id]),
+  },
+  "endpoints.delete": {
+    ...ENDPOINTS,
+    action: "removed",
+    show: (tables, { ids }) => showEndpoints(tables, ids),
+  },
+};
+
+interface Identified {
+  readonly id: Id;
+}
+
+function showCluster({ cluster }: Tables, fields: Shown["fields"]): Shown | undefined {
+  return cluster === null
+    ? undefined
+    : { kind: "cluster", id: cluster.clusterId, name: "", fields };
+}
+
+function showSettings(tables: Tables): Shown | undefined {
+  return showCluster(tables, sorted("", { ...tables.cluster?.settings }));
+}
+
+function showAutolock(tables: Tables): Shown | undefined {
+  const { lockKey } = tables.autolock;
+  return showCluster(tables, { autolock: lockKey === null ? "off" : "on", lockKey });
+}
+
+function showManagers(tables: Tables): Shown | undefined {
+  const managers = [...tables.nodes.values()].filter(({ role }) => role === "manager");
+  return showCluster(tables, {
+    managers: hostnames(tables, managers.map(({ id }) => id)),
+    generation: tables.cluster?.generation || null,
+  });
+}
+
+function showAuthority(tables: Tables): Shown {
+  const { clusterId, authority, rootHistory } = tables.requireCluster();
+  const fields = {
+    root: rootHistory.rootNumber,
+    trustedRoots: authority.roots.length,
+    givenUp: hostnames(tables, rootHistory.givenUp),
+  };
+  return { kind: "authority", id: clusterId, name: "", fields };
+}
+
+function showToken(tables: Tables, { id }: Identified): Shown | undefined {
+  const token = tables.tokens.get(id);
+  if (token === undefined) return undefined;
+  const { role, usesLeft, lifetimeMs } = token;
+  const fields = { role, uses: usesLeft, lifetimeMs };
+  return { kind: "token", id, name: "", fields };
+}
+
+function showOperator(tables: Tables, { id }: Identified): Shown | undefined {
+  const operator = tables.operators.get(id);
+  if (operator === undefined) return undefined;
+  const { name, role, lifetimeMs } = operator;
+  return { kind: "operator", id, name, fields: { role, lifetimeMs } };
+}
+
+function showNode(tables: Tables, { id }: Identified): Shown | undefined {
+  const node = tables.nodes.get(id);
+  if (node === undefined) return undefined;
+  const { hostname, controlAddress, vtepAddress, underlayMtuBytes, agentVersion } = node.facts;
+  const fields = {
+    role: node.role,
+    controlAddress,
+    token: node.tokenId,
+    vtepAddress,
+    underlayMtuBytes,
+    agentVersion,
+    ...sorted("labels.", node.labels),
+  };
+  return { kind: "node", id, name: hostname, fields };
+}
+
+function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
+  const network = tables.networks.get(id);
+  if (network === undefined) return undefined;
+  const { name, subnet, keys, mtuBytes, allowedNodes: allowed } = network;
+  const fields = {
+    subnet,
+    encrypted: keys !== null,
+    internal: network.internal || null,
+    allowedNodes: allowed === "any" ? allowed : hostnames(tables, allowed.ids),
+    allowedLabels: allowed === "any" ? null : pairs(allowed.labels),
+    unguardedNodes: hostnames(tables, network.unguardedNodes),
+    epoch: keys?.epochs[0]?.epoch,
+    rotationIntervalMs: keys?.rotationIntervalMs,
+    mtuBytes,
+    ...sorted("labels.", network.labels),
+  };
+  return { kind: "network", id, name, fields };
+}
+
+/** The first of the endpoints stands for all. */
+function showEndpoints(tables: Tables, ids: readonly Id[]): Shown | undefined {
+  const [first, ...others] = ids.flatMap((id) => tables.endpoints.get(id) ?? []);
+  if (first === undefined) return undefined;
+  const fields = {
+    network: tables.networks.get(first.networkId)?.name,
+    node: hostnames(tables, [first.nodeId]),
+    ip: first.ip,
+    aliases: first.aliases.join(",") || null,
+    otherEndpoints: others.length || null,
+  };
+  return { kind: "endpoint", id: first.id, name: first.name ?? "", fields };
+}
+
+function hostnames(tables: Tables, ids: readonly Id[]): string | null {
+  return ids.map((id) => tables.nodes.get(id)?.facts.hostname ?? id).sort().join(",") || null;
+}
+
+function pairs(labels: Labels): string | null {
+  return Object.keys(labels).sort().map((key) => `${key}=${labels[key]}`).join(",") || null;
+}
+
+/** A replica that began from a snapshot has keys in a different order, and must make the same event. */
+function sorted(prefix: string, fields: Shown["fields"]): Shown["fields"] {
+  return Object.fromEntries(Object.keys(fields).sort().map((key) => [prefix + key, fields[key]]));
+}

@@ -1,0 +1,94 @@
+import { findOrdered, type Id, present } from "../../../base/mod.ts";
+import type { KeyHolder, Moment, NetworkKeys } from "../../../model/mod.ts";
+
+/**
+ * The nodes that may have SAs of an encrypted network. A node is one of them from its first endpoint on the
+ * network until none of its SAs can be left:
+ *
+ *     (none) ─► attached ◄─► left ─► former ─► (the network is deleted, and the node has confirmed it)
+ *                  ▲                   │
+ *                  └───────────────────┘
+ *
+ * `left`: its SAs stay in its kernel, because a key is never installed twice and its endpoint may come back.
+ * `former`: all epochs of which it has secrets are retired, so it is told to delete its SAs. Whether it has
+ * done so is not known, because it may be switched off.
+ */
+
+/** The entry of a node among the holders, or null. */
+export function holderOf({ holders }: NetworkKeys, id: Id): KeyHolder | null {
+  return findOrdered(holders, ({ nodeId }) => nodeId, id);
+}
+
+/** The newest epoch. There always is one. */
+export function newestEpoch({ epochs }: NetworkKeys): number {
+  return present(epochs[0], "The newest epoch").epoch;
+}
+
+/** All nodes that may still have SAs of the network. */
+export function everyHolder({ holders, formerHolders }: NetworkKeys): Id[] {
+  return [...holders.map(({ nodeId }) => nodeId), ...formerHolders];
+}
+
+/** These nodes now have an endpoint on the network, and had none before. */
+export function attach(keys: NetworkKeys, nodeIds: ReadonlySet<Id>, revision: number): NetworkKeys {
+  const others = keys.holders.filter(({ nodeId }) => !nodeIds.has(nodeId));
+  const attached = [...nodeIds].map((nodeId) => ({ nodeId, since: revision, leftAtEpoch: null }));
+  return {
+    ...keys,
+    holders: byNode([...others, ...attached]),
+    formerHolders: keys.formerHolders.filter((nodeId) => !nodeIds.has(nodeId)),
+  };
+}
+
+/** The last endpoints of these nodes on the network were deleted. */
+export function leave(keys: NetworkKeys, nodeIds: ReadonlySet<Id>): NetworkKeys {
+  const leftAtEpoch = newestEpoch(keys);
+  return {
+    ...keys,
+    holders: keys.holders.map((holder) =>
+      nodeIds.has(holder.nodeId) ? { ...holder, leftAtEpoch } : holder
+    ),
+  };
+}
+
+/** The node is no longer a member: a new epoch must make the secrets that it knows useless soon. */
+export function remove(keys: NetworkKeys, nodeId: Id): NetworkKeys {
+  const known = holderOf(keys, nodeId) !== null;
+  return {
+    ...keys,
+    holders: keys.holders.filter((holder) => holder.nodeId !== nodeId),
+    formerHolders: keys.formerHolders.filter((id) => id !== nodeId),
+    rotation: known ? "due" : keys.rotation,
+  };
+}
+
+/** Begins an epoch, which is the newest from now on. */
+export function beginEpoch(keys: NetworkKeys, epoch: number, now: Moment): NetworkKeys {
+  const older = keys.epochs.map((one) => ({
+    ...one,
+    supersededMs: one.supersededMs ?? now.steadyMs,
+  }));
+  return {
+    ...keys,
+    epochs: [{ epoch, since: now, supersededMs: null }, ...older],
+    rotation: "by-interval",
+  };
+}
+
+/** Retires epochs. A node that left before the oldest live epoch becomes a former holder. */
+export function retire(keys: NetworkKeys, retired: ReadonlySet<number>): NetworkKeys {
+  const epochs = keys.epochs.filter(({ epoch }) => !retired.has(epoch));
+  const oldest = present(epochs.at(-1), "The oldest epoch").epoch;
+  const isGone = ({ leftAtEpoch }: KeyHolder) => leftAtEpoch !== null && leftAtEpoch < oldest;
+  const gone = keys.holders.filter(isGone).map(({ nodeId }) => nodeId);
+  return {
+    ...keys,
+    epochs,
+    holders: keys.holders.filter((holder) => !isGone(holder)),
+    formerHolders: [...keys.formerHolders, ...gone].sort(),
+  };
+}
+
+function byNode(holders: readonly KeyHolder[]): KeyHolder[] {
+  return [...holders].sort((left, right) => left.nodeId < right.nodeId ? -1 : 1);
+}

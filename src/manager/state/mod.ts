@@ -1,0 +1,47 @@
+/**
+ * The replicated state: a pure, deterministic machine. {@linkcode ClusterState.apply} takes each committed
+ * command. It is total: it changes the state, or rejects the command and changes nothing. It never signs,
+ * draws random bytes or reads a clock. Each entry carries the time: see `time.ts`.
+ *
+ * {@linkcode project} makes a node's projection: what the node should have. The {@linkcode ChangeSet} of
+ * each applied entry names the nodes whose projection has to be made again. {@linkcode encodeEntry} and
+ * {@linkcode encodeSnapshot} make the bytes of the log and of snapshots.
+ *
+ * Permissions are checked before a command is proposed, not here. A request's `from` is the steady time at
+ * which it was made. A request that is over a minute old is refused.
+ *
+ * ```ts
+ * import { ClusterState, decodeEntry, NOTHING_INSTALLED, project, valueOf } from "./mod.ts";
+ *
+ * declare const bytes: Uint8Array;
+ * const state = ClusterState.empty();
+ * const { outcome, changed } = state.apply(decodeEntry(bytes));
+ * if (outcome.ok) valueOf("network.create", outcome.value).vni;
+ * for (const nodeId of changed.nodes) project(state, nodeId, NOTHING_INSTALLED);
+ * ```
+ *
+ * @module
+ */
+export { isAllowed } from "./networks/allowed.ts";
+export type { Applied, ChangeSet } from "./applied.ts";
+export { awaitsAutolock } from "./authority/autolock.ts";
+export { ClusterState } from "./cluster_state.ts";
+export { StateDecodeError, type StateDecodeErrorCode } from "./decode_error.ts";
+export { decodeEntry, encodeEntry } from "./entry.ts";
+export { operatorRemainingMs } from "./authority/operators.ts";
+export { type CommandValues, valueOf } from "./outcome.ts";
+export { type PiecedProjection, project } from "./projection/project.ts";
+export { ingressEndpoints } from "./projection/project_ingress.ts";
+export {
+  cutInstalled,
+  type InstalledSource,
+  NOTHING_INSTALLED,
+} from "./projection/project_keys.ts";
+export { hasMoved, holdsRotation, isRenewalDue, isTokenDead } from "./authority/root_history.ts";
+export {
+  captureSnapshot,
+  decodeSnapshot,
+  encodeSnapshot,
+  SnapshotDecoder,
+} from "./snapshot/snapshot.ts";
+export { refusalOfVtep } from "./nodes/underlay.ts";

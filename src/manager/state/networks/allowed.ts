@@ -1,0 +1,58 @@
+import { type Id, present } from "../../../base/mod.ts";
+import type { AllowedNodes, Endpoint, Labels, Node } from "../../../model/mod.ts";
+import { reject } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+
+/** Maximum number of ids that a rejection lists. */
+const MAX_LISTED = 100;
+
+/** A node may attach when it is listed, or when labels are required and it has all of them. */
+export function isAllowed(
+  allowed: AllowedNodes,
+  node: { readonly id: Id; readonly labels: Labels },
+): boolean {
+  if (allowed === "any" || allowed.ids.includes(node.id)) return true;
+  const wanted = Object.entries(allowed.labels);
+  return wanted.length > 0 && wanted.every(([key, value]) => node.labels[key] === value);
+}
+
+/** Listed nodes must be members: an unknown id is a mistake. */
+export function requireMembers(
+  tables: Tables,
+  { allowedNodes = "any", unguardedNodes = [] }: {
+    readonly allowedNodes?: AllowedNodes;
+    readonly unguardedNodes?: readonly Id[];
+  },
+): void {
+  if (allowedNodes !== "any") requireEach(tables, allowedNodes.ids, "/allowedNodes/ids");
+  requireEach(tables, unguardedNodes, "/unguardedNodes");
+}
+
+function requireEach(tables: Tables, ids: readonly Id[], field: string): void {
+  for (const id of ids) {
+    if (!tables.nodes.has(id)) reject("not-found", `There is no node ${id}`, { field });
+  }
+}
+
+/** Rejects because these endpoints, ordered by id, are in the way; lists the first of them. */
+export function rejectInUse(endpoints: readonly Endpoint[], message: string): never {
+  const ids = endpoints.map((endpoint) => endpoint.id);
+  reject("in-use", message, {
+    details: { endpoints: ids.slice(0, MAX_LISTED), endpointCount: ids.length },
+  });
+}
+
+/** Endpoints of the network on nodes that would no longer be allowed. */
+export function endpointsNotAllowed(
+  tables: Tables,
+  networkId: Id,
+  allowed: AllowedNodes,
+): Endpoint[] {
+  const index = tables.networkIndex(networkId);
+  const denied = new Set<Id>();
+  for (const nodeId of index.nodes.keys()) {
+    const node: Node = present(tables.nodes.get(nodeId), "The node of an endpoint");
+    if (!isAllowed(allowed, node)) denied.add(nodeId);
+  }
+  return index.endpoints.ordered().filter((endpoint) => denied.has(endpoint.nodeId));
+}

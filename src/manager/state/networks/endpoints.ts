@@ -1,0 +1,319 @@
+import { type Id, type MacText, parseMac, present, quote } from "../../../base/mod.ts";
+import type { Endpoint, EndpointNames, Network, NewEndpoint, Node } from "../../../model/mod.ts";
+import { defaultMac } from "../../../protocol/mod.ts";
+import type { Decide } from "../decision.ts";
+import { attach, holderOf, leave } from "../keys/holders.ts";
+import { requireWithinQuota } from "../nodes/worker_quota.ts";
+import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
+import { isAllowed } from "./allowed.ts";
+import { defaultMacOwner, formatIpv4, isInside, isReserved, lowestFreeAddress } from "./ipam.ts";
+import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
+
+/** A network in the command, with the addresses and names that the command's own endpoints take. */
+interface Draft {
+  readonly network: Network;
+  readonly index: NetworkIndex;
+  readonly ips: Set<number>;
+  readonly macs: Set<MacText>;
+  readonly names: Set<string>;
+  readonly aliases: Set<string>;
+  /** The network's `lowestFree` after the command. */
+  lowestFree: number;
+}
+
+/** An endpoint of the command, as far as it is decided. */
+interface Planned {
+  readonly asked: NewEndpoint;
+  readonly draft: Draft;
+  readonly field: string;
+  ip: number | null;
+}
+
+export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
+  const planned = plan(tables, body.endpoints);
+  requireFreePorts(tables, body.endpoints);
+  // Chosen addresses come first, so that no automatic one of the same command takes them.
+  for (const one of planned) one.ip = chosenAddress(one);
+  for (const one of planned) one.ip ??= formerAddress(tables, one);
+  for (const one of planned) one.ip ??= automaticAddress(tables, one);
+  if (body.byWorker === true) requireWithinQuota(tables, body.endpoints);
+  const made = planned.map((one) => ({ ...one, mac: macOf(one) }));
+  return {
+    commit: (revision) => {
+      const nodes = new Set<Id>();
+      for (const { draft } of made) draft.index.lowestFree = draft.lowestFree;
+      const endpoints = made.map(({ asked, ip, mac }): Endpoint => {
+        const endpoint: Endpoint = {
+          id: asked.id,
+          networkId: asked.networkId,
+          nodeId: asked.nodeId,
+          name: asked.name ?? null,
+          aliases: asked.aliases ?? [],
+          ports: asked.ports ?? [],
+          ip: formatIpv4(present(ip, "The address of an endpoint")),
+          mac,
+          createdAtMs: tables.timeMs,
+          revision,
+        };
+        tables.addEndpoint(endpoint);
+        return endpoint;
+      });
+      for (const nodeId of nodesWithPortsOf(tables, endpoints)) nodes.add(nodeId);
+      for (const { draft } of made) {
+        for (const nodeId of draft.index.nodes.keys()) nodes.add(nodeId);
+      }
+      for (const network of new Set(made.map(({ draft }) => draft.network))) {
+        for (const nodeId of attachNodes(tables, network, revision)) nodes.add(nodeId);
+      }
+      return { value: { endpoints }, touched: { nodes } };
+    },
+  };
+};
+
+export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
+  const { id, name, aliases } = body;
+  const before = tables.endpoints.get(id);
+  if (before === undefined) reject("not-found", `There is no endpoint ${id}`, { field: "/id" });
+  requireRevision(before.revision, body.ifRevision);
+  if (aliases[0] !== before.aliases[0] && before.ports.some(({ mode }) => mode === "ingress")) {
+    rejectValue(
+      "/aliases",
+      "The first alias cannot change: it says which endpoints share this one's port of every host",
+    );
+  }
+  const draft = openDraft(tables, before.networkId, "");
+  takeNames(draft, id, body, "");
+  return {
+    commit: (revision) => {
+      const endpoint = { ...before, name, aliases, revision };
+      tables.deleteEndpoint(before);
+      tables.addEndpoint(endpoint);
+      return { value: endpoint, touched: { nodes: new Set(draft.index.nodes.keys()) } };
+    },
+  };
+};
+
+export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
+  const found: Endpoint[] = [];
+  for (const id of new Set(body.ids)) {
+    const endpoint = tables.endpoints.get(id);
+    if (endpoint === undefined) continue;
+    requireRevision(endpoint.revision, body.ifRevision);
+    found.push(endpoint);
+  }
+  const ids = found.map((endpoint) => endpoint.id);
+  if (ids.length === 0) return { value: { ids } };
+  return {
+    commit: () => {
+      const nodes = new Set<Id>(nodesWithPortsOf(tables, found));
+      for (const networkId of new Set(found.map((endpoint) => endpoint.networkId))) {
+        for (const nodeId of tables.networkIndex(networkId).nodes.keys()) nodes.add(nodeId);
+      }
+      for (const endpoint of found) tables.deleteEndpoint(endpoint);
+      for (const networkId of new Set(found.map((endpoint) => endpoint.networkId))) {
+        leaveNodes(tables, networkId);
+      }
+      return { value: { ids }, touched: { nodes } };
+    },
+  };
+};
+
+/** Resolves networks and nodes, and checks all that does not depend on addresses. */
+function plan(tables: Tables, asked: readonly NewEndpoint[]): Planned[] {
+  const ids = new Set<Id>();
+  const drafts = new Map<Id, Draft>();
+  return asked.map((one, position) => {
+    const field = `/endpoints/${position}`;
+    if (ids.has(one.id) || tables.endpoints.has(one.id)) {
+      rejectValue(`${field}/id`, "An endpoint has this id already");
+    }
+    ids.add(one.id);
+    const draft = drafts.get(one.networkId) ?? openDraft(tables, one.networkId, field);
+    drafts.set(one.networkId, draft);
+    const node = requireAllowed(tables, draft.network, one.nodeId, `${field}/nodeId`);
+    requireEncryption(draft.network, node, `${field}/nodeId`);
+    takeNames(draft, one.id, { name: one.name ?? null, aliases: one.aliases ?? [] }, field);
+    return { asked: one, draft, field, ip: null };
+  });
+}
+
+function openDraft(tables: Tables, networkId: Id, field: string): Draft {
+  const network = tables.networks.get(networkId);
+  if (network === undefined) {
+    reject("not-found", `There is no network ${networkId}`, { field: `${field}/networkId` });
+  }
+  return {
+    network,
+    index: tables.networkIndex(networkId),
+    ips: new Set(),
+    macs: new Set(),
+    names: new Set(),
+    aliases: new Set(),
+    lowestFree: tables.networkIndex(networkId).lowestFree,
+  };
+}
+
+/** A name leads to one endpoint. An alias may lead to several, so it cannot be the name of a further one. */
+function takeNames(draft: Draft, id: Id, { name, aliases }: EndpointNames, field: string): void {
+  const { index, names } = draft;
+  const requireNoName = (wanted: string, at: string) => {
+    const holder = index.byName.get(wanted);
+    if (!names.has(wanted) && (holder === undefined || holder.id === id)) return;
+    rejectName(draft, `is called ${quote(wanted)}`, at, holder);
+  };
+  if (name !== null) {
+    requireNoName(name, `${field}/name`);
+    const holder = index.aliases.has(name)
+      ? index.endpoints.ordered().find((other) => other.id !== id && other.aliases.includes(name))
+      : undefined;
+    if (draft.aliases.has(name) || holder !== undefined) {
+      rejectName(draft, `has the alias ${quote(name)}`, `${field}/name`, holder);
+    }
+  }
+  aliases.forEach((alias, position) => requireNoName(alias, `${field}/aliases/${position}`));
+  if (name !== null) names.add(name);
+  for (const alias of aliases) draft.aliases.add(alias);
+}
+
+function rejectName(
+  { network }: Draft,
+  what: string,
+  field: string,
+  holder: Endpoint | undefined,
+): never {
+  reject("name-taken", `An endpoint of ${network.name} ${what} already`, {
+    field,
+    ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
+  });
+}
+
+function requireAllowed(tables: Tables, network: Network, nodeId: Id, field: string): Node {
+  const node = tables.nodes.get(nodeId);
+  if (node === undefined) reject("not-found", `There is no node ${nodeId}`, { field });
+  if (isAllowed(network.allowedNodes, node)) return node;
+  reject(
+    "node-not-allowed",
+    `The node ${node.facts.hostname} may not attach to ${network.name}: ` +
+      "change the network's allowedNodes, or use a different node",
+    { field, details: { node: node.id, network: network.id } },
+  );
+}
+
+function requireEncryption(network: Network, { id, facts }: Node, field: string): void {
+  if (network.keys === null || facts.encryption === "ok") return;
+  reject(
+    "encryption-unavailable",
+    `The node ${facts.hostname} cannot have endpoints on ${network.name}, which is encrypted: ` +
+      facts.encryption,
+    { field, details: { node: id, network: network.id } },
+  );
+}
+
+/** Makes nodes with a first endpoint on the network holders. Returns the nodes whose projection shows it. */
+function attachNodes(tables: Tables, { id }: Network, revision: number): Id[] {
+  const network = present(tables.networks.get(id), "The network of an endpoint");
+  const { keys } = network;
+  if (keys === null) return [];
+  const come = [...tables.networkIndex(id).nodes.keys()].filter((nodeId) =>
+    holderOf(keys, nodeId)?.leftAtEpoch !== null
+  );
+  if (come.length === 0) return [];
+  const next = attach(keys, new Set(come), revision);
+  tables.putNetwork({ ...network, keys: next });
+  return next.holders.map(({ nodeId }) => nodeId);
+}
+
+/** Marks holders that no longer have an endpoint on the network as left. */
+function leaveNodes(tables: Tables, networkId: Id): void {
+  const network = present(tables.networks.get(networkId), "The network of an endpoint");
+  const { keys } = network;
+  if (keys === null) return;
+  const { nodes } = tables.networkIndex(networkId);
+  const gone = keys.holders.filter(({ nodeId, leftAtEpoch }) =>
+    leftAtEpoch === null && !nodes.has(nodeId)
+  );
+  if (gone.length === 0) return;
+  const left = new Set(gone.map(({ nodeId }) => nodeId));
+  tables.putNetwork({ ...network, keys: leave(keys, left) });
+}
+
+function chosenAddress({ asked, draft, field }: Planned): number | null {
+  if (asked.ip === undefined) return null;
+  const { network, index } = draft;
+  const at = `${field}/ip`;
+  const ip = ipv4Number(asked.ip);
+  if (!isInside(index.prefix, ip)) {
+    reject("address-outside-subnet", `${asked.ip} is not in ${network.subnet}`, { field: at });
+  }
+  if (isReserved(index.prefix, ip)) {
+    rejectValue(
+      at,
+      `${asked.ip} is never given out: in ${network.subnet} the lowest address, the one above it ` +
+        "and the highest are reserved",
+    );
+  }
+  const holder = index.byIp.get(ip);
+  if (holder !== undefined || draft.ips.has(ip)) {
+    reject("address-taken", `${asked.ip} is taken in ${network.name}`, {
+      field: at,
+      ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
+    });
+  }
+  draft.ips.add(ip);
+  return ip;
+}
+
+function formerAddress(
+  tables: Tables,
+  { asked: { networkId, name }, draft }: Planned,
+): number | null {
+  const ip = name === undefined ? undefined : tables.former.named(networkId, name)?.ip;
+  if (ip === undefined || draft.ips.has(ip)) return null;
+  draft.ips.add(ip);
+  return ip;
+}
+
+/** The lowest free address that no name waits for. Without one, the former address that has waited longest. */
+function automaticAddress(tables: Tables, { draft, field }: Planned): number {
+  const { index, ips, network } = draft;
+  const former = tables.former.of(network.id);
+  const lowest = lowestFreeAddress(
+    index.prefix,
+    draft.lowestFree,
+    (candidate) => index.byIp.has(candidate) || ips.has(candidate) || former.has(candidate),
+  );
+  if (lowest !== null) draft.lowestFree = lowest + 1;
+  const ip = lowest ?? former.keys().find((candidate) => !ips.has(candidate));
+  if (ip === undefined) {
+    reject(
+      "subnet-exhausted",
+      `All addresses of ${network.subnet} are taken in ${network.name}: delete endpoints, or ` +
+        "create a network with a larger subnet",
+      { field },
+    );
+  }
+  ips.add(ip);
+  return ip;
+}
+
+function macOf({ asked, draft, field, ip }: Planned): MacText {
+  const { network, index } = draft;
+  const own = present(ip, "The address of an endpoint");
+  if (asked.mac === undefined) return defaultMac(network.vni, own);
+  const at = `${field}/mac`;
+  // Otherwise the next endpoint with that address could not have its default MAC.
+  const owner = defaultMacOwner({ vni: network.vni, prefix: index.prefix }, parseMac(asked.mac));
+  if (owner !== null && owner !== own) {
+    reject("mac-taken", `${asked.mac} belongs to the address ${formatIpv4(owner)}`, { field: at });
+  }
+  const holder = index.byMac.get(asked.mac);
+  if (holder !== undefined || draft.macs.has(asked.mac)) {
+    reject("mac-taken", `${asked.mac} is taken in ${network.name}`, {
+      field: at,
+      ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
+    });
+  }
+  draft.macs.add(asked.mac);
+  return asked.mac;
+}

@@ -1,0 +1,252 @@
+import { canonicalJson, Cidr, type Id, present, quote } from "../../../base/mod.ts";
+import { SLOTS } from "../../../lib/esp/mod.ts";
+import type { Network, NetworkKeys } from "../../../model/mod.ts";
+import type { Decide } from "../decision.ts";
+import { everyHolder } from "../keys/holders.ts";
+import { bindingPrefixes } from "../nodes/host_routes.ts";
+import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
+import { lowestFreeSubnet } from "./ipam.ts";
+import {
+  formatIpv4Prefix,
+  type Ipv4Prefix,
+  type PrefixIndex,
+  prefixSize,
+  toIpv4Prefix,
+} from "./prefix_index.ts";
+
+export const createNetwork: Decide<"network.create"> = (tables, body) => {
+  if (tables.networks.has(body.id)) rejectValue("/id", "A network has this id already");
+  const namesake = tables.networkByName.get(body.name);
+  if (namesake !== undefined) {
+    reject("name-taken", `A network is called ${quote(body.name)} already`, {
+      field: "/name",
+      details: { network: namesake.id },
+    });
+  }
+  requireMembers(tables, body);
+  const subnet = body.subnet === undefined
+    ? automaticSubnet(tables)
+    : chosenSubnet(tables, body.subnet);
+  const vni = tables.vnis.peek();
+  if (vni === null) reject("vnis-exhausted", "All VNIs from 4096 to 16777215 are in use");
+  const { encryption } = body;
+  const slot = encryption === undefined ? null : freeSlot(tables);
+  return {
+    commit: (revision) => {
+      const network: Network = {
+        id: body.id,
+        name: body.name,
+        vni,
+        subnet,
+        labels: body.labels,
+        mtuBytes: body.mtuBytes ?? null,
+        allowedNodes: body.allowedNodes,
+        unguardedNodes: body.unguardedNodes ?? [],
+        internal: body.internal ?? true,
+        keys: slot === null ? null : {
+          slot,
+          rotationIntervalMs: encryption?.rotationIntervalMs ?? null,
+          epochs: [{ epoch: 1, since: tables.now, supersededMs: null }],
+          holders: [],
+          formerHolders: [],
+          rotation: "by-interval",
+        },
+        createdAtMs: tables.timeMs,
+        revision,
+      };
+      tables.vnis.take(vni);
+      tables.putNetwork(network);
+      if (slot !== null && encryption !== undefined) {
+        tables.keys.slots.take(slot);
+        tables.keys.setSecrets(network.id, new Map([[1, encryption.secret]]));
+      }
+      return { value: network, touched: {} };
+    },
+  };
+};
+
+export const updateNetwork: Decide<"network.update"> = (tables, body) => {
+  const network = findNetwork(tables, body.id);
+  requireRevision(network.revision, body.ifRevision);
+  const updated: Network = {
+    ...network,
+    labels: body.labels ?? network.labels,
+    mtuBytes: body.mtuBytes === undefined ? network.mtuBytes : body.mtuBytes,
+    allowedNodes: body.allowedNodes ?? network.allowedNodes,
+    unguardedNodes: body.unguardedNodes ?? network.unguardedNodes,
+    keys: keysWithInterval(network, body.rotationIntervalMs),
+  };
+  requireMembers(tables, body);
+  if (body.allowedNodes !== undefined) {
+    const inTheWay = endpointsNotAllowed(tables, network.id, body.allowedNodes);
+    if (inTheWay.length > 0) {
+      rejectInUse(
+        inTheWay,
+        `Endpoints of ${network.name} (${inTheWay.length}) are on nodes that would not be allowed: ` +
+          "delete them first",
+      );
+    }
+  }
+  if (isSame(updated, network)) {
+    return { value: network };
+  }
+  return {
+    commit: (revision) => {
+      const next: Network = { ...updated, revision };
+      tables.putNetwork(next);
+      const projected = next.mtuBytes !== network.mtuBytes ||
+        !isSameIds(next.unguardedNodes, network.unguardedNodes);
+      const members = tables.networkIndex(network.id).nodes;
+      return { value: next, touched: projected ? { nodes: members.keys() } : {} };
+    },
+  };
+};
+
+export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
+  const network = findNetwork(tables, body.id);
+  requireRevision(network.revision, body.ifRevision);
+  const { endpoints } = tables.networkIndex(network.id);
+  if (endpoints.size > 0) {
+    rejectInUse(
+      endpoints.ordered(),
+      `The network ${network.name} has endpoints (${endpoints.size}): delete them first`,
+    );
+  }
+  return {
+    commit: (revision) => {
+      const { keys } = network;
+      tables.deleteNetwork(network);
+      if (keys === null) return { value: { id: network.id }, touched: {} };
+      // These nodes now delete their SAs of the network. The slot is free when all have confirmed that.
+      const nodes = everyHolder(keys);
+      tables.keys.release({ kind: "slot", number: keys.slot }, revision, nodes);
+      return { value: { id: network.id }, touched: { nodes } };
+    },
+  };
+};
+
+function freeSlot(tables: Tables): number {
+  const slot = tables.keys.slots.peek();
+  if (slot !== null) return slot;
+  reject(
+    "slots-exhausted",
+    `All ${SLOTS} slots of encrypted networks are in use, or may still be in SAs on hosts that have ` +
+      "not confirmed their deletion: delete networks, and remove nodes that are gone for good",
+    { field: "/encryption" },
+  );
+}
+
+function keysWithInterval(
+  { keys, name }: Network,
+  rotationIntervalMs: number | null | undefined,
+): NetworkKeys | null {
+  if (rotationIntervalMs === undefined) return keys;
+  if (keys === null) {
+    reject("not-encrypted", `${name} is not encrypted: it has no keys that could be changed`, {
+      field: "/rotationIntervalMs",
+    });
+  }
+  return keys.rotationIntervalMs === rotationIntervalMs ? keys : { ...keys, rotationIntervalMs };
+}
+
+function isSame(left: Network, right: Network): boolean {
+  const { allowedNodes: allowed } = left;
+  const { allowedNodes: otherAllowed } = right;
+  return left.mtuBytes === right.mtuBytes && left.keys === right.keys &&
+    isSameIds(left.unguardedNodes, right.unguardedNodes) &&
+    canonicalJson(left.labels) === canonicalJson(right.labels) &&
+    canonicalJson(allowed === "any" ? allowed : { ...allowed }) ===
+      canonicalJson(otherAllowed === "any" ? otherAllowed : { ...otherAllowed });
+}
+
+function isSameIds(left: readonly Id[], right: readonly Id[]): boolean {
+  return canonicalJson([...left]) === canonicalJson([...right]);
+}
+
+function findNetwork(tables: Tables, id: Id): Network {
+  const network = tables.networks.get(id);
+  if (network === undefined) reject("not-found", `There is no network ${id}`, { field: "/id" });
+  return network;
+}
+
+function automaticSubnet(tables: Tables): string {
+  const { addressPool, subnetPrefixLength } = tables.requireCluster().settings;
+  const pool = toIpv4Prefix(Cidr.parse(addressPool));
+  const last = tables.subnetSearch;
+  const goesOn = last !== null && last.pool === addressPool && last.length === subnetPrefixLength;
+  const found = lowestFreeSubnet(
+    pool,
+    subnetPrefixLength,
+    [tables.subnets, tables.hostPrefixes],
+    goesOn ? last.from : pool.start,
+  );
+  tables.subnetSearch = {
+    pool: addressPool,
+    length: subnetPrefixLength,
+    from: found?.start ?? pool.start + prefixSize(pool.length),
+  };
+  return formatIpv4Prefix(found ?? subnetOverRoutes(tables, pool));
+}
+
+/** A subnet that overlaps only routes which are not binding. */
+function subnetOverRoutes(tables: Tables, pool: Ipv4Prefix): Ipv4Prefix {
+  const { settings } = tables.requireCluster();
+  const { addressPool, subnetPrefixLength: length } = settings;
+  const binding = bindingPrefixes(tables.nodes.values(), settings);
+  const found = lowestFreeSubnet(pool, length, [tables.subnets, binding], pool.start);
+  if (found !== null) return found;
+  const unused = lowestFreeSubnet(pool, length, [tables.subnets], pool.start);
+  const obstacle = unused === null ? null : obstacleOf(tables, binding, unused);
+  reject(
+    "pool-exhausted",
+    `No /${length} of the pool ${addressPool} is free of networks and of hosts' routes` +
+      `${
+        obstacle === null ? "" : `, such as ${obstacle.text}`
+      }: choose a subnet, or enlarge the pool`,
+  );
+}
+
+function chosenSubnet(tables: Tables, subnet: string): string {
+  const prefix = toIpv4Prefix(Cidr.parse(subnet));
+  const taken = tables.subnets.overlap(prefix);
+  if (taken !== null) {
+    const holder = holderOf(tables.subnets.holderOf(taken), tables.networks);
+    reject(
+      "subnet-taken",
+      `${subnet} overlaps ${holder.subnet} of the network ${holder.name}: choose a different one`,
+      { field: "/subnet", details: { network: holder.id } },
+    );
+  }
+  requireFreeOnHosts(tables, subnet, prefix);
+  return subnet;
+}
+
+function requireFreeOnHosts(tables: Tables, subnet: string, prefix: Ipv4Prefix): void {
+  if (tables.hostPrefixes.overlap(prefix) === null) return;
+  const binding = bindingPrefixes(tables.nodes.values(), tables.requireCluster().settings);
+  const obstacle = obstacleOf(tables, binding, prefix);
+  if (obstacle === null) return;
+  reject("subnet-in-use-on-host", `${subnet} overlaps ${obstacle.text}: choose a different one`, {
+    field: "/subnet",
+    details: obstacle.details,
+  });
+}
+
+/** Names the route of a host that overlaps a prefix; null when there is none. */
+function obstacleOf(tables: Tables, routes: PrefixIndex, prefix: Ipv4Prefix) {
+  const found = routes.overlap(prefix);
+  if (found === null) return null;
+  const { id, facts } = holderOf(routes.holderOf(found), tables.nodes);
+  const route = formatIpv4Prefix(found);
+  const what = found.length === 32 ? "address or route" : "route";
+  return {
+    text: `the ${what} ${route} of the host ${facts.hostname}`,
+    details: { node: id, route },
+  };
+}
+
+function holderOf<T>(id: Id | undefined, all: ReadonlyMap<Id, T>): T {
+  return present(all.get(present(id, "The holder of a prefix")), "The holder of a prefix");
+}

@@ -1,0 +1,144 @@
+import { type Id, present } from "../../../base/mod.ts";
+import { SLOTS } from "../../../lib/esp/mod.ts";
+import type { Endpoint, NewEndpoint, Node, PublishedPort } from "../../../model/mod.ts";
+import { reject, rejectValue } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+
+/** A port with the endpoint that it leads to, or will lead to after the same command. */
+interface Publication {
+  readonly port: PublishedPort;
+  readonly holder: Pick<Endpoint | NewEndpoint, "id" | "name" | "networkId" | "nodeId" | "aliases">;
+}
+
+/** Rejects ports that are taken on their hosts, or that the node cannot publish. */
+export function requireFreePorts(tables: Tables, asked: readonly NewEndpoint[]): void {
+  const earlier: Publication[] = [];
+  asked.forEach((holder, position) => {
+    const { nodeId, ports = [] } = holder;
+    if (ports.length === 0) return;
+    const node = present(tables.nodes.get(nodeId), "The node of an endpoint");
+    const field = `/endpoints/${position}/ports`;
+    requireGateway(node, field);
+    ports.forEach((port, index) => {
+      const one = { port, holder };
+      if (port.mode === "ingress") requireIngress(tables, one, node, `${field}/${index}`);
+      const clash = [...publicationsOf(tables, port), ...earlier].find((other) =>
+        conflict(one, other)
+      );
+      if (clash !== undefined) rejectTaken(tables, port, clash, `${field}/${index}/hostPort`);
+      earlier.push(one);
+    });
+  });
+}
+
+/** The nodes whose projection shows that these endpoints come, go or move because every host has a port of theirs. */
+export function nodesWithPortsOf(
+  tables: Tables,
+  endpoints: readonly Pick<Endpoint, "ports">[],
+): Iterable<Id> {
+  const hasIngress = endpoints.some(({ ports }) => ports.some(({ mode }) => mode === "ingress"));
+  return hasIngress ? tables.nodes.keys() : [];
+}
+
+/** The nodes whose projection lists all members: every node while there is a port of every host, else none. */
+export function nodesWithIngress(tables: Tables): Iterable<Id> {
+  return tables.ports.ingress().length > 0 ? tables.nodes.keys() : [];
+}
+
+function requireGateway({ id, facts }: Node, field: string): void {
+  if (facts.gateway === "ok") return;
+  reject(
+    "gateway-unavailable",
+    `The node ${facts.hostname} cannot publish ports: ${facts.gateway}`,
+    { field, details: { node: id } },
+  );
+}
+
+/** Other hosts send what comes to the port to the node's underlay address, and not encrypted. */
+function requireIngress(
+  tables: Tables,
+  { port, holder }: Publication,
+  { facts }: Node,
+  field: string,
+): void {
+  const network = present(tables.networks.get(holder.networkId), "The network of an endpoint");
+  if (port.hostAddress !== null) {
+    rejectValue(`${field}/hostAddress`, "A port of every host is published at all their addresses");
+  }
+  if (isClusterPort(tables, port)) {
+    rejectValue(
+      `${field}/hostPort`,
+      `The cluster itself needs ${port.protocol.toUpperCase()} port ${port.hostPort} on its hosts: choose a different one`,
+    );
+  }
+  if (network.keys !== null) {
+    rejectValue(
+      `${field}/mode`,
+      `The network ${network.name} is encrypted, but what comes to a port of every host goes from host to host in ` +
+        "the clear: publish the port in mode host",
+    );
+  }
+  if (facts.vtepAddress.includes(":")) {
+    rejectValue(
+      `${field}/mode`,
+      `Other hosts reach ${facts.hostname} only by IPv6, and ports are published for IPv4: publish the port in mode host`,
+    );
+  }
+}
+
+/** Every host would hold such a port, and could then not become a manager, or not join a network. */
+function isClusterPort(tables: Tables, { protocol, hostPort }: PublishedPort): boolean {
+  const { controlPort, plainVxlanPort, encryptedVxlanPortBase } = tables.requireCluster().settings;
+  const slot = hostPort - encryptedVxlanPortBase;
+  if (protocol === "udp" && (hostPort === plainVxlanPort || (slot >= 0 && slot < SLOTS))) {
+    return true;
+  }
+  // Managers that have moved announce that on the control port, by UDP.
+  return hostPort === controlPort ||
+    tables.nodes.values().some(({ role, facts }) =>
+      role === "manager" && facts.controlAddress.endsWith(`:${hostPort}`)
+    );
+}
+
+function publicationsOf(tables: Tables, port: PublishedPort): readonly Publication[] {
+  return tables.ports.endpointsAt(port).flatMap((holder) =>
+    holder.ports.map((port) => ({ port, holder }))
+  );
+}
+
+function conflict(one: Publication, other: Publication): boolean {
+  const [left, right] = [one.port, other.port];
+  if (left.protocol !== right.protocol || left.hostPort !== right.hostPort) return false;
+  if (left.mode === "ingress" && right.mode === "ingress") return !shareIngress(one, other);
+  // The gateway tells ports apart by their number alone, so an address of the host makes no difference.
+  return left.mode === "ingress" || right.mode === "ingress" ||
+    one.holder.nodeId === other.holder.nodeId;
+}
+
+/** Whether the endpoints do the same work, so that each connection to the port can lead to either. */
+function shareIngress({ holder: one }: Publication, { holder: other }: Publication): boolean {
+  const [alias] = one.aliases ?? [];
+  return one.id !== other.id && one.networkId === other.networkId && alias !== undefined &&
+    alias === other.aliases?.[0];
+}
+
+function rejectTaken(
+  tables: Tables,
+  { protocol, hostPort, mode: asked }: PublishedPort,
+  { port: { mode }, holder: { id, name, networkId, nodeId } }: Publication,
+  field: string,
+): never {
+  const network = present(tables.networks.get(networkId), "The network of an endpoint");
+  const node = present(tables.nodes.get(nodeId), "The node of an endpoint");
+  const host = mode === "ingress" ? "every host" : node.facts.hostname;
+  const hint = mode === "ingress" && asked === "ingress"
+    ? ". Endpoints share it if they are on one network and have the same first alias"
+    : "";
+  reject(
+    "port-taken",
+    `${protocol.toUpperCase()} port ${hostPort} of ${host} leads to the endpoint ${
+      name ?? id
+    } of ${network.name} already${hint}`,
+    { field, details: { endpoint: id } },
+  );
+}

@@ -1,0 +1,66 @@
+import type { Id } from "../../../base/mod.ts";
+import { type Check, integer, object } from "../check.ts";
+import { endpointName, id } from "../validate.ts";
+
+/** Maximum number of former addresses in the cluster. The oldest is forgotten first. */
+export const MAX_FORMER_ADDRESSES = 32_768;
+
+/** The address that a named endpoint had when it was deleted. No endpoint has the name or the address now. */
+export interface FormerAddress {
+  readonly networkId: Id;
+  readonly name: string;
+  /** IPv4, as a number. */
+  readonly ip: number;
+}
+
+/** A former address in a snapshot. */
+export const formerAddress: Check<FormerAddress> = object({
+  networkId: id,
+  name: endpointName,
+  ip: integer(0, 2 ** 32 - 1),
+}, {});
+
+/** Remembers addresses by name, so that a workload gets the same one after a restart. */
+export class FormerAddresses {
+  readonly #byName = new Map<string, FormerAddress>();
+  readonly #byNetwork = new Map<Id, Map<number, FormerAddress>>();
+  readonly #onForgotten: (former: FormerAddress) => void;
+
+  /** @param onForgotten called for each address that is no longer held back */
+  constructor(onForgotten: (former: FormerAddress) => void) {
+    this.#onForgotten = onForgotten;
+  }
+
+  /** Oldest first. */
+  all(): FormerAddress[] {
+    return [...this.#byName.values()];
+  }
+
+  /** Those of one network by address, oldest first. */
+  of(networkId: Id): ReadonlyMap<number, FormerAddress> {
+    return this.#byNetwork.get(networkId) ?? new Map();
+  }
+
+  named(networkId: Id, name: string): FormerAddress | undefined {
+    return this.#byName.get(networkId + name);
+  }
+
+  /** Adds one as the newest. */
+  add(former: FormerAddress): void {
+    const { networkId, name, ip } = former;
+    this.#byName.set(networkId + name, former);
+    this.#byNetwork.set(networkId, (this.#byNetwork.get(networkId) ?? new Map()).set(ip, former));
+    if (this.#byName.size > MAX_FORMER_ADDRESSES) this.forget(this.#byName.values().next().value);
+  }
+
+  /** Does nothing for `undefined`. */
+  forget(former: FormerAddress | undefined): void {
+    if (former === undefined) return;
+    const { networkId, name, ip } = former;
+    this.#byName.delete(networkId + name);
+    const byIp = this.#byNetwork.get(networkId);
+    byIp?.delete(ip);
+    if (byIp?.size === 0) this.#byNetwork.delete(networkId);
+    this.#onForgotten(former);
+  }
+}

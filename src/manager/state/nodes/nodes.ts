@@ -1,0 +1,313 @@
+import { canonicalJson, type Id, present } from "../../../base/mod.ts";
+import type { CertificateRecord, Labels, NewNode, Node, NodeFacts } from "../../../model/mod.ts";
+import { ageMs } from "../../../protocol/mod.ts";
+import { noteLockedDisk } from "../authority/autolock.ts";
+import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
+import type { Decide } from "../decision.ts";
+import { remove } from "../keys/holders.ts";
+import { withSharedNetworks } from "../keys/keys.ts";
+import { isAllowed, rejectInUse } from "../networks/allowed.ts";
+import { nodesWithIngress } from "../networks/published_ports.ts";
+import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { claimHostname, requireFreeHostname } from "./hostnames.ts";
+import { requireExchange, requireUsableVtep } from "./underlay.ts";
+
+export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
+  const token = tables.tokenBySecret.get(secretHash);
+  if (token === undefined) {
+    reject(
+      "token-unknown",
+      "The token is not known: it was deleted, or is of a different cluster. " +
+        "Make one on a manager: agent token create",
+    );
+  }
+  // Before the checks of expiry and uses: a node that lost the reply must get it, even after the last use.
+  const known = tables.nodeBySpki.get(node.certificate.spkiHash);
+  const recorded = known === undefined ? null : certificateOf(known, node.certificate.spkiHash);
+  if (known !== undefined && known.tokenId === token.id && recorded !== null) {
+    return { value: { id: known.id, certificate: recorded.certificate } };
+  }
+  if (ageMs(token.created, tables.now) >= token.lifetimeMs) {
+    reject("token-expired", "The token has expired. Make one on a manager: agent token create");
+  }
+  if (token.usesLeft <= 0) {
+    reject("token-used-up", "The token is used up. Make one on a manager: agent token create");
+  }
+  if (isTokenDead(token, tables.requireCluster().rootHistory)) {
+    reject(
+      "token-dead",
+      "The token is dead, because the cluster's root was replaced. Make one on a manager: agent token create",
+    );
+  }
+  if (token.role !== node.role) {
+    rejectValue("/node/role", `The token is for a ${token.role}, not a ${node.role}`);
+  }
+  const addMember = newMember(tables, node, token.id);
+  return {
+    commit: (revision) => {
+      tables.putToken({ ...token, usesLeft: token.usesLeft - 1, revision });
+      addMember(revision);
+      return {
+        value: { id: node.id, certificate: node.certificate.certificate },
+        touched: {
+          nodes: new Set([node.id, ...nodesWithIngress(tables)]),
+          ...(node.role === "manager" ? { managers: true } : {}),
+        },
+      };
+    },
+  };
+};
+
+/**
+ * Checks that the node can become a member. Returns the function that makes it one: call it after the
+ * `leaving` nodes are removed.
+ *
+ * @throws {Rejected} when it cannot
+ */
+export function newMember(
+  tables: Tables,
+  node: NewNode,
+  tokenId: Id | null,
+  leaving: readonly Node[] = [],
+): (revision: number) => void {
+  if (tables.nodes.has(node.id)) rejectValue("/node/id", "A node has this id already");
+  requireUnusedKey(tables, node.certificate, "/node/certificate/spkiHash");
+  const freeName = claimHostname(tables, node.facts.hostname, leaving);
+  requireUsableVtep(tables, node.facts.vtepAddress, "/node/facts/vtepAddress", leaving);
+  if (tables.keys.indexes.peek() === null) {
+    reject(
+      "indexes-exhausted",
+      "All 65535 indexes of nodes are in use, or may still be in SAs on hosts that have not " +
+        "confirmed their deletion: remove nodes that are gone for good",
+    );
+  }
+  return (revision) => {
+    const index = present(tables.keys.indexes.peek(), "A free index");
+    tables.keys.indexes.take(index);
+    freeName(revision);
+    tables.putNode({
+      id: node.id,
+      index,
+      role: node.role,
+      labels: node.labels,
+      facts: node.facts,
+      certificates: [node.certificate],
+      bootKey: null,
+      underlayRevision: revision,
+      tokenId,
+      joinedAs: node.facts.hostname,
+      joinedAtMs: tables.timeMs,
+      revision,
+    });
+  };
+}
+
+export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate }) => {
+  const node = findNode(tables, id);
+  const recorded = certificateOf(node, certificate.spkiHash);
+  if (recorded === null) requireUnusedKey(tables, certificate, "/certificate/spkiHash");
+  else if ((recorded.rootNumber ?? 0) >= (certificate.rootNumber ?? 0)) {
+    return { value: { id, certificate: recorded.certificate } };
+  }
+  return {
+    commit: (revision) => {
+      const others = node.certificates.filter((other) => other !== recorded);
+      const certificates = [{ ...recorded, ...certificate }, ...others.slice(0, 1)];
+      tables.putNode({ ...node, certificates, revision });
+      const touched = node.role === "manager" ? { managers: true as const } : {};
+      return { value: { id, certificate: certificate.certificate }, touched };
+    },
+  };
+};
+
+export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partners = [] }) => {
+  const node = findNode(tables, id);
+  if (facts.hostname.toLowerCase() !== node.facts.hostname.toLowerCase()) {
+    requireFreeHostname(tables, facts.hostname, "/facts/hostname");
+  }
+  const changes = new Map([[node, facts]]);
+  for (const { id, ...addresses } of partners) {
+    const partner = findNode(tables, id);
+    changes.set(partner, { ...partner.facts, ...addresses });
+  }
+  if (partners.length > 0) requireExchange(changes);
+  else if (facts.vtepAddress !== node.facts.vtepAddress) {
+    requireUsableVtep(tables, facts.vtepAddress, "/facts/vtepAddress", [node]);
+  }
+  if (sameFacts(facts, node.facts)) return { value: { id } };
+  return {
+    commit: (revision) => {
+      const nodes = new Set<Id>();
+      let managers = false;
+      for (const [node, facts] of changes) {
+        const moved = facts.vtepAddress !== node.facts.vtepAddress;
+        const underlayRevision = moved ? revision : node.underlayRevision;
+        tables.putNode({ ...node, facts, underlayRevision, revision });
+        noteLockedDisk(tables, node, facts);
+        for (const other of projectedTogether(tables, node, facts)) nodes.add(other);
+        managers ||= node.role === "manager" && facts.controlAddress !== node.facts.controlAddress;
+      }
+      return { value: { id }, touched: { nodes, ...(managers && { managers }) } };
+    },
+  };
+};
+
+export const updateNode: Decide<"node.update"> = (tables, body) => {
+  const node = findNode(tables, body.id);
+  requireRevision(node.revision, body.ifRevision);
+  const { labels = node.labels, role = node.role } = body;
+  requireStillAllowed(tables, node, labels);
+  if (role === "worker") requireOtherManager(tables, node);
+  const isReroled = role !== node.role;
+  if (!isReroled && canonicalJson(labels) === canonicalJson(node.labels)) return { value: node };
+  return {
+    commit: (revision) => {
+      const updated: Node = { ...node, labels, role, revision };
+      tables.putNode(updated);
+      if (isReroled) noteDeparture(tables, node, body);
+      const touched = isReroled ? { reroledNodes: [node.id], managers: true as const } : {};
+      return { value: updated, touched };
+    },
+  };
+};
+
+export const removeNode: Decide<"node.remove"> = (tables, body) => {
+  const node = findNode(tables, body.id);
+  requireRevision(node.revision, body.ifRevision);
+  requireOtherManager(tables, node);
+  return {
+    commit: (revision) => {
+      noteDeparture(tables, node, body);
+      const { others, endpoints } = dropMember(tables, node, revision);
+      return {
+        value: { id: node.id, endpoints },
+        touched: {
+          nodes: others,
+          removedNodes: [node.id],
+          ...(node.role === "manager" ? { managers: true } : {}),
+        },
+      };
+    },
+  };
+};
+
+/** Removes a member. Returns the nodes whose projection shows that, and the number of deleted endpoints. */
+export function dropMember(
+  tables: Tables,
+  node: Node,
+  revision: number,
+): { readonly others: ReadonlySet<Id>; readonly endpoints: number } {
+  const index = tables.nodeIndex(node.id);
+  const others = withSharedNetworks(tables, node.id);
+  // Nodes may also have SAs of a deleted network with this member, until all have confirmed the deletion.
+  for (const { kind, nodes } of tables.keys.waitingFor(node.id)) {
+    if (kind === "slot") { for (const other of nodes) others.add(other); }
+  }
+  others.delete(node.id);
+  const waitedFor = [...others];
+  for (const networkId of index.networks.keys()) {
+    for (const other of tables.networkIndex(networkId).nodes.keys()) others.add(other);
+  }
+  const endpoints = index.endpoints.ordered();
+  for (const other of nodesWithIngress(tables)) others.add(other);
+  others.delete(node.id);
+  for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
+  for (const networkId of [...tables.keys.heldBy(node.id)]) {
+    removeHolder(tables, networkId, node.id);
+  }
+  tables.deleteNode(node);
+  tables.keys.stopWaitingFor(node.id);
+  tables.keys.release({ kind: "index", number: node.index }, revision, waitedFor);
+  removeFromLists(tables, node.id, revision);
+  return { others, endpoints: endpoints.length };
+}
+
+/** The node of that id. */
+export function findNode(tables: Tables, id: Id): Node {
+  const node = tables.nodes.get(id);
+  if (node === undefined) reject("not-found", `There is no node ${id}`, { field: "/id" });
+  return node;
+}
+
+function requireOtherManager(tables: Tables, node: Node): void {
+  if (node.role !== "manager" || tables.managerCount > 1) return;
+  reject("last-manager", `${node.facts.hostname} is the only manager, and a cluster needs one`);
+}
+
+function certificateOf(node: Node, spkiHash: string): CertificateRecord | null {
+  return node.certificates.find((certificate) => certificate.spkiHash === spkiHash) ?? null;
+}
+
+function requireUnusedKey(tables: Tables, certificate: CertificateRecord, field: string): void {
+  const holder = tables.nodeBySpki.get(certificate.spkiHash);
+  if (holder === undefined) return;
+  reject(
+    "node-exists",
+    `The key belongs to the member ${holder.facts.hostname} already: make a new key`,
+    { field, details: { node: holder.id } },
+  );
+}
+
+/** The node must stay allowed on the networks where it has endpoints. */
+function requireStillAllowed(tables: Tables, node: Node, labels: Labels): void {
+  const { endpoints, networks } = tables.nodeIndex(node.id);
+  const denied = new Set<Id>();
+  const names: string[] = [];
+  for (const networkId of networks.keys()) {
+    const network = present(tables.networks.get(networkId), "The network of an endpoint");
+    if (isAllowed(network.allowedNodes, { id: node.id, labels })) continue;
+    denied.add(networkId);
+    names.push(network.name);
+  }
+  if (names.length === 0) return;
+  rejectInUse(
+    endpoints.ordered().filter((endpoint) => denied.has(endpoint.networkId)),
+    `Without these labels the node is not allowed on ${names.sort().slice(0, 10).join(", ")}, ` +
+      "where it has endpoints: delete them first",
+  );
+}
+
+function removeHolder(tables: Tables, networkId: Id, nodeId: Id): void {
+  const network = present(tables.networks.get(networkId), "The network of a holder");
+  const keys = present(network.keys, "The keys of a network that has holders");
+  tables.putNetwork({ ...network, keys: remove(keys, nodeId) });
+}
+
+/** Removes the id from all lists of nodes: with the id of a removed node, an update of a list is rejected. */
+function removeFromLists(tables: Tables, nodeId: Id, revision: number): void {
+  for (const network of tables.networks.values()) {
+    const { allowedNodes: allowed, unguardedNodes } = network;
+    const isListed = unguardedNodes.includes(nodeId) ||
+      (allowed !== "any" && allowed.ids.includes(nodeId));
+    if (!isListed) continue;
+    const others = (ids: readonly Id[]) => ids.filter((id) => id !== nodeId);
+    tables.putNetwork({
+      ...network,
+      allowedNodes: allowed === "any" ? allowed : { ...allowed, ids: others(allowed.ids) },
+      unguardedNodes: others(unguardedNodes),
+      revision,
+    });
+  }
+}
+
+/** Nodes whose projection a change of these facts may change. */
+function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id> {
+  const nodes = new Set<Id>();
+  const moved = facts.vtepAddress !== node.facts.vtepAddress;
+  if (!moved && facts.underlayMtuBytes === node.facts.underlayMtuBytes) return nodes;
+  nodes.add(node.id);
+  // Nodes that have left a network also have its peers' addresses.
+  if (moved) {
+    for (const other of withSharedNetworks(tables, node.id)) nodes.add(other);
+  }
+  for (const other of nodesWithIngress(tables)) nodes.add(other);
+  for (const networkId of tables.nodeIndex(node.id).networks.keys()) {
+    for (const other of tables.networkIndex(networkId).nodes.keys()) nodes.add(other);
+  }
+  return nodes;
+}
+
+function sameFacts(left: NodeFacts, right: NodeFacts): boolean {
+  return canonicalJson({ ...left }) === canonicalJson({ ...right });
+}

@@ -1,0 +1,53 @@
+import type { Token } from "../../../model/mod.ts";
+import { findOperator, operatorRemainingMs } from "../authority/operators.ts";
+import type { Decide } from "../decision.ts";
+import { reject, rejectValue, requireRevision } from "../rejected.ts";
+
+/** How long an expired token is kept, so that a host that tries it learns that it has expired. */
+const EXPIRED_KEPT_MS = 7 * 24 * 60 * 60 * 1000;
+
+export const createToken: Decide<"token.create"> = (tables, body) => {
+  if (tables.tokens.has(body.id)) rejectValue("/id", "A token has this id already");
+  if (tables.tokenBySecret.has(body.secretHash)) {
+    rejectValue("/secretHash", "A token has this secret already");
+  }
+  const { operatorId } = body;
+  const limitMs = operatorId === undefined
+    ? Infinity
+    : operatorRemainingMs(findOperator(tables, operatorId), tables.now);
+  return {
+    commit: (revision) => {
+      for (const old of tables.tokens.values()) {
+        const keptUntilMs = old.created.steadyMs + old.lifetimeMs + EXPIRED_KEPT_MS;
+        if (keptUntilMs < tables.steadyMs) tables.deleteToken(old);
+      }
+      const token: Token = {
+        id: body.id,
+        secretHash: body.secretHash,
+        role: body.role,
+        created: tables.now,
+        lifetimeMs: Math.max(0, Math.min(body.lifetimeMs, limitMs)),
+        ...(operatorId !== undefined && { operatorId }),
+        usesLeft: body.uses,
+        revision,
+        ...(body.rootNumber !== undefined && { rootNumber: body.rootNumber }),
+      };
+      tables.putToken(token);
+      return { value: token, touched: {} };
+    },
+  };
+};
+
+export const deleteToken: Decide<"token.delete"> = (tables, body) => {
+  const token = tables.tokens.get(body.id);
+  if (token === undefined) {
+    reject("not-found", `There is no token ${body.id}`, { field: "/id" });
+  }
+  requireRevision(token.revision, body.ifRevision);
+  return {
+    commit: () => {
+      tables.deleteToken(token);
+      return { value: { id: token.id }, touched: {} };
+    },
+  };
+};

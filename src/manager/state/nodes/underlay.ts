@@ -1,0 +1,88 @@
+/** Rules for what members say about their underlay. Other hosts build on it, so a lie must harm only the liar. */
+import { Cidr, IpAddress } from "../../../base/mod.ts";
+import type { Node, NodeFacts } from "../../../model/mod.ts";
+import { reject, rejectValue } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+
+/**
+ * Addresses by which no host reaches a different one (RFC 6890). Some would do harm: a gateway has link-local
+ * addresses of its own, and numbers a routing table by each peer's address, so 0.0.0.254 would be its main table.
+ */
+const UNROUTABLE = ["0.0.0.0/8", "169.254.0.0/16", "::ffff:0:0/96", "fe80::/10"];
+const LOOPBACK = ["127.0.0.0/8", "::1/128"];
+
+/**
+ * Checks that a node can have this VTEP address beside all other members.
+ *
+ * @param except members that do not count: the node itself, or those that leave with the same command
+ * @throws {Rejected} when it cannot
+ */
+export function requireUsableVtep(
+  tables: Tables,
+  vtepAddress: string,
+  field: string,
+  except: readonly Node[],
+): void {
+  const others = [...tables.nodes.values()].filter((node) => !except.includes(node));
+  const refusal = refusalOfVtep(vtepAddress, others.map(({ facts }) => facts.vtepAddress));
+  if (refusal !== null) rejectValue(field, refusal);
+  // Two members at one address would get each other's packets, and their SAs would conflict.
+  const holder = others.find(({ facts }) => facts.vtepAddress === vtepAddress);
+  if (holder === undefined) return;
+  const { hostname } = holder.facts;
+  reject(
+    "node-exists",
+    `The member ${hostname} has the overlay address ${vtepAddress}. If that host has moved, start its agent. ` +
+      `If it is gone: agent node rm ${hostname}`,
+    { field, details: { node: holder.id } },
+  );
+}
+
+/**
+ * Checks that the new facts of these members only exchange their VTEP addresses. Each address then keeps one holder.
+ *
+ * @throws {Rejected} when they do not
+ */
+export function requireExchange(changes: ReadonlyMap<Node, NodeFacts>): void {
+  const taken = new Set(changes.values().map(({ vtepAddress }) => vtepAddress));
+  if (changes.keys().every(({ facts }) => taken.has(facts.vtepAddress))) return;
+  rejectValue("/partners", "These members do not have the addresses that they want to exchange");
+}
+
+/**
+ * Why a host cannot have this VTEP address beside members with these; null when it can. A VXLAN device sends in one
+ * address family only, so all members have the same. Loopback addresses are for a cluster on one machine.
+ *
+ * @throws {TypeError} when one is not an IP address
+ */
+export function refusalOfVtep(vtepAddress: string, ofMembers: readonly string[]): string | null {
+  const own = IpAddress.parse(vtepAddress);
+  const others = ofMembers.map((address) => IpAddress.parse(address));
+  const other = others.find(({ family }) => family !== own.family);
+  if (other !== undefined) {
+    return `The hosts of this cluster carry their networks over IPv${other.family}, and ${own} is an ` +
+      `IPv${own.family} address: give this host's IPv${other.family} address (--advertise, --vtep)`;
+  }
+  const isApart = isIn(LOOPBACK, own) && others.length > 0 &&
+    !others.some((address) => isIn(LOOPBACK, address));
+  if (isApart || isIn(UNROUTABLE, own)) {
+    return `The hosts of this cluster cannot exchange packets with ${own}: give a different address ` +
+      "(--advertise, --vtep)";
+  }
+  return null;
+}
+
+/**
+ * The underlay MTU with which these nodes send to each other, in bytes: the smallest that one of them has. A node
+ * below `minUnderlayMtuBytes` does not count, unless all are. It loses its own large packets, and checks say so.
+ */
+export function commonMtuBytes(tables: Tables, nodes: readonly Node[]): number {
+  const { minUnderlayMtuBytes } = tables.requireCluster().settings;
+  const all = nodes.map(({ facts }) => facts.underlayMtuBytes);
+  const counted = all.filter((mtuBytes) => mtuBytes >= minUnderlayMtuBytes);
+  return Math.min(...(counted.length > 0 ? counted : all));
+}
+
+function isIn(prefixes: readonly string[], address: IpAddress): boolean {
+  return prefixes.some((prefix) => Cidr.parse(prefix).contains(address));
+}

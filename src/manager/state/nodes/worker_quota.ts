@@ -1,0 +1,59 @@
+import { present } from "../../../base/mod.ts";
+import type { NewEndpoint, Node } from "../../../model/mod.ts";
+import { prefixSize } from "../networks/prefix_index.ts";
+import { reject } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+
+/** Maximum number of endpoints on one worker. Each costs the managers memory, and every peer three kernel entries. */
+export const MAX_WORKER_ENDPOINTS = 16_384;
+/** Maximum number of ports of every host that lead to one worker. Each costs every member a socket. */
+export const MAX_WORKER_INGRESS_PORTS = 128;
+
+/**
+ * Keeps a worker from using up what all hosts share. The nodes and networks of the endpoints must exist.
+ *
+ * @throws {Rejected} `quota-exceeded`
+ */
+export function requireWithinQuota(tables: Tables, asked: readonly NewEndpoint[]): void {
+  for (const [nodeId, own] of Map.groupBy(asked, ({ nodeId }) => nodeId)) {
+    const node = present(tables.nodes.get(nodeId), "The node of an endpoint");
+    const { endpoints } = tables.nodeIndex(nodeId);
+    if (endpoints.size + own.length > MAX_WORKER_ENDPOINTS) {
+      rejectOver(node, `${MAX_WORKER_ENDPOINTS} endpoints: use a further host`);
+    }
+    requireAddressesLeft(tables, node, own);
+    if (ingressPortCount(own) === 0) continue;
+    if (ingressPortCount([...endpoints.ordered(), ...own]) > MAX_WORKER_INGRESS_PORTS) {
+      rejectOver(node, `${MAX_WORKER_INGRESS_PORTS} ports of every host: publish in mode host`);
+    }
+  }
+}
+
+function requireAddressesLeft(tables: Tables, node: Node, own: readonly NewEndpoint[]): void {
+  const { workerSubnetPercent } = tables.requireCluster().settings;
+  for (const [networkId, added] of Map.groupBy(own, ({ networkId }) => networkId)) {
+    const { prefix, nodes } = tables.networkIndex(networkId);
+    // Three addresses of a subnet are never given out.
+    const most = Math.ceil((prefixSize(prefix.length) - 3) * workerSubnetPercent / 100);
+    if ((nodes.get(node.id) ?? 0) + added.length <= most) continue;
+    const { name } = present(tables.networks.get(networkId), "The network of an endpoint");
+    rejectOver(
+      node,
+      `${most} addresses of ${name}, so that some are left for other hosts: use a larger subnet, or raise ` +
+        "the setting workerSubnetPercent",
+    );
+  }
+}
+
+function ingressPortCount(endpoints: readonly Pick<NewEndpoint, "ports">[]): number {
+  const ports = endpoints.flatMap(({ ports = [] }) => ports).filter(({ mode }) =>
+    mode === "ingress"
+  );
+  return new Set(ports.map(({ protocol, hostPort }) => `${protocol} ${hostPort}`)).size;
+}
+
+function rejectOver({ id, facts }: Node, limit: string): never {
+  reject("quota-exceeded", `The worker ${facts.hostname} may have at most ${limit}`, {
+    details: { node: id },
+  });
+}

@@ -1,0 +1,103 @@
+import type { Id, JsonObject } from "../../base/mod.ts";
+import type {
+  Autolock,
+  CommandKind,
+  Endpoint,
+  Network,
+  Node,
+  Operator,
+  Settings,
+  Token,
+} from "../../model/mod.ts";
+
+/** What an accepted command answers: the object itself, as it was right after the command. */
+export interface CommandValues {
+  /** Id of the first node. */
+  readonly "cluster.create": { readonly id: Id };
+  /** All settings, with those that were changed. */
+  readonly "cluster.update": { readonly settings: Settings; readonly settingsRevision: number };
+  /** With the hash of the secret, which no client may see. */
+  readonly "token.create": Token;
+  /** The deleted token. */
+  readonly "token.delete": { readonly id: Id };
+  /** The node and the certificate on record: when repeated, not those of the command. */
+  readonly "node.join": { readonly id: Id; readonly certificate: string };
+  /** The certificate on record for that key: when repeated, not the one of the command. */
+  readonly "node.certify": { readonly id: Id; readonly certificate: string };
+  /** Which node it was. */
+  readonly "node.describe": { readonly id: Id };
+  /** The node with its new labels. */
+  readonly "node.update": Node;
+  /** The removed node, and the number of its endpoints, which were deleted with it. */
+  readonly "node.remove": { readonly id: Id; readonly endpoints: number };
+  /** Which node it was. */
+  readonly "node.retire-key": { readonly id: Id };
+  /** Number of the new root. */
+  readonly "ca.rotate": { readonly rootNumber: number };
+  /** Number of the root that signs. */
+  readonly "ca.finish": { readonly rootNumber: number };
+  /** Which node it was. */
+  readonly "ca.give-up": { readonly id: Id };
+  /** Number of nodes that were asked. */
+  readonly "ca.renew": { readonly nodes: number };
+  /** With all that `apply` has chosen. */
+  readonly "network.create": Network;
+  /** The network as changed. */
+  readonly "network.update": Network;
+  /** With its new epoch. */
+  readonly "network.rotate": Network;
+  /** Without the retired epochs. */
+  readonly "network.retire": Network;
+  /** Which node it was. */
+  readonly "node.publish-key": { readonly id: Id };
+  /** Nothing. */
+  readonly "time.tick": Readonly<Record<never, never>>;
+  /** Numbers that were waiting, and are free now. */
+  readonly "numbers.free": {
+    readonly slots: readonly number[];
+    readonly indexes: readonly number[];
+  };
+  /** The new generation, and what was removed. */
+  readonly "cluster.recover": {
+    readonly generation: number;
+    /** Removed managers. */
+    readonly removed: readonly Id[];
+    /** Number of endpoints that were on them. */
+    readonly removedEndpoints: number;
+    readonly removedTokens: number;
+    /** Number of encrypted networks that have a new key. */
+    readonly rekeyed: number;
+  };
+  /** With the hash of the secret, which no client may see. */
+  readonly "operator.create": Operator;
+  /** With its key. */
+  readonly "operator.login": Operator;
+  /** The deleted operator. */
+  readonly "operator.delete": { readonly id: Id };
+  /** The setting. */
+  readonly "autolock.set": Autolock;
+  /** The deleted network. */
+  readonly "network.delete": { readonly id: Id };
+  /** In the order of the command. */
+  readonly "endpoints.create": { readonly endpoints: readonly Endpoint[] };
+  /** With its new names. */
+  readonly "endpoint.rename": Endpoint;
+  /** Those that existed. */
+  readonly "endpoints.delete": { readonly ids: readonly Id[] };
+}
+
+/** Gives the value of an accepted command its type, which `apply` guarantees. */
+export function valueOf<Kind extends CommandKind>(
+  _kind: Kind,
+  value: JsonObject,
+): CommandValues[Kind] {
+  return value as unknown as CommandValues[Kind];
+}
+
+/** The value as JSON. It is JSON already, but an interface cannot express that. */
+export function jsonOf<Kind extends CommandKind>(
+  _kind: Kind,
+  value: CommandValues[Kind],
+): JsonObject {
+  return value as unknown as JsonObject;
+}

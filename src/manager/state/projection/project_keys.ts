@@ -1,0 +1,95 @@
+import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
+import type {
+  BootKey,
+  InstalledEpochs,
+  KeyHolder,
+  NetworkKeys,
+  Node,
+  ProjectedEncryption,
+  ProjectedHolder,
+  RetainedNetwork,
+} from "../../../model/mod.ts";
+import { holderOf } from "../keys/holders.ts";
+import type { Tables } from "../tables.ts";
+
+/** What only the leader knows: the epochs that nodes have reported. */
+export interface InstalledSource {
+  /**
+   * Reports of the nodes that have an endpoint on the network, by {@linkcode cutInstalled}. A node that has not
+   * reported to this leader is left out: what it can receive is unknown, which is not the same as nothing.
+   */
+  installed(networkId: Id): Piece | null;
+}
+
+/** A source without reports. */
+export const NOTHING_INSTALLED: InstalledSource = { installed: () => null };
+
+/** The node's boot key, or null when it is of a different incarnation. */
+export function usableBootKey(tables: Tables, { bootKey }: Node): BootKey | null {
+  return bootKey?.incarnation === tables.requireCluster().incarnation ? bootKey : null;
+}
+
+/** UDP port of an encrypted network. */
+export function encryptedPort(tables: Tables, { slot }: NetworkKeys): number {
+  return tables.requireCluster().settings.encryptedVxlanPortBase + slot;
+}
+
+/** Epochs and their secrets, only for nodes that have an endpoint on the network. */
+export function projectEpochs(
+  tables: Tables,
+  networkId: Id,
+  { epochs }: NetworkKeys,
+): ProjectedEncryption["epochs"] {
+  const secrets = tables.keys.secretsOf(networkId);
+  return epochs.map(({ epoch }) => ({
+    epoch,
+    secret: present(secrets.get(epoch), "The secret of an epoch"),
+  }));
+}
+
+/** The networks that a node has left, as it still sees them: ordered by id, without secrets. */
+export function projectRetained(tables: Tables, nodeId: Id): RetainedNetwork[] {
+  const retained: RetainedNetwork[] = [];
+  for (const networkId of [...tables.keys.heldBy(nodeId)].sort()) {
+    const network = present(tables.networks.get(networkId), "The network of a holder");
+    const keys = present(network.keys, "The keys of a network that has holders");
+    const leftAtEpoch = holderOf(keys, nodeId)?.leftAtEpoch ?? null;
+    if (leftAtEpoch === null) continue;
+    const peers = keys.holders.filter((holder) => holder.nodeId !== nodeId);
+    retained.push({
+      id: networkId,
+      slot: keys.slot,
+      port: encryptedPort(tables, keys),
+      epochs: keys.epochs.map(({ epoch }) => epoch).filter((epoch) => epoch <= leftAtEpoch),
+      peers: peers.map((holder) => {
+        const { index, facts } = nodeOf(tables, holder);
+        return { nodeId: holder.nodeId, index, vtepAddress: facts.vtepAddress };
+      }),
+    });
+  }
+  return retained;
+}
+
+/** A holder as its peers see it. */
+export function projectHolder(tables: Tables, holder: KeyHolder): ProjectedHolder {
+  const node = nodeOf(tables, holder);
+  const bootKey = usableBootKey(tables, node);
+  return {
+    nodeId: node.id,
+    index: node.index,
+    vtepAddress: node.facts.vtepAddress,
+    bootKey: bootKey?.publicKey ?? null,
+    revision: Math.max(holder.since, node.underlayRevision, bootKey?.revision ?? 0),
+    state: holder.leftAtEpoch === null ? "attached" : "left",
+  };
+}
+
+function nodeOf(tables: Tables, { nodeId }: KeyHolder): Node {
+  return present(tables.nodes.get(nodeId), "The node of a holder");
+}
+
+/** A list with one {@linkcode InstalledNetwork}, whose members have reported this. They are ordered by node. */
+export function cutInstalled(networkId: Id, installed: readonly InstalledEpochs[]): Piece {
+  const members = cutList(installed, ({ nodeId }) => nodeId);
+  return makePiece([{ networkId, members: namePieces(members) }], members);
+}

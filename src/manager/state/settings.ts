@@ -1,0 +1,64 @@
+import { Cidr } from "../../base/mod.ts";
+import { SLOTS } from "../../lib/esp/mod.ts";
+import type { Settings } from "../../model/mod.ts";
+import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
+import { type Check, integer, object, oneOf } from "./check.ts";
+import { subnet } from "./networks/subnet.ts";
+import { rejectValue } from "./rejected.ts";
+
+const SECOND_MS = 1000;
+const DAY_MS = 24 * 60 * 60 * SECOND_MS;
+
+const addressPool: Check<string> = (value, at) => subnet(8, 24)(value, at);
+
+/** How often a network gets a new key. */
+export const rotationIntervalMs: Check<number> = integer(5 * SECOND_MS, 30 * DAY_MS);
+
+/** The range of each setting. */
+const fields = {
+  certificateValidityMs: integer(30 * SECOND_MS, 3650 * DAY_MS),
+  keyRotationIntervalMs: rotationIntervalMs,
+  epochLimitMs: integer(10 * SECOND_MS, 30 * DAY_MS),
+  managerTiming: oneOf("local", "wide-area"),
+  addressPool,
+  subnetPrefixLength: integer(8, 29),
+  workerSubnetPercent: integer(1, 100),
+  minUnderlayMtuBytes: integer(576, 65535),
+  controlPort: integer(1, 65535),
+  plainVxlanPort: integer(1, 65535),
+  encryptedVxlanPortBase: integer(1024, 65536 - SLOTS),
+};
+
+/** Checks some settings, each by itself. */
+export const partialSettings: Check<Partial<Settings>> = object({}, fields);
+
+/** Checks settings, each by itself. A cluster that is older than a setting gets the default. */
+export const settings: Check<Settings> = (value, at) => ({
+  ...DEFAULT_SETTINGS,
+  ...partialSettings(value, at),
+});
+
+/** Checks that settings fit together, after each was checked by itself. `at` points to them. */
+export function requireConsistent(all: Settings, at: string): void {
+  const poolLength = Cidr.parse(all.addressPool).prefixLength;
+  if (all.subnetPrefixLength < poolLength) {
+    rejectValue(
+      `${at}/subnetPrefixLength`,
+      `Subnets of length ${all.subnetPrefixLength} are larger than the pool ${all.addressPool}`,
+    );
+  }
+  if (all.controlPort === all.plainVxlanPort) {
+    rejectValue(`${at}/plainVxlanPort`, `Port ${all.controlPort} is the control port`);
+  }
+  const slot = all.plainVxlanPort - all.encryptedVxlanPortBase;
+  if (slot >= 0 && slot < SLOTS) {
+    rejectValue(
+      `${at}/plainVxlanPort`,
+      `Port ${all.plainVxlanPort} is among those of encrypted networks, ` +
+        `${all.encryptedVxlanPortBase} to ${all.encryptedVxlanPortBase + SLOTS - 1}`,
+    );
+  }
+  if (all.controlPort === all.encryptedVxlanPortBase) {
+    rejectValue(`${at}/encryptedVxlanPortBase`, `Port ${all.controlPort} is the control port`);
+  }
+}

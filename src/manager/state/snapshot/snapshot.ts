@@ -1,0 +1,181 @@
+import { assert, type Bytes, concatBytes, type Id, InvariantError } from "../../../base/mod.ts";
+import { type Check, pointer } from "../check.ts";
+import { type ClusterState, type Internals, internalsOf, stateOf } from "../cluster_state.ts";
+import { StateDecodeError } from "../decode_error.ts";
+import { requireVersion } from "../entry.ts";
+import { event } from "../events/event_list.ts";
+import { formerAddress } from "../nodes/former_addresses.ts";
+import { Rejected, rejectValue } from "../rejected.ts";
+import { AnsweredRequests } from "../requests.ts";
+import { Tables } from "../tables.ts";
+import {
+  endpoint,
+  head,
+  network,
+  node,
+  operator,
+  request,
+  token,
+  VERSION,
+} from "./snapshot_checks.ts";
+import {
+  networkSecrets,
+  restoreNumbers,
+  restoreSecrets,
+  secretsOf,
+  waitingNumber,
+} from "./snapshot_keys.ts";
+import { JsonSliceReader, jsonSlices } from "./snapshot_slices.ts";
+
+/** Encodes the state at once. A manager that runs uses {@linkcode captureSnapshot} instead. */
+export function encodeSnapshot(state: ClusterState): Bytes {
+  return concatBytes(...captureSnapshot(state));
+}
+
+/**
+ * The state as it is now, in slices that are encoded while they are read. Entries may be applied in between. Equal
+ * logs give equal bytes.
+ *
+ * This call only copies references, which is enough because objects of the state never change. A new table does the
+ * same: it neither sorts nor converts here. It comes after the tables that it refers to.
+ */
+export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
+  const { tables, requests } = internalsOf(state);
+  const snapshot: Head & Lists = {
+    v: VERSION,
+    timeMs: tables.timeMs,
+    steadyMs: tables.steadyMs,
+    revision: tables.revision,
+    autolock: tables.autolock,
+    cluster: tables.cluster,
+    nodes: [...tables.nodes.values()],
+    networks: [...tables.networks.values()],
+    endpoints: [...tables.endpoints.values()],
+    formerAddresses: tables.former.all(),
+    tokens: [...tables.tokens.values()],
+    operators: [...tables.operators.values()],
+    events: tables.events.all(),
+    secrets: secretsOf(tables),
+    waiting: [...tables.keys.waiting],
+    nodeIndexes: tables.keys.indexes.save(),
+    slots: tables.keys.slots.save(),
+    vnis: tables.vnis.save(),
+    generated: [...requests.generated.values()],
+    keyed: [...requests.keyed.values()],
+  };
+  return jsonSlices(snapshot);
+}
+
+/**
+ * Reads what {@linkcode encodeSnapshot} has written. The state then behaves exactly like the saved one.
+ *
+ * @throws {StateDecodeError} when the bytes are not a snapshot, or are one of a later version
+ */
+export function decodeSnapshot(bytes: Uint8Array): ClusterState {
+  const decoder = new SnapshotDecoder();
+  decoder.push(bytes);
+  return decoder.finish();
+}
+
+/**
+ * Does the work of {@linkcode decodeSnapshot} part by part, and throws the same errors. A manager that receives a large
+ * state thus goes on answering.
+ */
+export class SnapshotDecoder {
+  readonly #internals: Internals = { tables: new Tables(), requests: new AnsweredRequests() };
+  readonly #members = new Map<string, unknown>();
+  readonly #reader = new JsonSliceReader({
+    member: (key, value) => {
+      if (key === "v") requireVersion(value, "A snapshot", VERSION);
+      this.#members.set(key, value);
+    },
+    item: (key, value) => {
+      if (!isList(key)) rejectValue(pointer("", key), "The list is not known");
+      LISTS[key](this.#internals, value, `/${key}`);
+    },
+  });
+
+  /** Reads the next bytes. They may end anywhere. */
+  push(bytes: Uint8Array): void {
+    decoding(() => this.#reader.push(bytes));
+  }
+
+  /** The state, after the last bytes. */
+  finish(): ClusterState {
+    this.#reader.finish();
+    decoding(() => {
+      for (const key of Object.keys(LISTS)) {
+        assert(this.#members.delete(key), `it has the list ${key}`);
+      }
+      restoreHead(this.#internals.tables, head(Object.fromEntries(this.#members), ""));
+    });
+    return stateOf(this.#internals);
+  }
+}
+
+function decoding(work: () => void): void {
+  try {
+    work();
+  } catch (cause) {
+    if (cause instanceof Rejected) {
+      const { field, message } = cause.rejection;
+      throw new StateDecodeError("malformed", `A snapshot is malformed at ${field}: ${message}`, {
+        cause,
+      });
+    }
+    if (cause instanceof InvariantError) {
+      throw new StateDecodeError("malformed", `A snapshot contradicts itself: ${cause.message}`, {
+        cause,
+      });
+    }
+    throw cause;
+  }
+}
+
+/** How an item of each list is restored. Lists are ordered by age, oldest first. */
+const LISTS = {
+  nodes: list(node, ({ tables }, one) => tables.putNode(newIn(tables.nodes, one))),
+  networks: list(network, ({ tables }, one) => tables.putNetwork(newIn(tables.networks, one))),
+  endpoints: list(endpoint, ({ tables }, one) => tables.addEndpoint(one)),
+  formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
+  tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
+  operators: list(
+    operator,
+    ({ tables }, one) => tables.operators.set(one.id, newIn(tables.operators, one)),
+  ),
+  events: list(event, ({ tables }, one) => tables.events.add(one)),
+  secrets: list(networkSecrets, ({ tables }, one) => restoreSecrets(tables, one)),
+  waiting: list(waitingNumber, ({ tables }, one) => tables.keys.wait(one)),
+  generated: list(request, ({ requests }, one) => requests.restore(one, requests.generated)),
+  keyed: list(request, ({ requests }, one) => requests.restore(one, requests.keyed)),
+};
+
+type Head = ReturnType<typeof head>;
+type Lists = { readonly [Key in keyof typeof LISTS]: Iterable<ReturnType<typeof LISTS[Key]>> };
+
+function list<Item>(check: Check<Item>, add: (to: Internals, item: Item) => void) {
+  return (to: Internals, value: unknown, at: string): Item => {
+    const item = check(value, at);
+    add(to, item);
+    return item;
+  };
+}
+
+function isList(key: string): key is keyof Lists {
+  return Object.hasOwn(LISTS, key);
+}
+
+function newIn<Item extends { readonly id: Id }>(table: ReadonlyMap<Id, Item>, item: Item): Item {
+  assert(!table.has(item.id), "no two objects have one id");
+  return item;
+}
+
+function restoreHead(tables: Tables, from: Head): void {
+  tables.timeMs = from.timeMs;
+  tables.steadyMs = from.steadyMs;
+  tables.revision = from.revision;
+  tables.autolock = from.autolock;
+  tables.setCluster(from.cluster);
+  restoreNumbers(tables, from);
+  tables.vnis.restore(from.vnis, tables.networks.values().map(({ vni }) => vni));
+}

@@ -1,0 +1,155 @@
+import { isObject } from "../../../base/mod.ts";
+import { SLOTS } from "../../../lib/esp/mod.ts";
+import type {
+  Endpoint,
+  Network,
+  Node,
+  Operator,
+  Outcome,
+  RequestRecord,
+  Token,
+} from "../../../model/mod.ts";
+import { rootHistory } from "../authority/root_history.ts";
+import { array, type Check, flag, integer, nullable, object, text } from "../check.ts";
+import type { RoundRobinState } from "../networks/round_robin.ts";
+import { subnet } from "../networks/subnet.ts";
+import { rejectValue } from "../rejected.ts";
+import { settings } from "../settings.ts";
+import type { Cluster } from "../tables.ts";
+import {
+  aliases,
+  allowedNodes,
+  authority,
+  certificateRecord,
+  endpointName,
+  id,
+  key32,
+  labels,
+  mac,
+  moment,
+  mtuBytes,
+  name,
+  nodeFacts,
+  nodeIds,
+  operatorRole,
+  overlayAddress,
+  ports,
+  revision,
+  role,
+  sha256Text,
+  time,
+} from "../validate.ts";
+import { bootKey, keys } from "./snapshot_keys.ts";
+
+/** Version of the format of snapshots. */
+export const VERSION = 2;
+const ANY = Number.MAX_SAFE_INTEGER;
+
+const cluster: Check<Cluster> = object({
+  clusterId: id,
+  incarnation: id,
+  generation: integer(0, ANY),
+  authority,
+  rootHistory,
+  settings,
+  settingsRevision: revision,
+}, {});
+
+export const node: Check<Node> = object({
+  id,
+  index: integer(1, 65535),
+  role,
+  labels,
+  facts: nodeFacts,
+  certificates: array(certificateRecord, 1, 2),
+  bootKey: nullable(bootKey),
+  underlayRevision: revision,
+  tokenId: nullable(id),
+  joinedAs: text(1, 253),
+  joinedAtMs: time,
+  revision,
+}, {});
+
+export const network: Check<Network> = object({
+  id,
+  name,
+  vni: integer(4096, 2 ** 24 - 1),
+  subnet: subnet(8, 29),
+  labels,
+  mtuBytes: nullable(mtuBytes),
+  allowedNodes,
+  unguardedNodes: nodeIds,
+  keys: nullable(keys),
+  createdAtMs: time,
+  revision,
+  internal: flag,
+}, {});
+
+export const endpoint: Check<Endpoint> = object({
+  id,
+  networkId: id,
+  nodeId: id,
+  name: nullable(endpointName),
+  ip: overlayAddress,
+  mac,
+  createdAtMs: time,
+  revision,
+  aliases,
+  ports,
+}, {});
+
+export const token: Check<Token> = object({
+  id,
+  secretHash: sha256Text,
+  role,
+  created: moment,
+  lifetimeMs: integer(0, ANY),
+  usesLeft: integer(0, 100_000),
+  revision,
+}, { operatorId: id, rootNumber: revision });
+
+export const operator: Check<Operator> = object({
+  id,
+  name,
+  role: operatorRole,
+  secretHash: sha256Text,
+  spkiHash: nullable(sha256Text),
+  created: moment,
+  lifetimeMs: integer(0, ANY),
+  revision,
+}, {});
+
+/** `apply` has made this answer, so its content is not checked again. */
+const outcome: Check<Outcome> = (value, at) => {
+  if (!isObject(value) || typeof value.ok !== "boolean") rejectValue(at, "This is not an outcome");
+  if (!isObject(value.ok ? value.value : value.rejection)) {
+    rejectValue(at, "This is not an outcome");
+  }
+  return value as unknown as Outcome;
+};
+
+export const request: Check<RequestRecord> = object({
+  requestId: text(1, 128),
+  principal: text(1, 128),
+  bodyHash: text(1, 128),
+  expiresAtMs: integer(0, ANY),
+  outcome,
+}, {});
+
+function roundRobin(first: number, last: number): Check<RoundRobinState> {
+  const value = integer(first, last);
+  return object({ next: value, freed: array(value, 0, ANY) }, {});
+}
+
+/** The members of a snapshot that are not lists. */
+export const head = object({
+  v: integer(VERSION, VERSION),
+  timeMs: time,
+  steadyMs: time,
+  revision,
+  autolock: object({ lockKey: nullable(key32), revision }, {}),
+  cluster: nullable(cluster),
+  nodeIndexes: roundRobin(1, 65535),
+  slots: roundRobin(0, SLOTS - 1),
+  vnis: roundRobin(4096, 2 ** 24 - 1),
+}, {});

@@ -1,0 +1,289 @@
+import { assert, Cidr, type Id, IpAddress, type Piece, present } from "../../base/mod.ts";
+import type {
+  Authority,
+  Autolock,
+  Endpoint,
+  Moment,
+  Network,
+  Node,
+  Operator,
+  RootHistory,
+  Settings,
+  Token,
+} from "../../model/mod.ts";
+import { EventList } from "./events/event_list.ts";
+import { KeyTables } from "./keys/key_tables.ts";
+import { EndpointSet } from "./networks/endpoint_set.ts";
+import { PortIndex } from "./networks/port_index.ts";
+import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./networks/prefix_index.ts";
+import { RoundRobin } from "./networks/round_robin.ts";
+import { FormerAddresses } from "./nodes/former_addresses.ts";
+import { addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
+
+/** Data of the cluster as a whole. */
+export interface Cluster {
+  readonly clusterId: Id;
+  readonly incarnation: Id;
+  /** How often it was restored or recovered: orders incarnations. */
+  readonly generation: number;
+  readonly authority: Authority;
+  readonly rootHistory: RootHistory;
+  readonly settings: Settings;
+  /** Revision of the last change of settings. */
+  readonly settingsRevision: number;
+}
+
+/** A search for a subnet: below the address `from` it has found nothing free. */
+export interface SubnetSearch {
+  readonly pool: string;
+  readonly length: number;
+  readonly from: number;
+}
+
+/** Indexes for fast look-ups in one network. */
+export interface NetworkIndex {
+  readonly prefix: Ipv4Prefix;
+  readonly endpoints: EndpointSet;
+  readonly byIp: Map<number, Endpoint>;
+  readonly byMac: Map<string, Endpoint>;
+  readonly byName: Map<string, Endpoint>;
+  /** Aliases, and how many endpoints have each. */
+  readonly aliases: Map<string, number>;
+  /** Nodes with an endpoint, and how many each has. */
+  readonly nodes: Map<Id, number>;
+  /** Every address below it is taken, or is a former address: where the search begins. */
+  lowestFree: number;
+  /** A list with this network alone, as its members see it; null when it has changed since it was made. */
+  projected: Piece | null;
+}
+
+/** Indexes for fast look-ups of one node. */
+interface NodeIndex {
+  readonly endpoints: EndpointSet;
+  /** Networks on which it has an endpoint, and how many on each. */
+  readonly networks: Map<Id, number>;
+}
+
+/** Maximum number of freed VNIs to hold back. This only limits memory: there are 16 million VNIs. */
+const REMEMBERED_VNIS = 4096;
+
+/** Numbers of an IPv4 address in canonical text. */
+export function ipv4Number(text: string): number {
+  return Number(IpAddress.parse(text).value);
+}
+
+/**
+ * All replicated data except requests, with its indexes. Every change goes through the methods, which
+ * update the indexes. They check only invariants.
+ */
+export class Tables {
+  #cluster: Cluster | null = null;
+  timeMs = 0;
+  steadyMs = 0;
+  revision = 0;
+  autolock: Autolock = { lockKey: null, revision: 0 };
+  readonly nodes: Map<Id, Node> = new Map();
+  readonly networks: Map<Id, Network> = new Map();
+  readonly endpoints: Map<Id, Endpoint> = new Map();
+  readonly tokens: Map<Id, Token> = new Map();
+  readonly operators: Map<Id, Operator> = new Map();
+  readonly events: EventList = new EventList();
+  readonly former: FormerAddresses = new FormerAddresses(({ networkId, ip }) => {
+    const index = this.networkIndex(networkId);
+    index.lowestFree = Math.min(index.lowestFree, ip);
+  });
+  readonly keys: KeyTables = new KeyTables();
+  readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);
+
+  readonly nodeByName: Map<string, Node> = new Map();
+  readonly nodeBySpki: Map<string, Node> = new Map();
+  /** Control and VTEP addresses of members, and how often each is used. */
+  readonly memberAddresses: Map<string, number> = new Map();
+  readonly networkByName: Map<string, Network> = new Map();
+  readonly tokenBySecret: Map<string, Token> = new Map();
+  /** Subnets of networks. */
+  readonly subnets: PrefixIndex = new PrefixIndex();
+  /** Routes and own addresses of nodes. */
+  readonly hostPrefixes: PrefixIndex = new PrefixIndex();
+  /** Published ports of all hosts. */
+  readonly ports: PortIndex = new PortIndex();
+  managerCount = 0;
+  /** Networks with endpoints on several nodes. */
+  readonly sharedNetworks: Set<Id> = new Set();
+  /** The last search: until something is freed, the next one goes on from there. */
+  subnetSearch: SubnetSearch | null = null;
+  readonly #nodeIndex = new Map<Id, NodeIndex>();
+  readonly #networkIndex = new Map<Id, NetworkIndex>();
+
+  /** The moment of the last entry. */
+  get now(): Moment {
+    return { timeMs: this.timeMs, steadyMs: this.steadyMs };
+  }
+
+  get cluster(): Cluster | null {
+    return this.#cluster;
+  }
+
+  /** The cluster, which every command but the first needs. */
+  requireCluster(): Cluster {
+    return present(this.#cluster, "The cluster");
+  }
+
+  setCluster(cluster: Cluster | null): void {
+    this.#cluster = cluster;
+    this.ports.projected = null;
+    for (const index of this.#networkIndex.values()) index.projected = null;
+  }
+
+  nodeIndex(id: Id): NodeIndex {
+    return present(this.#nodeIndex.get(id), "The node");
+  }
+
+  networkIndex(id: Id): NetworkIndex {
+    return present(this.#networkIndex.get(id), "The network");
+  }
+
+  /** Adds a node or replaces it. The caller takes its index. */
+  putNode(node: Node): void {
+    const old = this.nodes.get(node.id);
+    if (old === undefined) {
+      this.#nodeIndex.set(node.id, { endpoints: new EndpointSet(), networks: new Map() });
+    } else this.#unindexNode(old);
+    this.nodes.set(node.id, node);
+    this.nodeByName.set(node.facts.hostname.toLowerCase(), node);
+    for (const { spkiHash } of node.certificates) this.nodeBySpki.set(spkiHash, node);
+    for (const address of addressesOf(node)) count(this.memberAddresses, address, 1);
+    if (node.role === "manager") this.managerCount++;
+    if (old?.bootKey !== node.bootKey || old?.facts !== node.facts) this.#projectAnew(node.id);
+    if (old?.facts === node.facts) return;
+    this.ports.projected = null;
+    if (old !== undefined) this.#freeHostPrefixes(old);
+    for (const prefix of hostPrefixes(node)) this.hostPrefixes.add(prefix, node.id);
+  }
+
+  /** Removes a node that has no endpoints. The caller releases its index. */
+  deleteNode(node: Node): void {
+    assert(this.nodeIndex(node.id).endpoints.size === 0, "a node goes after its endpoints");
+    this.#unindexNode(node);
+    this.#freeHostPrefixes(node);
+    this.nodes.delete(node.id);
+    this.#nodeIndex.delete(node.id);
+    this.ports.projected = null;
+  }
+
+  /** Adds a network or replaces it: name, VNI, slot and subnet never change. */
+  putNetwork(network: Network): void {
+    if (this.networks.has(network.id)) this.networkIndex(network.id).projected = null;
+    else {
+      const prefix = toIpv4Prefix(Cidr.parse(network.subnet));
+      this.#networkIndex.set(network.id, {
+        prefix,
+        endpoints: new EndpointSet(),
+        byIp: new Map(),
+        byMac: new Map(),
+        byName: new Map(),
+        aliases: new Map(),
+        nodes: new Map(),
+        lowestFree: prefix.start + 2,
+        projected: null,
+      });
+      this.subnets.add(prefix, network.id);
+    }
+    this.keys.replace(network.id, this.networks.get(network.id)?.keys ?? null, network.keys);
+    this.networks.set(network.id, network);
+    this.networkByName.set(network.name, network);
+  }
+
+  /** Removes a network that has no endpoints, and frees its VNI. The caller releases its slot. */
+  deleteNetwork(network: Network): void {
+    const index = this.networkIndex(network.id);
+    assert(index.endpoints.size === 0, "a network goes after its endpoints");
+    for (const former of this.former.of(network.id).values()) this.former.forget(former);
+    this.subnets.remove(index.prefix, network.id);
+    this.subnetSearch = null;
+    this.networks.delete(network.id);
+    this.networkByName.delete(network.name);
+    this.#networkIndex.delete(network.id);
+    this.vnis.release(network.vni);
+    this.keys.replace(network.id, network.keys, null);
+  }
+
+  addEndpoint(endpoint: Endpoint): void {
+    assert(!this.endpoints.has(endpoint.id), "an endpoint is added once");
+    const network = this.networkIndex(endpoint.networkId);
+    const node = this.nodeIndex(endpoint.nodeId);
+    this.endpoints.set(endpoint.id, endpoint);
+    network.projected = null;
+    network.endpoints.add(endpoint);
+    const { networkId, name } = endpoint;
+    const ip = ipv4Number(endpoint.ip);
+    this.former.forget(this.former.of(networkId).get(ip));
+    if (name !== null) this.former.forget(this.former.named(networkId, name));
+    network.byIp.set(ip, endpoint);
+    network.byMac.set(endpoint.mac, endpoint);
+    if (endpoint.name !== null) network.byName.set(endpoint.name, endpoint);
+    for (const alias of endpoint.aliases) count(network.aliases, alias, 1);
+    count(network.nodes, endpoint.nodeId, 1);
+    if (network.nodes.size > 1) this.sharedNetworks.add(networkId);
+    node.endpoints.add(endpoint);
+    this.ports.add(endpoint);
+    count(node.networks, endpoint.networkId, 1);
+  }
+
+  deleteEndpoint(endpoint: Endpoint): void {
+    const network = this.networkIndex(endpoint.networkId);
+    const node = this.nodeIndex(endpoint.nodeId);
+    const ip = ipv4Number(endpoint.ip);
+    this.endpoints.delete(endpoint.id);
+    network.projected = null;
+    network.endpoints.delete(endpoint);
+    network.byIp.delete(ip);
+    network.byMac.delete(endpoint.mac);
+    if (endpoint.name !== null) network.byName.delete(endpoint.name);
+    for (const alias of endpoint.aliases) count(network.aliases, alias, -1);
+    if (endpoint.name === null) network.lowestFree = Math.min(network.lowestFree, ip);
+    else this.former.add({ networkId: endpoint.networkId, name: endpoint.name, ip });
+    count(network.nodes, endpoint.nodeId, -1);
+    if (network.nodes.size < 2) this.sharedNetworks.delete(endpoint.networkId);
+    node.endpoints.delete(endpoint);
+    this.ports.delete(endpoint);
+    count(node.networks, endpoint.networkId, -1);
+  }
+
+  putToken(token: Token): void {
+    this.tokens.set(token.id, token);
+    this.tokenBySecret.set(token.secretHash, token);
+  }
+
+  deleteToken(token: Token): void {
+    this.tokens.delete(token.id);
+    this.tokenBySecret.delete(token.secretHash);
+  }
+
+  /** Peers see a changed node: marks all networks that it has endpoints on or holds keys of as stale. */
+  #projectAnew(nodeId: Id): void {
+    for (
+      const networkId of [...this.nodeIndex(nodeId).networks.keys(), ...this.keys.heldBy(nodeId)]
+    ) {
+      this.networkIndex(networkId).projected = null;
+    }
+  }
+
+  #freeHostPrefixes(node: Node): void {
+    for (const prefix of hostPrefixes(node)) this.hostPrefixes.remove(prefix, node.id);
+    this.subnetSearch = null;
+  }
+
+  #unindexNode(node: Node): void {
+    this.nodeByName.delete(node.facts.hostname.toLowerCase());
+    for (const { spkiHash } of node.certificates) this.nodeBySpki.delete(spkiHash);
+    for (const address of addressesOf(node)) count(this.memberAddresses, address, -1);
+    if (node.role === "manager") this.managerCount--;
+  }
+}
+
+function count(counts: Map<string, number>, key: string, change: number): void {
+  const next = (counts.get(key) ?? 0) + change;
+  if (next === 0) counts.delete(key);
+  else counts.set(key, next);
+}

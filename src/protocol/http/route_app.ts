@@ -1,0 +1,221 @@
+import { type Context as HonoContext, Hono } from "hono";
+import { type LogFields, type Logger, type RefusalLog, shortageOf } from "../../base/mod.ts";
+import { InFlightLimit } from "./limit.ts";
+import {
+  ApiProblem,
+  isPortError,
+  type PortError,
+  type ProblemCode,
+  problemResponse,
+  PROBLEMS,
+} from "./problem.ts";
+import type { Route, RouteFacts, RouteInput } from "./route.ts";
+
+/** Options of both apps. */
+export interface AppOptions {
+  /** Gets a line for each write, each denial and each defect. */
+  readonly logger: Logger;
+  /** Gets the denials and the refused requests of strangers instead, so that they cannot flood the log. */
+  readonly denials?: RefusalLog;
+  /** Version of this agent, for the OpenAPI document. */
+  readonly agentVersion: string;
+  /** The answer of `GET /metrics`; by default it is empty. */
+  readonly metrics?: (() => Promise<string>) | undefined;
+  /** Maximum number of requests in flight, by default 256; further ones get 429. */
+  readonly maxInFlight?: number;
+}
+
+/** Counters of an app since its start. */
+export interface AppCounters {
+  /** Requests in flight, without open streams and leases. */
+  readonly inFlight: number;
+  /** Requests that were answered 429 because there were too many. */
+  readonly busy: number;
+  /** Requests that were answered 401 or 403. */
+  readonly denied: number;
+  /** Requests that met a defect of the agent. */
+  readonly failed: number;
+}
+
+/** The differences between the two apps. */
+export interface AppSpec<Context> {
+  readonly routes: readonly Route<Context>[];
+  /** Refusal of a request that does not depend on its path; null when it is accepted. */
+  screen(request: Request): PortError | null;
+  /** Checks whether the caller may call the route. @throws {PortError} when not */
+  admit(route: Route<Context>, context: Context): void | Promise<void>;
+  /** The caller, for log lines. */
+  callerOf(context: Context): { readonly principal: string; readonly peer: string };
+  /** Answers requests for paths without a route. */
+  otherwise(request: Request, context: Context): Promise<Response>;
+}
+
+const DEFAULT_MAX_IN_FLIGHT = 256;
+const MAX_LOGGED_TARGET = 64;
+
+/** The Hono app of a {@linkcode AppSpec}, with its limit, log lines and counters. */
+export class RouteApp<Context extends object> {
+  readonly #spec: AppSpec<Context>;
+  readonly #options: AppOptions;
+  readonly #limit: InFlightLimit;
+  readonly #hono: Hono<{ Bindings: { context: Context } }>;
+  #denied = 0;
+  #failed = 0;
+
+  constructor(spec: AppSpec<Context>, options: AppOptions) {
+    this.#spec = spec;
+    this.#options = options;
+    this.#limit = new InFlightLimit(options.maxInFlight ?? DEFAULT_MAX_IN_FLIGHT);
+    this.#hono = this.#assemble();
+  }
+
+  /** Current values. */
+  get counters(): AppCounters {
+    return {
+      inFlight: this.#limit.count,
+      busy: this.#limit.refused,
+      denied: this.#denied,
+      failed: this.#failed,
+    };
+  }
+
+  /** Answers a request; never rejects. */
+  async fetch(request: Request, context: Context): Promise<Response> {
+    const refusal = this.#spec.screen(request);
+    if (refusal !== null) {
+      const { method, url } = request;
+      const route = `${method} ${new URL(url).pathname.slice(0, MAX_LOGGED_TARGET)}`;
+      this.#logDenial({ ...this.#spec.callerOf(context), route, reason: refusal.message });
+      return problemResponse(refusal);
+    }
+    if (!this.#limit.enter()) {
+      const detail = "Too many requests are in flight: try again in a second";
+      return problemResponse(new ApiProblem("busy", detail));
+    }
+    try {
+      return await this.#hono.fetch(request, { context });
+    } finally {
+      this.#limit.leave();
+    }
+  }
+
+  #assemble(): Hono<{ Bindings: { context: Context } }> {
+    const hono = new Hono<{ Bindings: { context: Context } }>();
+    const byPath = Map.groupBy(this.#spec.routes, (route) => route.path);
+    for (const [path, routes] of byPath) {
+      const pattern = path.replace(/\{(\w+)\}/, ":$1");
+      const [, parameter] = /\{(\w+)\}/.exec(path) ?? [];
+      for (const route of routes) {
+        hono.on(route.method, pattern, (c) =>
+          this.#serve(route, {
+            context: c.env.context,
+            request: c.req.raw,
+            url: new URL(c.req.url),
+            param: parameter === undefined ? "" : c.req.param(parameter) ?? "",
+          }));
+      }
+      hono.all(pattern, (c) => otherMethod(c.req.raw, path, routes));
+    }
+    hono.notFound(async (c: HonoContext<{ Bindings: { context: Context } }>) => {
+      try {
+        return await this.#spec.otherwise(c.req.raw, c.env.context);
+      } catch (error) {
+        return problemResponse(this.#problemOf(error, "A request without a route"));
+      }
+    });
+    return hono;
+  }
+
+  async #serve(route: Route<Context>, input: RouteInput<Context>): Promise<Response> {
+    try {
+      if (input.request.method === "HEAD" && route.streamType !== undefined) {
+        throw methodNotAllowed(route.path, [route], "HEAD would open a stream");
+      }
+      await this.#spec.admit(route, input.context);
+      const response = await route.run(input);
+      this.#log(route, input, { status: response.status });
+      return response;
+    } catch (error) {
+      const problem = this.#problemOf(error, operationOf(route));
+      this.#log(route, input, { status: PROBLEMS[problem.code].status, code: problem.code });
+      return problemResponse(problem);
+    }
+  }
+
+  #log(
+    route: Route<Context>,
+    input: RouteInput<Context>,
+    answer: { readonly status: number; readonly code?: ProblemCode },
+  ): void {
+    const fields = {
+      ...this.#spec.callerOf(input.context),
+      route: operationOf(route),
+      target: input.param.slice(0, MAX_LOGGED_TARGET),
+      ...answer,
+    };
+    if (answer.status === 401 || answer.status === 403) {
+      this.#logDenial(fields);
+    } else if (route.method !== "GET" && route.audit !== "never") {
+      if (route.access === "anyone" && answer.code !== undefined) return this.#logRefusal(fields);
+      this.#options.logger.info("A request for a change was answered", fields);
+    }
+  }
+
+  #logDenial(fields: LogFields): void {
+    this.#denied++;
+    this.#logRefusal(fields);
+  }
+
+  #logRefusal(fields: LogFields): void {
+    const { denials, logger } = this.#options;
+    if (denials === undefined) logger.warn("A request was refused", fields);
+    else denials.note("A request was refused", fields);
+  }
+
+  #problemOf(error: unknown, operation: string): PortError {
+    if (isPortError(error)) return error;
+    const shortage = shortageOf(error);
+    if (shortage !== null) return new ApiProblem("host-exhausted", shortage);
+    this.#failed++;
+    this.#options.logger.error("A request met a defect of the agent", {
+      operation,
+      error: error instanceof Error ? error.stack ?? error.message : String(error),
+    });
+    return new ApiProblem(
+      "internal",
+      `${operation} met a defect of the agent. The change may have been made: check it. The ` +
+        "agent's log has the details",
+    );
+  }
+}
+
+function operationOf(route: RouteFacts): string {
+  return `${route.method} ${route.path}`;
+}
+
+/** Answers OPTIONS, and refuses methods that no route of this path has. */
+function otherMethod(request: Request, path: string, routes: readonly RouteFacts[]): Response {
+  if (request.method === "OPTIONS") {
+    return new Response(null, { status: 204, headers: { allow: allowedOf(routes) } });
+  }
+  return problemResponse(methodNotAllowed(path, routes, "It has no other method"));
+}
+
+function methodNotAllowed(
+  path: string,
+  routes: readonly RouteFacts[],
+  why: string,
+): ApiProblem {
+  const allow = allowedOf(routes);
+  return new ApiProblem("method-not-allowed", `${path} takes ${allow}. ${why}`, {
+    headers: { allow },
+  });
+}
+
+function allowedOf(routes: readonly RouteFacts[]): string {
+  const methods: string[] = routes.map(({ method }) => method);
+  if (routes.some(({ method, streamType }) => method === "GET" && streamType === undefined)) {
+    methods.push("HEAD");
+  }
+  return [...methods, "OPTIONS"].join(", ");
+}

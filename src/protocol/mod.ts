@@ -1,0 +1,25 @@
+/**
+ * What managers, hosts and clients must agree on: headers, frames, default settings, and the rules that more than one
+ * side applies. A change here is a change of a format. Everything in this entry is pure, and loads no library.
+ *
+ * | folder | what it has |
+ * |---|---|
+ * | `schema` | the shapes of the API's requests and answers |
+ * | `http` | routes as data, problem documents, access rules, the OpenAPI document |
+ * | `trust` | how a host or an operator recognizes the cluster and its managers |
+ *
+ * ```ts
+ * import { overlayMtuBytes } from "./mod.ts";
+ *
+ * overlayMtuBytes(1500, { vtepAddress: "192.0.2.1", encrypted: false }); // 1450
+ * ```
+ *
+ * @module
+ */
+export { defaultMac, isSummaryRoute, nameServerIn, sameAddresses } from "./addresses.ts";
+export { DEFAULT_SETTINGS, GATEWAY_UNREPORTED } from "./defaults.ts";
+export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";
+export { isManagerList } from "./manager_list.ts";
+export { type PublishedPorts, readProjection } from "./projection.ts";
+export { ageMs, clockSkew, dateMs } from "./time.ts";
+export { Header, NOT_LEADING, StreamFrame } from "./wire.ts";

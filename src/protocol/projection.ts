@@ -1,0 +1,47 @@
+import type { Id, PieceReader } from "../base/mod.ts";
+import type { ProjectedEndpoint, Projection, PublishedPort } from "../model/mod.ts";
+
+/** Ports of the receiver that lead to one of its endpoints. They are sent apart from what all members get. */
+export interface PublishedPorts {
+  /** The endpoint. */
+  readonly endpointId: Id;
+  /** Not empty. */
+  readonly ports: readonly PublishedPort[];
+}
+
+/** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
+interface SentProjection extends Omit<Projection, "digest"> {
+  readonly published: readonly PublishedPorts[];
+}
+
+/**
+ * Reads what `encodeNews` has made; null: it has a different version. Nothing else is
+ * checked, because it comes from a manager of this cluster.
+ *
+ * @param digest of the projection, which is sent beside it
+ * @throws {SyntaxError} when it is not JSON
+ * @throws {TypeError} when one of its pieces was never received
+ */
+export function readProjection(
+  reader: PieceReader,
+  news: Uint8Array,
+  digest: string,
+): Projection | null {
+  const [content] = reader.read(news, digest) ?? [];
+  if (!isContent(content)) return null;
+  const { networks, published, ...rest } = content;
+  const portsOf = new Map(published.map(({ endpointId, ports }) => [endpointId, ports]));
+  const withPorts = (endpoint: ProjectedEndpoint) => {
+    const ports = portsOf.get(endpoint.id);
+    return ports === undefined ? endpoint : { ...endpoint, ports };
+  };
+  return {
+    ...rest,
+    networks: networks.map((one) => ({ ...one, endpoints: one.endpoints.map(withPorts) })),
+    digest,
+  };
+}
+
+function isContent(value: unknown): value is SentProjection {
+  return value !== null && typeof value === "object" && "v" in value && value.v === 2;
+}

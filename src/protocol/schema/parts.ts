@@ -1,0 +1,135 @@
+// Import the namespace, not its export `z`, which would add error texts in fifty languages to the program.
+import * as z from "zod";
+import { type Id, type JsonObject, oneLine } from "../../base/mod.ts";
+import type { Labels, Timestamp } from "../../model/mod.ts";
+import type { LabelsPatch, Page } from "./types.ts";
+
+/** Maximum value of a length, a revision or a time. */
+const MAX_INTEGER = Number.MAX_SAFE_INTEGER;
+
+/** Names of schemas under `#/components/schemas` of the document. */
+export const schemaNames: z.core.$ZodRegistry<{ id: string }> = z.registry<{ id: string }>();
+
+/** Names a schema, so that the document contains it only once. */
+export function named<T>(id: string, schema: z.ZodType<T>): z.ZodType<T> {
+  return schema.register(schemaNames, { id });
+}
+
+/** Text of `min` … `max` characters. It becomes one line, so that a member cannot forge a row of a table or a log. */
+export function lineOfText(min: number, max: number): z.ZodType<string> {
+  return z.string().min(min).max(max).overwrite(oneLine);
+}
+
+/** Maximum length of a list in which all faults are looked for. */
+const SHORT_LIST = 16;
+
+/**
+ * A list of `min` … `max` items. A long one is read only up to its first fault: half a million faults fit into one
+ * body, and to describe them would hold the leader's thread for seconds.
+ */
+export function listOf<Item>(item: z.ZodType<Item>, min: number, max: number): z.ZodType<Item[]> {
+  return z.preprocess((list) => {
+    if (!Array.isArray(list) || list.length <= SHORT_LIST) return list;
+    const fault = list.findIndex((one, at) => at === max || !item.safeParse(one).success);
+    return fault < 0 ? list : list.slice(0, fault + 1);
+  }, z.array(item).min(min).max(max));
+}
+
+/** No body, or no query. */
+export const nothing: z.ZodType<undefined> = z.undefined();
+
+/** A query that has no parameters. */
+export const noQuery: z.ZodType<Readonly<Record<string, never>>> = z.strictObject({});
+
+/** An object's id. */
+export const id: z.ZodType<Id> = z.string().regex(/^[a-z2-7]{26}$/, {
+  error: "An id is 26 characters of a-z and 2-7",
+});
+
+/**
+ * A new object's name, with the same rule as `isName`. The look-ahead refuses names that look like an id,
+ * because paths accept both.
+ */
+export const name: z.ZodType<string> = z.string().regex(
+  /^(?![a-z2-7]{26}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/,
+  {
+    error: "A name is 1 to 63 of a-z, 0-9 and hyphens, no hyphen at the ends, and does not look " +
+      "like an id (26 of a-z and 2-7)",
+  },
+);
+
+/** Name or alias of an endpoint, with the same rule as `isEndpointName`. */
+export const endpointName: z.ZodType<string> = z.string().regex(
+  /^(?![a-z2-7]{26}$)[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$/,
+  {
+    error:
+      "A name is 1 to 63 of a-z, 0-9, hyphens and underscores, has a letter or digit at both " +
+      "ends, and does not look like an id (26 of a-z and 2-7)",
+  },
+);
+
+/** Id or name of an existing object. */
+export const reference: z.ZodType<string> = lineOfText(1, 253);
+
+/** An address, prefix or MAC address. The state parses it, and reports what is wrong with it. */
+export const addressText: z.ZodType<string> = lineOfText(1, 64);
+
+export const role: z.ZodType<"manager" | "worker"> = z.enum(["manager", "worker"]);
+
+export const wholeNumber: z.ZodType<number> = z.int().min(0).max(MAX_INTEGER);
+
+export const timestamp: z.ZodType<Timestamp> = z.iso.datetime({ precision: 3 });
+
+/** Formats milliseconds since 1970 as a {@linkcode timestamp}. */
+export function formatTime(timeMs: number): Timestamp {
+  return new Date(timeMs).toISOString();
+}
+
+/** Bytes, base64url without padding. */
+export function bytesText(maxCharacters: number): z.ZodType<string> {
+  return z.string().max(maxCharacters).regex(/^[A-Za-z0-9_-]+$/, {
+    error: "Bytes are written as base64url without padding",
+  });
+}
+
+const labelKey = z.string().min(1).max(256);
+const labelValue = z.string().max(256);
+const MAX_LABELS = 64;
+
+function fewKeys(labels: object): boolean {
+  return Object.keys(labels).length <= MAX_LABELS;
+}
+
+const tooMany = { error: `There can be ${MAX_LABELS} labels` };
+
+export const labels: z.ZodType<Labels> = z.record(labelKey, labelValue).refine(fewKeys, tooMany);
+
+export const labelsPatch: z.ZodType<LabelsPatch> = z.record(labelKey, labelValue.nullable())
+  .refine(fewKeys, tooMany).nullable();
+
+/** A number in a query: digits, without a leading zero. */
+export function inQuery(number: z.ZodType<number>): z.ZodType<number> {
+  return z.preprocess(
+    (text) => typeof text === "string" && /^(0|[1-9][0-9]{0,14})$/.test(text) ? Number(text) : text,
+    number,
+  );
+}
+
+/** Maximum number of items that a client asks for. */
+export const listLimit = z.int({ error: "A limit is a whole number from 1 to 1000" }).min(1).max(
+  1000,
+);
+
+/** `?limit` and `?after` of a list. */
+export const pageQuery: z.ZodType<{ limit: number; after?: Id | undefined }> = z.strictObject({
+  limit: inQuery(listLimit.default(100)),
+  after: id.optional(),
+});
+
+/** One page of a list. */
+export function pageOf<Item>(item: z.ZodType<Item>): z.ZodType<Page<Item>> {
+  return z.strictObject({ items: z.array(item), next: id.nullable() });
+}
+
+/** Any JSON object. */
+export const jsonObject: z.ZodType<JsonObject> = z.record(z.string(), z.any());

@@ -1,0 +1,83 @@
+import type { Bytes, Clock, Id } from "../../base/mod.ts";
+import {
+  clusterIdOfRoot,
+  rootMatchesPin,
+  RootRejectedError,
+  type ShownRoots,
+  type Trust,
+} from "../../lib/ca/mod.ts";
+import { decodeShownRoots, fetchRootUnverified, TlsDialError } from "../../lib/tls/mod.ts";
+import { DEFAULT_SETTINGS } from "../mod.ts";
+import { JoinError } from "./node_error.ts";
+
+/** How long a manager may take to show its roots. */
+const TIMEOUT_MS = 10_000;
+
+/** The manager that a token is used at. */
+export interface FirstManager {
+  /** `192.0.2.1:7443`. */
+  readonly address: string;
+  /** Time. */
+  readonly clock: Clock;
+}
+
+/** Fetches a manager's roots, and trusts the one that has this pin. @throws {JoinError} */
+export async function fetchPinnedTrust(
+  manager: FirstManager,
+  pin: Uint8Array,
+): Promise<Trust> {
+  const { root, clusterId } = checkPin((await fetchRoots(manager)).shown, pin, manager);
+  return { clusterId, roots: [root] };
+}
+
+/** Nothing in the answer is verified. A forged port only makes the probe fail. */
+export async function fetchRoots(
+  options: FirstManager,
+): Promise<{ readonly shown: ShownRoots; readonly probePort: number }> {
+  let body: Bytes;
+  try {
+    ({ body } = await fetchRootUnverified({
+      address: options.address,
+      timeoutMs: TIMEOUT_MS,
+      clock: options.clock,
+    }));
+  } catch (error) {
+    if (!(error instanceof TlsDialError)) throw error;
+    throw new JoinError("no-answer", error.message, { cause: error });
+  }
+  const shown = decodeShownRoots(body);
+  if (shown !== null) {
+    const { plainVxlanPort } = JSON.parse(new TextDecoder().decode(body));
+    return { shown, probePort: Number(plainVxlanPort ?? DEFAULT_SETTINGS.plainVxlanPort) };
+  }
+  throw new JoinError(
+    "no-answer",
+    `The server at ${options.address} is not a manager of an agent cluster`,
+  );
+}
+
+/** The shown root that has this pin. @throws {JoinError} when none has */
+export function checkPin(
+  shown: ShownRoots,
+  pin: Uint8Array,
+  options: FirstManager,
+): { readonly root: Bytes; readonly clusterId: Id } {
+  try {
+    if (shown.replaced.some(({ root }) => rootMatchesPin(root, pin))) {
+      throw new JoinError(
+        "refused",
+        `The token is dead: ${options.address} says that the cluster's root was replaced. Nothing secret was ` +
+          "sent. Make a new token on a manager",
+      );
+    }
+    const root = shown.roots.find((one) => rootMatchesPin(one, pin));
+    if (root !== undefined) return { root, clusterId: clusterIdOfRoot(root) };
+  } catch (error) {
+    if (!(error instanceof RootRejectedError)) throw error;
+  }
+  throw new JoinError(
+    "wrong-pin",
+    `${options.address} shows a root certificate that is not the one that the token names: either ` +
+      "the token is of a different cluster, or the connection is intercepted. Nothing secret was sent",
+  );
+}

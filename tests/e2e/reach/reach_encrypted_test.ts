@@ -1,0 +1,42 @@
+// needs: root esp nft
+import assert from "node:assert/strict";
+import { Cluster, withHosts } from "../../lab/cluster/cluster.ts";
+import { assertTablesLoad } from "../../lab/cluster/firewalls.ts";
+import { ask, serve } from "../../lab/cluster/greetings.ts";
+import { Capture } from "../../lab/traffic/capture.ts";
+
+Deno.test(
+  "a workload of an encrypted network has a way out and a published port, and its packets for the network leave only as ESP",
+  { sanitizeOps: true, sanitizeResources: true },
+  () =>
+    withHosts(3, async (lab, [one, two, outside]) => {
+      assert(one !== undefined && two !== undefined && outside !== undefined);
+      await Cluster.form([one, two]);
+      await one.createNetwork("vault", { encrypted: true });
+      const web = await one.addWorkload("web", ["vault"], {
+        publish: [{ hostPort: 8080, port: 80 }],
+      });
+      const peer = await two.addWorkload("peer", ["vault"]);
+      await Promise.all([serve(outside), serve(web)]);
+      await assertTablesLoad(one, "agent_guard", "agent_gateway");
+
+      const capture = await Capture.start({ host: lab.underlay, device: "underlay" });
+      assert(await web.reaches(peer.ip));
+      assert.equal(await ask(outside, one.address, 8080), `web sees ${outside.address}`);
+      assert.equal(await ask(web, outside.address), `${outside.name} sees ${one.address}`);
+      // The agent would put the interface up again at once.
+      await one.killAgent();
+      await web.sh("ip link set eth0 down");
+      assert(!await web.reaches(peer.ip));
+      assert.equal(await ask(web, outside.address), `${outside.name} sees ${one.address}`);
+      await capture.end();
+      const overlay = "net 10.64.0.0/11 or udp portrange 20000-28191";
+      const between = `host ${one.address} and host ${two.address}`;
+      assert.deepEqual(
+        await capture.packets(`ip and ${between} and not esp and not tcp port 7443`),
+        [],
+      );
+      assert.deepEqual(await capture.packets(overlay), []);
+      assert.notDeepEqual(await capture.packets("esp"), []);
+    }),
+);
