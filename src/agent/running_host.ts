@@ -30,7 +30,8 @@ import {
   OwnAddresses,
   PathWatch,
 } from "../host/underlay/mod.ts";
-import { GATEWAY_UNTRIED, probeGateway } from "../kernel/gateway/mod.ts";
+import { UNTRIED } from "../kernel/access/mod.ts";
+import { probeGateway } from "../kernel/gateway/mod.ts";
 import { probeEncryption } from "../kernel/ipsec/mod.ts";
 import { hostInterfaces, missingAddresses } from "../kernel/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
@@ -92,7 +93,7 @@ export async function startHost(
   // Both probes come before the first report, which includes their answers. The encryption probe is last: it goes on
   // in the background and then uses the agent. So no `await` may come between it and the agent's creation.
   const gatewayProbe = probeGateway(host);
-  const gateway = await inTime(gatewayProbe, systemClock) ?? GATEWAY_UNTRIED;
+  const gateway = await inTime(gatewayProbe, systemClock) ?? UNTRIED;
   const encryption = await EncryptionProbe.start({
     probe: () => probeEncryption(host),
     memory: new EncryptionFile(files, { bootId: bootId(), agentVersion: AGENT_VERSION }),

@@ -1,6 +1,6 @@
 import { messageOf, type Slicer } from "../base/mod.ts";
+import type { Host } from "./access/mod.ts";
 import type { HostTable } from "./filters/host_table.ts";
-import type { Host } from "./host.ts";
 import { BRIDGE, portName, sandboxName } from "./names.ts";
 import type { EndpointKind, Endpoints } from "./networks/endpoints.ts";
 import { linkNamed } from "./networks/model.ts";

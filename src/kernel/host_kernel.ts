@@ -1,4 +1,5 @@
 import { type Clock, Slicer } from "../base/mod.ts";
+import type { Host } from "./access/mod.ts";
 import { EndpointPart } from "./endpoint_part.ts";
 import { CONTAINER_FILTER } from "./filters/container_filter.ts";
 import { GuardSupport } from "./filters/guard_support.ts";
@@ -6,10 +7,9 @@ import { HostTable } from "./filters/host_table.ts";
 import { VXLAN_FILTER } from "./filters/vxlan_filter.ts";
 import { HostGateway } from "./gateway/mod.ts";
 import { GatewayPart } from "./gateway_part.ts";
-import type { Host, NameService } from "./host.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { IpsecPart } from "./ipsec_part.ts";
-import { NamePart } from "./name_part.ts";
+import { NamePart, type NameService } from "./name_part.ts";
 import { NetworkPart } from "./network_part.ts";
 import { Endpoints } from "./networks/endpoints.ts";
 import { describeHolder } from "./networks/port_holder.ts";

@@ -48,12 +48,13 @@ export type {
   FrameChannel,
   FrameListener,
   FrameSender,
+  HeldPort,
   Host,
-  NameService,
   Namespace,
   NotificationListener,
   ProcessName,
-} from "./host.ts";
+} from "./access/mod.ts";
+export type { NameService } from "./name_part.ts";
 export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
 export { pathDigest } from "./check/path_digest.ts";

@@ -1,8 +1,19 @@
-import { type Cancel, messageOf } from "../base/mod.ts";
-import type { NameService } from "./host.ts";
+import { type Cancel, type Id, messageOf } from "../base/mod.ts";
+import type { Namespace } from "./access/mod.ts";
 import type { LiveSandbox } from "./networks/live_sandbox.ts";
 import type { Sandboxes } from "./networks/sandboxes.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
+
+/** Answers the names that workloads ask for. */
+export interface NameService {
+  /**
+   * Answers at an address of a network's sandbox.
+   *
+   * @returns a function that ends it
+   * @throws when the address is missing or in use
+   */
+  open(sandbox: Namespace, networkId: Id, ip: string): Cancel;
+}
 
 /** Has the names of each network answered in its sandbox. */
 export class NamePart implements KernelPart {

@@ -6,9 +6,6 @@ export const BRIDGE = "bridge0";
 /** Name of a sandbox's VXLAN device. */
 export const VXLAN = "vxlan0";
 
-/** All our links are in this group (`IFLA_GROUP`), so that one request deletes those of a sandbox. */
-export const LINK_GROUP = 0x41474e54;
-
 /**
  * Minimum ifindex that we choose, far above the kernel's own, which count from 1 in each namespace. A tunnel
  * module adds a link (`tunl0`, `gre0`, `sit0`) to each new namespace and, when it is loaded later, to all

@@ -1,7 +1,8 @@
 import { type Cancel, type Clock, type Logger, shortageOf } from "../base/mod.ts";
-import type { Host, NameService } from "./host.ts";
+import type { Host } from "./access/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
+import type { NameService } from "./name_part.ts";
 import type { Desired } from "./round/desired.ts";
 import type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 

@@ -12,8 +12,8 @@ import {
   RT_TABLE_MAIN,
 } from "../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../protocol/mod.ts";
+import type { Host } from "./access/mod.ts";
 import { mergePrefixes } from "./filters/prefixes.ts";
-import type { Host } from "./host.ts";
 import { endpointOfAlias } from "./names.ts";
 
 /** The address that a host would send from. */

@@ -6,7 +6,6 @@ import type {
   Membership,
   Say,
 } from "../../clients/cli/mod.ts";
-import { ENCRYPTION_UNTRIED } from "../../host/dataplane/mod.ts";
 import {
   MEMBERSHIP_ENTRIES,
   pathsOf,
@@ -24,7 +23,7 @@ import {
   noteOnChoice,
   parseGivenAddress,
 } from "../../host/underlay/mod.ts";
-import { GATEWAY_UNTRIED } from "../../kernel/gateway/mod.ts";
+import { UNTRIED } from "../../kernel/access/mod.ts";
 import { AUTOLOCK_FILE } from "../../lib/autolock/mod.ts";
 import { createKeyAndCsr, spkiHashOf } from "../../lib/ca/mod.ts";
 import {
@@ -198,8 +197,8 @@ export function describeHost(
       addresses: () => addresses,
       // The running agent reports the routes into the cluster's own pool.
       addressPool: () => DEFAULT_SETTINGS.addressPool,
-      encryption: () => ENCRYPTION_UNTRIED,
-      gateway: () => GATEWAY_UNTRIED,
+      encryption: () => UNTRIED,
+      gateway: () => UNTRIED,
       agentVersion: AGENT_VERSION,
     }).facts();
   });

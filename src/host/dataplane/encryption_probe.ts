@@ -1,4 +1,5 @@
-import { type Clock, type Logger, messageOf, RepeatingTask } from "../../base/mod.ts";
+import { type Clock, type Logger, RepeatingTask } from "../../base/mod.ts";
+import { Ability, UNTRIED } from "../../kernel/access/mod.ts";
 
 /** How often to try again after a failure: an administrator may have installed what was missing. */
 const TRY_AGAIN_MS = 60_000;
@@ -6,8 +7,6 @@ const TRY_AGAIN_MS = 60_000;
 const CHECK_AGAIN_MS = 10_000;
 /** Maximum time for which the agent's start waits for a result. Loading kernel modules can take longer. */
 const PATIENCE_MS = 1_000;
-/** Answer of a host that has not tried yet. It tries as soon as its agent runs. */
-export const ENCRYPTION_UNTRIED = "unavailable (it is tried when the agent starts)";
 
 /** Ports and callbacks of {@linkcode EncryptionProbe}. */
 export interface EncryptionProbeOptions {
@@ -39,13 +38,16 @@ export interface EncryptionMemory {
  */
 export class EncryptionProbe {
   readonly #options: EncryptionProbeOptions;
-  #answer = ENCRYPTION_UNTRIED;
+  readonly #ability: Ability;
+  /** The answer until the first try has ended. */
+  #assumed: string = UNTRIED;
   readonly #tries: RepeatingTask;
   /** Whether `start` has resolved: from then on, a changed answer is reported by `onChange`. */
   #isLate = false;
 
   private constructor(options: EncryptionProbeOptions) {
     this.#options = options;
+    this.#ability = new Ability(options.probe);
     this.#tries = new RepeatingTask(options.clock, () => this.#try());
   }
 
@@ -53,7 +55,7 @@ export class EncryptionProbe {
   static async start(options: EncryptionProbeOptions): Promise<EncryptionProbe> {
     const probe = new EncryptionProbe(options);
     if (options.memory.read()) {
-      probe.#answer = "ok";
+      probe.#assumed = "ok";
       probe.#isLate = true;
       probe.#tries.later(CHECK_AGAIN_MS);
       return probe;
@@ -65,7 +67,7 @@ export class EncryptionProbe {
 
   /** `ok`, or why not. */
   get answer(): string {
-    return this.#answer;
+    return this.#ability.answer ?? this.#assumed;
   }
 
   /** Stops trying. */
@@ -74,23 +76,16 @@ export class EncryptionProbe {
   }
 
   async #try(): Promise<void> {
-    const before = this.#answer;
-    this.#answer = await this.#ask();
+    const before = this.answer;
+    this.#ability.readAgain();
+    await this.#ability.look();
     if (this.#tries.isClosed) return;
     const { logger, memory, onChange } = this.#options;
-    memory.write(this.#answer === "ok");
-    if (this.#answer !== "ok") this.#tries.later(TRY_AGAIN_MS);
-    if (this.#answer === before) return;
-    logger.info("Whether this host can have encrypted networks", { encryption: this.#answer });
+    memory.write(this.answer === "ok");
+    if (this.answer !== "ok") this.#tries.later(TRY_AGAIN_MS);
+    if (this.answer === before) return;
+    logger.info("Whether this host can have encrypted networks", { encryption: this.answer });
     if (this.#isLate) onChange();
-  }
-
-  async #ask(): Promise<string> {
-    try {
-      return await this.#options.probe();
-    } catch (error) {
-      return `unavailable (${messageOf(error)})`;
-    }
   }
 }
 

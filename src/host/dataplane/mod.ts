@@ -5,5 +5,5 @@
  * @module
  */
 export { EncryptionFile } from "./encryption_memory.ts";
-export { ENCRYPTION_UNTRIED, EncryptionProbe, inTime } from "./encryption_probe.ts";
+export { EncryptionProbe, inTime } from "./encryption_probe.ts";
 export { ReconciledOverlay } from "./overlay_adapter.ts";

@@ -1,9 +1,9 @@
 import type { Cancel } from "../../base/mod.ts";
-import type { HeldPort } from "../../kernel/gateway/mod.ts";
 import type {
   FrameChannel,
   FrameListener,
   FrameSender,
+  HeldPort,
   Host,
   Namespace,
   NotificationListener,

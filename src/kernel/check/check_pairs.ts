@@ -1,7 +1,7 @@
 import { type Clock, type Id, inTurns, present, type Random, Slicer } from "../../base/mod.ts";
 import { Connection, dumpLinks, getLink, type Link, parseXfrmStat } from "../../lib/netlink/mod.ts";
 import type { CheckedEsp, CheckedPeer } from "../../model/mod.ts";
-import type { FrameChannel, Host, Namespace } from "../host.ts";
+import type { FrameChannel, Host, Namespace } from "../access/mod.ts";
 import { networkAlias, sandboxName, VXLAN } from "../names.ts";
 import { Conversation, type DueFrame } from "./conversation.ts";
 import { PROBE_ETHER_TYPE } from "./frame.ts";

@@ -7,7 +7,7 @@ import {
   NetlinkError,
   type Route,
 } from "../../lib/netlink/mod.ts";
-import type { Host } from "../host.ts";
+import type { Host } from "../access/mod.ts";
 
 /** Maximum number of routes to ask for at once. The receive buffer has room for about 250 answers. */
 const ROUTES_AT_ONCE = 100;

@@ -8,7 +8,7 @@ import {
   NetlinkError,
 } from "../../lib/netlink/mod.ts";
 import type { CheckedPeer } from "../../model/mod.ts";
-import type { Host, Namespace } from "../host.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 import type { NetworkToCheck } from "./pair_counters.ts";
 
 /** `rp_filter`: a packet is refused when the route to its source leaves by a different interface. */

@@ -1,8 +1,8 @@
 import { present, type Slicer } from "../../base/mod.ts";
 import type { NftTable } from "../../lib/netlink/mod.ts";
 import type { UnguardedNetworks } from "../../model/mod.ts";
-import type { Host, Namespace } from "../host.ts";
-import { findTableLack, guardTable } from "../ipsec/mod.ts";
+import { Ability, findTableLack, type Host, type Namespace } from "../access/mod.ts";
+import { guardTable } from "../ipsec/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart } from "../round/kernel_part.ts";
 import { portTable } from "./port_security.ts";
@@ -56,42 +56,37 @@ const GUARDS: readonly GuardKind[] = [
  */
 export class GuardSupport implements KernelPart {
   readonly #host: Host;
-  readonly #namespace: Namespace;
   readonly #slicer: Slicer;
-  /** For each guard that the kernel refuses, its reason. */
-  #lacks: ReadonlyMap<GuardKind["name"], string> = new Map();
-  #isStale = true;
+  /** Most kernels have all guards, and one try costs as much as a try of each. */
+  readonly #all: Ability;
+  readonly #each: ReadonlyMap<GuardKind["name"], Ability>;
 
   /** Knows nothing before {@linkcode look}. */
   constructor(host: Host, namespace: Namespace, slicer: Slicer) {
     this.#host = host;
-    this.#namespace = namespace;
     this.#slicer = slicer;
+    const abilityOf = (tables: readonly NftTable[]): Ability =>
+      new Ability(async () => await findTableLack(host, namespace, tables) ?? "ok");
+    this.#all = abilityOf(GUARDS.map(({ table }) => table));
+    this.#each = new Map(GUARDS.map(({ name, table }) => [name, abilityOf([table])]));
   }
 
   /** Has the next look try the missing guards again: a module may be installed by now. */
   readAgain(): void {
-    this.#isStale ||= this.#lacks.size > 0;
+    for (const ability of [this.#all, ...this.#each.values()]) ability.readAgain();
   }
 
   /** Has the kernel check each guard's table, without making it. */
   async look(): Promise<void> {
-    if (!this.#isStale) return;
-    const lacks = new Map<GuardKind["name"], string>();
-    const lackOf = (tables: readonly NftTable[]) =>
-      this.#slicer.offThread(() => findTableLack(this.#host, this.#namespace, tables));
-    const hasAll = await lackOf(GUARDS.map(({ table }) => table)) === null;
-    for (const { name, table } of hasAll ? [] : GUARDS) {
-      const reason = await lackOf([table]);
-      if (reason !== null) lacks.set(name, reason);
+    for (const ability of [this.#all, ...this.#each.values()]) {
+      if (this.#all.answer === "ok") return;
+      await this.#slicer.offThread(() => ability.look());
     }
-    this.#lacks = lacks;
-    this.#isStale = false;
   }
 
   /** Whether the kernel does not support this guard. */
   lacks(guard: GuardKind["name"]): boolean {
-    return this.#lacks.has(guard);
+    return this.#reasonOf(guard) !== null;
   }
 
   /** Why the network must not be on this host; null when it may. */
@@ -113,12 +108,17 @@ export class GuardSupport implements KernelPart {
     return { unguarded: [...names].map(([reason, networkNames]) => ({ networkNames, reason })) };
   }
 
+  #reasonOf(guard: GuardKind["name"]): string | null {
+    const answer = this.#all.answer === "ok" ? "ok" : this.#each.get(guard)?.answer ?? "ok";
+    return answer === "ok" ? null : answer;
+  }
+
   #describeLack(network: DesiredNetwork): string | null {
     const missing = GUARDS.filter(({ name, guards }) => this.lacks(name) && guards(network));
     const [first] = missing;
     if (first === undefined) return null;
     return "the host's kernel does not support the nftables rules that guard networks " +
-      `(${this.#lacks.get(first.name)}), so ` +
+      `(${this.#reasonOf(first.name)}), so ` +
       missing.map(({ risk }) => risk).join(", and ");
   }
 }

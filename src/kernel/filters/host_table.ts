@@ -1,14 +1,6 @@
 import { messageOf, type Slicer } from "../../base/mod.ts";
-import {
-  changeNftTable,
-  deleteNftTable,
-  hasNftTable,
-  type NftTable,
-  type NftTableId,
-  type Request,
-} from "../../lib/netlink/mod.ts";
-import type { Host, Namespace } from "../host.ts";
-import { type NftSocket, openNftSocket } from "../ipsec/mod.ts";
+import type { NftTable, NftTableId, Request } from "../../lib/netlink/mod.ts";
+import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import type { Desired, DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart, Round } from "../round/kernel_part.ts";
 import type { GuardSupport } from "./guard_support.ts";
@@ -39,24 +31,24 @@ export interface HostTableOptions {
 export class HostTable implements KernelPart {
   readonly #filter: HostFilter;
   readonly #options: HostTableOptions;
-  #socket: NftSocket | null = null;
+  readonly #tables: KeptTables;
   /**
    * What the table was last made right for. It is compared by identity, which is enough: a desired
    * state never changes, and after a new one the table is only read once more than necessary.
    */
   #desired: Desired | null = null;
-  #stale = true;
   /** Why the last attempt failed; null when it succeeded. */
   #failure: string | null = null;
 
   constructor(filter: HostFilter, options: HostTableOptions) {
     this.#filter = filter;
     this.#options = options;
+    this.#tables = new KeptTables(options.host, options.namespace, [filter.table], options.onNews);
   }
 
   /** Whether the table may have been changed. */
   get hasWork(): boolean {
-    return this.#stale;
+    return this.#tables.isStale;
   }
 
   /** Why the endpoint must not be attached now; null when it may. */
@@ -67,7 +59,7 @@ export class HostTable implements KernelPart {
 
   /** Has the table read again. */
   readAgain(): void {
-    this.#stale = true;
+    this.#tables.readAgain();
   }
 
   /** What would be done, one line each. @throws {NetlinkError} */
@@ -88,17 +80,16 @@ export class HostTable implements KernelPart {
 
   /** Stops watching; the kernel goes on. */
   close(): void {
-    this.#socket?.close();
-    this.#socket = null;
+    this.#tables.close();
   }
 
   async #correct(round: Round): Promise<void> {
     const { table, title } = this.#filter;
     const isSame = this.#desired === round.desired;
-    if (isSame && !this.#stale) return;
+    if (isSame && !this.#tables.isStale) return;
     const failures: string[] = [];
     // Reset before the table is read, so that no later change is missed.
-    this.#stale = false;
+    this.#tables.markRead();
     // Until it has succeeded: a failure is reported in each round.
     this.#desired = null;
     try {
@@ -106,7 +97,7 @@ export class HostTable implements KernelPart {
       // Off the thread: the first table has the kernel load modules.
       if (requests.length > 0) {
         await this.#options.slicer.offThread(() =>
-          this.#open().connection.transactOffThread(requests)
+          this.#tables.connection.transactOffThread(requests)
         );
         round.note("host", 1, isSame ? [title] : []);
       }
@@ -124,22 +115,12 @@ export class HostTable implements KernelPart {
   }
 
   #plan(table: NftTable | null): readonly Request[] {
-    if (table !== null) return changeNftTable(this.#open().connection, table);
+    if (table !== null) return this.#tables.plan(table);
     try {
-      return hasNftTable(this.#open().connection, this.#filter.table)
-        ? [deleteNftTable(this.#filter.table)]
-        : [];
+      return this.#tables.planDeletion(this.#filter.table);
     } catch {
       // A kernel without nf_tables has no table, and this host needs none.
       return [];
     }
-  }
-
-  #open(): NftSocket {
-    const { host, namespace, onNews } = this.#options;
-    return this.#socket ??= openNftSocket(host, namespace, [this.#filter.table], () => {
-      this.readAgain();
-      onNews();
-    });
   }
 }

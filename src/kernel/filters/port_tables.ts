@@ -1,22 +1,15 @@
 import { deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
-import type { Host, Namespace } from "../host.ts";
-import { type NftSocket, openNftSocket } from "../ipsec/mod.ts";
+import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import { PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
 
 /** The tables of the ports in a sandbox that is open. The kernel keeps them when this is closed. */
 export class PortTables {
-  readonly #host: Host;
-  readonly #namespace: Namespace;
-  readonly #onNews: () => void;
-  /** Null until the first look, and where the kernel has no netfilter. */
-  #socket: NftSocket | null = null;
+  readonly #tables: KeptTables;
   #senders = new Map<string, Sender | null>();
 
   /** @param onNews called when a different program has changed a table */
   constructor(host: Host, namespace: Namespace, onNews: () => void) {
-    this.#host = host;
-    this.#namespace = namespace;
-    this.#onNews = onNews;
+    this.#tables = new KeptTables(host, namespace, [{ family: PORT_TABLES }], onNews);
   }
 
   /** The sender that each port lets through, by the port's name; null when its table was changed. */
@@ -32,7 +25,7 @@ export class PortTables {
    */
   async look(pause: () => Promise<void>): Promise<void> {
     try {
-      this.#senders = await readSenders(this.#open().connection, pause);
+      this.#senders = await readSenders(this.#tables.connection, pause);
     } catch {
       this.#senders = new Map();
     }
@@ -40,24 +33,18 @@ export class PortTables {
 
   /** Has a port let through this sender and nothing else. @throws {NetlinkError}; then nothing has changed */
   set(port: string, sender: Sender): void {
-    this.#open().connection.transact(replaceNftTable(portTable(port, sender)));
+    this.#tables.connection.transact(replaceNftTable(portTable(port, sender)));
     this.#senders.set(port, sender);
   }
 
   /** Deletes the table of a port that is gone. @throws {NetlinkError} */
   delete(port: string): void {
-    this.#open().connection.transact([deleteNftTable({ family: PORT_TABLES, name: port })]);
+    this.#tables.connection.transact([deleteNftTable({ family: PORT_TABLES, name: port })]);
     this.#senders.delete(port);
   }
 
   /** Stops watching. */
   close(): void {
-    this.#socket?.close();
-    this.#socket = null;
-  }
-
-  #open(): NftSocket {
-    const tables = [{ family: PORT_TABLES }] as const;
-    return this.#socket ??= openNftSocket(this.#host, this.#namespace, tables, this.#onNews);
+    this.#tables.close();
   }
 }

@@ -6,15 +6,15 @@ import {
   dumpFlows,
   type Request,
 } from "../../lib/netlink/mod.ts";
+import type { Host } from "../access/mod.ts";
 import type { Firewalls } from "./firewalls.ts";
-import type { GatewayHost } from "./host.ts";
 import type { Places } from "./places.ts";
 import { IP_FORWARD } from "./settings.ts";
 import { type EndedFlows, formatStep, type Step } from "./step.ts";
 
 /** What {@linkcode applySteps} works with. */
 export interface ApplyOptions {
-  readonly host: GatewayHost;
+  readonly host: Host;
   readonly places: Places;
   readonly firewalls: Firewalls;
   readonly slicer: Slicer;

@@ -1,6 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type { PublishedPort, WorkloadTarget } from "../../model/mod.ts";
-import type { HostPort } from "./host.ts";
+import type { HostPort } from "../access/mod.ts";
 
 /** What the gateway of a host is for. */
 export interface DesiredGateway {

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../base/mod.ts";
 import { type Connection, dumpRulesWith, hasNftTable } from "../../lib/netlink/mod.ts";
-import type { GatewayHost } from "./host.ts";
+import type { Host } from "../access/mod.ts";
 import { HOST_LINK } from "./names.ts";
 
 /** The table of firewalld. It exists while firewalld runs. */
@@ -27,7 +27,7 @@ const PAUSE_MS = 60_000;
 
 /** The firewalld of a host. */
 export class Firewalld {
-  readonly #host: Pick<GatewayHost, "runFirewallCmd">;
+  readonly #host: Pick<Host, "runFirewallCmd">;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #onDone: () => void;
   #isBusy = false;
@@ -35,7 +35,7 @@ export class Firewalld {
 
   /** `onDone` is called when firewalld has done what it was asked for. */
   constructor(
-    host: Pick<GatewayHost, "runFirewallCmd">,
+    host: Pick<Host, "runFirewallCmd">,
     clock: Pick<Clock, "monotonicMs">,
     onDone: () => void,
   ) {

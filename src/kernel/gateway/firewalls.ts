@@ -16,8 +16,8 @@ import {
   NetlinkError,
   type Request,
 } from "../../lib/netlink/mod.ts";
+import type { Host } from "../access/mod.ts";
 import { FIREWALLD, Firewalld } from "./firewalld.ts";
-import type { GatewayHost } from "./host.ts";
 import { HOST_LINK } from "./names.ts";
 import { COUNTERS, TABLE } from "./tables.ts";
 
@@ -44,7 +44,7 @@ const REMEMBERED_MS = 60_000;
 export class Firewalls {
   readonly firewalld: Firewalld;
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #host: Pick<GatewayHost, "readHostNetFile">;
+  readonly #host: Pick<Host, "readHostNetFile">;
   /** Tables that only their owner may change. */
   readonly #closedTables = new Set<string>();
   /** Number of dropped connections at the last reading. */
@@ -56,7 +56,7 @@ export class Firewalls {
 
   constructor(
     clock: Pick<Clock, "monotonicMs">,
-    host: Pick<GatewayHost, "readHostNetFile" | "runFirewallCmd">,
+    host: Pick<Host, "readHostNetFile" | "runFirewallCmd">,
   ) {
     this.#clock = clock;
     this.#host = host;

@@ -1,14 +1,14 @@
-import type { GatewayHost, HeldPort, HostPort } from "./host.ts";
+import type { HeldPort, Host, HostPort } from "../access/mod.ts";
 
 /** The ports of the host that this agent holds, so that no other program begins to use them. */
 export class HeldPorts {
-  readonly #host: GatewayHost;
+  readonly #host: Host;
   readonly #describeHolder: (port: HostPort) => string;
   readonly #held = new Map<string, HeldPort>();
   readonly #refused = new Set<string>();
 
   /** @param describeHolder names the program that has a port */
-  constructor(host: GatewayHost, describeHolder: (port: HostPort) => string) {
+  constructor(host: Host, describeHolder: (port: HostPort) => string) {
     this.#host = host;
     this.#describeHolder = describeHolder;
   }

@@ -1,18 +1,17 @@
 import { type Cancel, type Clock, type Id, messageOf, type Slicer } from "../../base/mod.ts";
 import { type Connection, NetlinkError } from "../../lib/netlink/mod.ts";
-import type { Namespace } from "../ipsec/mod.ts";
+import { Ability, type Host, type HostPort, type Namespace, UNTRIED } from "../access/mod.ts";
 import { applySteps } from "./apply.ts";
 import { type DesiredGateway, isNeeded } from "./desired.ts";
 import { Firewalls } from "./firewalls.ts";
 import { HeldPorts } from "./held_ports.ts";
-import type { GatewayHost, HostPort } from "./host.ts";
 import { look } from "./look.ts";
 import { Places } from "./places.ts";
 import { type GatewayPlan, planGateway, planRemoval } from "./plan.ts";
 import { SeenWorkloads } from "./seen_workloads.ts";
 import { HOST_SETTING_NAMES } from "./settings.ts";
 import { formatStep } from "./step.ts";
-import { GATEWAY_UNTRIED, probeGateway } from "./support.ts";
+import { probeGateway } from "./support.ts";
 
 /**
  * How long notifications wait after the agent has made a desired change. Most come from that change itself, but
@@ -23,7 +22,7 @@ const ECHO_MS = 250;
 /** What a {@linkcode HostGateway} works with. */
 export interface HostGatewayOptions {
   /** The machine. */
-  readonly host: GatewayHost;
+  readonly host: Host;
   /** The host's. */
   readonly namespace: Namespace;
   /** An rtnetlink connection in it. */
@@ -65,10 +64,7 @@ export class HostGateway {
   readonly #ports: HeldPorts;
   readonly #firewalls: Firewalls;
   readonly #seen = new SeenWorkloads();
-  #support: string | null = null;
-  /** Pending while the kernel's support is being found out. */
-  #probing: Promise<void> | null = null;
-  #mustProbe = true;
+  readonly #support: Ability;
   #stale = true;
   /** Why a port of every host is not published here; null: all are. */
   #unpublished: string | null = null;
@@ -83,7 +79,11 @@ export class HostGateway {
   /** Does nothing before the first {@linkcode look}. */
   constructor(options: HostGatewayOptions) {
     this.#options = options;
-    const { host, clock, describeHolder, onNews } = options;
+    const { host, clock, describeHolder, onNews, firstProbe } = options;
+    this.#support = new Ability(
+      () => this.#support.answer === null && firstProbe ? firstProbe : probeGateway(host),
+      () => this.#wantRound(),
+    );
     this.#places = new Places(host, options, {
       onLinks: (namespaceId) => this.#hearLinks(namespaceId),
       onRules: () => this.#wantRound(),
@@ -98,7 +98,7 @@ export class HostGateway {
 
   /** `ok`, or why this host cannot have a gateway, and what to do; null before the first look. */
   get support(): string | null {
-    return this.#support;
+    return this.#support.answer;
   }
 
   /**
@@ -117,7 +117,7 @@ export class HostGateway {
   /** Has the next round read everything again. */
   readAgain(): void {
     this.#seen.clear();
-    this.#mustProbe = true;
+    this.#support.readAgain();
     this.#stale = true;
   }
 
@@ -144,9 +144,7 @@ export class HostGateway {
    * gateway waits for it: a slow kernel takes half a minute to load its modules.
    */
   look(): void {
-    if (this.#support === "ok" || !this.#mustProbe || this.#probing !== null) return;
-    this.#mustProbe = false;
-    this.#probing = this.#probe();
+    void this.#support.look();
   }
 
   /** Makes the gateway as desired, or removes it when no workload needs it. Does nothing when all is right. */
@@ -161,7 +159,7 @@ export class HostGateway {
     this.#right = null;
     const problems: GatewayProblem[] = [];
     const done: string[] = [];
-    if (this.#support === "ok") {
+    if (this.#support.answer === "ok") {
       const { workloads, forwarded } = desired;
       const own = workloads.flatMap(({ ports, holdsPorts }) => holdsPorts ? [] : ports);
       const refused = this.#ports.keep([...own, ...forwarded]);
@@ -177,7 +175,7 @@ export class HostGateway {
     } else {
       // Without a way out, a workload still reaches its networks.
       const ports = desired.workloads.flatMap((workload) => workload.ports);
-      const reason = this.#support ?? GATEWAY_UNTRIED;
+      const reason = this.#support.answer ?? UNTRIED;
       problems.push(...ports.map(({ endpointId }) => ({ endpointId, reason })));
       this.#unpublished = describeUnpublished(desired.forwarded.map(() => reason));
     }
@@ -188,7 +186,7 @@ export class HostGateway {
   /** What {@linkcode apply} would do, one line for each change. */
   async preview(desired: DesiredGateway): Promise<readonly string[]> {
     await this.#probed(desired);
-    if (this.#support !== "ok") return [];
+    if (this.#support.answer !== "ok") return [];
     return await this.#withPlan(
       this.#possible(desired),
       ({ common, workloads, tunnel }) =>
@@ -217,18 +215,9 @@ export class HostGateway {
     this.#options.onNews();
   }
 
-  async #probe(): Promise<void> {
-    const before = this.#support;
-    const { host, firstProbe } = this.#options;
-    this.#support = await (before === null && firstProbe ? firstProbe : probeGateway(host))
-      .catch((error: unknown) => `unavailable (${messageOf(error)})`);
-    this.#probing = null;
-    if (this.#support !== before) this.#wantRound();
-  }
-
   /** Resolves when the kernel's support is known, or is not needed. */
   async #probed(desired: DesiredGateway): Promise<void> {
-    const probing = this.#probing;
+    const probing = this.#support.pending;
     if (isNeeded(desired) && probing !== null) {
       await this.#options.slicer.offThread(() => probing);
     }

@@ -1,18 +1,15 @@
 import { type Id, IpAddress, type Slicer } from "../../base/mod.ts";
 import {
-  changeNftTable,
   type Connection,
-  deleteNftTable,
   dumpNftElements,
   getNamespaceId,
-  hasNftTable,
   type NftKey,
   type NftSetId,
   type NftTable,
   replaceNftTable,
   type Request,
 } from "../../lib/netlink/mod.ts";
-import { isLack } from "../ipsec/mod.ts";
+import { type Host, isLack, type KeptTables } from "../access/mod.ts";
 import { type DesiredGateway, isNeeded } from "./desired.ts";
 import type { Firewalls } from "./firewalls.ts";
 import {
@@ -25,7 +22,6 @@ import {
   readTunnel,
   readWorkload,
 } from "./found.ts";
-import type { GatewayHost } from "./host.ts";
 import { markOf, TUNNEL_INDEX } from "./names.ts";
 import type { OpenPlace, Places } from "./places.ts";
 import { hasOtherWayOut } from "./plan.ts";
@@ -45,7 +41,7 @@ import { findDefaultLink, findWaysOut, interfacesToOpen } from "./ways_out.ts";
 
 /** What {@linkcode look} works with. */
 export interface LookOptions {
-  readonly host: GatewayHost;
+  readonly host: Host;
   readonly places: Places;
   readonly firewalls: Firewalls;
   readonly slicer: Slicer;
@@ -96,12 +92,12 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
     rules: needed
       ? {
         gateway: changesOf(
-          gateway === null ? null : places.rulesAt("gateway"),
+          gateway === null ? null : places.tablesAt("gateway"),
           gatewayTable(desired, new Set(withOtherWayOut)),
         ),
-        host: changesOf(rules, hostTable(ports, opened)),
+        host: places.tablesAt("host").plan(hostTable(ports, opened)),
       }
-      : { gateway: [], host: hasNftTable(rules, TABLE) ? [deleteNftTable(TABLE)] : [] },
+      : { gateway: [], host: places.tablesAt("host").planDeletion(TABLE) },
     firewalld: firewalls.firewalld.look(rules, aim),
     foreignRules: firewalls.look(rules, waysOut, aim),
   };
@@ -109,7 +105,7 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
 
 /** Reads the gateway's own namespace. */
 function readOwn(
-  host: GatewayHost,
+  host: Host,
   place: OpenPlace | null,
   desired: DesiredGateway,
 ): Pick<FoundGateway, "gateway" | "tunnel"> {
@@ -121,12 +117,12 @@ function readOwn(
   return { gateway, tunnel: hasTunnel ? readTunnel(place.connection, gateway) : NO_TUNNEL };
 }
 
-function changesOf(connection: Connection | null, table: NftTable): readonly Request[] {
-  return connection === null ? replaceNftTable(table) : changeNftTable(connection, table);
+function changesOf(tables: KeptTables | null, table: NftTable): readonly Request[] {
+  return tables?.plan(table) ?? replaceNftTable(table);
 }
 
 function readHostWithSettings(
-  host: GatewayHost,
+  host: Host,
   { namespace, connection }: OpenPlace,
 ): FoundNamespace {
   const found = readHost(connection);

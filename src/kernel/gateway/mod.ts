@@ -34,11 +34,10 @@ export type {
   WorkloadPort,
 } from "./desired.ts";
 export { GATEWAY, TUNNEL_VNI } from "./names.ts";
-export type { GatewayHost, HeldPort, HostPort } from "./host.ts";
 export {
   type GatewayProblem,
   type GatewayReport,
   HostGateway,
   type HostGatewayOptions,
 } from "./host_gateway.ts";
-export { GATEWAY_UNTRIED, probeGateway } from "./support.ts";
+export { probeGateway } from "./support.ts";

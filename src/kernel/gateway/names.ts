@@ -31,9 +31,6 @@ export function markOf(peer: string): number {
   return Number(IpAddress.parse(peer).value);
 }
 
-/** All links in the gateway are in this group, so that one request deletes them. */
-export const LINK_GROUP = 0x41474e54;
-
 /** Addresses of the link between the host and the gateway. */
 export const HOST_ADDRESS = IpAddress.parse("169.254.71.1");
 export const UPLINK_ADDRESS = IpAddress.parse("169.254.71.2");

@@ -1,8 +1,9 @@
 import type { MacText } from "../../base/mod.ts";
 import { createLink, deleteLink, type Link } from "../../lib/netlink/mod.ts";
+import { LINK_GROUP } from "../access/mod.ts";
 import { deletion, request } from "./compare.ts";
 import type { FoundNamespace, FoundPeer } from "./found.ts";
-import { ALIAS, HOST_LINK, LINK_GROUP, LINK_INDEX } from "./names.ts";
+import { ALIAS, HOST_LINK, LINK_INDEX } from "./names.ts";
 import type { Step, StepPlace } from "./step.ts";
 
 /** A link from the gateway to the host or to a workload. */

@@ -2,22 +2,25 @@ import { type Cancel, type Id, present } from "../../base/mod.ts";
 import {
   Connection,
   decodeNotifications,
-  deleteLinkGroup,
-  dumpLinks,
   getNamespaceId,
   type Notification,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
   RTNLGRP_IPV4_RULE,
   RTNLGRP_LINK,
-  setLink,
-  throwIfRefused,
 } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
-import { type Namespace, type NftSocket, openNftSocket } from "../ipsec/mod.ts";
+import {
+  createOwned,
+  deleteOwnLinks,
+  hasName,
+  type Host,
+  KeptTables,
+  type Namespace,
+  readMark,
+} from "../access/mod.ts";
 import { FIREWALLD } from "./firewalld.ts";
-import type { GatewayHost } from "./host.ts";
-import { ALIAS, GATEWAY, LINK_GROUP, LINK_INDEX } from "./names.ts";
+import { ALIAS, GATEWAY, LINK_INDEX } from "./names.ts";
 import type { StepPlace } from "./step.ts";
 import { TABLE } from "./tables.ts";
 
@@ -44,14 +47,14 @@ export interface PlaceListener {
  */
 export class Places {
   readonly host: OpenPlace;
-  readonly #machine: GatewayHost;
+  readonly #machine: Host;
   readonly #listener: PlaceListener;
   readonly #workloads = new Map<Id, OpenPlace>();
   #gateway: OpenPlace | null = null;
   #cancelWatch: Cancel = () => {};
-  readonly #rules = new Map<"gateway" | "host", NftSocket>();
+  readonly #rules = new Map<"gateway" | "host", KeptTables>();
 
-  constructor(machine: GatewayHost, host: OpenPlace, listener: PlaceListener) {
+  constructor(machine: Host, host: OpenPlace, listener: PlaceListener) {
     this.#machine = machine;
     this.host = host;
     this.#listener = listener;
@@ -71,59 +74,48 @@ export class Places {
     return this.#gateway !== null;
   }
 
+  /** The tables of a namespace. */
+  tablesAt(place: "gateway" | "host"): KeptTables {
+    const watched = place === "host" ? [TABLE, FIREWALLD] : [TABLE];
+    const tables = this.#rules.get(place) ??
+      new KeptTables(this.#machine, this.at(place).namespace, watched, this.#listener.onRules);
+    this.#rules.set(place, tables);
+    return tables;
+  }
+
   /** A connection for the rules of a namespace. */
   rulesAt(place: "gateway" | "host"): Connection {
-    const tables = place === "host" ? [TABLE, FIREWALLD] : [TABLE];
-    const socket = this.#rules.get(place) ??
-      openNftSocket(this.#machine, this.at(place).namespace, tables, this.#listener.onRules);
-    this.#rules.set(place, socket);
-    return socket.connection;
+    return this.tablesAt(place).connection;
   }
 
   /** Whether the open namespace still has its name. */
   isGatewayNamed(): boolean {
-    const named = this.#machine.openNamed(GATEWAY);
-    named?.close();
-    return named !== null && isSame(named, this.#gateway?.namespace);
+    return this.#gateway !== null && hasName(this.#machine, this.#gateway.namespace, GATEWAY);
   }
 
   /** Finds the gateway's namespace; null when there is none. @throws when a foreign namespace has its name */
   findGateway(): OpenPlace | null {
+    if (this.isGatewayNamed()) return this.#gateway;
     const named = this.#machine.openNamed(GATEWAY);
     if (named === null) {
       // A namespace cannot get its name back. It ends here, and a new one is made.
       this.#closeGateway();
       return null;
     }
-    if (isSame(named, this.#gateway?.namespace)) {
-      named.close();
-      return this.#gateway;
-    }
     const found = this.#open(named);
-    const loopback = found.connection.dump(dumpLinks()).find((link) => link.loopback);
-    if (loopback?.alias === ALIAS) return found;
+    if (readMark(found.connection) === ALIAS) return found;
     this.#closeGateway();
     throw new Error(`there is a network namespace ${GATEWAY} that is not the agent's: rename it`);
   }
 
-  /** Makes the gateway's namespace. It is marked before it has a name: a killed agent leaves none that counts as foreign. */
+  /** Makes the gateway's namespace. */
   makeGateway(): void {
-    this.#open(this.#machine.createNamed(GATEWAY, (unnamed) => {
-      const connection = new Connection(this.#machine.openTransport(unnamed));
-      try {
-        throwIfRefused(connection.batch([setLink("lo", { alias: ALIAS })]));
-      } finally {
-        connection.close();
-      }
-    }));
+    this.#open(createOwned(this.#machine, GATEWAY, ALIAS));
   }
 
   /** Deletes the gateway's namespace with all its links. */
   async removeGateway(): Promise<void> {
-    const { connection } = this.at("gateway");
-    const [error] = await connection.batchOffThread([deleteLinkGroup(LINK_GROUP)]);
-    // ENODEV: the group has no links.
-    if (error !== null && error !== undefined && error.code !== "ENODEV") throw error;
+    await deleteOwnLinks(this.at("gateway").connection);
     this.#closeGateway();
     this.#machine.deleteNamed(GATEWAY);
   }
@@ -195,10 +187,6 @@ export class Places {
     this.#rules.get(place)?.close();
     this.#rules.delete(place);
   }
-}
-
-function isSame({ identity }: Namespace, other: Namespace | undefined): boolean {
-  return identity.device === other?.identity.device && identity.inode === other.identity.inode;
 }
 
 function close({ connection, namespace }: OpenPlace): void {

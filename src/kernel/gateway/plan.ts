@@ -19,6 +19,7 @@ import {
   type Request,
   RT_SCOPE_LINK,
 } from "../../lib/netlink/mod.ts";
+import { LINK_GROUP } from "../access/mod.ts";
 import {
   deletion,
   hasAddress,
@@ -39,7 +40,6 @@ import {
   gatewayPort,
   HOST_ADDRESS,
   HOST_LINK,
-  LINK_GROUP,
   LINK_INDEX,
   LINK_LOCAL,
   TUNNEL_INDEX,

@@ -7,8 +7,8 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import type { PublishedPort } from "../../model/mod.ts";
+import type { HostPort } from "../access/mod.ts";
 import type { DesiredGateway, GatewayWorkload, WorkloadPort } from "./desired.ts";
-import type { HostPort } from "./host.ts";
 import { markOf } from "./names.ts";
 
 /** The kernel's numbers. */

@@ -1,9 +1,5 @@
-import { findTableLack } from "../ipsec/mod.ts";
-import type { GatewayHost } from "./host.ts";
+import { findTableLack, type Host } from "../access/mod.ts";
 import { gatewayTable, hostTable } from "./tables.ts";
-
-/** Answer of a host that has not tried yet. It tries as soon as its agent runs. */
-export const GATEWAY_UNTRIED = "unavailable (it is tried when the agent starts)";
 
 /** Tables that need every module. The tunnel's rules need no further one. */
 const EXAMPLES = [
@@ -20,7 +16,7 @@ const EXAMPLES = [
  *
  * @returns `ok`, or why it does not and what to do about it
  */
-export async function probeGateway(host: GatewayHost): Promise<string> {
+export async function probeGateway(host: Host): Promise<string> {
   const namespace = host.openHostNamespace();
   try {
     const lack = await findTableLack(host, namespace, EXAMPLES);

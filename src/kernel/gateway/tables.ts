@@ -73,8 +73,8 @@ import {
   packetField,
   RTN_LOCAL,
 } from "../../lib/netlink/mod.ts";
+import type { HostPort } from "../access/mod.ts";
 import type { DesiredGateway } from "./desired.ts";
-import type { HostPort } from "./host.ts";
 import { GATEWAY_ADDRESS, gatewayPort, HOST_LINK, UPLINK, UPLINK_ADDRESS } from "./names.ts";
 import {
   CHOOSE_PLACE,

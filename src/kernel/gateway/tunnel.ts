@@ -35,18 +35,11 @@ import {
   type Request,
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
+import { LINK_GROUP } from "../access/mod.ts";
 import { deletion, planAddress, planLink, planSettings, request } from "./compare.ts";
 import type { DesiredTunnel } from "./desired.ts";
 import { type FoundNamespace, type FoundTunnel, NO_TUNNEL, NOTHING } from "./found.ts";
-import {
-  ANYWHERE,
-  GATEWAY_ADDRESS,
-  LINK_GROUP,
-  markOf,
-  TUNNEL,
-  TUNNEL_INDEX,
-  TUNNEL_VNI,
-} from "./names.ts";
+import { ANYWHERE, GATEWAY_ADDRESS, markOf, TUNNEL, TUNNEL_INDEX, TUNNEL_VNI } from "./names.ts";
 import { TUNNEL_SETTINGS } from "./settings.ts";
 import type { Step } from "./step.ts";
 

@@ -1,12 +1,12 @@
 import type { Connection } from "../../lib/netlink/mod.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 import { Guard } from "./guard/guard.ts";
-import type { IpsecHost, Namespace } from "./host.ts";
 import { LiveIpsec } from "./live.ts";
 
 /** What {@linkcode openKernelIpsec} works with. */
 export interface KernelIpsecOptions {
   /** The machine. */
-  readonly host: IpsecHost;
+  readonly host: Host;
   /** The host's. */
   readonly namespace: Namespace;
   /** rtnetlink in it. */

@@ -16,7 +16,7 @@ import {
   XFRMNLGRP_SA,
   type XfrmNotification,
 } from "../../lib/netlink/mod.ts";
-import type { IpsecHost, Namespace } from "./host.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 import {
   IpsecPicture,
   type PicturePolicy,
@@ -69,7 +69,7 @@ export class LiveIpsec {
 
   /** @throws when the kernel has no IPsec */
   constructor(
-    host: Pick<IpsecHost, "openXfrmTransport" | "watchOthers">,
+    host: Pick<Host, "openXfrmTransport" | "watchOthers">,
     namespace: Namespace,
     onNews: () => void,
   ) {

@@ -48,10 +48,8 @@ export {
   type GuardDrops,
   type GuardSide,
   guardTable,
-  isLack,
   readGuardDrops,
 } from "./guard/guard_table.ts";
-export type { IpsecHost, Namespace, NotificationListener } from "./host.ts";
 export {
   HostIpsec,
   type HostIpsecOptions,
@@ -61,6 +59,5 @@ export {
 } from "./host_ipsec.ts";
 export type { KernelIpsecOptions } from "./kernel_ipsec.ts";
 export { type KeyRing, NO_KEYS } from "./key_ring.ts";
-export { findTableLack, type NftSocket, openNftSocket } from "./nft_socket.ts";
 export { IPPROTO_UDP } from "./operation.ts";
 export { probeEncryption } from "./probe.ts";

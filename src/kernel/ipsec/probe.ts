@@ -10,7 +10,7 @@ import {
   setLink,
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
-import type { IpsecHost, Namespace } from "./host.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 import { blocksOf, type SaToMake } from "./operation.ts";
 import { saRequest, xfrmRequest } from "./requests.ts";
 
@@ -42,7 +42,7 @@ const ENDS: readonly [ProbeEnd, ProbeEnd] = [
  *
  * @returns `ok`, or why it cannot and what to do about it
  */
-export async function probeEncryption(host: IpsecHost): Promise<string> {
+export async function probeEncryption(host: Host): Promise<string> {
   const own = host.openHostNamespace();
   const { device, inode } = own.identity;
   own.close();
@@ -76,7 +76,7 @@ class End {
   readonly route: Connection;
   readonly xfrm: Connection;
 
-  constructor(host: IpsecHost, name: string) {
+  constructor(host: Host, name: string) {
     this.namespace = host.createNamed(name, () => {});
     this.route = new Connection(host.openTransport(this.namespace));
     this.xfrm = new Connection(host.openXfrmTransport(this.namespace));
@@ -89,7 +89,7 @@ class End {
   }
 }
 
-async function probe(host: IpsecHost, [one, two]: readonly [End, End]): Promise<string> {
+async function probe(host: Host, [one, two]: readonly [End, End]): Promise<string> {
   await joinUnderlay(one, two);
   for (const [place, end] of [one, two].entries()) {
     throwIfRefused(await end.xfrm.batchOffThread([...blockRequests(), ...pairRequests(place)]));

@@ -4,7 +4,6 @@ import {
   type BatchResult,
   type Connection,
   deleteLink,
-  deleteLinkGroup,
   getLink,
   NetlinkError,
   replaceNeighbour,
@@ -12,9 +11,9 @@ import {
   setLink,
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
-import type { Host, Namespace } from "../host.ts";
-import { endpointAlias, LINK_GROUP, VXLAN } from "../names.ts";
+import { endpointAlias, VXLAN } from "../names.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import {
   type AttachOperation,
@@ -109,16 +108,6 @@ async function announce(
     live.announce(operation);
     if (place % BATCH === BATCH - 1) await slicer.pause();
   }
-}
-
-/** Deletes all our links in a sandbox; the namespace keeps its name. */
-export async function removeLinks(slicer: Slicer, connection: Connection): Promise<void> {
-  const request = deleteLinkGroup(LINK_GROUP);
-  await slicer.offThread(async () => {
-    const [error] = await connection.batchOffThread([request]);
-    // ENODEV: the group has no links.
-    if (error !== null && error !== undefined && error.code !== "ENODEV") throw error;
-  });
 }
 
 /** Updates what we know of the sandbox, so that the kernel need not be asked again. */

@@ -1,6 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type { Connection } from "../../lib/netlink/mod.ts";
-import type { Host, Namespace } from "../host.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 import { portName } from "../names.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
 import { type ApplyContext, applyOperations } from "./apply.ts";

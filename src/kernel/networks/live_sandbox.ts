@@ -18,8 +18,8 @@ import {
   RTNLGRP_NEIGH,
   TableDigest,
 } from "../../lib/netlink/mod.ts";
+import type { FrameSender, Host, Namespace } from "../access/mod.ts";
 import { PortTables } from "../filters/port_tables.ts";
-import type { FrameSender, Host, Namespace } from "../host.ts";
 import { BRIDGE, maybePortName, VXLAN } from "../names.ts";
 import { type Announced, encodeAnnouncement } from "./announcement.ts";
 import { EntryTables } from "./entry_tables.ts";

@@ -1,7 +1,8 @@
 import type { Id, MacText } from "../../base/mod.ts";
 import type { FdbEntry, InterfaceAddress, Link } from "../../lib/netlink/mod.ts";
+import { LINK_GROUP } from "../access/mod.ts";
 import type { Sender } from "../filters/port_security.ts";
-import { BRIDGE, LINK_GROUP, networkOfAlias, VXLAN, VXLAN_INDEX } from "../names.ts";
+import { BRIDGE, networkOfAlias, VXLAN, VXLAN_INDEX } from "../names.ts";
 
 /** The parts of a sandbox that matter to us. */
 export interface Sandbox {

@@ -1,10 +1,10 @@
 import { IpAddress } from "../../base/mod.ts";
 import type { Link, VxlanInfo } from "../../lib/netlink/mod.ts";
+import { LINK_GROUP } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
 import {
   BRIDGE,
   endpointOfAlias,
-  LINK_GROUP,
   maybePortName,
   networkAlias,
   portName,

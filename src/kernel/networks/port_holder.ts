@@ -1,5 +1,5 @@
 import { type Connection, dumpLinks } from "../../lib/netlink/mod.ts";
-import type { Host } from "../host.ts";
+import type { Host } from "../access/mod.ts";
 
 /**
  * Names the holder of a UDP port that a VXLAN device could not bind.

@@ -12,7 +12,8 @@ import {
   setBridgePort,
   setLink,
 } from "../../lib/netlink/mod.ts";
-import { endpointAlias, LINK_GROUP } from "../names.ts";
+import { LINK_GROUP } from "../access/mod.ts";
+import { endpointAlias } from "../names.ts";
 import type { AttachOperation, DeviceChanges, Operation } from "./operation.ts";
 
 /** An operation that needs only requests on the sandbox's own connection. */

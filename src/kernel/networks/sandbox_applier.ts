@@ -1,7 +1,7 @@
 import type { Id, Slicer } from "../../base/mod.ts";
 import { setLink } from "../../lib/netlink/mod.ts";
+import type { Host } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
-import type { Host } from "../host.ts";
 import { networkAlias, VXLAN } from "../names.ts";
 import type { DesiredNetwork } from "../round/desired.ts";
 import { type ApplyContext, applyOperations } from "./apply.ts";

@@ -1,9 +1,7 @@
 import type { Id, Slicer } from "../../base/mod.ts";
-import { Connection, setLink, throwIfRefused } from "../../lib/netlink/mod.ts";
-import type { NamespaceIdentity } from "../../model/mod.ts";
-import type { Host, Namespace } from "../host.ts";
+import { Connection } from "../../lib/netlink/mod.ts";
+import { createOwned, deleteOwnLinks, hasName, type Host, type Namespace } from "../access/mod.ts";
 import { maybeSandboxName, networkAlias } from "../names.ts";
-import { removeLinks } from "./apply.ts";
 import { LiveSandbox } from "./live_sandbox.ts";
 import { networkOf } from "./model.ts";
 import { encryptedPort, isElsewhere } from "./plan.ts";
@@ -94,21 +92,9 @@ export class Sandboxes {
     return current;
   }
 
-  /**
-   * Makes an empty sandbox, and marks it as ours before it gets its name. Otherwise an agent that is killed
-   * in between would leave a sandbox that counts as foreign forever.
-   */
+  /** Makes an empty sandbox that is marked as ours. */
   make(name: string, networkId: Id): LiveSandbox {
-    const mark = [setLink("lo", { alias: networkAlias(networkId) })];
-    const namespace = this.#host.createNamed(name, (unnamed) => {
-      const connection = new Connection(this.#host.openTransport(unnamed));
-      try {
-        throwIfRefused(connection.batch(mark));
-      } finally {
-        connection.close();
-      }
-    });
-    return this.#keep(name, namespace);
+    return this.#keep(name, createOwned(this.#host, name, networkAlias(networkId)));
   }
 
   /** The network whose sandbox this is; null when it is not ours. */
@@ -124,7 +110,7 @@ export class Sandboxes {
   /** Deletes our links in it, and its name if it still has it. */
   async remove(live: LiveSandbox): Promise<void> {
     const named = this.#isNamed(live);
-    await removeLinks(this.#slicer, live.connection);
+    await this.#slicer.offThread(() => deleteOwnLinks(live.connection));
     this.#drop(live);
     if (named) this.#host.deleteNamed(live.name);
   }
@@ -156,11 +142,6 @@ export class Sandboxes {
   }
 
   #isNamed(live: LiveSandbox): boolean {
-    const now = this.#host.identifyNamed(live.name);
-    return now !== null && isSame(now, live.namespace.identity);
+    return hasName(this.#host, live.namespace, live.name);
   }
-}
-
-function isSame(left: NamespaceIdentity, right: NamespaceIdentity): boolean {
-  return left.device === right.device && left.inode === right.inode;
 }

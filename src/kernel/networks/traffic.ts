@@ -1,7 +1,7 @@
 import { present } from "../../base/mod.ts";
 import { Connection, getLink, NetlinkError } from "../../lib/netlink/mod.ts";
 import type { ReportedTraffic } from "../../model/mod.ts";
-import type { Host } from "../host.ts";
+import type { Host } from "../access/mod.ts";
 import { sandboxName, VXLAN } from "../names.ts";
 
 /** What a network has carried between this host and the others. */

@@ -1,6 +1,6 @@
 import { Connection, dumpAddresses, dumpLinks, getNamespaceId } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
-import type { Host, Namespace } from "../host.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 import type { TargetState, WorkloadNamespace } from "./model.ts";
 import { formatTarget } from "./operation.ts";
 

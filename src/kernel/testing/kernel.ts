@@ -2,8 +2,9 @@ import { assert, type Id, IpAddress } from "../../base/mod.ts";
 import type { BridgePort, InterfaceAddress, Link, VxlanInfo } from "../../lib/netlink/mod.ts";
 import { LINK } from "../../lib/netlink/testing/link.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
+import { LINK_GROUP } from "../access/mod.ts";
 import type { Sender } from "../filters/port_security.ts";
-import { endpointAlias, LINK_GROUP, networkAlias } from "../names.ts";
+import { endpointAlias, networkAlias } from "../names.ts";
 import type { BridgeEntry, Sandbox, TargetState, VxlanEntry } from "../networks/model.ts";
 import type { Device, DeviceChanges, Operation } from "../networks/operation.ts";
 

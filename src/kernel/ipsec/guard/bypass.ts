@@ -1,12 +1,12 @@
 import type { IpFamily } from "../../../base/mod.ts";
 import { type Connection, dumpLinks, dumpPolicies, type Policy } from "../../../lib/netlink/mod.ts";
-import type { IpsecHost, Namespace } from "../host.ts";
+import type { Host, Namespace } from "../../access/mod.ts";
 import { IPPROTO_UDP } from "../operation.ts";
 import { PEER_PRIORITY } from "../picture.ts";
 
 /** Where to look for a bypass. */
 export interface BypassContext {
-  readonly host: IpsecHost;
+  readonly host: Host;
   /** The host's. */
   readonly namespace: Namespace;
   /** rtnetlink in it. */

@@ -8,10 +8,9 @@ import {
   hasNftTable,
   NetlinkError,
 } from "../../../lib/netlink/mod.ts";
-import type { IpsecHost, Namespace } from "../host.ts";
-import { type NftSocket, openNftSocket } from "../nft_socket.ts";
+import { type Host, isLack, KeptTables, type Namespace } from "../../access/mod.ts";
 import { formatIpsecOperation, type GuardOperation } from "../operation.ts";
-import { GUARD_TABLE, guardTable, isLack, readDropped } from "./guard_table.ts";
+import { GUARD_TABLE, guardTable, readDropped } from "./guard_table.ts";
 import type { GuardState } from "./plan_guard.ts";
 
 /**
@@ -19,31 +18,24 @@ import type { GuardState } from "./plan_guard.ts";
  * whatever the IPsec policies say. `guard_table.ts` has the rules. The table stays when the agent ends.
  */
 export class Guard {
-  readonly #host: IpsecHost;
-  readonly #namespace: Namespace;
+  readonly #tables: KeptTables;
   readonly #isSupported: () => boolean;
-  readonly #onNews: () => void;
-  /** Null until the first look, and where the kernel does not support the table. */
-  #kernel: NftSocket | null = null;
   #state: GuardState = { table: "missing" };
-  #stale = true;
 
   /** @param isSupported whether the kernel can have the table: without that, nothing is done */
   constructor(
-    host: IpsecHost,
+    host: Host,
     namespace: Namespace,
     isSupported: () => boolean,
     onNews: () => void,
   ) {
-    this.#host = host;
-    this.#namespace = namespace;
+    this.#tables = new KeptTables(host, namespace, [GUARD_TABLE], onNews);
     this.#isSupported = isSupported;
-    this.#onNews = onNews;
   }
 
   /** Whether {@linkcode look} has something to do. */
   get hasWork(): boolean {
-    return this.#stale;
+    return this.#tables.isStale;
   }
 
   /** Whether there is no table. */
@@ -53,7 +45,7 @@ export class Guard {
 
   /** Makes the next {@linkcode look} read the table again. */
   readAgain(): void {
-    this.#stale = true;
+    this.#tables.readAgain();
   }
 
   /**
@@ -62,10 +54,10 @@ export class Guard {
    * @returns whether it is different from what was last known
    */
   look(): boolean {
-    if (!this.#stale) return false;
+    if (!this.#tables.isStale) return false;
     const before = this.#state;
-    this.#state = this.#isSupported() ? read(this.#open().connection) : { table: "missing" };
-    this.#stale = false;
+    this.#state = this.#isSupported() ? read(this.#tables.connection) : { table: "missing" };
+    this.#tables.markRead();
     return !isDeepStrictEqual(before, this.#state);
   }
 
@@ -77,16 +69,16 @@ export class Guard {
   /** Changes the table. @returns why that was not done; null when it was */
   async apply(operation: GuardOperation, slicer: Slicer): Promise<string | null> {
     const ports = new Set(operation.ports);
-    const { connection } = this.#open();
+    const { connection } = this.#tables;
     try {
       const requests = ports.size === 0
         ? [deleteNftTable(GUARD_TABLE)]
-        : changeNftTable(connection, guardTable(operation.ports));
+        : this.#tables.plan(guardTable(operation.ports));
       // Off the thread, because the first request makes the kernel load modules.
       await slicer.offThread(() => connection.transactOffThread(requests));
     } catch (error) {
       if (!(error instanceof NetlinkError)) throw error;
-      this.#stale = true;
+      this.#tables.readAgain();
       const isGone = ports.size === 0 && error.code === "ENOENT";
       return isGone ? null : `${formatIpsecOperation(operation)} failed: ${error.message}`;
     }
@@ -96,9 +88,9 @@ export class Guard {
 
   /** Number of cleartext packets dropped on their way out, by port; null when it cannot be read now. */
   readOffered(): ReadonlyMap<number, bigint> | null {
-    if (this.#kernel === null || this.#state.table !== "right") return null;
+    if (this.#state.table !== "right") return null;
     try {
-      return readDropped(this.#kernel.connection, "egress");
+      return readDropped(this.#tables.connection, "egress");
     } catch (error) {
       if (!(error instanceof NetlinkError)) throw error;
       // Most likely the table has just been deleted, and a notification is about to say so.
@@ -108,15 +100,8 @@ export class Guard {
 
   /** Stops watching. The table stays in the kernel. */
   close(): void {
-    this.#kernel?.close();
-    this.#kernel = null;
-  }
-
-  #open(): NftSocket {
-    return this.#kernel ??= openNftSocket(this.#host, this.#namespace, [GUARD_TABLE], () => {
-      this.#stale = true;
-      this.#onNews();
-    });
+    this.#state = { table: "missing" };
+    this.#tables.close();
   }
 }
 

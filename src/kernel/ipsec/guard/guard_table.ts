@@ -28,12 +28,12 @@ import {
   type Connection,
   dumpNftElements,
   hasNftTable,
-  NetlinkError,
   type NftRule,
   type NftSet,
   type NftTable,
   packetField,
 } from "../../../lib/netlink/mod.ts";
+import { isLack } from "../../access/mod.ts";
 import { IPPROTO_UDP } from "../operation.ts";
 
 /** Its family and name. */
@@ -122,12 +122,6 @@ export function readGuardDrops(connection: Connection): GuardDrops {
     if (!isLack(error)) throw error;
   }
   return { egress: new Map(), ingress: new Map() };
-}
-
-/** Whether a request was refused because the kernel has no nf_tables, or lacks a part that the rules need. */
-export function isLack(error: unknown): error is NetlinkError {
-  const codes = ["EAFNOSUPPORT", "EINVAL", "ENOENT", "EOPNOTSUPP", "EPROTONOSUPPORT"];
-  return error instanceof NetlinkError && codes.includes(error.code);
 }
 
 /** The table for these ports. */

@@ -1,6 +1,6 @@
 import type { IpAddress, IpFamily } from "../../../base/mod.ts";
 import { type Connection, dumpAddresses, dumpLinks } from "../../../lib/netlink/mod.ts";
-import type { IpsecHost, Namespace } from "../host.ts";
+import type { Host, Namespace } from "../../access/mod.ts";
 import type { HostSetting, SettingOperation } from "../operation.ts";
 
 /** Settings that exempt a host or a device from IPsec. IPv6 has no `disable_xfrm`. */
@@ -17,7 +17,7 @@ const LOOPBACK_DEFAULTS: Readonly<Record<IpFamily, string>> = { 4: "1", 6: "0" }
  * read every second.
  */
 export class HostSettings {
-  readonly #host: IpsecHost;
+  readonly #host: Host;
   readonly #namespace: Namespace;
   /** The loopback link's settings before this agent changed them, by name. */
   readonly #loopbackBefore = new Map<string, string>();
@@ -25,7 +25,7 @@ export class HostSettings {
   /** Where the switches are read: names of devices, `all` and `default`. */
   #places: readonly string[] = ["all"];
 
-  constructor(host: IpsecHost, namespace: Namespace) {
+  constructor(host: Host, namespace: Namespace) {
     this.#host = host;
     this.#namespace = namespace;
   }

@@ -1,0 +1,36 @@
+/**
+ * What networks, filters, IPsec and the gateway stand on: the interface to the machine ({@linkcode Host}), nftables tables
+ * that are watched ({@linkcode KeptTables}), namespaces that are marked as ours ({@linkcode createOwned}), and tests of
+ * what the kernel can do ({@linkcode Ability}).
+ *
+ * Contract:
+ * - Nothing here knows of networks or decides when something changes. The planners above do.
+ * - Closing changes nothing in the kernel.
+ *
+ * ```ts
+ * import type { NftTable } from "../../lib/netlink/mod.ts";
+ * import { type Host, KeptTables, type Namespace } from "./mod.ts";
+ *
+ * function keep(host: Host, namespace: Namespace, table: NftTable) {
+ *   const repair = () => tables.connection.transact(tables.plan(table));
+ *   const tables: KeptTables = new KeptTables(host, namespace, [table], repair);
+ *   repair();
+ * }
+ * ```
+ *
+ * @module
+ */
+export { Ability, findTableLack, isLack, UNTRIED } from "./ability.ts";
+export type {
+  FrameChannel,
+  FrameListener,
+  FrameSender,
+  HeldPort,
+  Host,
+  HostPort,
+  Namespace,
+  NotificationListener,
+  ProcessName,
+} from "./host.ts";
+export { KeptTables, type TableSelector } from "./kept_tables.ts";
+export { createOwned, deleteOwnLinks, hasName, LINK_GROUP, readMark } from "./owned_namespace.ts";
