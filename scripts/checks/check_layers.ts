@@ -17,6 +17,8 @@ interface Info {
     error?: string;
     dependencies?: {
       specifier: string;
+      /** `text`: the file is read, not run. */
+      assertionType?: string;
       code?: { specifier?: string; error?: string };
       type?: { specifier?: string; error?: string };
     }[];
@@ -63,7 +65,8 @@ function sourceFiles({ modules }: Info): SourceFile[] {
       unreadable++;
       return [];
     }
-    const imports = (dependencies ?? []).flatMap(({ code, type }): Import[] => {
+    const imports = (dependencies ?? []).flatMap(({ code, type, assertionType }): Import[] => {
+      if (assertionType === "text") return [];
       const target = localPath((code ?? type)?.specifier);
       return target === undefined ? [] : [{ path: target, kind: code ? "code" : "type" }];
     });

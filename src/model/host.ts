@@ -42,7 +42,7 @@ export interface PublishRequest {
 
 /** Body of `POST /v1/attachments`. Exactly one of `netns`, `pid` and `handover`. */
 export interface AttachmentRequest {
-  /** Path of a network namespace on this host: `/run/netns/web`. */
+  /** Path of a network namespace on this host: `/run/netns/web`. Give one of `netns`, `pid` and `handover`. */
   readonly netns?: string | undefined;
   /** Pid of a process on this host, whose network namespace is attached. */
   readonly pid?: number | undefined;
@@ -182,8 +182,11 @@ export interface DockerStatus {
 export interface HostResources {
   /** Its directories, and the room in their file systems. */
   readonly directories: readonly {
+    /** `state`: for files that survive a reboot. `run`: for those that do not. */
     readonly purpose: "state" | "run";
+    /** Absolute. */
     readonly path: string;
+    /** Room that is left in its file system. */
     readonly freeBytes: number;
   }[];
   /** Number of its open descriptors. */

@@ -158,8 +158,11 @@ export interface Projection {
   readonly plainVxlanPort: number;
   /** The receiver, as the cluster knows it. */
   readonly node: {
+    /** Its node id. */
     readonly id: Id;
+    /** Its part of the SPIs that it sends with. */
     readonly index: number;
+    /** Underlay address of its VXLAN devices. */
     readonly vtepAddress: string;
     /** Its own boot key as the managers have committed it in this incarnation, base64url, or null. */
     readonly bootKey: string | null;

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { undescribed } from "../../protocol/http/testing/document.ts";
 import { decodeUtf8, type Id, type Json } from "../../base/mod.ts";
 import { keepingLogger, type LogLine } from "../../base/testing/logger.ts";
 import {
@@ -447,6 +448,7 @@ Deno.test("a host's document has its own routes and those that are forwarded", a
   assert.ok(!paths.includes("/v1/self/report"));
   assert.ok(!paths.includes("/v1/join"));
   assert.ok(!text.includes("#/$defs/"));
+  assert.deepEqual(undescribed(json), []);
 });
 
 Deno.test("a write on the socket gives one log line", async () => {

@@ -7,6 +7,7 @@ import {
   RouteApp,
 } from "../../protocol/http/mod.ts";
 import { noQuery, nothing } from "../../protocol/schema/parts.ts";
+import { shape } from "../../protocol/schema/shape.ts";
 import type { HostApp } from "./host_app.ts";
 
 /** A manager that waits for its unlock key. */
@@ -31,7 +32,7 @@ export function createLockedApp(
       access: "local-root",
       status: 204,
       problems: ["unlock-refused"],
-      body: z.strictObject({ key: z.string() }),
+      body: shape({ key: [z.string(), "The unlock key."] }),
       query: noQuery,
       reply: nothing,
       handle: ({ body }) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { keepingLogger } from "../../base/testing/logger.ts";
+import { undescribed } from "../../protocol/http/testing/document.ts";
 import { createClusterApp } from "./cluster_app.ts";
 import { CLUSTER_ROUTES, TestClient } from "./testing/client.ts";
 
@@ -48,6 +49,35 @@ Deno.test("the schemas in the document are as strict as the checks", async () =>
   assert.equal(limit.schema.type, "integer");
   assert.equal(limit.schema.maximum, 1000);
   assert.equal(limit.schema.default, 100);
+});
+
+Deno.test("every field and every parameter has a description", async () => {
+  const { json } = await new TestClient().ask("GET", "/openapi.json");
+  assert.deepEqual(undescribed(json), []);
+  const { Network, Cluster } = json.components.schemas;
+  assert.equal(Network.properties.vni.description, "VXLAN network identifier.");
+  const { controlPort } = Cluster.properties.settings.properties;
+  assert.equal(controlPort.description, "TCP port of every manager.");
+  delete controlPort.description;
+  delete json.paths["/v1/nodes/{node}"].get.parameters[0].description;
+  assert.deepEqual(undescribed(json), [
+    "/paths//v1/nodes/{node}/get/parameters/node",
+    "/components/schemas/Cluster/properties/settings/properties/controlPort",
+  ]);
+});
+
+Deno.test("in the document, all objects of requests are closed, and those of answers are open", async () => {
+  const { json } = await new TestClient().ask("GET", "/openapi.json");
+  const closures = (part: unknown): unknown[] =>
+    typeof part !== "object" || part === null ? [] : [
+      ...("properties" in part ? [Reflect.get(part, "additionalProperties")] : []),
+      ...Object.entries(part).flatMap(([key, value]) =>
+        closures(key === "$ref" ? json.components.schemas[value.split("/").at(-1)] : value)
+      ),
+    ];
+  const operations = Object.values<object>(json.paths).flatMap(Object.values);
+  assert.deepEqual([...new Set(operations.flatMap((one) => closures(one.requestBody)))], [false]);
+  assert.deepEqual([...new Set(operations.flatMap((one) => closures(one.responses)))], [undefined]);
 });
 
 Deno.test("every reference has its schema, and every schema is used", async () => {

@@ -1,9 +1,12 @@
 import * as z from "zod";
 import type { JsonObject } from "../../base/mod.ts";
-import { noQuery, nothing, schemaNames } from "../schema/parts.ts";
+import { noQuery, nothing } from "../schema/parts.ts";
+import { notes } from "../schema/shape.ts";
 import { ACCESS } from "./access.ts";
 import { MAX_BODY_BYTES } from "./input.ts";
+import { wordsOfModel } from "./model_words.ts";
 import { type ProblemCode, PROBLEMS } from "./problem.ts";
+import { problemDocument } from "./problem_schema.ts";
 import type { Route, RouteFacts } from "./route.ts";
 
 /** Problems that every route may answer, in addition to its own. */
@@ -28,34 +31,49 @@ const WRITE_PROBLEMS: readonly ProblemCode[] = [
   "too-many-requests",
 ];
 
+/** What the parameters of paths are. */
+const PATH_PARAMETERS: Readonly<Record<string, string>> = {
+  attachment: "Id of the attachment.",
+  endpoint: "Id of the endpoint.",
+  network: "Id or name of the network.",
+  node: "Id or hostname of the node.",
+  operator: "Id or name of the operator.",
+  token: "Id of the token.",
+};
+
 /** A route's description and schemas, for the document. */
 export type Described = RouteFacts & Pick<Route<never>, "body" | "query" | "reply">;
 
 /**
  * The OpenAPI 3.1 document of some routes. zod makes its schemas (JSON Schema 2020-12) from the same schemas that
- * validate bodies. It is made for each request, and not kept.
+ * validate bodies. Those of requests are closed, like the checks. Those of answers are open, so that a client that
+ * checks them survives a new field. The document is made for each request, and not kept.
  */
 export function openApiDocument(
   routes: readonly Described[],
   info: { readonly title: string; readonly version: string },
 ): JsonObject {
   const paths: Record<string, Record<string, JsonObject>> = {};
-  const schemas: Schemas = {};
-  for (const route of routes) {
-    (paths[route.path] ??= {})[route.method.toLowerCase()] = operationOf(route, schemas);
+  const answers: Schemas = {};
+  const requests: Schemas = {};
+  answerSchemaOf(problemDocument, answers);
+  const answered = routes.map((route) => ({ route, responses: responsesOf(route, answers) }));
+  for (const { route, responses } of answered) {
+    const operation = operationOf(route, requests, answers);
+    (paths[route.path] ??= {})[route.method.toLowerCase()] = { ...operation, responses };
   }
   return {
     openapi: "3.1.0",
     info,
     paths,
-    components: { schemas: { Problem: problemSchema(), ...schemas } },
+    components: { schemas: { ...answers, ...requests } },
   };
 }
 
 /** Named schemas, by name. */
 type Schemas = Record<string, JsonObject>;
 
-function operationOf(route: Described, schemas: Schemas): JsonObject {
+function operationOf(route: Described, requests: Schemas, answers: Schemas): JsonObject {
   const hasBody = route.body !== nothing;
   return {
     operationId: route.operationId,
@@ -71,13 +89,12 @@ function operationOf(route: Described, schemas: Schemas): JsonObject {
           description: `At most ${route.bodyLimitBytes ?? MAX_BODY_BYTES} bytes.`,
           content: {
             [route.method === "PATCH" ? "application/merge-patch+json" : "application/json"]: {
-              schema: schemaOf(route.body, "input", schemas),
+              schema: requestSchemaOf(route.body, requests, answers),
             },
           },
         },
       }
       : {}),
-    responses: responsesOf(route, schemas),
   };
 }
 
@@ -85,11 +102,18 @@ function parametersOf(route: Described): JsonObject[] {
   const parameters: JsonObject[] = [];
   const [, parameter] = /\{(\w+)\}/.exec(route.path) ?? [];
   if (parameter !== undefined) {
-    parameters.push({ name: parameter, in: "path", required: true, schema: { type: "string" } });
+    const description = PATH_PARAMETERS[parameter] ?? "";
+    parameters.push({
+      name: parameter,
+      in: "path",
+      required: true,
+      description,
+      schema: { type: "string" },
+    });
   }
-  const { properties } = z.toJSONSchema(route.query, { io: "output" });
-  for (const [name, schema] of Object.entries(properties ?? {})) {
-    parameters.push({ name, in: "query", schema: plain(schema) });
+  const { properties } = convert(route.query, "output");
+  for (const [name, { description = "", ...schema }] of Object.entries(properties ?? {})) {
+    parameters.push({ name, in: "query", description, schema });
   }
   if (route.conditional !== undefined) {
     parameters.push({
@@ -122,7 +146,7 @@ function responsesOf(route: Described, schemas: Schemas): JsonObject {
     description: route.summary,
     ...(route.status === 204 ? {} : {
       content: route.streamType === undefined
-        ? { "application/json": { schema: schemaOf(route.reply, "output", schemas) } }
+        ? { "application/json": { schema: answerSchemaOf(route.reply, schemas) } }
         : { [route.streamType]: {} },
     }),
   };
@@ -148,35 +172,40 @@ function responsesOf(route: Described, schemas: Schemas): JsonObject {
   return responses;
 }
 
-function problemSchema(): JsonObject {
-  return {
-    type: "object",
-    description: "RFC 9457 problem details.",
-    required: ["type", "title", "status", "detail", "code"],
-    properties: {
-      type: { type: "string" },
-      title: { type: "string" },
-      status: { type: "integer" },
-      detail: { type: "string" },
-      code: { type: "string", enum: Object.keys(PROBLEMS) },
-      field: { type: "string", description: "JSON pointer, or the parameter's name." },
-      in: { type: "string", enum: ["path", "query", "header"] },
-      details: { type: "object" },
-    },
-  };
+/** The schema of an answer. Adds the named schemas in it to `answers`. */
+function answerSchemaOf(schema: z.ZodType, answers: Schemas): JsonObject {
+  const { $defs, ...rest } = convert(schema, "output");
+  Object.assign(answers, $defs);
+  return rest;
 }
 
-/** The schema of a body. Adds the named schemas in it to `schemas`. */
-function schemaOf(schema: z.ZodType, io: "input" | "output", schemas: Schemas): JsonObject {
-  const { $schema: _dialect, $defs, ...rest } = z.toJSONSchema(schema, {
-    io,
-    metadata: schemaNames,
+/** The schema of a request. A named schema that is in answers too gets a second name, because it is closed here. */
+function requestSchemaOf(schema: z.ZodType, requests: Schemas, answers: Schemas): JsonObject {
+  const nameOf = (id: string) => Object.hasOwn(answers, id) ? `${id}Input` : id;
+  const { $defs, ...rest } = convert(schema, "input", nameOf);
+  for (const [id, one] of Object.entries($defs ?? {})) requests[nameOf(id)] = one;
+  return rest;
+}
+
+type Converted = JsonObject & { readonly $defs?: Schemas; readonly properties?: Schemas };
+
+/** JSON Schema with a description for each field, and with the references of OpenAPI. */
+function convert(
+  schema: z.ZodType,
+  io: "input" | "output",
+  nameOf: (id: string) => string = (id) => id,
+): Converted {
+  // zod copies the notes into the objects that it makes.
+  const text = JSON.stringify(z.toJSONSchema(schema, { io, metadata: notes }));
+  return JSON.parse(text, (key, value) => {
+    if (key === "$schema") return undefined;
+    if (key === "$ref") return `#/components/schemas/${nameOf(value.replace("#/$defs/", ""))}`;
+    if (key === "additionalProperties" && value === false && io === "output") return undefined;
+    if (key === "properties" || value?.words === undefined) return value;
+    const { words, model, ...object } = value;
+    for (const [name, field] of Object.entries<Record<string, unknown>>(object.properties ?? {})) {
+      field.description = words[name] ?? (model && wordsOfModel(model, name));
+    }
+    return object;
   });
-  for (const [name, one] of Object.entries($defs ?? {})) schemas[name] = plain(one);
-  return plain(rest);
-}
-
-/** Converts zod's output to plain JSON, and its references to those of OpenAPI. */
-function plain(schema: unknown): JsonObject {
-  return JSON.parse(JSON.stringify(schema).replaceAll('"#/$defs/', '"#/components/schemas/'));
 }

@@ -41,11 +41,11 @@ export { metricsRoute } from "./metrics_route.ts";
 export {
   ApiProblem,
   isPortError,
-  type ProblemDocument,
   problemOfRejection,
   problemResponse,
   PROBLEMS,
 } from "./problem.ts";
+export type { ProblemDocument } from "./problem_schema.ts";
 export { type Answer, type Call, defineRoute, type Route, type RouteSpec } from "./route.ts";
 export { type AppCounters, type AppOptions, RouteApp } from "./route_app.ts";
 export type { ApiCode, PortError, ProblemCode } from "./problem.ts";

@@ -1,6 +1,7 @@
 import type { JsonObject } from "../../base/mod.ts";
 import type { Rejection, RejectionCode } from "../../model/mod.ts";
 import { Header } from "../mod.ts";
+import type { ProblemDocument } from "./problem_schema.ts";
 
 /** Reasons of the API for refusing a request; the state has further ones for rejecting a command. */
 export type ApiCode =
@@ -28,26 +29,6 @@ export type ApiCode =
 
 /** Every `code` that a problem document may have. Programs use the code, never the text. */
 export type ProblemCode = RejectionCode | ApiCode;
-
-/** An RFC 9457 problem document. */
-export interface ProblemDocument {
-  /** `urn:agent:problem:<code>`. */
-  readonly type: string;
-  /** What `code` means; always the same text for a code. */
-  readonly title: string;
-  /** Status of the answer. */
-  readonly status: number;
-  /** What happened, to which object, why, and what to do next. */
-  readonly detail: string;
-  /** Reason of the refusal, for programs. */
-  readonly code: ProblemCode;
-  /** JSON pointer (RFC 6901) to the invalid value; for a parameter or header, its name. */
-  readonly field?: string | undefined;
-  /** Where the field is; absent for the body. */
-  readonly in?: "path" | "query" | "header" | undefined;
-  /** Further data for programs. */
-  readonly details?: JsonObject | undefined;
-}
 
 /**
  * The error with which a port refuses: any error that has a {@linkcode ProblemCode} as its `code`. Its message

@@ -1,14 +1,17 @@
 import * as z from "zod";
 import type { CheckedPeer, CheckReport, DirectionVerdict, ProbeVerdict } from "../../model/mod.ts";
 import { probeOutcome, reportedRefusal } from "./node.ts";
-import { id, lineOfText, listOf, named, timestamp, wholeNumber } from "./parts.ts";
-import type { CheckDigestView, NetworkCheckView } from "./types.ts";
+import { id, lineOfText, listOf, timestamp, wholeNumber } from "./parts.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 const share = z.enum(["all", "some", "none"]);
-const shares = z.strictObject({ small: share, full: share });
+const shares = shape({
+  small: [share, "How many of the frames of 64 bytes came through."],
+  full: [share, "How many of the frames as large as the MTU allows came through."],
+});
 const epochs = listOf(z.int().min(1).max(Number.MAX_SAFE_INTEGER), 0, 8);
 
-const checkedPeer: z.ZodType<CheckedPeer> = z.strictObject({
+const checkedPeer: z.ZodType<CheckedPeer> = modelShape("CheckedPeer", {
   nodeId: id,
   heard: shares,
   answered: shares,
@@ -16,7 +19,7 @@ const checkedPeer: z.ZodType<CheckedPeer> = z.strictObject({
   refusesSource: z.boolean(),
   routeMtuBytes: wholeNumber.nullable(),
   mtuLearned: z.boolean(),
-  esp: z.strictObject({
+  esp: modelShape("CheckedEsp", {
     outPackets: wholeNumber,
     inPackets: wholeNumber,
     integrityFailures: wholeNumber,
@@ -28,7 +31,7 @@ const checkedPeer: z.ZodType<CheckedPeer> = z.strictObject({
 
 export const checkReport: z.ZodType<CheckReport> = named(
   "CheckReport",
-  z.strictObject({
+  modelShape("CheckReport", {
     v: z.literal(1),
     networkId: id,
     checkId: id,
@@ -40,41 +43,61 @@ export const checkReport: z.ZodType<CheckReport> = named(
   }),
 );
 
-const verdict: z.ZodType<ProbeVerdict> = z.strictObject({
+const verdict: z.ZodType<ProbeVerdict> = modelShape("ProbeVerdict", {
   outcome: probeOutcome,
   reason: z.string().nullable(),
 });
 
-const direction: z.ZodType<DirectionVerdict> = z.strictObject({
+const direction: z.ZodType<DirectionVerdict> = modelShape("DirectionVerdict", {
   from: id,
   to: id,
   small: verdict,
   full: verdict,
 });
 
-export const networkCheck: z.ZodType<NetworkCheckView> = named(
-  "NetworkCheck",
-  z.strictObject({
-    id,
-    networkId: id,
-    cause: z.enum(["asked", "new-pair", "changed", "fault", "turn"]),
-    startedAt: timestamp,
-    finishedAt: timestamp.nullable(),
-    directions: wholeNumber,
-    passed: wholeNumber,
-    verdicts: z.array(direction),
-    faults: z.array(direction),
-  }),
-);
+const summary = {
+  networkId: [id, "The network that is checked."],
+  finishedAt: [timestamp.nullable(), "When the check ended; null while it is running."],
+  directions: [
+    wholeNumber,
+    "Number of checked directions, two for each pair; 0 when the network has fewer than two hosts.",
+  ],
+  passed: [wholeNumber, "Number of directions in which both sizes arrived."],
+} as const;
 
-export const checkDigest: z.ZodType<CheckDigestView> = named(
-  "CheckDigest",
-  z.strictObject({
-    networkId: id,
-    finishedAt: timestamp.nullable(),
-    directions: wholeNumber,
-    passed: wholeNumber,
-    faultCount: wholeNumber,
-    faults: z.array(direction),
+/** A check of a network: its hosts send each other small frames, and frames as large as its MTU allows. */
+export const networkCheck = named(
+  "NetworkCheck",
+  shape({
+    id: [id, "Names this check."],
+    ...summary,
+    cause: [
+      z.enum(["asked", "new-pair", "changed", "fault", "turn"]),
+      "Why it began. Unless a client has asked for it, it checks only the pairs that the cause concerns.",
+    ],
+    startedAt: [timestamp, "When it began, by the leader's clock."],
+    verdicts: [
+      z.array(direction),
+      "The checked directions, those with a fault first; at most 1,000.",
+    ],
+    faults: [
+      z.array(direction),
+      "Directions with a fault in their last check, which may be an earlier one; at most 1,000.",
+    ],
   }),
 );
+export type NetworkCheckView = z.output<typeof networkCheck>;
+
+/** What checks have found on one network, in short. */
+export const checkDigest = named(
+  "CheckDigest",
+  shape({
+    ...summary,
+    faultCount: [
+      wholeNumber,
+      "Number of directions with a fault in their last check; at most 1,000.",
+    ],
+    faults: [z.array(direction), "The first four of them."],
+  }),
+);
+export type CheckDigestView = z.output<typeof checkDigest>;

@@ -1,17 +1,7 @@
 import * as z from "zod";
-import type { Settings } from "../../model/mod.ts";
-import { addressText, bytesText, id, named, role, timestamp, wholeNumber } from "./parts.ts";
-import type {
-  BackupView,
-  CaReply,
-  ClusterPatch,
-  ClusterView,
-  HealthView,
-  ManagersView,
-  TokenCreated,
-  TokenRequest,
-  TokenView,
-} from "./types.ts";
+import type { Incarnation, Settings } from "../../model/mod.ts";
+import { addressText, bytesText, common, id, role, timestamp, wholeNumber } from "./parts.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 /** The state checks their ranges, because some depend on each other. */
 const settingFields = {
@@ -28,98 +18,169 @@ const settingFields = {
   encryptedVxlanPortBase: wholeNumber,
 };
 
-const settings: z.ZodType<Settings> = z.strictObject(settingFields);
+const settings: z.ZodType<Settings> = modelShape("Settings", settingFields);
 
-export const clusterPatch: z.ZodType<ClusterPatch> = named(
+/** A JSON Merge Patch (RFC 7396). */
+export const clusterPatch = named(
   "ClusterPatch",
-  z.strictObject({
-    settings: z.strictObject(settingFields).partial().optional(),
+  shape({
+    settings: [
+      modelShape("Settings", z.object(settingFields).partial().shape).optional(),
+      "Only the settings to change.",
+    ],
   }),
 );
+export type ClusterPatch = z.output<typeof clusterPatch>;
 
-export const clusterView: z.ZodType<ClusterView> = named(
+export const clusterView = named(
   "Cluster",
-  z.strictObject({
-    id,
-    incarnation: id,
-    settings,
-    revision: wholeNumber,
+  shape({
+    id: common.id,
+    incarnation: [id, "Changes with each recovery and each restore."],
+    settings: [settings, "Current settings."],
+    revision: [wholeNumber, "Revision of the last change of settings."],
   }),
 );
+export type ClusterView = z.output<typeof clusterView>;
 
-export const backupView: z.ZodType<BackupView> = named(
+export const backupView = named(
   "Backup",
-  z.strictObject({
-    key: z.string().regex(/^AGTBAK-1-/),
-    clusterId: id,
-    revision: wholeNumber,
-    writtenAt: timestamp,
-    file: z.string().regex(/^[A-Za-z0-9_-]+$/),
+  shape({
+    key: [
+      z.string().regex(/^AGTBAK-1-/),
+      "The only key that opens the backup. The cluster does not keep it.",
+    ],
+    clusterId: [id, "Its cluster."],
+    revision: [wholeNumber, "Revision of the state in it."],
+    writtenAt: [timestamp, "When the last entry in it was written."],
+    file: [z.string().regex(/^[A-Za-z0-9_-]+$/), "The file, base64url."],
   }),
 );
+export type BackupView = z.output<typeof backupView>;
 
-export const caReply: z.ZodType<CaReply> = z.strictObject({
-  v: z.literal(1),
-  clusterId: id,
-  roots: z.array(bytesText(16384)).max(16),
-  keyLinks: z.array(z.string()),
-  replaced: z.array(z.strictObject({ root: bytesText(16384), crossCertificate: bytesText(16384) }))
-    .optional(),
-  plainVxlanPort: wholeNumber,
-  incarnation: z.strictObject({ generation: wholeNumber, id }).optional(),
+export const incarnation: z.ZodType<Incarnation> = modelShape("Incarnation", {
+  generation: wholeNumber,
+  id,
 });
 
-export const managersView: z.ZodType<ManagersView> = named(
+const root = bytesText(16384);
+
+/** It contains no secrets. */
+export const caReply = shape({
+  v: [z.literal(1), "Version of the format."],
+  clusterId: [id, "The cluster."],
+  roots: [z.array(root).max(16), "DER of each trusted root, base64url."],
+  keyLinks: [
+    z.array(z.string()),
+    "The keys of the manager that answers, each signed by the one before it.",
+  ],
+  replaced: [
+    z.array(modelShape("ReplacedRoot", { root, crossCertificate: root })).optional(),
+    "The roots that no longer sign, oldest first. Absent before the first rotation.",
+  ],
+  plainVxlanPort: [
+    wholeNumber,
+    "UDP port at which a joining host has to answer the probe of its address.",
+  ],
+  incarnation: [incarnation.optional(), "The incarnation of this manager; only members get it."],
+});
+export type CaReply = z.output<typeof caReply>;
+
+export const autolockPatch = modelShape("Autolock", { lockKey: bytesText(43).nullable() });
+
+const autolockView = modelShape("Autolock", {
+  lockKey: z.string().nullable(),
+  revision: wholeNumber,
+  pending: [
+    z.array(z.string()),
+    "Hostnames of the managers whose disks are still as they were before, ordered.",
+  ],
+});
+export type AutolockView = z.output<typeof autolockView>;
+
+/** A manager, as the leader knows it. */
+const managerView = shape({
+  id: [id, "The node."],
+  hostname: [z.string(), "Its name in the cluster."],
+  controlAddress: [z.string(), "Address and port that it listens on."],
+  standing: [
+    z.enum(["leader", "voter", "learner", "joining"]),
+    "`voter`: votes, like the leader; `learner`: receives the log but does not vote yet; " +
+    "`joining`: the leader does not replicate to it yet.",
+  ],
+  heard: [z.boolean(), "Whether the leader still receives messages from it."],
+  silentMs: [
+    wholeNumber.nullable(),
+    "Time since its last message; null when the leader has received none.",
+  ],
+  lag: [
+    wholeNumber.nullable(),
+    "How many log entries it is behind the leader; null while it is `joining`.",
+  ],
+});
+export type ManagerView = z.output<typeof managerView>;
+
+export const managersView = named(
   "Managers",
-  z.strictObject({
-    term: wholeNumber,
-    leaderId: id,
-    commitIndex: wholeNumber,
-    mayLose: wholeNumber,
-    autolock: z.strictObject({
-      lockKey: z.string().nullable(),
-      revision: wholeNumber,
-      pending: z.array(z.string()),
-    }).optional(),
-    items: z.array(z.strictObject({
-      id,
-      hostname: z.string(),
-      controlAddress: z.string(),
-      standing: z.enum(["leader", "voter", "learner", "joining"]),
-      heard: z.boolean(),
-      silentMs: wholeNumber.nullable(),
-      lag: wholeNumber.nullable(),
-    })),
+  shape({
+    term: [wholeNumber, "The leader's term; each election begins a new one."],
+    leaderId: [id, "The leader, which gives this answer."],
+    commitIndex: [wholeNumber, "Index up to which log entries are committed."],
+    mayLose: [
+      wholeNumber,
+      "How many of the reachable managers may fail without losing the quorum.",
+    ],
+    autolock: [
+      autolockView.optional(),
+      "Whether managers lock their disks. Absent if it was never set.",
+    ],
+    items: [z.array(managerView), "All managers, ordered by id."],
   }),
 );
+export type ManagersView = z.output<typeof managersView>;
 
-export const healthView: z.ZodType<HealthView> = z.strictObject({ status: z.literal("ok") });
+export const healthView = shape({
+  status: [z.literal("ok"), "Always `ok`: otherwise the answer is a problem document."],
+});
 
-export const tokenRequest: z.ZodType<TokenRequest> = named(
+export const tokenRequest = named(
   "TokenRequest",
-  z.strictObject({
-    role: role.optional(),
-    lifetimeMs: z.int().min(1000).max(10 * 366 * 24 * 3_600_000).optional(),
-    uses: z.int().min(1).max(100_000).optional(),
+  shape({
+    role: [role.optional(), "Role of the nodes that join with it; `worker` by default."],
+    lifetimeMs: [
+      z.int().min(1000).max(10 * 366 * 24 * 3_600_000).optional(),
+      "How long nodes can join with it; 24 hours by default.",
+    ],
+    uses: [
+      z.int().min(1).max(100_000).optional(),
+      "How many nodes may join with it; 1 by default.",
+    ],
   }),
 );
+export type TokenRequest = z.output<typeof tokenRequest>;
 
 const tokenFields = {
-  id,
-  role,
-  usesLeft: wholeNumber,
-  dead: z.literal(true).optional(),
-  createdAt: timestamp,
-  expiresAt: timestamp,
-  revision: wholeNumber,
-};
+  id: common.id,
+  role: [role, "Role of the nodes that join with it."],
+  usesLeft: [wholeNumber, "How many further nodes may join with it."],
+  dead: [
+    z.literal(true).optional(),
+    "True when its root was replaced: no node can join with it. Otherwise absent.",
+  ],
+  createdAt: common.createdAt,
+  expiresAt: [timestamp, "From then on no node can join with it."],
+  revision: common.revision,
+} as const;
 
-export const tokenView: z.ZodType<TokenView> = named("Token", z.strictObject(tokenFields));
+/** A join token, without its secret. */
+export const tokenView = named("Token", shape(tokenFields));
+export type TokenView = z.output<typeof tokenView>;
 
-export const tokenCreated: z.ZodType<TokenCreated> = named(
+export const tokenCreated = named(
   "TokenCreated",
-  z.strictObject({
+  shape({
     ...tokenFields,
-    token: z.string(),
+    token: [z.string(), "`AGTKN-1-…`. No other answer has it."],
   }),
 );
+export type TokenCreated = z.output<typeof tokenCreated>;

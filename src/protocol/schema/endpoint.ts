@@ -1,23 +1,8 @@
 import * as z from "zod";
 import { MAX_ALIASES } from "../../base/mod.ts";
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
-import {
-  addressText,
-  endpointName,
-  id,
-  listOf,
-  named,
-  reference,
-  timestamp,
-  wholeNumber,
-} from "./parts.ts";
-import type {
-  EndpointPatch,
-  EndpointRequest,
-  EndpointsReply,
-  EndpointsRequest,
-  EndpointView,
-} from "./types.ts";
+import { addressText, common, endpointName, id, listOf, reference } from "./parts.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 /** Maximum number of endpoints in a request, and of an attachment. */
 export const MAX_ENDPOINTS = 16;
@@ -29,7 +14,7 @@ export const port = z.int().min(1).max(65_535);
 export const publishRequests: z.ZodType<readonly PublishRequest[]> = listOf(
   named(
     "PublishRequest",
-    z.strictObject({
+    modelShape("PublishRequest", {
       mode: mode.optional(),
       protocol: protocol.optional(),
       hostAddress: addressText.optional(),
@@ -44,59 +29,82 @@ export const publishRequests: z.ZodType<readonly PublishRequest[]> = listOf(
 export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
   named(
     "PublishedPort",
-    z.strictObject({ mode, protocol, hostAddress: addressText.nullable(), hostPort: port, port }),
+    modelShape("PublishedPort", {
+      mode,
+      protocol,
+      hostAddress: addressText.nullable(),
+      hostPort: port,
+      port,
+    }),
   ),
 );
 
 export const aliases: z.ZodType<readonly string[]> = listOf(endpointName, 0, MAX_ALIASES);
 
 const chosen = {
-  node: reference.optional(),
-  name: endpointName.optional(),
-  aliases: aliases.optional(),
-  publish: publishRequests.optional(),
-  ip: addressText.optional(),
-  mac: addressText.optional(),
-};
+  node: [reference.optional(), "Id or hostname; by default the node that the call comes from."],
+  name: [endpointName.optional(), "Unique in its network."],
+  aliases: [aliases.optional(), "Further names. Several endpoints can have the same alias."],
+  publish: [publishRequests.optional(), "Ports of the node that lead to it."],
+  ip: [addressText.optional(), "Its address; by default the lowest free one of the network."],
+  mac: [addressText.optional(), "Its MAC address; by default derived from network and address."],
+} as const;
 
-export const endpointRequest: z.ZodType<EndpointRequest> = named(
-  "EndpointRequest",
-  z.strictObject(chosen),
-);
+export const endpointRequest = named("EndpointRequest", shape(chosen));
+export type EndpointRequest = z.output<typeof endpointRequest>;
 
-export const endpointsRequest: z.ZodType<EndpointsRequest> = named(
+const networkEndpointRequest = shape({
+  network: [reference, "Id or name of its network."],
+  id: [
+    id.optional(),
+    "128 random bits, drawn by the caller. With them it can delete an endpoint even if the answer was lost.",
+  ],
+  ...chosen,
+});
+
+export const endpointsRequest = named(
   "EndpointsRequest",
-  z.strictObject({
-    endpoints: listOf(
-      z.strictObject({ network: reference, id: id.optional(), ...chosen }),
-      1,
-      MAX_ENDPOINTS,
-    ),
+  shape({
+    endpoints: [
+      listOf(networkEndpointRequest, 1, MAX_ENDPOINTS),
+      "All of them are made, or none. The answer has the same order.",
+    ],
   }),
 );
 
-export const endpointPatch: z.ZodType<EndpointPatch> = named(
+/** A JSON Merge Patch (RFC 7396). */
+export const endpointPatch = named(
   "EndpointPatch",
-  z.strictObject({ name: endpointName.nullish(), aliases: aliases.nullish() }),
-);
-
-export const endpointView: z.ZodType<EndpointView> = named(
-  "Endpoint",
-  z.strictObject({
-    id,
-    networkId: id,
-    nodeId: id,
-    name: endpointName.nullable(),
-    aliases,
-    ports: publishedPorts,
-    ip: addressText,
-    mac: addressText,
-    attachment: z.enum(["attached", "unattached"]),
-    createdAt: timestamp,
-    revision: wholeNumber,
+  shape({
+    name: [endpointName.nullish(), "Unique in its network. Null removes the name."],
+    aliases: [aliases.nullish(), "Replaces all aliases."],
   }),
 );
 
-export const endpointsReply: z.ZodType<EndpointsReply> = z.strictObject({
-  endpoints: z.array(endpointView),
+export const endpointView = named(
+  "Endpoint",
+  shape({
+    id: common.id,
+    networkId: [id, "Network that it is on."],
+    nodeId: [id, "Host that it is on."],
+    name: [endpointName.nullable(), "Unique in its network."],
+    aliases: [aliases, "Further names."],
+    ports: [publishedPorts, "Ports of its node that lead to it."],
+    ip: [addressText, "Its address, without a length."],
+    mac: [addressText, "Its MAC address: six pairs of digits."],
+    attachment: [
+      z.enum(["attached", "unattached"]),
+      "Whether a workload is attached; always `unattached` in answers to a `POST`.",
+    ],
+    createdAt: common.createdAt,
+    revision: common.revision,
+  }),
+);
+export type EndpointView = z.output<typeof endpointView>;
+
+export const endpointsReply = shape({
+  endpoints: [
+    z.array(endpointView),
+    "One for each requested endpoint, in the order of the request.",
+  ],
 });

@@ -1,35 +1,41 @@
 import * as z from "zod";
-import type { EventQuery, EventsView, EventView } from "./event_types.ts";
-import { id, inQuery, listLimit, named, timestamp, wholeNumber } from "./parts.ts";
+import { id, inQuery, listLimit, timestamp, wholeNumber } from "./parts.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
-export const eventQuery: z.ZodType<EventQuery> = z.strictObject({
-  after: inQuery(wholeNumber).optional(),
-  limit: inQuery(listLimit).optional(),
+export const eventQuery = shape({
+  after: [inQuery(wholeNumber).optional(), "Only events with a higher revision."],
+  limit: [inQuery(listLimit).optional(), "Only this many of the newest. Absent: all."],
 });
+export type EventQuery = z.output<typeof eventQuery>;
 
 const value = z.string().nullable();
 
-const eventView: z.ZodType<EventView> = named(
+const eventView = named(
   "Event",
-  z.strictObject({
+  modelShape("ClusterEvent", {
     revision: wholeNumber,
-    at: timestamp,
-    text: z.string(),
-    actor: z.strictObject({
+    at: [timestamp, "When it happened."],
+    text: [
+      z.string(),
+      "One line for people, without the time: `operator alice changed node host2: role worker → manager`.",
+    ],
+    actor: modelShape("Actor", {
       kind: z.enum(["node", "operator", "cluster"]),
       id: id.nullable(),
       name: z.string(),
       user: value,
     }),
     action: z.string(),
-    object: z.strictObject({ kind: z.string(), id, name: z.string() }),
-    changes: z.array(z.strictObject({ field: z.string(), from: value, to: value })),
+    object: modelShape("EventObject", { kind: z.string(), id, name: z.string() }),
+    changes: z.array(modelShape("FieldChange", { field: z.string(), from: value, to: value })),
     omittedChanges: wholeNumber,
     routine: z.boolean(),
   }),
 );
+export type EventView = z.output<typeof eventView>;
 
-export const eventsView: z.ZodType<EventsView> = z.strictObject({
-  items: z.array(eventView),
-  incarnation: id,
+export const eventsView = shape({
+  items: [z.array(eventView), "Oldest first."],
+  incarnation: [id, "The cluster's incarnation. In a different one, revisions may have gone back."],
 });
+export type EventsView = z.output<typeof eventsView>;

@@ -8,6 +8,7 @@ import type {
   HostStatus,
   ManagerAddress,
 } from "../../model/mod.ts";
+import { incarnation } from "./cluster.ts";
 import {
   aliases,
   MAX_ENDPOINTS,
@@ -16,13 +17,6 @@ import {
   publishedPorts,
   publishRequests,
 } from "./endpoint.ts";
-import type {
-  DockerRequest,
-  FollowRequest,
-  PlanView,
-  ProjectionView,
-  ShownEncryption,
-} from "./host_types.ts";
 import { peerFaults, refusedSas, reportedIpsec, unguardedNetworks } from "./node.ts";
 import {
   addressText,
@@ -31,12 +25,12 @@ import {
   id,
   jsonObject,
   name,
-  named,
   reference,
   role,
   timestamp,
   wholeNumber,
 } from "./parts.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 /** The rule of the kernel's `dev_valid_name`: IFNAMSIZ − 1 bytes, no slash, colon or white space. */
 const interfaceName = z.string().regex(/^(?!\.{1,2}$)[^/:\s]{1,15}$/, {
@@ -49,12 +43,12 @@ const container = z.string().min(1).max(512);
 
 export const attachmentRequest: z.ZodType<AttachmentRequest> = named(
   "AttachmentRequest",
-  z.strictObject({
+  modelShape("AttachmentRequest", {
     netns: path.optional(),
     pid: pid.optional(),
     handover: z.literal(true).optional(),
     container: container.optional(),
-    networks: z.array(z.strictObject({
+    networks: z.array(modelShape("AttachmentNetworkRequest", {
       network: reference,
       ip: addressText.optional(),
       mac: addressText.optional(),
@@ -85,7 +79,7 @@ export const attachmentRequest: z.ZodType<AttachmentRequest> = named(
 
 export const attachment: z.ZodType<Attachment> = named(
   "Attachment",
-  z.strictObject({
+  modelShape("Attachment", {
     id,
     netns: path.nullable(),
     pid: pid.nullable(),
@@ -93,9 +87,12 @@ export const attachment: z.ZodType<Attachment> = named(
     name: endpointName.nullable(),
     aliases,
     ports: publishedPorts,
-    dns: z.strictObject({ nameservers: z.array(addressText), options: z.array(z.string()) }),
+    dns: modelShape("WorkloadDns", {
+      nameservers: z.array(addressText),
+      options: z.array(z.string()),
+    }),
     lease: z.boolean(),
-    interfaces: z.array(z.strictObject({
+    interfaces: z.array(modelShape("AttachmentInterface", {
       endpointId: id,
       networkId: id,
       networkName: name,
@@ -110,28 +107,37 @@ export const attachment: z.ZodType<Attachment> = named(
   }),
 );
 
-export const attachments: z.ZodType<{ readonly items: readonly Attachment[] }> = z.strictObject({
-  items: z.array(attachment),
+export const attachments = shape({ items: [z.array(attachment), "All attachments of this host."] });
+
+export const planView = shape({
+  operations: [
+    z.array(z.string()),
+    "One line for each operation, for people. Empty when the kernel is as it should be.",
+  ],
 });
+export type PlanView = z.output<typeof planView>;
 
-export const planView: z.ZodType<PlanView> = z.strictObject({ operations: z.array(z.string()) });
-
-export const dockerRequest: z.ZodType<DockerRequest> = named(
+export const dockerRequest = named(
   "DockerRequest",
-  z.strictObject({ networks: z.array(name).max(1000).optional() }),
+  shape({
+    networks: [
+      z.array(name).max(1000).optional(),
+      "Names of the networks that Docker gets; none: all that this host may join, also later ones.",
+    ],
+  }),
 );
 
 export const dockerStatus: z.ZodType<DockerStatus> = named(
   "DockerStatus",
-  z.strictObject({ networks: z.array(name), problems: z.array(z.string()) }),
+  modelShape("DockerStatus", { networks: z.array(name), problems: z.array(z.string()) }),
 );
 
 export const hostStatus: z.ZodType<HostStatus> = named(
   "HostStatus",
-  z.strictObject({
+  modelShape("HostStatus", {
     nodeId: id,
     clusterId: id,
-    incarnation: z.strictObject({ generation: wholeNumber, id }).nullable(),
+    incarnation: incarnation.nullable(),
     role,
     hostname: z.string(),
     agentVersion: z.string(),
@@ -149,7 +155,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     ready: z.boolean(),
     lastError: z.string().nullable(),
     addressFault: z.string().optional(),
-    manager: z.strictObject({
+    manager: modelShape("OwnManager", {
       role: z.enum(["leader", "follower", "candidate"]),
       term: wholeNumber,
       leaderId: id.nullable(),
@@ -165,8 +171,8 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     docker: dockerStatus.optional(),
     managerFault: z.string().optional(),
     metricsFault: z.string().optional(),
-    resources: z.strictObject({
-      directories: z.array(z.strictObject({
+    resources: modelShape("HostResources", {
+      directories: z.array(modelShape("HostResources.directories", {
         purpose: z.enum(["state", "run"]),
         path: z.string(),
         freeBytes: z.number(),
@@ -180,10 +186,11 @@ export const hostStatus: z.ZodType<HostStatus> = named(
 
 const peer = { nodeId: id, index: wholeNumber, vtepAddress: addressText };
 
-const encryption: z.ZodType<ShownEncryption> = z.strictObject({
+/** How a network is encrypted, without its secrets. */
+const encryption = modelShape("ProjectedEncryption", {
   slot: wholeNumber,
-  epochs: z.array(wholeNumber),
-  holders: z.array(z.strictObject({
+  epochs: [z.array(wholeNumber), "Live epochs, newest first."],
+  holders: z.array(modelShape("ProjectedHolder", {
     ...peer,
     bootKey: bytesText(43).nullable(),
     revision: wholeNumber,
@@ -192,22 +199,23 @@ const encryption: z.ZodType<ShownEncryption> = z.strictObject({
   upTo: wholeNumber,
 });
 
-export const projection: z.ZodType<ProjectionView> = named(
+/** This host's projection, without the secrets. */
+export const projection = named(
   "Projection",
-  z.strictObject({
+  modelShape("Projection", {
     v: z.literal(2),
     clusterId: id,
     incarnation: id,
     generation: wholeNumber,
     addressPool: addressText,
     plainVxlanPort: wholeNumber,
-    node: z.strictObject({
+    node: modelShape("Projection.node", {
       id,
       index: wholeNumber,
       vtepAddress: addressText,
       bootKey: bytesText(43).nullable(),
     }),
-    networks: z.array(z.strictObject({
+    networks: z.array(modelShape("ProjectedNetwork", {
       id,
       name,
       vni: wholeNumber,
@@ -217,7 +225,7 @@ export const projection: z.ZodType<ProjectionView> = named(
       unguardedNodes: z.array(id),
       internal: z.boolean(),
       encryption: encryption.nullable(),
-      endpoints: z.array(z.strictObject({
+      endpoints: z.array(modelShape("ProjectedEndpoint", {
         id,
         name: endpointName.nullable(),
         aliases,
@@ -228,25 +236,25 @@ export const projection: z.ZodType<ProjectionView> = named(
         vtepAddress: addressText,
       })),
     })),
-    ingress: z.array(z.strictObject({
+    ingress: z.array(modelShape("IngressPort", {
       protocol,
       hostPort: port,
       vtepAddresses: z.array(addressText),
       standby: z.array(addressText),
     })),
     ingressHosts: z.array(
-      z.strictObject({ nodeId: id, vtepAddress: addressText, mtuBytes: wholeNumber }),
+      modelShape("IngressHost", { nodeId: id, vtepAddress: addressText, mtuBytes: wholeNumber }),
     ),
-    retained: z.array(z.strictObject({
+    retained: z.array(modelShape("RetainedNetwork", {
       id,
       slot: wholeNumber,
       port: wholeNumber,
       epochs: z.array(wholeNumber),
-      peers: z.array(z.strictObject(peer)),
+      peers: z.array(modelShape("ProjectedHolder", peer)),
     })),
-    installed: z.array(z.strictObject({
+    installed: z.array(modelShape("InstalledNetwork", {
       networkId: id,
-      members: z.array(z.strictObject({
+      members: z.array(modelShape("InstalledEpochs", {
         nodeId: id,
         epochs: z.array(wholeNumber),
         upTo: wholeNumber,
@@ -257,28 +265,45 @@ export const projection: z.ZodType<ProjectionView> = named(
     digest: z.string(),
   }),
 );
+export type ProjectionView = z.output<typeof projection>;
 
-export const followRequest: z.ZodType<FollowRequest> = named(
+const pin = z.string().regex(/^[a-z2-7]{51}[aq]$/, {
+  error: "Copy the pin from `agent ca status`",
+});
+
+export const followRequest = named(
   "FollowRequest",
-  z.strictObject({
-    address: z.string().min(1).max(64),
-    force: z.boolean().optional(),
-    root: z.string().regex(/^[a-z2-7]{51}[aq]$/, { error: "Copy the pin from `agent ca status`" })
-      .optional(),
+  shape({
+    address: [z.string().min(1).max(64), "A manager's address: `192.0.2.1`, or with a port."],
+    force: [
+      z.boolean().optional(),
+      "Whether to follow a manager of an earlier generation of the cluster, too.",
+    ],
+    root: [
+      pin.optional(),
+      "Pin of that manager's root, if this host does not trust it: 52 characters of base32.",
+    ],
   }),
 );
 
 export const addressChoice: z.ZodType<AddressChoice> = named(
   "AddressChoice",
-  z.strictObject({ advertise: z.string().max(64).optional(), vtep: z.string().max(64).optional() }),
+  modelShape("AddressChoice", {
+    advertise: z.string().max(64).optional(),
+    vtep: z.string().max(64).optional(),
+  }),
 );
 
 export const advertisedAddresses: z.ZodType<AdvertisedAddresses> = named(
   "AdvertisedAddresses",
-  z.strictObject({ controlAddress: z.string(), vtepAddress: z.string(), confirmed: z.boolean() }),
+  modelShape("AdvertisedAddresses", {
+    controlAddress: z.string(),
+    vtepAddress: z.string(),
+    confirmed: z.boolean(),
+  }),
 );
 
 export const managerFollowed: z.ZodType<ManagerAddress> = named(
   "ManagerFollowed",
-  z.strictObject({ id, address: z.string().max(64) }),
+  modelShape("ManagerAddress", { id, address: z.string().max(64) }),
 );

@@ -2,6 +2,9 @@
  * The shapes of the API's requests and answers. This entry has only their types, so a client loads nothing by it.
  * A route imports its schemas from the file of their noun: a worker then builds only those that it serves.
  *
+ * A shape that only the API has is declared here, with the words for `/openapi.json`, and its type is inferred. A shape
+ * with a type in `model` takes its words from the comments there. See `shape.ts`.
+ *
  * ```ts
  * import type { NetworkRequest } from "./mod.ts";
  *
@@ -10,32 +13,13 @@
  *
  * @module
  */
-export type { AuthorityView, PendingRenewal, RootRotationRequest } from "./authority_types.ts";
-export type { EventQuery, EventsView, EventView } from "./event_types.ts";
-export type { PlanView, ProjectionView } from "./host_types.ts";
-export type { OperatorCreated, OperatorRequest, OperatorView } from "./operator_types.ts";
-export type {
-  AllowedNodesRequest,
-  AutolockView,
-  BackupView,
-  CaReply,
-  CheckDigestView,
-  ClusterPatch,
-  ClusterView,
-  EncryptionView,
-  EndpointRequest,
-  EndpointView,
-  ManagersView,
-  ManagerView,
-  NetworkCheckView,
-  NetworkPatch,
-  NetworkRequest,
-  NetworkView,
-  NodePatch,
-  NodeView,
-  Page,
-  TokenCreated,
-  TokenRequest,
-  TokenView,
-  TrafficView,
-} from "./types.ts";
+export type * from "./authority.ts";
+export type * from "./check.ts";
+export type * from "./cluster.ts";
+export type * from "./endpoint.ts";
+export type * from "./event.ts";
+export type * from "./host.ts";
+export type * from "./network.ts";
+export type * from "./node.ts";
+export type * from "./operator.ts";
+export type { Page } from "./parts.ts";

@@ -2,125 +2,186 @@ import * as z from "zod";
 import type { AllowedNodes, JoinableNetwork } from "../../model/mod.ts";
 import {
   addressText,
+  common,
   id,
   labels,
   labelsPatch,
   name,
-  named,
   timestamp,
   wholeNumber,
 } from "./parts.ts";
-import type {
-  EncryptionView,
-  NetworkPatch,
-  NetworkRequest,
-  NetworkView,
-  TrafficView,
-} from "./types.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 const ids = z.array(id).max(1000);
 const rotationIntervalMs = z.int().min(5_000).max(30 * 24 * 3_600_000);
 const mtuBytes = z.int().min(576).max(65535);
 
+const BY_ID = "Nodes with one of these ids may attach.";
+const BY_LABELS = "Nodes that have all of these labels may attach, if there are any labels.";
+const UNGUARDED = "Nodes on which the network is allowed although their kernels cannot guard it.";
+
 const allowedNodesRequest = z.union([
   z.literal("any"),
-  z.strictObject({ ids: ids.optional(), labels: labels.optional() }),
+  shape({ ids: [ids.optional(), BY_ID], labels: [labels.optional(), BY_LABELS] }),
 ]);
+export type AllowedNodesRequest = z.output<typeof allowedNodesRequest>;
 
 export const allowedNodes: z.ZodType<AllowedNodes> = z.union([
   z.literal("any"),
-  z.strictObject({ ids, labels }),
+  shape({ ids: [ids, BY_ID], labels: [labels, BY_LABELS] }),
 ]);
 
-export const networkRequest: z.ZodType<NetworkRequest> = named(
-  "NetworkRequest",
-  z.strictObject({
-    name,
-    subnet: addressText.optional(),
-    labels: labels.optional(),
-    mtuBytes: mtuBytes.optional(),
-    allowedNodes: allowedNodesRequest.optional(),
-    unguardedNodes: ids.optional(),
-    encrypted: z.boolean().optional(),
-    internal: z.boolean().optional(),
-    rotationIntervalMs: rotationIntervalMs.optional(),
-  }),
-);
+const changeable = {
+  labels: [labels.optional(), "Chosen by operators; none by default."],
+  mtuBytes: [
+    mtuBytes.optional(),
+    "MTU of its workloads; by default the largest that the underlay of every member carries.",
+  ],
+  allowedNodes: [allowedNodesRequest.optional(), "Nodes that may attach; `any` by default."],
+  unguardedNodes: [ids.optional(), `${UNGUARDED} None by default.`],
+  rotationIntervalMs: [
+    rotationIntervalMs.optional(),
+    "How often an encrypted network gets a new key; by default the cluster's `keyRotationIntervalMs`.",
+  ],
+} as const;
 
-export const networkPatch: z.ZodType<NetworkPatch> = named(
-  "NetworkPatch",
-  z.strictObject({
-    labels: labelsPatch.optional(),
-    mtuBytes: mtuBytes.nullable().optional(),
-    allowedNodes: z.union([
-      z.literal("any"),
-      z.strictObject({ ids: ids.nullable().optional(), labels: labelsPatch.optional() }),
-      z.null(),
-    ]).optional(),
-    unguardedNodes: ids.nullable().optional(),
-    rotationIntervalMs: rotationIntervalMs.nullable().optional(),
+export const networkRequest = named(
+  "NetworkRequest",
+  shape({
+    name: [name, "A DNS label that does not look like an id."],
+    subnet: [
+      addressText.optional(),
+      "`10.64.0.0/24`; by default the lowest free subnet of the cluster's pool.",
+    ],
+    encrypted: [
+      z.boolean().optional(),
+      "Whether its packets are encrypted between hosts. False by default.",
+    ],
+    internal: [z.boolean().optional(), "Whether its workloads have no way out. False by default."],
+    ...changeable,
   }),
 );
+export type NetworkRequest = z.output<typeof networkRequest>;
+
+const allowedNodesPatch = z.union([
+  z.literal("any"),
+  shape({ ids: [ids.nullish(), BY_ID], labels: [labelsPatch.optional(), BY_LABELS] }),
+  z.null(),
+]);
+
+/** A JSON Merge Patch (RFC 7396). */
+export const networkPatch = named(
+  "NetworkPatch",
+  shape({
+    labels: [
+      labelsPatch.optional(),
+      "A label that is null is removed; null for all of them removes all.",
+    ],
+    mtuBytes: [
+      mtuBytes.nullish(),
+      "MTU of its workloads. Null: the largest that the underlay carries.",
+    ],
+    allowedNodes: [allowedNodesPatch.optional(), "Nodes that may attach. Null: any."],
+    unguardedNodes: [ids.nullish(), `${UNGUARDED} Replaces the whole list; null: none.`],
+    rotationIntervalMs: [
+      rotationIntervalMs.nullish(),
+      "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
+    ],
+  }),
+);
+export type NetworkPatch = z.output<typeof networkPatch>;
 
 /** The fields that a patch can change, after the merge. */
-export const patchedNetwork: z.ZodType<
-  Pick<
-    NetworkRequest,
-    "labels" | "mtuBytes" | "allowedNodes" | "unguardedNodes" | "rotationIntervalMs"
-  >
-> = z.strictObject({
-  labels: labels.optional(),
-  mtuBytes: mtuBytes.optional(),
-  allowedNodes: allowedNodesRequest.optional(),
-  unguardedNodes: ids.optional(),
-  rotationIntervalMs: rotationIntervalMs.optional(),
+export const patchedNetwork = shape(changeable);
+
+const epochView = shape({
+  epoch: [wholeNumber, "Its number, 1 and above."],
+  since: [timestamp, "When it began, by the leader's clock."],
+  installed: [z.array(id), "Nodes that have all its inbound SAs."],
+  missing: [
+    z.array(id),
+    "Nodes with an endpoint that have reported their SAs, and lack those of this epoch.",
+  ],
+  sending: [z.array(id), "Nodes that still send with this epoch, and with no older one."],
 });
 
-const encryptionView: z.ZodType<EncryptionView> = z.strictObject({
-  slot: wholeNumber,
-  port: wholeNumber,
-  rotationIntervalMs: rotationIntervalMs.nullable(),
-  rotation: z.enum(["by-interval", "due"]),
-  epochs: z.array(z.strictObject({
-    epoch: wholeNumber,
-    since: timestamp,
-    installed: z.array(id),
-    missing: z.array(id),
-    sending: z.array(id),
-  })),
-  silent: z.array(id),
-  away: z.array(id),
+/** Encryption of a network, and the progress of its members. It never contains secrets. */
+const encryptionView = shape({
+  slot: [wholeNumber, "0 … 8191. It determines the UDP port, the reqid and a part of the SPIs."],
+  port: [wholeNumber, "UDP port of its packets inside ESP."],
+  rotationIntervalMs: [
+    rotationIntervalMs.nullable(),
+    "How often it gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
+  ],
+  rotation: [
+    z.enum(["by-interval", "due"]),
+    "`due`: a node was removed, so the next epoch begins as soon as possible.",
+  ],
+  epochs: [z.array(epochView), "Current epochs, newest first."],
+  silent: [
+    z.array(id),
+    "Nodes with an endpoint on it that are alive, but have not reported their SAs to this leader yet.",
+  ],
+  away: [
+    z.array(id),
+    "Nodes with an endpoint on it that do not report. They get new keys when they are back.",
+  ],
 });
+export type EncryptionView = z.output<typeof encryptionView>;
 
-export const networkView: z.ZodType<NetworkView> = named(
+export const networkView = named(
   "Network",
-  z.strictObject({
-    id,
-    name,
-    vni: wholeNumber,
-    subnet: addressText,
-    labels,
-    mtuBytes: mtuBytes.nullable(),
-    allowedNodes,
-    unguardedNodes: ids,
-    internal: z.boolean(),
-    encrypted: z.boolean(),
-    encryption: encryptionView.nullable(),
-    createdAt: timestamp,
-    revision: wholeNumber,
+  shape({
+    id: common.id,
+    name: [name, "Unique among networks."],
+    vni: [wholeNumber, "VXLAN network identifier."],
+    subnet: [addressText, "The addresses of its workloads: `10.64.0.0/24`."],
+    labels: [labels, "Chosen by operators."],
+    mtuBytes: [
+      mtuBytes.nullable(),
+      "The MTU that an operator has chosen; null: the largest that the underlay carries.",
+    ],
+    allowedNodes: [allowedNodes, "Nodes that may attach."],
+    unguardedNodes: [ids, UNGUARDED],
+    internal: [
+      z.boolean(),
+      "Whether its workloads have no way out: they reach each other, and nothing else.",
+    ],
+    encrypted: [z.boolean(), "Whether its packets are encrypted between hosts."],
+    encryption: [
+      encryptionView.nullable(),
+      "Null when it is not encrypted. State at the time of the answer; answers to a `POST` list no members.",
+    ],
+    createdAt: common.createdAt,
+    revision: common.revision,
   }),
 );
+export type NetworkView = z.output<typeof networkView>;
 
 export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
   "JoinableNetwork",
-  z.strictObject({ id, name, subnet: addressText, internal: z.boolean(), encrypted: z.boolean() }),
-);
-
-export const trafficView: z.ZodType<TrafficView> = named(
-  "Traffic",
-  z.strictObject({
-    items: z.array(
-      z.strictObject({ networkId: id, nodeIds: z.tuple([id, id]), bytesPerSecond: wholeNumber }),
-    ),
+  modelShape("JoinableNetwork", {
+    id,
+    name,
+    subnet: addressText,
+    internal: z.boolean(),
+    encrypted: z.boolean(),
   }),
 );
+
+const pairRate = modelShape("PairRate", {
+  networkId: id,
+  nodeIds: z.tuple([id, id]),
+  bytesPerSecond: wholeNumber,
+});
+
+export const trafficView = named(
+  "Traffic",
+  shape({
+    items: [
+      z.array(pairRate),
+      "The busiest pairs first, at most 1,000. The first ones appear about 15 s after the first request.",
+    ],
+  }),
+);
+export type TrafficView = z.output<typeof trafficView>;

@@ -19,17 +19,17 @@ import { GATEWAY_UNREPORTED } from "../mod.ts";
 import {
   addressText,
   bytesText,
+  common,
   id,
   labels,
   labelsPatch,
   lineOfText,
   listOf,
-  named,
   role,
   timestamp,
   wholeNumber,
 } from "./parts.ts";
-import type { NodePatch, NodeView } from "./types.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 const shortText = lineOfText(0, 256);
 /** A reason in the kernel's own words. */
@@ -41,15 +41,27 @@ const csr = bytesText(8192);
 const certificate = bytesText(16384);
 const roots = z.array(certificate).max(16);
 
-export const nodePatch: z.ZodType<NodePatch> = named(
+const LABELS = "Chosen by operators. `allowedNodes` of a network can name them.";
+const ROLE = "A manager votes with the others, and keeps all of the cluster's state.";
+
+/** A JSON Merge Patch (RFC 7396). */
+export const nodePatch = named(
   "NodePatch",
-  z.strictObject({ labels: labelsPatch.optional(), role: role.optional() }),
+  shape({
+    labels: [
+      labelsPatch.optional(),
+      "A label that is null is removed; null for all of them removes all.",
+    ],
+    role: [role.optional(), ROLE],
+  }),
 );
+export type NodePatch = z.output<typeof nodePatch>;
 
 /** The fields that a patch can change, after the merge. */
-export const patchedNode: z.ZodType<
-  { readonly labels?: Record<string, string> | undefined; readonly role: "manager" | "worker" }
-> = z.strictObject({ labels: z.record(z.string(), z.string()).optional(), role });
+export const patchedNode = shape({
+  labels: [z.record(z.string(), z.string()).optional(), LABELS],
+  role: [role, ROLE],
+});
 
 const factFields = {
   hostname: lineOfText(1, 253),
@@ -63,7 +75,7 @@ const factFields = {
   featureLevel: wholeNumber,
 };
 
-const facts: z.ZodType<NodeFacts> = z.strictObject({
+const facts: z.ZodType<NodeFacts> = modelShape("NodeFacts", {
   ...factFields,
   gateway: longText.default(GATEWAY_UNREPORTED),
   autolockRevision: wholeNumber.optional(),
@@ -77,7 +89,7 @@ const packets = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
 const faults = { replays: packets, integrityFailures: packets };
 
 /** Refused packets, with an explanation. */
-export const reportedRefusal: z.ZodType<ReportedRefusal> = z.strictObject({
+export const reportedRefusal: z.ZodType<ReportedRefusal> = modelShape("ReportedRefusal", {
   name: shortText,
   networkName: shortText.nullable(),
   packets,
@@ -88,9 +100,9 @@ export const reportedRefusal: z.ZodType<ReportedRefusal> = z.strictObject({
 /** IPsec counters of a host's kernel. */
 export const reportedIpsec: z.ZodType<ReportedIpsec> = named(
   "IpsecCounters",
-  z.strictObject({
+  modelShape("ReportedIpsec", {
     networks: listOf(
-      z.strictObject({
+      modelShape("ReportedTraffic", {
         networkId: id,
         networkName: shortText,
         sentPackets: packets,
@@ -98,7 +110,7 @@ export const reportedIpsec: z.ZodType<ReportedIpsec> = named(
         receivedPackets: packets,
         receivedBytes: packets,
         ...faults,
-        faulty: listOf(z.strictObject({ nodeId: id, ...faults }), 0, 16),
+        faulty: listOf(modelShape("ReportedFault", { nodeId: id, ...faults }), 0, 16),
       }),
       0,
       256,
@@ -110,7 +122,10 @@ export const reportedIpsec: z.ZodType<ReportedIpsec> = named(
 
 /** Networks that are on a host although its kernel cannot guard them. */
 export const unguardedNetworks: z.ZodType<readonly UnguardedNetworks[]> = listOf(
-  z.strictObject({ networkNames: listOf(shortText, 0, MAX_IDS), reason: longText }),
+  modelShape("UnguardedNetworks", {
+    networkNames: listOf(shortText, 0, MAX_IDS),
+    reason: longText,
+  }),
   0,
   8,
 );
@@ -120,33 +135,54 @@ export const probeOutcome = z.enum(["ok", "route", "firewall", "mtu", "esp", "ke
 
 /** Faults between a host and its peers. */
 export const peerFaults: z.ZodType<readonly PeerFault[]> = z.array(
-  z.strictObject({ outcome: probeOutcome, text: z.string() }),
+  modelShape("PeerFault", { outcome: probeOutcome, text: z.string() }),
 );
 
-export const nodeView: z.ZodType<NodeView> = named(
+const certificateView = shape({
+  serial: [z.string(), "Its serial number, hexadecimal."],
+  notAfter: [timestamp, "When it expires."],
+});
+
+export const nodeView = named(
   "Node",
-  z.strictObject({
-    id,
-    index: wholeNumber,
-    role,
-    labels,
+  modelShape("NodeFacts", {
+    id: common.id,
+    index: [wholeNumber, "1 … 65535. It is a part of the SPIs of its packets."],
+    role: [role, ROLE],
+    labels: [labels, LABELS],
     ...factFields,
-    certificates: z.array(z.strictObject({ serial: z.string(), notAfter: timestamp })),
-    joinedAt: timestamp,
-    revision: wholeNumber,
-    alive: z.boolean(),
-    clockAheadMs: z.number().exactOptional(),
-    lastSeenAt: timestamp.nullable(),
-    lastError: longText.nullable(),
-    faults: peerFaults,
-    ipsec: reportedIpsec.nullable(),
-    unguarded: unguardedNetworks,
+    certificates: [z.array(certificateView), "Its certificates, newest first."],
+    joinedAt: [timestamp, "When it joined, by the leader's clock."],
+    revision: common.revision,
+    alive: [z.boolean(), "Whether it reports to the leader now."],
+    clockAheadMs: [
+      z.number().exactOptional(),
+      "How far its clock is ahead of the leader's. Absent: they agree to within 30 s, or have no contact.",
+    ],
+    lastSeenAt: [
+      timestamp.nullable(),
+      "Time of its last report; null when it was not seen since the leader was elected.",
+    ],
+    lastError: [longText.nullable(), "Why its kernel does not have all of its projection."],
+    faults: [
+      peerFaults,
+      "Faults that checks have found between it and other hosts, one line each.",
+    ],
+    ipsec: [
+      reportedIpsec.nullable(),
+      "Packets that its IPsec has carried and refused; null when it is on no encrypted network, or has not reported.",
+    ],
+    unguarded: [
+      unguardedNetworks,
+      "Networks that are on the node although its kernel cannot guard them, because an operator has allowed it.",
+    ],
   }),
 );
+export type NodeView = z.output<typeof nodeView>;
 
 export const joinRequest: z.ZodType<JoinRequest> = named(
   "JoinRequest",
-  z.strictObject({
+  modelShape("JoinRequest", {
     v: z.literal(1),
     secret: lineOfText(0, 64),
     csr,
@@ -158,12 +194,12 @@ export const joinRequest: z.ZodType<JoinRequest> = named(
 
 /** Where the managers listen, and their keys. */
 export const managerRecords = z.array(
-  z.strictObject({ id, address: controlAddress, keys: z.array(z.string()) }),
+  modelShape("ManagerRecord", { id, address: controlAddress, keys: z.array(z.string()) }),
 );
 
 export const joinReply: z.ZodType<JoinReply> = named(
   "JoinReply",
-  z.strictObject({
+  modelShape("JoinReply", {
     v: z.literal(1),
     nodeId: id,
     clusterId: id,
@@ -177,12 +213,12 @@ export const joinReply: z.ZodType<JoinReply> = named(
 
 export const certifyRequest: z.ZodType<CertifyRequest> = named(
   "CertifyRequest",
-  z.strictObject({ v: z.literal(1), csr }),
+  modelShape("CertifyRequest", { v: z.literal(1), csr }),
 );
 
 export const reclaimRequest: z.ZodType<ReclaimRequest> = named(
   "ReclaimRequest",
-  z.strictObject({
+  modelShape("ReclaimRequest", {
     v: z.literal(1),
     nodeId: id,
     csr,
@@ -192,7 +228,7 @@ export const reclaimRequest: z.ZodType<ReclaimRequest> = named(
 
 export const certifyReply: z.ZodType<CertifyReply> = named(
   "CertifyReply",
-  z.strictObject({
+  modelShape("CertifyReply", {
     v: z.literal(1),
     certificate,
     roots,
@@ -204,10 +240,10 @@ const digest = bytesText(43);
 
 const epoch = z.int().min(1).max(Number.MAX_SAFE_INTEGER);
 
-export const refusedSas = listOf(z.strictObject({ nodeId: id, epoch }), 0, MAX_REFUSED_SAS)
+export const refusedSas = listOf(modelShape("RefusedSa", { nodeId: id, epoch }), 0, MAX_REFUSED_SAS)
   .exactOptional();
 
-const reportedEpochs: z.ZodType<ReportedEpochs> = z.strictObject({
+const reportedEpochs: z.ZodType<ReportedEpochs> = modelShape("ReportedEpochs", {
   networkId: id,
   // There are seven tags, but a host that was away may have old epochs with some peers and new ones with others.
   installed: listOf(epoch, 0, 64),
@@ -219,7 +255,7 @@ const reportedEpochs: z.ZodType<ReportedEpochs> = z.strictObject({
 
 export const nodeReport: z.ZodType<NodeReport> = named(
   "NodeReport",
-  z.strictObject({
+  modelShape("NodeReport", {
     v: z.literal(1),
     received: digest.nullable(),
     applied: digest.nullable(),
@@ -227,7 +263,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     gone: ids,
     lastError: longText.nullable(),
     number: wholeNumber,
-    bootKey: z.strictObject({
+    bootKey: modelShape("BootKey", {
       publicKey: bytesText(43),
       bootId: lineOfText(1, 64),
       incarnation: id,
@@ -237,23 +273,26 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     ipsec: reportedIpsec.nullable(),
     unguarded: unguardedNetworks.default([]),
     peerRates: listOf(
-      z.strictObject({ networkId: id, nodeId: id, bytesPerSecond: wholeNumber }),
+      modelShape("PeerRate", { networkId: id, nodeId: id, bytesPerSecond: wholeNumber }),
       0,
       16,
     ).optional(),
-    credentials: z.strictObject({ serial: lineOfText(0, 64), rootsDigest: digest }).optional(),
+    credentials: modelShape("ReportedCredentials", {
+      serial: lineOfText(0, 64),
+      rootsDigest: digest,
+    }).optional(),
     pathRevision: wholeNumber.default(0),
     nowMs: wholeNumber.exactOptional(),
     facts,
   }),
 );
 
-export const reportReply: z.ZodType<ReportReply> = z.strictObject({
+export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   v: z.literal(1),
   stateTimeMs: wholeNumber,
   steadyMs: wholeNumber.exactOptional(),
   seenBefore: wholeNumber,
-  credentials: z.strictObject({ roots, renew: z.boolean() }).optional(),
+  credentials: modelShape("CredentialsOrder", { roots, renew: z.boolean() }).optional(),
   faults: peerFaults,
   objection: z.string().optional(),
   keepsOldAddresses: z.boolean().optional(),

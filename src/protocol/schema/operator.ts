@@ -1,40 +1,53 @@
 import * as z from "zod";
 import type { LoginReply, LoginRequest } from "../../model/mod.ts";
 import { managerRecords } from "./node.ts";
-import type { OperatorCreated, OperatorRequest, OperatorView } from "./operator_types.ts";
-import { bytesText, id, name, named, timestamp, wholeNumber } from "./parts.ts";
+import { bytesText, common, id, name, timestamp, wholeNumber } from "./parts.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 const role = z.enum(["viewer", "operator"]);
 
-export const operatorRequest: z.ZodType<OperatorRequest> = named(
+export const operatorRequest = named(
   "OperatorRequest",
-  z.strictObject({ name, role: role.optional(), lifetimeMs: wholeNumber.optional() }),
+  shape({
+    name: [name, "Unique among operators."],
+    role: [role.optional(), "Its rights; `viewer` by default."],
+    lifetimeMs: [
+      wholeNumber.optional(),
+      "How long its rights last, 1 s … 10 years; 90 days by default.",
+    ],
+  }),
 );
+export type OperatorRequest = z.output<typeof operatorRequest>;
 
 const fields = {
   id,
   name,
   role,
-  state: z.enum(["invited", "active", "expired"]),
-  createdAt: timestamp,
-  expiresAt: timestamp,
-  revision: wholeNumber,
-};
+  state: [
+    z.enum(["invited", "active", "expired"]),
+    "`invited`: it has not logged in yet. `expired`: its rights have ended, or its unused token has.",
+  ],
+  createdAt: common.createdAt,
+  expiresAt: [timestamp, "When its rights end."],
+  revision: common.revision,
+} as const;
 
-export const operatorView: z.ZodType<OperatorView> = named("Operator", z.strictObject(fields));
+export const operatorView = named("Operator", modelShape("Operator", fields));
+export type OperatorView = z.output<typeof operatorView>;
 
-export const operatorCreated: z.ZodType<OperatorCreated> = z.strictObject({
+export const operatorCreated = modelShape("Operator", {
   ...fields,
-  token: z.string(),
+  token: [z.string(), "`AGTOP-1-…`: good for one machine and 24 hours. No other answer has it."],
 });
+export type OperatorCreated = z.output<typeof operatorCreated>;
 
-export const loginRequest: z.ZodType<LoginRequest> = z.strictObject({
+export const loginRequest: z.ZodType<LoginRequest> = modelShape("LoginRequest", {
   secret: z.string().regex(/^[\w-]{21}[AQgw]$/, { error: "A secret is 16 bytes in base64url" })
     .optional(),
   csr: bytesText(8192),
 });
 
-export const loginReply: z.ZodType<LoginReply> = z.strictObject({
+export const loginReply: z.ZodType<LoginReply> = modelShape("LoginReply", {
   name,
   role,
   certificate: bytesText(16384),

@@ -2,18 +2,10 @@
 import * as z from "zod";
 import { type Id, type JsonObject, oneLine } from "../../base/mod.ts";
 import type { Labels, Timestamp } from "../../model/mod.ts";
-import type { LabelsPatch, Page } from "./types.ts";
+import { shape } from "./shape.ts";
 
 /** Maximum value of a length, a revision or a time. */
 const MAX_INTEGER = Number.MAX_SAFE_INTEGER;
-
-/** Names of schemas under `#/components/schemas` of the document. */
-export const schemaNames: z.core.$ZodRegistry<{ id: string }> = z.registry<{ id: string }>();
-
-/** Names a schema, so that the document contains it only once. */
-export function named<T>(id: string, schema: z.ZodType<T>): z.ZodType<T> {
-  return schema.register(schemaNames, { id });
-}
 
 /** Text of `min` … `max` characters. It becomes one line, so that a member cannot forge a row of a table or a log. */
 export function lineOfText(min: number, max: number): z.ZodType<string> {
@@ -104,6 +96,9 @@ const tooMany = { error: `There can be ${MAX_LABELS} labels` };
 
 export const labels: z.ZodType<Labels> = z.record(labelKey, labelValue).refine(fewKeys, tooMany);
 
+/** Merge patch of labels: null removes one label, or all. */
+export type LabelsPatch = Readonly<Record<string, string | null>> | null;
+
 export const labelsPatch: z.ZodType<LabelsPatch> = z.record(labelKey, labelValue.nullable())
   .refine(fewKeys, tooMany).nullable();
 
@@ -121,15 +116,26 @@ export const listLimit = z.int({ error: "A limit is a whole number from 1 to 100
 );
 
 /** `?limit` and `?after` of a list. */
-export const pageQuery: z.ZodType<{ limit: number; after?: Id | undefined }> = z.strictObject({
-  limit: inQuery(listLimit.default(100)),
-  after: id.optional(),
+export const pageQuery = shape({
+  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the answer."],
+  after: [id.optional(), "Only items with a higher id: `next` of the page before."],
 });
 
-/** One page of a list. */
-export function pageOf<Item>(item: z.ZodType<Item>): z.ZodType<Page<Item>> {
-  return z.strictObject({ items: z.array(item), next: id.nullable() });
+/** One page of a list, ordered by id. */
+export function pageOf<Item>(item: z.ZodType<Item>) {
+  return shape({
+    items: [z.array(item), "At most `?limit` items, ordered by id."],
+    next: [id.nullable(), "Value of `?after` for the next page; null when this is the last one."],
+  });
 }
+export type Page<Item> = z.output<ReturnType<typeof pageOf<Item>>>;
+
+/** Fields that most objects have. */
+export const common = {
+  id: [id, "Never changes."],
+  createdAt: [timestamp, "When it was made, by the leader's clock."],
+  revision: [wholeNumber, "Revision of its last change, and its `ETag`."],
+} as const;
 
 /** Any JSON object. */
 export const jsonObject: z.ZodType<JsonObject> = z.record(z.string(), z.any());

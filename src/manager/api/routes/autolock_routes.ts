@@ -1,7 +1,6 @@
-import * as z from "zod";
 import type { Route } from "../../../protocol/http/mod.ts";
-import type { AutolockView } from "../../../protocol/schema/mod.ts";
-import { bytesText, noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { autolockPatch, type AutolockView } from "../../../protocol/schema/cluster.ts";
+import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import { awaitsAutolock } from "../../state/mod.ts";
 import { type ClusterContext, clusterRoute, submit } from "../cluster_context.ts";
 import type { View } from "../control.ts";
@@ -16,7 +15,7 @@ const setAutolock = clusterRoute({
   status: 204,
   conditional: "if-match",
   problems: ["revision-mismatch"],
-  body: z.strictObject({ lockKey: bytesText(43).nullable() }),
+  body: autolockPatch,
   query: noQuery,
   reply: nothing,
   handle: async (call) => {

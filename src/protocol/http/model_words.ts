@@ -1,0 +1,35 @@
+import authority from "../../model/authority.ts" with { type: "text" };
+import cluster from "../../model/cluster.ts" with { type: "text" };
+import event from "../../model/event.ts" with { type: "text" };
+import host from "../../model/host.ts" with { type: "text" };
+import operator from "../../model/operator.ts" with { type: "text" };
+import pairCheck from "../../model/pair_check.ts" with { type: "text" };
+import projection from "../../model/projection.ts" with { type: "text" };
+import protocol from "../../model/protocol.ts" with { type: "text" };
+import traffic from "../../model/traffic.ts" with { type: "text" };
+
+/** The files of `model` whose types are in the API, as text: so their comments are the only copy of the words. */
+const SOURCE = [authority, cluster, event, host, operator, pairCheck, projection, protocol, traffic]
+  .join("");
+
+/**
+ * The comment of a field of an interface of `model`, as one line. `type` is `Settings`, or `Projection.node` for an
+ * object that is declared in place. It relies on the layout that `deno fmt` gives.
+ */
+export function wordsOfModel(type: string, field: string): string | undefined {
+  const [name, ...path] = type.split(".");
+  const [, heading = "", all = ""] =
+    new RegExp(`^export interface ${name}\\b([^{]*)\\{(?:\\}|([^]*?)^\\})`, "m").exec(SOURCE) ?? [];
+  const body = path.reduce((outer, part) => outer.split(`readonly ${part}:`)[1] ?? "", all);
+  const indent = "  ".repeat(path.length + 1);
+  const [, comment] =
+    new RegExp(`^${indent}/\\*\\*((?:(?!\\*/)[^])*)\\*/\\s+readonly ${field}\\??:`, "m").exec(
+      body,
+    ) ?? [];
+  if (comment !== undefined) {
+    return comment.replace(/\n *\*?/g, "").replace(/\{@linkcode (\w+)\}/g, "`$1`").trim();
+  }
+  const [, alias = ""] = new RegExp(`^export type ${name} =([^;]*);`, "m").exec(SOURCE) ?? [];
+  const bases = `${heading} ${alias}`.match(/\b[A-Z]\w+/g) ?? [];
+  return bases.map((base) => wordsOfModel(base, field)).find((words) => words !== undefined);
+}
