@@ -1,0 +1,58 @@
+/**
+ * Makes `docs/cli.md` from the table of commands.
+ *
+ * @module
+ */
+import type { Command } from "../../src/clients/cli/command.ts";
+import { commands } from "../../src/clients/cli/commands.ts";
+import { EXIT_CODE_TEXTS } from "../../src/clients/cli/exit.ts";
+import { formOf, labelOf, shownParameters } from "../../src/clients/cli/usage/help.ts";
+import { code, codeBlock, linkTo, page, prose, table } from "./markdown.ts";
+
+/** A command or a group with all of its words: `agent network create`. */
+interface Named {
+  readonly words: string;
+  readonly command: Command;
+}
+
+/** The text of the page. */
+export function cliPage(): string {
+  const top = below({ words: commands.name, command: commands });
+  return page([
+    "# Command line reference",
+    "`agent COMMAND --help` and `man agent` have the same texts. `agent --version` shows the version.\n" +
+    "[operating.md](operating.md) has the commands of every day.",
+    overview(top),
+    "## Exit codes",
+    table(["code", "meaning"], Object.entries(EXIT_CODE_TEXTS)),
+    ...top.flatMap((one) => section(one, "##")),
+  ]);
+}
+
+function below({ words, command }: Named): readonly Named[] {
+  return command.commands.map((one) => ({ words: `${words} ${one.name}`, command: one }));
+}
+
+function overview(all: readonly Named[]): string {
+  const rows = all.map(({ words, command }) => [linkTo(words), prose(command.brief)]);
+  return table(["command", "what it does"], rows);
+}
+
+function section(named: Named, level: string): readonly string[] {
+  const { words, command } = named;
+  const head = [`${level} ${words}`, prose(command.brief), prose(command.description ?? "")];
+  const inner = below(named);
+  if (inner.length > 0) {
+    return [...head, overview(inner), ...inner.flatMap((one) => section(one, `${level}#`))];
+  }
+  const parameters = shownParameters(command);
+  return [
+    ...head,
+    `Usage: ${code([words, ...parameters.map(formOf)].join(" "))}`,
+    table(
+      ["option or argument", "meaning"],
+      parameters.map((one) => [code(labelOf(one)), prose(one.brief ?? "")]),
+    ),
+    codeBlock(command.examples),
+  ];
+}
