@@ -159,7 +159,10 @@ export async function startHost(
     onManagers: () => manager.managersChanged(),
     onRemoved: () => {
       logger.error("This node was removed from the cluster: its networks are taken down");
-      overlay.removeAll().then(() => bootKeys.remove()).then(() => stop(0), (error: unknown) => {
+      overlay.removeAll().then(([problem]) => {
+        bootKeys.remove();
+        if (problem !== undefined) throw new Error(problem.message);
+      }).then(() => stop(0), (error: unknown) => {
         logger.error("Not all networks could be removed", { reason: String(error) });
         stop(1);
       });

@@ -135,7 +135,7 @@ export class Reconciler {
   async removeAll(): Promise<readonly Problem[]> {
     this.#stop();
     await this.#idle();
-    const problems = await this.#kernel.removeAll();
+    const problems = await this.#exclusively(() => this.#kernel.removeAll());
     await this.close();
     return problems;
   }

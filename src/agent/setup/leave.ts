@@ -3,13 +3,11 @@ import type { Say } from "../../clients/cli/mod.ts";
 import { CniFiles } from "../../clients/cni/mod.ts";
 import { disableDocker } from "../../host/docker/mod.ts";
 import { pathsOf, removeIfEmpty, removeUnlessMounted, StateFiles } from "../../host/files/mod.ts";
-import { MachineHost, MachineWorkloads } from "../../host/machine/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { Service, systemd } from "../../host/service/mod.ts";
-import { Reconciler } from "../../kernel/mod.ts";
-import { createLogger, type FileLock, lockFile, systemClock, Watcher } from "../../lib/sys/mod.ts";
+import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
-import { forgetMembership, LifecycleError } from "./lifecycle.ts";
+import { clearKernel, forgetMembership, LifecycleError, removeLeftGateway } from "./lifecycle.ts";
 
 const STOP_DEADLINE_MS = 15_000;
 const LOOK_AGAIN_MS = 20;
@@ -22,6 +20,7 @@ const LOOK_AGAIN_MS = 20;
  */
 export async function leaveHost(directories: Directories, say: Say): Promise<void> {
   if (!holdsMembership(directories)) {
+    if (await removeLeftGateway(say)) return;
     throw new LifecycleError(
       `This host is not a member of a cluster: ${directories.stateDir} holds no membership`,
     );
@@ -74,23 +73,5 @@ function endProcess(pid: number): void {
     Deno.kill(pid, "SIGTERM");
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
-  }
-}
-
-async function clearKernel(): Promise<void> {
-  const watcher = new Watcher();
-  const host = new MachineHost(watcher, new MachineWorkloads(watcher));
-  const logger = createLogger({ level: "error" });
-  const reconciler = new Reconciler({ host, clock: systemClock, logger, keys: null });
-  try {
-    const problems = await reconciler.removeAll();
-    const [problem] = problems;
-    if (problem !== undefined) {
-      throw new LifecycleError(
-        `Not all networks could be removed from this host: ${problem.message}`,
-      );
-    }
-  } finally {
-    await watcher.close();
   }
 }

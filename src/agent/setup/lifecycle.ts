@@ -15,7 +15,12 @@ import {
   RunDirectory,
   StateFiles,
 } from "../../host/files/mod.ts";
-import { MachineHost, MachineWorkloads, requireRoom } from "../../host/machine/mod.ts";
+import {
+  hasLeftGateway,
+  MachineHost,
+  MachineWorkloads,
+  requireRoom,
+} from "../../host/machine/mod.ts";
 import { holdsMembership, IdentityStore, joinCluster, type NodeRecord } from "../../host/mod.ts";
 import {
   chooseAddresses,
@@ -24,9 +29,11 @@ import {
   parseGivenAddress,
 } from "../../host/underlay/mod.ts";
 import { UNTRIED } from "../../kernel/access/mod.ts";
+import { Reconciler } from "../../kernel/mod.ts";
 import { AUTOLOCK_FILE } from "../../lib/autolock/mod.ts";
 import { createKeyAndCsr, spkiHashOf } from "../../lib/ca/mod.ts";
 import {
+  createLogger,
   isRoot,
   lockFile,
   RESOLV_CONF_DIRECTORY,
@@ -136,6 +143,24 @@ export function forgetMembership({ stateDir, runDir }: Directories): void {
   removeIfEmpty(runDir);
 }
 
+/** Removes a gateway that an earlier membership has left. @returns whether there was one */
+export async function removeLeftGateway(say: Say): Promise<boolean> {
+  if (!isRoot() || !hasLeftGateway()) return false;
+  say("Removing the gateway that an earlier membership has left");
+  await clearKernel();
+  return true;
+}
+
+/** Removes all that an agent has made in the kernel. The agent must not run. @throws {LifecycleError} */
+export async function clearKernel(): Promise<void> {
+  const logger = createLogger({ level: "error" });
+  const [problem] = await withHost((host) =>
+    new Reconciler({ host, clock: systemClock, logger, keys: null }).removeAll()
+  );
+  if (problem === undefined) return;
+  throw new LifecycleError(`Not all networks could be removed from this host: ${problem.message}`);
+}
+
 /**
  * Makes this host a member, by `become`, and starts the agent.
  *
@@ -170,6 +195,7 @@ export async function becomeMember(
   try {
     // A killed `agent leave` may have left it, and it would take the place of the new keys.
     new StateFiles(options.stateDir).remove(AUTOLOCK_FILE);
+    await removeLeftGateway(say);
     joined = await become(store);
   } catch (error) {
     await agent.dismiss();
@@ -205,10 +231,10 @@ export function describeHost(
 }
 
 /** Looks at this machine while no agent runs on it. */
-export async function withHost<T>(look: (host: MachineHost) => T): Promise<T> {
+export async function withHost<T>(look: (host: MachineHost) => T | Promise<T>): Promise<T> {
   const watcher = new Watcher();
   try {
-    return look(new MachineHost(watcher, new MachineWorkloads(watcher)));
+    return await look(new MachineHost(watcher, new MachineWorkloads(watcher)));
   } finally {
     await watcher.close();
   }

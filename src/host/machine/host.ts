@@ -30,6 +30,7 @@ import {
   writeSysctl,
 } from "../../lib/sys/mod.ts";
 import type { NamespaceIdentity, PublishedPort, WorkloadTarget } from "../../model/mod.ts";
+import { processesWith } from "./processes.ts";
 import { type MachineWorkloads, nullIfAbsent } from "./workloads.ts";
 
 /** The network namespace of this process as the overlay's host. */
@@ -194,24 +195,7 @@ export class MachineHost implements Host {
 
   /** Processes that have a descriptor of this socket open. */
   processesWithSocket(inode: number): readonly ProcessName[] {
-    const wanted = `socket:[${inode}]`;
-    const found: ProcessName[] = [];
-    for (const { name: pid } of Deno.readDirSync("/proc")) {
-      if (!/^[0-9]+$/.test(pid)) continue;
-      try {
-        const holds = [...Deno.readDirSync(`/proc/${pid}/fd`)].some(({ name: fd }) =>
-          Deno.readLinkSync(`/proc/${pid}/fd/${fd}`) === wanted
-        );
-        if (!holds) continue;
-        found.push({
-          pid: Number(pid),
-          command: Deno.readTextFileSync(`/proc/${pid}/comm`).trimEnd(),
-        });
-      } catch {
-        // The process ended, or closed a descriptor, during the look: then it holds no port.
-      }
-    }
-    return found;
+    return processesWith([`socket:[${inode}]`]);
   }
 }
 

@@ -13,5 +13,6 @@
  * @module
  */
 export { MachineHost, own } from "./host.ts";
+export { hasLeftGateway } from "./left_gateway.ts";
 export { MachineWorkloads } from "./workloads.ts";
 export { readResources, requireRoom, requireSpareDescriptors } from "./resources.ts";

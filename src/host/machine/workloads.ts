@@ -21,6 +21,7 @@ import {
 import type { AttachmentRequest, WorkloadTarget } from "../../model/mod.ts";
 import { HostError, type LocatedWorkload, type Workloads } from "../mod.ts";
 import { EmptyWatch } from "./empty_watch.ts";
+import { allPids } from "./processes.ts";
 
 /** Errors that mean that a namespace or a process does not exist. */
 const ABSENT = ["ENOENT", "ESRCH", "EINVAL", "EACCES", "ENOTDIR"];
@@ -261,10 +262,6 @@ function refuseOwn(namespace: NetworkNamespace, target: WorkloadTarget): void {
       { field },
     );
   }
-}
-
-function allPids(): number[] {
-  return [...Deno.readDirSync("/proc")].map(({ name }) => Number(name)).filter(Number.isInteger);
 }
 
 /** The result of `open`; null when there is no such process or namespace. */

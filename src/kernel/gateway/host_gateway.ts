@@ -159,7 +159,7 @@ export class HostGateway {
     this.#right = null;
     const problems: GatewayProblem[] = [];
     const done: string[] = [];
-    if (this.#support.answer === "ok") {
+    if (this.#canPlan(desired)) {
       const { workloads, forwarded } = desired;
       const own = workloads.flatMap(({ ports, holdsPorts }) => holdsPorts ? [] : ports);
       const refused = this.#ports.keep([...own, ...forwarded]);
@@ -186,7 +186,7 @@ export class HostGateway {
   /** What {@linkcode apply} would do, one line for each change. */
   async preview(desired: DesiredGateway): Promise<readonly string[]> {
     await this.#probed(desired);
-    if (this.#support.answer !== "ok") return [];
+    if (!this.#canPlan(desired)) return [];
     return await this.#withPlan(
       this.#possible(desired),
       ({ common, workloads, tunnel }) =>
@@ -221,6 +221,11 @@ export class HostGateway {
     if (isNeeded(desired) && probing !== null) {
       await this.#options.slicer.offThread(() => probing);
     }
+  }
+
+  /** To remove a gateway needs no answer of the probe, for which a host that leaves does not wait. */
+  #canPlan(desired: DesiredGateway): boolean {
+    return this.#support.answer === "ok" || !isNeeded(desired) && this.#places.hasRemains();
   }
 
   /** Without the ports that other programs have. */

@@ -93,6 +93,17 @@ export class Places {
     return this.#gateway !== null && hasName(this.#machine, this.#gateway.namespace, GATEWAY);
   }
 
+  /** Whether the kernel has the gateway's namespace, or its table in the host. */
+  hasRemains(): boolean {
+    if (this.#machine.identifyNamed(GATEWAY) !== null) return true;
+    try {
+      return this.tablesAt("host").planDeletion(TABLE).length > 0;
+    } catch {
+      // A kernel without nf_tables has no table.
+      return false;
+    }
+  }
+
   /** Finds the gateway's namespace; null when there is none. @throws when a foreign namespace has its name */
   findGateway(): OpenPlace | null {
     if (this.isGatewayNamed()) return this.#gateway;

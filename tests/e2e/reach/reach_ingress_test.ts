@@ -6,6 +6,7 @@ import { assertTablesLoad } from "../../lab/cluster/firewalls.ts";
 import { ask, serve, startLoad } from "../../lab/cluster/greetings.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { greeter } from "../../lab/greeter.ts";
+import { leavesNothing } from "./leaving.ts";
 
 const SHARED: Pick<AttachmentRequest, "aliases" | "publish"> = {
   aliases: ["web"],
@@ -46,6 +47,10 @@ Deno.test(
         ["the port is taken on every host", isTaken],
         ["a host on which a program has the port says so, and leaves it to the program", yields],
         ["a client goes on to a different workload when its own one goes", movesOn],
+        [
+          "a host that leaves keeps nothing, and can join again",
+          () => leavesNothing(entry, outside),
+        ],
         ["when the last host with such a workload goes, the others keep nothing of it", ends],
       ];
       // A failed step may leave a host down, and the next ones would wait for it.
