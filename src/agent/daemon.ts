@@ -11,7 +11,8 @@ import {
 import { parseGivenAddress } from "../host/underlay/mod.ts";
 import { LockableFiles } from "../lib/autolock/mod.ts";
 import { createLogger, lockFile, systemRandom } from "../lib/sys/mod.ts";
-import type { Directories, HostStatus } from "../model/mod.ts";
+import type { Directories } from "../model/mod.ts";
+import { faultIf } from "../protocol/mod.ts";
 import { hostApp } from "./host_api.ts";
 import { untilUnlocked } from "./locked.ts";
 import { ManagerRole } from "./manager_role.ts";
@@ -99,13 +100,10 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     (code) => stop.resolve(code),
   );
   agent = host.agent;
-  const status = async (): Promise<HostStatus> => ({
-    ...await host.status(),
-    metricsFault: scrapes?.fault(),
-  });
-  const app = hostApp({ ...host, status }, manager, logger, metrics);
+  const app = hostApp(host, manager, logger, metrics);
   const server = serveOnSocket(options, app);
   const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
+  agent.addFaults(() => faultIf("no-metrics", scrapes?.fault()));
   started.resolve({ host, app });
   host.agent.ready.then(options.onReady);
 

@@ -37,6 +37,7 @@ import { hostInterfaces, missingAddresses } from "../kernel/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import { bootId, returnFreeMemory, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
 import type { Directories, HostStatus } from "../model/mod.ts";
+import { dockerFaults, faultIf, resourceFaults } from "../protocol/mod.ts";
 import type { ManagerRole } from "./manager_role.ts";
 import type { MetricsInput } from "./metrics.ts";
 import { AGENT_VERSION } from "./version.ts";
@@ -171,6 +172,9 @@ export async function startHost(
   const announcements = new Announcements({ addresses, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
+  agent.addFaults(() => faultIf("store-unusable", manager.fault));
+  agent.addFaults(() => resourceFaults(readResources(options)));
+  agent.addFaults(() => dockerFaults(docker.status()));
   return {
     agent,
     docker,
@@ -181,7 +185,6 @@ export async function startHost(
         ...agent.status(),
         ipsec: summary,
         manager: manager.status(),
-        managerFault: manager.fault ?? undefined,
         docker: docker.status(),
         resources: readResources(options),
         counters: { reconciler: { ...overlay.stats }, ipsecPeers: peers },

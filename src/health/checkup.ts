@@ -23,7 +23,7 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
     return length === 1 ? "The only manager answers" : `${mayLose} of ${length} managers may fail`;
   }],
   ["hosts", ({ nodes, host }) => {
-    if (nodes !== undefined) return `${nodes.length} of ${nodes.length} answer, without an error`;
+    if (nodes !== undefined) return `${nodes.length} of ${nodes.length} answer`;
     return host?.ready ? "This host has all that the cluster wants here" : undefined;
   }],
   ["addresses", ({ host }) => host && `${host.controlAddress}; packets use ${host.vtepAddress}`],

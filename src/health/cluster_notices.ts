@@ -1,5 +1,7 @@
 import { plainDuration, plainTime } from "../base/mod.ts";
+import { reportedFaults } from "../protocol/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
+import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";
@@ -31,11 +33,10 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
 }
 
 function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): Iterable<Notice> {
-  const { hostname, lastSeenAt, lastError, certificates: [certificate] } = node;
+  const { hostname, lastSeenAt, certificates: [certificate] } = node;
   if (node.alive) {
-    if (lastError !== null && lastError !== host?.addressFault) {
-      yield say.hostError(hostname, lastError);
-    }
+    // The observer's own status is newer than its last report.
+    if (node.id !== host?.nodeId) yield* nodeFaultNotices(node);
     yield* packetNotices(node);
   } else {
     const silentMs = lastSeenAt === null ? null : nowMs - Date.parse(lastSeenAt);
@@ -49,6 +50,11 @@ function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): It
   else if (notAfterMs - nowMs < Math.min(overdueMs, CERTIFICATE_WARNING_MS)) {
     yield say.certificateEnds(hostname, plainDuration(notAfterMs - nowMs));
   }
+}
+
+/** The faults of a node, as of its last report. */
+export function nodeFaultNotices(node: NodeView): readonly Notice[] {
+  return faultNotices(reportedFaults(node), { hostname: node.hostname, isRemote: true });
 }
 
 function* managerNotices({ managers, nodes = [] }: Observation): Iterable<Notice> {

@@ -1,32 +1,41 @@
-import { isName, plainBytes, plainTime } from "../base/mod.ts";
-import type { Attachment, HostStatus } from "../model/mod.ts";
+import { isName, plainTime } from "../base/mod.ts";
+import type { Attachment, Fault, HostStatus } from "../model/mod.ts";
+import { dockerFaults, faultIf, joiningFaults, resourceFaults } from "../protocol/mod.ts";
+import { faultNotices } from "./fault_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";
-
-/** Minimum of free space that needs no look. A manager's snapshot of a large state has about 30 MB. */
-const MIN_FREE_BYTES = { state: 100_000_000, run: 1_000_000 } as const;
-/** Maximum share of its descriptors that an agent uses without a notice. */
-const MAX_DESCRIPTOR_SHARE = 0.8;
 
 /** Notices about the observer's own host. */
 export function* hostNotices({ host, attachments = [], nowMs }: Observation): Iterable<Notice> {
   if (host === undefined) return;
-  // First, because on the only manager it is the cause of the rest.
-  if (host.managerFault !== undefined) yield say.storeUnusable(host.hostname, host.managerFault);
+  const faults = host.hostFaults ?? faultsOfOlderAgent(host, attachments);
+  // The store comes first, because on the only manager it is the cause of the rest.
+  const rank = ({ code }: Fault): number => code === "store-unusable" ? 0 : 1;
+  const ordered = faults.toSorted((a, b) => rank(a) - rank(b));
+  yield* faultNotices(ordered, { hostname: host.hostname, isRemote: false });
   // A wrong address is the cause of all that is wrong with other hosts, and other advice would mislead.
   if (host.addressFault === undefined) yield* contactNotices(host, nowMs);
-  else yield say.wrongAddress(host.hostname, host.addressFault);
-  yield* resourceNotices(host);
-  if (host.metricsFault !== undefined) yield say.noMetrics(host.hostname, host.metricsFault);
-  yield* host.docker?.problems.map(say.dockerProblem) ?? [];
-  yield* attachments.filter(({ joinsNetworks }) => joinsNetworks).map(joining);
+}
+
+/** The faults in the status of an agent that has no list. It still runs after a new program was installed. */
+function faultsOfOlderAgent(host: HostStatus, attachments: readonly Attachment[]): Fault[] {
+  const { addressFault, connected, lastError } = host;
+  const code = addressFault !== undefined ? "wrong-address" : connected ? "error" : "no-contact";
+  return [
+    ...faultIf("store-unusable", host.managerFault),
+    ...faultIf(code, addressFault ?? lastError ?? (connected ? null : "")),
+    ...resourceFaults(host.resources),
+    ...faultIf("no-metrics", host.metricsFault),
+    ...dockerFaults(host.docker),
+    ...joiningFaults(attachments),
+  ];
 }
 
 function* contactNotices(host: HostStatus, nowMs: number): Iterable<Notice> {
   const { hostname, connected, lastError, manager } = host;
-  if (!connected) yield say.noContact(hostname, lastError);
-  else if (lastError !== null) yield say.hostError(hostname, lastError);
-  else if (!host.ready && host.faults.length === 0) yield say.notApplied(hostname);
+  if (connected && lastError === null && !host.ready && host.faults.length === 0) {
+    yield say.notApplied(hostname);
+  }
   if (host.role === "manager" && manager === null && host.managerFault === undefined) {
     yield say.notManaging(hostname);
   }
@@ -60,25 +69,4 @@ export function* packetNotices(
     if (name === "guard-egress") yield say.cleartextStopped(hostname, networkName);
     if (name === "guard-ingress") yield say.cleartextReceived(hostname, networkName);
   }
-}
-
-function* resourceNotices({ hostname, resources }: HostStatus): Iterable<Notice> {
-  if (resources === undefined) return;
-  for (const { purpose, path, freeBytes } of resources.directories) {
-    if (freeBytes >= MIN_FREE_BYTES[purpose]) continue;
-    const full = purpose === "state" ? say.diskFull : say.runDirectoryFull;
-    yield full(hostname, path, plainBytes(freeBytes));
-  }
-  const share = resources.openFiles / resources.maxOpenFiles;
-  if (share > MAX_DESCRIPTOR_SHARE) {
-    yield say.fewDescriptors(hostname, `${Math.round(100 * share)}%`);
-  }
-}
-
-function joining({ netns, pid, interfaces }: Attachment): Notice {
-  return say.joinsNetworks(
-    netns ?? `of process ${pid}`,
-    say.listed(interfaces.map(({ networkName }) => networkName)),
-    netns ?? `/proc/${pid}/ns/net`,
-  );
 }

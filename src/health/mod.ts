@@ -5,7 +5,8 @@
  * Everything is pure. An {@linkcode Observation} holds answers of the API. A part that is absent gives no notice: a
  * worker knows only itself, and an operator's machine knows only the cluster.
  *
- * - `wording.ts`: the words of each notice
+ * - `fault_table.ts`: the words of each kind of fault that a host finds; `fault_notices.ts` applies them
+ * - `wording.ts`: the words of the other notices
  * - `host_notices.ts`, `cluster_notices.ts`, `clock_notices.ts`: when a notice is due
  * - `alerts.ts`: the same for Prometheus
  * - `checkup.ts`: a line for each subject, also for those that are well
@@ -23,7 +24,7 @@
  */
 export { type Alert, alerts } from "./alerts.ts";
 export { type CheckupLine, checkupOf } from "./checkup.ts";
-export { lackingNotices } from "./cluster_notices.ts";
+export { lackingNotices, nodeFaultNotices } from "./cluster_notices.ts";
 export type { HealthSubject, Notice, Observation } from "./notice.ts";
 export { headlineOf, leaderTimeMs, noticesOf } from "./notices.ts";
 export { listed } from "./wording.ts";

@@ -121,7 +121,7 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   // Workloads
   "a problem of Docker": [
     { host: host({ docker: { networks: [], problems: ["dockerd does not run"] } }) },
-    "warn: Docker lacks something",
+    "warn: Docker lacks something on host1",
   ],
 
   // Keys

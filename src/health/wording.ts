@@ -1,8 +1,9 @@
 /**
- * The words of each notice. Arguments are text, so that an alert rule can put a template in their place.
+ * The words of each notice that is not in `fault_table.ts`. Arguments are text, so that an alert rule can put a template in their place.
  *
  * @module
  */
+import type { Fault } from "../model/mod.ts";
 import type { Notice } from "./notice.ts";
 
 /** Maximum number of names in a sentence. */
@@ -16,7 +17,7 @@ export function listed(names: readonly string[]): string {
 }
 
 /** Ends a reason from a different part of the agent with a full stop. */
-function sentence(text: string): string {
+export function sentence(text: string): string {
   return /[.?]$/.test(text) ? text : `${text}.`;
 }
 
@@ -113,11 +114,18 @@ export const justSilent = (host: string): Notice => ({
     "Its connection to the leader has just ended. After a restart or a new role, this passes within seconds.",
 });
 
-export const hostError = (host: string, reason: string): Notice => ({
+/** A fault of a newer agent. How serious it is, only that agent knows. */
+export const unknownFault = (host: string, fault: Fault, ssh: string): Notice => ({
   subject: "hosts",
-  tone: "bad",
-  title: `${host} reports an error`,
-  text: sentence(reason),
+  tone: "warn",
+  title: `${host} has the fault ${fault.code}${
+    fault.subject === null ? "" : ` of ${fault.subject}`
+  }`,
+  text: [
+    ...Object.entries(fault.arguments).map(([name, value]) => sentence(`${name}: ${value}`)),
+    "Only a newer version of the agent has words for it.",
+  ].join(" "),
+  command: `${ssh}agent doctor`,
 });
 
 /** For an alert, which knows only the subject of a notice. */
@@ -135,23 +143,6 @@ export const notApplied = (host: string): Notice => ({
   title: `${host} is not ready`,
   text: "Its workloads may not reach all their peers. After a change, this passes within seconds.",
   command: `ssh ${host} agent status`,
-});
-
-// Addresses
-
-export const noMetrics = (host: string, reason: string): Notice => ({
-  subject: "addresses",
-  tone: "warn",
-  title: `${host} cannot listen for Prometheus`,
-  text: `${sentence(reason)} The agent keeps trying. Check the address that follows --metrics.`,
-  command: "systemctl edit agent",
-});
-
-export const wrongAddress = (host: string, reason: string): Notice => ({
-  subject: "addresses",
-  tone: "bad",
-  title: `The cluster does not know ${host} at its present address`,
-  text: sentence(reason),
 });
 
 // Peers
@@ -183,23 +174,6 @@ export const unguarded = (host: string, networks: string, reason: string): Notic
   subject: "kernel",
   tone: "warn",
   title: `${host} does not guard ${networks}`,
-  text: sentence(reason),
-});
-
-// Workloads
-
-export const joinsNetworks = (workload: string, networks: string, netns: string): Notice => ({
-  subject: "workloads",
-  tone: "warn",
-  title: `The workload ${workload} forwards packets between ${networks}`,
-  text: "These networks are not separate until it stops.",
-  command: `nsenter --net=${netns} sysctl net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0`,
-});
-
-export const dockerProblem = (reason: string): Notice => ({
-  subject: "workloads",
-  tone: "warn",
-  title: "Docker lacks something",
   text: sentence(reason),
 });
 
@@ -315,38 +289,6 @@ export const datesRefused = (host: string, time: string): Notice => ({
     `It says ${time}. If that is wrong, set it. Otherwise look at the managers' clocks. When all ` +
     "are right, contact returns by itself. Only a root that has expired needs `agent ca rotate`, on the manager that leads.",
   command: "timedatectl",
-});
-
-// Disk
-
-export const storeUnusable = (host: string, reason: string): Notice => ({
-  subject: "disk",
-  tone: "bad",
-  title: `The manager ${host} cannot use its store`,
-  text: sentence(reason),
-});
-
-export const diskFull = (host: string, directory: string, free: string): Notice => ({
-  subject: "disk",
-  tone: "warn",
-  title: `${host} has only ${free} free in ${directory}`,
-  text: "Without room, a manager pauses and no workload can be attached. Make room there.",
-  command: `df -h ${directory}`,
-});
-
-export const runDirectoryFull = (host: string, directory: string, free: string): Notice => ({
-  ...diskFull(host, directory, free),
-  text: "Without room, this host installs no new key of an encrypted network. Make room there.",
-});
-
-// Limits
-
-export const fewDescriptors = (host: string, share: string): Notice => ({
-  subject: "limits",
-  tone: "warn",
-  title: `The agent of ${host} uses ${share} of the files that it may open`,
-  text: "At the limit, no workload can be attached. Raise LimitNOFILE, and restart the agent.",
-  command: "systemctl edit agent",
 });
 
 // Versions

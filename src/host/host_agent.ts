@@ -12,7 +12,7 @@ import type {
   ManagerAddress,
   Projection,
 } from "../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../protocol/mod.ts";
+import { DEFAULT_SETTINGS, joiningFaults } from "../protocol/mod.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
 import { ManagerContact } from "./identity/manager_contact.ts";
@@ -23,6 +23,7 @@ import { LeaderRequests } from "./leader/leader_requests.ts";
 import { NewestProjection } from "./leader/newest_projection.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
 import type { OverlayStatus } from "./ports.ts";
+import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
 import { Reporter } from "./report/reporter.ts";
 import type { OpenLease } from "./workloads/attachment_lives.ts";
@@ -45,6 +46,7 @@ export class HostAgent {
   readonly #renewal: Renewal;
   readonly #projection: NewestProjection;
   readonly #condition: HostCondition;
+  readonly #faultSources: FaultSources;
   #role: NodeRecord["role"];
 
   /** Reads the node's identity from disk, and begins to work. */
@@ -91,6 +93,8 @@ export class HostAgent {
       },
     });
     this.#stream = this.#openStream();
+    this.#faultSources = new FaultSources(clock);
+    this.addFaults(() => joiningFaults(this.attachments()));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
       requests: this.#requests,
@@ -99,6 +103,7 @@ export class HostAgent {
       renewal: this.#renewal,
       stream: this.#stream,
       reporter: this.#reporter,
+      faultSources: this.#faultSources,
     });
   }
 
@@ -155,6 +160,11 @@ export class HostAgent {
   /** The facts about the host have changed. */
   factsChanged(): void {
     void this.#reporter.send();
+  }
+
+  /** Asks a part of the agent for its present faults from now on: for each status, and every few seconds for reports. */
+  addFaults(source: FaultSource): void {
+    this.#faultSources.add(source);
   }
 
   /** Draws an id for a request. */

@@ -5,6 +5,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   EncryptionStatus,
+  KnownFault,
   LocalEndpoint,
   MachineChange,
   NodeAddresses,
@@ -100,12 +101,10 @@ export interface OverlayStatus {
   readonly encryption: ReadonlyMap<Id, EncryptionStatus>;
   /** Networks that are on this host although its kernel cannot guard them. */
   readonly unguarded: readonly UnguardedNetworks[];
-  /** Networks whose outgoing cleartext the guard dropped within the last minute, and why; null: none. */
-  readonly guardAlarm: string | null;
+  /** All that is wrong, the problems included. */
+  readonly faults: readonly KnownFault[];
   /** `ok`, or why this host cannot have published ports and a way out, and what to do; null before the first look. */
   readonly gateway: string | null;
-  /** Why published ports or ways out fail although the host has all that it should have; null: they do not. */
-  readonly gatewayAlarm: string | null;
   /** The boot key of the SAs in `encryption`; null when no boot key was usable. */
   readonly bootKey: BootKeyPair | null;
 }

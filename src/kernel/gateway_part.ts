@@ -1,4 +1,6 @@
 import type { Id } from "../base/mod.ts";
+import type { KnownFault } from "../model/mod.ts";
+import { faultIf } from "../protocol/mod.ts";
 import type { HostGateway } from "./gateway/mod.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
 import type { ReconcileResult } from "./round/result.ts";
@@ -48,8 +50,13 @@ export class GatewayPart implements KernelPart {
     }
   }
 
-  status(): Pick<ReconcileResult, "gateway" | "gatewayAlarm"> {
-    return { gateway: this.#gateway.support, gatewayAlarm: this.#gateway.alarm };
+  status(): Pick<ReconcileResult, "gateway"> {
+    return { gateway: this.#gateway.support };
+  }
+
+  faults(): readonly KnownFault[] {
+    const { unpublished, drops } = this.#gateway.alarms;
+    return [...faultIf("port-unpublished", unpublished), ...faultIf("firewall-drops", drops)];
   }
 
   close(): void {

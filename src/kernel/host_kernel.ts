@@ -137,7 +137,9 @@ export class HostKernel {
   /** The result of the last round. */
   status(desired: Desired): Partial<ReconcileResult> {
     const statuses = this.#parts.map((part) => part.status?.(desired) ?? {});
-    return statuses.reduce((all, one) => ({ ...all, ...one }), { problems: this.#problems.all });
+    const faults = this.#parts.flatMap((part) => part.faults?.() ?? []);
+    const common: Partial<ReconcileResult> = { problems: this.#problems.all, faults };
+    return statuses.reduce((all, one) => ({ ...all, ...one }), common);
   }
 
   /** Reads everything again and returns what a round would do, one line for each operation. */

@@ -1,4 +1,6 @@
 import { messageOf } from "../base/mod.ts";
+import type { KnownFault } from "../model/mod.ts";
+import { faultIf } from "../protocol/mod.ts";
 import type { HostIpsec, IpsecPreview, Note } from "./ipsec/mod.ts";
 import { sandboxName } from "./names.ts";
 import type { Desired, DesiredNetwork } from "./round/desired.ts";
@@ -68,8 +70,12 @@ export class IpsecPart implements KernelPart {
     round.problems.set("ipsec", "what is left of encrypted networks", failures);
   }
 
-  status(_desired: Desired): Pick<ReconcileResult, "encryption" | "guardAlarm"> {
-    return { encryption: this.ipsec.status(), guardAlarm: this.ipsec.guardAlarm };
+  status(_desired: Desired): Pick<ReconcileResult, "encryption"> {
+    return { encryption: this.ipsec.status() };
+  }
+
+  faults(): readonly KnownFault[] {
+    return faultIf("cleartext-dropped", this.ipsec.guardAlarm);
   }
 
   close(): void {

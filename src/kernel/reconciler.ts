@@ -1,4 +1,5 @@
 import { type Cancel, type Clock, type Logger, shortageOf } from "../base/mod.ts";
+import type { Fault } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
@@ -44,9 +45,8 @@ const NO_RESULT: ReconcileResult = {
   gone: [],
   encryption: new Map(),
   unguarded: [],
-  guardAlarm: null,
+  faults: [],
   gateway: null,
-  gatewayAlarm: null,
 };
 
 /**
@@ -241,10 +241,8 @@ export class Reconciler {
     }
     if (!isNews) return;
     for (const { message } of result.problems) this.#logger.error(message);
-    for (const alarm of ["guardAlarm", "gatewayAlarm"] as const) {
-      const message = result[alarm];
-      if (message !== null && message !== before[alarm]) this.#logger.error(message);
-    }
+    const logged = new Set(before.faults.map(lineOf));
+    for (const line of result.faults.map(lineOf)) if (!logged.has(line)) this.#logger.error(line);
     this.#onResult(result);
   }
 
@@ -275,4 +273,9 @@ export class Reconciler {
 /** Equal for equal results; the desired state does not count. */
 function textOf(result: ReconcileResult): string {
   return JSON.stringify({ ...result, desired: null, encryption: [...result.encryption] });
+}
+
+/** A fault as a line of the log. It leaves out arguments such as counts, so that a lasting fault is logged once. */
+function lineOf({ code, subject, arguments: { reason } }: Fault): string {
+  return reason ?? (subject === null ? code : `${code}: ${subject}`);
 }

@@ -1,5 +1,6 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
 import type { ClockSkew, Incarnation, PublishedPort } from "./cluster.ts";
+import type { Fault } from "./fault.ts";
 import type { PeerFault } from "./pair_check.ts";
 import type { NodeAddresses, ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
 
@@ -248,7 +249,9 @@ export interface HostStatus extends ClockSkew {
   readonly applied: string | null;
   /** Whether the kernel has all of the newest projection, and nothing is known that keeps it from a peer. */
   readonly ready: boolean;
-  /** Why the kernel does not have all of it, in the kernel's own words. */
+  /** All that this host knows to be wrong, at most 32 faults. Absent in the answer of an older agent. */
+  readonly hostFaults?: readonly Fault[] | undefined;
+  /** The reason of the most serious fault that keeps this host from doing what the cluster wants. */
   readonly lastError: string | null;
   /** Present, and equal to `lastError`, when the cluster does not know this machine at its present address. */
   readonly addressFault?: string | undefined;

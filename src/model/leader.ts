@@ -1,6 +1,7 @@
 import type { Id, Principal } from "../base/mod.ts";
 import type { ClockSkew, Outcome } from "./cluster.ts";
 import type { Command, CommandBodies } from "./command.ts";
+import type { Fault } from "./fault.ts";
 import type { MemberEpochs, ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
 
 /** The caller that requests a change, and the id by which a retry is recognized. */
@@ -108,8 +109,8 @@ export interface Liveness extends ClockSkew {
   readonly alive: boolean;
   /** By the leader's clock; null when it was not seen since this leader was elected. */
   readonly lastSeenAtMs: number | null;
-  /** Why the node's kernel does not have all of its projection, in the kernel's own words. */
-  readonly lastError: string | null;
+  /** The faults in its last report, and those that the leader has found with it. */
+  readonly hostFaults: readonly Fault[];
   /** Packets that its IPsec has carried and refused. */
   readonly ipsec: ReportedIpsec | null;
   /** Networks that are on the node although its kernel cannot guard them. */

@@ -6,6 +6,7 @@
  * - `authority.ts`: how roots and certificates are replaced
  * - `command.ts`: how that state changes
  * - `event.ts`: who has changed what
+ * - `fault.ts`: what a host knows to be wrong
  * - `host.ts`: one host, as its own agent knows it
  * - `projection.ts`: the part of the state that one node gets
  * - `protocol.ts`: requests and reports of nodes, and the leader's answers
@@ -29,6 +30,7 @@ export type * from "./authority.ts";
 export type * from "./cluster.ts";
 export type * from "./command.ts";
 export type * from "./event.ts";
+export type * from "./fault.ts";
 export type * from "./host.ts";
 export type * from "./leader.ts";
 export type * from "./operator.ts";

@@ -1,6 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
 import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
+import type { Fault } from "./fault.ts";
 import type { CheckOrder, PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
 import type { PeerRate } from "./traffic.ts";
@@ -242,6 +243,8 @@ export interface NodeReport {
   readonly gone: readonly Id[];
   /** Why the kernel does not have all of the projection, or null. */
   readonly lastError: string | null;
+  /** All that the host knows to be wrong. Absent below the format level of faults. */
+  readonly hostFaults?: readonly Fault[] | undefined;
   /** Number of this report, above all that this host has sent before. A retry has a new number, too. */
   readonly number: number;
   /** Null: the host can have no encrypted networks. */

@@ -19,6 +19,17 @@
 export { defaultMac, isSummaryRoute, nameServerIn, sameAddresses } from "./addresses.ts";
 export { DEFAULT_SETTINGS, GATEWAY_UNREPORTED } from "./defaults.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";
+export {
+  dockerFaults,
+  FAULT_LIMITS,
+  faultIf,
+  joiningFaults,
+  lastErrorOf,
+  limitFaults,
+  reportedFaults,
+  resourceFaults,
+  singleFaultsOf,
+} from "./faults.ts";
 export { isManagerList } from "./manager_list.ts";
 export { type PublishedPorts, readProjection } from "./projection.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";

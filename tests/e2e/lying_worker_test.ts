@@ -103,8 +103,11 @@ Deno.test("a worker that lies harms only itself", (t) =>
 
 async function forgesText(liar: Liar, manager: ClusterHost): Promise<void> {
   const text = "0.1.0\nh9  manager  yes\u202e";
-  await liar.report({ agentVersion: text, encryption: text, gateway: text }, { lastError: text });
-  const table = await manager.must("node", "ls");
+  const hostFaults = [{ code: "from-tomorrow", subject: text, arguments: { reason: text } }];
+  const facts = { agentVersion: text, encryption: text, gateway: text };
+  await liar.report(facts, { lastError: text, hostFaults });
+  const table = await manager.must("node", "ls") + await manager.must("node", "inspect", "host3");
+  assert.match(table, /host3 has the fault from-tomorrow/);
   assert.match(table, /0\.1\.0 h9 manager yes/);
   assert.doesNotMatch(table, /h9 {2}|\u202e/);
   await liar.post("/v1/networks/%E2%80%AE%C2%85/rotate", {});

@@ -1,6 +1,7 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import type { PublishedPort } from "../../src/model/mod.ts";
+import { lastErrorOf } from "../../src/protocol/mod.ts";
 import { Scene } from "./gateway_scene.ts";
 import {
   attempt,
@@ -271,7 +272,7 @@ gatewayTest(
       rules.sort(),
     );
     assert.deepEqual(await lab.reconciler(1).plan(), []);
-    assert.equal(lab.reconciler(1).result.gatewayAlarm, null);
+    assert.deepEqual(lab.reconciler(1).result.faults, []);
     await lab.in(host, "iptables-nft -D FORWARD -o agent0 -j ACCEPT");
     await until("connections to pass again", both);
     await lab.apply([1], [{ ...SHOP, internal: true }]);
@@ -291,8 +292,11 @@ table inet strict {
 NFT`,
     );
     assert.equal(await scene.ask(lab.workload("web"), OUTSIDE), null);
-    await until("the alarm", () => Promise.resolve(lab.reconciler(1).result.gatewayAlarm !== null));
-    assert.match(lab.reconciler(1).result.gatewayAlarm ?? "", /chain closed of table inet strict/);
+    await until("the alarm", () => Promise.resolve(lab.reconciler(1).result.faults.length > 0));
+    assert.match(
+      lastErrorOf(lab.reconciler(1).result.faults) ?? "",
+      /chain closed of table inet strict/,
+    );
   },
 );
 

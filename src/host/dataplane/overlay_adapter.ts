@@ -6,7 +6,7 @@ import {
   type ReconcileResult,
   type ReconcilerOptions,
 } from "../../kernel/mod.ts";
-import type { LocalEndpoint, Projection } from "../../model/mod.ts";
+import type { KnownFault, LocalEndpoint, Projection } from "../../model/mod.ts";
 import type { Overlay, OverlayStatus } from "../mod.ts";
 import type { LastingNames } from "../names/mod.ts";
 
@@ -17,9 +17,8 @@ const NOTHING: OverlayStatus = {
   problems: new Map(),
   encryption: new Map(),
   unguarded: [],
-  guardAlarm: null,
+  faults: [],
   gateway: null,
-  gatewayAlarm: null,
   bootKey: null,
 };
 
@@ -110,11 +109,31 @@ export class ReconciledOverlay implements Overlay {
       ),
       encryption,
       unguarded,
-      guardAlarm: result.guardAlarm,
+      faults: [...problemFaults(problems, desired), ...result.faults],
       gateway: result.gateway,
-      gatewayAlarm: result.gatewayAlarm,
       bootKey: origin?.bootKey ?? null,
     };
     this.#onStatus(this.#status);
   }
+}
+
+/** A fault for each problem, with names in the place of ids. */
+function problemFaults(
+  problems: ReconcileResult["problems"],
+  desired: Desired | null,
+): readonly KnownFault[] {
+  if (problems.length === 0) return [];
+  const names = new Map(desired?.networks.map(({ id, name }) => [id, name]));
+  const addresses = new Map(desired?.endpoints.map(({ id, ip }) => [id, ip]));
+  return problems.map(({ networkId, endpointId, message: reason }): KnownFault => {
+    if (networkId === null) {
+      return { code: "host-incomplete", subject: null, arguments: { reason } };
+    }
+    const network = names.get(networkId) ?? networkId;
+    if (endpointId === null) {
+      return { code: "network-incomplete", subject: network, arguments: { reason } };
+    }
+    const subject = addresses.get(endpointId) ?? endpointId;
+    return { code: "endpoint-incomplete", subject, arguments: { network, reason } };
+  });
 }

@@ -1,6 +1,14 @@
 import { TlsDialError } from "../../lib/tls/mod.ts";
-import type { ClockSkew, HostStatus, NodeReport, PeerFault, ReportReply } from "../../model/mod.ts";
-import { clockSkew } from "../../protocol/mod.ts";
+import type {
+  ClockSkew,
+  FaultCode,
+  HostStatus,
+  KnownFault,
+  NodeReport,
+  PeerFault,
+  ReportReply,
+} from "../../model/mod.ts";
+import { clockSkew, faultIf, limitFaults, singleFaultsOf } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { ManagerContact } from "../identity/manager_contact.ts";
@@ -10,8 +18,18 @@ import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { ProjectionStream } from "../leader/projection_stream.ts";
 import type { OverlayStatus } from "../ports.ts";
 import type { Attachments } from "../workloads/attachments.ts";
-import { lastErrorOf, reportOf } from "./report.ts";
+import type { FaultSources } from "./fault_sources.ts";
+import { reportOf } from "./report.ts";
 import type { Reporter } from "./reporter.ts";
+
+/** Faults with which a host is not ready, even if its kernel has all of the projection. */
+const NOT_READY: readonly FaultCode[] = [
+  "copy",
+  "wrong-address",
+  "interface-down",
+  "reports-refused",
+  "no-boot-key",
+];
 
 interface Parts {
   readonly contact: ManagerContact;
@@ -21,6 +39,7 @@ interface Parts {
   readonly renewal: Renewal;
   readonly stream: ProjectionStream;
   readonly reporter: Reporter;
+  readonly faultSources: FaultSources;
 }
 
 /** How this host is: what it reports to the leader, what the leader answers, and the status that shows both. */
@@ -33,7 +52,7 @@ export class HostCondition {
   /** As of the last frame of the stream. */
   #skew: ClockSkew = {};
   /** Faults between this host and others, as the leader last reported them. */
-  #faults: readonly PeerFault[] = [];
+  #peerFaults: readonly PeerFault[] = [];
   /** What the leader has last objected to. */
   #objection: string | null = null;
 
@@ -68,14 +87,13 @@ export class HostCondition {
   report(): NodeReport {
     const { overlay: { status }, bootKeys, ipsec, pathRevision, facts, addresses, clock } = this
       .#options;
-    const { stream, attachments, renewal } = this.#parts;
-    const fault = addresses.fault();
+    const { stream, attachments, renewal, faultSources } = this.#parts;
     const report = reportOf({
       received: stream.received,
       status,
-      lastError: fault ?? bootKeys.fault ?? lastErrorOf(status),
+      faults: [...this.#ownFaults(), ...faultSources.recent()],
       // A machine without the node's addresses may be a copy, which must not delete the original's endpoints.
-      gone: fault === null ? attachments.gone() : [],
+      gone: addresses.fault() === null ? attachments.gone() : [],
       bootKeys,
       ipsec: ipsec(),
       pathRevision: pathRevision(),
@@ -89,7 +107,7 @@ export class HostCondition {
     const { bootKeys } = this.#options;
     const { requests, renewal, attachments, stream, reporter } = this.#parts;
     const before = bootKeys.pair;
-    this.#faults = reply.faults;
+    this.#peerFaults = reply.faults;
     if (reply.steadyMs !== undefined) requests.setSteadyTime(reply.steadyMs);
     if (reply.credentials !== undefined) {
       renewal.obey(reply.credentials, report.credentials);
@@ -111,11 +129,13 @@ export class HostCondition {
   status(): Omit<HostStatus, "nodeId" | "clusterId" | "role" | "manager"> {
     const { hostname, agentVersion, encryption, gateway, controlAddress, vtepAddress } = this
       .#options.facts();
-    const { overlay: { status }, addresses, bootKeys } = this.#options;
+    const { status } = this.#options.overlay;
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
-    const cutOff = this.#whyCutOff();
-    // On a copy, hide the address fault: a copy with the original's address would do more harm.
-    const fault = this.refusalAsCopy ?? addresses.fault();
+    const faults = [
+      ...this.#contactFaults(),
+      ...this.#ownFaults(),
+      ...this.#parts.faultSources.read(),
+    ];
     // Without a leader, packets go on. But a cluster that goes on without this host has peers that it does not know.
     const isLeftOut = failure?.cause instanceof NodeError && failure.cause.code === "superseded";
     return {
@@ -134,26 +154,42 @@ export class HostCondition {
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
       applied: status.applied,
-      ready: this.#isApplied(status) && (fault ?? cutOff ?? bootKeys.fault) === null &&
-        !isLeftOut &&
-        this.#faults.length === 0,
-      lastError: fault ?? cutOff ?? failure?.message ?? bootKeys.fault ?? lastErrorOf(status) ??
-        this.#objection,
-      ...(fault !== null && { addressFault: fault }),
-      faults: this.#faults,
+      ready: this.#isApplied(status) && !faults.some(({ code }) => NOT_READY.includes(code)) &&
+        !isLeftOut && this.#peerFaults.length === 0,
+      hostFaults: limitFaults(faults),
+      ...singleFaultsOf(faults),
+      faults: this.#peerFaults,
       ipsec: this.#options.ipsec(),
       unguarded: status.unguarded,
       counters: {},
     };
   }
 
-  /** A cause on this host for which the leader hears nothing of it, and the remedy; or null. */
-  #whyCutOff(): string | null {
-    const { stream, reporter } = this.#parts;
+  /** The faults of the host's addresses, of its boot key and of its data plane. */
+  #ownFaults(): readonly KnownFault[] {
+    const { addresses, bootKeys, overlay } = this.#options;
+    return [
+      ...faultIf("wrong-address", addresses.fault()),
+      ...faultIf("no-boot-key", bootKeys.fault),
+      ...overlay.status.faults,
+    ];
+  }
+
+  /** The faults between this host and the leader. No report has them: the leader knows them, or gets no report. */
+  #contactFaults(): readonly KnownFault[] {
+    const { stream: { connected, failure }, reporter } = this.#parts;
     // Only without contact: an address on a dead interface can be reachable through a different one.
-    const name = stream.connected ? null : this.#options.addresses.deadInterface();
-    if (name === null) return reporter.refusal;
-    return `The interface ${name} is down or has no carrier: see \`ip link show ${name}\``;
+    const name = connected ? null : this.#options.addresses.deadInterface();
+    return [
+      ...faultIf("copy", this.refusalAsCopy),
+      ...faultIf(
+        "interface-down",
+        name && `The interface ${name} is down or has no carrier: see \`ip link show ${name}\``,
+      ),
+      ...faultIf("reports-refused", reporter.refusal),
+      ...faultIf("no-contact", connected ? null : failure?.message ?? ""),
+      ...faultIf("objection", this.#objection),
+    ];
   }
 
   #isApplied({ applied }: OverlayStatus): boolean {

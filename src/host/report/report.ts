@@ -1,5 +1,12 @@
 import type { Id } from "../../base/mod.ts";
-import type { NodeFacts, NodeReport, ReportedEpochs, ReportedIpsec } from "../../model/mod.ts";
+import type {
+  Fault,
+  NodeFacts,
+  NodeReport,
+  ReportedEpochs,
+  ReportedIpsec,
+} from "../../model/mod.ts";
+import { lastErrorOf } from "../../protocol/mod.ts";
 import type { BootKeys } from "../keys/boot_keys.ts";
 import type { OverlayStatus } from "../ports.ts";
 
@@ -12,8 +19,8 @@ export interface ReportParts {
   readonly received: string | null;
   /** State of the data plane. */
   readonly status: OverlayStatus;
-  /** Why the kernel does not have all that it should, or null. */
-  readonly lastError: string | null;
+  /** All present faults. */
+  readonly faults: readonly Fault[];
   /** Endpoints that the leader should delete. */
   readonly gone: readonly Id[];
   /** Gives the report its number. Never keep a report to send it after a newer one. */
@@ -28,14 +35,14 @@ export interface ReportParts {
 
 /** Makes a report of the present state. */
 export function reportOf(parts: ReportParts): NodeReport {
-  const { received, status, lastError, gone, bootKeys, ipsec, pathRevision, facts } = parts;
+  const { received, status, faults, gone, bootKeys, ipsec, pathRevision, facts } = parts;
   return {
     v: 1,
     received,
     applied: status.applied,
     attached: [...status.attached],
     gone,
-    lastError: lastError?.slice(0, MAX_ERROR_LENGTH) ?? null,
+    lastError: lastErrorOf(faults)?.slice(0, MAX_ERROR_LENGTH) ?? null,
     ...bootKeys.nextReport(),
     epochs: epochsOf(status, bootKeys),
     ipsec,
@@ -43,14 +50,6 @@ export function reportOf(parts: ReportParts): NodeReport {
     pathRevision,
     facts,
   };
-}
-
-/** The most serious fault of the data plane, or null. */
-export function lastErrorOf(
-  { problems, guardAlarm, gatewayAlarm }: OverlayStatus,
-): string | null {
-  const [problem = null] = problems.values();
-  return guardAlarm ?? problem ?? gatewayAlarm;
 }
 
 /** Null until the data plane has checked its SAs with the present boot key. */

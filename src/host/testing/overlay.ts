@@ -7,6 +7,7 @@ import type {
   Projection,
   WorkloadTarget,
 } from "../../model/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
 import type { BootKeys, Overlay, OverlayStatus } from "../mod.ts";
 
 /**
@@ -41,9 +42,8 @@ export class SimulatedOverlay implements Overlay {
     problems: new Map(),
     encryption: new Map(),
     unguarded: [],
-    guardAlarm: null,
+    faults: [],
     gateway: "ok",
-    gatewayAlarm: null,
     bootKey: null,
   };
 
@@ -107,9 +107,8 @@ export class SimulatedOverlay implements Overlay {
       encryption,
       bootKey,
       unguarded: [],
-      guardAlarm: null,
+      faults: [...problems.values()].flatMap((reason) => faultIf("host-incomplete", reason)),
       gateway: "ok",
-      gatewayAlarm: null,
     };
     if (JSON.stringify(this.#texts()) !== before) this.onStatus(this.#status);
   }

@@ -102,11 +102,11 @@ export class HostGateway {
   }
 
   /**
-   * Why this host does not lead a port of every host to workloads, or which program's rules have dropped connections
+   * Why this host does not lead a port of every host to workloads, and which program's rules have dropped connections
    * within the last minute; null: all is well. It is no problem of {@linkcode apply}: the host has all that it needs.
    */
-  get alarm(): string | null {
-    return this.#unpublished ?? this.#firewalls.alarm;
+  get alarms(): { readonly unpublished: string | null; readonly drops: string | null } {
+    return { unpublished: this.#unpublished, drops: this.#firewalls.alarm };
   }
 
   /** Whether something may have been changed. */
@@ -133,7 +133,7 @@ export class HostGateway {
       if (!(error instanceof NetlinkError)) throw error;
     }
     const settings = [...host.readSysctls(namespace, HOST_SETTING_NAMES)];
-    const polled = JSON.stringify([settings, this.alarm]);
+    const polled = JSON.stringify([settings, this.alarms]);
     const isRenamed = !this.#places.isGatewayNamed();
     if (dropped || isRenamed || polled !== this.#polled) this.#stale = true;
     this.#polled = polled;

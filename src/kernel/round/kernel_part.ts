@@ -1,3 +1,4 @@
+import type { KnownFault } from "../../model/mod.ts";
 import { bySandbox, type Wanted } from "../networks/wanted.ts";
 import type { Desired } from "./desired.ts";
 import type { Problems } from "./problems.ts";
@@ -30,6 +31,11 @@ export interface KernelPart {
   planSweep?(round: Round): readonly string[];
   /** Removes what is no longer needed. */
   sweep?(round: Round): Promise<void>;
+  /**
+   * What is wrong now, beside the problems of the round. These faults cause no retry, and the host stays ready. They are
+   * read after each round, so a part whose faults have changed has work.
+   */
+  faults?(): readonly KnownFault[];
   /** Its share of the result. */
   status?(desired: Desired): Partial<ReconcileResult>;
   /** Ends a round, also one that has failed. */

@@ -1,5 +1,5 @@
 import type { Id } from "../../base/mod.ts";
-import type { EncryptionStatus, UnguardedNetworks } from "../../model/mod.ts";
+import type { EncryptionStatus, KnownFault, UnguardedNetworks } from "../../model/mod.ts";
 import type { Desired } from "./desired.ts";
 
 /** Why the kernel does not have something that it should have. It is retried automatically. */
@@ -26,18 +26,10 @@ export interface ReconcileResult {
   readonly encryption: ReadonlyMap<Id, EncryptionStatus>;
   /** Networks that are on this host although its kernel cannot guard them. */
   readonly unguarded: readonly UnguardedNetworks[];
-  /**
-   * Names the networks whose outgoing cleartext the guard has dropped within the last minute, and the cause;
-   * null when there are none.
-   */
-  readonly guardAlarm: string | null;
+  /** What the parts have found wrong, beside the problems. */
+  readonly faults: readonly KnownFault[];
   /** `ok`, or why this host cannot have published ports and a way out, and what to do; null before the first look. */
   readonly gateway: string | null;
-  /**
-   * Why this host does not publish a port of every host, or which programs' rules have dropped connections between
-   * workloads and the outside within the last minute; null when all is well.
-   */
-  readonly gatewayAlarm: string | null;
   /** Endpoints whose workload has ended: its process, or the namespace they were attached to. */
   readonly gone: readonly Id[];
 }

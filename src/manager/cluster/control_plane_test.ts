@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { decodeBase64url, encodeBase64url } from "../../base/mod.ts";
 import { HandClock } from "../../base/testing/clock.ts";
 import { spkiHashOf, verifyPeer } from "../../lib/ca/mod.ts";
+import { lastErrorOf } from "../../protocol/mod.ts";
 import { RejectedError } from "./mod.ts";
 import { commit, factsOf, newCsr, reportOf, TestPlane } from "./testing/plane.ts";
 
@@ -204,7 +205,8 @@ Deno.test(
     const report = () => reportOf(factsOf("taken"), { lastError: "still told" });
     for (let times = 0; times < 5; times++) await plane.leader().report(member.id, report());
     assert.equal(refusals(), 1);
-    assert.equal((await plane.leader().read()).liveness(member.id).lastError, "still told");
+    const { hostFaults } = (await plane.leader().read()).liveness(member.id);
+    assert.equal(lastErrorOf(hostFaults), "still told");
     clock.pass(60_000);
     await plane.leader().report(member.id, report());
     assert.equal(refusals(), 2);

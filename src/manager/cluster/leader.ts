@@ -32,7 +32,7 @@ import type {
   TokenWriteRequest,
   WriteRequest,
 } from "../../model/mod.ts";
-import { sameAddresses } from "../../protocol/mod.ts";
+import { faultIf, sameAddresses } from "../../protocol/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
 import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
@@ -165,8 +165,11 @@ export class Leader implements LeaderControl {
         const known = liveness(nodeId);
         return {
           ...known,
-          lastError: this.#copies.faultOf(nodeId) ?? known.lastError ??
-            this.#reports.refusalOf(nodeId),
+          hostFaults: [
+            ...faultIf("copied", this.#copies.faultOf(nodeId)),
+            ...known.hostFaults,
+            ...faultIf("objection", this.#reports.refusalOf(nodeId)),
+          ],
         };
       },
       members: (networkId) =>

@@ -1,6 +1,7 @@
 import authority from "../../model/authority.ts" with { type: "text" };
 import cluster from "../../model/cluster.ts" with { type: "text" };
 import event from "../../model/event.ts" with { type: "text" };
+import fault from "../../model/fault.ts" with { type: "text" };
 import host from "../../model/host.ts" with { type: "text" };
 import operator from "../../model/operator.ts" with { type: "text" };
 import pairCheck from "../../model/pair_check.ts" with { type: "text" };
@@ -9,7 +10,18 @@ import protocol from "../../model/protocol.ts" with { type: "text" };
 import traffic from "../../model/traffic.ts" with { type: "text" };
 
 /** The files of `model` whose types are in the API, as text: so their comments are the only copy of the words. */
-const SOURCE = [authority, cluster, event, host, operator, pairCheck, projection, protocol, traffic]
+const SOURCE = [
+  authority,
+  cluster,
+  event,
+  fault,
+  host,
+  operator,
+  pairCheck,
+  projection,
+  protocol,
+  traffic,
+]
   .join("");
 
 /**

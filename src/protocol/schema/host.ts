@@ -17,6 +17,7 @@ import {
   publishedPorts,
   publishRequests,
 } from "./endpoint.ts";
+import { hostFaults } from "./fault.ts";
 import { peerFaults, refusedSas, reportedIpsec, unguardedNetworks } from "./node.ts";
 import {
   addressText,
@@ -153,6 +154,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     certificateNotAfter: timestamp,
     applied: z.string().nullable(),
     ready: z.boolean(),
+    hostFaults: hostFaults.optional(),
     lastError: z.string().nullable(),
     addressFault: z.string().optional(),
     manager: modelShape("OwnManager", {

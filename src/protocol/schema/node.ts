@@ -16,6 +16,7 @@ import type {
   UnguardedNetworks,
 } from "../../model/mod.ts";
 import { GATEWAY_UNREPORTED } from "../mod.ts";
+import { faultsInReport, hostFaults } from "./fault.ts";
 import {
   addressText,
   bytesText,
@@ -163,7 +164,14 @@ export const nodeView = named(
       timestamp.nullable(),
       "Time of its last report; null when it was not seen since the leader was elected.",
     ],
-    lastError: [longText.nullable(), "Why its kernel does not have all of its projection."],
+    hostFaults: [
+      hostFaults.optional(),
+      "The faults in its last report, and the leader's objections to it. An older leader leaves this out.",
+    ],
+    lastError: [
+      longText.nullable(),
+      "The reason of the most serious fault that keeps it from doing what the cluster wants.",
+    ],
     faults: [
       peerFaults,
       "Faults that checks have found between it and other hosts, one line each.",
@@ -262,6 +270,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     attached: ids,
     gone: ids,
     lastError: longText.nullable(),
+    hostFaults: faultsInReport.optional(),
     number: wholeNumber,
     bootKey: modelShape("BootKey", {
       publicKey: bytesText(43),

@@ -1,6 +1,7 @@
 // needs: root netns esp nft
 /** Tests of the second guard alone: the IPsec policies of a host are deleted or bypassed. */
 import assert from "node:assert/strict";
+import { lastErrorOf } from "../../../src/protocol/mod.ts";
 import { Lab, type LabNetwork, run, until } from "./overlay_lab.ts";
 import { Wire } from "./overlay_wire.ts";
 import { unguarded } from "./unguarded.ts";
@@ -98,7 +99,7 @@ guardTest(
   2,
   async (lab) => {
     const wire = await Wire.tap(lab);
-    const alarm = () => lab.reconciler(1).result.guardAlarm ?? "";
+    const alarm = () => lastErrorOf(lab.reconciler(1).result.faults) ?? "";
     await run(`ip -n ${lab.host(1)} route add 192.0.2.2/32 dev under0 mtu 1400
       ip -n ${lab.host(1)} xfrm policy add src 0.0.0.0/0 dst 0.0.0.0/0 dir out action allow`);
     await until("the policy is reported", async () => {

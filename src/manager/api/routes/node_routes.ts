@@ -6,6 +6,7 @@ import {
   checkBody,
   type Route,
 } from "../../../protocol/http/mod.ts";
+import { lastErrorOf } from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
 import type { ManagerView, NodeView } from "../../../protocol/schema/mod.ts";
@@ -185,7 +186,7 @@ function answerOf(node: Node, view: View): Answer<NodeView> {
 
 function viewOf(node: Node, view: View): NodeView {
   const { id, index, role, labels, facts, certificates, joinedAtMs, revision } = node;
-  const { alive, lastSeenAtMs, lastError, ipsec, unguarded, clockAheadMs } = view.liveness(id);
+  const { alive, lastSeenAtMs, hostFaults, ipsec, unguarded, clockAheadMs } = view.liveness(id);
   return {
     id,
     index,
@@ -209,7 +210,8 @@ function viewOf(node: Node, view: View): NodeView {
     alive,
     ...(clockAheadMs !== undefined && { clockAheadMs }),
     lastSeenAt: lastSeenAtMs === null ? null : formatTime(lastSeenAtMs),
-    lastError,
+    lastError: lastErrorOf(hostFaults),
+    hostFaults,
     faults: view.faultsOfNode(id),
     ipsec,
     unguarded,

@@ -36,7 +36,7 @@ import type {
   TokenWriteRequest,
   WriteRequest,
 } from "../../../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../../../protocol/mod.ts";
+import { DEFAULT_SETTINGS, reportedFaults } from "../../../protocol/mod.ts";
 import type { CaReply } from "../../../protocol/schema/mod.ts";
 import { ClusterState, valueOf } from "../../state/mod.ts";
 import type { Control, LeaderControl, View } from "../control.ts";
@@ -150,7 +150,7 @@ export class TestControl implements Control, LeaderControl {
           {
             alive: false,
             lastSeenAtMs: null,
-            lastError: null,
+            hostFaults: [],
             ipsec: null,
             unguarded: [],
             attached: new Set(),
@@ -276,7 +276,7 @@ export class TestControl implements Control, LeaderControl {
     this.alive.set(nodeId, {
       alive: true,
       lastSeenAtMs: this.nowMs,
-      lastError: report.lastError,
+      hostFaults: reportedFaults(report),
       ipsec: report.ipsec,
       unguarded: report.unguarded,
       attached: new Set(report.attached),

@@ -1,6 +1,6 @@
 import type { Clock, Id } from "../../../base/mod.ts";
 import type { ClockSkew, Endpoint, Liveness, NodeReport } from "../../../model/mod.ts";
-import { clockSkew } from "../../../protocol/mod.ts";
+import { clockSkew, reportedFaults } from "../../../protocol/mod.ts";
 
 /** How long a node may be silent and still count as alive: it reports every three seconds. */
 export const SILENCE_MS = 10_000;
@@ -14,7 +14,7 @@ interface Sighting {
 const NEVER_SEEN: Liveness = {
   alive: false,
   lastSeenAtMs: null,
-  lastError: null,
+  hostFaults: [],
   ipsec: null,
   unguarded: [],
   attached: new Set(),
@@ -59,7 +59,7 @@ export class Presence {
       alive: connected && silentForMs < SILENCE_MS,
       ...this.skewOf(nodeId),
       lastSeenAtMs: sighting.seenAtMs - clockAheadMs,
-      lastError: sighting.report.lastError,
+      hostFaults: reportedFaults(sighting.report),
       ipsec: sighting.report.ipsec,
       unguarded: sighting.report.unguarded,
       attached: new Set(sighting.report.attached),

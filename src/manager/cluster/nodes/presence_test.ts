@@ -9,7 +9,7 @@ Deno.test("a node is alive while it reports and its stream is open", () => {
   assert.deepEqual(presence.of("a", false), {
     alive: false,
     lastSeenAtMs: null,
-    lastError: null,
+    hostFaults: [],
     ipsec: null,
     unguarded: [],
     attached: new Set(),
@@ -22,7 +22,7 @@ Deno.test("a node is alive while it reports and its stream is open", () => {
   assert.deepEqual(presence.of("a", true), {
     alive: true,
     lastSeenAtMs: seenAtMs,
-    lastError: "no VXLAN",
+    hostFaults: [{ code: "error", subject: null, arguments: { reason: "no VXLAN" } }],
     ipsec: null,
     unguarded: [],
     attached: new Set(["e"]),

@@ -1,4 +1,4 @@
-import { lackingNotices } from "../../../../health/mod.ts";
+import { lackingNotices, nodeFaultNotices } from "../../../../health/mod.ts";
 import type { NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -170,5 +170,5 @@ function formatNode(node: NodeView): string {
     ["Agent version", node.agentVersion],
     ["Labels", formatLabels(node.labels)],
     ["Joined", node.joinedAt],
-  ]) + formatIpsec(node.ipsec) + formatUnguarded(node);
+  ]) + formatIpsec(node.ipsec) + formatUnguarded(node) + formatNotices(nodeFaultNotices(node));
 }

@@ -1,0 +1,252 @@
+/**
+ * One row for each kind of fault: its words, its command, and the kinds that it hides.
+ *
+ * @module
+ */
+import type { FaultArguments, FaultCode } from "../model/mod.ts";
+import type { Notice } from "./notice.ts";
+import { listed, noContact, sentence } from "./wording.ts";
+
+/**
+ * What every row gets beside the arguments of its kind. `ssh` begins a command that has to run on the fault's host. It is
+ * empty if the reader is there. Such a command is one program with its arguments: no pipe, and no `&&`.
+ */
+export type FaultContext = "host" | "subject" | "ssh";
+
+/** How a kind of fault is shown. */
+export interface FaultRow<Name extends string> {
+  /** Kinds that follow from this one, so that their advice would mislead. They are hidden on the same host. */
+  readonly hides?: readonly FaultCode[];
+  readonly notice: (values: Readonly<Record<Name | FaultContext, string>>) => Notice;
+}
+
+/** What goes wrong on a machine that the cluster does not know at its address. */
+const OF_WRONG_ADDRESS: readonly FaultCode[] = [
+  "interface-down",
+  "reports-refused",
+  "no-contact",
+  "objection",
+  "host-incomplete",
+  "network-incomplete",
+  "endpoint-incomplete",
+];
+
+export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArguments[Code]> } = {
+  // Managers
+
+  "no-contact": {
+    hides: ["objection"],
+    notice: ({ host, reason }) => noContact(host, reason === "" ? null : reason),
+  },
+  "interface-down": {
+    hides: ["no-contact", "objection"],
+    notice: ({ host, reason }) => noContact(host, reason),
+  },
+
+  // Hosts
+
+  "reports-refused": {
+    hides: ["objection"],
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `The leader does not hear ${host}`,
+      text: sentence(reason),
+    }),
+  },
+  "objection": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `The leader objects to ${host}`,
+      text: sentence(reason),
+    }),
+  },
+  "copied": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `A copy of ${host} runs`,
+      text: sentence(reason),
+    }),
+  },
+  "error": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} reports an error`,
+      text: sentence(reason),
+    }),
+  },
+  "unexamined": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `${host} cannot look for all kinds of faults`,
+      text: sentence(reason),
+    }),
+  },
+  "more": {
+    notice: ({ host, count }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `${host} has ${count} more faults`,
+      text: "They are of the same kinds as its others, and show when those are mended.",
+    }),
+  },
+
+  // Addresses
+
+  "copy": {
+    // A copy with the original's address would do more harm.
+    hides: ["wrong-address", ...OF_WRONG_ADDRESS],
+    notice: (values) => FAULT_TABLE["wrong-address"].notice(values),
+  },
+  "wrong-address": {
+    hides: OF_WRONG_ADDRESS,
+    notice: ({ host, reason }) => ({
+      subject: "addresses",
+      tone: "bad",
+      title: `The cluster does not know ${host} at its present address`,
+      text: sentence(reason),
+    }),
+  },
+  "no-metrics": {
+    notice: ({ host, reason, ssh }) => ({
+      subject: "addresses",
+      tone: "warn",
+      title: `${host} cannot listen for Prometheus`,
+      text: `${sentence(reason)} The agent keeps trying. Check the address that follows --metrics.`,
+      command: `${ssh}systemctl edit agent`,
+    }),
+  },
+
+  // Ports
+
+  "port-unpublished": {
+    notice: ({ host, reason, ssh }) => ({
+      subject: "ports",
+      tone: "bad",
+      title: `A published port is closed on ${host}`,
+      text: sentence(reason),
+      command: `${ssh}ss -tulpn`,
+    }),
+  },
+  "firewall-drops": {
+    notice: ({ host, reason }) => ({
+      subject: "ports",
+      tone: "bad",
+      title: `Connections of workloads fail on ${host}`,
+      text: sentence(reason),
+    }),
+  },
+
+  // Kernel
+
+  "host-incomplete": {
+    notice: ({ host, reason, ssh }) => ({
+      subject: "kernel",
+      tone: "bad",
+      title: `The kernel of ${host} lacks something`,
+      text: sentence(reason),
+      command: `${ssh}agent plan`,
+    }),
+  },
+  "network-incomplete": {
+    notice: ({ host, subject, reason, ssh }) => ({
+      subject: "kernel",
+      tone: "bad",
+      title: `The network ${subject} is incomplete on ${host}`,
+      text: sentence(reason),
+      command: `${ssh}agent plan`,
+    }),
+  },
+
+  // Workloads
+
+  "endpoint-incomplete": {
+    notice: ({ host, subject, network, reason, ssh }) => ({
+      subject: "workloads",
+      tone: "bad",
+      title: `The endpoint ${subject} of ${network} is incomplete on ${host}`,
+      text: sentence(reason),
+      command: `${ssh}agent plan`,
+    }),
+  },
+  "joins-networks": {
+    notice: ({ host, subject, networks, netns, ssh }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The workload ${subject} forwards packets between ${listed(networks.split(", "))}`,
+      text: `These networks are not separate on ${host} until it stops.`,
+      command:
+        `${ssh}nsenter --net=${netns} sysctl net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0`,
+    }),
+  },
+  "docker": {
+    notice: ({ host, reason }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `Docker lacks something on ${host}`,
+      text: sentence(reason),
+    }),
+  },
+
+  // Keys
+
+  "no-boot-key": {
+    notice: ({ host, reason }) => ({
+      subject: "keys",
+      tone: "bad",
+      title: `${host} has no boot key`,
+      text: sentence(reason),
+    }),
+  },
+  "cleartext-dropped": {
+    notice: ({ host, reason, ssh }) => ({
+      subject: "keys",
+      tone: "bad",
+      title: `Packets bypass IPsec on ${host}`,
+      text: sentence(reason),
+      command: `${ssh}ip xfrm policy`,
+    }),
+  },
+
+  // Disk
+
+  "store-unusable": {
+    notice: ({ host, reason }) => ({
+      subject: "disk",
+      tone: "bad",
+      title: `The manager ${host} cannot use its store`,
+      text: sentence(reason),
+    }),
+  },
+  "state-directory-full": {
+    notice: ({ host, path, free, ssh }) => ({
+      subject: "disk",
+      tone: "warn",
+      title: `${host} has only ${free} free in ${path}`,
+      text: "Without room, a manager pauses and no workload can be attached. Make room there.",
+      command: `${ssh}df -h ${path}`,
+    }),
+  },
+  "run-directory-full": {
+    notice: (values) => ({
+      ...FAULT_TABLE["state-directory-full"].notice(values),
+      text: "Without room, this host installs no new key of an encrypted network. Make room there.",
+    }),
+  },
+
+  // Limits
+
+  "few-descriptors": {
+    notice: ({ host, share, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The agent of ${host} uses ${share} of the files that it may open`,
+      text: "At the limit, no workload can be attached. Raise LimitNOFILE, and restart the agent.",
+      command: `${ssh}systemctl edit agent`,
+    }),
+  },
+};

@@ -1,0 +1,79 @@
+/**
+ * Something that a host knows to be wrong now. It is in the host's status and in its reports, and never in the log.
+ * `health` has the words for it.
+ */
+export interface Fault {
+  /** Its kind, such as `docker`. Later versions add codes. */
+  readonly code: string;
+  /** The network, endpoint, workload or peer that has it, as people name it. Null: the host as a whole. */
+  readonly subject: string | null;
+  /** The values of its kind, one line each. Most kinds have a `reason`. */
+  readonly arguments: Readonly<Record<string, string>>;
+}
+
+/**
+ * The kinds of faults: each code, and the names of its arguments. A `reason` is a sentence with the cause and, if it
+ * is known, the remedy. A released code keeps its meaning and its arguments.
+ */
+export interface FaultArguments {
+  /** The leader refuses this machine, because a different one runs as the same node. */
+  "copy": "reason";
+  /** The leader has refused a second machine that runs as this node. */
+  "copied": "reason";
+  /** The cluster does not know this machine at its present address. */
+  "wrong-address": "reason";
+  /** The interface with the host's address is down, and the host has no contact to the leader. */
+  "interface-down": "reason";
+  /** The leader finds this host's reports invalid. */
+  "reports-refused": "reason";
+  /** The stream from the leader is down. The reason is empty until an attempt has failed. */
+  "no-contact": "reason";
+  /** The leader has not taken what the host says of itself. */
+  "objection": "reason";
+  /** The host cannot write its boot key. */
+  "no-boot-key": "reason";
+  /** The guard has dropped outgoing cleartext within the last minute. */
+  "cleartext-dropped": "reason";
+  /** The kernel lacks something that belongs to no single network. */
+  "host-incomplete": "reason";
+  /** The kernel lacks a part of the network that is the subject. */
+  "network-incomplete": "reason";
+  /** The kernel lacks a part of the endpoint whose address is the subject. */
+  "endpoint-incomplete": "network" | "reason";
+  /** The host does not publish a port of every host. */
+  "port-unpublished": "reason";
+  /** A different program's rules have dropped connections of workloads within the last minute. */
+  "firewall-drops": "reason";
+  /** The workload that is the subject forwards packets between its networks. */
+  "joins-networks": "networks" | "netns";
+  /** Docker does not have all that it should. */
+  "docker": "reason";
+  /** The disk keeps this manager from working as one. */
+  "store-unusable": "reason";
+  /** The state directory has little room. */
+  "state-directory-full": "path" | "free";
+  /** The run directory has little room. */
+  "run-directory-full": "path" | "free";
+  /** The agent is near its limit of open files. */
+  "few-descriptors": "share";
+  /** Nothing listens at the address of `agent run --metrics`. */
+  "no-metrics": "reason";
+  /** A part of the agent could not look for its faults. */
+  "unexamined": "reason";
+  /** The `lastError` of an agent that has sent no known code for it. */
+  "error": "reason";
+  /** The list is full, and this many faults are left out. */
+  "more": "count";
+}
+
+/** The codes that this program knows. */
+export type FaultCode = keyof FaultArguments;
+
+/** A {@linkcode Fault} as a part of this program returns it. The compiler checks its arguments. */
+export type KnownFault = {
+  [Code in FaultCode]: {
+    readonly code: Code;
+    readonly subject: string | null;
+    readonly arguments: Readonly<Record<FaultArguments[Code], string>>;
+  };
+}[FaultCode];

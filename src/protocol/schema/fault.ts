@@ -1,0 +1,40 @@
+import * as z from "zod";
+import { isObject } from "../../base/mod.ts";
+import type { Fault } from "../../model/mod.ts";
+import { FAULT_LIMITS } from "../mod.ts";
+import { lineOfText, listOf } from "./parts.ts";
+import { modelShape, named } from "./shape.ts";
+
+/** Any word, not a list of the known ones: a newer host has more. */
+const word = z.string().regex(/^[a-z][a-zA-Z0-9-]{0,39}$/, {
+  error: "This is a word of at most 40 letters, digits and hyphens",
+});
+const text = lineOfText(0, FAULT_LIMITS.characters);
+
+/** Only one too many is read, for the reason that {@linkcode listOf} gives. */
+const fewArguments = z.preprocess(
+  (all) =>
+    isObject(all)
+      ? Object.fromEntries(Object.entries(all).slice(0, FAULT_LIMITS.arguments + 1))
+      : all,
+  z.record(word, text).refine((all) => Object.keys(all).length <= FAULT_LIMITS.arguments, {
+    error: `A fault has at most ${FAULT_LIMITS.arguments} arguments`,
+  }),
+);
+
+/** The faults in a host's report. */
+export const faultsInReport: z.ZodType<readonly Fault[]> = listOf(
+  modelShape("Fault", { code: word, subject: text.nullable(), arguments: fewArguments }),
+  0,
+  FAULT_LIMITS.faults,
+);
+
+/** The faults of a host in an answer. */
+export const hostFaults: z.ZodType<readonly Fault[]> = z.array(named(
+  "Fault",
+  modelShape("Fault", {
+    code: z.string(),
+    subject: z.string().nullable(),
+    arguments: z.record(z.string(), z.string()),
+  }),
+));
