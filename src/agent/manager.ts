@@ -32,6 +32,7 @@ import type { Applied, ClusterState } from "../manager/state/mod.ts";
 import {
   DataLostError,
   LOCAL_TIMING,
+  NotUnderstoodError,
   openStore,
   type Store,
   type StoreFailedError,
@@ -62,7 +63,7 @@ export interface ManagerOptions extends Pick<AppOptions, "metrics"> {
   readonly logger: Logger;
   /** A peer with a manager's certificate was refused: there may be a manager at this address. */
   readonly onStranger: (address: string) => void;
-  /** The store can no longer acknowledge anything. `lost`: the disk has lost acknowledged data. `error` is the store's own. */
+  /** The store can no longer acknowledge anything. `lost`: the disk has lost acknowledged data, or this program is too old for it. `error` is the store's own. */
   readonly onFailure: (kind: "failed" | "lost", error?: Error) => void;
 }
 
@@ -144,7 +145,8 @@ export class Manager implements OwnLeader {
       isNewMember: (id) => known.has(id),
       onFailure: (error: StoreFailedError | DataLostError) => {
         logger.error(error.message);
-        onFailure(error instanceof DataLostError ? "lost" : "failed", error);
+        const isFinal = error instanceof DataLostError || error instanceof NotUnderstoodError;
+        onFailure(isFinal ? "lost" : "failed", error);
       },
     });
     followAutolock(store, machine, options);

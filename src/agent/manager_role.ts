@@ -65,7 +65,7 @@ export class ManagerRole implements OwnLeader {
     } catch (error) {
       if (this.#pauseFor(error)) return;
       const others = managers.filter(({ id }) => id !== nodeId);
-      if (!isDataLost(error) || others.length === 0) throw error;
+      if (!isFinal(error) || others.length === 0) throw error;
       this.#isLost = true;
       this.#fault = error.message;
       this.#options.logger.error(
@@ -248,7 +248,7 @@ export class ManagerRole implements OwnLeader {
   }
 }
 
-/** Compares the name, so that the store's code need not be loaded. */
-function isDataLost(error: unknown): error is Error {
-  return error instanceof Error && error.name === "DataLostError";
+/** Whether a restart would not help. Compares the name, so that the store's code need not be loaded. */
+function isFinal(error: unknown): error is Error {
+  return error instanceof Error && ["DataLostError", "NotUnderstoodError"].includes(error.name);
 }

@@ -123,6 +123,11 @@ export class HostAgent {
       DEFAULT_SETTINGS.addressPool;
   }
 
+  /** The cluster's format level, as far as this node knows: it sends the leader nothing newer. */
+  get level(): number {
+    return this.#reporter.level;
+  }
+
   /** Whether the stream from the leader is up. */
   get connected(): boolean {
     return this.#stream.connected;

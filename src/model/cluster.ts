@@ -373,6 +373,7 @@ export type RejectionCode =
   | "rotation-conflict"
   | "node-exists"
   | "last-manager"
+  | "upgrade-needed"
   | "revision-mismatch"
   | "request-expired"
   | "request-reused"

@@ -72,7 +72,11 @@ export interface CommandBodies extends AuthorityCommands {
     readonly authority: Authority;
     readonly settings: Settings;
     readonly node: NewNode;
+    /** Its format level. Absent: 2. */
+    readonly level?: number;
   };
+  /** Raises the format level. Rejected while a manager has a lower one on record. */
+  readonly "cluster.raise": { readonly level: number };
   /** Absent settings do not change. The revision is that of the settings. */
   readonly "cluster.update": { readonly settings: Partial<Settings>; readonly ifRevision?: number };
   /** The lifetime is 1 s … 10 years, the uses 1 … 100,000. */
@@ -216,6 +220,7 @@ export type Command = {
 /**
  * An entry of the log, as JSON.
  *
+ * - `v`: the format level at which it was written; 1 stands for level 2.
  * - `requestId`: 128 random bits, or the client's own `Idempotency-Key`.
  * - `principal`: the caller.
  * - `user`: the login name that the calling host gives for its root, if any.
@@ -226,7 +231,7 @@ export type Command = {
  * - `steadyMs`: the steady time then. Absent: the same as `at`, which is how the first entry starts it.
  */
 export type CommandEntry = Command & {
-  readonly v: 1;
+  readonly v: number;
   readonly requestId: string;
   readonly principal: string;
   readonly user?: string;

@@ -227,6 +227,8 @@ export interface ReportReply {
   readonly keepsOldAddresses?: boolean | undefined;
   /** True while a client watches the traffic: the next report should have `peerRates`. */
   readonly wantsRates?: boolean | undefined;
+  /** The format level of the cluster: the node sends nothing newer. Absent: 2. */
+  readonly level?: number | undefined;
 }
 
 /** `POST /v1/self/report`: a node's report to the leader, every few seconds and at each change. */

@@ -30,6 +30,7 @@ export {
   resourceFaults,
   singleFaultsOf,
 } from "./faults.ts";
+export { Level, OWN_LEVEL, UNNAMED_LEVEL } from "./levels.ts";
 export { isManagerList } from "./manager_list.ts";
 export { type PublishedPorts, readProjection } from "./projection.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";

@@ -7,6 +7,7 @@ import {
   RepeatingTask,
 } from "../../base/mod.ts";
 import type { CredentialsOrder, NodeReport, ReportReply } from "../../model/mod.ts";
+import { UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
 import type { OwnLeader } from "../ports.ts";
 import { type PeerCounts, RateMeter } from "./rate_meter.ts";
@@ -42,6 +43,7 @@ export class Reporter {
   #status = 200;
   #meter: RateMeter | null = null;
   #refusal: string | null = null;
+  #level = UNNAMED_LEVEL;
 
   /** Nothing is sent before the first {@linkcode Reporter.send}. */
   constructor(options: ReporterOptions) {
@@ -50,6 +52,11 @@ export class Reporter {
       await this.#post();
       this.#reports.later(INTERVAL_MS);
     });
+  }
+
+  /** The cluster's format level, as the leader last named it. */
+  get level(): number {
+    return this.#level;
   }
 
   /** Why the leader has found the last report invalid, and the remedy; or null. */
@@ -73,6 +80,12 @@ export class Reporter {
   /** Sends nothing more. */
   close(): void {
     this.#reports.close();
+  }
+
+  /** At a different level a report has different fields, so the next one is sent soon. */
+  #setLevel(level: number): void {
+    if (level !== this.#level) this.sendSoon();
+    this.#level = level;
   }
 
   /** Never rejects: the next report replaces one that was lost. */
@@ -103,6 +116,8 @@ export class Reporter {
       this.#status = status;
       const reason = INVALID.includes(status) ? refusalOf(await answer.json()) : null;
       this.#refusal = reason;
+      // After a restore, an older program may lead.
+      if (reason !== null) this.#level = UNNAMED_LEVEL;
       if (status !== 200) {
         logger[isNews ? "warn" : "debug"]("The leader did not accept a report", { status, reason });
         return;
@@ -111,6 +126,7 @@ export class Reporter {
       if (!this.#reports.isClosed && taken !== undefined) {
         const reply = replyOf(await answer.json());
         this.#meter = reply.wantsRates ? this.#meter ?? new RateMeter() : null;
+        this.#setLevel(reply.level ?? UNNAMED_LEVEL);
         onTaken(taken, reply);
       }
     } catch (error) {
@@ -150,6 +166,7 @@ function replyOf(value: unknown): ReportReply {
     objection: typeof reply?.objection === "string" ? reply.objection : undefined,
     keepsOldAddresses: reply?.keepsOldAddresses === true,
     wantsRates,
+    level: typeof reply?.level === "number" ? reply.level : undefined,
     credentials: credentialsOf(reply?.credentials),
   };
 }

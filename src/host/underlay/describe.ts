@@ -2,9 +2,8 @@ import { Cidr } from "../../base/mod.ts";
 import { type Host, hostRoutes, missingAddresses, underlayMtu } from "../../kernel/mod.ts";
 import { hostname } from "../../lib/sys/mod.ts";
 import type { NodeAddresses, NodeFacts } from "../../model/mod.ts";
+import { OWN_LEVEL } from "../../protocol/mod.ts";
 
-/** Level of the formats and commands that this agent knows. */
-const FEATURE_LEVEL = 2;
 /** How often to read the host's facts again: routes change seldom, but a report is sent every 3 s. */
 const REFRESH_MS = 10_000;
 
@@ -61,7 +60,7 @@ export class HostDescription {
       underlayMtuBytes: lastMtuBytes ?? underlayMtu(host, vtepAddress, []),
       hostRoutes: hostRoutes(host, Cidr.parse(addressPool())),
       agentVersion,
-      featureLevel: FEATURE_LEVEL,
+      featureLevel: OWN_LEVEL,
     };
   }
 }

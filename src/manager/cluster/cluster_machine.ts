@@ -4,8 +4,9 @@ import {
   ClusterState,
   decodeEntry,
   SnapshotDecoder,
+  StateDecodeError,
 } from "../state/mod.ts";
-import type { SnapshotRestore, StateMachine } from "../store/mod.ts";
+import { NotUnderstoodError, type SnapshotRestore, type StateMachine } from "../store/mod.ts";
 
 /** The replicated state behind the store, which applies committed entries to it in order. */
 export class ClusterMachine implements StateMachine<Applied> {
@@ -17,7 +18,7 @@ export class ClusterMachine implements StateMachine<Applied> {
   }
 
   apply(entry: Uint8Array): Applied {
-    return this.#state.apply(decodeEntry(entry));
+    return this.#state.apply(understood(() => decodeEntry(entry)));
   }
 
   captureSnapshot(): Iterable<Uint8Array> {
@@ -27,8 +28,18 @@ export class ClusterMachine implements StateMachine<Applied> {
   beginRestore(): SnapshotRestore {
     const decoder = new SnapshotDecoder();
     return {
-      push: (part) => decoder.push(part),
-      finish: () => void (this.#state = decoder.finish()),
+      push: (part) => understood(() => decoder.push(part)),
+      finish: () => void (this.#state = understood(() => decoder.finish())),
     };
+  }
+}
+
+/** Tells the store that its disk is well, and this program too old. */
+function understood<Value>(decode: () => Value): Value {
+  try {
+    return decode();
+  } catch (cause) {
+    if (!(cause instanceof StateDecodeError && cause.code === "unknown-version")) throw cause;
+    throw new NotUnderstoodError(cause.message, { cause });
   }
 }

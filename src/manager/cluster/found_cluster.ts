@@ -1,8 +1,8 @@
 import { type Clock, encodeBase64url, type Id, newId, type Random } from "../../base/mod.ts";
 import { checkCsr, createRoot, issue } from "../../lib/ca/mod.ts";
-import type { CommandEntry, NodeFacts, Settings } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
-import { type Applied, encodeEntry } from "../state/mod.ts";
+import type { NodeFacts, Settings } from "../../model/mod.ts";
+import { DEFAULT_SETTINGS, OWN_LEVEL, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import { type Applied, ClusterState, propose } from "../state/mod.ts";
 import { createStore, openSingleStore } from "../store/mod.ts";
 import { ClusterMachine } from "./cluster_machine.ts";
 import { recordOf } from "./join/issuer.ts";
@@ -64,17 +64,14 @@ export async function foundCluster(options: FoundOptions): Promise<Founded> {
     certificate: encodeBase64url(certificate),
     root: encodeBase64url(root.certificate),
   };
-  const entry: CommandEntry = {
-    v: 1,
+  const incarnation = newId(random);
+  const level = Math.min(facts.featureLevel, OWN_LEVEL);
+  const proposal = propose(ClusterState.empty(), {
     kind: "cluster.create",
-    requestId: newId(random),
-    principal: `manager:${nodeId}`,
-    bodyHash: founded.clusterId,
-    from: nowMs,
-    at: nowMs,
     body: {
+      ...(level > UNNAMED_LEVEL && { level }),
       clusterId,
-      incarnation: newId(random),
+      incarnation,
       authority: { roots: [founded.root], rootKey: encodeBase64url(root.privateKey) },
       settings,
       node: {
@@ -85,19 +82,24 @@ export async function foundCluster(options: FoundOptions): Promise<Founded> {
         certificate: recordOf(certificate, { clusterId, roots: [root.certificate] }, nowMs),
       },
     },
-  };
-  await writeFirstEntry(directory, entry, random);
+  }, {
+    requestId: newId(random),
+    principal: `manager:${nodeId}`,
+    bodyHash: clusterId,
+    from: nowMs,
+    at: nowMs,
+  });
+  if ("rejection" in proposal) throw new RejectedError(proposal.rejection);
+  createStore({ directory, incarnation, random, founder: nodeId });
+  await writeFirstEntry(directory, proposal.entry, random);
   return founded;
 }
 
 async function writeFirstEntry(
   directory: string,
-  entry: CommandEntry,
+  entry: Uint8Array,
   random: Random,
 ): Promise<void> {
-  if (entry.kind !== "cluster.create") throw new TypeError(`${entry.kind} creates no cluster`);
-  const { incarnation, node: { id: founder } } = entry.body;
-  createStore({ directory, incarnation, random, founder });
   const store = openSingleStore<Applied>({
     directory,
     machine: new ClusterMachine(),
@@ -106,7 +108,7 @@ async function writeFirstEntry(
     onFailure: () => {},
   });
   try {
-    const { outcome } = await store.propose(encodeEntry(entry));
+    const { outcome } = await store.propose(entry);
     if (!outcome.ok) throw new RejectedError(outcome.rejection);
   } finally {
     await store.close();

@@ -47,6 +47,7 @@ import { createToken } from "./join/join_token.ts";
 import { OperatorAdmission } from "./join/operator_admission.ts";
 import { EncryptionKeys } from "./keys/encryption_keys.ts";
 import { LeaderLog } from "./leader_log.ts";
+import { LevelRaise } from "./managers/level_raise.ts";
 import { requireNoVote } from "./managers/role_changes.ts";
 import { Voters } from "./managers/voters.ts";
 import { Copies } from "./nodes/copies.ts";
@@ -91,6 +92,7 @@ export class Leader implements LeaderControl {
   readonly #checks: NetworkChecks;
   readonly #schedule: CheckSchedule;
   readonly #voters: Voters;
+  readonly #levelRaise: LevelRaise;
 
   /** Begins to serve; {@linkcode Leader.close} ends it. */
   constructor(options: LeaderOptions) {
@@ -148,6 +150,7 @@ export class Leader implements LeaderControl {
     this.#renewals = new Renewals(log, clock);
     this.#rotation = new RootRotation(log, options);
     this.#reports = new NodeReports(log, options);
+    this.#levelRaise = new LevelRaise(log, options);
   }
 
   /** @throws {UnavailableError | RejectedError} when the node must get no answer */
@@ -265,13 +268,15 @@ export class Leader implements LeaderControl {
     const seenBefore = this.#keys.see(nodeId, report);
     const faults = this.#checks.faults.linesFor(nodeId);
     const { timeMs: stateTimeMs, steadyMs } = this.now();
-    const reply: ReportReply = { v: 1, stateTimeMs, steadyMs, seenBefore, faults };
+    const { level } = this.#log.state;
+    const reply: ReportReply = { v: 1, stateTimeMs, steadyMs, seenBefore, faults, level };
     // The report is late, or from a copy of the machine: it does not describe the node.
     if (report.number <= seenBefore) return reply;
     if (this.#presence.record(nodeId, report) === "changed") this.#schedule.changed(nodeId);
     void this.#timekeeper.look();
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);
+    if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
     await this.#keys.take(nodeId, report);
     this.#traffic.take(nodeId, report.peerRates);
     const credentials = report.credentials && await this.#renewals.take(node, report.credentials);

@@ -1,13 +1,6 @@
 import { formatPrincipal, newId, type Principal, type Random } from "../../base/mod.ts";
-import type {
-  Command,
-  CommandEntry,
-  CommandKind,
-  Moment,
-  Outcome,
-  WriteRequest,
-} from "../../model/mod.ts";
-import { type ClusterState, type CommandValues, encodeEntry, valueOf } from "../state/mod.ts";
+import type { Command, CommandKind, Moment, Outcome, WriteRequest } from "../../model/mod.ts";
+import { type ClusterState, type CommandValues, propose, valueOf } from "../state/mod.ts";
 import { type Leadership, NotLeaderError } from "../store/mod.ts";
 import { RoleChanges, type RoleChangesOptions } from "./managers/role_changes.ts";
 import { RejectedError } from "./rejected_error.ts";
@@ -111,17 +104,18 @@ export class LeaderLog {
     requireRole: () => void = () => {},
   ): Promise<Outcome> {
     const { store, leadership } = this.#options;
-    const propose = async () => {
+    const append = async (): Promise<Outcome> => {
       requireRole();
       const { timeMs: at, steadyMs } = this.now();
-      const entry: CommandEntry = { v: 1, ...command, ...envelope, at, steadyMs };
-      return (await store.propose(encodeEntry(entry), leadership)).outcome;
+      const proposal = propose(this.state, command, { ...envelope, at, steadyMs });
+      if ("rejection" in proposal) return { ok: false, rejection: proposal.rejection };
+      return (await store.propose(proposal.entry, leadership)).outcome;
     };
     const isNew = () => {
       requireRole();
       return this.state.answered(envelope) === null;
     };
-    return await this.#answered(() => this.#roleChanges.write(command, propose, isNew));
+    return await this.#answered(() => this.#roleChanges.write(command, append, isNew));
   }
 
   async #answered<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -1,5 +1,6 @@
 import { SLOTS } from "../../lib/esp/mod.ts";
 import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../model/mod.ts";
+import { Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
 import { subnet } from "./networks/subnet.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
@@ -36,6 +37,7 @@ const MAX_FREED = 1024;
 const MAX_PARTNERS = 1024;
 const MAX_RETIRED = 6;
 
+const level = integer(Level.faults, OWN_LEVEL);
 const epoch = integer(1, Number.MAX_SAFE_INTEGER);
 
 const newNode: Check<NewNode> = object(
@@ -54,8 +56,9 @@ const identified = object({ id }, { ifRevision: revision });
 const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "cluster.create": object(
     { clusterId: id, incarnation: id, authority, settings, node: newNode },
-    {},
+    { level },
   ),
+  "cluster.raise": object({ level }, {}),
   "cluster.update": object({ settings: partialSettings }, { ifRevision: revision }),
   "token.create": object({
     id,

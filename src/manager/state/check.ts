@@ -1,5 +1,5 @@
 import { isObject } from "../../base/mod.ts";
-import { rejectValue } from "./rejected.ts";
+import { rejectValue, UnknownField } from "./rejected.ts";
 
 /**
  * Reads one unchecked value of JSON. `at` is its JSON pointer (RFC 6901).
@@ -33,7 +33,7 @@ export function object<R extends Checks, O extends Checks>(
     }
     for (const key of Object.keys(value)) {
       const check = known.get(key);
-      if (check === undefined) rejectValue(pointer(at, key), "The field is not known");
+      if (check === undefined) throw new UnknownField(pointer(at, key));
       if (value[key] !== undefined) result[key] = check(value[key], `${at}/${key}`);
     }
     return result as Checked<R> & Partial<Checked<O>>;

@@ -28,6 +28,7 @@ export const createCluster: Decide<"cluster.create"> = (tables, body) => {
         settings,
         settingsRevision: revision,
       });
+      tables.level = body.level ?? tables.level;
       addMember(revision);
       return {
         value: { id: body.node.id },

@@ -29,9 +29,10 @@ import { createOperator, deleteOperator, logInOperator } from "./authority/opera
 import { checkBody, isCommandKind } from "./bodies.ts";
 import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
-import { checkEnvelope } from "./entry.ts";
-import { beginEvent, type EntryCaller } from "./events/events.ts";
+import { checkEnvelope, levelOfEntry, type UncheckedEntry } from "./entry.ts";
+import { beginEvent } from "./events/events.ts";
 import { freeNumbers, publishKey, retireEpochs, rotateNetwork } from "./keys/keys.ts";
+import { featureAbove, raiseLevel } from "./levels.ts";
 import { createEndpoints, deleteEndpoints, renameEndpoint } from "./networks/endpoints.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
@@ -44,6 +45,7 @@ import { Tables } from "./tables.ts";
 
 const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "cluster.create": createCluster,
+  "cluster.raise": raiseLevel,
   "cluster.update": updateCluster,
   "token.create": createToken,
   "token.delete": deleteToken,
@@ -162,6 +164,11 @@ export class ClusterState {
   /** Revision of the last change of the settings; 0 before the cluster exists. */
   get settingsRevision(): number {
     return this.#tables.cluster?.settingsRevision ?? 0;
+  }
+
+  /** The format level: nothing newer is written. */
+  get level(): number {
+    return this.#tables.level;
   }
 
   /** How many commands have changed the state. */
@@ -316,20 +323,25 @@ export class ClusterState {
     return applied;
   }
 
-  #run(kind: string, body: unknown, caller: EntryCaller): Applied {
+  #run(kind: string, body: unknown, entry: UncheckedEntry): Applied {
     if (!isCommandKind(kind)) {
       reject("unknown-command", `This version of agent knows no command ${quote(kind)}`);
     }
     if (kind !== "cluster.create" && this.#tables.cluster === null) {
       reject("no-cluster", "There is no cluster yet: agent init makes one");
     }
-    return this.#decide(kind, body, caller);
+    return this.#decide(kind, body, entry);
   }
 
-  #decide<Kind extends CommandKind>(kind: Kind, body: unknown, caller: EntryCaller): Applied {
+  #decide<Kind extends CommandKind>(kind: Kind, body: unknown, entry: UncheckedEntry): Applied {
     const tables = this.#tables;
     const decide: Decide<Kind> = deciders[kind];
     const checked = checkBody(kind, body);
+    // The program that wrote such an entry has rejected its value. A replay must not accept it now.
+    const feature = featureAbove(levelOfEntry(entry), { kind, body: checked });
+    if (feature !== undefined) {
+      reject("invalid-value", `${feature.what} is not valid at the level of this entry`);
+    }
     const decision = decide(tables, checked);
     if ("value" in decision) {
       const value = jsonOf(kind, decision.value);
@@ -340,7 +352,7 @@ export class ClusterState {
       };
     }
     const revision = ++tables.revision;
-    const addEvent = beginEvent(tables, kind, checked, caller);
+    const addEvent = beginEvent(tables, kind, checked, entry);
     const { value, touched } = decision.commit(revision);
     addEvent();
     return {

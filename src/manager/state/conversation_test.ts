@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { encodeBase32, encodeBase64url, encodeUtf8, type Id, sha256 } from "../../base/mod.ts";
+import {
+  decodeUtf8,
+  encodeBase32,
+  encodeBase64url,
+  encodeUtf8,
+  type Id,
+  sha256,
+} from "../../base/mod.ts";
 import type {
   AllowedNodes,
   Command,
@@ -10,8 +17,9 @@ import type {
   NodeFacts,
   PublishedPort,
 } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
-import { type Applied, ClusterState, decodeEntry, encodeEntry } from "./mod.ts";
+import { DEFAULT_SETTINGS, OWN_LEVEL } from "../../protocol/mod.ts";
+import { versionAt } from "./entry.ts";
+import { type Applied, ClusterState, encodeEntry } from "./mod.ts";
 
 type Options = Readonly<Record<string, string>>;
 
@@ -38,7 +46,7 @@ export function factsOf(hostname: string, options: Options = {}): NodeFacts {
     encryption: options.encryption ?? "ok",
     gateway: options.gateway ?? "ok",
     agentVersion: "0.1.0",
-    featureLevel: 1,
+    featureLevel: Number(options.level ?? 1),
   };
 }
 
@@ -73,7 +81,9 @@ export class StateConversation {
 
   apply(command: Command, envelope: Partial<CommandEntry> = {}): Applied {
     const entry = {
-      v: 1 as const,
+      v: versionAt(
+        Math.min(OWN_LEVEL, Math.max(this.state.level, Number(Object(command.body).level) | 0)),
+      ),
       requestId: `request ${++this.#requests}`,
       principal: "anyone",
       bodyHash: "hash",
@@ -83,7 +93,8 @@ export class StateConversation {
       ...command,
       ...envelope,
     };
-    return this.state.apply(decodeEntry(encodeEntry(entry as CommandEntry)));
+    // Not by `decodeEntry`, which stops at what it does not know: `apply` must be total by itself.
+    return this.state.apply(JSON.parse(decodeUtf8(encodeEntry(entry as CommandEntry))));
   }
 
   /** The command that a line stands for. */
@@ -107,8 +118,11 @@ export class StateConversation {
             authority: { roots: ["AAAA"], rootKey: "AAAA" },
             settings: { ...DEFAULT_SETTINGS, ...settingsOf(options) },
             node: this.#node(name, options, "manager"),
+            ...(Number(options.level) > 2 && { level: Number(options.level) }),
           },
         };
+      case "raise":
+        return { kind: "cluster.raise", body: { level: Number(name) } };
       case "set":
         return {
           kind: "cluster.update",

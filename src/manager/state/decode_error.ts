@@ -1,3 +1,5 @@
+import { OWN_LEVEL } from "../../protocol/mod.ts";
+
 /** `malformed`: not what this program writes. `unknown-version`: written by a later version. */
 export type StateDecodeErrorCode = "malformed" | "unknown-version";
 
@@ -16,4 +18,12 @@ export class StateDecodeError extends Error {
     super(message, options);
     this.code = code;
   }
+}
+
+/** The error for something that a later program has written. `what` is a sentence that names it. */
+export function notUnderstood(what: string, ownLevel: number = OWN_LEVEL): StateDecodeError {
+  return new StateDecodeError(
+    "unknown-version",
+    `${what}, which a newer agent has written. This one understands format level ${ownLevel}: upgrade this manager`,
+  );
 }

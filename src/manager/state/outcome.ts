@@ -14,6 +14,8 @@ import type {
 export interface CommandValues {
   /** Id of the first node. */
   readonly "cluster.create": { readonly id: Id };
+  /** The level from now on. */
+  readonly "cluster.raise": { readonly level: number };
   /** All settings, with those that were changed. */
   readonly "cluster.update": { readonly settings: Settings; readonly settingsRevision: number };
   /** With the hash of the secret, which no client may see. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
+import { OWN_LEVEL } from "../../protocol/mod.ts";
 import { hashOf, idOf, StateConversation } from "./conversation_test.ts";
 import { decodeSnapshot, encodeSnapshot } from "./mod.ts";
 import { projected } from "./testing/projection.ts";
@@ -143,7 +144,7 @@ Deno.test("a snapshot has the generation; one of a later version is refused", ()
   c.say("recover third keep=host2 secrets=newer");
   assert.equal(c.state.generation, 2);
   assert.throws(
-    () => decodeSnapshot(encodeUtf8(decodeUtf8(bytes).replace('"v":2', '"v":3'))),
-    /reads up to 2/,
+    () => decodeSnapshot(encodeUtf8(decodeUtf8(bytes).replace('"v":2', `"v":${OWN_LEVEL + 1}`))),
+    /upgrade this manager/,
   );
 });

@@ -15,6 +15,13 @@ export class Rejected extends Error {
   }
 }
 
+/** A field that this program does not know. A later one may have written it. */
+export class UnknownField extends Rejected {
+  constructor(field: string) {
+    super({ code: "invalid-value", message: "The field is not known", field });
+  }
+}
+
 /** Rejects the command that is being checked. `field` points into its body. */
 export function reject(
   code: RejectionCode,

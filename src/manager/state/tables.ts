@@ -11,8 +11,10 @@ import type {
   Settings,
   Token,
 } from "../../model/mod.ts";
+import { UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import { EventList } from "./events/event_list.ts";
 import { KeyTables } from "./keys/key_tables.ts";
+import { type Restriction, RESTRICTIONS } from "./levels.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
 import { PortIndex } from "./networks/port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./networks/prefix_index.ts";
@@ -81,6 +83,10 @@ export class Tables {
   timeMs = 0;
   steadyMs = 0;
   revision = 0;
+  /** The format level of the cluster. */
+  level: number = UNNAMED_LEVEL;
+  /** Those that this program knows. They are not replicated. */
+  restrictions: readonly Restriction[] = RESTRICTIONS;
   autolock: Autolock = { lockKey: null, revision: 0 };
   readonly nodes: Map<Id, Node> = new Map();
   readonly networks: Map<Id, Network> = new Map();

@@ -20,6 +20,12 @@ export class StoreFailedError extends Error {
   override name = "StoreFailedError";
 }
 
+/** The state machine cannot follow the log, because a newer program has written it. Nothing is lost or damaged. */
+export class NotUnderstoodError extends StoreFailedError {
+  /** `NotUnderstoodError`. */
+  override name = "NotUnderstoodError";
+}
+
 /** A different manager leads, or none at the moment. The request has not been done and will not be. */
 export class NotLeaderError extends Error {
   /** `NotLeaderError`. */

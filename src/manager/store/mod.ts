@@ -37,6 +37,7 @@ export {
   DataLostError,
   type LeaderHint,
   NotLeaderError,
+  NotUnderstoodError,
   OutcomeUnknownError,
   StoreFailedError,
   type StoreRefusalCode,

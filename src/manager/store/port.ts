@@ -4,7 +4,7 @@ import type { LeaderHint } from "./errors.ts";
 
 /** Receives the committed entries, in log order. The caller provides it. */
 export interface StateMachine<Result> {
-  /** Applies one committed entry. Total: it has a result for every sequence of bytes. */
+  /** Applies one committed entry. If it throws, this member stops: it never goes on without an entry. */
   apply(entry: Uint8Array): Result;
   /** The whole state as it is now. The store reads one slice in a turn, and applies entries in between. */
   captureSnapshot(): Iterable<Uint8Array>;

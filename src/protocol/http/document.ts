@@ -29,6 +29,7 @@ const WRITE_PROBLEMS: readonly ProblemCode[] = [
   "request-expired",
   "request-reused",
   "too-many-requests",
+  "upgrade-needed",
 ];
 
 /** What the parameters of paths are. */

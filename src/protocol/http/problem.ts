@@ -91,6 +91,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "rotation-conflict": { status: 409, title: "A root rotation is beginning" },
   "node-exists": { status: 409, title: "The node exists" },
   "last-manager": { status: 409, title: "The last manager cannot be removed" },
+  "upgrade-needed": { status: 409, title: "A host has to be upgraded first" },
   "revision-mismatch": { status: 412, title: "The object has changed" },
   "request-expired": { status: 409, title: "The request is too old" },
   "request-reused": { status: 422, title: "The request id was used for a different request" },

@@ -306,4 +306,5 @@ export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   objection: z.string().optional(),
   keepsOldAddresses: z.boolean().optional(),
   wantsRates: z.boolean().optional(),
+  level: wholeNumber.optional(),
 });

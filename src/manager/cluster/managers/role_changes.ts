@@ -1,6 +1,6 @@
 import { type Clock, pause } from "../../../base/mod.ts";
 import type { Command, Node, Outcome } from "../../../model/mod.ts";
-import type { Applied, ClusterState } from "../../state/mod.ts";
+import { type Applied, type ClusterState, dueLevel } from "../../state/mod.ts";
 import { NotLeaderError, type Store, StoreRefusedError } from "../../store/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
@@ -55,6 +55,12 @@ export class RoleChanges {
   write(command: Command, propose: () => Promise<Outcome>, isNew: () => boolean): Promise<Outcome> {
     // The entry has the new root's key, which must not reach a former manager.
     if (command.kind === "ca.rotate") return this.#inTurn(() => this.#settle().then(propose));
+    if (command.kind === "cluster.raise") {
+      return this.#inTurn(() => this.#raise(command.body.level, propose));
+    }
+    if (command.kind === "node.join" && command.body.node.role === "manager") {
+      return this.#inTurn(propose);
+    }
     const changesRole = command.kind === "node.remove" ||
       (command.kind === "node.update" && command.body.role !== undefined);
     if (!changesRole) return propose();
@@ -72,6 +78,16 @@ export class RoleChanges {
       if (willChange && wanted === "manager") requireNoVote(node, this.#options.store);
       return await propose();
     });
+  }
+
+  /** An older manager stops at this entry even if it is rejected. So none may have come since it was decided. */
+  async #raise(level: number, propose: () => Promise<Outcome>): Promise<Outcome> {
+    await this.#settle();
+    if ((dueLevel(this.#options.state(), () => level) ?? 0) >= level) return await propose();
+    return {
+      ok: false,
+      rejection: { code: "upgrade-needed", message: "The managers have changed" },
+    };
   }
 
   #inTurn(work: () => Promise<Outcome>): Promise<Outcome> {

@@ -1,10 +1,10 @@
 import { type Clock, encodeBase64url, type Id, newId, type Random } from "../../../base/mod.ts";
-import type { CommandBodies, CommandEntry, Outcome, RecoveryReport } from "../../../model/mod.ts";
+import type { CommandBodies, Outcome, RecoveryReport } from "../../../model/mod.ts";
 import {
   type ClusterState,
   decodeEntry,
-  encodeEntry,
   encodeSnapshot,
+  propose,
   valueOf,
 } from "../../state/mod.ts";
 import { createStore, type DataKeySource, salvageStore } from "../../store/mod.ts";
@@ -72,24 +72,22 @@ export function beginAnew(
   const encrypted = [...state.networks.values()].filter(({ keys }) => keys !== null);
   const { steadyMs } = state.now;
   const incarnation = newId(random);
-  const entry: CommandEntry = {
-    v: 1,
+  const secrets = encrypted.map(() => encodeBase64url(random.bytes(32)));
+  const proposal = propose(state, {
     kind: "cluster.recover",
+    body: { ...manager, incarnation, secrets },
+  }, {
     requestId: newId(random),
     principal: `manager:${memberId}`,
     bodyHash: incarnation,
     from: steadyMs,
     at: clock.nowMs(),
     steadyMs,
-    body: {
-      ...manager,
-      incarnation,
-      secrets: encrypted.map(() => encodeBase64url(random.bytes(32))),
-    },
-  };
+  });
+  if ("rejection" in proposal) throw new RejectedError(proposal.rejection);
   const { removed, removedEndpoints, removedTokens, rekeyed, generation } = valueOf(
     "cluster.recover",
-    doneOf(state.apply(decodeEntry(encodeEntry(entry))).outcome),
+    doneOf(state.apply(decodeEntry(proposal.entry)).outcome),
   );
   if (to !== null) {
     createStore({

@@ -32,6 +32,10 @@ export const EVENT_RULES: {
 } = {
   "cluster.create": { action: "founded", show: showManagers },
   "cluster.update": { action: "changed", show: showSettings },
+  "cluster.raise": {
+    action: "changed",
+    show: (tables) => showCluster(tables, { level: tables.level }),
+  },
   "cluster.recover": { action: "recovered", show: showManagers },
   "token.create": { action: "created", show: showToken },
   "token.delete": { action: "removed", show: showToken },

@@ -3,6 +3,7 @@ import type { Endpoint, EndpointNames, Network, NewEndpoint, Node } from "../../
 import { defaultMac } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
+import { requireEnforced } from "../levels.ts";
 import { requireWithinQuota } from "../nodes/worker_quota.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
@@ -191,6 +192,7 @@ function rejectName(
 function requireAllowed(tables: Tables, network: Network, nodeId: Id, field: string): Node {
   const node = tables.nodes.get(nodeId);
   if (node === undefined) reject("not-found", `There is no node ${nodeId}`, { field });
+  requireEnforced(tables, [node], network);
   if (isAllowed(network.allowedNodes, node)) return node;
   reject(
     "node-not-allowed",

@@ -3,6 +3,7 @@ import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { Network, NetworkKeys } from "../../../model/mod.ts";
 import type { Decide } from "../decision.ts";
 import { everyHolder } from "../keys/holders.ts";
+import { enforces, requireEnforced } from "../levels.ts";
 import { bindingPrefixes } from "../nodes/host_routes.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -89,6 +90,10 @@ export const updateNetwork: Decide<"network.update"> = (tables, body) => {
       );
     }
   }
+  const attached = [...tables.networkIndex(network.id).nodes.keys()].flatMap((id) =>
+    tables.nodes.get(id) ?? []
+  );
+  requireEnforced(tables, attached.filter((node) => enforces(tables, node, network)), updated);
   if (isSame(updated, network)) {
     return { value: network };
   }

@@ -6,6 +6,7 @@ import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
 import type { Decide } from "../decision.ts";
 import { remove } from "../keys/holders.ts";
 import { withSharedNetworks } from "../keys/keys.ts";
+import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { nodesWithIngress } from "../networks/published_ports.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
@@ -73,6 +74,7 @@ export function newMember(
 ): (revision: number) => void {
   if (tables.nodes.has(node.id)) rejectValue("/node/id", "A node has this id already");
   requireUnusedKey(tables, node.certificate, "/node/certificate/spkiHash");
+  if (node.role === "manager") requireManagerLevel(tables, node.facts);
   const freeName = claimHostname(tables, node.facts.hostname, leaving);
   requireUsableVtep(tables, node.facts.vtepAddress, "/node/facts/vtepAddress", leaving);
   if (tables.keys.indexes.peek() === null) {
@@ -160,6 +162,7 @@ export const updateNode: Decide<"node.update"> = (tables, body) => {
   requireStillAllowed(tables, node, labels);
   if (role === "worker") requireOtherManager(tables, node);
   const isReroled = role !== node.role;
+  if (isReroled && role === "manager") requireManagerLevel(tables, node.facts);
   if (!isReroled && canonicalJson(labels) === canonicalJson(node.labels)) return { value: node };
   return {
     commit: (revision) => {
@@ -293,7 +296,8 @@ function removeFromLists(tables: Tables, nodeId: Id, revision: number): void {
 
 /** Nodes whose projection a change of these facts may change. */
 function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id> {
-  const nodes = new Set<Id>();
+  // Its level decides which networks a node gets.
+  const nodes = new Set<Id>(facts.featureLevel === node.facts.featureLevel ? [] : [node.id]);
   const moved = facts.vtepAddress !== node.facts.vtepAddress;
   if (!moved && facts.underlayMtuBytes === node.facts.underlayMtuBytes) return nodes;
   nodes.add(node.id);

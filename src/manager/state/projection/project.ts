@@ -2,6 +2,7 @@ import { cutList, type Id, makePiece, namePieces, type Piece, present } from "..
 import type { ProjectedEndpoint, Projection } from "../../../model/mod.ts";
 import { overlayMtuBytes, type PublishedPorts } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
+import { enforces } from "../levels.ts";
 import { commonMtuBytes } from "../nodes/underlay.ts";
 import type { Tables } from "../tables.ts";
 import { projectIngress } from "./project_ingress.ts";
@@ -38,7 +39,10 @@ export function project(
   const node = tables.nodes.get(nodeId);
   if (node === undefined) return null;
   const { clusterId, incarnation, generation, settings } = tables.requireCluster();
-  const ids = [...tables.nodeIndex(nodeId).networks.keys()].sort();
+  // A host that has gone back to an older program loses the networks that it would leave open.
+  const ids = [...tables.nodeIndex(nodeId).networks.keys()].sort().filter((id) =>
+    enforces(tables, node, present(tables.networks.get(id), "The network of an endpoint"))
+  );
   const networks = ids.map((networkId) => projectNetwork(tables, networkId));
   const retained = projectRetained(tables, nodeId).map((network) => makePiece([network]));
   const installed = ids.flatMap((networkId) => source.installed(networkId) ?? []);

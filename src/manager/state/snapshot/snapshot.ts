@@ -1,23 +1,15 @@
 import { assert, type Bytes, concatBytes, type Id, InvariantError } from "../../../base/mod.ts";
+import { OWN_LEVEL } from "../../../protocol/mod.ts";
 import { type Check, pointer } from "../check.ts";
 import { type ClusterState, type Internals, internalsOf, stateOf } from "../cluster_state.ts";
-import { StateDecodeError } from "../decode_error.ts";
-import { requireVersion } from "../entry.ts";
+import { notUnderstood, StateDecodeError } from "../decode_error.ts";
+import { requireLevel } from "../entry.ts";
 import { event } from "../events/event_list.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
-import { Rejected, rejectValue } from "../rejected.ts";
+import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
 import { Tables } from "../tables.ts";
-import {
-  endpoint,
-  head,
-  network,
-  node,
-  operator,
-  request,
-  token,
-  VERSION,
-} from "./snapshot_checks.ts";
+import { endpoint, head, network, node, operator, request, token } from "./snapshot_checks.ts";
 import {
   networkSecrets,
   restoreNumbers,
@@ -42,7 +34,7 @@ export function encodeSnapshot(state: ClusterState): Bytes {
 export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const { tables, requests } = internalsOf(state);
   const snapshot: Head & Lists = {
-    v: VERSION,
+    v: tables.level,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
     revision: tables.revision,
@@ -71,8 +63,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
  *
  * @throws {StateDecodeError} when the bytes are not a snapshot, or are one of a later version
  */
-export function decodeSnapshot(bytes: Uint8Array): ClusterState {
-  const decoder = new SnapshotDecoder();
+export function decodeSnapshot(bytes: Uint8Array, ownLevel: number = OWN_LEVEL): ClusterState {
+  const decoder = new SnapshotDecoder(ownLevel);
   decoder.push(bytes);
   return decoder.finish();
 }
@@ -86,14 +78,21 @@ export class SnapshotDecoder {
   readonly #members = new Map<string, unknown>();
   readonly #reader = new JsonSliceReader({
     member: (key, value) => {
-      if (key === "v") requireVersion(value, "A snapshot", VERSION);
+      if (key === "v") requireLevel(value, "A snapshot", this.#ownLevel);
       this.#members.set(key, value);
     },
     item: (key, value) => {
-      if (!isList(key)) rejectValue(pointer("", key), "The list is not known");
+      if (!isList(key)) throw new UnknownField(pointer("", key));
       LISTS[key](this.#internals, value, `/${key}`);
     },
   });
+
+  readonly #ownLevel: number;
+
+  /** `ownLevel` is the highest level that the reader understands. */
+  constructor(ownLevel: number = OWN_LEVEL) {
+    this.#ownLevel = ownLevel;
+  }
 
   /** Reads the next bytes. They may end anywhere. */
   push(bytes: Uint8Array): void {
@@ -117,6 +116,9 @@ function decoding(work: () => void): void {
   try {
     work();
   } catch (cause) {
+    if (cause instanceof UnknownField) {
+      throw notUnderstood(`A snapshot has the field ${cause.rejection.field}`);
+    }
     if (cause instanceof Rejected) {
       const { field, message } = cause.rejection;
       throw new StateDecodeError("malformed", `A snapshot is malformed at ${field}: ${message}`, {
@@ -171,6 +173,7 @@ function newIn<Item extends { readonly id: Id }>(table: ReadonlyMap<Id, Item>, i
 }
 
 function restoreHead(tables: Tables, from: Head): void {
+  tables.level = from.v;
   tables.timeMs = from.timeMs;
   tables.steadyMs = from.steadyMs;
   tables.revision = from.revision;

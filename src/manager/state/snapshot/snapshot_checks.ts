@@ -9,6 +9,7 @@ import type {
   RequestRecord,
   Token,
 } from "../../../model/mod.ts";
+import { OWN_LEVEL, UNNAMED_LEVEL } from "../../../protocol/mod.ts";
 import { rootHistory } from "../authority/root_history.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "../check.ts";
 import type { RoundRobinState } from "../networks/round_robin.ts";
@@ -41,8 +42,6 @@ import {
 } from "../validate.ts";
 import { bootKey, keys } from "./snapshot_keys.ts";
 
-/** Version of the format of snapshots. */
-export const VERSION = 2;
 const ANY = Number.MAX_SAFE_INTEGER;
 
 const cluster: Check<Cluster> = object({
@@ -143,7 +142,8 @@ function roundRobin(first: number, last: number): Check<RoundRobinState> {
 
 /** The members of a snapshot that are not lists. */
 export const head = object({
-  v: integer(VERSION, VERSION),
+  /** The format level of the cluster. */
+  v: integer(UNNAMED_LEVEL, OWN_LEVEL),
   timeMs: time,
   steadyMs: time,
   revision,

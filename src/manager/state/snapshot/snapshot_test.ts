@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { concatBytes, decodeUtf8, encodeUtf8, type Json } from "../../../base/mod.ts";
 import type { CommandEntry } from "../../../model/mod.ts";
+import { OWN_LEVEL } from "../../../protocol/mod.ts";
 import { idOf, StateConversation } from "../conversation_test.ts";
 import {
   captureSnapshot,
@@ -132,7 +133,7 @@ Deno.test("bytes that are not a snapshot are refused with a typed error", () => 
   assert.equal(codeOf(() => decodeSnapshot(encodeUtf8(text.slice(1)))), "malformed");
   assert.equal(codeOf(() => decodeSnapshot(encodeUtf8("[]"))), "malformed");
   assert.equal(codeOf(() => decodeSnapshot(encodeUtf8("{}"))), "malformed");
-  assert.equal(changed('"v":2,', '"v":3,'), "unknown-version");
+  assert.equal(changed('"v":2,', `"v":${OWN_LEVEL + 1},`), "unknown-version");
   assert.equal(changed('"v":2,', '"v":0,'), "malformed");
   assert.equal(changed('"vni":4096', '"vni":4095'), "malformed");
   const node = idOf("host2");
@@ -165,14 +166,14 @@ Deno.test("an entry is read as it was written, and other bytes are refused", () 
   const read = (value: Json) => codeOf(() => decodeEntry(encodeUtf8(JSON.stringify(value))));
   const good = { ...entry, body: {} };
   assert.equal(read(good), "ok");
-  assert.equal(read({ ...good, kind: "what comes later" }), "ok");
-  assert.equal(read({ ...good, v: 2 }), "unknown-version");
+  assert.equal(read({ ...good, kind: "what comes later" }), "unknown-version");
+  assert.equal(read({ ...good, v: OWN_LEVEL + 1 }), "unknown-version");
   assert.equal(read({ ...good, v: "1" }), "malformed");
   assert.equal(read({ ...good, at: 1.5 }), "malformed");
   assert.equal(read({ ...good, at: -1 }), "malformed");
   assert.equal(read({ ...good, from: "now" }), "malformed");
   assert.equal(read({ ...good, requestId: "" }), "malformed");
-  assert.equal(read({ ...good, more: 1 }), "malformed");
+  assert.equal(read({ ...good, more: 1 }), "unknown-version");
   assert.equal(read([]), "malformed");
 });
 

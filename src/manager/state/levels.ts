@@ -1,0 +1,148 @@
+/** What needs which format level. `protocol/levels.ts` has the levels, and the steps of an upgrade. */
+import type {
+  Command,
+  CommandBodies,
+  CommandKind,
+  Network,
+  Node,
+  NodeFacts,
+  Rejection,
+} from "../../model/mod.ts";
+import { Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import type { Decide } from "./decision.ts";
+import { reject, Rejected } from "./rejected.ts";
+import type { Tables } from "./tables.ts";
+
+/** Something that programs below a level do not know. */
+export interface Feature {
+  readonly level: number;
+  /** For people, as the subject of a sentence. */
+  readonly what: string;
+}
+
+/** A feature, and how to tell that a body or an object has it. */
+interface FeatureOf<Subject> extends Feature {
+  isIn(subject: Subject): boolean;
+}
+
+/**
+ * Each kind, field and wider value that came after level 2. The bodies have passed their checks. A command without a
+ * row here would be written while older managers would stop at it, or skip it.
+ */
+const COMMAND_FEATURES: {
+  readonly [Kind in CommandKind]?: readonly FeatureOf<CommandBodies[Kind]>[];
+} = {
+  "cluster.create": [{
+    level: Level.faults,
+    what: "A named level",
+    isIn: ({ level }) => level !== undefined,
+  }],
+  "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
+};
+
+/** A property of a network that a host below its level would ignore, and so let more pass than it should. */
+export type Restriction = FeatureOf<Network>;
+
+/** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
+export const RESTRICTIONS: readonly Restriction[] = [];
+
+/** Maximum number of hosts that a refusal names. */
+const MAX_NAMED = 10;
+
+/** A feature of this command that the level lacks, the newest one; undefined: it has all. */
+export function featureAbove<Kind extends CommandKind>(
+  level: number,
+  { kind, body }: { readonly kind: Kind; readonly body: CommandBodies[Kind] },
+): Feature | undefined {
+  return newestAbove(level, COMMAND_FEATURES[kind] ?? [], body);
+}
+
+/** The level that a command sets, if it sets one. Its own entry is written at that level. */
+export function levelSetBy(command: Command): number | undefined {
+  return command.kind === "cluster.create" || command.kind === "cluster.raise"
+    ? command.body.level
+    : undefined;
+}
+
+/** The refusal of a feature above the cluster's level. It names the managers that hold the level back. */
+export function refusalOfFeature(tables: Tables, { level, what }: Feature): Rejection {
+  const older = managersBelow(tables, level);
+  const remedy = older.length > 0
+    ? `Upgrade ${hostnamesOf(older)}`
+    : "It rises as soon as all managers run and have reported: see agent node ls";
+  return {
+    code: "upgrade-needed",
+    message:
+      `${what} needs format level ${level}, and the cluster is at level ${tables.level}. ${remedy}`,
+    details: { level, nodes: older.map(({ id }) => id) },
+  };
+}
+
+export const raiseLevel: Decide<"cluster.raise"> = (tables, { level }) => {
+  if (level <= tables.level) return { value: { level: tables.level } };
+  if (managersBelow(tables, level).length > 0) {
+    throw new Rejected(refusalOfFeature(tables, { level, what: "The next format" }));
+  }
+  return {
+    commit: () => {
+      tables.level = level;
+      return { value: { level }, touched: { nodes: tables.nodes.keys() } };
+    },
+  };
+};
+
+/** Checks that a host with these facts could read the log as a manager. @throws {Rejected} when it could not */
+export function requireManagerLevel(tables: Tables, facts: NodeFacts): void {
+  if (levelOf(facts) >= tables.level) return;
+  reject(
+    "upgrade-needed",
+    `${facts.hostname} cannot be a manager: its agent ${facts.agentVersion} understands format level ` +
+      `${facts.featureLevel}, and the cluster is at level ${tables.level}. Upgrade ${facts.hostname}`,
+    { details: { level: tables.level } },
+  );
+}
+
+/** Whether a node enforces every restriction of a network. */
+export function enforces(tables: Tables, { facts }: Node, network: Network): boolean {
+  return newestAbove(levelOf(facts), tables.restrictions, network) === undefined;
+}
+
+/** Checks that these nodes enforce every restriction of a network. @throws {Rejected} naming those that do not */
+export function requireEnforced(tables: Tables, nodes: readonly Node[], network: Network): void {
+  const older = nodes.filter((node) => !enforces(tables, node, network));
+  const lowest = Math.min(...older.map(({ facts }) => levelOf(facts)));
+  const lacking = newestAbove(lowest, tables.restrictions, network);
+  if (lacking === undefined) return;
+  reject(
+    "upgrade-needed",
+    `${lacking.what} of ${network.name} needs format level ${lacking.level} on each of its hosts. ` +
+      `Upgrade ${hostnamesOf(older)}`,
+    { details: { level: lacking.level, nodes: older.map(({ id }) => id) } },
+  );
+}
+
+/** A node of a converted cluster has level 1 on record until its new program has reported. */
+function levelOf({ featureLevel }: NodeFacts): number {
+  return Math.max(featureLevel, UNNAMED_LEVEL);
+}
+
+function newestAbove<Subject>(
+  level: number,
+  features: readonly FeatureOf<Subject>[],
+  subject: Subject,
+): Feature | undefined {
+  return features.filter((one) => one.level > level && one.isIn(subject))
+    .sort((one, other) => other.level - one.level)[0];
+}
+
+function managersBelow(tables: Tables, level: number): Node[] {
+  return [...tables.nodes.values()].filter(({ role, facts }) =>
+    role === "manager" && levelOf(facts) < level
+  );
+}
+
+function hostnamesOf(nodes: readonly Node[]): string {
+  const names = nodes.map(({ facts }) => facts.hostname).sort();
+  const more = names.length - MAX_NAMED;
+  return names.slice(0, MAX_NAMED).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}

@@ -1,0 +1,33 @@
+/**
+ * Format levels: one number says what a program understands of log entries, snapshots, projections and reports.
+ *
+ * 1. Each node reports {@linkcode OWN_LEVEL} as its `featureLevel`.
+ * 2. The leader raises the cluster's level through the log when all managers have reported a higher one. Before that,
+ *    it writes nothing that a manager of the cluster's level would not understand. The level never falls.
+ * 3. Entries and snapshots carry the level at which they were written. A manager stops at one that it does not understand.
+ * 4. The leader tells each node the cluster's level, and the node sends it nothing newer.
+ *
+ * Workers hold nothing back. An older one ignores what it does not know of its projection. So it does not get a network
+ * with a restriction that it would ignore.
+ *
+ * A released level never changes its meaning.
+ */
+export const Level = {
+  /** Release c7976cd. No cluster runs at it any more: its files are converted to the next level when they are opened. */
+  first: 1,
+  /**
+   * Release a1c3dc2: ways out, published ports, names, operators, root rotation. Its programs know nothing of the steps
+   * above. Its managers skip what they do not know in an entry of version 1, and stop at every other version.
+   */
+  gateway: 2,
+  /** The command `cluster.raise`. Reports have the list of faults. */
+  faults: 3,
+  /** The rules for names and addresses of workloads that come back or replace each other. */
+  names: 4,
+} as const;
+
+/** The highest level that this program understands. */
+export const OWN_LEVEL: number = Math.max(...Object.values(Level));
+
+/** The level of a cluster or a leader that names none. */
+export const UNNAMED_LEVEL: number = Level.gateway;
