@@ -1,5 +1,5 @@
 import { encodeBase32, encodeUtf8, type Id, present, sha256 } from "../../../src/base/mod.ts";
-import type { Outcome } from "../../../src/model/mod.ts";
+import type { Command, Outcome } from "../../../src/model/mod.ts";
 import type { Call, Operation } from "./history.ts";
 import type { Manager, World } from "./manager.ts";
 import type { Answer, Request } from "./service.ts";
@@ -143,16 +143,8 @@ export class Client {
     const requestId = `${this.name}/${++this.#count}`;
     // Half of them as the leader's generated ids, half as a client's own keys.
     const from = prng.chance(0.5) && this.#timeMs > 0 ? this.#timeMs : null;
-    const command = {
-      v: 1,
-      kind,
-      requestId,
-      principal: this.name,
-      bodyHash: requestId,
-      from,
-      body,
-    };
-    return { kind: "write", command: command as Extract<Request, { kind: "write" }>["command"] };
+    const envelope = { requestId, principal: this.name, bodyHash: requestId, from };
+    return { kind: "write", command: { kind, body } as Command, envelope };
   }
 
   #made(task: Task, operation: Operation | null, began: number, ended: number): Made | null {

@@ -7,6 +7,8 @@ import type {
   Ready,
   Status,
 } from "../../../src/lib/raft/mod.ts";
+import type { ClusterState } from "../../../src/manager/state/mod.ts";
+import { OWN_LEVEL } from "../../../src/protocol/mod.ts";
 import { type Checker, Violation } from "./checker.ts";
 import { type Disk, DiskError } from "./disk.ts";
 import type { Prng } from "./prng.ts";
@@ -87,6 +89,12 @@ export class Manager {
   speed = 1;
   /** Until when the process is paused. */
   pausedUntilMs = 0;
+  /** The highest format level that its program understands. It counts from the next start. */
+  level: number = OWN_LEVEL;
+  /** Called when it has stopped at something that a newer program has written. */
+  onNotUnderstood: (reason: string) => void = (reason) => {
+    throw new Violation(`${this.id} stops: ${reason}`);
+  };
 
   constructor(id: MemberId, disk: Disk, world: World) {
     this.id = id;
@@ -120,6 +128,10 @@ export class Manager {
     return this.#raft?.status() ?? null;
   }
 
+  get state(): ClusterState {
+    return this.#service.state;
+  }
+
   /** Its whole state as bytes. */
   encodeState(): Uint8Array {
     return this.#service.encode();
@@ -129,8 +141,12 @@ export class Manager {
   start(): void {
     const { program, prng, timeline } = this.#world;
     this.#life++;
+    try {
+      this.#service = this.#newService();
+    } catch (error) {
+      return this.#stopFor(error);
+    }
     this.diedAtMs = null;
-    this.#service = this.#newService();
     this.#raft = new program.raft.Raft({
       id: this.id,
       storage: this.disk,
@@ -193,7 +209,16 @@ export class Manager {
       checker,
       clockMs: () => START_MS + timeline.nowMs + this.skewMs,
       snapshot: this.disk.snapshotBytes(),
+      level: this.level,
     });
+  }
+
+  /** Like the store, it goes no further than its state can follow. */
+  #stopFor(error: unknown): void {
+    const { StateDecodeError } = this.#world.program.state;
+    if (!(error instanceof StateDecodeError && error.code === "unknown-version")) throw error;
+    this.crash(error.message);
+    this.onNotUnderstood(error.message);
   }
 
   #unlessPaused(act: () => void): void {
@@ -250,7 +275,7 @@ export class Manager {
       try {
         this.#do(stage, this.#ready);
       } catch (error) {
-        if (!(error instanceof DiskError)) throw error;
+        if (!(error instanceof DiskError)) return this.#stopFor(error);
         return this.crash(error.message);
       }
       const waitMs = stage === "write" && this.#ready?.mustSync === true ? this.syncMs : 0;

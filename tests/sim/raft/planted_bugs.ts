@@ -7,6 +7,8 @@ export interface PlantedBug {
   readonly edits: readonly Edit[];
   /** The faults that reveal the mistake, if all faults together would take too long. */
   readonly faults?: readonly Fault[];
+  /** Whether only an upgrade reveals it. */
+  readonly upgrade?: true;
   /** Maximum number of seeds, from 1 on, until it is found. */
   readonly withinSeeds: number;
 }
@@ -302,5 +304,35 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       after: 'if (verdict.kind === "refused") {',
     }],
     withinSeeds: 100,
+  },
+  {
+    name: "a manager skips an entry that it does not know",
+    edits: [{
+      file: "manager/state/entry.ts",
+      before: 'if (isObject(value)) requireLevel(value.v, "A log entry", ownLevel);',
+      after: 'if (value.v > ownLevel) value = { ...value, v: 1, kind: "time.tick", body: {} };',
+    }],
+    upgrade: true,
+    withinSeeds: 20,
+  },
+  {
+    name: "the level rises when one manager has it",
+    edits: [{
+      file: "manager/state/proposal.ts",
+      before: "const level = Math.min(...levels);",
+      after: "const level = Math.max(...levels);",
+    }],
+    upgrade: true,
+    withinSeeds: 20,
+  },
+  {
+    name: "a snapshot forgets the level",
+    edits: [{
+      file: "manager/state/snapshot/snapshot.ts",
+      before: "tables.level = from.v;",
+      after: "",
+    }],
+    upgrade: true,
+    withinSeeds: 20,
   },
 ];

@@ -8,12 +8,13 @@ import { realProgram } from "./program.ts";
 import { type Run, simulate } from "./simulation.ts";
 import { formatFailure, NOTHING, type Summary, withRun } from "./summary.ts";
 
-const usage = `Usage: scripts/sim [--seeds N] [--minutes M] [--from SEED] [--jobs J]
-       scripts/sim --seed SEED
+const usage = `Usage: scripts/sim [--seeds N] [--minutes M] [--from SEED] [--jobs J] [--upgrade]
+       scripts/sim --seed SEED [--upgrade]
 
 Simulates clusters of managers. The Raft core and the state are real; networks, disks and clocks are
 simulated and have faults. Stops after N seeds (500) or M minutes (60), whichever comes first. Runs J
-seeds at a time (one for each CPU). With --seed, runs this seed and shows the last events.
+seeds at a time (one for each CPU). With --seed, runs this seed and shows the last events. With --upgrade,
+the managers begin with old programs, and are upgraded in any order.
 
 The last line is one JSON object with the results of all runs. The exit status is 1 if Raft has broken
 a promise.`;
@@ -26,7 +27,7 @@ function numberOf(text: string | undefined, fallback: number, name: string): num
 
 /** Runs seeds in `jobs` workers until all are done or the time is over. */
 async function runAll(
-  options: { from: number; seeds: number; endMs: number; jobs: number },
+  options: { from: number; seeds: number; endMs: number; jobs: number; upgrade: boolean },
 ): Promise<Summary> {
   let summary = NOTHING;
   let next = options.from;
@@ -43,7 +44,7 @@ async function runAll(
         if (next >= options.from + options.seeds || performance.now() > options.endMs) {
           worker.terminate();
           resolve();
-        } else worker.postMessage(next++);
+        } else worker.postMessage({ seed: next++, upgrade: options.upgrade });
       };
     });
   await Promise.all(Array.from({ length: options.jobs }, lane));
@@ -59,6 +60,7 @@ async function main(): Promise<number> {
       from: { type: "string" },
       jobs: { type: "string" },
       seed: { type: "string" },
+      upgrade: { type: "boolean", default: false },
       help: { type: "boolean" },
     },
   });
@@ -68,7 +70,7 @@ async function main(): Promise<number> {
   }
   if (values.seed !== undefined) {
     const seed = numberOf(values.seed, 1, "seed");
-    const run = simulate(await realProgram(), seed, { trace: "last" });
+    const run = simulate(await realProgram(), seed, { trace: "last", upgrade: values.upgrade });
     console.log(run.violation === null ? `seed ${seed}: all is well` : formatFailure(run));
     return run.violation === null ? 0 : 1;
   }
@@ -77,6 +79,7 @@ async function main(): Promise<number> {
     seeds: numberOf(values.seeds, 500, "seeds"),
     endMs: performance.now() + 60_000 * numberOf(values.minutes, 60, "minutes"),
     jobs: numberOf(values.jobs, navigator.hardwareConcurrency, "jobs"),
+    upgrade: values.upgrade,
   });
   console.log(JSON.stringify(summary));
   return summary.violations.length === 0 ? 0 : 1;

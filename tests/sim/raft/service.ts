@@ -1,13 +1,17 @@
 import { canonicalJson, type Json } from "../../../src/base/mod.ts";
 import type { ConfirmedRead, Entry, MemberId, Raft, Ready } from "../../../src/lib/raft/mod.ts";
-import type { ClusterState } from "../../../src/manager/state/mod.ts";
-import type { CommandEntry as Command, Outcome } from "../../../src/model/mod.ts";
+import type { ClusterState, EntryEnvelope } from "../../../src/manager/state/mod.ts";
+import type { Command, Outcome } from "../../../src/model/mod.ts";
 import type { Checker } from "./checker.ts";
 import type { Program } from "./program.ts";
 
 /** A request of a client to a manager. */
 export type Request =
-  | { readonly kind: "write"; readonly command: Omit<Command, "at"> }
+  | {
+    readonly kind: "write";
+    readonly command: Command;
+    readonly envelope: Omit<EntryEnvelope, "at">;
+  }
   | { readonly kind: "read"; readonly networkId: string };
 
 /** A manager's answer. Without an answer, or with `lost`, the client does not know whether the request was done. */
@@ -30,6 +34,7 @@ export class Service {
   readonly #program: Program;
   readonly #checker: Checker;
   readonly #clockMs: () => number;
+  readonly #level: number;
   #state: ClusterState;
   readonly #proposals = new Map<number, { readonly term: number; readonly reply: Reply }>();
   readonly #reads = new Map<number, { readonly networkId: string; readonly reply: Reply }>();
@@ -42,21 +47,28 @@ export class Service {
       readonly checker: Checker;
       readonly clockMs: () => number;
       readonly snapshot: Uint8Array;
+      /** The highest format level that its program understands. */
+      readonly level: number;
     },
   ) {
     this.#id = options.id;
     this.#program = options.program;
     this.#checker = options.checker;
     this.#clockMs = options.clockMs;
+    this.#level = options.level;
     const { ClusterState, decodeSnapshot } = options.program.state;
     this.#state = options.snapshot.length === 0
       ? ClusterState.empty()
-      : decodeSnapshot(options.snapshot);
+      : decodeSnapshot(options.snapshot, options.level);
   }
 
   /** The later of the state's time and the clock. */
   get timeMs(): number {
     return Math.max(this.#state.timeMs, this.#clockMs());
+  }
+
+  get state(): ClusterState {
+    return this.#state;
   }
 
   /** The whole state. */
@@ -73,8 +85,12 @@ export class Service {
       else reply({ kind: "refused", leader: raft.leader, timeMs });
       return;
     }
-    const entry = { ...request.command, at: timeMs } as Command;
-    const proposed = raft.propose(this.#program.state.encodeEntry(entry));
+    const { command, envelope } = request;
+    const proposal = this.#program.state.propose(this.#state, command, { ...envelope, at: timeMs });
+    if ("rejection" in proposal) {
+      return reply({ kind: "done", outcome: { ok: false, ...proposal }, timeMs });
+    }
+    const proposed = raft.propose(proposal.entry);
     if (!proposed.ok) return reply({ kind: "refused", leader: raft.leader, timeMs });
     const { index, term } = proposed.position;
     this.#proposals.get(index)?.reply({ kind: "lost" });
@@ -83,7 +99,9 @@ export class Service {
 
   /** Step 4 of the core's contract. */
   apply(ready: Ready, snapshot: Uint8Array, appliedBefore: number): void {
-    if (ready.snapshot !== null) this.#state = this.#program.state.decodeSnapshot(snapshot);
+    if (ready.snapshot !== null) {
+      this.#state = this.#program.state.decodeSnapshot(snapshot, this.#level);
+    }
     for (const entry of ready.committed) this.#applyEntry(entry);
     for (const id of ready.lostReads) this.#answerRead(id, { kind: "lost" });
     const applied = ready.committed.at(-1)?.index ?? appliedBefore;
@@ -100,7 +118,7 @@ export class Service {
       return;
     }
     const { decodeEntry } = this.#program.state;
-    const { outcome, repeated } = this.#state.apply(decodeEntry(entry.data));
+    const { outcome, repeated } = this.#state.apply(decodeEntry(entry.data, this.#level));
     // A snapshot may have changed the order of an object's members.
     const answer: Json = [JSON.parse(JSON.stringify(outcome)), repeated];
     this.#checker.checkAnswer(this.#id, entry, canonicalJson(answer));

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { DEFAULT_SETTINGS } from "../../../src/protocol/mod.ts";
+import { DEFAULT_SETTINGS, Level, OWN_LEVEL } from "../../../src/protocol/mod.ts";
 import { Checker, Violation } from "./checker.ts";
 import { Client, idOf } from "./client.ts";
 import { Disk } from "./disk.ts";
@@ -16,6 +16,7 @@ import { Operator } from "./operator.ts";
 import { Prng } from "./prng.ts";
 import type { Program } from "./program.ts";
 import { Timeline } from "./timeline.ts";
+import { factsOf, Upgrade, UPGRADE_FAULTS } from "./upgrade.ts";
 
 /** How long there are faults. */
 const TROUBLE_MS = 8000;
@@ -28,6 +29,7 @@ const TRACED = 60;
 /** The result of a run. */
 export interface Run {
   readonly seed: number;
+  readonly upgrade: boolean;
   /** The broken promise, or null. */
   readonly violation: string | null;
   /** The last events, if they were requested. */
@@ -37,6 +39,8 @@ export interface Run {
   readonly elections: number;
   readonly entries: number;
   readonly changes: number;
+  /** How often a manager has stopped at something that a newer one has written. */
+  readonly stops: number;
   readonly faults: ReadonlyMap<Fault, number>;
 }
 
@@ -46,6 +50,8 @@ export interface Options {
   readonly trace?: "none" | "last";
   /** The kinds of faults; drawn by default. */
   readonly faults?: readonly Fault[];
+  /** Whether the managers are upgraded meanwhile; by default all have the newest program. */
+  readonly upgrade?: boolean;
 }
 
 /** Runs one simulation. */
@@ -77,10 +83,15 @@ class Simulation {
   readonly #world: World;
   readonly #operator: Operator;
   readonly #faults: Faults;
+  readonly #upgrade: Upgrade | null;
   readonly #clients: readonly Client[];
   readonly #registers: readonly string[];
 
-  constructor(program: Program, seed: number, { trace = "none", faults }: Options) {
+  constructor(
+    program: Program,
+    seed: number,
+    { trace = "none", faults, upgrade = false }: Options,
+  ) {
     this.#seed = seed;
     const prng = new Prng(seed);
     const timeline = this.#timeline;
@@ -109,7 +120,9 @@ class Simulation {
       this.#managers.push(new Manager(id, new Disk({ voters, learners: [] }), this.#world));
     }
     this.#operator = new Operator(this.#world, this.#managers);
-    this.#faults = new Faults(this.#world, network, this.#operator, faults);
+    this.#upgrade = upgrade ? new Upgrade(this.#world) : null;
+    const kinds = faults ?? (upgrade ? prng.shuffle(UPGRADE_FAULTS).slice(0, 4) : undefined);
+    this.#faults = new Faults(this.#world, network, this.#operator, kinds);
     this.#registers = Array.from({ length: REGISTERS }, (_, at) => idOf(`register ${at}`));
     this.#clients = Array.from(
       { length: CLIENTS },
@@ -121,9 +134,11 @@ class Simulation {
     for (const manager of this.#managers) manager.start();
     this.#prepare();
     this.#faults.run();
+    this.#upgrade?.run();
     for (const client of this.#clients) client.run();
     const end = this.#timeline.nowMs + TROUBLE_MS;
     while (this.#timeline.step(end));
+    this.#upgrade?.finish();
     this.#faults.stop();
     this.#recover();
     this.#checkHistories();
@@ -132,6 +147,7 @@ class Simulation {
   report(violation: string | null): Run {
     return {
       seed: this.#seed,
+      upgrade: this.#upgrade !== null,
       violation,
       trace: this.trace,
       events: this.#timeline.count,
@@ -139,6 +155,7 @@ class Simulation {
       elections: this.#checker.leaders.size,
       entries: this.#checker.appliedCount,
       changes: this.#operator.changes,
+      stops: this.#upgrade?.stops ?? 0,
       faults: this.#faults.counts,
     };
   }
@@ -146,24 +163,29 @@ class Simulation {
   /** Makes the cluster and the registers before the first fault. */
   #prepare(): void {
     const founder = new Client("founder", this.#registers, this.#world);
-    const certificate = {
-      serial: "01",
-      spkiHash: "A".repeat(43),
-      notAfterMs: 2_000_000_000_000,
-      certificate: "AAAA",
-    };
-    const facts = {
-      hostname: "host1",
-      controlAddress: "192.0.2.1:7443",
-      vtepAddress: "192.0.2.1",
-      underlayMtuBytes: 1500,
-      hostRoutes: [],
-      encryption: "ok",
-      gateway: "ok",
-      agentVersion: "0.1.0",
-      featureLevel: 1,
-    };
-    const node = { id: idOf("node"), role: "manager", labels: {}, facts, certificate };
+    const [node, ...others] = this.#managers.map(({ id }, at) => ({
+      id: idOf(id),
+      role: "manager",
+      labels: {},
+      facts: factsOf(at + 1, Level.gateway),
+      certificate: {
+        serial: "01",
+        spkiHash: `${at}${"A".repeat(42)}`,
+        notAfterMs: 2_000_000_000_000,
+        certificate: "AAAA",
+      },
+    }));
+    const secretHash = "A".repeat(43);
+    const joins: [string, unknown][] = this.#upgrade === null ? [] : [
+      ["token.create", {
+        id: idOf("token"),
+        secretHash,
+        role: "manager",
+        lifetimeMs: 3_600_000,
+        uses: 9,
+      }],
+      ...others.map((node): [string, unknown] => ["node.join", { secretHash, node }]),
+    ];
     const commands: [string, unknown][] = [
       ["cluster.create", {
         clusterId: idOf("cluster"),
@@ -172,6 +194,7 @@ class Simulation {
         settings: DEFAULT_SETTINGS,
         node,
       }],
+      ...joins,
       ...this.#registers.map((id, at): [string, unknown] => [
         "network.create",
         { id, name: `register-${at}`, labels: {}, allowedNodes: "any" },
@@ -224,6 +247,7 @@ class Simulation {
       !this.#operator.isGone(manager)
     );
     if (members.some((member) => member.status?.applied !== status.last.index)) return false;
+    if (this.#upgrade !== null && leader.state.level < OWN_LEVEL) return false;
     const state = leader.encodeState();
     if (members.every((member) => isEqual(member.encodeState(), state))) return true;
     throw new Violation(

@@ -47,6 +47,6 @@ export function formatFailure(run: Run): string {
   return [
     ...run.trace,
     `seed ${run.seed}: ${run.violation}`,
-    `see it again: scripts/sim --seed ${run.seed}`,
+    `see it again: scripts/sim --seed ${run.seed}${run.upgrade ? " --upgrade" : ""}`,
   ].join("\n");
 }

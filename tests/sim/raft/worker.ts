@@ -8,7 +8,7 @@ import { simulate } from "./simulation.ts";
 
 const program = await realProgram();
 addEventListener("message", (event) => {
-  if (event instanceof MessageEvent) postMessage(simulate(program, Number(event.data)));
+  if (event instanceof MessageEvent) postMessage(simulate(program, event.data.seed, event.data));
 });
 postMessage("ready");
 
