@@ -131,7 +131,7 @@ class TestHost implements HostControl {
       lastError: null,
       manager: null,
       faults: [],
-      ipsec: null,
+      ipsec: { networks: [], refused: [], unreadable: null },
       unguarded: [],
       counters: { repairs: 0 },
     };
@@ -391,6 +391,7 @@ Deno.test("status, plan, projection and health are the host's own", async () => 
   const client = new HostClient();
   assert.equal((await client.ask("GET", "/v1/self")).json.hostname, "host2");
   assert.deepEqual((await client.ask("GET", "/v1/plan")).json.operations.length, 1);
+  assert.equal((await client.ask("GET", "/v1/self")).json.ipsec.guardLack, null);
   assert.equal((await client.ask("GET", "/healthz")).json.status, "ok");
   assert.equal((await client.ask("GET", "/v1/self/projection")).status, 404);
   const { workerId, state } = client.host.control;

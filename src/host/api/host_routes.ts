@@ -13,6 +13,7 @@ import {
   projection,
 } from "../../protocol/schema/host.ts";
 import type { ProjectionView } from "../../protocol/schema/mod.ts";
+import { ipsecViewOf } from "../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../protocol/schema/parts.ts";
 import { type HostContext, hostRoute } from "./host_context.ts";
 
@@ -27,7 +28,10 @@ const getStatus = hostRoute({
   body: nothing,
   query: noQuery,
   reply: hostStatus,
-  handle: async ({ context }) => ({ body: await context.host.status() }),
+  handle: async ({ context }) => {
+    const status = await context.host.status();
+    return { body: { ...status, ipsec: ipsecViewOf(status) } };
+  },
 });
 
 const getPlan = hostRoute({

@@ -86,8 +86,8 @@ Deno.test("an endpoint is unattached until its node reports it", async () => {
       attached: [made.json.id],
       gone: [],
       lastError: "no route",
-      ipsec: null,
-      unguarded: [],
+      ipsec: { networks: [], refused: [], unreadable: null },
+      unguarded: [{ networkNames: ["shop"], reason: "no nf_tables" }],
       pathRevision: 1,
       number: 1,
       bootKey: null,
@@ -97,6 +97,7 @@ Deno.test("an endpoint is unattached until its node reports it", async () => {
     as: client.worker,
   });
   assert.equal(report.status, 200, report.text);
+  assert.equal((await client.ask("GET", "/v1/nodes/host2")).json.ipsec.guardLack, "no nf_tables");
   assert.equal(
     (await client.ask("GET", `/v1/endpoints/${made.json.id}`)).json.attachment,
     "attached",

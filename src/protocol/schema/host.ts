@@ -18,7 +18,7 @@ import {
   publishRequests,
 } from "./endpoint.ts";
 import { hostFaults } from "./fault.ts";
-import { peerFaults, refusedSas, reportedIpsec, unguardedNetworks } from "./node.ts";
+import { ipsecView, peerFaults, refusedSas, unguardedNetworks } from "./node.ts";
 import {
   addressText,
   bytesText,
@@ -168,7 +168,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
       learners: z.array(id),
     }).nullable(),
     faults: peerFaults,
-    ipsec: reportedIpsec.nullable(),
+    ipsec: ipsecView.nullable(),
     unguarded: unguardedNetworks,
     docker: dockerStatus.optional(),
     managerFault: z.string().optional(),

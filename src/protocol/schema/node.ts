@@ -98,28 +98,46 @@ export const reportedRefusal: z.ZodType<ReportedRefusal> = modelShape("ReportedR
   meaning: longText,
 });
 
-/** IPsec counters of a host's kernel. */
-export const reportedIpsec: z.ZodType<ReportedIpsec> = named(
+const ipsecFields = {
+  networks: listOf(
+    modelShape("ReportedTraffic", {
+      networkId: id,
+      networkName: shortText,
+      sentPackets: packets,
+      sentBytes: packets,
+      receivedPackets: packets,
+      receivedBytes: packets,
+      ...faults,
+      faulty: listOf(modelShape("ReportedFault", { nodeId: id, ...faults }), 0, 16),
+    }),
+    0,
+    256,
+  ),
+  refused: listOf(reportedRefusal, 0, 128),
+  unreadable: longText.nullable(),
+};
+
+/** IPsec counters of a host's kernel, as the host reports them. */
+const reportedIpsec: z.ZodType<ReportedIpsec> = modelShape("ReportedIpsec", ipsecFields);
+
+/** The same in an answer. */
+export const ipsecView = named(
   "IpsecCounters",
   modelShape("ReportedIpsec", {
-    networks: listOf(
-      modelShape("ReportedTraffic", {
-        networkId: id,
-        networkName: shortText,
-        sentPackets: packets,
-        sentBytes: packets,
-        receivedPackets: packets,
-        receivedBytes: packets,
-        ...faults,
-        faulty: listOf(modelShape("ReportedFault", { nodeId: id, ...faults }), 0, 16),
-      }),
-      0,
-      256,
-    ),
-    refused: listOf(reportedRefusal, 0, 128),
-    unreadable: longText.nullable(),
+    ...ipsecFields,
+    guardLack: [
+      longText.nullable(),
+      "Why networks are on the host without a guard, or null. It is the first reason in `unguarded`.",
+    ],
   }),
 );
+
+/** Adds `guardLack`, which programs written for release c7976cd read. No report has it: leaders would refuse it. */
+export function ipsecViewOf(
+  { ipsec, unguarded }: Pick<NodeReport, "ipsec" | "unguarded">,
+): z.output<typeof ipsecView> | null {
+  return ipsec && { ...ipsec, guardLack: unguarded[0]?.reason ?? null };
+}
 
 /** Networks that are on a host although its kernel cannot guard them. */
 export const unguardedNetworks: z.ZodType<readonly UnguardedNetworks[]> = listOf(
@@ -177,7 +195,7 @@ export const nodeView = named(
       "Faults that checks have found between it and other hosts, one line each.",
     ],
     ipsec: [
-      reportedIpsec.nullable(),
+      ipsecView.nullable(),
       "Packets that its IPsec has carried and refused; null when it is on no encrypted network, or has not reported.",
     ],
     unguarded: [

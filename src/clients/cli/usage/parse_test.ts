@@ -173,10 +173,13 @@ Deno.test("a token in the wrong place is not printed", async () => {
 });
 
 Deno.test("completions are a script, or the next words", async () => {
-  for (const shell of ["bash", "fish", "zsh"]) {
+  for (const shell of ["bash", "fish", "nu", "pwsh", "zsh"]) {
     assert.match((await runLine(`completions ${shell}`)).stdout, /agent/);
   }
   assert.equal((await runLine("completions bash network cr")).stdout, "create\n");
+  // As release c7976cd has answered the scripts that people have saved.
+  assert.match((await runLine("completions nu network cr")).stdout, /^create\tMake[^\t]+\n$/);
+  assert.match((await runLine("completions pwsh network cr")).stdout, /^create\tcreate\tMake/);
   assert.equal((await runLine("completions bash -- network create --su")).stdout, "--subnet\n");
   assert.equal((await runLine("completions bash -- token create --role w")).stdout, "worker\n");
 });

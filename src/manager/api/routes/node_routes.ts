@@ -10,7 +10,7 @@ import { lastErrorOf } from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
 import type { ManagerView, NodeView } from "../../../protocol/schema/mod.ts";
-import { nodePatch, nodeView, patchedNode } from "../../../protocol/schema/node.ts";
+import { ipsecViewOf, nodePatch, nodeView, patchedNode } from "../../../protocol/schema/node.ts";
 import {
   formatTime,
   noQuery,
@@ -213,7 +213,7 @@ function viewOf(node: Node, view: View): NodeView {
     lastError: lastErrorOf(hostFaults),
     hostFaults,
     faults: view.faultsOfNode(id),
-    ipsec,
+    ipsec: ipsecViewOf({ ipsec, unguarded }),
     unguarded,
   };
 }

@@ -13,6 +13,30 @@ complete -o default -F _agent agent
   fish: `complete -c agent -f -a \\
   '(agent completions fish -- (commandline -opc)[2..-1] (commandline -ct) 2>/dev/null)'
 `,
+  // Nushell has one completer for all external commands, so this one passes other commands on.
+  nu: `$env.config.completions.external.completer = do {
+  let others = $env.config.completions.external.completer?
+  {|words|
+    if $words.0 == "agent" {
+      let found = ^agent completions nu -- ...($words | skip 1) | complete | get stdout | lines
+      if ($found | is-not-empty) { $found | split column "\\t" value description }
+    } else if $others != null {
+      do $others $words
+    }
+  }
+}
+`,
+  pwsh: `Register-ArgumentCompleter -Native -CommandName agent -ScriptBlock {
+  param($last, $line, $cursor)
+  $PSNativeCommandArgumentPassing = 'Standard'
+  $before = $line.CommandElements | Select-Object -Skip 1 | Where-Object { $_.Extent.EndOffset -lt $cursor }
+  $words = @('--') + @($before | ForEach-Object { $_.Extent.Text }) + @("$last")
+  agent completions pwsh @words 2>$null | ForEach-Object {
+    $word, $label, $brief = $_ -split "\`t"
+    [System.Management.Automation.CompletionResult]::new($word, $label, 'ParameterValue', $brief)
+  }
+}
+`,
   zsh: `#compdef agent
 _agent() {
   local -a found
@@ -27,6 +51,8 @@ compdef _agent agent
 const FORMATS = {
   bash: ([word]: Completion) => `${word}\n`,
   fish: ([word, brief]: Completion) => `${word}\t${brief}\n`,
+  nu: ([word, brief]: Completion) => `${word}\t${brief}\n`,
+  pwsh: ([word, brief]: Completion) => `${word}\t${word}\t${brief}\n`,
   zsh: ([word, brief]: Completion) => `${word}:${brief}\n`,
 };
 
@@ -36,10 +62,14 @@ type Completion = readonly [word: string, brief: string];
 export function completionsOf(program: () => Command): Command {
   return command("completions", {
     brief: "Print a script that lets your shell complete the commands.",
-    description: 'For bash, add this line to ~/.bashrc: eval "$(agent completions bash)"',
+    description:
+      'For bash, add this line to ~/.bashrc: eval "$(agent completions bash)". For Nushell and PowerShell, save the script to a file, and read that with `source` or `.`.',
     examples: ["agent completions bash", "agent completions zsh"],
     parameters: {
-      shell: argument(choice("SHELL", ["bash", "fish", "zsh"]), "bash, fish or zsh."),
+      shell: argument(
+        choice("SHELL", ["bash", "fish", "nu", "pwsh", "zsh"]),
+        "bash, fish, nu, pwsh or zsh.",
+      ),
       // The script gives the words of a command line, and asks how the last one can go on.
       words: { value: text("WORD"), times: "any", read: (texts: readonly string[]) => texts },
     },
