@@ -1,6 +1,20 @@
 import type { Settings } from "../model/mod.ts";
 
-const DAY_MS = 24 * 60 * 60 * 1000;
+const SECOND_MS = 1000;
+const DAY_MS = 24 * 60 * 60 * SECOND_MS;
+const TEN_YEARS_MS = 3650 * DAY_MS;
+
+/** Minimum and maximum of the durations that people choose. The API and the state check the same ranges. */
+export const DURATIONS_MS = {
+  /** Of a join token or an operator. */
+  lifetime: [SECOND_MS, TEN_YEARS_MS],
+  /** Of a node's certificate. */
+  certificateValidity: [30 * SECOND_MS, TEN_YEARS_MS],
+  /** Between two keys of a network. */
+  rotationInterval: [5 * SECOND_MS, 30 * DAY_MS],
+  /** For which an epoch outlives the start of the next. */
+  epochLimit: [10 * SECOND_MS, 30 * DAY_MS],
+} as const;
 
 /** Settings of a new cluster. */
 export const DEFAULT_SETTINGS: Settings = {

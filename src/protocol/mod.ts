@@ -17,7 +17,7 @@
  * @module
  */
 export { defaultMac, isSummaryRoute, nameServerIn, sameAddresses } from "./addresses.ts";
-export { DEFAULT_SETTINGS, GATEWAY_UNREPORTED } from "./defaults.ts";
+export { DEFAULT_SETTINGS, DURATIONS_MS, GATEWAY_UNREPORTED } from "./defaults.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";
 export {
   dockerFaults,

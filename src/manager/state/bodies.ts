@@ -1,6 +1,6 @@
 import { SLOTS } from "../../lib/esp/mod.ts";
 import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../model/mod.ts";
-import { Level, OWN_LEVEL } from "../../protocol/mod.ts";
+import { DURATIONS_MS, Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
 import { subnet } from "./networks/subnet.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
@@ -28,8 +28,6 @@ import {
   sha256Text,
 } from "./validate.ts";
 
-const SECOND_MS = 1000;
-const TEN_YEARS_MS = 3650 * 24 * 60 * 60 * SECOND_MS;
 /** Maximum lengths of the lists in one command, which limit its work. */
 const MAX_CREATED = 64;
 const MAX_DELETED = 1024;
@@ -64,7 +62,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     id,
     secretHash: sha256Text,
     role,
-    lifetimeMs: integer(SECOND_MS, TEN_YEARS_MS),
+    lifetimeMs: integer(...DURATIONS_MS.lifetime),
     uses: integer(1, 100_000),
   }, { operatorId: id, rootNumber: revision }),
   "token.delete": identified,
@@ -122,7 +120,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     name,
     role: operatorRole,
     secretHash: sha256Text,
-    lifetimeMs: integer(SECOND_MS, TEN_YEARS_MS),
+    lifetimeMs: integer(...DURATIONS_MS.lifetime),
   }, {}),
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.delete": identified,

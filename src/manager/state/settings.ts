@@ -1,24 +1,21 @@
 import { Cidr } from "../../base/mod.ts";
 import { SLOTS } from "../../lib/esp/mod.ts";
 import type { Settings } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
+import { DEFAULT_SETTINGS, DURATIONS_MS } from "../../protocol/mod.ts";
 import { type Check, integer, object, oneOf } from "./check.ts";
 import { subnet } from "./networks/subnet.ts";
 import { rejectValue } from "./rejected.ts";
 
-const SECOND_MS = 1000;
-const DAY_MS = 24 * 60 * 60 * SECOND_MS;
-
 const addressPool: Check<string> = (value, at) => subnet(8, 24)(value, at);
 
 /** How often a network gets a new key. */
-export const rotationIntervalMs: Check<number> = integer(5 * SECOND_MS, 30 * DAY_MS);
+export const rotationIntervalMs: Check<number> = integer(...DURATIONS_MS.rotationInterval);
 
 /** The range of each setting. */
 const fields = {
-  certificateValidityMs: integer(30 * SECOND_MS, 3650 * DAY_MS),
+  certificateValidityMs: integer(...DURATIONS_MS.certificateValidity),
   keyRotationIntervalMs: rotationIntervalMs,
-  epochLimitMs: integer(10 * SECOND_MS, 30 * DAY_MS),
+  epochLimitMs: integer(...DURATIONS_MS.epochLimit),
   managerTiming: oneOf("local", "wide-area"),
   addressPool,
   subnetPrefixLength: integer(8, 29),

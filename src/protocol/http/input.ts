@@ -7,6 +7,7 @@ import {
   messageOf,
   quote,
 } from "../../base/mod.ts";
+import { FOR_WORDS, sentenceOf } from "./input_words.ts";
 import { ApiProblem, type ProblemOptions } from "./problem.ts";
 
 /** Maximum length of a body, unless the route has its own limit. */
@@ -98,7 +99,7 @@ function refuseProto(key: string, value: Json): Json {
  * @throws {ApiProblem} 422, naming each field that is at fault
  */
 export function checkBody<T>(schema: z.ZodType<T>, json: Json | undefined): T {
-  const result = schema.safeParse(json);
+  const result = schema.safeParse(json, FOR_WORDS);
   if (result.success) return result.data;
   const faults = result.error.issues.flatMap((issue) => faultsOf(issue, []));
   const [first] = faults;
@@ -122,7 +123,7 @@ export function checkQuery<T>(schema: z.ZodType<T>, query: URLSearchParams): T {
     }
     values.set(name, value);
   }
-  const result = schema.safeParse(Object.fromEntries(values));
+  const result = schema.safeParse(Object.fromEntries(values), FOR_WORDS);
   if (result.success) return result.data;
   const [fault] = result.error.issues.flatMap((issue) => faultsOf(issue, []));
   throw badParameter(fault?.message ?? "The query is not valid", fault?.field.slice(1) ?? "");
@@ -159,8 +160,7 @@ function deepFaultsOf(issue: z.core.$ZodIssue, above: readonly PropertyKey[]): F
     );
     if (depthOf(furthest) > path.length) return furthest;
   }
-  const what = path.length === 0 ? "The body" : quote(String(path.at(-1)));
-  return [{ field: pointer(path), message: `${what}: ${issue.message}`, depth: path.length }];
+  return [{ field: pointer(path), message: sentenceOf(issue, path), depth: path.length }];
 }
 
 /** JSON pointer, RFC 6901. */

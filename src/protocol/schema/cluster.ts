@@ -1,13 +1,22 @@
 import * as z from "zod";
 import type { Incarnation, Settings } from "../../model/mod.ts";
-import { addressText, bytesText, common, id, role, timestamp, wholeNumber } from "./parts.ts";
+import {
+  addressText,
+  bytesText,
+  common,
+  duration,
+  id,
+  role,
+  timestamp,
+  wholeNumber,
+} from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
-/** The state checks their ranges, because some depend on each other. */
+/** The state checks the other ranges, because some depend on each other. */
 const settingFields = {
-  certificateValidityMs: wholeNumber,
-  keyRotationIntervalMs: wholeNumber,
-  epochLimitMs: wholeNumber,
+  certificateValidityMs: duration("certificateValidity"),
+  keyRotationIntervalMs: duration("rotationInterval"),
+  epochLimitMs: duration("epochLimit"),
   managerTiming: z.enum(["local", "wide-area"]),
   addressPool: addressText,
   subnetPrefixLength: wholeNumber,
@@ -148,7 +157,7 @@ export const tokenRequest = named(
   shape({
     role: [role.optional(), "Role of the nodes that join with it; `worker` by default."],
     lifetimeMs: [
-      z.int().min(1000).max(10 * 366 * 24 * 3_600_000).optional(),
+      duration("lifetime").optional(),
       "How long nodes can join with it; 24 hours by default.",
     ],
     uses: [

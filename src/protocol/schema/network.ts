@@ -3,6 +3,7 @@ import type { AllowedNodes, JoinableNetwork } from "../../model/mod.ts";
 import {
   addressText,
   common,
+  duration,
   id,
   labels,
   labelsPatch,
@@ -13,7 +14,7 @@ import {
 import { modelShape, named, shape } from "./shape.ts";
 
 const ids = z.array(id).max(1000);
-const rotationIntervalMs = z.int().min(5_000).max(30 * 24 * 3_600_000);
+const rotationIntervalMs = duration("rotationInterval");
 const mtuBytes = z.int().min(576).max(65535);
 
 const BY_ID = "Nodes with one of these ids may attach.";

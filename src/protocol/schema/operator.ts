@@ -1,7 +1,7 @@
 import * as z from "zod";
 import type { LoginReply, LoginRequest } from "../../model/mod.ts";
 import { managerRecords } from "./node.ts";
-import { bytesText, common, id, name, timestamp, wholeNumber } from "./parts.ts";
+import { bytesText, common, duration, id, name, timestamp } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const role = z.enum(["viewer", "operator"]);
@@ -12,7 +12,7 @@ export const operatorRequest = named(
     name: [name, "Unique among operators."],
     role: [role.optional(), "Its rights; `viewer` by default."],
     lifetimeMs: [
-      wholeNumber.optional(),
+      duration("lifetime").optional(),
       "How long its rights last, 1 s … 10 years; 90 days by default.",
     ],
   }),

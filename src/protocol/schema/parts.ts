@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { type Id, type JsonObject, oneLine } from "../../base/mod.ts";
 import type { Labels, Timestamp } from "../../model/mod.ts";
+import { DURATIONS_MS } from "../mod.ts";
 import { shape } from "./shape.ts";
 
 /** Maximum value of a length, a revision or a time. */
@@ -69,6 +70,12 @@ export const addressText: z.ZodType<string> = lineOfText(1, 64);
 export const role: z.ZodType<"manager" | "worker"> = z.enum(["manager", "worker"]);
 
 export const wholeNumber: z.ZodType<number> = z.int().min(0).max(MAX_INTEGER);
+
+/** A duration in milliseconds. */
+export function duration(kind: keyof typeof DURATIONS_MS): z.ZodType<number> {
+  const [min, max] = DURATIONS_MS[kind];
+  return z.int().min(min).max(max);
+}
 
 export const timestamp: z.ZodType<Timestamp> = z.iso.datetime({ precision: 3 });
 
