@@ -20,6 +20,7 @@ import {
   LastingNames,
   MachineNameService,
   NameServer,
+  readResolverSettings,
   ResolvConfWatch,
 } from "../host/names/mod.ts";
 import {
@@ -142,6 +143,7 @@ export async function startHost(
   const agent: HostAgent = new HostAgent({
     files,
     attachmentsPath: pathsOf(options).attachments,
+    hostDns: readResolverSettings,
     requireResources: requireSpareDescriptors,
     workloads,
     overlay,

@@ -318,7 +318,9 @@ export class HostAgent {
   }
 
   #view(record: AttachmentRecord): Attachment {
-    const view = viewAttachment(record, this.#projection.value, this.#options.overlay.status);
+    const { overlay, hostDns } = this.#options;
+    const dns = hostDns?.() ?? { search: [], options: [] };
+    const view = viewAttachment(record, this.#projection.value, overlay.status, dns);
     return { ...view, joinsNetworks: this.#attachments.joinsNetworks(record) };
   }
 

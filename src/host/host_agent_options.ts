@@ -10,7 +10,7 @@ import type {
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
 import type { BootKeys } from "./keys/boot_keys.ts";
-import type { AddressState, NodeFiles, Overlay, OwnLeader, Workloads } from "./ports.ts";
+import type { AddressState, HostDns, NodeFiles, Overlay, OwnLeader, Workloads } from "./ports.ts";
 import type { PeerCounts } from "./report/rate_meter.ts";
 
 /** Ports and callbacks of {@linkcode HostAgent}. */
@@ -21,6 +21,8 @@ export interface HostAgentOptions {
   readonly attachmentsPath: string;
   /** Called before each attachment; throws when the host cannot hold this many. */
   readonly requireResources?: (attachments: number) => void;
+  /** Read for each view of an attachment; absent: the host has no search list and no options. */
+  readonly hostDns?: () => HostDns;
   /** Processes and namespaces. */
   readonly workloads: Workloads;
   /** The data plane. */

@@ -149,3 +149,11 @@ export interface AddressState {
     reply: Pick<ReportReply, "keepsOldAddresses" | "objection">,
   ): void;
 }
+
+/** What workloads inherit from the host's `resolv.conf`. */
+export interface HostDns {
+  /** Domains that are tried for short names. */
+  readonly search: readonly string[];
+  /** `edns0`, `timeout:2`, … */
+  readonly options: readonly string[];
+}

@@ -119,6 +119,8 @@ export type HandoverClaim = Pick<Attachment, "netns"> & { readonly container: st
 export interface WorkloadDns {
   /** IP addresses, in the order in which they are asked. */
   readonly nameservers: readonly string[];
+  /** Domains that are tried for short names: that of workloads, then those of the host. An older agent has none. */
+  readonly search?: readonly string[] | undefined;
   /** `ndots:0`, … */
   readonly options: readonly string[];
 }

@@ -10,6 +10,9 @@ export function isSummaryRoute(destination: Cidr): boolean {
   return destination.prefixLength <= 8 || PRIVATE_RANGES.includes(`${destination}`);
 }
 
+/** The domain of workloads' names, first in their search lists. `internal` is reserved, so no public name is hidden. */
+export const WORKLOAD_DOMAIN = "agent.internal";
+
 /** The first address of a subnet. No endpoint gets it: it is that of the name server. */
 export function nameServerIn(subnet: Cidr): IpAddress {
   return subnet.at(1n);

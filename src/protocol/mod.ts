@@ -16,7 +16,13 @@
  *
  * @module
  */
-export { defaultMac, isSummaryRoute, nameServerIn, sameAddresses } from "./addresses.ts";
+export {
+  defaultMac,
+  isSummaryRoute,
+  nameServerIn,
+  sameAddresses,
+  WORKLOAD_DOMAIN,
+} from "./addresses.ts";
 export { DEFAULT_SETTINGS, DURATIONS_MS, GATEWAY_UNREPORTED } from "./defaults.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";
 export {

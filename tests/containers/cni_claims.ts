@@ -43,7 +43,7 @@ export const CNI_CLAIMS: Claims = {
           ...(cniVersion === "1.1.0" ? { mtu } : {}),
         }],
         ips: [{ address: `${ip.local}/${ip.prefixlen}`, interface: 0, ...more }],
-        dns: { nameservers: ["10.64.0.1"], options: ["ndots:0"] },
+        dns: { nameservers: ["10.64.0.1"], search: ["agent.internal"], options: ["ndots:0"] },
       });
     }
   },
@@ -61,6 +61,7 @@ export const CNI_CLAIMS: Claims = {
     assert.deepEqual(result.dns, {
       nameservers: ["10.64.0.1", "10.88.0.1"],
       domain: "example",
+      search: ["agent.internal"],
       options: ["ndots:0"],
     });
   },

@@ -54,7 +54,7 @@ const NETAVARK_CLAIMS: Claims = {
     assert.deepEqual(await netavark(host, "setup /run/netns/a", request), {
       interfaces: { eth3: { mac_address: mac, subnets: [{ ipnet: "10.64.0.9/24" }] } },
       dns_server_ips: ["10.64.0.1"],
-      dns_search_domains: [],
+      dns_search_domains: ["agent.internal"],
     });
     assert.equal(
       await host.sh("ip netns exec a dig +short @10.64.0.1 dazzling_gates www"),
@@ -102,6 +102,8 @@ Deno.test(
       const host = cluster.host(2);
       await cluster.manager.createNetwork("shop");
       await host.sh("mkdir -p /etc/cni/net.d");
+      // Results have the search list and the options of this file.
+      await host.sh("rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 >/etc/resolv.conf");
       const filesBefore = await filesOf(host);
       await host.must("cni", "install");
       assert.equal(await host.sh("ls /etc/cni/net.d"), "", "no configuration is written unasked");

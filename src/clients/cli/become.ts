@@ -74,9 +74,13 @@ function useNames(
 }
 
 /** resolv.conf(5). */
-export function resolvConf({ nameservers, options }: Attachment["dns"]): string {
-  const lines = nameservers.map((address) => `nameserver ${address}`);
-  return ["# Written by `agent`.", ...lines, `options ${options.join(" ")}`, ""].join("\n");
+export function resolvConf({ nameservers, search = [], options }: Attachment["dns"]): string {
+  const lines = [
+    ...nameservers.map((address) => `nameserver ${address}`),
+    ...(search.length > 0 ? [`search ${search.join(" ")}`] : []),
+    ...(options.length > 0 ? [`options ${options.join(" ")}`] : []),
+  ];
+  return ["# Written by `agent`.", ...lines, ""].join("\n");
 }
 
 /** Returns the attachment when it is made. No data follows it in the answer. */

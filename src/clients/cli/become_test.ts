@@ -4,7 +4,11 @@ import { AgentClient } from "./api/client.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { CLEAN, problem, type Ran, runLine } from "./testing/machine.ts";
 
-const DNS = { nameservers: ["10.64.0.1"], options: ["ndots:0"] };
+const DNS = {
+  nameservers: ["10.64.0.1"],
+  search: ["agent.internal", "corp.test"],
+  options: ["ndots:0"],
+};
 const ATTACHMENT = `${JSON.stringify({ id: "a", dns: DNS })}\n`;
 
 /** The agent's side of leases, on a real socket. A lease sends one line, and then no data. */
@@ -122,7 +126,7 @@ Deno.test(
     const own = await run([...line, "--", "cat", "/etc/resolv.conf"]);
     assert.equal(
       own.stdout,
-      "# Written by `agent`.\nnameserver 10.64.0.1\noptions ndots:0\n",
+      "# Written by `agent`.\nnameserver 10.64.0.1\nsearch agent.internal corp.test\noptions ndots:0\n",
     );
     const host = await run([...line, "--no-dns", "--", "cat", "/etc/resolv.conf"]);
     assert.equal(host.stdout, Deno.readTextFileSync("/etc/resolv.conf"));

@@ -22,6 +22,9 @@ export const NEWEST_VERSION = "1.1.0";
 /** Their order as texts is their order in time. */
 export const VERSIONS: readonly string[] = ["0.3.0", "0.3.1", "0.4.0", "1.0.0", NEWEST_VERSION];
 
+/** Maximum number of name servers that glibc, musl and Go read from `resolv.conf`. */
+const MAXNS = 3;
+
 interface CniCall {
   readonly cniVersion: string;
   readonly config: Fields;
@@ -96,7 +99,10 @@ async function add(call: CniCall): Promise<object> {
   const ips = previous.objects("ips").map(({ all }) => all);
   const dns = previous.object("dns");
   const [nameservers, options] = [dns.texts("nameservers"), dns.texts("options")];
+  const search = dns.texts("search");
   const made = await connect(host, parseWanted(call));
+  const servers = [...new Set([...made.dns.nameservers, ...nameservers])];
+  const domains = made.dns.search ?? [];
   return {
     ...previous.all,
     cniVersion,
@@ -113,10 +119,26 @@ async function add(call: CniCall): Promise<object> {
     }],
     dns: {
       ...dns.all,
-      nameservers: [...new Set([...made.dns.nameservers, ...nameservers])],
+      nameservers: isPodman(env) ? fillServerLines(servers) : servers,
+      // Podman appends the host's domains itself.
+      search: [...new Set([...(isPodman(env) ? domains.slice(0, 1) : domains), ...search])],
       options: [...new Set([...made.dns.options, ...options])],
     },
   };
+}
+
+/** Podman names a container as Kubernetes names a pod, but has no namespaces of pods. */
+function isPodman({ CNI_ARGS = "", CNI_NETNS = "" }: PluginCall["env"]): boolean {
+  return /\bK8S_POD_NAME=/.test(CNI_ARGS) && !/\bK8S_POD_NAMESPACE=/.test(CNI_ARGS) &&
+    /\/netns-[^/]+$/.test(CNI_NETNS);
+}
+
+/**
+ * Podman appends the host's name servers to ours. musl asks all at once and takes the first reply, which is often the
+ * host's "no such name". C libraries read only three servers, so ours are repeated until they fill these lines.
+ */
+function fillServerLines(servers: readonly string[]): readonly string[] {
+  return [...servers, ...servers, ...servers].slice(0, Math.max(MAXNS, servers.length));
 }
 
 function parseWanted(call: CniCall): WantedInterface {

@@ -99,7 +99,7 @@ async function setUp(request: Fields, netns: string, host: PluginHost): Promise<
   return {
     interfaces: { [name]: { mac_address: mac, subnets: [{ ipnet: `${ip}/${prefixLength}` }] } },
     dns_server_ips: dns.nameservers,
-    dns_search_domains: [],
+    dns_search_domains: dns.search ?? [],
   };
 }
 

@@ -36,9 +36,9 @@ import {
 import {
   askByTcp,
   DNS_PORT,
-  type HostResolver,
   type NameServer,
   type Question,
+  type Resolver,
   serveDns,
 } from "../names/mod.ts";
 import type { ContainerResolvers } from "./host.ts";
@@ -51,8 +51,6 @@ const PROTOCOLS = { tcp: 6, udp: 17 } as const;
 
 /** How long dockerd may take. It waits 4 s for each of its servers. */
 const DOCKERD_ANSWER_MS = 12_000;
-/** Maximum number of a container's questions that wait for dockerd. Each has a socket. */
-const DOCKERD_WAITING = 256;
 /**
  * How often to look for the namespace of a container that starts. Docker before version 28 makes it after its last
  * call to the driver, some 100 ms before the container's program runs.
@@ -159,10 +157,9 @@ export class DockerResolvers implements ContainerResolvers {
     return stack.move();
   }
 
-  #dockerd(from: LocalAddress): HostResolver {
+  #dockerd(from: LocalAddress): Resolver {
     return {
       answerMs: DOCKERD_ANSWER_MS,
-      waitingOfOne: DOCKERD_WAITING,
       servers: () => [DOCKERD.host],
       ask: (question) =>
         question.transport === "udp"

@@ -1,27 +1,29 @@
 import { createSocket } from "node:dgram";
-import { connect, isIP, type Socket } from "node:net";
-import { type Bytes, IpAddress } from "../../base/mod.ts";
+import { connect, type Socket } from "node:net";
+import type { Bytes } from "../../base/mod.ts";
 import { RESOLV_CONF } from "../../lib/sys/mod.ts";
 import { DNS_PORT, MessageReader, withLength } from "./dns_stream.ts";
-import type { HostResolver } from "./server/forwarder.ts";
+import type { HostResolver } from "./server/name_server.ts";
+import { parseResolvConf, type ResolverSettings, withoutZone } from "./server/resolver_settings.ts";
 
 /** One query to one server. */
 export type Question = Parameters<HostResolver["ask"]>[0];
 
+/** What the host's `resolv.conf` says. Reads the file each time: DHCP and VPNs change it. */
+export function readResolverSettings(): ResolverSettings {
+  let text = "";
+  try {
+    text = Deno.readTextFileSync(RESOLV_CONF);
+  } catch {
+    // The C library has the same defaults without a file.
+  }
+  return parseResolvConf(text, Deno.hostname());
+}
+
 /** The name servers of the host's `resolv.conf`, asked from the host's own network. */
 export const hostResolver: HostResolver = {
-  /** Reads the file each time: DHCP and VPNs change it. */
-  servers(): readonly string[] {
-    let text: string;
-    try {
-      text = Deno.readTextFileSync(RESOLV_CONF);
-    } catch {
-      return [];
-    }
-    const servers = [...text.matchAll(/^\s*nameserver\s+(\S+)/gm)].map(([, server = ""]) => server);
-    return servers.filter((server) => isIP(server) !== 0);
-  },
-
+  servers: () => readResolverSettings().servers,
+  searchDomains: () => readResolverSettings().search,
   ask: (question) =>
     question.transport === "udp"
       ? askByUdp(question)
@@ -46,11 +48,6 @@ function askByUdp({ server, query, isReply, signal }: Question): Promise<Bytes> 
     signal.removeEventListener("abort", onAbort);
     socket.close();
   });
-}
-
-/** A link-local address of IPv6 has a zone, `fe80::1%eth0`, which can be written in two ways. */
-function withoutZone(address: string): IpAddress {
-  return IpAddress.parse(address.replace(/%.*/, ""));
 }
 
 /** Asks over a new connection, and closes it. */

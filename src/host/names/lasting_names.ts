@@ -14,15 +14,16 @@ import type { LocalEndpoint, Projection } from "../../model/mod.ts";
 import { nameServerIn } from "../../protocol/mod.ts";
 import { NAMES_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
-import type { NetworkNames } from "./server/directory.ts";
+import type { ClusterNames } from "./server/directory.ts";
+import type { FormerName } from "./server/former_names.ts";
 import type { NameServer } from "./server/name_server.ts";
 
 /** How long a change waits before it is written: a busy cluster sends many projections in a second. */
 const WRITE_DELAY_MS = 1_000;
 
-interface Names {
-  readonly networks: readonly NetworkNames[];
+interface Names extends ClusterNames {
   readonly local: readonly LocalEndpoint[];
+  readonly former?: readonly FormerName[];
 }
 
 interface Ports {
@@ -88,6 +89,7 @@ export class LastingNames implements NameService {
 
   #resume(names: Names): void {
     const { host, server, service } = this.#ports;
+    server.former.restore(names.former ?? []);
     server.update(names, names.local);
     for (const { id, name, subnet } of names.networks) {
       const sandbox = host.openNamed(sandboxName(name));
@@ -103,11 +105,11 @@ export class LastingNames implements NameService {
 
   #write(): void {
     if (this.#unwritten === null) return;
-    const { files, logger } = this.#ports;
+    const { files, logger, server } = this.#ports;
     try {
       // If the write fails, no names are better than outdated ones.
       files.remove(NAMES_FILE);
-      files.replace(NAMES_FILE, encodeNames(this.#unwritten));
+      files.replace(NAMES_FILE, encodeNames(this.#unwritten, server.former.save()));
       this.#unwritten = null;
     } catch (error) {
       logger.debug("The names were not written", { reason: messageOf(error) });
@@ -121,16 +123,23 @@ function keyOf({ identity }: Namespace, networkId: Id): string {
 }
 
 /** Copies field by field, because the networks of a projection have secrets. */
-function encodeNames({ networks, local }: Names): Uint8Array {
+function encodeNames({ networks, local }: Names, former: readonly FormerName[]): Uint8Array {
   const names: Names = {
     networks: networks.map(({ id, name, internal, subnet, endpoints }) => ({
       id,
       name,
       internal,
       subnet,
-      endpoints: endpoints.map(({ id, name, aliases, ip }) => ({ id, name, aliases, ip })),
+      endpoints: endpoints.map(({ id, name, aliases, ip, nodeId }) => ({
+        id,
+        name,
+        aliases,
+        ip,
+        nodeId,
+      })),
     })),
     local,
+    former,
   };
   return encodeUtf8(JSON.stringify(names));
 }

@@ -2,14 +2,15 @@
  * Names of workloads: a small DNS server that answers each workload of this host from what the cluster has told
  * the host. Pure: the sockets and the host's own resolver are arguments.
  *
- * | question                                      | answer                                        |
- * |-----------------------------------------------|-----------------------------------------------|
- * | address of `web`, or of `web.shop`            | its addresses on the client's networks        |
- * | other records of the same names               | there are none, but the name exists           |
- * | an unknown name without a dot                 | no such name; the question is never forwarded |
- * | name of an address (`2.0.64.10.in-addr.arpa`) | `web.shop`, if a network of the client has it |
- * | anything else                                 | that of the host's own name servers           |
- * | the same, from internal networks alone        | refused                                       |
+ * | question                                      | answer                                                  |
+ * |-----------------------------------------------|---------------------------------------------------------|
+ * | address of `web`, or of `web.shop`            | its addresses on the client's first network that has it |
+ * | other records of the same names               | there are none, but the name exists                     |
+ * | the same names while `web` is down            | no such name                                            |
+ * | any of these with `.agent.internal`           | the same; no question in this domain is passed on       |
+ * | name of an address (`2.0.64.10.in-addr.arpa`) | `web.shop`, if a network of the client has it           |
+ * | anything else                                 | that of the host's own name servers                     |
+ * | the same, from internal networks alone        | refused                                                 |
  *
  * Contract:
  * - a workload learns only names of its own networks;
@@ -33,11 +34,17 @@
  * @module
  */
 export type { NetworkNames } from "./server/directory.ts";
-export type { HostResolver } from "./server/forwarder.ts";
 export type { DnsTransport } from "./server/message.ts";
-export { NameServer, type NameServerOptions, type QuerySource } from "./server/name_server.ts";
+export {
+  type DnsReply,
+  type HostResolver,
+  NameServer,
+  type NameServerOptions,
+  type QuerySource,
+} from "./server/name_server.ts";
+export type { Resolver } from "./server/upstream.ts";
 export { DNS_PORT } from "./dns_stream.ts";
-export { askByTcp, hostResolver, type Question } from "./host_resolver.ts";
+export { askByTcp, hostResolver, type Question, readResolverSettings } from "./host_resolver.ts";
 export { LastingNames } from "./lasting_names.ts";
 export { MachineNameService, serveDns } from "./name_service.ts";
 export { ResolvConfWatch } from "./resolv_conf_watch.ts";

@@ -5,7 +5,7 @@ import { listenTcp, type LocalAddress, systemClock, type Watcher } from "../../l
 import { own } from "../machine/mod.ts";
 import { DNS_PORT, MessageReader, withLength } from "./dns_stream.ts";
 import type { DnsTransport } from "./server/message.ts";
-import type { NameServer } from "./server/name_server.ts";
+import type { DnsReply, NameServer } from "./server/name_server.ts";
 
 /** Maximum number of TCP connections to one network's name server. */
 const CONNECTIONS = 64;
@@ -37,13 +37,14 @@ export class MachineNameService implements NameService {
 }
 
 /** The reply to a message from the address `ip`; null when it deserves none. */
-type Answer = (message: Bytes, transport: DnsTransport, ip: string) => Promise<Bytes | null>;
+type Answer = (message: Bytes, transport: DnsTransport, ip: string) => DnsReply;
 
 /** Answers DNS at an address, by UDP and TCP. @throws {SyscallError} */
 export function serveDns(watcher: Watcher, address: LocalAddress, answer: Answer): Cancel {
-  const datagrams = watcher.openDatagrams(address, async (datagram, from) => {
-    const reply = await answer(datagram, "udp", from.host);
-    if (reply !== null) datagrams.send(reply, from);
+  const datagrams = watcher.openDatagrams(address, (datagram, from) => {
+    const reply = answer(datagram, "udp", from.host);
+    if (reply instanceof Promise) void reply.then((late) => datagrams.send(late, from));
+    else if (reply !== null) datagrams.send(reply, from);
   });
   let fd: number;
   try {
@@ -83,13 +84,16 @@ async function serveConnection(socket: Socket, answer: Answer): Promise<void> {
   const reader = new MessageReader();
   // An error ends the loop below; without a listener it would end the process.
   socket.on("error", () => {});
-  socket.setTimeout(IDLE_MS, () => socket.destroy());
+  socket.on("timeout", () => socket.destroy()).setTimeout(IDLE_MS);
   try {
     // One message after the other: a client that does not read its answers is not read from either.
     for await (const part of socket) {
       for (const message of reader.push(part)) {
+        // A client that waits for a slow server is not idle.
+        socket.setTimeout(0);
         const reply = await answer(message, "tcp", ip);
-        if (reply === null) return;
+        if (reply === null || socket.destroyed) return;
+        socket.setTimeout(IDLE_MS);
         await new Promise((resolve) => socket.write(withLength(reply), resolve));
         // A write can end at once. Thousands of queued questions would then hold the thread for seconds.
         await new Promise((resolve) => setTimeout(resolve, 0));

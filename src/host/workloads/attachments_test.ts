@@ -87,7 +87,11 @@ Deno.test(
     const made = await host.attach({ pid: web.pid, networks, aliases: ["www"], publish });
     const ports = [{ mode: "host", protocol: "tcp", hostAddress: null, hostPort: 8080, port: 80 }];
     assert.deepEqual([made.aliases, made.ports], [["www"], ports]);
-    assert.deepEqual(made.dns, { nameservers: ["10.64.0.1"], options: ["ndots:0"] });
+    assert.deepEqual(made.dns, {
+      nameservers: ["10.64.0.1"],
+      search: ["agent.internal"],
+      options: ["ndots:0"],
+    });
     const shown = made.interfaces.map(({ endpointId }) => {
       const endpoint = manager.plane.state.endpoints.get(endpointId);
       return [endpoint?.aliases, endpoint?.ports];

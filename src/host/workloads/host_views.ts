@@ -7,8 +7,8 @@ import type {
   Projection,
   WorkloadDns,
 } from "../../model/mod.ts";
-import { nameServerIn } from "../../protocol/mod.ts";
-import type { OverlayStatus } from "../ports.ts";
+import { nameServerIn, WORKLOAD_DOMAIN } from "../../protocol/mod.ts";
+import type { HostDns, OverlayStatus } from "../ports.ts";
 import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
 
 /** Makes the client's view of an attachment, from the present projection and kernel state. */
@@ -16,6 +16,7 @@ export function viewAttachment(
   record: AttachmentRecord,
   projection: Projection | null,
   status: OverlayStatus,
+  hostDns: HostDns,
 ): Omit<Attachment, "joinsNetworks"> {
   const { id, workload, name, lease, endpoints, createdAtMs } = record;
   const { target } = workload;
@@ -29,7 +30,7 @@ export function viewAttachment(
     name: first === undefined ? name : first.endpoint.name,
     aliases: first?.endpoint.aliases ?? [],
     ports: first?.endpoint.ports ?? [],
-    dns: dnsOf(first?.network),
+    dns: dnsOf(first?.network, hostDns),
     lease,
     interfaces: places.map((place) => viewInterface(place, status)),
     createdAt: new Date(createdAtMs).toISOString(),
@@ -68,9 +69,14 @@ function viewInterface(
 }
 
 /** The name server of one network answers for all networks of the workload that asks. */
-function dnsOf(network: ProjectedNetwork | undefined): WorkloadDns {
-  if (network === undefined) return { nameservers: [], options: [] };
-  const nameserver = nameServerIn(Cidr.parse(network.subnet));
-  // Names without a dot are looked up as they are, before any search domain.
-  return { nameservers: [nameserver.toString()], options: ["ndots:0"] };
+function dnsOf(network: ProjectedNetwork | undefined, { search, options }: HostDns): WorkloadDns {
+  if (network === undefined) return { nameservers: [], search: [], options: [] };
+  return {
+    nameservers: [nameServerIn(Cidr.parse(network.subnet)).toString()],
+    search: [WORKLOAD_DOMAIN, ...search],
+    // `ndots:0` has `web` looked up as it is, in one step. But with it, musl never tries the host's domains.
+    options: search.length > 0
+      ? options
+      : [...options.filter((option) => !option.startsWith("ndots:")), "ndots:0"],
+  };
 }

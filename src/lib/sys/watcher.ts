@@ -28,8 +28,8 @@ const POLLFD_BYTES = 8;
 /** Maximum number of datagrams that a callback gets in a row, before other work of the event loop runs. */
 const DATAGRAMS_PER_TURN = 256;
 
-/** The same for UDP, where any workload can send as many as it likes. */
-const UDP_DATAGRAMS_PER_TURN = 32;
+/** The same for batches of UDP, where any workload can send as many as it likes. */
+const UDP_BATCHES_PER_TURN = 8;
 
 /** A watched descriptor, with the callback for when it is readable. */
 interface Watched {
@@ -112,22 +112,22 @@ export class Watcher implements AsyncDisposable {
   openDatagrams(address: LocalAddress, listener: DatagramListener): DatagramChannel {
     this.#assertOpen();
     const socket = new UdpSocket(address);
-    const watched: Watched = {
+    const cancel = this.#watch({
       fd: socket.fd,
       onReadable: () => {
-        for (let turn = 0; turn < UDP_DATAGRAMS_PER_TURN && this.#watched.has(watched); turn++) {
-          const received = socket.receive();
-          if (received === null) return;
-          listener(received.datagram, received.from);
+        for (let turn = 0; turn < UDP_BATCHES_PER_TURN; turn++) {
+          if (!socket.receive(listener)) return;
         }
       },
-    };
-    const close = this.#watch(watched);
+    });
     return {
       send: (datagram, to) => {
-        if (this.#watched.has(watched)) socket.send(datagram, to);
+        if (!this.#closed) socket.send(datagram, to);
       },
-      close,
+      close: () => {
+        socket.end();
+        cancel();
+      },
     };
   }
 

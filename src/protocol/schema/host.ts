@@ -90,6 +90,7 @@ export const attachment: z.ZodType<Attachment> = named(
     ports: publishedPorts,
     dns: modelShape("WorkloadDns", {
       nameservers: z.array(addressText),
+      search: z.array(z.string()).optional(),
       options: z.array(z.string()),
     }),
     lease: z.boolean(),

@@ -15,6 +15,9 @@ import { UdpSocket } from "../../lab/traffic/sockets.ts";
 /** How long a changed name may take to be known everywhere. Without a fault it takes some 0.1 s. */
 const KNOWN_MS = 5_000;
 
+/** The address that the host's name server gives. */
+const OUTSIDE = "203.0.113.5";
+
 /** Two hosts. The endpoint `web` is on the first, its clients are on the second. */
 interface Scene {
   readonly one: ClusterHost;
@@ -51,6 +54,10 @@ Deno.test(
             /^203\.0\.113\.5 /,
           );
         },
+      );
+      await t.step(
+        "the host's short names work, after those of the network",
+        () => searches(scene),
       );
       await t.step("random bytes get no answer, and harm nothing", () => survivesNoise(scene));
       await t.step("a workload reaches no other port of its name server", () => noOtherPort(scene));
@@ -117,9 +124,35 @@ async function digs(scene: Scene): Promise<void> {
     ["web AAAA", "NOERROR"],
     ["web MX", "NOERROR"],
     ["nobody", "NXDOMAIN"],
+    ["web.agent.internal", `NOERROR ${ip}`],
+    ["down.shop", "NXDOMAIN"],
+    ["+edns=1 +noednsnegotiation web", "BADVERS"],
+    ["+opcode=status web", "NOTIMP"],
     [`${reverse}.in-addr.arpa PTR`, "NOERROR web.shop."],
   ] as const;
   for (const [question, answer] of rows) assert.equal(await dig(scene, question), answer, question);
+}
+
+async function searches({ one, two, web }: Scene): Promise<void> {
+  // Nothing listens at the first server.
+  await two.sh(
+    "printf 'search corp.test\\nnameserver 127.0.0.9\\nnameserver 127.0.0.1\\n' >/etc/resolv.conf",
+  );
+  // For each name, the first address that glibc finds, and that musl finds.
+  const find = async (...names: readonly string[]) => {
+    const script = `for name in ${names.join(" ")}; do
+      echo $(getent ahostsv4 $name | sed -n '1s/ .*//p') $(/run/getaddrinfo $name | sed -n '1{/^[0-9]/p}')
+    done`;
+    return (await exec(two, "sh", "-c", script)).split("\n").slice(0, -1);
+  };
+  const twice = (ip: string) => `${ip} ${ip}`;
+  assert.deepEqual(await find("web", "wiki", "nas"), [web.ip, OUTSIDE, OUTSIDE].map(twice));
+  const wiki = await one.addWorkload("wiki", ["shop"], { name: "wiki" });
+  await waitFor("the network's wiki", async () => `${await find("wiki")}` === twice(wiki.ip));
+  await wiki.detach();
+  await waitFor("no address while it is down", async () => `${await find("wiki")}` === "");
+  assert.deepEqual(await find("wiki.corp.test", "wiki.shop"), [twice(OUTSIDE), ""]);
+  await two.sh("echo 'nameserver 127.0.0.1' >/etc/resolv.conf");
 }
 
 async function survivesNoise(scene: Scene): Promise<void> {
@@ -233,4 +266,6 @@ async function startsAlone(scene: Scene): Promise<void> {
   await one.restartAgent();
   await two.ready();
   await digs(scene);
+  const wiki = await scene.client.sh(`dig +tries=1 +time=3 @${scene.server} wiki`);
+  assert.match(wiki, /status: NXDOMAIN.*\n.*flags: qr aa/, "the names of ended workloads are kept");
 }

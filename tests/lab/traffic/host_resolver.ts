@@ -1,6 +1,7 @@
 /**
  * The name server of a host, as systemd-resolved would be: on the host's 127.0.0.1, where no workload reaches it.
- * Every name has the address 203.0.113.5. By UDP, names that begin with `big` get a truncated answer.
+ * Names have the address 203.0.113.5, but of single labels only `nas`, and none that has `nobody` or `nas.` in it.
+ * By UDP, names with `big` get a truncated answer, and names with `far` get theirs after 200 ms.
  *
  * @module
  */
@@ -8,21 +9,37 @@ import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
 
 const ADDRESS = "127.0.0.1";
+const FAR_MS = 200;
+const NXDOMAIN = 3;
+
+function nameOf(query: Uint8Array): string {
+  const labels: string[] = [];
+  for (let at = 12; query[at]; at += 1 + (query[at] ?? 0)) {
+    labels.push(String.fromCharCode(...query.subarray(at + 1, at + 1 + (query[at] ?? 0))));
+  }
+  return labels.join(".");
+}
 
 /** The question with one A record, or without it when the answer is truncated. */
 function replyTo(query: Uint8Array, transport: "udp" | "tcp"): Uint8Array {
   const nameEnd = query.indexOf(0, 12);
   const question = query.subarray(0, nameEnd + 5);
-  const isTruncated = transport === "udp" && String.fromCharCode(...query).includes("big");
+  const name = nameOf(query);
+  const isTruncated = transport === "udp" && name.includes("big");
+  const exists = name.includes(".") ? !/nobody|nas\./.test(name) : name === "nas";
+  const count = exists && !isTruncated ? 1 : 0;
   const record = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 203, 0, 113, 5];
-  const reply = Uint8Array.of(...question, ...(isTruncated ? [] : record));
-  reply.set([0x81 | (isTruncated ? 2 : 0), 0x80, 0, 1, 0, isTruncated ? 0 : 1, 0, 0, 0, 0], 2);
+  const reply = Uint8Array.of(...question, ...(count === 0 ? [] : record));
+  const flags = [0x81 | (isTruncated ? 2 : 0), 0x80 | (exists ? 0 : NXDOMAIN)];
+  reply.set([...flags, 0, 1, 0, count, 0, 0, 0, 0], 2);
   return reply;
 }
 
 const socket = createSocket("udp4");
 socket.on("message", (query: Uint8Array, { address, port }) => {
-  socket.send(replyTo(query, "udp"), port, address);
+  const send = () => socket.send(replyTo(query, "udp"), port, address);
+  if (nameOf(query).includes("far")) setTimeout(send, FAR_MS);
+  else send();
 });
 socket.bind(53, ADDRESS);
 createServer((connection) => {

@@ -1,5 +1,6 @@
-import { IpAddress, type Random } from "../../../base/mod.ts";
-import { CLASS_IN, NOERROR, NXDOMAIN, TYPE_A, TYPE_PTR } from "./constants.ts";
+import type { Random } from "../../../base/mod.ts";
+import { WORKLOAD_DOMAIN } from "../../../protocol/mod.ts";
+import { CLASS_IN, NOERROR, NXDOMAIN, TYPE_A, TYPE_PTR, ZONE_TYPES } from "./constants.ts";
 import type { NamedNetwork } from "./directory.ts";
 import { type AnswerRecord, type DnsQuery, encodeName } from "./message.ts";
 
@@ -8,7 +9,19 @@ export interface NameAnswer {
   /** The response code: `NOERROR`, also without records, when the name exists. */
   readonly code: typeof NOERROR | typeof NXDOMAIN;
   readonly records: readonly AnswerRecord[];
+  /** The name as the workload's program has written it, if it belongs to the cluster. */
+  readonly name?: string;
 }
+
+/**
+ * How long a name whose workload has ended hides the same name on the client's later networks. That covers a restart.
+ * A longer time would punish the operator who removes one of two clashing workloads.
+ */
+const PRECEDENCE_MS = 60_000;
+
+const SUFFIX = `.${WORKLOAD_DOMAIN}`;
+const UNKNOWN: NameAnswer = { code: NXDOMAIN, records: [] };
+const EMPTY: NameAnswer = { code: NOERROR, records: [] };
 
 /**
  * Answers a question from the names on these networks; null when the question is not about them. Pure.
@@ -16,51 +29,83 @@ export interface NameAnswer {
  * An existing name without a record of the wanted type is not an error. If a name that has only an IPv4 address
  * got one for its IPv6 address, musl would discard both answers.
  *
+ * @param networks in the order of their precedence
  * @param random orders the addresses of a name, so that clients that take the first one share the work
  */
 export function answerQuestion(
-  { labels, type, recordClass }: Pick<DnsQuery, "labels" | "type" | "recordClass">,
+  { name: asked, type, recordClass }: Pick<DnsQuery, "name" | "type" | "recordClass">,
   networks: readonly NamedNetwork[],
   random: Random,
 ): NameAnswer | null {
-  const wants = (wanted: number) => type === wanted && recordClass === CLASS_IN;
-  const ip = parseReverseName(labels);
-  const network = ip === null ? undefined : networks.find((network) => network.contains(ip));
-  if (ip !== null && network !== undefined) {
-    const name = network.nameOf(ip);
-    if (name === null) return UNKNOWN;
-    const data = encodeName([name, network.name]);
-    return { code: NOERROR, records: wants(TYPE_PTR) ? [{ type, data }] : [] };
+  const wanted = recordClass === CLASS_IN ? type : null;
+  const ip = parseReverseName(asked);
+  if (ip !== null) return answerReverse(ip, wanted, networks);
+  // A validating resolver needs the records of a top-level domain, also if a workload is called `app`.
+  if (ZONE_TYPES.has(type) && !asked.includes(".")) return null;
+  if (asked === WORKLOAD_DOMAIN) return EMPTY;
+  const isInDomain = asked.endsWith(SUFFIX);
+  const name = isInDomain ? asked.slice(0, -SUFFIX.length) : asked;
+  const addresses = findAddresses(name, networks);
+  if (addresses === null) {
+    // Also for the name of a network, because musl ends its search at a name that exists.
+    if (isInDomain) return UNKNOWN;
+    // "No such name" for `shop` would also deny `web.shop` (RFC 8020).
+    return networks.some((network) => network.name === name) ? EMPTY : null;
   }
-  const addresses = findAddresses(labels, networks);
-  if (addresses.length === 0) return labels.length === 1 ? UNKNOWN : null;
-  const records = wants(TYPE_A) ? addresses.map((ip) => addressRecord(ip)) : [];
-  return { code: NOERROR, records: rotated(records, random) };
+  if (addresses.length === 0) return { ...UNKNOWN, name };
+  return { code: NOERROR, records: wanted === TYPE_A ? rotated(addresses, random) : [], name };
 }
 
-const UNKNOWN: NameAnswer = { code: NXDOMAIN, records: [] };
-
-/** `web` is looked up on all networks, `web.shop` on the network `shop`. */
+/** None: the name belongs to the cluster, but has no workload now. Null: it does not belong to the cluster. */
 function findAddresses(
-  [name, networkName, ...more]: readonly string[],
+  name: string,
   networks: readonly NamedNetwork[],
-): readonly string[] {
-  if (name === undefined || more.length > 0) return [];
-  return networks
-    .filter((network) => networkName === undefined || network.name === networkName)
-    .flatMap((network) => network.addressesOf(name));
+): readonly AnswerRecord[] | null {
+  const dot = name.lastIndexOf(".");
+  const named = dot < 0 ? undefined : networks.find((one) => one.name === name.slice(dot + 1));
+  if (named === undefined) return findFirst(name, networks);
+  const short = name.slice(0, dot);
+  // Only this network counts, so that an alias `db.bank` elsewhere cannot stand in for `db` on `bank`.
+  const found = findFirst(short, [named]) ?? findFirst(name, [named]);
+  // Many names of networks are top-level domains, too. Their owners must not get the clients of `web.shop`.
+  return found ?? (short.includes(".") ? findFirst(name, networks) : []);
+}
+
+function findFirst(
+  name: string,
+  networks: readonly NamedNetwork[],
+): readonly AnswerRecord[] | null {
+  let isFormer = false;
+  for (const network of networks) {
+    const addresses = network.addressesOf(name);
+    if (addresses.length > 0) return addresses;
+    const goneForMs = network.goneForMs(name);
+    if (goneForMs === null) continue;
+    if (goneForMs < PRECEDENCE_MS) return [];
+    isFormer = true;
+  }
+  return isFormer ? [] : null;
+}
+
+function answerReverse(
+  ip: string,
+  wanted: number | null,
+  networks: readonly NamedNetwork[],
+): NameAnswer | null {
+  const network = networks.find((network) => network.contains(ip));
+  if (network === undefined) return null;
+  const name = network.nameOf(ip);
+  if (name === null) return UNKNOWN;
+  if (wanted !== TYPE_PTR) return EMPTY;
+  return { code: NOERROR, records: [{ type: TYPE_PTR, data: encodeName([name, network.name]) }] };
 }
 
 /** `2.0.64.10.in-addr.arpa` asks for the name of 10.64.0.2 (RFC 1035 section 3.5). */
-function parseReverseName(labels: readonly string[]): string | null {
-  if (labels.length !== 6 || labels.slice(4).join(".") !== "in-addr.arpa") return null;
-  const numbers = labels.slice(0, 4).toReversed();
+function parseReverseName(name: string): string | null {
+  if (!name.endsWith(".in-addr.arpa")) return null;
+  const numbers = name.split(".").slice(0, -2).toReversed();
   const isByte = (text: string) => /^(0|[1-9][0-9]{0,2})$/.test(text) && Number(text) < 256;
-  return numbers.every(isByte) ? numbers.join(".") : null;
-}
-
-function addressRecord(ip: string): AnswerRecord {
-  return { type: TYPE_A, data: IpAddress.parse(ip).toBytes() };
+  return numbers.length === 4 && numbers.every(isByte) ? numbers.join(".") : null;
 }
 
 /** The same items from a random place on. */

@@ -6,7 +6,10 @@ export const HEADER_BYTES = 12;
 export const TYPE_A = 1;
 export const TYPE_SOA = 6;
 export const TYPE_PTR = 12;
+export const TYPE_AAAA = 28;
 export const TYPE_OPT = 41;
+/** NS, SOA, DS and DNSKEY (RFC 4034): the records of a zone, and not of a machine. */
+export const ZONE_TYPES: ReadonlySet<number> = new Set([2, TYPE_SOA, 43, 48]);
 export const CLASS_IN = 1;
 
 // Flags of the header
@@ -16,9 +19,14 @@ export const FLAG_TRUNCATED = 0x0200;
 export const FLAG_RECURSION_DESIRED = 0x0100;
 export const FLAG_RECURSION_AVAILABLE = 0x0080;
 export const MASK_OPCODE = 0x7800;
+export const MASK_RESPONSE_CODE = 0x000f;
 
 // Response codes
 export const NOERROR = 0;
+export const FORMERR = 1;
 export const SERVFAIL = 2;
 export const NXDOMAIN = 3;
+export const NOTIMP = 4;
 export const REFUSED = 5;
+/** Its upper bits are in the OPT record. */
+export const BADVERS = 16;

@@ -1,18 +1,32 @@
 import { Cidr, findOrdered, type Id, IpAddress } from "../../../base/mod.ts";
 import type { LocalEndpoint, ProjectedEndpoint, ProjectedNetwork } from "../../../model/mod.ts";
+import { TYPE_A } from "./constants.ts";
+import type { FormerNames } from "./former_names.ts";
+import type { AnswerRecord } from "./message.ts";
+
+/** What names need of an endpoint. */
+export type NamedEndpoint = Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip" | "nodeId">;
 
 /** What names need of a network. It has no secret. */
 export interface NetworkNames
   extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet"> {
   /** Ordered by id. */
-  readonly endpoints: readonly Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip">[];
+  readonly endpoints: readonly NamedEndpoint[];
+}
+
+/** What names need of a projection. */
+export interface ClusterNames {
+  /** The networks of this host. */
+  readonly networks: readonly NetworkNames[];
 }
 
 /** A workload that asks for names. */
 export interface NameClient {
   /** The same for all its networks. */
   readonly id: Id;
-  /** All its networks, because its C library asks only one name server. */
+  /** Its name, or else its address. */
+  readonly title: string;
+  /** All its networks, because its C library asks only one name server. The first that has a name wins. */
   readonly networks: readonly NamedNetwork[];
 }
 
@@ -20,22 +34,22 @@ export interface NameClient {
 export class Directory {
   readonly #networks: ReadonlyMap<Id, NamedNetwork>;
   /** By network and address. */
-  readonly #clients = new Map<string, NameClient>();
+  readonly #clients = new Map<Id, Map<string, NameClient>>();
   readonly #byWorkload = new Map<string, NameClient>();
 
-  /** `local` has the endpoints of this host, which tell its workloads apart. */
-  constructor(networks: readonly NetworkNames[], local: readonly LocalEndpoint[]) {
-    this.#networks = new Map(networks.map((network) => [network.id, new NamedNetwork(network)]));
+  /** `local` has the endpoints of this host, which tell its workloads apart. The oldest come first. */
+  constructor({ networks }: ClusterNames, local: readonly LocalEndpoint[], former: FormerNames) {
+    this.#networks = new Map(networks.map((one) => [one.id, new NamedNetwork(one, former)]));
     const workloads = Map.groupBy(local, workloadOf);
     for (const endpoints of workloads.values()) this.#addClient(endpoints);
   }
 
   /** The workload that has this address on this network; null when it is not on this host. */
   find(networkId: Id, ip: string): NameClient | null {
-    return this.#clients.get(`${networkId} ${ip}`) ?? null;
+    return this.#clients.get(networkId)?.get(ip) ?? null;
   }
 
-  /** The workload in the namespace at this path, to which interfaces were handed over. */
+  /** The workload in the namespace at this path. */
   findAt(path: string): NameClient | null {
     return this.#byWorkload.get(path) ?? null;
   }
@@ -43,20 +57,27 @@ export class Directory {
   #addClient(endpoints: readonly LocalEndpoint[]): void {
     const found = endpoints.flatMap(({ endpointId, networkId }) => {
       const network = this.#networks.get(networkId);
-      const ip = network?.ipOf(endpointId) ?? null;
-      return network === undefined || ip === null ? [] : [{ network, ip }];
+      const endpoint = network?.endpoint(endpointId) ?? null;
+      return network === undefined || endpoint === null ? [] : [{ network, endpoint }];
     });
     const [first] = endpoints;
-    if (first === undefined) return;
-    const client = { id: first.endpointId, networks: found.map(({ network }) => network) };
+    const own = found[0]?.endpoint;
+    if (first === undefined || own === undefined) return;
+    const networks = [...new Set(found.map(({ network }) => network))];
+    // Runtimes connect a container's networks in a different order at each start. Docker's resolver sorts them, too.
+    if (first.isContainer) networks.sort((left, right) => left.name < right.name ? -1 : 1);
+    const client = { id: first.endpointId, title: own.name ?? own.ip, networks };
     this.#byWorkload.set(workloadOf(first), client);
-    for (const { network, ip } of found) this.#clients.set(`${network.id} ${ip}`, client);
+    for (const { network, endpoint } of found) {
+      const clients = this.#clients.get(network.id) ?? new Map();
+      this.#clients.set(network.id, clients.set(endpoint.ip, client));
+    }
   }
 }
 
 /** Equal for the endpoints of one workload. An interface that went to an unknown place is taken to be alone there. */
 function workloadOf({ endpointId, target }: LocalEndpoint): string {
-  return target.kind === "handover" ? target.path ?? endpointId : JSON.stringify(target);
+  return target.kind === "pid" ? JSON.stringify(target) : target.path ?? endpointId;
 }
 
 /** The names of one network. */
@@ -67,21 +88,43 @@ export class NamedNetwork {
   readonly internal: boolean;
   readonly #subnet: Cidr;
   readonly #endpoints: NetworkNames["endpoints"];
+  readonly #former: FormerNames;
   /** Made by the first question: most projections are replaced before one comes. */
-  #addresses: ReadonlyMap<string, readonly string[]> | null = null;
+  #holders: ReadonlyMap<string, readonly NamedEndpoint[]> | null = null;
+  /** Of the names that were asked for. */
+  readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
-  constructor({ id, name, internal, subnet, endpoints }: NetworkNames) {
+  constructor({ id, name, internal, subnet, endpoints }: NetworkNames, former: FormerNames) {
     this.id = id;
     this.name = name;
     this.internal = internal;
     this.#subnet = Cidr.parse(subnet);
     this.#endpoints = endpoints;
+    this.#former = former;
   }
 
-  /** Addresses of the endpoints with this name or alias; none when it is unknown. */
-  addressesOf(name: string): readonly string[] {
-    this.#addresses ??= this.#indexNames();
-    return this.#addresses.get(name) ?? [];
+  /** The endpoints of each name and alias. */
+  get holders(): ReadonlyMap<string, readonly NamedEndpoint[]> {
+    return this.#holders ??= this.#indexNames();
+  }
+
+  /** Address records of the endpoints with this name or alias; none when it is unknown. */
+  addressesOf(name: string): readonly AnswerRecord[] {
+    const known = this.#addresses.get(name);
+    if (known !== undefined) return known;
+    const holders = this.holders.get(name);
+    if (holders === undefined) return [];
+    const records = holders.map(({ ip }) => ({
+      type: TYPE_A,
+      data: IpAddress.parse(ip).toBytes(),
+    }));
+    this.#addresses.set(name, records);
+    return records;
+  }
+
+  /** How long ago a workload with this name has ended; null when none is remembered. */
+  goneForMs(name: string): number | null {
+    return this.#former.goneForMs(this.id, name);
   }
 
   /** Whether the address is in the network's subnet. */
@@ -94,20 +137,21 @@ export class NamedNetwork {
     return this.#endpoints.find((endpoint) => endpoint.ip === ip)?.name ?? null;
   }
 
-  /** Address of an endpoint; null when it is not on the network. */
-  ipOf(endpointId: Id): string | null {
-    return findOrdered(this.#endpoints, ({ id }) => id, endpointId)?.ip ?? null;
+  /** Null when it is not on the network. */
+  endpoint(endpointId: Id): NamedEndpoint | null {
+    return findOrdered(this.#endpoints, ({ id }) => id, endpointId);
   }
 
-  #indexNames(): ReadonlyMap<string, readonly string[]> {
-    const addresses = new Map<string, string[]>();
-    for (const { name, aliases, ip } of this.#endpoints) {
+  #indexNames(): ReadonlyMap<string, readonly NamedEndpoint[]> {
+    const holders = new Map<string, NamedEndpoint[]>();
+    for (const endpoint of this.#endpoints) {
+      const { name, aliases } = endpoint;
       for (const one of name === null ? aliases : [name, ...aliases]) {
-        const before = addresses.get(one);
-        if (before === undefined) addresses.set(one, [ip]);
-        else before.push(ip);
+        const before = holders.get(one);
+        if (before === undefined) holders.set(one, [endpoint]);
+        else if (before.at(-1) !== endpoint) before.push(endpoint);
       }
     }
-    return addresses;
+    return holders;
   }
 }

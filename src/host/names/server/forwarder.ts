@@ -1,95 +1,98 @@
-import { type Bytes, type Clock, equalBytes, type Id, type Random } from "../../../base/mod.ts";
-import { FLAG_RESPONSE, HEADER_BYTES, SERVFAIL } from "./constants.ts";
+import { type Bytes, type Clock, encodeHex } from "../../../base/mod.ts";
+import { FORMERR, SERVFAIL } from "./constants.ts";
 import { type DnsQuery, type DnsTransport, writeFailure } from "./message.ts";
+import type { Upstream } from "./upstream.ts";
 
-/** The name servers that this host uses itself. */
-export interface HostResolver {
-  /** How long one of them may take, if not the usual time. */
-  readonly answerMs?: number;
-  /** Maximum number of waiting queries of one workload, if not the usual share. */
-  readonly waitingOfOne?: number;
-  /** Their IP addresses, in the order of preference. */
-  servers(): readonly string[];
-  /**
-   * Sends a query to port 53 of a server, and resolves with the first message from there that `isReply` accepts.
-   * Rejects when the server cannot be reached or `signal` aborts.
-   */
-  ask(question: {
-    readonly server: string;
-    readonly transport: DnsTransport;
-    readonly query: Bytes;
-    readonly isReply: (message: Bytes) => boolean;
-    readonly signal: AbortSignal;
-  }): Promise<Bytes>;
+/** Maximum number of queries under way. Each has a socket for each server that it was sent to. */
+const UNDER_WAY = 1024;
+/** The same for one workload, so that one whose questions are never answered leaves room for the others. */
+const UNDER_WAY_OF_ONE = 512;
+/** Maximum number of queries that wait for their turn. */
+const QUEUED = 8192;
+/** The same for one workload. */
+const QUEUED_OF_ONE = 4096;
+/** How long a query may wait for its turn. After that, its client has asked again. */
+const QUEUED_MS = 5_000;
+/** How long an equal query shares the reply of the first. musl sends one to each `nameserver` line at once. */
+const COPY_MS = 500;
+/** Maximum length of a query, which limits the memory of the queue. */
+const QUERY_BYTES = 1232;
+
+/** The queries of one workload. */
+interface Share {
+  underWay: number;
+  /** Each is called when its turn has come. */
+  readonly queue: (() => void)[];
 }
 
-/** Maximum number of servers that one query is sent to. */
-const SERVERS = 3;
-/** How long a server may take. Clients give up after 5 seconds. */
-const ANSWER_MS = 1_500;
-/** Maximum number of queries that wait for an answer. */
-const WAITING = 256;
-/** The same for one workload. */
-const WAITING_OF_ONE = 32;
-
-/** Passes queries on to the host's name servers, and their answers back as they are. */
+/** Passes queries on, and their answers back as they are. It queues a burst, because a C library gives up at a failure. */
 export class Forwarder {
-  readonly #resolver: HostResolver;
   readonly #clock: Clock;
-  readonly #random: Random;
-  #waiting = 0;
-  readonly #waitingOf = new Map<Id, number>();
+  /** By workload, in the order of their turns. */
+  readonly #shares = new Map<string, Share>();
+  readonly #begun = new Map<string, { readonly atMs: number; readonly reply: Promise<Bytes> }>();
+  #underWay = 0;
+  #queued = 0;
 
-  constructor(resolver: HostResolver, clock: Clock, random: Random) {
-    this.#resolver = resolver;
+  constructor(clock: Clock) {
     this.#clock = clock;
-    this.#random = random;
   }
 
-  /** Resolves with the reply. Without one, it is `SERVFAIL`, after which clients ask again. */
-  async forward(query: DnsQuery, transport: DnsTransport, client: Id): Promise<Bytes> {
-    const before = this.#waitingOf.get(client) ?? 0;
-    const { waitingOfOne = WAITING_OF_ONE } = this.#resolver;
-    if (this.#waiting >= WAITING || before >= waitingOfOne) return writeFailure(query, SERVFAIL);
-    this.#waiting++;
-    this.#waitingOf.set(client, before + 1);
+  /** Resolves with the reply. Without one, it is `SERVFAIL`. */
+  forward(
+    upstream: Upstream,
+    query: DnsQuery,
+    transport: DnsTransport,
+    client: string,
+  ): Promise<Bytes> {
+    if (query.message.length > QUERY_BYTES) return Promise.resolve(writeFailure(query, FORMERR));
+    const key = `${client} ${transport} ${encodeHex(query.message)}`;
+    const atMs = this.#clock.monotonicMs();
+    const first = this.#begun.get(key);
+    if (first !== undefined && atMs - first.atMs < COPY_MS) return first.reply;
+    const reply = this.#inTurn(client, () => upstream.ask(query, transport)).then((found) => {
+      if (this.#begun.get(key)?.reply === reply) this.#begun.delete(key);
+      return found ?? writeFailure(query, SERVFAIL);
+    });
+    this.#begun.set(key, { atMs, reply });
+    return reply;
+  }
+
+  async #inTurn(client: string, ask: () => Promise<Bytes | null>): Promise<Bytes | null> {
+    const share = this.#shares.get(client) ?? { underWay: 0, queue: [] };
+    const sinceMs = this.#clock.monotonicMs();
+    const hasRoom = this.#underWay < UNDER_WAY && share.underWay < UNDER_WAY_OF_ONE;
+    if (!hasRoom && (this.#queued >= QUEUED || share.queue.length >= QUEUED_OF_ONE)) return null;
+    this.#shares.set(client, share);
+    if (hasRoom) this.#admit(share);
+    else {
+      this.#queued++;
+      await new Promise<void>((resolve) => share.queue.push(resolve));
+    }
     try {
-      for (const server of this.#resolver.servers().slice(0, SERVERS)) {
-        const reply = await this.#ask(server, query, transport);
-        if (reply !== null) return reply;
-      }
-      return writeFailure(query, SERVFAIL);
+      return this.#clock.monotonicMs() - sinceMs < QUEUED_MS ? await ask() : null;
     } finally {
-      this.#waiting--;
-      const left = (this.#waitingOf.get(client) ?? 1) - 1;
-      if (left === 0) this.#waitingOf.delete(client);
-      else this.#waitingOf.set(client, left);
+      this.#underWay--;
+      if (--share.underWay === 0 && share.queue.length === 0) this.#shares.delete(client);
+      this.#admitNext();
     }
   }
 
-  /** Null when there is no answer in time. */
-  async #ask(server: string, query: DnsQuery, transport: DnsTransport): Promise<Bytes | null> {
-    const { message, questionEnd } = query;
-    // A new id, because a workload that chooses it could forge the reply to its own query.
-    const id = this.#random.bytes(2);
-    const sent = message.slice();
-    sent.set(id);
-    const question = sent.subarray(HEADER_BYTES, questionEnd);
-    const isReply = (reply: Bytes) =>
-      reply.length >= questionEnd && equalBytes(reply.subarray(0, 2), id) &&
-      ((reply[2] ?? 0) & (FLAG_RESPONSE >> 8)) !== 0 &&
-      equalBytes(reply.subarray(HEADER_BYTES, questionEnd), question);
-    const late = new AbortController();
-    const cancel = this.#clock.schedule(this.#resolver.answerMs ?? ANSWER_MS, () => late.abort());
-    try {
-      const { signal } = late;
-      const reply = await this.#resolver.ask({ server, transport, query: sent, isReply, signal });
-      reply.set(message.subarray(0, 2));
-      return reply;
-    } catch {
-      return null;
-    } finally {
-      cancel();
+  #admit(share: Share): void {
+    this.#underWay++;
+    share.underWay++;
+  }
+
+  #admitNext(): void {
+    for (const [client, share] of this.#shares) {
+      const begin = share.underWay < UNDER_WAY_OF_ONE ? share.queue.shift() : undefined;
+      if (begin === undefined) continue;
+      this.#queued--;
+      this.#admit(share);
+      // The workloads take turns.
+      this.#shares.delete(client);
+      this.#shares.set(client, share);
+      return begin();
     }
   }
 }

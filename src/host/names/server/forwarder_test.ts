@@ -1,55 +1,72 @@
 import assert from "node:assert/strict";
 import type { Bytes, Random } from "../../../base/mod.ts";
 import { HandClock } from "../../../base/testing/clock.ts";
-import { describeReply, idOf, makeQuery } from "../testing/messages.ts";
-import { Forwarder, type HostResolver } from "./forwarder.ts";
+import { describeReply, makeQuery } from "../testing/messages.ts";
+import { NOERROR, NOTIMP, NXDOMAIN, REFUSED, SERVFAIL } from "./constants.ts";
+import { Forwarder } from "./forwarder.ts";
 import { readQuery } from "./message.ts";
+import { type Resolver, Upstream } from "./upstream.ts";
 
-type Question = Parameters<HostResolver["ask"]>[0];
+type Question = Parameters<Resolver["ask"]>[0];
 
 const RANDOM: Random = { bytes: (length) => new Uint8Array(length).fill(7), below: () => 0 };
+const FOUND = "NOERROR A 203.0.113.5";
+
+const settled = () => new Promise((resolve) => setTimeout(resolve, 0));
 
 /** A forwarder whose host resolver leaves all questions to the test. */
-function start(servers: readonly string[] = ["192.0.2.53"]) {
+function start(...servers: readonly string[]) {
   const clock = new HandClock();
-  const asked: (Question & { readonly reply: (message: Bytes) => void })[] = [];
-  const resolver: HostResolver = {
+  const asked: (Question & { reply(code?: number): void; fail(): void })[] = [];
+  const resolver: Resolver = {
     servers: () => servers,
     ask: (question) => {
       const { promise, resolve, reject } = Promise.withResolvers<Bytes>();
       question.signal.addEventListener("abort", () => reject(question.signal.reason));
-      asked.push({ ...question, reply: resolve });
+      const reply = (code = NOERROR) => resolve(replyTo(question.query, code));
+      asked.push({ ...question, reply, fail: () => reject(new Error("unreachable")) });
       return promise;
     },
   };
-  const forwarder = new Forwarder(resolver, clock, RANDOM);
-  const forward = (client = 1) => {
-    const query = readQuery(makeQuery("www.example"));
+  const upstream = new Upstream(resolver, clock, RANDOM);
+  const forwarder = new Forwarder(clock);
+  let count = 0;
+  const forward = (client = "web", name = `www${count++}.example`) => {
+    const query = readQuery(makeQuery(name));
     assert.ok(query !== null);
-    return forwarder.forward(query, "udp", idOf(client)).then(describeReply);
+    return forwarder.forward(upstream, query, "udp", client).then(describeReply);
   };
-  return { clock, asked, forward };
+  const pass = (ms: number) => settled().then(() => clock.pass(ms)).then(settled);
+  return {
+    clock,
+    asked,
+    forward,
+    pass,
+    servers: () => asked.map(({ server }) => server).join(" "),
+  };
 }
 
-/** The reply to a query, without records. */
-function replyTo(query: Bytes): Bytes {
-  const reply = query.slice();
-  reply.set([0x81, 0x80], 2);
+/** The reply to a query. `NOERROR` has an address. */
+function replyTo(query: Bytes, code = NOERROR): Bytes {
+  const record = code === NOERROR ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 203, 0, 113, 5] : [];
+  const reply = Uint8Array.of(...query, ...record);
+  reply.set([0x81, 0x80 | code, 0, 1, 0, record.length > 0 ? 1 : 0], 2);
   return reply;
 }
 
+const stateOf = (answer: Promise<string>) => Promise.race([answer, settled().then(() => "waits")]);
+
 Deno.test("a query has a new id upstream, and its own again in the reply", async () => {
-  const { asked, forward } = start();
+  const { clock, asked, forward } = start("a", "b");
   const answer = forward();
-  const [question] = asked;
-  assert.ok(question !== undefined);
-  assert.deepEqual([...question.query.subarray(0, 2)], [7, 7]);
-  question.reply(replyTo(question.query));
-  assert.equal(await answer, "NOERROR");
+  assert.deepEqual([...asked[0]?.query.subarray(0, 2) ?? []], [7, 7]);
+  asked[0]?.reply();
+  assert.equal(await answer, FOUND);
+  assert.deepEqual([asked.length, clock.timers], [1, 0]);
 });
 
 Deno.test("only a message with the same id and question is the reply", () => {
-  const { asked, forward } = start();
+  const { asked, forward } = start("a");
   void forward();
   const [question] = asked;
   assert.ok(question !== undefined);
@@ -65,31 +82,109 @@ Deno.test("only a message with the same id and question is the reply", () => {
   assert.equal(isReply(replyTo(query).subarray(0, 12)), false);
 });
 
-Deno.test("at most three servers are asked, each for 1.5 seconds", async () => {
-  const { clock, asked, forward } = start(["192.0.2.1", "192.0.2.2", "192.0.2.3", "192.0.2.4"]);
+Deno.test("three servers are asked a second apart, and all are listened to for ten seconds", async () => {
+  const { clock, asked, forward, pass, servers } = start("a", "b", "c", "d");
   const answer = forward();
-  for (const server of ["192.0.2.1", "192.0.2.2", "192.0.2.3"]) {
-    assert.equal(asked.at(-1)?.server, server);
-    clock.pass(1_499);
-    await new Promise((resolve) => setTimeout(resolve, 0));
-    assert.equal(asked.at(-1)?.server, server);
-    clock.pass(1);
-    await new Promise((resolve) => setTimeout(resolve, 0));
-  }
+  await pass(999);
+  assert.equal(servers(), "a");
+  await pass(1);
+  assert.equal(servers(), "a b");
+  await pass(8_999);
+  assert.equal(servers(), "a b c");
+  assert.ok(asked.every(({ signal }) => !signal.aborted));
+  await pass(1);
   assert.equal(await answer, "SERVFAIL");
-  assert.equal(asked.length, 3);
+  assert.ok(asked.every(({ signal }) => signal.aborted));
+  assert.equal(clock.timers, 0);
 });
 
-Deno.test("a workload has at most 32 queries under way, all together 256", async () => {
-  const { asked, forward } = start();
-  const first = Array.from({ length: 32 }, () => forward(1));
-  assert.equal(await forward(1), "SERVFAIL");
-  const others = Array.from({ length: 224 }, (_, number) => forward(2 + number % 7));
-  assert.equal(asked.length, 256);
-  assert.equal(await forward(99), "SERVFAIL");
-  for (const { reply, query } of asked) reply(replyTo(query));
-  const answers = await Promise.all([...first, ...others]);
-  assert.ok(answers.every((answer) => answer === "NOERROR"));
-  void forward(1);
-  assert.equal(asked.length, 257);
+Deno.test("an answer that takes nine seconds arrives", async () => {
+  const { asked, forward, pass } = start("a");
+  const answer = forward();
+  await pass(9_000);
+  asked[0]?.reply();
+  assert.equal(await answer, FOUND);
+});
+
+for (const code of [SERVFAIL, REFUSED, NOTIMP, null]) {
+  Deno.test(`the next server is asked at once after the failure ${code}`, async () => {
+    const { asked, forward } = start("a", "b");
+    const answer = forward();
+    if (code === null) asked[0]?.fail();
+    else asked[0]?.reply(code);
+    await settled();
+    asked[1]?.reply();
+    assert.equal(await stateOf(answer), FOUND);
+  });
+}
+
+Deno.test("a denial of the first server is final, and so is a failure of the last", async () => {
+  const { asked, forward, servers } = start("a", "b");
+  const denied = forward();
+  asked[0]?.reply(NXDOMAIN);
+  assert.equal(await stateOf(denied), "NXDOMAIN");
+  const refused = forward();
+  asked[1]?.reply(REFUSED);
+  await settled();
+  asked[2]?.fail();
+  assert.equal(await stateOf(refused), "REFUSED");
+  assert.equal(servers(), "a a b");
+});
+
+Deno.test("a slow first server wins over a denial of the second", async () => {
+  const { asked, forward, pass } = start("a", "b");
+  const answer = forward();
+  await pass(1_000);
+  asked[1]?.reply(NXDOMAIN);
+  await pass(2_000);
+  asked[0]?.reply();
+  assert.equal(await answer, FOUND);
+});
+
+Deno.test("a dead first server costs time once, and comes first again when it replies", async () => {
+  const { asked, forward, pass, servers } = start("a", "b");
+  const first = forward();
+  await pass(1_000);
+  asked[1]?.reply();
+  assert.equal(await stateOf(first), FOUND);
+  await pass(3_000);
+  const second = forward();
+  assert.equal(servers(), "a b a b");
+  asked[3]?.reply(NXDOMAIN);
+  assert.equal(await stateOf(second), "NXDOMAIN");
+  asked[2]?.reply();
+  await settled();
+  void forward();
+  assert.equal(servers(), "a b a b a");
+});
+
+Deno.test("a burst waits for its turn, and leaves room for other workloads", async () => {
+  const { asked, forward } = start("a");
+  const burst = Array.from({ length: 512 + 4096 }, () => forward("crawler"));
+  assert.equal(await forward("crawler"), "SERVFAIL");
+  assert.equal(asked.length, 512);
+  const others = Array.from({ length: 600 }, (_, number) => forward(`web${number % 7}`));
+  assert.equal(asked.length, 1024);
+  for (let done = 0; done < asked.length; await settled()) {
+    for (const { reply } of asked.slice(done, done = asked.length)) reply();
+  }
+  assert.deepEqual([...new Set(await Promise.all([...burst, ...others]))], [FOUND]);
+});
+
+Deno.test("a query whose client has given up is not sent", async () => {
+  const { asked, forward, pass } = start("a");
+  const answers = Array.from({ length: 600 }, () => forward());
+  await pass(10_000);
+  assert.deepEqual([...new Set(await Promise.all(answers))], ["SERVFAIL"]);
+  assert.equal(asked.length, 512);
+});
+
+Deno.test("copies of a query are sent once, but a later repetition is sent again", async () => {
+  const { asked, forward, pass } = start("a");
+  const copies = [1, 2, 3].map(() => forward("web", "www.example"));
+  await pass(2_500);
+  void forward("web", "www.example");
+  assert.equal(asked.length, 2);
+  asked[0]?.reply();
+  assert.deepEqual(await Promise.all(copies), [FOUND, FOUND, FOUND]);
 });

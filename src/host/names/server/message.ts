@@ -20,6 +20,8 @@ import {
   FLAG_TRUNCATED,
   HEADER_BYTES,
   MASK_OPCODE,
+  MASK_RESPONSE_CODE,
+  NOTIMP,
   TYPE_OPT,
   TYPE_SOA,
 } from "./constants.ts";
@@ -31,8 +33,8 @@ export type DnsTransport = "udp" | "tcp";
 export interface DnsQuery {
   /** The whole message. */
   readonly message: Bytes;
-  /** The parts of the name in lower case, `["web", "shop"]`. Other bytes than ASCII are Latin-1 here. */
-  readonly labels: readonly string[];
+  /** In lower case, `web.shop`. Other bytes than ASCII are Latin-1 here, and a dot within a label is `\046`. */
+  readonly name: string;
   /** Type of the wanted records. */
   readonly type: number;
   /** Class of the wanted records. */
@@ -41,6 +43,8 @@ export interface DnsQuery {
   readonly questionEnd: number;
   /** Maximum size of a UDP answer that the sender accepts; null without EDNS (RFC 6891). */
   readonly payloadBytes: number | null;
+  /** The version of EDNS; 0 without it, too. */
+  readonly ednsVersion: number;
 }
 
 /** A record of an answer. Its name is that of the question. */
@@ -65,48 +69,61 @@ const NAME_BYTES = 255;
  */
 const TTL_SECONDS = 0;
 /** Points to the name of the question, which follows the header (RFC 1035 section 4.1.4). */
-const QUESTION_NAME = [0xc0, HEADER_BYTES];
+const QUESTION_NAME = Uint8Array.of(0xc0, HEADER_BYTES);
+/** A record before its data: name, type, class, TTL in four bytes, length in two. */
+const RECORD_HEAD_BYTES = 12;
+/** Offsets in an OPT record (RFC 6891 section 6.1.3). */
+const OPT_FIELDS = { type: 1, payloadBytes: 3, upperCode: 5, version: 6 } as const;
+const DOT = 0x2e;
 
 /** Reads a message that asks one question; null when it is anything else, or damaged. */
 export function readQuery(message: Bytes): DnsQuery | null {
   if (message.length < HEADER_BYTES) return null;
-  const view = new DataView(message.buffer, message.byteOffset, message.length);
-  const [flags, questions, answers, authorities] = [2, 4, 6, 8].map((at) => view.getUint16(at));
-  if (((flags ?? 0) & (FLAG_RESPONSE | MASK_OPCODE)) !== 0) return null;
-  if (questions !== 1 || answers !== 0 || authorities !== 0) return null;
-  const name = readName(message);
-  if (name === null || name.end + 4 > message.length) return null;
-  const questionEnd = name.end + 4;
+  if ((get16(message, 2) & (FLAG_RESPONSE | MASK_OPCODE)) !== 0) return null;
+  if (get16(message, 4) !== 1 || get16(message, 6) !== 0 || get16(message, 8) !== 0) return null;
+  const found = readName(message);
+  if (found === null || found.end + 4 > message.length) return null;
+  const questionEnd = found.end + 4;
+  // The OPT record comes first, unless the message is signed.
+  const hasOpt = get16(message, 10) > 0 && questionEnd + OPT.length <= message.length &&
+    message[questionEnd] === 0 && get16(message, questionEnd + OPT_FIELDS.type) === TYPE_OPT;
   return {
     message,
-    labels: name.labels,
-    type: view.getUint16(name.end),
-    recordClass: view.getUint16(name.end + 2),
+    name: found.name,
+    type: get16(message, found.end),
+    recordClass: get16(message, found.end + 2),
     questionEnd,
-    payloadBytes: readPayloadBytes(view, questionEnd),
+    payloadBytes: hasOpt ? get16(message, questionEnd + OPT_FIELDS.payloadBytes) : null,
+    ednsVersion: hasOpt ? message[questionEnd + OPT_FIELDS.version] ?? 0 : 0,
   };
 }
 
 /** The name after the header. Nothing is before it that a compressed name could refer to. */
-function readName(message: Bytes): { labels: string[]; end: number } | null {
-  const labels: string[] = [];
+function readName(message: Bytes): { name: string; end: number } | null {
+  const codes: number[] = [];
   let at = HEADER_BYTES;
   for (;;) {
     const length = message[at++];
-    if (length === 0) return { labels, end: at };
+    if (length === 0) return { name: String.fromCharCode(...codes).toLowerCase(), end: at };
     const end = at + (length ?? 0);
     if (length === undefined || length > 63 || end > message.length) return null;
     if (end - HEADER_BYTES >= NAME_BYTES) return null;
-    labels.push(String.fromCharCode(...message.subarray(at, end)).toLowerCase());
-    at = end;
+    if (codes.length > 0) codes.push(DOT);
+    for (; at < end; at++) {
+      if (message[at] === DOT) codes.push(...encodeUtf8("\\046"));
+      else codes.push(message[at] ?? 0);
+    }
   }
 }
 
-/** The class of an OPT record is the size. The record comes first, unless the message is signed. */
-function readPayloadBytes(view: DataView, at: number): number | null {
-  const hasOpt = view.getUint16(10) > 0 && at + 5 <= view.byteLength && view.getUint8(at) === 0 &&
-    view.getUint16(at + 1) === TYPE_OPT;
-  return hasOpt ? view.getUint16(at + 3) : null;
+/** The response code in the header of a reply. */
+export function responseCodeOf(reply: Bytes): number {
+  return get16(reply, 2) & MASK_RESPONSE_CODE;
+}
+
+/** Whether a reply has records in its answer, or says that they did not fit. */
+export function hasRecords(reply: Bytes): boolean {
+  return get16(reply, 6) > 0 || (get16(reply, 2) & FLAG_TRUNCATED) !== 0;
 }
 
 /**
@@ -120,23 +137,28 @@ export function writeAnswer(
   code: number,
   records: readonly AnswerRecord[],
 ): Bytes {
-  const options = query.payloadBytes === null ? [] : [OPT];
-  const encoded = (records.length > 0 ? records : [START_OF_AUTHORITY]).map(encodeRecord);
-  let length = query.questionEnd + OPT.length * options.length;
-  const limit = maxBytes(query, transport);
-  const fitting = encoded.filter((record) => (length += record.length) <= limit);
-  const truncated = fitting.length < encoded.length ? FLAG_TRUNCATED : 0;
-  const counts = records.length > 0 ? [fitting.length, 0] : [0, fitting.length];
-  return writeHeader(
-    concatBytes(query.message.subarray(0, query.questionEnd), ...fitting, ...options),
-    code | FLAG_AUTHORITATIVE | truncated,
-    [...counts, options.length],
-  );
+  const all = records.length > 0 ? records : [START_OF_AUTHORITY];
+  let room = maxBytes(query, transport) - query.questionEnd - optBytes(query);
+  const fitting = all.filter(({ data }) => (room -= RECORD_HEAD_BYTES + data.length) >= 0);
+  const truncated = fitting.length < all.length ? FLAG_TRUNCATED : 0;
+  const reply = writeReply(query, FLAG_AUTHORITATIVE | truncated, code, fitting);
+  set16(reply, records.length > 0 ? 6 : 8, fitting.length);
+  return reply;
 }
 
 /** Says that a query cannot be answered. */
-export function writeFailure({ message, questionEnd }: DnsQuery, code: number): Bytes {
-  return writeHeader(message.slice(0, questionEnd), code, [0, 0, 0]);
+export function writeFailure(query: DnsQuery, code: number): Bytes {
+  return writeReply(query, 0, code, []);
+}
+
+/** "Not implemented" for a request that is not a query, such as an update; null for all other messages. */
+export function refuseOpcode(message: Bytes): Bytes | null {
+  const flags = get16(message, 2);
+  const opcode = flags & MASK_OPCODE;
+  if (message.length < HEADER_BYTES || (flags & FLAG_RESPONSE) !== 0 || opcode === 0) return null;
+  const reply = message.slice(0, HEADER_BYTES).fill(0, 4);
+  set16(reply, 2, replyFlags(message) | opcode | NOTIMP);
+  return reply;
 }
 
 function maxBytes({ payloadBytes }: DnsQuery, transport: DnsTransport): number {
@@ -144,25 +166,59 @@ function maxBytes({ payloadBytes }: DnsQuery, transport: DnsTransport): number {
   return Math.min(Math.max(payloadBytes ?? 0, PLAIN_UDP_BYTES), EDNS_UDP_BYTES);
 }
 
-/** Makes the answer's header from that of the query. @param counts answers, authority, additional records */
-function writeHeader(bytes: Bytes, flags: number, counts: readonly number[]): Bytes {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const asked = view.getUint16(2) & FLAG_RECURSION_DESIRED;
-  view.setUint16(2, FLAG_RESPONSE | FLAG_RECURSION_AVAILABLE | asked | flags);
-  for (const [index, count] of counts.entries()) view.setUint16(6 + 2 * index, count);
-  return bytes;
+/** Each reply to a query with an OPT record has one, too (RFC 6891 section 7). */
+function optBytes({ payloadBytes }: DnsQuery): number {
+  return payloadBytes === null ? 0 : OPT.length;
 }
 
-/** Name, type, class, TTL in four bytes, length in two, data. */
-function encodeRecord({ type, data }: AnswerRecord): Bytes {
-  const head = [...QUESTION_NAME, 0, type, 0, CLASS_IN, 0, 0, 0, TTL_SECONDS];
-  return concatBytes(Uint8Array.of(...head, data.length >> 8, data.length & 255), data);
+/** The question, the records and OPT. The caller sets the number of records. */
+function writeReply(
+  query: DnsQuery,
+  flags: number,
+  code: number,
+  records: readonly AnswerRecord[],
+): Bytes {
+  const { message, questionEnd } = query;
+  const end = records.reduce((sum, { data }) => sum + RECORD_HEAD_BYTES + data.length, questionEnd);
+  const reply = new Uint8Array(end + optBytes(query));
+  for (let at = 0; at < questionEnd; at++) reply[at] = message[at] ?? 0;
+  set16(reply, 2, replyFlags(message) | flags | (code & MASK_RESPONSE_CODE));
+  set16(reply, 10, reply.length > end ? 1 : 0);
+  let at = questionEnd;
+  for (const { type, data } of records) {
+    reply.set(QUESTION_NAME, at);
+    set16(reply, at + 2, type);
+    set16(reply, at + 4, CLASS_IN);
+    set16(reply, at + 8, TTL_SECONDS);
+    set16(reply, at + 10, data.length);
+    reply.set(data, at + RECORD_HEAD_BYTES);
+    at += RECORD_HEAD_BYTES + data.length;
+  }
+  if (reply.length > end) {
+    reply.set(OPT, end);
+    reply[end + OPT_FIELDS.upperCode] = code >> 4;
+  }
+  return reply;
+}
+
+function replyFlags(request: Bytes): number {
+  return FLAG_RESPONSE | FLAG_RECURSION_AVAILABLE | (get16(request, 2) & FLAG_RECURSION_DESIRED);
+}
+
+/** Not a `DataView`: V8 would move each small message out of its heap for that, which takes longer than answering. */
+function get16(bytes: Bytes, at: number): number {
+  return (bytes[at] ?? 0) << 8 | (bytes[at + 1] ?? 0);
+}
+
+function set16(bytes: Bytes, at: number, value: number): void {
+  bytes[at] = value >> 8;
+  bytes[at + 1] = value;
 }
 
 /** Names of server and mailbox, then serial number, three intervals, and the time for "there are none". */
 const START_OF_AUTHORITY: AnswerRecord = {
   type: TYPE_SOA,
-  data: concatBytes(Uint8Array.of(...QUESTION_NAME, ...QUESTION_NAME), new Uint8Array(20)),
+  data: concatBytes(QUESTION_NAME, QUESTION_NAME, new Uint8Array(20)),
 };
 
 /** RFC 6891 section 6.1.2: the root's name, type, size of accepted datagrams, version 0, no options. */

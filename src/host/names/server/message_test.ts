@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type Bytes, concatBytes, decodeHex, encodeHex } from "../../../base/mod.ts";
 import { describeReply, makeQuery } from "../testing/messages.ts";
-import { readQuery, writeAnswer } from "./message.ts";
+import { readQuery, refuseOpcode, writeAnswer, writeFailure } from "./message.ts";
 
 // dig +nocookie Web.shop @10.64.0.1, as tcpdump -x shows it: EDNS with 1232 bytes, and the flag AD
 const DIG = "1234012000010000000000010357656204" + "73686f700000010001" + "00002904d0000000000000";
@@ -10,8 +10,8 @@ const DIG = "1234012000010000000000010357656204" + "73686f700000010001" + "00002
 Deno.test("a query of dig, and the answer to it", () => {
   const query = readQuery(decodeHex(DIG));
   assert.ok(query !== null);
-  const { labels, type, recordClass, payloadBytes } = query;
-  assert.deepEqual([labels, type, recordClass, payloadBytes], [["web", "shop"], 1, 1, 1232]);
+  const { name, type, recordClass, payloadBytes } = query;
+  assert.deepEqual([name, type, recordClass, payloadBytes], ["web.shop", 1, 1, 1232]);
   const answer = writeAnswer(query, "udp", 0, [{ type: 1, data: Uint8Array.of(10, 64, 0, 2) }]);
   assert.equal(
     encodeHex(answer),
@@ -19,6 +19,22 @@ Deno.test("a query of dig, and the answer to it", () => {
     "123485800001000100000001" + "035765620473686f700000010001" +
       "c00c0001000100000000" + "00040a400002" + "00002904d0000000000000",
   );
+});
+
+Deno.test("a failure has an OPT record if the query has one, with the upper bits of its code", () => {
+  const query = readQuery(decodeHex(DIG.replace("04d00000", "04d00001")));
+  assert.ok(query !== null);
+  assert.equal(query.ednsVersion, 1);
+  const question = "0001000000000001" + "035765620473686f700000010001";
+  assert.equal(encodeHex(writeFailure(query, 5)), `12348185${question}00002904d0000000000000`);
+  assert.equal(encodeHex(writeFailure(query, 16)), `12348180${question}00002904d0010000000000`);
+});
+
+Deno.test("a request with a different opcode is not implemented, and a reply gets nothing", () => {
+  const refusal = refuseOpcode(decodeHex(DIG.replace("12340120", "12342800")));
+  assert.equal(refusal && encodeHex(refusal), "1234a8840000000000000000");
+  assert.equal(refuseOpcode(decodeHex(DIG.replace("12340120", "1234a800"))), null);
+  assert.equal(refuseOpcode(decodeHex(DIG.slice(0, 40))), null);
 });
 
 /** A query with this question and these numbers of records. */
@@ -58,12 +74,12 @@ for (const [name, message] of Object.entries(NOT_QUERIES)) {
 
 Deno.test("a label that contains a dot is not two labels", () => {
   const query = readQuery(damaged([8, ...new TextEncoder().encode("web.shop"), 0, ...A_IN]));
-  assert.deepEqual(query?.labels, ["web.shop"]);
+  assert.equal(query?.name, "web\\046shop");
 });
 
 Deno.test("the longest name is read", () => {
   const query = readQuery(damaged([...new Array(127).fill([1, 97]).flat(), 0, ...A_IN]));
-  assert.equal(query?.labels.length, 127);
+  assert.equal(query?.name.split(".").length, 127);
 });
 
 Deno.test("random bytes, and queries with some bytes changed, are read or refused", () => {

@@ -1,10 +1,21 @@
 import type { Bytes, Clock, Id, Random } from "../../../base/mod.ts";
 import type { LocalEndpoint } from "../../../model/mod.ts";
-import { answerQuestion } from "./answer.ts";
-import { NOERROR, REFUSED } from "./constants.ts";
-import { Directory, type NetworkNames } from "./directory.ts";
-import { Forwarder, type HostResolver } from "./forwarder.ts";
-import { type DnsTransport, readQuery, writeAnswer, writeFailure } from "./message.ts";
+import { answerQuestion, type NameAnswer } from "./answer.ts";
+import { BADVERS, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
+import { type ClusterNames, Directory, type NameClient } from "./directory.ts";
+import { FormerNames } from "./former_names.ts";
+import { Forwarder } from "./forwarder.ts";
+import {
+  type DnsQuery,
+  type DnsTransport,
+  readQuery,
+  refuseOpcode,
+  responseCodeOf,
+  writeAnswer,
+  writeFailure,
+} from "./message.ts";
+import { Searches } from "./searches.ts";
+import { type Resolver, Upstream } from "./upstream.ts";
 
 /** Where a message comes from. */
 export interface QuerySource {
@@ -14,6 +25,15 @@ export interface QuerySource {
   readonly ip: string;
   /** The answer goes back the same way. */
   readonly transport: DnsTransport;
+}
+
+/** The answer to a message; null when it deserves none. Names of the cluster are answered at once. It never rejects. */
+export type DnsReply = Bytes | null | Promise<Bytes>;
+
+/** The name servers that this host uses itself. */
+export interface HostResolver extends Resolver {
+  /** The host's search list, in lower case. */
+  searchDomains(): readonly string[];
 }
 
 /** What a {@linkcode NameServer} works with. */
@@ -28,37 +48,41 @@ export interface NameServerOptions {
 
 /** Answers the workloads of one host. */
 export class NameServer {
-  readonly #clock: Clock;
-  readonly #random: Random;
+  /** The names of workloads that have ended. */
+  readonly former: FormerNames;
+  readonly #options: NameServerOptions;
+  readonly #upstream: Upstream;
   readonly #forwarder: Forwarder;
-  #directory = new Directory([], []);
+  readonly #searches: Searches;
+  #directory: Directory;
 
   /** Answers nothing before the first {@linkcode NameServer.update}. */
-  constructor({ resolver, clock, random }: NameServerOptions) {
-    this.#clock = clock;
-    this.#random = random;
-    this.#forwarder = new Forwarder(resolver, clock, random);
+  constructor(options: NameServerOptions) {
+    const { resolver, clock, random } = options;
+    this.#options = options;
+    this.former = new FormerNames(clock);
+    this.#upstream = new Upstream(resolver, clock, random);
+    this.#forwarder = new Forwarder(clock);
+    this.#searches = new Searches(clock);
+    this.#directory = new Directory({ networks: [] }, [], this.former);
   }
 
   /** Replaces the names, and the workloads of this host that may ask for them. */
-  update(
-    { networks }: { readonly networks: readonly NetworkNames[] },
-    local: readonly LocalEndpoint[],
-  ): void {
-    this.#directory = new Directory(networks, local);
+  update(names: ClusterNames, local: readonly LocalEndpoint[]): void {
+    this.former.update(names.networks);
+    this.#directory = new Directory(names, local, this.former);
   }
 
-  /** The answer to a message; null when it deserves none. It never rejects. */
-  async answer(message: Bytes, { networkId, ip, transport }: QuerySource): Promise<Bytes | null> {
-    const query = readQuery(message);
+  /** Answers a workload that has asked the name server of one of its networks. */
+  answer(message: Bytes, { networkId, ip, transport }: QuerySource): DnsReply {
     const client = this.#directory.find(networkId, ip);
-    if (query === null || client === null) return null;
-    const answer = answerQuestion(query, client.networks, this.#random);
-    if (answer !== null) return writeAnswer(query, transport, answer.code, answer.records);
-    // The host's resolver would carry data out of these networks in the names that it is asked for.
-    const hasWayOut = client.networks.some(({ internal }) => !internal);
-    if (!hasWayOut) return writeFailure(query, REFUSED);
-    return await this.#forwarder.forward(query, transport, client.id);
+    if (client === null) return null;
+    const query = readQuery(message);
+    if (query === null) return refuseOpcode(message);
+    if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
+    const answer = this.#find(query, client);
+    if (answer === null) return this.#askHost(query, transport, client);
+    return this.#write(query, transport, client, answer);
   }
 
   /**
@@ -68,20 +92,43 @@ export class NameServer {
    * @param path of the container's namespace
    */
   inFrontOf(
-    resolver: HostResolver,
+    resolver: Resolver,
     path: string,
-  ): (message: Bytes, transport: DnsTransport) => Promise<Bytes | null> {
-    const forwarder = new Forwarder(resolver, this.#clock, this.#random);
-    return async (message, transport) => {
+  ): (message: Bytes, transport: DnsTransport) => DnsReply {
+    const upstream = new Upstream(resolver, this.#options.clock, this.#options.random);
+    return (message, transport) => {
       const query = readQuery(message);
-      if (query === null) return null;
-      const answer = answerQuestion(
-        query,
-        this.#directory.findAt(path)?.networks ?? [],
-        this.#random,
-      );
-      if (answer?.code === NOERROR) return writeAnswer(query, transport, NOERROR, answer.records);
-      return await forwarder.forward(query, transport, path);
+      if (query === null) return refuseOpcode(message);
+      if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
+      const client = this.#directory.findAt(path);
+      const answer = client && this.#find(query, client);
+      if (client !== null && answer?.code === NOERROR) {
+        return this.#write(query, transport, client, answer);
+      }
+      return this.#forwarder.forward(upstream, query, transport, path);
     };
+  }
+
+  #find(query: DnsQuery, client: NameClient): NameAnswer | null {
+    const { resolver, random } = this.#options;
+    return answerQuestion(query, client.networks, random) ??
+      this.#searches.continued(client.id, query, resolver.searchDomains());
+  }
+
+  #write(query: DnsQuery, transport: DnsTransport, client: NameClient, answer: NameAnswer): Bytes {
+    this.#searches.note(client.id, query, answer);
+    return writeAnswer(query, transport, answer.code, answer.records);
+  }
+
+  async #askHost(query: DnsQuery, transport: DnsTransport, client: NameClient): Promise<Bytes> {
+    // The host's resolver would carry data out of these networks in the names that it is asked for.
+    const hasWayOut = client.networks.some(({ internal }) => !internal);
+    const reply = hasWayOut
+      ? await this.#forwarder.forward(this.#upstream, query, transport, client.id)
+      : writeFailure(query, REFUSED);
+    // Many servers, such as systemd-resolved, refuse an address of a single label. A mistyped name is not a failure.
+    const isShort = !query.name.includes(".") && [TYPE_A, TYPE_AAAA].includes(query.type);
+    const isUnknown = isShort && ![NOERROR, NXDOMAIN].includes(responseCodeOf(reply));
+    return isUnknown ? writeAnswer(query, transport, NXDOMAIN, []) : reply;
   }
 }

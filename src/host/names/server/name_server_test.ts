@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
-import type { Bytes, Clock, Random } from "../../../base/mod.ts";
+import type { Bytes, Random } from "../../../base/mod.ts";
+import { HandClock } from "../../../base/testing/clock.ts";
+import type { ProjectedNetwork } from "../../../model/mod.ts";
 import {
   describeReply,
   endpointOf,
@@ -15,12 +17,11 @@ import { NameServer } from "./name_server.ts";
 const SHOP = networkOf(1, "shop", [
   endpointOf(1, 2, "web", ["www"]),
   endpointOf(1, 3, "cart", ["www"]),
-  endpointOf(1, 4, null),
+  endpointOf(1, 4, null, ["files.example.test", "safe.bank"]),
 ]);
 const BANK = networkOf(2, "bank", [endpointOf(2, 2, "web"), endpointOf(2, 3, "vault")], true);
 const LOG = networkOf(3, "log", [endpointOf(3, 2, "disk")]);
 
-const clock: Clock = { nowMs: () => 0, monotonicMs: () => 0, schedule: () => () => {} };
 /** Draws 0, 1, 2, … */
 function counting(): Random {
   let next = 0;
@@ -28,36 +29,40 @@ function counting(): Random {
 }
 
 /** A server whose host resolver answers with the question, and notes it. */
-function start() {
+function start({ code = 0, isContainer = false } = {}) {
+  const clock = new HandClock();
   const forwarded: Bytes[] = [];
   const server = new NameServer({
     clock,
     random: counting(),
     resolver: {
       servers: () => ["127.0.0.53"],
+      searchDomains: () => ["corp.test"],
       ask: ({ query }) => {
         forwarded.push(query);
         const reply = query.slice();
-        reply.set([0x81, 0x80], 2);
+        reply.set([0x81, 0x80 | code], 2);
         return Promise.resolve(reply);
       },
     },
   });
-  server.update(projectionOf(SHOP, BANK, LOG), [
+  const local = [
     localOf("web", 1, 2),
     localOf("both", 1, 3),
     localOf("vault", 2, 2),
     localOf("both", 2, 3),
-  ]);
+  ].map((one) => ({ ...one, isContainer }));
+  const update = (shop: ProjectedNetwork) => server.update(projectionOf(shop, BANK, LOG), local);
+  update(SHOP);
   /** `ip` asks on the network of its address. */
   const ask = async (ip: string, name: string, type: keyof typeof TYPES = "A") => {
     const networkId = idOf(Number(ip.split(".")[2]));
     const origin = { networkId, ip, transport: "udp" } as const;
     const before = forwarded.length;
     const reply = describeReply(await server.answer(makeQuery(name, type), origin));
-    return forwarded.length > before ? "forwarded" : reply;
+    return forwarded.length > before && code === 0 ? "forwarded" : reply;
   };
-  return { ask };
+  return { ask, update, clock, server };
 }
 
 const ON_SHOP = "10.64.1.2";
@@ -70,8 +75,14 @@ const CASES: readonly (readonly [string, string, keyof typeof TYPES, string])[] 
   [ON_SHOP, "web.Shop", "A", "NOERROR A 10.64.1.2"],
   [ON_SHOP, "web", "AAAA", "NOERROR SOA"],
   [ON_SHOP, "web", "TXT", "NOERROR SOA"],
-  [ON_SHOP, "nobody", "A", "NXDOMAIN SOA"],
-  [ON_SHOP, "nobody", "AAAA", "NXDOMAIN SOA"],
+  [ON_SHOP, "web.agent.internal", "A", "NOERROR A 10.64.1.2"],
+  [ON_SHOP, "web.shop.agent.internal", "A", "NOERROR A 10.64.1.2"],
+  [ON_SHOP, "www.example.agent.internal", "A", "NXDOMAIN SOA"],
+  [ON_SHOP, "nobody.agent.internal", "A", "NXDOMAIN SOA"],
+  [ON_SHOP, "nobody.shop", "A", "NXDOMAIN SOA"],
+  [ON_SHOP, "shop", "A", "NOERROR SOA"],
+  [ON_SHOP, "files.example.test", "A", "NOERROR A 10.64.1.4"],
+  [ON_SHOP, "files.example.test.shop", "A", "NOERROR A 10.64.1.4"],
   [ON_SHOP, "2.1.64.10.in-addr.arpa", "PTR", "NOERROR PTR web.shop"],
   [ON_SHOP, "2.1.64.10.in-addr.arpa", "TXT", "NOERROR SOA"],
   [ON_SHOP, "4.1.64.10.in-addr.arpa", "PTR", "NXDOMAIN SOA"],
@@ -79,16 +90,21 @@ const CASES: readonly (readonly [string, string, keyof typeof TYPES, string])[] 
   // Everything else is for the host's resolver.
   [ON_SHOP, "", "A", "forwarded"],
   [ON_SHOP, "www.example", "A", "forwarded"],
-  [ON_SHOP, "google.shop", "A", "forwarded"],
+  [ON_SHOP, "nas", "A", "forwarded"],
+  [ON_SHOP, "com", "DS", "forwarded"],
+  [ON_SHOP, "shop", "DS", "forwarded"],
+  [ON_SHOP, "web.corp.test", "A", "forwarded"],
   [ON_SHOP, "a.web.shop", "A", "forwarded"],
   [ON_SHOP, "256.1.64.10.in-addr.arpa", "PTR", "forwarded"],
   // A workload on two networks knows the names of both, on whichever it asks.
   [ON_BOTH, "vault", "A", "NOERROR A 10.64.2.3"],
   [ON_BOTH, "web.bank", "A", "NOERROR A 10.64.2.2"],
+  [ON_BOTH, "safe.bank", "A", "NXDOMAIN SOA"],
   [ON_BOTH, "www.example", "A", "forwarded"],
   ["10.64.2.3", "cart", "A", "NOERROR A 10.64.1.3"],
   // Without a way out, nothing is forwarded.
   [ON_BANK, "vault", "A", "NOERROR A 10.64.2.3"],
+  [ON_BANK, "nobody", "A", "NXDOMAIN SOA"],
   [ON_BANK, "www.example", "A", "REFUSED"],
   [ON_BANK, "2.1.64.10.in-addr.arpa", "PTR", "REFUSED"],
   // No workload of this host has these addresses.
@@ -104,7 +120,8 @@ for (const [ip, name, type, expected] of CASES) {
 
 Deno.test("a workload learns only the names of its own networks", async () => {
   const { ask } = start();
-  assert.equal(await ask(ON_SHOP, "vault"), "NXDOMAIN SOA");
+  assert.equal(await ask(ON_SHOP, "vault"), "forwarded");
+  assert.equal(await ask(ON_SHOP, "vault.agent.internal"), "NXDOMAIN SOA");
   assert.equal(await ask(ON_SHOP, "vault.bank"), "forwarded");
   assert.equal(await ask(ON_SHOP, "3.2.64.10.in-addr.arpa", "PTR"), "forwarded");
 });
@@ -116,12 +133,72 @@ Deno.test("each address of a name comes first in turn", async () => {
     "NOERROR A 10.64.1.2 A 10.64.1.3",
     "NOERROR A 10.64.1.3 A 10.64.1.2",
   ]);
-  assert.equal(await ask(ON_BOTH, "web"), "NOERROR A 10.64.1.2 A 10.64.2.2");
+});
+
+Deno.test("the first network of a workload wins, and for a container the first by name", async () => {
+  assert.equal(await start().ask(ON_BOTH, "web"), "NOERROR A 10.64.1.2");
+  assert.equal(await start({ isContainer: true }).ask(ON_BOTH, "web"), "NOERROR A 10.64.2.2");
+});
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+const without = (last: number): ProjectedNetwork => ({
+  ...SHOP,
+  endpoints: SHOP.endpoints.filter(({ ip }) => ip !== `10.64.1.${last}`),
+});
+
+Deno.test("the name of a workload that has ended is not asked outside for a day", async () => {
+  const { ask, update, clock } = start();
+  update(without(4));
+  clock.pass(DAY_MS - 1);
+  assert.equal(await ask(ON_SHOP, "files.example.test"), "NXDOMAIN SOA");
+  clock.pass(1);
+  assert.equal(await ask(ON_SHOP, "files.example.test"), "forwarded");
+});
+
+Deno.test("a name that was taken from a running workload is free at once", async () => {
+  const { ask, update } = start();
+  update({ ...SHOP, endpoints: SHOP.endpoints.map((one) => ({ ...one, aliases: [] })) });
+  assert.equal(await ask(ON_SHOP, "files.example.test"), "forwarded");
+});
+
+Deno.test("during a restart, a name does not lead to a different network", async () => {
+  const { ask, update, clock } = start();
+  update(without(2));
+  assert.equal(await ask(ON_BOTH, "web"), "NXDOMAIN SOA");
+  clock.pass(60_000);
+  assert.equal(await ask(ON_BOTH, "web"), "NOERROR A 10.64.2.2");
+  update(SHOP);
+  assert.equal(await ask(ON_BOTH, "web"), "NOERROR A 10.64.1.2");
+});
+
+Deno.test("a search for a name of the cluster does not go on in the host's domains", async () => {
+  const { ask, update, clock } = start();
+  assert.equal(await ask(ON_SHOP, "cart.agent.internal", "AAAA"), "NOERROR SOA");
+  assert.equal(await ask(ON_SHOP, "cart.corp.test", "AAAA"), "NOERROR SOA");
+  assert.equal(await ask(ON_SHOP, "cart.corp.test"), "forwarded");
+  assert.equal(await ask(ON_SHOP, "cart.example", "AAAA"), "forwarded");
+  assert.equal(await ask(ON_BOTH, "cart.corp.test", "AAAA"), "forwarded");
+  update(without(3));
+  for (const name of ["cart.agent.internal", "cart.corp.test", "cart"]) {
+    assert.equal(await ask(ON_SHOP, name), "NXDOMAIN SOA");
+  }
+  clock.pass(1_000);
+  assert.equal(await ask(ON_SHOP, "cart.corp.test"), "forwarded");
+  await ask(ON_SHOP, "wiki.agent.internal");
+  assert.equal(await ask(ON_SHOP, "wiki.corp.test"), "forwarded");
+});
+
+Deno.test("a single label that the host's server refuses does not exist", async () => {
+  const { ask } = start({ code: 2 });
+  assert.equal(await ask(ON_SHOP, "nobody"), "NXDOMAIN SOA");
+  assert.equal(await ask(ON_SHOP, "com", "DS"), "SERVFAIL");
+  assert.equal(await ask(ON_SHOP, "www.example"), "SERVFAIL");
 });
 
 Deno.test("before the first projection there is no answer", async () => {
-  const resolver = { servers: () => [], ask: () => Promise.reject(new TypeError("not expected")) };
-  const server = new NameServer({ clock, random: counting(), resolver });
+  const ask = () => Promise.reject(new TypeError("not expected"));
+  const resolver = { servers: () => [], searchDomains: () => [], ask };
+  const server = new NameServer({ clock: new HandClock(), random: counting(), resolver });
   const origin = { networkId: idOf(1), ip: ON_SHOP, transport: "udp" } as const;
   assert.equal(await server.answer(makeQuery("web"), origin), null);
 });

@@ -7,7 +7,16 @@ import type {
 } from "../../../model/mod.ts";
 
 /** Types of records by their names. */
-export const TYPES = { A: 1, SOA: 6, PTR: 12, TXT: 16, AAAA: 28, OPT: 41, ANY: 255 } as const;
+export const TYPES = {
+  A: 1,
+  SOA: 6,
+  PTR: 12,
+  TXT: 16,
+  AAAA: 28,
+  OPT: 41,
+  DS: 43,
+  ANY: 255,
+} as const;
 
 /** A query as `dig` sends it. */
 export function makeQuery(

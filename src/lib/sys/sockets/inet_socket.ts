@@ -3,6 +3,7 @@ import {
   AF_INET,
   EINPROGRESS,
   MSG_DONTWAIT,
+  SO_RCVBUFFORCE,
   SO_REUSEADDR,
   SOCK_CLOEXEC,
   SOCK_DGRAM,
@@ -11,9 +12,10 @@ import {
   SOL_SOCKET,
 } from "../constants.ts";
 import { closeDescriptor } from "../descriptor.ts";
-import { check, SyscallError } from "../errors.ts";
+import { check, isErrno, SyscallError } from "../errors.ts";
 import { ffiBytes, libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
+import { BATCH_DATAGRAMS, DatagramBatch, SOCKADDR_IN_BYTES } from "./datagram_batch.ts";
 import { setSocketOption } from "./netlink_socket.ts";
 
 /** An IPv4 address of a namespace, and a port. */
@@ -37,48 +39,76 @@ export interface DatagramChannel {
   close(): void;
 }
 
-/** struct sockaddr_in: u16 family, u16be port, 4 bytes address, 8 bytes padding. */
-const SOCKADDR_IN_BYTES = 16;
 /** Maximum number of connections that wait to be accepted. */
 const BACKLOG = 64;
-/** Longer than any datagram. All sockets share it, because receiving is synchronous. */
-const receiveBuffer = new Uint8Array(64 * 1024);
-const senderAddress = new Uint8Array(SOCKADDR_IN_BYTES);
-const senderLength = new Uint32Array(1);
+/** Maximum size of the queue of a UDP socket: room for a burst of some 5,000 short datagrams. */
+const QUEUE_BYTES = 2 << 20;
+/** Maximum number of senders whose addresses are kept as text. */
+const KNOWN_PEERS = 256;
+
+/** All sockets share them, because receiving is synchronous. Made when needed: most commands open no socket. */
+let batches: { readonly incoming: DatagramBatch; readonly outgoing: DatagramBatch } | undefined;
 
 /** A UDP socket at an address of a namespace. */
 export class UdpSocket {
   readonly fd: number;
+  /** By their IPv4 addresses. */
+  readonly #hosts = new Map<number, string>();
+  /** While a listener runs: the sender of its datagram. */
+  #sender: SocketAddress | null = null;
+  /** The place of that datagram in its batch. */
+  #slot = 0;
+  #isClosed = false;
 
   /** @throws {SyscallError} `EADDRNOTAVAIL` when the namespace does not have the address */
   constructor(address: LocalAddress) {
     this.fd = openBound(address, SOCK_DGRAM);
   }
 
-  /** The next queued datagram, or null. */
-  receive(): { readonly datagram: Bytes; readonly from: SocketAddress } | null {
-    const { length } = receiveBuffer;
-    senderLength[0] = SOCKADDR_IN_BYTES;
-    const got = libc.recvfrom(
-      this.fd,
-      receiveBuffer,
-      BigInt(length),
-      MSG_DONTWAIT,
-      senderAddress,
-      senderLength,
-    );
-    // Errors are about earlier datagrams, such as one that was sent to a closed port.
-    if (got === -1) return null;
-    const port = new DataView(senderAddress.buffer).getUint16(2);
-    const ip = IpAddress.fromBytes(senderAddress.subarray(4, 8));
-    return { datagram: receiveBuffer.slice(0, got), from: socketAddress(`${ip}`, port) };
+  /**
+   * Calls `listener` for a batch of queued datagrams. Its replies to their senders leave in one system call, too.
+   *
+   * @returns whether more may be queued
+   */
+  receive(listener: DatagramListener): boolean {
+    batches ??= { incoming: new DatagramBatch(), outgoing: new DatagramBatch() };
+    const { incoming, outgoing } = batches;
+    const count = incoming.receive(this.fd);
+    for (this.#slot = 0; this.#slot < count && !this.#isClosed; this.#slot++) {
+      const { ip, port } = incoming.sender(this.#slot);
+      this.#sender = socketAddress(this.#hostOf(ip), port);
+      listener(incoming.datagram(this.#slot), this.#sender);
+    }
+    this.#sender = null;
+    outgoing.flush(this.fd);
+    return count === BATCH_DATAGRAMS && !this.#isClosed;
   }
 
-  /** As {@linkcode DatagramChannel.send} while the socket is open. */
-  send(datagram: Uint8Array, { host, port }: SocketAddress): void {
+  /** As {@linkcode DatagramChannel.send}. */
+  send(datagram: Uint8Array, to: SocketAddress): void {
+    if (this.#isClosed) return;
+    if (to === this.#sender && batches !== undefined) {
+      return batches.outgoing.queue(this.fd, datagram, batches.incoming, this.#slot);
+    }
     const bytes = ffiBytes(datagram);
-    const to = encodeAddress(host, port);
-    libc.sendto(this.fd, bytes, BigInt(bytes.length), MSG_DONTWAIT, to, to.length);
+    const address = encodeAddress(to.host, to.port);
+    libc.sendto(this.fd, bytes, BigInt(bytes.length), MSG_DONTWAIT, address, address.length);
+  }
+
+  /** Sends what is queued, and nothing afterwards. Call it before the descriptor is closed. */
+  end(): void {
+    if (this.#sender !== null) batches?.outgoing.flush(this.fd);
+    this.#isClosed = true;
+  }
+
+  #hostOf(ip: number): string {
+    let host = this.#hosts.get(ip);
+    if (host === undefined) {
+      if (this.#hosts.size >= KNOWN_PEERS) this.#hosts.clear();
+      host = [24, 16, 8, 0].map((shift) => ip >>> shift & 255).join(".");
+      this.#hosts.set(ip, host);
+    }
+    return host;
   }
 }
 
@@ -123,11 +153,21 @@ function openBound({ namespace, ip, port }: LocalAddress, type: number): number 
   try {
     // Connections of an earlier process may still be in the state TIME_WAIT.
     if (type === SOCK_STREAM) setSocketOption(fd, SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR");
+    else enlargeQueue(fd);
     check(libc.bind(fd, encodeAddress(ip, port), SOCKADDR_IN_BYTES), "bind", `${ip}:${port}`);
     return fd;
   } catch (error) {
     closeDescriptor(fd);
     throw error;
+  }
+}
+
+function enlargeQueue(fd: number): void {
+  try {
+    setSocketOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, QUEUE_BYTES, "SO_RCVBUFFORCE");
+  } catch (error) {
+    // Root of a user namespace keeps the usual size.
+    if (!isErrno(error, "EPERM")) throw error;
   }
 }
 

@@ -48,3 +48,28 @@ Deno.test("an address that the namespace does not have is an error", async () =>
   );
   assert.throws(() => listenTcp(address), /bind 10\.64\.0\.1:53 .*ADDRNOTAVAIL/);
 });
+
+Deno.test("a burst of datagrams is queued, and each sender gets the replies to its own", async () => {
+  using namespace = openLoopback();
+  await using watcher = new Watcher();
+  const server = watcher.openDatagrams(
+    { namespace, ip: "127.0.0.1", port: 53 },
+    (datagram, from) => {
+      // The kernel refuses the first, because it is too long. That must not cost the rest of the batch.
+      server.send(new Uint8Array(65_530), from);
+      server.send(datagram, from);
+    },
+  );
+  const sent = Array.from({ length: 1_000 }, (_, number) => number);
+  await Promise.all([2, 3].map(async (last) => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const replies: string[] = [];
+    const client = watcher.openDatagrams({ namespace, ip: `127.0.0.${last}`, port: 0 }, (reply) => {
+      if (replies.push(new TextDecoder().decode(reply)) === sent.length) resolve();
+    });
+    const texts = sent.map((number) => `${last} ${number}`);
+    for (const text of texts) client.send(encodeUtf8(text), socketAddress("127.0.0.1", 53));
+    await promise;
+    assert.deepEqual(replies.toSorted(), texts.toSorted());
+  }));
+});

@@ -1,0 +1,89 @@
+import type { Bytes } from "../../../base/mod.ts";
+import { MSG_DONTWAIT } from "../constants.ts";
+import { addressOf, libc, pinnedBytes } from "../libc.ts";
+
+/** Maximum number of datagrams per system call. */
+export const BATCH_DATAGRAMS = 32;
+/** struct sockaddr_in: u16 family, u16be port, 4 bytes address, 8 bytes padding. */
+export const SOCKADDR_IN_BYTES = 16;
+
+/** Longer than any datagram. Pages that are never written take no memory. */
+const SLOT_BYTES = 1 << 16;
+
+// struct mmsghdr and struct iovec: see the table in netlink_receiver.ts.
+const HEADER_BYTES = 64;
+const NAMELEN = 8;
+const IOVEC = 16;
+const IOVEC_COUNT = 24;
+const RECEIVED = 56;
+const IOVEC_BYTES = 16;
+const IOVEC_LENGTH = 8;
+
+const IOVECS = BATCH_DATAGRAMS * HEADER_BYTES;
+const PEERS = IOVECS + BATCH_DATAGRAMS * IOVEC_BYTES;
+const SLOTS = PEERS + BATCH_DATAGRAMS * SOCKADDR_IN_BYTES;
+
+/** The memory of `recvmmsg(2)` or `sendmmsg(2)` for IPv4 datagrams. One batch serves one of the two. */
+export class DatagramBatch {
+  /** All in one buffer: memory that only a raw address refers to would be garbage collected. */
+  readonly #memory = pinnedBytes(SLOTS + BATCH_DATAGRAMS * SLOT_BYTES);
+  readonly #view = new DataView(this.#memory.buffer);
+  #queued = 0;
+
+  constructor() {
+    const base = addressOf(this.#memory);
+    const point = (at: number, to: number) => this.#view.setBigUint64(at, base + BigInt(to), true);
+    for (let slot = 0; slot < BATCH_DATAGRAMS; slot++) {
+      const [header, iovec] = [slot * HEADER_BYTES, IOVECS + slot * IOVEC_BYTES];
+      point(header, PEERS + slot * SOCKADDR_IN_BYTES);
+      this.#view.setUint32(header + NAMELEN, SOCKADDR_IN_BYTES, true);
+      point(header + IOVEC, iovec);
+      this.#view.setUint32(header + IOVEC_COUNT, 1, true);
+      point(iovec, SLOTS + slot * SLOT_BYTES);
+      this.#view.setUint32(iovec + IOVEC_LENGTH, SLOT_BYTES, true);
+    }
+  }
+
+  /** Replaces the content with datagrams that are queued on a socket, and returns their number. */
+  receive(fd: number): number {
+    // Errors are about earlier datagrams, such as one that was sent to a closed port.
+    return Math.max(0, libc.recvmmsg(fd, this.#memory, BATCH_DATAGRAMS, MSG_DONTWAIT, null));
+  }
+
+  /** A copy of a received datagram. */
+  datagram(slot: number): Bytes {
+    const start = SLOTS + slot * SLOT_BYTES;
+    return this.#memory.slice(
+      start,
+      start + this.#view.getUint32(slot * HEADER_BYTES + RECEIVED, true),
+    );
+  }
+
+  /** The sender of a received datagram: its IPv4 address as a number, and its port. */
+  sender(slot: number): { readonly ip: number; readonly port: number } {
+    const peer = PEERS + slot * SOCKADDR_IN_BYTES;
+    return { ip: this.#view.getInt32(peer + 4), port: this.#view.getUint16(peer + 2) };
+  }
+
+  /** Queues a reply to a datagram of a received batch, and sends a full batch. Flush before a different socket uses it. */
+  queue(fd: number, datagram: Uint8Array, received: DatagramBatch, place: number): void {
+    if (datagram.length > SLOT_BYTES) return;
+    const slot = this.#queued++;
+    const [from, to] = [PEERS + place * SOCKADDR_IN_BYTES, PEERS + slot * SOCKADDR_IN_BYTES];
+    // Family and port, then the address.
+    this.#view.setInt32(to, received.#view.getInt32(from));
+    this.#view.setInt32(to + 4, received.#view.getInt32(from + 4));
+    this.#memory.set(datagram, SLOTS + slot * SLOT_BYTES);
+    this.#view.setUint32(IOVECS + slot * IOVEC_BYTES + IOVEC_LENGTH, datagram.length, true);
+    if (this.#queued === BATCH_DATAGRAMS) this.flush(fd);
+  }
+
+  /** Sends what is queued, and drops each datagram that the kernel refuses. */
+  flush(fd: number): void {
+    for (let done = 0; done < this.#queued;) {
+      const rest = done === 0 ? this.#memory : this.#memory.subarray(done * HEADER_BYTES);
+      done += Math.max(1, libc.sendmmsg(fd, rest, this.#queued - done, MSG_DONTWAIT));
+    }
+    this.#queued = 0;
+  }
+}
