@@ -115,6 +115,8 @@ function testJob(deno: string, work: string, run: TestRun, filter: string | unde
     `import ${JSON.stringify(`file://${Deno.cwd()}/${file}`)};\n`
   );
   Deno.writeTextFileSync(entry, imports.join(""));
+  // A host keeps only two programs unpacked. A third one would delete what the other tests are using.
+  const runtime = `${work}/runtime${run.suite === "upgrade" ? `-${name}` : ""}`;
   const command = [
     deno,
     "test",
@@ -136,7 +138,7 @@ function testJob(deno: string, work: string, run: TestRun, filter: string | unde
         // Temporary files go to a directory that is removed even if the test is killed.
         : await capture(command, {
           ...(run.place === "whole-host" ? {} : { cpu }),
-          env: { ...env, TMPDIR: work, AGENT_LAB_RUNTIME: `${work}/runtime` },
+          env: { ...env, TMPDIR: work, AGENT_LAB_RUNTIME: runtime },
           apart: "machine",
         });
       const xml = exists(report) ? Deno.readTextFileSync(report) : undefined;

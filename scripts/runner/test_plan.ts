@@ -27,7 +27,17 @@ export interface TestRun {
 }
 
 /** Order of the known suites; others follow by name. */
-const order = ["unit", "golden", "scenarios", "sim", "integration", "e2e", "pki", "containers"];
+const order = [
+  "unit",
+  "golden",
+  "scenarios",
+  "sim",
+  "integration",
+  "e2e",
+  "upgrade",
+  "pki",
+  "containers",
+];
 
 /** `src` and `scripts` have their tests beside the code; each folder of `tests` is a suite. */
 export function suiteOf(path: string): string {
@@ -50,7 +60,7 @@ export function filesOf(files: readonly TestFile[], suite: string | undefined): 
 }
 
 /** Suites whose files run separately, each with its own time limit: they are long, and mostly wait. */
-const longSuites = ["e2e", "pki", "containers", "life"];
+const longSuites = ["e2e", "upgrade", "pki", "containers", "life"];
 
 /**
  * Splits files into runs. Files that need features which this kernel lacks run in the guest. There each file

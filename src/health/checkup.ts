@@ -53,8 +53,12 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
   ],
   [
     "versions",
-    ({ nodes: [node] = [], host }) =>
-      node ? `All hosts run ${node.agentVersion}` : host && `This host runs ${host.agentVersion}`,
+    ({ nodes: [node] = [], host, cluster }) =>
+      node
+        ? `All hosts run ${node.agentVersion}${
+          cluster?.level === undefined ? "" : `, at format level ${cluster.level}`
+        }`
+        : host && `This host runs ${host.agentVersion}`,
   ],
 ];
 

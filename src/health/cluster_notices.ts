@@ -4,6 +4,7 @@ import type { NodeView } from "../protocol/schema/mod.ts";
 import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
+import { upgradeNotices } from "./upgrade_notices.ts";
 import * as say from "./wording.ts";
 
 /** Maximum time before its end at which a certificate needs a look. */
@@ -28,8 +29,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* abilityNotices(observation);
   yield* keyNotices(observation);
   yield* authorityNotices(observation);
-  const versions = new Set(nodes.map(({ agentVersion }) => agentVersion));
-  if (versions.size > 1) yield say.mixedVersions(say.listed([...versions].sort()));
+  yield* upgradeNotices(nodes);
 }
 
 function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): Iterable<Notice> {

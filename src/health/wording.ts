@@ -293,10 +293,20 @@ export const datesRefused = (host: string, time: string): Notice => ({
 
 // Versions
 
-export const mixedVersions = (versions: string): Notice => ({
+export const mixedVersions = (
+  versions: string,
+  { upgraded, older, holding }: {
+    readonly upgraded: string;
+    readonly older: string;
+    readonly holding: string | null;
+  },
+): Notice => ({
   subject: "versions",
   tone: "warn",
   title: `Hosts run different versions: ${versions}`,
-  text: "Versions should differ only during an upgrade.",
+  text: `The newest one runs on ${upgraded} hosts. Upgrade ${older}.` +
+    (holding === null
+      ? ""
+      : ` The cluster's format level, and so new features, wait for ${holding}.`),
   command: "agent node ls",
 });

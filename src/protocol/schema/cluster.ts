@@ -46,6 +46,10 @@ export const clusterView = named(
   shape({
     id: common.id,
     incarnation: [id, "Changes with each recovery and each restore."],
+    level: [
+      wholeNumber.optional(),
+      "Format level: it rises when all managers are upgraded. A leader of level 2 does not name it.",
+    ],
     settings: [settings, "Current settings."],
     revision: [wholeNumber, "Revision of the last change of settings."],
   }),

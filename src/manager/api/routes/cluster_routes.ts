@@ -159,8 +159,8 @@ export const clusterRoutes: readonly Route<ClusterContext>[] = [
 ];
 
 function answerOf(state: View["state"], settings: Settings, revision: number): Answer<ClusterView> {
-  const { clusterId, incarnation } = state;
-  return { body: { id: clusterId, incarnation, settings, revision }, revision };
+  const { clusterId, incarnation, level } = state;
+  return { body: { id: clusterId, incarnation, level, settings, revision }, revision };
 }
 
 /** The settings of a patch. Its type also allows `undefined`, which JSON does not have. */

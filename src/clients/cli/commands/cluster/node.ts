@@ -1,4 +1,4 @@
-import { lackingNotices, nodeFaultNotices } from "../../../../health/mod.ts";
+import { lackingNotices, nodeFaultNotices, upgradeNotices } from "../../../../health/mod.ts";
 import type { NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -150,7 +150,8 @@ function formatNodes(nodes: readonly NodeView[]): string {
     lastError === null ? [] : [`\n${hostname}: ${lastError}\n`]
   );
   return table + faults.join("") + formatNotices(lackingNotices("encryption", nodes)) +
-    formatNotices(lackingNotices("gateway", nodes)) + nodes.map(formatUnguarded).join("");
+    formatNotices(lackingNotices("gateway", nodes)) + formatNotices(upgradeNotices(nodes)) +
+    nodes.map(formatUnguarded).join("");
 }
 
 function formatNode(node: NodeView): string {

@@ -1,0 +1,159 @@
+// needs: root netns vxlan nft
+import assert from "node:assert/strict";
+import { OWN_LEVEL } from "../../src/protocol/mod.ts";
+import { AGENT, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
+import { ask, serve } from "../lab/cluster/greetings.ts";
+import { assertNothingLost, Writer } from "../lab/cluster/managers.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { Pinger } from "../lab/traffic/pinger.ts";
+import { MixedCluster, releasedProgram } from "./rolling.ts";
+
+/** The fields of each kind of object that change only when somebody changes them. */
+const STORED = {
+  nodes: "id index hostname role labels controlAddress joinedAt",
+  networks: "id name vni subnet labels mtuBytes allowedNodes internal createdAt",
+  endpoints: "id networkId nodeId name aliases ports ip mac createdAt",
+  tokens: "id role createdAt",
+  operators: "id name role state createdAt",
+  events: "revision action object changes",
+};
+
+/** All that the leader has stored, one line for each object. */
+async function stored(host: ClusterHost): Promise<string[]> {
+  const { id, settings } = await host.socket.get<{ id: string; settings: object }>("/v1/cluster");
+  const lines = [id, ...Object.entries(settings).map((setting) => setting.join(" "))];
+  for (const [kind, fields] of Object.entries(STORED)) {
+    const { items } = await host.socket.get<{ items: Record<string, unknown>[] }>(
+      `/v1/${kind}?limit=1000`,
+    );
+    lines.push(
+      ...items.map((item) =>
+        JSON.stringify([kind, ...fields.split(" ").map((field) => item[field])])
+      ),
+    );
+  }
+  return lines;
+}
+
+async function assertHas(host: ClusterHost, before: readonly string[]): Promise<void> {
+  const now = new Set(await stored(host));
+  assert.deepEqual(before.filter((line) => !now.has(line)), []);
+}
+
+Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet and no write", async (t) => {
+  const old = await releasedProgram("a1c3dc2");
+  await withHosts(5, async (_lab, [one, two, three, worker, spare]) => {
+    const cluster = await MixedCluster.form([one, two, three, worker], old, 3);
+    const step = async (name: string, work: () => Promise<void>) =>
+      assert(await t.step(name, work));
+    await one.socket.patch("/v1/cluster", { settings: { workerSubnetPercent: 80 } });
+    for (
+      const line of [
+        "node update host4 --label zone=a",
+        "network create red --subnet 10.70.0.0/20",
+        "network create shop --label tier=web --mtu 1400",
+        "network create bank --internal --allow-node host2 --allow-label zone=a",
+        "endpoint add shop --node host4 --name later --network-alias spare --publish 8077:80",
+        "operator add alice",
+      ]
+    ) await cluster.must(one, ...line.split(" "));
+    const web = await worker.addWorkload("web", ["shop", "bank"], {
+      name: "web",
+      aliases: ["www"],
+      publish: [{ hostPort: 8080, port: 80 }, { hostPort: 8090, port: 80, mode: "ingress" }],
+    });
+    const db = await two.addWorkload("db", ["bank"], { name: "db" });
+    const app = await three.addWorkload("app", ["shop"], { name: "app" });
+    await serve(web);
+    const pingers = [await Pinger.start(app, web.ip), await Pinger.start(web, db.ip)];
+    const before = await stored(one);
+    const writers = [
+      new Writer(one, "one", { pauseMs: 250 }),
+      new Writer(worker, "worker", { pauseMs: 250 }),
+    ];
+
+    let round = 0;
+    const works = async () => {
+      await cluster.must(two, "network", "create", `round${++round}`, "--label", "a=b");
+      for (const host of [one, worker]) {
+        await cluster.must(
+          host,
+          "exec",
+          "shop",
+          "--name",
+          `job${round}-${host.name}`,
+          "--",
+          "ping",
+          "-c1",
+          "-w20",
+          "www",
+        );
+      }
+      for (const [host, port] of [[worker, 8080], [one, 8090]] as const) {
+        assert.equal(await ask(spare, host.address, port), `web sees ${spare.address}`);
+      }
+      await Promise.all(writers.map((writer) => writer.goesOn()));
+    };
+
+    await step("a new worker and a new manager work under an old leader", async () => {
+      await cluster.install(worker, AGENT);
+      await cluster.install(two, AGENT);
+      await cluster.lead(one);
+      await works();
+      assert.match(
+        await cluster.must(two, "node", "ls"),
+        /runs on 2 of 4 hosts\. Upgrade host1 and host3\./,
+      );
+    });
+
+    await step("an old manager has all that a new leader has written", async () => {
+      await cluster.lead(two);
+      await works();
+      assert.equal(await cluster.level(), 2);
+      const written = (await stored(one)).filter((line) => !line.includes('"job'));
+      await cluster.lead(three);
+      await assertHas(one, written);
+    });
+
+    await step("until the level rises, a manager and a worker can go back", async () => {
+      await cluster.install(two, old);
+      await cluster.install(worker, old);
+      await works();
+    });
+
+    await step(
+      "the level rises with the last manager; an old worker holds nothing back",
+      async () => {
+        await cluster.install(three, AGENT);
+        await cluster.install(two, AGENT);
+        await cluster.lead(two);
+        await cluster.hasReported(three, OWN_LEVEL);
+        assert.equal(await cluster.level(), 2);
+        assert.match((await two.agent("doctor")).stdout, /new features, wait for host1\./);
+        await cluster.install(one, AGENT);
+        await waitFor("the level to rise", async () => await cluster.level() === OWN_LEVEL);
+        await works();
+      },
+    );
+
+    await step("the old program no longer becomes a manager, and is told why", async () => {
+      const { stderr } = await one.agent("node", "promote", "host4");
+      assert.match(stderr, /host4 cannot be a manager.*Upgrade host4/);
+      const { token } = await one.createToken({ role: "manager" });
+      const joined = await spare.lab.output([old, "join", one.address, "--token", token]);
+      assert.match(joined.stderr, /Upgrade host5/);
+    });
+
+    await step("nothing is lost, and no kernel has to change", async () => {
+      await cluster.install(worker, AGENT);
+      await works();
+      for (const pinger of pingers) assert.deepEqual((await pinger.stop()).lost, []);
+      await Promise.all(writers.map((writer) => writer.stop()));
+      await assertHas(one, before);
+      for (const host of cluster.hosts) {
+        await waitFor("an empty plan", async () => (await host.plan()).length === 0);
+      }
+      await assertNothingLost(cluster.managers, writers);
+    });
+  });
+});
