@@ -28,7 +28,10 @@ const CUT_PLACE = 12;
 const CUT_CHARACTERS = "ab";
 
 /** Makes a piece of items. They must be JSON, which the type of an interface cannot express. */
-export function makePiece(items: readonly object[], inner: readonly Piece[] = []): Piece {
+export function makePiece(
+  items: readonly (object | string)[],
+  inner: readonly Piece[] = [],
+): Piece {
   const json = encodeUtf8(canonicalJson(items as readonly Json[]));
   const digest = encodeBase64url(sha256(json));
   return { digest, json, inner: new Map(inner.map((piece) => [piece.digest, piece])) };

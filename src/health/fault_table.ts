@@ -132,6 +132,16 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}ss -tulpn`,
     }),
   },
+  "route-overlaps": {
+    notice: ({ host, subject, ssh }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `The route ${subject} of ${host} overlaps a network`,
+      text: "What programs of this host send to workloads there takes that route, in the clear. " +
+        "Delete the route, or make the network again with a different subnet.",
+      command: `${ssh}ip route show table all root ${subject}`,
+    }),
+  },
   "firewall-drops": {
     notice: ({ host, reason }) => ({
       subject: "ports",

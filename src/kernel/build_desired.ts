@@ -16,11 +16,13 @@ import type {
 } from "../model/mod.ts";
 import { defaultMac, nameServerIn } from "../protocol/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
+import { prefixFinder } from "./filters/prefixes.ts";
 import type { DesiredEncryption, DesiredPeer } from "./ipsec/mod.ts";
 import type {
   Desired,
   DesiredEndpoint,
   DesiredNetwork,
+  DesiredSubnets,
   NameServerAddress,
 } from "./round/desired.ts";
 
@@ -55,7 +57,19 @@ export function buildDesired(
     endpoints,
     retained,
     gateway: buildGateway(projection, endpoints),
+    subnets: buildSubnets(projection),
   };
+}
+
+/** A leader of an earlier release names only the networks of this host, and only the members on them. */
+function buildSubnets({ subnets, membersInSubnets = [], networks }: Projection): DesiredSubnets {
+  if (subnets !== undefined) return { prefixes: subnets, memberAddresses: membersInSubnets };
+  const prefixes = networks.map(({ subnet }) => subnet);
+  const isInside = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
+  const peers = networks.flatMap(({ endpoints }) => endpoints.map((one) => one.vtepAddress));
+  const memberAddresses = [...new Set(peers)]
+    .filter((peer) => !peer.includes(":") && isInside(Cidr.parse(`${peer}/32`)));
+  return { prefixes, memberAddresses };
 }
 
 /** Null: in the projection it is not an endpoint of this host. */

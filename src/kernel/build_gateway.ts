@@ -43,7 +43,8 @@ export function buildGateway(
     workloads: own,
     forwarded: ingress.flatMap((port) => buildForwarded(port, peers, own) ?? []),
     tunnel,
-    overlayPrefixes: [addressPool, ...subnetsOutside(addressPool, networks)],
+    // A leader of an earlier release does not say which subnets exist.
+    overlayPrefixes: projection.subnets ?? [addressPool, ...subnetsOutside(addressPool, networks)],
     vxlanPorts: [...new Set([plainVxlanPort, ...networks.map(({ port }) => port)])],
   };
 }

@@ -19,6 +19,7 @@ import type { Desired } from "./round/desired.ts";
 import { type KernelPart, Round } from "./round/kernel_part.ts";
 import { Problems } from "./round/problems.ts";
 import type { Problem, ReconcileResult } from "./round/result.ts";
+import { SubnetPart } from "./subnet_part.ts";
 
 /** The overlay networks in one host's kernel, as a list of parts. */
 export class HostKernel {
@@ -68,8 +69,11 @@ export class HostKernel {
     );
     const tables = [VXLAN_FILTER, CONTAINER_FILTER]
       .map((filter) => new HostTable(filter, { ...ofHost, support }));
+    const subnets = new SubnetPart({ ...ofHost, connection, support });
     this.#parts = [
       support,
+      subnets,
+      subnets.table,
       ...tables,
       ipsec,
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
@@ -212,4 +216,5 @@ const NOTHING_DESIRED: Desired = {
   endpoints: [],
   retained: [],
   gateway: { workloads: [], forwarded: [], tunnel: null, overlayPrefixes: [], vxlanPorts: [] },
+  subnets: { prefixes: [], memberAddresses: [] },
 };

@@ -40,6 +40,7 @@ export type {
   Desired,
   DesiredEndpoint,
   DesiredNetwork,
+  DesiredSubnets,
   NameServerAddress,
   RemoteEndpoint,
 } from "./round/desired.ts";

@@ -14,6 +14,7 @@ import {
 import { isSummaryRoute } from "../protocol/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { mergePrefixes } from "./filters/prefixes.ts";
+import { isGuardRoute } from "./filters/subnet_guard.ts";
 import { endpointOfAlias } from "./names.ts";
 
 /** The address that a host would send from. */
@@ -79,7 +80,7 @@ export function sourceAddressFor(host: Host, target: string | null): SourceAddre
 
 /**
  * Routes of the host that overlap a pool of addresses. A subnet there would cut the host off from the
- * destinations of these routes. Default and summary routes and the routes of our own endpoints are left out.
+ * destinations of these routes. Default and summary routes and our own routes are left out.
  *
  * @returns at most 256 prefixes in ascending order, none within a wider one; if there were more, the
  *   narrowest have been widened
@@ -90,7 +91,7 @@ export function hostRoutes(host: Host, pool: Cidr): readonly string[] {
       endpointOfAlias(links.get(index)?.alias ?? null) !== null;
     const routes = connection.dump(dumpRoutes({ family: pool.family })).filter((route) =>
       !isSummaryRoute(route.destination) && !IRRELEVANT.has(route.type) &&
-      route.destination.overlaps(pool) && !route.nextHops.some(isOurs)
+      route.destination.overlaps(pool) && !route.nextHops.some(isOurs) && !isGuardRoute(route)
     );
     const prefixes = routes.map(({ destination }) => destination);
     return mergePrefixes(prefixes, MAX_HOST_ROUTES).map(String);

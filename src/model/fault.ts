@@ -44,6 +44,8 @@ export interface FaultArguments {
   "port-unpublished": "reason";
   /** A different program's rules have dropped connections of workloads within the last minute. */
   "firewall-drops": "reason";
+  /** The host's route to the prefix that is the subject overlaps a network, so the host leaves these addresses open. */
+  "route-overlaps": never;
   /** The workload that is the subject forwards packets between its networks. */
   "joins-networks": "networks" | "netns";
   /** Docker does not have all that it should. */

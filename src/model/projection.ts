@@ -140,8 +140,8 @@ export interface ProjectedNetwork {
 }
 
 /**
- * What one node should have, and all that it may know: the networks on which it has an endpoint, and no
- * secret of any other.
+ * What one node should have, and all that it may know: the networks on which it has an endpoint, and only
+ * the subnets of the others.
  */
 export interface Projection {
   /** Version of the format. */
@@ -154,6 +154,13 @@ export interface Projection {
   readonly generation: number;
   /** Subnets of networks are from here, unless a person has chosen them: `10.64.0.0/11`. */
   readonly addressPool: string;
+  /**
+   * The subnets of all networks of the cluster, as the fewest prefixes that cover exactly them, ascending. Absent: the
+   * leader is of a release that does not send them.
+   */
+  readonly subnets?: readonly string[];
+  /** Underlay addresses of members that lie in these subnets, ordered. There are none unless a host came after the network. */
+  readonly membersInSubnets?: readonly string[];
   /** UDP port of all plain networks. */
   readonly plainVxlanPort: number;
   /** The receiver, as the cluster knows it. */

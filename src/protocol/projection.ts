@@ -11,6 +11,8 @@ export interface PublishedPorts {
 
 /** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
 interface SentProjection extends Omit<Projection, "digest"> {
+  /** At most one item. It is a piece of its own, so that a projection names it with one digest. */
+  readonly addresses?: readonly Pick<Projection, "subnets" | "membersInSubnets">[];
   readonly published: readonly PublishedPorts[];
 }
 
@@ -29,7 +31,7 @@ export function readProjection(
 ): Projection | null {
   const [content] = reader.read(news, digest) ?? [];
   if (!isContent(content)) return null;
-  const { networks, published, ...rest } = content;
+  const { networks, published, addresses, ...rest } = content;
   const portsOf = new Map(published.map(({ endpointId, ports }) => [endpointId, ports]));
   const withPorts = (endpoint: ProjectedEndpoint) => {
     const ports = portsOf.get(endpoint.id);
@@ -37,6 +39,7 @@ export function readProjection(
   };
   return {
     ...rest,
+    ...addresses?.[0],
     networks: networks.map((one) => ({ ...one, endpoints: one.endpoints.map(withPorts) })),
     digest,
   };

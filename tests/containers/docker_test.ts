@@ -167,7 +167,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await client.sh(`own=$(ip -o -4 address show eth0 | grep -o '10.64.0.[0-9]*' | head -n 1)
       ping -c 1 -W 1 -I $own 198.51.100.1
       ip link set eth0 down
-      ping -c 1 -W 1 10.64.0.80 & ping -c 1 -W 1 10.64.9.9; wait
+      ping -c 1 -W 1 10.64.0.80 & ping -c 1 -W 1 10.64.1.9; wait
       ip link set eth0 up
       ping -c 1 ${one.address}`);
     assert.match(await firstPing, / IP 192.0.2.2 > 192.0.2.1: ICMP echo request/);

@@ -57,6 +57,10 @@ gatewayTest(
   [SHOP],
   async (lab, scene) => {
     assert.equal(await scene.ask(lab.workload("web"), OUTSIDE), `outside sees ${HOST}`);
+    // Addresses of the pool that no network has belong to the outside.
+    await lab.in(lab.host(2), "ip address add 10.64.1.5/32 dev lo");
+    await lab.in(lab.host(1), `ip route add default via ${OUTSIDE}`);
+    assert.equal(await scene.ask(lab.workload("web"), "10.64.1.5"), `outside sees ${HOST}`);
     assert.deepEqual(await lab.reconciler(1).plan(), []);
   },
 );
@@ -125,15 +129,16 @@ gatewayTest(
     await lab.in(web, "ip link set eth0 down");
     const ping = () =>
       lab.capture(1, "not udp port 19999", /192.0.2.1.\d+ > 192.0.2.2.80: Flags/, async () => {
-        for (const address of ["10.64.0.4", "10.95.0.1"]) {
-          assert.ok(!await lab.reaches("web", address));
-        }
+        assert.ok(!await lab.reaches("web", "10.64.0.4"));
         assert.ok(await scene.ask(web, OUTSIDE));
       });
     assert.doesNotMatch(await ping(), /> 10\./);
-    // Only these routes keep them here.
+    // The gateway's route alone keeps them here.
+    await lab.in(lab.host(1), "ip route flush type unreachable");
+    await lab.in(lab.host(1), "nft delete table ip agent_subnets");
+    assert.doesNotMatch(await ping(), /> 10\./);
     const gateway = `${lab.prefix}-1-agent_gateway`;
-    await lab.in(gateway, "ip route del unreachable 10.64.0.0/11");
+    await lab.in(gateway, "ip route del unreachable 10.64.0.0/24");
     assert.match(await ping(), /> 10\.64\.0\.4: ICMP echo request/);
   },
 );
@@ -372,7 +377,7 @@ gatewayTest(
 
 gatewayTest("a manual change right after one of the agent is repaired", [SHOP], async (lab) => {
   const route = (verb: string) =>
-    run(`ip -n ${lab.prefix}-1-agent_gateway route ${verb} 10.64.0.0/11`);
+    run(`ip -n ${lab.prefix}-1-agent_gateway route ${verb} 10.64.0.0/24`);
   // Several times, and without `plan`: that and the first tick read everything again anyway.
   for (const port of [8080, 8081, 8082]) {
     await lab.apply([1], [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(port)] }] }]);

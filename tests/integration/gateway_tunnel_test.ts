@@ -246,6 +246,6 @@ async function ends(lab: Lab): Promise<void> {
   assert.doesNotMatch(await objects(), /192\.0\.2\.3|c0000203/);
   await apply(lab, { serving: [] });
   assert.doesNotMatch(await objects(), /tunnel|fwmark|ct mark/);
-  assert.doesNotMatch(await lab.in(lab.host(ENTRY), "nft list ruleset"), /agent/);
+  assert.doesNotMatch(await lab.in(lab.host(ENTRY), "nft list ruleset"), /agent(?!_subnets)/);
   assert.ok(!lab.has(gatewayOf(lab, ENTRY)));
 }

@@ -5,11 +5,12 @@
  *
  * ```
  * table ip agent_containers {
+ *   set overlay { type ipv4_addr; flags interval }           # the subnets of all networks
  *   chain forward {
  *     type filter hook forward priority -220
  *     ip saddr 10.64.0.0/24 drop                             # each network that has a container here
  *     ip daddr 10.64.0.0/24 reject
- *     iifname "docker_gwbridge" ip daddr 10.64.0.0/11 reject # also networks that the container has left
+ *     iifname "docker_gwbridge" ip daddr @overlay reject     # also networks that the container has left
  *   }
  *   chain prerouting {
  *     type filter hook prerouting priority -220
@@ -18,10 +19,10 @@
  * }
  * ```
  *
- * The whole address pool is closed only for Docker's way out. The host may route other parts of it for other programs.
+ * Unlike `subnet_guard.ts`, it also closes what the host has a route to: a container means its peer by such an address.
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import { type NftRule, type NftTable, packetField } from "../../lib/netlink/mod.ts";
+import { type NftRule, type NftTable, packetField, prefixSet } from "../../lib/netlink/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { Desired } from "../round/desired.ts";
 import type { HostFilter } from "./host_table.ts";
@@ -36,6 +37,7 @@ const PRIORITY = -220;
 
 const { iifname, ipDaddr, ipSaddr, l4proto, thDport } = packetField;
 const FROM_DOCKER = { field: iifname, is: DOCKER_WAY_OUT };
+const REJECT = { reject: "admin-prohibited" } as const;
 
 /** No packet with an overlay address leaves by the bridge of a container runtime. */
 export const CONTAINER_FILTER: HostFilter = {
@@ -52,16 +54,15 @@ function containerTable({ networks, endpoints, gateway }: Desired): NftTable | n
     .map(({ nameServer: { ip, prefixLength } }) =>
       Cidr.containing(IpAddress.parse(ip), prefixLength)
     );
-  const refuse = (
-    prefix: Cidr,
-  ): NftRule => [{ field: ipDaddr, is: prefix }, { reject: "admin-prohibited" }];
-  const rules = [
+  const overlay = prefixSet("overlay", gateway.overlayPrefixes.map((one) => Cidr.parse(one)));
+  const rules: readonly NftRule[] = [
     ...subnets.flatMap((
       subnet,
-    ): NftRule[] => [[{ field: ipSaddr, is: subnet }, "drop"], refuse(subnet)]),
-    ...gateway.overlayPrefixes.map((
-      prefix,
-    ) => [FROM_DOCKER, ...refuse(Cidr.parse(prefix))]),
+    ): NftRule[] => [[{ field: ipSaddr, is: subnet }, "drop"], [
+      { field: ipDaddr, is: subnet },
+      REJECT,
+    ]]),
+    [FROM_DOCKER, { fields: [ipDaddr], in: overlay.name }, REJECT],
   ];
   const vxlan = gateway.vxlanPorts.map((port): NftRule => [
     FROM_DOCKER,
@@ -71,7 +72,7 @@ function containerTable({ networks, endpoints, gateway }: Desired): NftTable | n
   ]);
   return {
     ...TABLE,
-    sets: [],
+    sets: [overlay],
     chains: [
       { name: "forward", hook: "forward", priority: PRIORITY, rules },
       { name: "prerouting", hook: "prerouting", priority: PRIORITY, rules: vxlan },

@@ -1,4 +1,4 @@
-import { addressBits, Cidr } from "../../base/mod.ts";
+import { addressBits, Cidr, present } from "../../base/mod.ts";
 
 /**
  * The fewest prefixes that cover the same addresses, in ascending order. If there are more than `most`, the
@@ -18,6 +18,39 @@ export function mergePrefixes(prefixes: readonly Cidr[], most: number): readonly
     );
   }
   return merged;
+}
+
+/** The addresses of `prefixes` that are in none of `holes`, as prefixes in the same order. */
+export function subtractPrefixes(
+  prefixes: readonly Cidr[],
+  holes: readonly Cidr[],
+): readonly Cidr[] {
+  return prefixes.flatMap((prefix) => {
+    const { address, prefixLength, size } = prefix;
+    const own = holes.filter((hole) => hole.overlaps(prefix));
+    if (own.length === 0) return [prefix];
+    if (own.some((hole) => hole.prefixLength <= prefixLength)) return [];
+    const halves = [address, prefix.at(size / 2n)].map((start) =>
+      new Cidr(start, prefixLength + 1)
+    );
+    return subtractPrefixes(halves, own);
+  });
+}
+
+/** Makes a function that tells by a binary search whether a prefix overlaps one of these. */
+export function prefixFinder(prefixes: readonly Cidr[]): (prefix: Cidr) => boolean {
+  const sorted = join(prefixes);
+  return (prefix) => {
+    let [low, high] = [0, sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const one = present(sorted[middle], "A prefix of the list");
+      if (one.overlaps(prefix)) return true;
+      if (one.address.compare(prefix.address) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return false;
+  };
 }
 
 /** Drops each prefix that is within a wider one, and merges halves of one prefix. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import { mergePrefixes } from "./prefixes.ts";
+import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
 
 function merge(prefixes: readonly string[], most = 256): string[] {
   return mergePrefixes(prefixes.map(Cidr.parse), most).map(String);
@@ -35,6 +35,27 @@ Deno.test("mergePrefixes covers all that was given, and without a limit nothing 
       const isIn = (set: readonly Cidr[]) => set.some((one) => one.contains(address));
       assert.equal(isIn(exact), isIn(prefixes));
       assert.ok(isIn(few) || !isIn(prefixes));
+    }
+  }));
+});
+
+Deno.test("subtractPrefixes and prefixFinder agree with a look at each address", () => {
+  const prefix = fc.tuple(fc.integer({ min: 0, max: 255 }), fc.integer({ min: 24, max: 32 })).map(
+    ([byte, length]) => Cidr.containing(new IpAddress(4, (10n << 24n) + BigInt(byte)), length),
+  );
+  fc.assert(fc.property(fc.array(prefix), fc.array(prefix), (prefixes, holes) => {
+    const rest = subtractPrefixes(prefixes, holes);
+    for (let byte = 0n; byte < 256n; byte++) {
+      const address = new IpAddress(4, (10n << 24n) + byte);
+      const isIn = (set: readonly Cidr[]) => set.some((one) => one.contains(address));
+      assert.equal(isIn(rest), isIn(prefixes) && !isIn(holes));
+    }
+    const overlaps = prefixFinder(prefixes);
+    for (const hole of holes) {
+      assert.equal(
+        overlaps(hole),
+        prefixes.some((one) => one.overlaps(hole)),
+      );
     }
   }));
 });

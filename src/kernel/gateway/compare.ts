@@ -83,8 +83,17 @@ export function planRoutes(
   { routes }: FoundNamespace,
   wanted: readonly NewRoute[],
 ): readonly Step[] {
-  return wanted.filter((one) => !routes.some((route) => isRoute(route, one)))
+  const foundTo = byDestination(routes);
+  return wanted.filter((one) => !foundTo(one).some((route) => isRoute(route, one)))
     .map((route) => request(place, addRoute(route)));
+}
+
+/** Makes a function that finds those of the routes whose destination begins where that of a different one does. There may be thousands. */
+export function byDestination<One extends Pick<Route, "destination">>(
+  routes: readonly One[],
+): (other: Pick<Route, "destination">) => readonly One[] {
+  const groups = Map.groupBy(routes, ({ destination }) => destination.address.value);
+  return ({ destination }) => groups.get(destination.address.value) ?? [];
 }
 
 /** Whether a route is the wanted one. */

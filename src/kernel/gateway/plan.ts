@@ -21,6 +21,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import {
+  byDestination,
   deletion,
   hasAddress,
   isRoute,
@@ -235,8 +236,9 @@ function removeOthers(
   const gone = [...links.values()].filter(({ index, group }) =>
     group === LINK_GROUP && index !== LINK_INDEX && index !== TUNNEL_INDEX && !ports.has(index)
   ).map(({ index }) => index);
+  const wantedTo = byDestination(wanted);
   const left = routes.filter((route) =>
-    route.protocol !== RTPROT_KERNEL && !wanted.some((one) => isRoute(route, one)) &&
+    route.protocol !== RTPROT_KERNEL && !wantedTo(route).some((one) => isRoute(route, one)) &&
     !route.nextHops.some(({ index }) => gone.includes(index))
   );
   return [

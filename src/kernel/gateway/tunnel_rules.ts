@@ -5,6 +5,7 @@
  * ```
  * map forwarded { type inet_proto . inet_service . mark : mark }   # port of the host and place : peer
  * map peers { type ipv4_addr : mark }
+ * set workloads { type ipv4_addr }
  * chain prerouting {
  *   iifname "uplink0" meta mark set numgen random mod 60 \
  *     ct mark set meta l4proto . th dport . meta mark map @forwarded dnat to 192.0.2.1
@@ -12,7 +13,7 @@
  *     dnat ip to meta l4proto . th dport . meta mark map @ingress }
  * chain before_routing { type filter hook prerouting priority filter
  *   iifname != "agent_tunnel" meta mark set ct mark accept
- *   ip saddr 10.64.0.0/11 drop
+ *   ip saddr @workloads drop
  *   ct mark != 0 ct status dnat meta mark set 0 accept
  *   drop }
  * chain forward {
@@ -21,7 +22,7 @@
  *   iifname "agent_tunnel" accept }
  * ```
  */
-import { Cidr, IpAddress } from "../../base/mod.ts";
+import { IpAddress } from "../../base/mod.ts";
 import {
   conntrackStatus,
   type NftChain,
@@ -55,7 +56,7 @@ export interface TunnelRules {
 
 /** All parts are empty without a tunnel. */
 export function tunnelRules(desired: DesiredGateway): TunnelRules {
-  const { tunnel, overlayPrefixes } = desired;
+  const { tunnel, workloads } = desired;
   if (tunnel === null) return { sets: [], chains: [], prerouting: [], forward: [] };
   const fromTunnel = { field: iifname, is: TUNNEL };
   const peers: NftSet = {
@@ -65,9 +66,15 @@ export function tunnelRules(desired: DesiredGateway): TunnelRules {
     counting: false,
     elements: tunnel.peers.map((peer) => [IpAddress.parse(peer), markOf(peer)]),
   };
+  const own: NftSet = {
+    name: "workloads",
+    key: ["ipv4_addr"],
+    counting: false,
+    elements: workloads.flatMap(({ addresses }) => addresses.map((ip) => [IpAddress.parse(ip)])),
+  };
   return {
-    sets: [{ ...FORWARDED, counting: false, elements: forwardedElements(desired) }, peers],
-    chains: [beforeRouting(overlayPrefixes)],
+    sets: [{ ...FORWARDED, counting: false, elements: forwardedElements(desired) }, peers, own],
+    chains: [beforeRouting(own)],
     prerouting: [
       [
         { field: iifname, is: UPLINK },
@@ -100,13 +107,11 @@ export function tunnelRules(desired: DesiredGateway): TunnelRules {
 }
 
 /** Marks packets for the tunnel. From the tunnel, it accepts only connections to ports of every host. */
-function beforeRouting(overlayPrefixes: readonly string[]): NftChain {
+function beforeRouting(workloads: NftSet): NftChain {
   const rules: readonly NftRule[] = [
     [{ field: iifname, isNot: TUNNEL }, { set: metaMark, to: ctMark }, "accept"],
-    // A peer must not pose as a workload.
-    ...overlayPrefixes.map((
-      prefix,
-    ): NftRule => [{ field: ipSaddr, is: Cidr.parse(prefix) }, "drop"]),
+    // A peer must not pose as a workload. All other overlay addresses are unreachable here, so `rp_filter` drops them.
+    [{ fields: [ipSaddr], in: workloads.name }, "drop"],
     [{ field: ctMark, isNot: 0 }, { field: ctStatus, hasAnyOf: conntrackStatus.dnat }, {
       set: metaMark,
       to: 0,

@@ -21,6 +21,16 @@ export interface Desired extends DesiredIpsec {
   readonly endpoints: readonly DesiredEndpoint[];
   /** For those of the endpoints that have a way out or published ports. */
   readonly gateway: DesiredGateway;
+  /** No packet with one of their addresses leaves the host. */
+  readonly subnets: DesiredSubnets;
+}
+
+/** The subnets of the cluster's networks, as far as this host knows them. */
+export interface DesiredSubnets {
+  /** Disjoint. */
+  readonly prefixes: readonly string[];
+  /** Underlay addresses of members that lie in them. */
+  readonly memberAddresses: readonly string[];
 }
 
 /** A network on which this host has an endpoint. */

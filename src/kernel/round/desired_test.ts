@@ -225,3 +225,13 @@ Deno.test("an internal network needs the gateway only for published ports", () =
   assert.deepEqual([web?.hasWayOut, web?.ports.length], [false, 1]);
   assert.deepEqual(overlayPrefixes, ["10.64.0.0/11", "10.20.0.0/24"]);
 });
+
+Deno.test("exactly the cluster's subnets are closed; under an older leader, the gateway closes the whole pool", () => {
+  const subnets = ["10.20.0.0/24", "10.64.0.0/21"];
+  const exact = buildDesired({ ...PROJECTION, subnets, membersInSubnets: ["10.20.0.7"] }, []);
+  assert.deepEqual(exact.subnets, { prefixes: subnets, memberAddresses: ["10.20.0.7"] });
+  assert.deepEqual(exact.gateway.overlayPrefixes, subnets);
+  const older = buildDesired(PROJECTION, []);
+  assert.deepEqual(older.subnets.prefixes, ["10.64.3.0/24", "10.64.4.0/24"]);
+  assert.deepEqual(older.gateway.overlayPrefixes, ["10.64.0.0/11"]);
+});

@@ -169,6 +169,7 @@ export {
 export type { NftNatTarget } from "./nft/nat.ts";
 export type { NftFamily, NftTableId } from "./nft/nfgenmsg.ts";
 export { decodeNftNotifications, type NftNotification } from "./nft/notification.ts";
+export { prefixSet } from "./nft/prefix_set.ts";
 export type { NftRejection } from "./nft/reject.ts";
 export type { NftRule, NftStatement, NftVerdict } from "./nft/rule.ts";
 export type { NftSet, NftSetId } from "./nft/set.ts";

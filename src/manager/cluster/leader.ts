@@ -299,7 +299,7 @@ export class Leader implements LeaderControl {
       const { changed } = applied;
       this.#keys.onApplied(applied);
       this.#schedule.begin();
-      if (changed.managers === "changed") this.#streams.refreshAll();
+      if (changed.managers === "changed" || changed.allNodes) this.#streams.refreshAll();
       else void this.#streams.refresh(changed.nodes);
       for (const nodeId of changed.removedNodes) {
         this.#streams.drop(nodeId);

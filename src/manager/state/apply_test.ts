@@ -208,7 +208,7 @@ Deno.test("every changed projection is announced, and so is the removal of a nod
       const { changed } = conversation.apply(conversation.command(verb, words));
       const after = digests(conversation.state);
       for (const [id, digest] of after) {
-        if (before.get(id) !== digest) assert.ok(changed.nodes.has(id), one);
+        if (before.get(id) !== digest) assert.ok(changed.allNodes || changed.nodes.has(id), one);
       }
       for (const id of before.keys()) assert.equal(changed.removedNodes.has(id), !after.has(id));
       for (const id of changed.nodes) assert.ok(after.has(id), one);

@@ -11,6 +11,7 @@ export interface Touched {
   readonly settings?: true;
   readonly authority?: true;
   readonly managers?: true;
+  readonly subnets?: boolean;
 }
 
 /** A command that has passed all its checks. */

@@ -109,6 +109,8 @@ export class Tables {
   readonly tokenBySecret: Map<string, Token> = new Map();
   /** Subnets of networks. */
   readonly subnets: PrefixIndex = new PrefixIndex();
+  /** The subnets as all nodes see them; null when they have changed since it was made. */
+  projectedSubnets: Piece | null = null;
   /** Routes and own addresses of nodes. */
   readonly hostPrefixes: PrefixIndex = new PrefixIndex();
   /** Published ports of all hosts. */
@@ -162,6 +164,7 @@ export class Tables {
     if (node.role === "manager") this.managerCount++;
     if (old?.bootKey !== node.bootKey || old?.facts !== node.facts) this.#projectAnew(node.id);
     if (old?.facts === node.facts) return;
+    this.projectedSubnets = null;
     this.ports.projected = null;
     if (old !== undefined) this.#freeHostPrefixes(old);
     for (const prefix of hostPrefixes(node)) this.hostPrefixes.add(prefix, node.id);
@@ -174,6 +177,7 @@ export class Tables {
     this.#freeHostPrefixes(node);
     this.nodes.delete(node.id);
     this.#nodeIndex.delete(node.id);
+    this.projectedSubnets = null;
     this.ports.projected = null;
   }
 
@@ -194,6 +198,7 @@ export class Tables {
         projected: null,
       });
       this.subnets.add(prefix, network.id);
+      this.projectedSubnets = null;
     }
     this.keys.replace(network.id, this.networks.get(network.id)?.keys ?? null, network.keys);
     this.networks.set(network.id, network);
@@ -206,6 +211,7 @@ export class Tables {
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     this.subnets.remove(index.prefix, network.id);
+    this.projectedSubnets = null;
     this.subnetSearch = null;
     this.networks.delete(network.id);
     this.networkByName.delete(network.name);

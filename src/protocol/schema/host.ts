@@ -211,6 +211,8 @@ export const projection = named(
     incarnation: id,
     generation: wholeNumber,
     addressPool: addressText,
+    subnets: z.array(addressText).exactOptional(),
+    membersInSubnets: z.array(addressText).exactOptional(),
     plainVxlanPort: wholeNumber,
     node: modelShape("Projection.node", {
       id,

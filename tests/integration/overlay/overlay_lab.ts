@@ -263,6 +263,7 @@ export class Lab {
       incarnation: id("incarnation"),
       generation: 0,
       addressPool: "10.64.0.0/11",
+      subnets: projected.map(({ subnet }) => subnet),
       plainVxlanPort: 19_999,
       node: {
         id: nodeOf(host),

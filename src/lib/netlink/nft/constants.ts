@@ -61,6 +61,7 @@ export const NFTA_SET_DATA_LEN = 7;
 export const NFTA_SET_ID = 10;
 export const NFTA_SET_USERDATA = 13;
 export const NFTA_SET_EXPR = 17;
+export const NFT_SET_INTERVAL = 4;
 export const NFT_SET_MAP = 8;
 
 export const NFTA_SET_ELEM_LIST_TABLE = 1;
@@ -68,7 +69,9 @@ export const NFTA_SET_ELEM_LIST_SET = 2;
 export const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
 export const NFTA_SET_ELEM_KEY = 1;
 export const NFTA_SET_ELEM_DATA = 2;
+export const NFTA_SET_ELEM_FLAGS = 3;
 export const NFTA_SET_ELEM_EXPR = 7;
+export const NFT_SET_ELEM_INTERVAL_END = 1;
 
 export const NFTA_GEN_PROC_PID = 2;
 export const NFTA_GEN_PROC_NAME = 3;

@@ -90,8 +90,13 @@ function requests(
   for (let start = 0; start < keys.length; start += MAX_ELEMENTS) {
     const writer = begin(table, set);
     writer.flaggedNest(c.NFTA_SET_ELEM_LIST_ELEMENTS, () => {
-      for (const key of keys.slice(start, start + MAX_ELEMENTS)) {
-        writer.flaggedNest(c.NFTA_LIST_ELEM, () => writeElement(writer, set, key));
+      for (const [place, key] of keys.slice(start, start + MAX_ELEMENTS).entries()) {
+        writer.flaggedNest(c.NFTA_LIST_ELEM, () => {
+          if (set.isInterval && (start + place) % 2 === 1) {
+            writer.u32be(c.NFTA_SET_ELEM_FLAGS, c.NFT_SET_ELEM_INTERVAL_END);
+          }
+          writeElement(writer, set, key);
+        });
       }
     });
     const payload = writer.finish();

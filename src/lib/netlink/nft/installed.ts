@@ -14,6 +14,7 @@ import {
   type NftTableId,
 } from "./nfgenmsg.ts";
 import { createNftTable, type NftTable, replaceNftTable } from "./table.ts";
+import type { NftKey } from "./value.ts";
 
 /** For each kind of object: the type of the message that makes one, and of the message that dumps all. */
 const KINDS = [
@@ -37,10 +38,21 @@ export function hasNftTable(connection: Connection, { family, name }: NftTableId
  */
 export function changeNftTable(connection: Connection, table: NftTable): readonly Request[] {
   if (findNftDifference(connection, table) !== null) return replaceNftTable(table);
-  return table.sets.flatMap((set) => {
+  const requests: Request[] = [];
+  for (const set of table.sets) {
     const installed = connection.dump(dumpNftElements(table, set)).flat();
-    return changeNftElements(table, set, set.elements, installed);
-  });
+    if (!set.isInterval) requests.push(...changeNftElements(table, set, set.elements, installed));
+    // The kernel checks each new range against those that the set has, so ranges are not changed in place.
+    else if (formatBounds(installed.map(({ key }) => key)) !== formatBounds(set.elements)) {
+      return replaceNftTable(table);
+    }
+  }
+  return requests;
+}
+
+/** Equal for equal ranges. `nft` adds a bound at 0.0.0.0 when it loads a saved set. */
+function formatBounds(bounds: readonly NftKey[]): string {
+  return bounds.map(String).filter((bound) => bound !== "0.0.0.0").sort().join(" ");
 }
 
 /**

@@ -23,6 +23,8 @@ export interface NftSetId {
   readonly key: readonly NftType[];
   /** Only of a map: types of the values that it has for each key, in their order. */
   readonly data?: readonly NftType[];
+  /** Whether it holds ranges. Its elements are then their bounds, ascending, and are added all at once. */
+  readonly isInterval?: true;
 }
 
 /** A set or a map that rules look up. */
@@ -38,10 +40,12 @@ export interface NftSet extends NftSetId {
 /** Makes a set without elements. @throws {RangeError} */
 export function createSet(table: NftTableId, set: NftSet): Request {
   const { name, key, data, counting } = set;
+  const flags = (data === undefined ? 0 : c.NFT_SET_MAP) |
+    (set.isInterval ? c.NFT_SET_INTERVAL : 0);
   const writer = new AttributeWriter(encodeNfgenmsg(table.family))
     .string(c.NFTA_SET_TABLE, table.name)
     .string(c.NFTA_SET_NAME, name)
-    .u32be(c.NFTA_SET_FLAGS, data === undefined ? 0 : c.NFT_SET_MAP)
+    .u32be(c.NFTA_SET_FLAGS, flags)
     .u32be(c.NFTA_SET_KEY_TYPE, keyTypeId(key))
     .u32be(c.NFTA_SET_KEY_LEN, keyBytes(key));
   if (data !== undefined) {

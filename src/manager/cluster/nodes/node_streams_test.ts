@@ -64,6 +64,8 @@ Deno.test(
     await cluster.endpoint(network.id, member.id);
     assert.equal(addresses(await stream.projection()), 1);
     assert(await others.isQuiet());
+    await cluster.network("more");
+    assert.deepEqual((await others.projection()).subnets, ["10.64.0.0/23"]);
   },
 );
 

@@ -63,7 +63,7 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
         tables.keys.slots.take(slot);
         tables.keys.setSecrets(network.id, new Map([[1, encryption.secret]]));
       }
-      return { value: network, touched: {} };
+      return { value: network, touched: { subnets: true } };
     },
   };
 };
@@ -123,11 +123,11 @@ export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
     commit: (revision) => {
       const { keys } = network;
       tables.deleteNetwork(network);
-      if (keys === null) return { value: { id: network.id }, touched: {} };
+      if (keys === null) return { value: { id: network.id }, touched: { subnets: true } };
       // These nodes now delete their SAs of the network. The slot is free when all have confirmed that.
       const nodes = everyHolder(keys);
       tables.keys.release({ kind: "slot", number: keys.slot }, revision, nodes);
-      return { value: { id: network.id }, touched: { nodes } };
+      return { value: { id: network.id }, touched: { nodes, subnets: true } };
     },
   };
 };

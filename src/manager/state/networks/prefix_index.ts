@@ -74,6 +74,24 @@ export class PrefixIndex {
     return lowest;
   }
 
+  /** The fewest prefixes that cover the same addresses, ascending. The prefixes held must be disjoint. */
+  merged(): Ipv4Prefix[] {
+    const merged: Ipv4Prefix[] = [];
+    for (const key of this.#keys) {
+      let start = Math.floor(key / 64);
+      let length = key % 64;
+      for (let last = merged.at(-1); last?.length === length; last = merged.at(-1)) {
+        const size = prefixSize(length);
+        if (last.start + size !== start || last.start % (2 * size) !== 0) break;
+        merged.pop();
+        start = last.start;
+        length--;
+      }
+      merged.push({ start, length });
+    }
+    return merged;
+  }
+
   /** Index of the first key that is not below `key`. */
   #lowerBound(key: number): number {
     let low = 0;

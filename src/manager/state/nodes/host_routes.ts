@@ -7,7 +7,7 @@
  *
  * An overlap harms only the host with the route: its containers no longer reach what is behind it.
  */
-import { Cidr, hostOf } from "../../../base/mod.ts";
+import { Cidr, hostOf, IpAddress } from "../../../base/mod.ts";
 import type { Node, Settings } from "../../../model/mod.ts";
 import { isSummaryRoute } from "../../../protocol/mod.ts";
 import {
@@ -47,11 +47,17 @@ function routesOf({ facts }: Node): Ipv4Prefix[] {
 }
 
 /** The VTEP address and the control address of a node, without a port. */
-export function addressesOf({ facts }: Node): string[] {
+export function addressesOf({ facts }: Pick<Node, "facts">): string[] {
   return [facts.vtepAddress, hostOf(facts.controlAddress)];
 }
 
-function ownPrefixesOf(node: Node): Ipv4Prefix[] {
+/** Those addresses of a node that lie in a subnet of a network. */
+export function addressesInSubnets(node: Pick<Node, "facts">, subnets: PrefixIndex): string[] {
+  return ownPrefixesOf(node).filter((own) => subnets.overlap(own) !== null)
+    .map(({ start }) => `${new IpAddress(4, BigInt(start))}`);
+}
+
+function ownPrefixesOf(node: Pick<Node, "facts">): Ipv4Prefix[] {
   return addressesOf(node).filter((text) => !text.includes(":"))
     .map((text) => toIpv4Prefix(Cidr.parse(`${text}/32`)));
 }

@@ -11,6 +11,7 @@ import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { nodesWithIngress } from "../networks/published_ports.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
+import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
 import { requireExchange, requireUsableVtep } from "./underlay.ts";
 
@@ -53,6 +54,7 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
         value: { id: node.id, certificate: node.certificate.certificate },
         touched: {
           nodes: new Set([node.id, ...nodesWithIngress(tables)]),
+          subnets: isInSubnet(tables, node),
           ...(node.role === "manager" ? { managers: true } : {}),
         },
       };
@@ -142,15 +144,17 @@ export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partn
     commit: (revision) => {
       const nodes = new Set<Id>();
       let managers = false;
+      let subnets = false;
       for (const [node, facts] of changes) {
         const moved = facts.vtepAddress !== node.facts.vtepAddress;
         const underlayRevision = moved ? revision : node.underlayRevision;
         tables.putNode({ ...node, facts, underlayRevision, revision });
         noteLockedDisk(tables, node, facts);
         for (const other of projectedTogether(tables, node, facts)) nodes.add(other);
+        subnets ||= isInSubnet(tables, node) || isInSubnet(tables, { facts });
         managers ||= node.role === "manager" && facts.controlAddress !== node.facts.controlAddress;
       }
-      return { value: { id }, touched: { nodes, ...(managers && { managers }) } };
+      return { value: { id }, touched: { nodes, subnets, ...(managers && { managers }) } };
     },
   };
 };
@@ -188,6 +192,7 @@ export const removeNode: Decide<"node.remove"> = (tables, body) => {
         touched: {
           nodes: others,
           removedNodes: [node.id],
+          subnets: isInSubnet(tables, node),
           ...(node.role === "manager" ? { managers: true } : {}),
         },
       };
@@ -310,6 +315,10 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
     for (const other of tables.networkIndex(networkId).nodes.keys()) nodes.add(other);
   }
   return nodes;
+}
+
+function isInSubnet(tables: Tables, node: Pick<Node, "facts">): boolean {
+  return addressesInSubnets(node, tables.subnets).length > 0;
 }
 
 function sameFacts(left: NodeFacts, right: NodeFacts): boolean {

@@ -14,6 +14,7 @@ import {
   projectRetained,
   usableBootKey,
 } from "./project_keys.ts";
+import { projectSubnets } from "./project_subnets.ts";
 
 /** What a node should have, ready to be sent: a list with its {@linkcode Projection} alone, without digest. */
 export type PiecedProjection = Piece & Pick<Projection, "goneUpTo">;
@@ -22,7 +23,7 @@ const NO_ENDPOINTS: ReadonlySet<Id> = new Set();
 
 /**
  * What a node should have, or null when it is not a member. It has the complete networks on which the node
- * has an endpoint. Of other networks it has only what identifies the SAs that the node still has.
+ * has an endpoint. Of other networks it has only the subnets, and what identifies the SAs that the node still has.
  *
  * All members of a network see the same of it, and most of that does not change. So it is cut into pieces,
  * and each piece is made once for all members: with 1,000 members, a new endpoint changes 1,000 projections.
@@ -47,6 +48,7 @@ export function project(
   const retained = projectRetained(tables, nodeId).map((network) => makePiece([network]));
   const installed = ids.flatMap((networkId) => source.installed(networkId) ?? []);
   const ingress = projectIngress(tables, serving);
+  const addresses = projectSubnets(tables);
   const goneUpTo = tables.keys.goneUpTo(nodeId);
   const content = {
     v: 2,
@@ -54,6 +56,7 @@ export function project(
     incarnation,
     generation,
     addressPool: settings.addressPool,
+    addresses: namePieces([addresses]),
     plainVxlanPort: settings.plainVxlanPort,
     node: {
       id: node.id,
@@ -72,7 +75,7 @@ export function project(
     goneUpTo,
   };
   const pieces = [...networks, ingress.ports, ...ingress.hosts, ...retained, ...installed];
-  return { ...makePiece([content], pieces), goneUpTo };
+  return { ...makePiece([content], [addresses, ...pieces]), goneUpTo };
 }
 
 function projectNetwork(tables: Tables, networkId: Id): Piece {

@@ -1,0 +1,103 @@
+/**
+ * A host has no route into a network. What its own programs send to a workload's address would take the default route,
+ * in the clear. So every host closes the subnets of all networks, in two ways:
+ *
+ * ```
+ * unreachable 10.64.0.0/23 metric 4282468174
+ *
+ * table ip agent_subnets {
+ *   set closed { type ipv4_addr; flags interval; elements = { 10.64.0.0/23 } }
+ *   chain postrouting {                         # after address translation
+ *     type filter hook postrouting priority 2147483646
+ *     oifname "lo" accept
+ *     ip daddr @closed drop
+ *     ip saddr @closed drop
+ *   }
+ * }
+ * ```
+ *
+ * The route gives a program its error at once, and outlasts `nft flush ruleset`. The table stops what goes round the
+ * main routing table, such as routing rules of a VPN and sockets that are bound to a device. An interface on a network
+ * needs only an `accept` beside that of `lo`: its own route has a lower metric.
+ *
+ * Two kinds of addresses stay open, because closing them could cut the host off from its cluster: those of members, and
+ * those to which the host has a route of its own. Managers give no new network such addresses.
+ */
+import { Cidr } from "../../base/mod.ts";
+import {
+  type NewRoute,
+  type NftTable,
+  packetField,
+  prefixSet,
+  type Route,
+  RT_TABLE_MAIN,
+} from "../../lib/netlink/mod.ts";
+import { isSummaryRoute } from "../../protocol/mod.ts";
+import type { DesiredSubnets } from "../round/desired.ts";
+import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
+
+/** Its family and name. */
+export const SUBNET_TABLE = { family: "ip", name: "agent_subnets" } as const;
+
+/** Marks the routes as ours. Every other route to the same prefix goes first. */
+const METRIC = 0xff41474e;
+
+/** Only the kernel's own hooks come later. */
+const LAST = 0x7ffffffe;
+
+/** What a host closes. */
+export interface SubnetGuard {
+  /** Disjoint. */
+  readonly closed: readonly Cidr[];
+  /** Routes of the host that keep a part of the subnets open. */
+  readonly overlaps: readonly Cidr[];
+}
+
+/** What to close on a host with these routes. Pure. */
+export function planSubnetGuard(
+  { prefixes, memberAddresses }: DesiredSubnets,
+  routes: readonly Route[],
+): SubnetGuard {
+  const subnets = prefixes.map((prefix) => Cidr.parse(prefix));
+  const own = routes.filter(leadsSomewhere).map(({ destination }) => destination)
+    .filter(prefixFinder(subnets));
+  const overlaps = mergePrefixes(own, Infinity);
+  const members = memberAddresses.map((address) => Cidr.parse(`${address}/32`));
+  return { closed: subtractPrefixes(subnets, [...overlaps, ...members]), overlaps };
+}
+
+/** Whether a route names addresses that are in use outside the networks. */
+export function leadsSomewhere({ type, destination }: Route): boolean {
+  return (type === "unicast" || type === "local") && !isSummaryRoute(destination);
+}
+
+/** The route that closes a prefix. */
+export function guardRoute(destination: Cidr): NewRoute {
+  return { destination, type: "unreachable", metric: METRIC };
+}
+
+/** Whether a route of the host is one of {@linkcode guardRoute}. */
+export function isGuardRoute({ type, metric, table }: Route): boolean {
+  return type === "unreachable" && metric === METRIC && table === RT_TABLE_MAIN;
+}
+
+/** The table that closes these prefixes; null when there are none. Pure. */
+export function subnetTable(closed: readonly Cidr[]): NftTable | null {
+  if (closed.length === 0) return null;
+  const { ipDaddr, ipSaddr, oifname } = packetField;
+  const set = prefixSet("closed", closed);
+  return {
+    ...SUBNET_TABLE,
+    sets: [set],
+    chains: [{
+      name: "postrouting",
+      hook: "postrouting",
+      priority: LAST,
+      rules: [
+        [{ field: oifname, is: "lo" }, "accept"],
+        [{ fields: [ipDaddr], in: set.name }, "drop"],
+        [{ fields: [ipSaddr], in: set.name }, "drop"],
+      ],
+    }],
+  };
+}

@@ -1,0 +1,221 @@
+import { type Cancel, Cidr, messageOf } from "../base/mod.ts";
+import {
+  addRoute,
+  type Connection,
+  decodeNotifications,
+  deleteRoute,
+  dumpRoutes,
+  type NftTable,
+  type Notification,
+  type Request,
+  RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_IPV4_ROUTE,
+  RTNLGRP_LINK,
+} from "../lib/netlink/mod.ts";
+import type { KnownFault } from "../model/mod.ts";
+import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
+import { prefixFinder } from "./filters/prefixes.ts";
+import {
+  guardRoute,
+  isGuardRoute,
+  leadsSomewhere,
+  planSubnetGuard,
+  SUBNET_TABLE,
+  subnetTable,
+} from "./filters/subnet_guard.ts";
+import type { DesiredSubnets } from "./round/desired.ts";
+import type { KernelPart, Round } from "./round/kernel_part.ts";
+
+/** What a {@linkcode SubnetPart} works with. */
+export interface SubnetPartOptions extends HostTableOptions {
+  /** An rtnetlink connection in the host's namespace. */
+  readonly connection: Connection;
+}
+
+/** Prefixes by their text. */
+type Prefixes = Map<string, Cidr>;
+
+const TITLE = "the guard of the networks' subnets";
+
+/** Key of this part's problem. */
+const PROBLEM = "routes of subnets";
+
+/** Keeps the routes of `filters/subnet_guard.ts` right. They stay when the agent ends. */
+export class SubnetPart implements KernelPart {
+  /** The part that keeps the table. It closes what this part has found, so it comes after it. */
+  readonly table: HostTable;
+  readonly #options: SubnetPartOptions;
+  #cancelWatch: Cancel | null = null;
+  #isStale = true;
+  /** The desired subnets at the last reading, as text; null: it has failed. */
+  #readFor: string | null = null;
+  #isRepair = false;
+  #isInSubnets: (prefix: Cidr) => boolean = () => false;
+  #overlaps: readonly Cidr[] = [];
+  #wantedTable: NftTable | null = null;
+  #wanted: Prefixes = new Map();
+  #installed: Prefixes = new Map();
+
+  constructor(options: SubnetPartOptions) {
+    this.#options = options;
+    this.table = new HostTable(
+      { table: SUBNET_TABLE, title: TITLE, build: () => this.#wantedTable, guards: () => false },
+      options,
+    );
+  }
+
+  get hasWork(): boolean {
+    return this.#isStale;
+  }
+
+  readAgain(): void {
+    this.#isStale = true;
+  }
+
+  async look({ desired: { subnets }, problems }: Round): Promise<void> {
+    const text = JSON.stringify(subnets);
+    this.#isRepair = text === this.#readFor;
+    if (this.#isRepair && !this.#isStale) return;
+    // Reset before the routes are read, so that no later change is missed.
+    this.#isStale = false;
+    this.#readFor = null;
+    const failures: string[] = [];
+    try {
+      await this.#read(subnets);
+      this.#readFor = text;
+    } catch (error) {
+      failures.push(messageOf(error));
+    }
+    problems.set(PROBLEM, TITLE, failures);
+  }
+
+  plan(): Promise<readonly string[]> {
+    return Promise.resolve(without(this.#wanted, this.#installed).map(close).map(format));
+  }
+
+  async apply(round: Round): Promise<void> {
+    const missing = without(this.#wanted, this.#installed);
+    for (const prefix of await this.#change(round, missing, close)) {
+      this.#installed.set(`${prefix}`, prefix);
+    }
+  }
+
+  planSweep(): readonly string[] {
+    return without(this.#installed, this.#wanted).map(open).map(format);
+  }
+
+  async sweep(round: Round): Promise<void> {
+    const surplus = without(this.#installed, this.#wanted);
+    for (const prefix of await this.#change(round, surplus, open)) {
+      this.#installed.delete(`${prefix}`);
+    }
+  }
+
+  faults(): readonly KnownFault[] {
+    return this.#overlaps.map((prefix) => ({
+      code: "route-overlaps",
+      subject: `${prefix}`,
+      arguments: {},
+    }));
+  }
+
+  close(): void {
+    this.#cancelWatch?.();
+    this.#cancelWatch = null;
+  }
+
+  async #read(subnets: DesiredSubnets): Promise<void> {
+    const { connection, slicer } = this.#options;
+    this.#cancelWatch ??= this.#watch();
+    const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
+    this.#isInSubnets = isInSubnets;
+    const all = dumpRoutes({ family: 4 });
+    // A router has a million routes.
+    const routes = await connection.dumpInParts({
+      ...all,
+      decode(message) {
+        const route = all.decode(message);
+        return route && (isGuardRoute(route) || isInSubnets(route.destination)) ? route : null;
+      },
+    }, () => slicer.pause());
+    const { closed, overlaps } = planSubnetGuard(subnets, routes);
+    this.#overlaps = overlaps;
+    this.#wanted = byText(closed);
+    this.#installed = byText(routes.filter(isGuardRoute).map(({ destination }) => destination));
+    this.#wantedTable = subnetTable(closed);
+    this.table.readAgain();
+  }
+
+  /** Sends a request for each prefix. @returns those for which it has succeeded */
+  async #change(
+    round: Round,
+    prefixes: readonly Cidr[],
+    requestOf: (prefix: Cidr) => Request,
+  ): Promise<readonly Cidr[]> {
+    const { connection, slicer } = this.#options;
+    const requests = prefixes.map(requestOf);
+    const errors = requests.length === 0
+      ? []
+      : await slicer.offThread(() => connection.batchOffThread(requests));
+    const done = prefixes.filter((_, place) => errors[place] === null);
+    round.note("host", done.length, this.#isRepair && done.length > 0 ? [TITLE] : []);
+    const failures = errors.flatMap((error) => error?.message ?? []);
+    if (failures.length > 0) {
+      round.problems.set(PROBLEM, TITLE, failures);
+      // The next round reads again, and tries again.
+      this.#readFor = null;
+    }
+    return done;
+  }
+
+  #watch(): Cancel {
+    const { host, namespace, onNews } = this.#options;
+    const hear = (): void => {
+      this.readAgain();
+      onNews();
+    };
+    return host.watch(namespace, [RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_IFADDR, RTNLGRP_LINK], {
+      onDatagram: (datagram, namespaceId) => {
+        if (namespaceId === null && this.#hasNews(datagram)) hear();
+      },
+      onOverrun: hear,
+    });
+  }
+
+  #hasNews(datagram: Uint8Array): boolean {
+    try {
+      return decodeNotifications(datagram).some((one) => this.#isNews(one));
+    } catch {
+      // A notification that cannot be decoded may be about anything.
+      return true;
+    }
+  }
+
+  #isNews(notification: Notification): boolean {
+    // The kernel does not notify of routes that it deletes with their link or their address.
+    if (notification.kind !== "route") return this.#overlaps.length > 0;
+    const { route, change } = notification;
+    if (!isGuardRoute(route)) return leadsSomewhere(route) && this.#isInSubnets(route.destination);
+    return this.#wanted.has(`${route.destination}`) !== (change === "set");
+  }
+}
+
+function close(prefix: Cidr): Request {
+  return addRoute(guardRoute(prefix));
+}
+
+function open(prefix: Cidr): Request {
+  return deleteRoute(guardRoute(prefix));
+}
+
+function format(request: Request): string {
+  return `host: ${request.describe()}`;
+}
+
+function byText(prefixes: readonly Cidr[]): Prefixes {
+  return new Map(prefixes.map((prefix) => [`${prefix}`, prefix]));
+}
+
+function without(these: Prefixes, those: Prefixes): readonly Cidr[] {
+  return [...these].filter(([text]) => !those.has(text)).map(([, prefix]) => prefix);
+}

@@ -1,0 +1,29 @@
+import { makePiece, namePieces, type Piece } from "../../../base/mod.ts";
+import { formatIpv4Prefix, prefixSize } from "../networks/prefix_index.ts";
+import { addressesInSubnets } from "../nodes/host_routes.ts";
+import type { Tables } from "../tables.ts";
+
+/** The subnets within one prefix of this length are one piece. */
+const PIECE_PREFIX_LENGTH = 16;
+
+/**
+ * What all nodes learn about the subnets of all networks. It is made once for all of them.
+ *
+ * Subnets from the pool are adjacent, so thousands of them merge into a few prefixes. If people have scattered them,
+ * a new network still changes only one piece.
+ */
+export function projectSubnets(tables: Tables): Piece {
+  return tables.projectedSubnets ??= makeSubnets(tables);
+}
+
+function makeSubnets(tables: Tables): Piece {
+  const groups = Map.groupBy(
+    tables.subnets.merged(),
+    ({ start }) => Math.floor(start / prefixSize(PIECE_PREFIX_LENGTH)),
+  );
+  const pieces = [...groups.values()].map((prefixes) => makePiece(prefixes.map(formatIpv4Prefix)));
+  const members = [...tables.nodes.values()]
+    .flatMap((node) => addressesInSubnets(node, tables.subnets));
+  const membersInSubnets = [...new Set(members)].sort();
+  return makePiece([{ subnets: namePieces(pieces), membersInSubnets }], pieces);
+}
