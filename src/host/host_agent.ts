@@ -104,6 +104,7 @@ export class HostAgent {
       stream: this.#stream,
       reporter: this.#reporter,
       faultSources: this.#faultSources,
+      level: () => this.level,
     });
   }
 

@@ -40,6 +40,8 @@ interface Parts {
   readonly stream: ProjectionStream;
   readonly reporter: Reporter;
   readonly faultSources: FaultSources;
+  /** The format level that the leader accepts. */
+  readonly level: () => number;
 }
 
 /** How this host is: what it reports to the leader, what the leader answers, and the status that shows both. */
@@ -87,11 +89,12 @@ export class HostCondition {
   report(): NodeReport {
     const { overlay: { status }, bootKeys, ipsec, pathRevision, facts, addresses, clock } = this
       .#options;
-    const { stream, attachments, renewal, faultSources } = this.#parts;
+    const { stream, attachments, renewal, faultSources, level } = this.#parts;
     const report = reportOf({
       received: stream.received,
       status,
       faults: [...this.#ownFaults(), ...faultSources.recent()],
+      level: level(),
       // A machine without the node's addresses may be a copy, which must not delete the original's endpoints.
       gone: addresses.fault() === null ? attachments.gone() : [],
       bootKeys,

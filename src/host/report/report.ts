@@ -6,7 +6,7 @@ import type {
   ReportedEpochs,
   ReportedIpsec,
 } from "../../model/mod.ts";
-import { lastErrorOf } from "../../protocol/mod.ts";
+import { lastErrorOf, Level, limitFaults } from "../../protocol/mod.ts";
 import type { BootKeys } from "../keys/boot_keys.ts";
 import type { OverlayStatus } from "../ports.ts";
 
@@ -21,6 +21,8 @@ export interface ReportParts {
   readonly status: OverlayStatus;
   /** All present faults. */
   readonly faults: readonly Fault[];
+  /** The format level that the leader accepts. */
+  readonly level: number;
   /** Endpoints that the leader should delete. */
   readonly gone: readonly Id[];
   /** Gives the report its number. Never keep a report to send it after a newer one. */
@@ -35,7 +37,7 @@ export interface ReportParts {
 
 /** Makes a report of the present state. */
 export function reportOf(parts: ReportParts): NodeReport {
-  const { received, status, faults, gone, bootKeys, ipsec, pathRevision, facts } = parts;
+  const { received, status, faults, level, gone, bootKeys, ipsec, pathRevision, facts } = parts;
   return {
     v: 1,
     received,
@@ -43,6 +45,7 @@ export function reportOf(parts: ReportParts): NodeReport {
     attached: [...status.attached],
     gone,
     lastError: lastErrorOf(faults)?.slice(0, MAX_ERROR_LENGTH) ?? null,
+    ...(level >= Level.faults && { hostFaults: limitFaults(faults) }),
     ...bootKeys.nextReport(),
     epochs: epochsOf(status, bootKeys),
     ipsec,

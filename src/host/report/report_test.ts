@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { factsOf } from "../../manager/api/testing/control.ts";
+import { systemClock } from "../../lib/sys/mod.ts";
+import type { NodeReport } from "../../model/mod.ts";
+import { faultIf, Level } from "../../protocol/mod.ts";
+import { SimulatedOverlay } from "../testing/overlay.ts";
+import { FaultSources } from "./fault_sources.ts";
+import { reportOf } from "./report.ts";
+
+const FAULTS = [...faultIf("docker", "no dockerd"), ...faultIf("host-incomplete", "EPERM")];
+
+function reportAt(level: number): NodeReport {
+  const bootKeys = { pair: null, nextReport: () => ({ number: 1, bootKey: null }) };
+  const { status } = new SimulatedOverlay(bootKeys, () => true);
+  const nothing = { received: null, gone: [], ipsec: null, pathRevision: 0 };
+  return reportOf({ ...nothing, status, bootKeys, facts: factsOf("a", 1), faults: FAULTS, level });
+}
+
+Deno.test("a report has the list of faults only at a level that has it", () => {
+  const [older, newer] = [reportAt(Level.gateway), reportAt(Level.faults)];
+  assert.equal("hostFaults" in older, false);
+  assert.deepEqual(newer.hostFaults, FAULTS);
+  assert.deepEqual([older.lastError, newer.lastError], ["EPERM", "EPERM"]);
+});
+
+Deno.test("a part that cannot look for its faults does not hide those of the others", () => {
+  const sources = new FaultSources(systemClock);
+  sources.add(() => assert.fail("EMFILE"));
+  sources.add(() => FAULTS);
+  assert.deepEqual(sources.recent(), [...faultIf("unexamined", "EMFILE"), ...FAULTS]);
+});
