@@ -1,5 +1,5 @@
 import type { Logger } from "../base/mod.ts";
-import { IpsecCounters } from "../host/counters/mod.ts";
+import { IpsecCounters, PlainRates } from "../host/counters/mod.ts";
 import {
   EncryptionFile,
   EncryptionProbe,
@@ -34,7 +34,7 @@ import {
 import { UNTRIED } from "../kernel/access/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
 import { probeEncryption } from "../kernel/ipsec/mod.ts";
-import { hostInterfaces, missingAddresses } from "../kernel/mod.ts";
+import { hostInterfaces, missingAddresses, readTraffic } from "../kernel/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import { bootId, returnFreeMemory, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
 import type { Directories, HostStatus } from "../model/mod.ts";
@@ -132,6 +132,7 @@ export async function startHost(
     ...ports,
   });
   const ipsec = new IpsecCounters(host, systemClock);
+  const plainRates = new PlainRates((name) => readTraffic(host, name), systemClock);
   const checkPorts = { host, ...ports, countGuarded: ipsec.countGuarded.bind(ipsec) };
   const paths = new PathWatch({
     host,
@@ -156,6 +157,7 @@ export async function startHost(
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     ipsec: () => ipsec.summary(agent.projection()),
     peerCounts: () => ipsec.peerCounts,
+    plainRates: () => plainRates.take(agent.projection()?.networks ?? []),
     pathRevision: () => paths.revision,
     onIdentity: (identity, trust) => manager.setIdentity(identity, trust),
     onAccepted: (incarnation) => manager.settle(incarnation),

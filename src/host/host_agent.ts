@@ -67,6 +67,7 @@ export class HostAgent {
       logger,
       report: () => this.#condition.report(),
       peerCounts: options.peerCounts,
+      plainRates: options.plainRates,
       onTaken: (report, reply) => this.#condition.answered(report, reply),
     });
     this.#checker = new Checker({

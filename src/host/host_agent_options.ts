@@ -4,6 +4,7 @@ import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
   CheckOrder,
   CheckReport,
+  HostRate,
   NodeFacts,
   Projection,
   ReportedIpsec,
@@ -47,6 +48,8 @@ export interface HostAgentOptions {
   readonly ipsec: () => ReportedIpsec | null;
   /** The same reading, by peer. */
   readonly peerCounts: () => PeerCounts;
+  /** The busiest plain networks; asked for only while the leader wants rates. */
+  readonly plainRates: () => readonly HostRate[];
   /** Changes whenever something changes that affects packets to other hosts. */
   readonly pathRevision: () => number;
   /** Probes the peers of a network. */

@@ -4,7 +4,7 @@ import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
 import type { Fault } from "./fault.ts";
 import type { CheckOrder, PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
-import type { PeerRate } from "./traffic.ts";
+import type { HostRate, PeerRate } from "./traffic.ts";
 
 /** A manager, as members reach it. */
 export interface ManagerAddress {
@@ -260,6 +260,8 @@ export interface NodeReport {
   readonly ipsec: ReportedIpsec | null;
   /** The 16 highest rates; absent unless the leader wants them. */
   readonly peerRates?: readonly PeerRate[] | undefined;
+  /** The same for its plain networks. Absent below the format level of names, too. */
+  readonly plainRates?: readonly HostRate[] | undefined;
   /** Its certificate and roots. */
   readonly credentials?: ReportedCredentials | undefined;
   /** Grouped by what the kernel lacks. */

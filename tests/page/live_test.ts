@@ -21,18 +21,22 @@ Deno.test("the page of a live cluster", (t) =>
     const shop = tab.find("article", "shop");
 
     await t.step("a new network appears with its workloads, its check and its event", async () => {
-      await shows(tab.find("main"), /^All is well\. 2 of 2 hosts answer\..* agent network create/);
+      await shows(
+        tab.find("main"),
+        /^All is well\. 2 of 2 hosts answer\..* only one manager.* agent network create/,
+      );
       await one.must("network", "create", "shop");
-      await one.addWorkload("web", ["shop"], {
+      const web = await one.addWorkload("web", ["shop"], {
         name: "web",
         publish: [{ hostPort: 8080, port: 80 }],
       });
-      await two.addWorkload("db", ["shop"], { name: "db" });
+      const db = await two.addWorkload("db", ["shop"], { name: "db" });
+      web.spawn(`ping -q -i 0.2 -w 60 -s 1000 ${db.ip}`);
       await shows(
         shop,
-        /web \S+ host1 publishes 80\/tcp as 8080 db \S+ host2 .* 2 of 2 directions passed/,
+        /web \S+ host1 publishes 80\/tcp as 8080 on its host db \S+ host2 .* 2 of 2 directions passed/,
       );
-      await shows(tab.find("region", "Who talks to whom"), /host1 and host2 on shop not measured/);
+      await shows(tab.find("region", "Who talks to whom"), /host1 and host2 on shop \d+ kB\/s/);
       await shows(tab.find("region", "Lately"), /created network shop/);
       await tab.assertFlawless();
     });

@@ -20,7 +20,7 @@ async function openShop(cluster: Cluster): Promise<void> {
   await manager.must("network", "create", "metrics");
   const add = (host: number, name: string, networks: readonly string[], more = {}) =>
     cluster.host(host).addWorkload(name, networks, { name, ...more });
-  await add(1, "prometheus", ["metrics"]);
+  const prometheus = await add(1, "prometheus", ["metrics"]);
   const web = await add(2, "web", ["shop", "metrics"], { publish: [{ hostPort: 8080, port: 80 }] });
   const api = await add(3, "api", ["shop", "payments"]);
   const db = await add(4, "db", ["shop", "metrics"], { aliases: ["postgres"] });
@@ -29,15 +29,19 @@ async function openShop(cluster: Cluster): Promise<void> {
   await manager.socket.patch("/v1/nodes/host4", { labels: { rack: "b" } });
   const flows = [[web, api, 7000], [api, db, 4000], [web, db, 500], [api, ledger, 200]] as const;
   for (const [from, to, bytes] of flows) from.spawn(`ping -q -i 0.2 -w 600 -s ${bytes} ${to.ip}`);
+  for (const { attachment: { interfaces } } of [web, db]) {
+    prometheus.spawn(`ping -q -i 0.2 -w 600 -s 100 ${interfaces.at(-1)?.ip}`);
+  }
 }
 
 await withCluster(5, async (cluster) => {
   const { manager } = cluster;
   const settled = (faults: number) =>
-    waitFor(`four rates and ${faults} faults`, async () => {
+    waitFor(`five rates and ${faults} faults`, async () => {
       const traffic = await manager.socket.get<TrafficView>("/v1/traffic");
       const { items } = await manager.socket.get<Page<CheckDigestView>>("/v1/checks");
-      return traffic.items.length === 4 && items.every(({ finishedAt }) => finishedAt !== null) &&
+      return traffic.items.length === 4 && traffic.plainNetworks?.length === 1 &&
+        items.every(({ finishedAt }) => finishedAt !== null) &&
         items.flatMap((check) => check.faults).length === faults;
     });
   await openShop(cluster);

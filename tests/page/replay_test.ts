@@ -43,6 +43,9 @@ Deno.test("the page of a recorded cluster", (t) =>
     recording = hostile();
     await t.step("markup and very long names are shown as text", async () => {
       await shows(tab.find("region", "What needs a look"), /<img src=x>/);
+      const short = tab.find("article").first().getByTitle(/host\d$/).first();
+      await shows(short, /^w+…host\d$/);
+      assert(present(await short.boundingBox(), "a box").height < 30, "a host's name has one line");
       await tab.assertFlawless();
     });
     recording = large();
@@ -82,14 +85,15 @@ async function well(tab: Tab): Promise<void> {
   await shows(talks.getByRole("listitem").first(), /^host2 and host3 on shop \d+ kB\/s$/);
   await shows(
     talks.getByRole("listitem").last(),
-    /^host1, host2 and host4 on metrics not measured$/,
+    /^host1, host2 and host4 on metrics [\d.]+ kB\/s$/,
   );
   assert.equal(await talks.getByRole("img").locator("path.rate").count(), 4);
   await shows(tab.find("row").last(), /^host5 192\.0\.2\.5 Well worker ledger \S+ 90 days left$/);
+  await shows(tab.find("table"), /host4 \S+ Well worker rack=b db /);
   const shop = tab.find("article", "shop");
   await shows(
     shop,
-    /· encrypted web 10\.64\.0\.2 host2 publishes 80\/tcp as 8080 .* also called postgres/,
+    /· encrypted web 10\.64\.0\.2 host2 publishes 80\/tcp as 8080 on its host .* also called postgres/,
   );
   await shows(shop, /Key 2, .* is on all its hosts Checked .*: (\d) of \1 directions passed$/);
   await shows(tab.find("region", "Lately"), /rekeyed network shop.* created network shop/);
@@ -162,8 +166,14 @@ function hostile(): Recording {
 
 function large(): Recording {
   const { nowMs, nodes, networks, managers, details } = crowd(1000, 4000);
-  const lists = Object.entries({ nodes, networks, ...details })
+  const { traffic, ...rest } = details;
+  const lists = Object.entries({ nodes, networks, ...rest })
     .map(([path, items]) => [path, { items, next: null }]);
-  const answers = { ...readRecording("well").answers, managers, ...Object.fromEntries(lists) };
+  const answers = {
+    ...readRecording("well").answers,
+    managers,
+    traffic,
+    ...Object.fromEntries(lists),
+  };
   return { atMs: nowMs, answers };
 }

@@ -4,7 +4,7 @@ import type { HostStatus, Timestamp } from "../../model/mod.ts";
 import type { NodeView } from "../../protocol/schema/mod.ts";
 import type { Sight } from "./lookout.ts";
 import type { HostRow, Remark, ShownTime } from "./summary.ts";
-import { clipped, compareNames } from "./words.ts";
+import { clipped, compareNames, someLabels } from "./words.ts";
 
 const WORST_FIRST = ["bad", "warn", "ok"];
 
@@ -20,6 +20,7 @@ export function hostRows(sight: Sight): ReadonlyMap<Id, HostRow> {
     address: node.vtepAddress,
     state: stateOf(node.hostname, noticesWith(node).find(({ title }) => !general.has(title))),
     role: node.id === managers?.leaderId ? "manager, leads" : node.role,
+    labels: someLabels(node.labels),
     workloads: namesOf(endpointsOf.get(node.id) ?? []),
     version: node.agentVersion,
     certificate: endOf(node.certificates[0]?.notAfter, nowMs),
@@ -33,6 +34,7 @@ export function ownRow(host: HostStatus, { nowMs, attachments = [] }: Sight): Ho
     address: host.vtepAddress,
     state: stateOf(host.hostname, noticesOf({ nowMs, host, attachments })[0]),
     role: host.role,
+    labels: [],
     workloads: namesOf(attachments),
     version: host.agentVersion,
     certificate: endOf(host.certificateNotAfter, nowMs),
@@ -50,7 +52,8 @@ function stateOf(hostname: string, worst: Notice | undefined): Remark {
   if (worst === undefined) return { tone: "ok", text: "Well" };
   const { tone, title } = worst;
   const subject = [`${hostname} is `, `${hostname} `].find((words) => title.startsWith(words));
-  const rest = title.slice(subject?.length);
+  const place = ` on ${hostname}`;
+  const rest = title.slice(subject?.length, title.endsWith(place) ? -place.length : undefined);
   return { tone, text: clipped(rest.charAt(0).toUpperCase() + rest.slice(1)) };
 }
 

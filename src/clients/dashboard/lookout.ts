@@ -1,7 +1,11 @@
 import { type Clock, messageOf, plainDuration } from "../../base/mod.ts";
 import type { Observation } from "../../health/mod.ts";
-import type { PairRate } from "../../model/mod.ts";
-import type { CheckDigestView, EndpointView, EventView } from "../../protocol/schema/mod.ts";
+import type {
+  CheckDigestView,
+  EndpointView,
+  EventView,
+  TrafficView,
+} from "../../protocol/schema/mod.ts";
 
 /** Minimum time between two reads of a list. The page asks every two seconds. */
 const MIN_PAUSE_MS = 1_500;
@@ -18,8 +22,8 @@ export interface DashboardSource {
   endpoints(): Promise<readonly EndpointView[]>;
   /** Of all networks. */
   checks(): Promise<readonly CheckDigestView[]>;
-  /** The busiest pairs first. */
-  traffic(): Promise<readonly PairRate[]>;
+  /** The highest rates first. */
+  traffic(): Promise<TrafficView>;
   /** Oldest first. */
   events(): Promise<readonly EventView[]>;
 }
@@ -30,7 +34,7 @@ export interface Sight extends Observation {
   readonly details?: {
     readonly endpoints: readonly EndpointView[];
     readonly checks: readonly CheckDigestView[];
-    readonly traffic: readonly PairRate[];
+    readonly traffic: TrafficView;
     readonly events: readonly EventView[];
   };
 }
@@ -48,7 +52,11 @@ export class Lookout {
       observe: paced(clock, () => source.observe(), sizeOf),
       endpoints: paced(clock, () => source.endpoints(), lengthOf),
       checks: paced(clock, () => source.checks(), lengthOf),
-      traffic: paced(clock, () => source.traffic(), lengthOf),
+      traffic: paced(
+        clock,
+        () => source.traffic(),
+        (all) => lengthOf(all.items) + lengthOf(all.plainNetworks),
+      ),
       events: paced(clock, () => source.events(), lengthOf),
     };
   }

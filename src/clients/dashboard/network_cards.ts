@@ -3,7 +3,7 @@ import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mo
 import type { EndpointView } from "../../protocol/schema/mod.ts";
 import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
 import type { EndpointRow, Excerpt, NetworkCard, Remark } from "./summary.ts";
-import { compareNames, counted, excerptOf, formatCount, pastTime } from "./words.ts";
+import { compareNames, counted, excerptOf, formatCount, pastTime, someLabels } from "./words.ts";
 
 /** Maximum number of cards. */
 const MAX_NETWORKS = 9;
@@ -23,7 +23,7 @@ export function networkCards(
     b.members.size - a.members.size
   );
   return excerptOf(ordered, MAX_NETWORKS, (network) => {
-    const { view: { name, subnet, encrypted, internal }, colour, endpoints } = network;
+    const { view: { name, subnet, encrypted, internal, labels }, colour, endpoints } = network;
     return {
       name,
       colour,
@@ -31,6 +31,7 @@ export function networkCards(
         subnet,
         encrypted ? "encrypted" : "not encrypted",
         ...(internal ? ["internal"] : []),
+        ...someLabels(labels),
       ],
       endpoints: endpointRows(endpoints, networks.length, ({ nodeId }) => hostnameOf(nodeId)),
       remarks: [
@@ -95,8 +96,8 @@ function endpointRows<Item extends ShownEndpoint>(
 }
 
 function plainPort({ mode, protocol, hostAddress, hostPort, port }: PublishedPort): string {
-  const where = mode === "ingress" ? "every host" : hostAddress;
-  return `${port}/${protocol} as ${hostPort}${where === null ? "" : ` on ${where}`}`;
+  const where = mode === "ingress" ? "every host" : hostAddress ?? "its host";
+  return `${port}/${protocol} as ${hostPort} on ${where}`;
 }
 
 /** Members of which the leader does not know that they have the newest key. */

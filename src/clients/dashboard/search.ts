@@ -1,5 +1,4 @@
 import type { Id } from "../../base/mod.ts";
-import type { Labels } from "../../model/mod.ts";
 import type {
   CheckDigestView,
   EndpointView,
@@ -7,6 +6,7 @@ import type {
   NodeView,
 } from "../../protocol/schema/mod.ts";
 import type { Sight } from "./lookout.ts";
+import { labelTexts } from "./words.ts";
 
 /** Whether one of the texts is what a person searches for. */
 export type Matcher = (...texts: readonly string[]) => boolean;
@@ -82,8 +82,4 @@ export function find(
     // The lists are read at different moments, so a host may be missing.
     hostnameOf: (id) => hostnames.get(id) ?? id,
   };
-}
-
-function labelTexts(labels: Labels): readonly string[] {
-  return Object.entries(labels).map(([key, value]) => `${key}=${value}`);
 }

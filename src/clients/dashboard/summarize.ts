@@ -73,7 +73,9 @@ function leadOf({ nodes = [], networks = [], managers, details }: Sight): string
     `${counted(details?.endpoints.length ?? 0, "endpoint")} on ${
       counted(networks.length, "network")
     }.`,
-    ...(items.length > 1 ? [`${mayLose} of ${items.length} managers may fail.`] : []),
+    items.length > 1
+      ? `${mayLose} of ${items.length} managers may fail.`
+      : "There is only one manager: while it is down, nothing can be changed.",
   ].join(" ");
 }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { host, NOW_MS } from "../../health/testing/observation.ts";
+import { host, managers, network, node, NOW_MS } from "../../health/testing/observation.ts";
+import type { NetworkRate } from "../../model/mod.ts";
 import { summarize } from "./summarize.ts";
 import type { Excerpt } from "./summary.ts";
 import { crowd } from "./testing/sight.ts";
@@ -26,7 +27,7 @@ Deno.test("summary: it stays small when every host has a long error and all shar
   const endpoints = sight.details.endpoints.map((one) => ({ ...one, networkId: "net2" }));
   for (const search of ["", '"net2"']) {
     const summary = summarize(
-      { ...sight, nodes, details: { ...sight.details, endpoints } },
+      { ...sight, host: undefined, nodes, details: { ...sight.details, endpoints } },
       search,
     );
     assert.equal(summary.notices.total, 1000);
@@ -52,11 +53,11 @@ Deno.test("summary: a search finds what is left out, and hides no notice", () =>
   }
 });
 
-Deno.test("summary: an encrypted network has rates and keys, a plain one only members and checks", () => {
+Deno.test("summary: an encrypted network has rates and keys, a plain one its total and checks", () => {
   const { map, networks } = summarize(crowd(4, 2), "");
   assert.deepEqual(map?.talks.items.map(({ network, who, what }) => [network, who, what]), [
     ["net1", "host1 and host2", "9.0 MB/s"],
-    ["net2", "host2, host3 and host4", "not measured"],
+    ["net2", "host2, host3 and host4", "4.0 kB/s"],
   ]);
   const checked = "Checked just now: 6 of 6 directions passed";
   assert.deepEqual(networks?.items.map(({ remarks }) => remarks.map(({ text }) => text)), [
@@ -89,4 +90,72 @@ Deno.test("summary: a wrong clock of the own host does not end the certificates 
   const sight = { ...crowd(3, 1), nowMs: NOW_MS + clockAheadMs, host: host({ clockAheadMs }) };
   const { state, certificate } = summarize(sight, "host2").hosts?.items[0] ?? {};
   assert.deepEqual([state?.tone, certificate?.text], ["ok", "89 days left"]);
+});
+
+Deno.test("summary: idle networks take no room on the map, and two busy hosts of a plain one are a pair", () => {
+  const sight = crowd(4, 2);
+  const talksOf = (...plainNetworks: NetworkRate[]) =>
+    summarize(
+      { ...sight, details: { ...sight.details, traffic: { items: [], plainNetworks } } },
+      "",
+    )
+      .map?.talks.items.map(({ kind, who, what }) => [kind, who, what]);
+  assert.deepEqual(talksOf(), []);
+  assert.deepEqual(
+    talksOf({ networkId: "net2", nodeIds: ["id2", "id4"], bytesPerSecond: 72_000 }),
+    [
+      ["rate", "host2 and host4", "72 kB/s"],
+    ],
+  );
+});
+
+Deno.test("summary: it says that a single manager has no spare", () => {
+  const { headline, lead } = summarize({ ...crowd(3, 1), managers: managers(true) }, "");
+  assert.equal(headline.text, "All is well.");
+  assert.match(lead, /only one manager/);
+  assert.doesNotMatch(summarize(crowd(3, 1), "").lead, /only one/);
+});
+
+Deno.test("summary: hosts and networks show their labels, within a limit", () => {
+  const labels = Object.fromEntries(
+    [..."fedcba"].map((key) => [key, key === "a" ? "x".repeat(256) : "1"]),
+  );
+  const { hosts, networks } = summarize({
+    ...crowd(1, 1),
+    nodes: [node(1, { labels })],
+    networks: [network({ labels: { team: "web" } })],
+  }, "");
+  assert.deepEqual(hosts?.items[0]?.labels, [
+    `a=${"x".repeat(38)}…`,
+    "b=1",
+    "c=1",
+    "d=1",
+    "2 more labels",
+  ]);
+  assert.deepEqual(networks?.items[0]?.traits, ["10.64.0.0/24", "not encrypted", "team=web"]);
+});
+
+Deno.test("summary: each published port says where it is", () => {
+  const sight = crowd(3, 1);
+  const port = { protocol: "tcp", hostAddress: null, port: 80 } as const;
+  const ports = [{ ...port, mode: "host", hostPort: 8080 }, {
+    ...port,
+    mode: "ingress",
+    hostPort: 8090,
+  }] as const;
+  const endpoints = sight.details.endpoints.slice(0, 1).map((one) => ({ ...one, ports }));
+  const { networks } = summarize({ ...sight, details: { ...sight.details, endpoints } }, "");
+  assert.deepEqual(networks?.items[0]?.endpoints.items[0]?.notes, [
+    "publishes 80/tcp as 8080 on its host and 80/tcp as 8090 on every host",
+  ]);
+});
+
+Deno.test("summary: a host's row has its worst fault, without its name", () => {
+  const hostFaults = [{
+    code: "network-incomplete",
+    subject: "shop",
+    arguments: { reason: "EPERM" },
+  }];
+  const { hosts } = summarize({ ...crowd(2, 1), nodes: [node(2, { hostFaults })] }, "");
+  assert.deepEqual(hosts?.items[0]?.state, { tone: "bad", text: "The network shop is incomplete" });
 });

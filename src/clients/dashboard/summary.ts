@@ -37,6 +37,8 @@ export interface HostRow {
   readonly address: string;
   readonly state: Remark;
   readonly role: string;
+  /** Some of its labels: `rack=b`. */
+  readonly labels: readonly string[];
   /** Names of some of its endpoints. */
   readonly workloads: string;
   readonly version: string;
@@ -56,7 +58,7 @@ export interface NetworkCard {
   readonly name: string;
   /** Its place among all networks by age, which gives it its colour. */
   readonly colour: number;
-  /** Subnet, and whether it is encrypted or internal. */
+  /** Subnet, whether it is encrypted or internal, and some of its labels. */
   readonly traits: readonly string[];
   readonly endpoints: Excerpt<EndpointRow>;
   /** About keys and checks. */
@@ -65,7 +67,7 @@ export interface NetworkCard {
 
 /** What is known about packets between some hosts on one network. */
 export interface Talk extends Pick<NetworkCard, "colour"> {
-  /** `fault`: a check failed. `rate`: traffic was measured. `shared`: the hosts share a plain network. */
+  /** `fault`: a check failed. `rate`: the traffic of a pair. `shared`: that of all busy hosts of a plain network. */
   readonly kind: "fault" | "rate" | "shared";
   readonly network: string;
   /** Those of its hosts that are on the map. */

@@ -1,6 +1,6 @@
 import { type Id, plainBytes } from "../../base/mod.ts";
 import { listed } from "../../health/mod.ts";
-import type { PairRate } from "../../model/mod.ts";
+import type { TrafficView } from "../../protocol/schema/mod.ts";
 import { formatLoss } from "./network_cards.ts";
 import type { FoundNetwork, SearchResult } from "./search.ts";
 import type { HostRow, Talk, TalkMap } from "./summary.ts";
@@ -16,16 +16,16 @@ interface Candidate extends Pick<Talk, "kind" | "what" | "weight"> {
   readonly nodeIds: readonly Id[];
 }
 
-/** Who talks to whom: failed checks first, then the busiest pairs, then the largest plain networks. */
+/** Who talks to whom: failed checks first, then the highest rates. */
 export function talkMap(
   { networks, nodes, hostnameOf }: SearchResult,
-  traffic: readonly PairRate[],
+  traffic: TrafficView,
   rows: ReadonlyMap<Id, HostRow>,
 ): TalkMap {
   const foundOn = new Map(
     networks.map((one) => [one, new Set(one.endpoints.map(({ nodeId }) => nodeId))]),
   );
-  const all = [...faults(networks), ...rates(networks, traffic), ...shares(networks)]
+  const all = [...faults(networks), ...rates(networks, traffic)]
     .filter(({ network, nodeIds }) => nodeIds.some((id) => foundOn.get(network)?.has(id)));
   const talking = all.slice(0, MAX_TALKS).flatMap(({ nodeIds }) => nodeIds);
   const others = nodes.length > MAX_HOSTS ? [] : nodes.map(({ id }) => id);
@@ -55,24 +55,20 @@ function* faults(networks: readonly FoundNetwork[]): Iterable<Candidate> {
   }
 }
 
+/** The kernel counts by pair only in IPsec. But if only two hosts are busy on a plain network, they are a pair. */
 function* rates(
   networks: readonly FoundNetwork[],
-  traffic: readonly PairRate[],
+  { items, plainNetworks = [] }: TrafficView,
 ): Iterable<Candidate> {
   const byId = new Map(networks.map((network) => [network.view.id, network]));
-  for (const { networkId, nodeIds, bytesPerSecond } of traffic) {
+  const all = [...items, ...plainNetworks].sort((a, b) => b.bytesPerSecond - a.bytesPerSecond);
+  for (const { networkId, nodeIds, bytesPerSecond } of all) {
     const network = byId.get(networkId);
     if (network === undefined) continue;
-    const weight = bytesPerSecond / (traffic[0]?.bytesPerSecond ?? Infinity);
-    yield { kind: "rate", network, nodeIds, what: `${plainBytes(bytesPerSecond)}/s`, weight };
-  }
-}
-
-/** The kernel counts by peer only in IPsec. Of a plain network, only its members are known. */
-function* shares(networks: readonly FoundNetwork[]): Iterable<Candidate> {
-  const plain = networks.filter(({ view, members }) => !view.encrypted && members.size > 1);
-  for (const network of plain.sort((a, b) => b.members.size - a.members.size)) {
-    const nodeIds = [...network.members];
-    yield { kind: "shared", network, nodeIds, what: "not measured", weight: 0 };
+    const what = `${plainBytes(bytesPerSecond)}/s`;
+    const weight = bytesPerSecond / (all[0]?.bytesPerSecond || Infinity);
+    yield nodeIds.length === 2
+      ? { kind: "rate", network, nodeIds, what, weight }
+      : { kind: "shared", network, nodeIds, what, weight: 0 };
   }
 }

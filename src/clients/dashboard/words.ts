@@ -1,9 +1,12 @@
 import { plainDuration, plainTime, truncate } from "../../base/mod.ts";
-import type { Timestamp } from "../../model/mod.ts";
+import type { Labels, Timestamp } from "../../model/mod.ts";
 import type { Excerpt, ShownTime } from "./summary.ts";
 
 /** Maximum length of a text that a host or a person has chosen. */
 const MAX_TEXT_LENGTH = 600;
+
+/** Maximum number of labels that are shown of one object, and the maximum length of each. */
+const MAX_LABELS = { count: 4, length: 40 };
 
 /** Orders `host2` before `host10`. */
 export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
@@ -11,6 +14,19 @@ export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
 /** Cuts a long text. */
 export function clipped(text: string): string {
   return truncate(text, MAX_TEXT_LENGTH);
+}
+
+/** Each label as `rack=b`, ordered. */
+export function labelTexts(labels: Labels): readonly string[] {
+  return Object.entries(labels).map(([key, value]) => `${key}=${value}`).sort(compareNames);
+}
+
+/** The first labels, and the number of the others. */
+export function someLabels(labels: Labels): readonly string[] {
+  const all = labelTexts(labels);
+  const shown = all.slice(0, MAX_LABELS.count).map((text) => truncate(text, MAX_LABELS.length));
+  const more = all.length - shown.length;
+  return more === 0 ? shown : [...shown, counted(more, "more label")];
 }
 
 /** `1,000` */

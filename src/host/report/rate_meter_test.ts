@@ -47,8 +47,8 @@ Deno.test("a host measures rates only after a client has asked the leader for th
   await eventually(() => {
     // Makes it report at once.
     one.agent.factsChanged();
-    return traffic().length > 0;
+    return traffic().items.length > 0;
   });
   const nodeIds = [one.record.nodeId, two.record.nodeId].sort();
-  assert.deepEqual(traffic(), [{ networkId, nodeIds, bytesPerSecond: 70 }]);
+  assert.deepEqual(traffic().items, [{ networkId, nodeIds, bytesPerSecond: 70 }]);
 });

@@ -6,8 +6,8 @@ import {
   messageOf,
   RepeatingTask,
 } from "../../base/mod.ts";
-import type { CredentialsOrder, NodeReport, ReportReply } from "../../model/mod.ts";
-import { UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import type { CredentialsOrder, HostRate, NodeReport, ReportReply } from "../../model/mod.ts";
+import { Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
 import type { OwnLeader } from "../ports.ts";
 import { type PeerCounts, RateMeter } from "./rate_meter.ts";
@@ -31,6 +31,8 @@ export interface ReporterOptions {
   readonly report: () => NodeReport;
   /** The newest reading; asked for only while the leader wants rates. */
   readonly peerCounts: () => PeerCounts;
+  /** The same for plain networks. */
+  readonly plainRates: () => readonly HostRate[];
   /** The leader has answered this report. It has ignored the report if `seenBefore` is not lower. */
   readonly onTaken: (report: NodeReport, reply: ReportReply) => void;
 }
@@ -88,6 +90,15 @@ export class Reporter {
     this.#level = level;
   }
 
+  #rates(): Pick<NodeReport, "peerRates" | "plainRates"> {
+    if (this.#meter === null) return {};
+    const { peerCounts, plainRates } = this.#options;
+    return {
+      peerRates: this.#meter.take(peerCounts()),
+      ...(this.#level >= Level.names && { plainRates: plainRates() }),
+    };
+  }
+
   /** Never rejects: the next report replaces one that was lost. */
   async #post(): Promise<void> {
     const { link, ownLeader, logger, onTaken } = this.#options;
@@ -99,8 +110,7 @@ export class Reporter {
         body: () => {
           const report = this.#options.report();
           tries.push(report);
-          const peerRates = this.#meter?.take(this.#options.peerCounts());
-          return encodeUtf8(JSON.stringify({ ...report, peerRates } satisfies NodeReport));
+          return encodeUtf8(JSON.stringify({ ...report, ...this.#rates() } satisfies NodeReport));
         },
       } as const;
       const answer = await link.request({ ...request, path: PATH, deadlineMs: DEADLINE_MS })

@@ -180,6 +180,7 @@ export class TestHost {
       addresses: { change: null, fault: () => null, deadInterface: () => null, answered: () => {} },
       ipsec: () => null,
       peerCounts: () => this.peerCounts(),
+      plainRates: () => [],
       pathRevision: () => 0,
       check: (order) => Promise.resolve(this.checked(order)),
       onIdentity,

@@ -19,7 +19,6 @@ import type {
   NodePrincipal,
   NodeReport,
   Outcome,
-  PairRate,
   PeerFault,
   Quorum,
   ReclaimRequest,
@@ -31,7 +30,7 @@ import type {
   TokenWriteRequest,
   WriteRequest,
 } from "../../model/mod.ts";
-import type { CaReply } from "../../protocol/schema/mod.ts";
+import type { CaReply, TrafficView } from "../../protocol/schema/mod.ts";
 import type { ClusterState } from "../state/mod.ts";
 
 /** The functions of a manager that the API needs. All of them may throw a {@linkcode PortError}. */
@@ -122,8 +121,8 @@ export interface View {
   check(networkId: Id): NetworkCheck | null;
   /** Directions in which packets did not arrive in the last check of that direction. */
   faults(networkId: Id): readonly DirectionVerdict[];
-  /** The busiest pairs of hosts, at most 1,000. Hosts report them only for 30 s after a call. */
-  traffic(): readonly PairRate[];
+  /** The busiest pairs of hosts and plain networks. Hosts report them only for 30 s after a call. */
+  traffic(): TrafficView;
   /** The faults that concern one node, a line each. */
   faultsOfNode(nodeId: Id): readonly PeerFault[];
   /** The trusted roots; the first signs. */

@@ -278,7 +278,7 @@ export class Leader implements LeaderControl {
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
     await this.#keys.take(nodeId, report);
-    this.#traffic.take(nodeId, report.peerRates);
+    this.#traffic.take(nodeId, report);
     const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
     const objection = this.#reports.refusalOf(nodeId) ?? this.#copies.faultOf(nodeId);
     const { facts } = this.#log.state.nodes.get(nodeId) ?? node;

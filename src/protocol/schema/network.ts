@@ -176,12 +176,22 @@ const pairRate = modelShape("PairRate", {
   bytesPerSecond: wholeNumber,
 });
 
+const networkRate = modelShape("NetworkRate", {
+  networkId: id,
+  nodeIds: z.array(id),
+  bytesPerSecond: wholeNumber,
+});
+
 export const trafficView = named(
   "Traffic",
   shape({
     items: [
       z.array(pairRate),
-      "The busiest pairs first, at most 1,000. The first ones appear about 15 s after the first request.",
+      "The busiest pairs on encrypted networks first, at most 1,000. The first ones appear about 15 s after the first request.",
+    ],
+    plainNetworks: [
+      z.array(networkRate).optional(),
+      "The busiest plain networks first, at most 1,000. An older leader leaves this out.",
     ],
   }),
 );

@@ -304,6 +304,15 @@ export const nodeReport: z.ZodType<NodeReport> = named(
       0,
       16,
     ).optional(),
+    plainRates: listOf(
+      modelShape("HostRate", {
+        networkId: id,
+        sentBytesPerSecond: wholeNumber,
+        receivedBytesPerSecond: wholeNumber,
+      }),
+      0,
+      16,
+    ).optional(),
     credentials: modelShape("ReportedCredentials", {
       serial: lineOfText(0, 64),
       rootsDigest: digest,

@@ -5,12 +5,21 @@ import type { Excerpt, ShownTime } from "../summary.ts";
 /** Number of colours for networks in `page.css`. */
 const COLOURS = 6;
 
+/** Maximum length of a host's name where there is little room. */
+const MAX_SHORT_NAME = 11;
+
 /** Replaces the text of the search field. */
 export const SetSearch = createContext((_search: string) => {});
 
 /** The class of a network's colour. */
 export function colourClass(colour: number): string {
   return `colour${colour % COLOURS}`;
+}
+
+/** Keeps both ends of the name before its domain, because hosts often differ only in a number. */
+export function shortName(hostname: string): string {
+  const [name = ""] = hostname.split(".");
+  return name.length > MAX_SHORT_NAME ? `${name.slice(0, 5)}…${name.slice(-5)}` : name;
 }
 
 /** A decoration in the colour of a tone or a network. */

@@ -1,5 +1,5 @@
 import type { EventRow, Excerpt, HostRow, NetworkCard, NoticeRow } from "../summary.ts";
-import { colourClass, Dot, More, Name, Prose, Section, When } from "./parts.tsx";
+import { colourClass, Dot, More, Name, Prose, Section, shortName, When } from "./parts.tsx";
 
 /** Maximum number of notices that are shown without a click. */
 const OPEN_NOTICES = 4;
@@ -47,7 +47,9 @@ export function Hosts(hosts: Excerpt<HostRow>) {
           </tr>
         </thead>
         <tbody>
-          {hosts.items.map(({ name, address, state, role, workloads, version, certificate }) => (
+          {hosts.items.map((
+            { name, address, state, role, labels, workloads, version, certificate },
+          ) => (
             <tr key={name}>
               <th scope="row">
                 <Name name={name} /> <small>{address}</small>
@@ -58,7 +60,9 @@ export function Hosts(hosts: Excerpt<HostRow>) {
                   {state.text}
                 </span>
               </td>
-              <td>{role}</td>
+              <td>
+                {role} <small class="labels">{labels.join(" · ")}</small>
+              </td>
               <td>{workloads}</td>
               <td class="quiet" data-label="agent">{version}</td>
               <td class="quiet" data-label="certificate:">
@@ -96,7 +100,8 @@ function Network({ name, colour, traits, endpoints, remarks }: NetworkCard) {
       <ul class="endpoints" aria-label="Endpoints">
         {endpoints.items.map(({ name, ip, host, notes }) => (
           <li key={ip}>
-            <span>{name}</span> <small>{ip}</small> <small>{host}</small>
+            <span>{name}</span> <small>{ip}</small>{" "}
+            <small class="host" title={host}>{shortName(host)}</small>
             {notes.map((note) => <small key={note} class="wide">{note}</small>)}
           </li>
         ))}

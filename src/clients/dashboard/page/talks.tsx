@@ -1,10 +1,8 @@
 import type { Talk, TalkMap } from "../summary.ts";
-import { colourClass, Dot, More, Section } from "./parts.tsx";
+import { colourClass, Dot, More, Section, shortName } from "./parts.tsx";
 
 /** Half the width and half the height of the ring, in units of the drawing. */
 const RING = { x: 128, y: 112 };
-/** Maximum length of a name in the drawing. The list beside it has whole names. */
-const MAX_LABEL = 11;
 /** Distance between the control points of lines that join the same two hosts. */
 const LINE_GAP = 24;
 
@@ -27,17 +25,18 @@ export function Talks(map: TalkMap) {
                 <span>
                   {talk.who} <small>on {talk.network}</small>
                 </span>{" "}
-                <span class={talk.kind === "rate" ? "" : "quiet"}>{talk.what}</span>
+                <span class={talk.kind === "fault" ? "quiet" : ""}>{talk.what}</span>
               </div>
             </li>
           ))}
         </ul>
       </div>
       <More list={map.talks} />
-      <p class="note">
-        Only encrypted networks count packets by peer. Dotted lines join hosts that share a plain
-        network.
-      </p>
+      {map.talks.items.some(({ kind }) => kind === "shared") && (
+        <p class="note">
+          Plain networks do not count by pair. Dotted lines join the hosts that are busy on one.
+        </p>
+      )}
     </Section>
   );
 }
@@ -83,18 +82,12 @@ function Ring({ hosts, talks }: TalkMap) {
             y={x === 0 ? 22 * Math.sign(y) : y / 16}
             text-anchor={x === 0 ? "middle" : x > 0 ? "start" : "end"}
           >
-            {labelOf(name)}
+            {shortName(name)}
           </text>
         </g>
       ))}
     </svg>
   );
-}
-
-/** Keeps both ends of the name before its domain, because hosts often differ only in a number. */
-function labelOf(hostname: string): string {
-  const [name = ""] = hostname.split(".");
-  return name.length > MAX_LABEL ? `${name.slice(0, 5)}…${name.slice(-5)}` : name;
 }
 
 /** A line that bends towards the centre. Each further lane lies beside the one before. */

@@ -50,11 +50,18 @@ export function crowd(hosts: number, networks: number): Sight & Required<Pick<Si
     details: {
       endpoints: upTo(networks).flatMap(endpointsOf),
       checks: upTo(networks).map(checkOf),
-      traffic: upTo(networks).filter((index) => index % 2 === 1).slice(0, 1000).map((index) => ({
-        networkId: `net${index}`,
-        nodeIds: [hostOf(index), hostOf(index + 1)],
-        bytesPerSecond: Math.round(9e6 / index),
-      })),
+      traffic: {
+        items: upTo(networks).filter((index) => index % 2 === 1).slice(0, 999).map((index) => ({
+          networkId: `net${index}`,
+          nodeIds: [hostOf(index), hostOf(index + 1)],
+          bytesPerSecond: Math.round(9e6 / index),
+        })),
+        plainNetworks: [{
+          networkId: "net2",
+          nodeIds: [2, 3, 4].map(hostOf),
+          bytesPerSecond: 4000,
+        }],
+      },
       events: [],
     },
   };

@@ -8,7 +8,7 @@ const getTraffic = clusterRoute({
   path: "/v1/traffic",
   operationId: "getTraffic",
   summary:
-    "The busiest pairs of hosts on encrypted networks; hosts measure for 30 s after each request",
+    "The busiest pairs of hosts on encrypted networks, and the busiest plain networks; hosts measure for 30 s after each request",
   access: "operator",
   status: 200,
   problems: [],
@@ -16,7 +16,7 @@ const getTraffic = clusterRoute({
   query: noQuery,
   reply: trafficView,
   handle: async ({ context }) => ({
-    body: { items: (await context.control.leader().read()).traffic() },
+    body: (await context.control.leader().read()).traffic(),
   }),
 });
 

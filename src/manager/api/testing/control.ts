@@ -167,7 +167,7 @@ export class TestControl implements Control, LeaderControl {
       }),
       check: (networkId) => this.checks.get(networkId) ?? null,
       faults: () => this.faults,
-      traffic: () => [],
+      traffic: () => ({ items: [], plainNetworks: [] }),
       faultsOfNode: () => [],
     };
   }

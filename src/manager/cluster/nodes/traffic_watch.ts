@@ -1,21 +1,22 @@
 import type { Clock, Id } from "../../../base/mod.ts";
-import type { PairRate, PeerRate } from "../../../model/mod.ts";
+import type { NetworkRate, NodeReport, PairRate } from "../../../model/mod.ts";
+import type { TrafficView } from "../../../protocol/schema/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
 /** How long hosts report their rates after a client has asked for them. */
 const WATCH_MS = 30_000;
 /** How long the rates of a report count: a host reports every three seconds. */
 const FRESH_MS = 10_000;
-/** Maximum number of pairs in an answer. */
-const MAX_PAIRS = 1_000;
+/** Maximum number of pairs in an answer, and of plain networks. */
+const MAX_RATES = 1_000;
+
+type Rates = Pick<NodeReport, "peerRates" | "plainRates">;
+type IsMember = (networkId: Id, nodeId: Id) => boolean;
 
 /** Who talks to whom. Hosts report it only while a client keeps asking, and nothing of it is in the log. */
 export class TrafficWatch {
   readonly #clock: Clock;
-  readonly #reported = new Map<
-    Id,
-    { readonly atMs: number; readonly rates: readonly PeerRate[] }
-  >();
+  readonly #reported = new Map<Id, Rates & { readonly atMs: number }>();
   #askedAtMs = -Infinity;
 
   constructor(clock: Clock) {
@@ -28,25 +29,34 @@ export class TrafficWatch {
   }
 
   /** Takes the rates of a node's report. */
-  take(nodeId: Id, rates: readonly PeerRate[] = []): void {
-    if (this.isWatched) this.#reported.set(nodeId, { atMs: this.#clock.monotonicMs(), rates });
+  take(nodeId: Id, { peerRates, plainRates }: Rates): void {
+    const atMs = this.#clock.monotonicMs();
+    if (this.isWatched) this.#reported.set(nodeId, { atMs, peerRates, plainRates });
     else this.#reported.clear();
   }
 
-  /** The busiest pairs, highest rate first. A host is believed only about itself and a peer on one of its networks. */
-  ask(state: Pick<ClusterState, "nodesOfNetwork">): readonly PairRate[] {
+  /** The highest rates first. A host is believed only about itself and a peer on one of its networks. */
+  ask(state: Pick<ClusterState, "nodesOfNetwork">): Required<TrafficView> {
     this.#askedAtMs = this.#clock.monotonicMs();
+    for (const [reporter, { atMs }] of this.#reported) {
+      if (this.#askedAtMs - atMs >= FRESH_MS) this.#reported.delete(reporter);
+    }
     const membersOf = new Map<Id, ReadonlySet<Id>>();
+    const isMember: IsMember = (networkId, nodeId) => {
+      const members = membersOf.get(networkId) ?? new Set(state.nodesOfNetwork(networkId));
+      membersOf.set(networkId, members);
+      return members.has(nodeId);
+    };
+    return { items: busiest(this.#pairs(isMember)), plainNetworks: busiest(this.#plain(isMember)) };
+  }
+
+  #pairs(isMember: IsMember): PairRate[] {
     const pairs = new Map<string, PairRate>();
-    for (const [reporter, { atMs, rates }] of this.#reported) {
-      if (this.#askedAtMs - atMs >= FRESH_MS) {
-        this.#reported.delete(reporter);
-        continue;
-      }
-      for (const { networkId, nodeId: peer, bytesPerSecond } of rates) {
-        const members = membersOf.get(networkId) ?? new Set(state.nodesOfNetwork(networkId));
-        membersOf.set(networkId, members);
-        if (peer === reporter || !members.has(reporter) || !members.has(peer)) continue;
+    for (const [reporter, { peerRates = [] }] of this.#reported) {
+      for (const { networkId, nodeId: peer, bytesPerSecond } of peerRates) {
+        if (peer === reporter || !isMember(networkId, reporter) || !isMember(networkId, peer)) {
+          continue;
+        }
         const nodeIds: PairRate["nodeIds"] = reporter < peer ? [reporter, peer] : [peer, reporter];
         const key = `${networkId} ${nodeIds}`;
         if (bytesPerSecond > (pairs.get(key)?.bytesPerSecond ?? 0)) {
@@ -54,7 +64,26 @@ export class TrafficWatch {
         }
       }
     }
-    return [...pairs.values()].sort((a, b) => b.bytesPerSecond - a.bytesPerSecond)
-      .slice(0, MAX_PAIRS);
+    return [...pairs.values()];
   }
+
+  /** What one host sends, a different one receives. So both sums are equal if all hosts report. */
+  #plain(isMember: IsMember): NetworkRate[] {
+    const all = [...this.#reported]
+      .flatMap(([nodeId, { plainRates = [] }]) => plainRates.map((rate) => ({ ...rate, nodeId })))
+      .filter(({ networkId, nodeId }) => isMember(networkId, nodeId));
+    return [...Map.groupBy(all, ({ networkId }) => networkId)].map(([networkId, rates]) => {
+      const sent = rates.reduce((sum, rate) => sum + rate.sentBytesPerSecond, 0);
+      const received = rates.reduce((sum, rate) => sum + rate.receivedBytesPerSecond, 0);
+      return {
+        networkId,
+        nodeIds: [...new Set(rates.map(({ nodeId }) => nodeId))].sort(),
+        bytesPerSecond: Math.min(Math.max(sent, received), Number.MAX_SAFE_INTEGER),
+      };
+    });
+  }
+}
+
+function busiest<Rate extends PairRate | NetworkRate>(rates: Rate[]): Rate[] {
+  return rates.sort((a, b) => b.bytesPerSecond - a.bytesPerSecond).slice(0, MAX_RATES);
 }

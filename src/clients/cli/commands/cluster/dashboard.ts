@@ -48,7 +48,7 @@ function sourceOf(agent: AgentClient): DashboardSource {
     observe: () => observe(agent),
     endpoints: () => agent.allEndpoints(),
     checks: () => agent.checks(),
-    traffic: async () => (await agent.traffic()).items,
+    traffic: () => agent.traffic(),
     events: async () => (await agent.events({ limit: MAX_EVENTS })).items,
   };
 }
