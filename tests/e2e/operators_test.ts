@@ -168,7 +168,7 @@ Deno.test("operators", (t) =>
         /operator olga logged in$/,
         /operator olga created network shop: subnet 10/,
         /operator olga created endpoint web: network shop, node host4/,
-        /operator olga changed node host4: labels.rack none → a$/,
+        /operator olga changed node host4: label rack none → a$/,
         /operator olga created token \w+: role worker/,
         /operator olga created network bank/,
         /root on host1 \(bob, says the host\) removed operator olga/,

@@ -162,7 +162,7 @@ test(
     // The new name shows that the host has read its facts again.
     await two.sh("hostname renamed");
     await waitFor("the new name", () => one.must("node", "inspect", "renamed"));
-    assert.doesNotMatch(await one.must("events"), /underlayMtuBytes 1500 →/);
+    assert.doesNotMatch(await one.must("events"), /underlay MTU 1500 →/);
   },
 );
 

@@ -4,6 +4,18 @@ import type { Actor, ClusterEvent, EventObject, FieldChange } from "../../../mod
 /** Maximum number of fields in the line of an object that came or went. */
 const MAX_FACTS = 3;
 
+/** What people call a field, where that is not its own name in words. */
+const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
+  ["allowedNodes", "allowed hosts"],
+  ["unguardedNodes", "unguarded hosts"],
+  ["vtepAddress", "overlay address"],
+  ["epoch", "key"],
+  ["epochLimitMs", "limit for old keys"],
+  ["rotationIntervalMs", "key rotation interval"],
+  ["ip", "address"],
+  ["level", "format level"],
+]);
+
 /** An event as one line for people, without its time. */
 export function formatEvent(
   { actor, action, object, changes, omittedChanges }: ClusterEvent,
@@ -16,8 +28,8 @@ export function formatEvent(
   const isChange = action === "changed" ||
     changes.some(({ from, to }) => from !== null && to !== null);
   const parts = isChange
-    ? changes.map((change) => formatField(change, [change.from, change.to]))
-    : changes.slice(0, MAX_FACTS).map((change) => formatField(change, [change.to ?? change.from]));
+    ? changes.map((change) => formatChange(change))
+    : changes.slice(0, MAX_FACTS).map((change) => formatFact(change));
   if (isChange && omittedChanges > 0) parts.push(`${omittedChanges} more`);
   return parts.length === 0 ? sentence : `${sentence}: ${parts.join(", ")}`;
 }
@@ -33,12 +45,35 @@ function formatObject({ kind, id, name }: EventObject): string {
   return kind === "cluster" || kind === "authority" ? `the ${kind}` : `${kind} ${name || id}`;
 }
 
-function formatField({ field }: FieldChange, values: readonly (string | null)[]): string {
-  const [, duration] = /^(\w+)Ms$/.exec(field) ?? [];
-  const format = (value: string) =>
-    duration === undefined ? quoted(value) : plainDuration(Number(value));
-  const texts = values.map((value) => value === null ? "none" : format(value));
-  return `${duration ?? quoted(field)} ${texts.join(" → ")}`;
+/** A field of an object that came or went: `subnet 10.64.0.0/24`, `not encrypted`. */
+function formatFact({ field, from, to }: FieldChange): string {
+  const value = to ?? from;
+  if (isFlag(field, value)) return value === "true" ? wordsOf(field) : `not ${wordsOf(field)}`;
+  if (field === "allowedNodes" && value === "any") return "open to all hosts";
+  return `${wordsOf(field)} ${formatValue(field, value)}`;
+}
+
+function formatChange({ field, from, to }: FieldChange): string {
+  return `${wordsOf(field)} ${formatValue(field, from)} → ${formatValue(field, to)}`;
+}
+
+/** `underlayMtuBytes` is `underlay MTU`, and `labels.rack` is `label rack`. */
+function wordsOf(field: string): string {
+  if (field.startsWith("labels.")) return `label ${quoted(field.slice("labels.".length))}`;
+  return FIELD_WORDS.get(field) ??
+    field.replace(/(Ms|Bytes)$/, "").replace(/[A-Z]/g, (capital) => ` ${capital.toLowerCase()}`)
+      .replace(/\b(mtu|vxlan)\b/g, (acronym) => acronym.toUpperCase());
+}
+
+function formatValue(field: string, value: string | null): string {
+  if (value === null) return "none";
+  if (isFlag(field, value)) return value === "true" ? "yes" : "no";
+  return /^\w+Ms$/.test(field) ? plainDuration(Number(value)) : quoted(value);
+}
+
+/** Events keep all values as text. */
+function isFlag(field: string, value: string | null): boolean {
+  return (field === "encrypted" || field === "internal") && value !== null;
 }
 
 /** Labels and versions are free text. Quoted, they cannot pose as a further field or event. */

@@ -26,13 +26,28 @@ Deno.test("events say who did what, from what to what; refusals, repeats and wor
   });
   const texts = (await eventsOf(client, `after=${after}`)).map(({ text }) => text);
   assert.deepEqual(texts, [
-    "root on host1 (bob, says the host) created network shop: subnet 10.64.0.0/24, encrypted true, allowedNodes any",
-    "host1 rekeyed network shop: epoch 1 → 2",
+    "root on host1 (bob, says the host) created network shop: subnet 10.64.0.0/24, encrypted, open to all hosts",
+    "host1 rekeyed network shop: key 1 → 2",
     "host1 asked for new certificates for the cluster",
-    'host1 changed node host3: role worker → manager, labels.a none → "b\\nc"',
-    "host1 changed the cluster: keyRotationInterval 12 hours → 60 seconds",
+    'host1 changed node host3: role worker → manager, label a none → "b\\nc"',
+    "host1 changed the cluster: key rotation interval 12 hours → 60 seconds",
   ]);
   assert.deepEqual((await eventsOf(client, "limit=2")).map(({ text }) => text), texts.slice(3));
+});
+
+Deno.test("the text of an event has none of the API's names of fields", async () => {
+  const client = new TestClient();
+  await client.ask("POST", "/v1/networks", { body: { name: "shop", internal: true } });
+  await client.ask("PATCH", "/v1/networks/shop", {
+    body: { mtuBytes: 1300, labels: { myTeam: "true" } },
+  });
+  const texts = (await eventsOf(client, "")).map(({ text }) => text);
+  assert.deepEqual(texts.slice(-2), [
+    "host1 created network shop: subnet 10.64.0.0/24, not encrypted, internal",
+    "host1 changed network shop: MTU none → 1300, label myTeam none → true",
+  ]);
+  const joined = texts.filter((text) => text.includes("joined"));
+  assert.match(joined.at(-1) ?? "", /: role worker, control address 192/);
 });
 
 Deno.test("an event has less than 2,000 bytes, and counts the changes that it leaves out", async () => {
