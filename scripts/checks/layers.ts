@@ -42,9 +42,10 @@ export const allowed: Readonly<Record<string, string>> = {
 
   "manager/state": "protocol lib/esp",
   "manager/store": "lib/raft lib/tls",
+  "manager/c7976cd": "manager/state manager/store protocol lib/raft",
   // Implements what api declares.
   "manager/cluster":
-    "manager/state manager/store manager/api:type protocol protocol/schema:type lib/ca lib/esp lib/tls",
+    "manager/state manager/store manager/c7976cd manager/api:type protocol protocol/schema:type lib/ca lib/esp lib/tls",
   "manager/api": "manager/state protocol protocol/http protocol/schema",
   "manager/access": "manager/state manager/cluster protocol/trust lib/ca lib/sys lib/tls",
 

@@ -27,7 +27,7 @@ import {
   standingOfManager,
 } from "../manager/access/mod.ts";
 import { type ClusterApp, createClusterApp } from "../manager/api/mod.ts";
-import { ClusterMachine, ControlPlane } from "../manager/cluster/mod.ts";
+import { ClusterMachine, ControlPlane, openMigrated } from "../manager/cluster/mod.ts";
 import type { Applied, ClusterState } from "../manager/state/mod.ts";
 import {
   DataLostError,
@@ -36,6 +36,7 @@ import {
   openStore,
   type Store,
   type StoreFailedError,
+  type StoreOptions,
   WIDE_AREA_TIMING,
 } from "../manager/store/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
@@ -131,7 +132,7 @@ export class Manager implements OwnLeader {
       ownAddress: () => record.controlAddress,
       isOnRecord: (peer) => keys.has(peer),
     });
-    const store = openStore<Applied>({
+    const storeOptions: StoreOptions<Applied> = {
       directory,
       machine,
       lockedKeys: files.lockedKeys,
@@ -148,7 +149,8 @@ export class Manager implements OwnLeader {
         const isFinal = error instanceof DataLostError || error instanceof NotUnderstoodError;
         onFailure(isFinal ? "lost" : "failed", error);
       },
-    });
+    };
+    const store = await openMigrated(storeOptions, () => openStore(storeOptions));
     followAutolock(store, machine, options);
     const parts = {
       record,

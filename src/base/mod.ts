@@ -14,6 +14,7 @@
 export * from "./assert.ts";
 export * from "./bytes.ts";
 export * from "./digest.ts";
+export * from "./format_version.ts";
 export * from "./frame.ts";
 export * from "./id.ts";
 export * from "./addresses/ip.ts";

@@ -19,7 +19,7 @@ import { backupResponse } from "../../src/manager/api/routes/backup_response.ts"
 import { ClusterMachine, foundCluster, makeBackup } from "../../src/manager/cluster/mod.ts";
 import { factsOf } from "../../src/manager/cluster/testing/plane.ts";
 import { encodeEntry } from "../../src/manager/state/mod.ts";
-import { SNAPSHOT_PART_BYTES } from "../../src/manager/store/disk/disk.ts";
+import { SNAPSHOT_PART_BYTES } from "../../src/manager/store/disk/database.ts";
 import { openSingleStore } from "../../src/manager/store/mod.ts";
 import type { Command } from "../../src/model/mod.ts";
 

@@ -56,7 +56,8 @@ function openKeys(host: ClusterHost): Promise<string> {
 
 async function rootKeyOf(host: ClusterHost): Promise<string> {
   const { file, key } = await host.socket.post<BackupView>("/v1/cluster/backup", {});
-  return openBackup(decodeBase64url(file), parseRecoveryKey(key), systemRandom).authority.rootKey;
+  const state = await openBackup(decodeBase64url(file), parseRecoveryKey(key), systemRandom);
+  return state.authority.rootKey;
 }
 
 /** Waits until all disks follow the setting, and only a root after this one is trusted. Returns its number. */

@@ -5,7 +5,7 @@ import { IdentityStore, type NodeRecord } from "../../host/mod.ts";
 import { changeAddresses } from "../../host/underlay/mod.ts";
 import { LockableFiles } from "../../lib/autolock/mod.ts";
 import { isRoot, lockFile, systemClock, systemRandom } from "../../lib/sys/mod.ts";
-import { recoverStore, type RecoverStoreOptions } from "../../manager/cluster/mod.ts";
+import { recoverAnyStore, type RecoverStoreOptions } from "../../manager/cluster/mod.ts";
 import type { RecoveryReport } from "../../model/mod.ts";
 import { LifecycleError, withHost } from "./lifecycle.ts";
 import { AgentStart } from "./start.ts";
@@ -31,13 +31,13 @@ export async function recoverCluster(
   return { clusterId, nodeId, controlAddress, runs, logPath: pathsOf(options).log };
 }
 
-function exchangeStore(
+async function exchangeStore(
   host: MachineHost,
   options: RecoverOptions,
   say: Say,
   tell: (report: RecoveryReport) => void,
   unlockKey: () => string,
-): NodeRecord {
+): Promise<NodeRecord> {
   const store = new IdentityStore(new StateFiles(options.stateDir));
   const record = store.readRecord();
   if (record.role === "worker") {
@@ -67,7 +67,7 @@ function exchangeStore(
     if (files.neededKeyId !== null) files.unlock(unlockKey());
     say("Reading this manager's disk");
     const to = options.mode === "look" ? null : exchange.newStore;
-    const recovery = makeStore(exchange, {
+    const recovery = await makeStore(exchange, {
       from: paths.store,
       to,
       nodeId: record.nodeId,
@@ -84,12 +84,13 @@ function exchangeStore(
   return { ...record, ...moved };
 }
 
-function makeStore(
+async function makeStore(
   exchange: StoreExchange,
   options: Pick<RecoverStoreOptions, "from" | "to" | "nodeId" | "lockedKeys">,
-): RecoveryReport {
+): Promise<RecoveryReport> {
   try {
-    const recovery = recoverStore({ ...options, clock: systemClock, random: systemRandom });
+    const ports = { clock: systemClock, random: systemRandom };
+    const recovery = await recoverAnyStore({ ...options, ...ports }, exchange.newStore);
     if (options.to !== null) exchange.complete(recovery);
     return recovery;
   } catch (error) {

@@ -1,5 +1,12 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { type Bytes, decodeUtf8, encodeUtf8, type Id, isObject } from "../../base/mod.ts";
+import {
+  type Bytes,
+  decodeUtf8,
+  encodeUtf8,
+  type Id,
+  isObject,
+  requireFormat,
+} from "../../base/mod.ts";
 import {
   certificateToPem,
   parseMemberUri,
@@ -13,6 +20,7 @@ import type { TlsIdentity } from "../../lib/tls/mod.ts";
 import type { Incarnation, ManagerRecord } from "../../model/mod.ts";
 import { isManagerList } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
+import { migrateRecord } from "../c7976cd/node_record.ts";
 import type { NodeFiles } from "../ports.ts";
 
 /** The file of the state directory with the node's record. */
@@ -96,7 +104,8 @@ export class IdentityStore {
   /**
    * The node's record.
    *
-   * @throws {NodeError} when there is none, or it cannot be read
+   * @throws {NodeError} when there is none, or it is damaged
+   * @throws {FormatError} when it is newer or older
    */
   readRecord(): NodeRecord {
     const bytes = this.#files.read(NODE_FILE);
@@ -106,10 +115,9 @@ export class IdentityStore {
         "This host is not a member of a cluster: run `agent init` or `agent join` first",
       );
     }
-    const record = parseJson(bytes);
-    if (!isNodeRecord(record)) {
-      throw new NodeError("damaged", `${NODE_FILE} is damaged, or of a different version of agent`);
-    }
+    const record = migrateRecord(parseJson(bytes));
+    if (isObject(record)) requireFormat(NODE_FILE, record.v, 1);
+    if (!isNodeRecord(record)) throw new NodeError("damaged", `${NODE_FILE} is damaged`);
     return record;
   }
 

@@ -5,7 +5,13 @@
  * @module
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { decodeUtf8, IpAddress, messageOf, parseSocketAddress } from "../../base/mod.ts";
+import {
+  decodeUtf8,
+  FormatError,
+  IpAddress,
+  messageOf,
+  parseSocketAddress,
+} from "../../base/mod.ts";
 import { formatMemberUri, PeerVerifier, pemToCertificates } from "../../lib/ca/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
@@ -114,6 +120,7 @@ function checkFile<Result>(
     if (bytes === null) throw new Error("it is missing");
     return check(decodeUtf8(bytes));
   } catch (cause) {
+    if (cause instanceof FormatError) throw cause;
     const message = `Cannot use ${stateDir}/${name}: ${
       messageOf(cause)
     }. Nothing was changed. ${advice}`;

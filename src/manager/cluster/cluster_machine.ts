@@ -1,8 +1,11 @@
 import {
   type Applied,
+  applyPatch,
   captureSnapshot,
   ClusterState,
   decodeEntry,
+  isPatch,
+  NOTHING_CHANGED,
   SnapshotDecoder,
   StateDecodeError,
 } from "../state/mod.ts";
@@ -18,7 +21,11 @@ export class ClusterMachine implements StateMachine<Applied> {
   }
 
   apply(entry: Uint8Array): Applied {
-    return this.#state.apply(understood(() => decodeEntry(entry)));
+    if (!isPatch(entry)) return this.#state.apply(understood(() => decodeEntry(entry)));
+    // As after a snapshot, the state is a new object. No leader has begun its work yet.
+    this.#state = applyPatch(this.#state, entry);
+    const outcome = { ok: true, revision: this.#state.revision, value: {} } as const;
+    return { outcome, repeated: false, changed: NOTHING_CHANGED };
   }
 
   captureSnapshot(): Iterable<Uint8Array> {

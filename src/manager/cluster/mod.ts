@@ -51,3 +51,4 @@ export {
 } from "./recovery/restore_cluster.ts";
 export { managerAddresses } from "./nodes/lookup.ts";
 export { RejectedError } from "./rejected_error.ts";
+export { openMigrated, recoverAnyStore } from "./old_store.ts";

@@ -23,7 +23,7 @@
  * @module
  */
 export { isAllowed } from "./networks/allowed.ts";
-export type { Applied, ChangeSet } from "./applied.ts";
+export { type Applied, type ChangeSet, NOTHING_CHANGED } from "./applied.ts";
 export { awaitsAutolock } from "./authority/autolock.ts";
 export { ClusterState } from "./cluster_state.ts";
 export { StateDecodeError, type StateDecodeErrorCode } from "./decode_error.ts";
@@ -46,3 +46,11 @@ export {
   SnapshotDecoder,
 } from "./snapshot/snapshot.ts";
 export { refusalOfVtep } from "./nodes/underlay.ts";
+export {
+  applyPatch,
+  encodeContents,
+  encodePatch,
+  isPatch,
+  type SnapshotContents,
+} from "./snapshot/snapshot_patch.ts";
+export { isSnapshotInLines } from "./snapshot/snapshot_slices.ts";

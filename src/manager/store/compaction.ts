@@ -1,7 +1,8 @@
 import { setTimeout } from "node:timers/promises";
 import { inParts } from "../../base/mod.ts";
 import type { SnapshotMeta } from "../../lib/raft/mod.ts";
-import { type RaftDisk, SNAPSHOT_PART_BYTES } from "./disk/disk.ts";
+import { SNAPSHOT_PART_BYTES } from "./disk/database.ts";
+import type { RaftDisk } from "./disk/disk.ts";
 
 const DEFAULT_SNAPSHOT_EVERY = 10_000;
 const DEFAULT_KEEP_ENTRIES = 1_000;

@@ -50,8 +50,11 @@ export {
   openSingleStore,
   openStore,
   type SingleStoreOptions,
+  type StoreFiles,
   type StoreOptions,
+  withDatabase,
 } from "./open.ts";
+export type { LogDatabase } from "./disk/database.ts";
 export * from "./port.ts";
 export { type Salvaged, type SalvageOptions, salvageStore } from "./disk/salvage.ts";
 export { Sealer, UnsealError } from "./disk/seal.ts";

@@ -1,7 +1,7 @@
 import type { Bytes, Clock, Id, Logger, Random } from "../../base/mod.ts";
 import type { Limits, MemberId, Membership } from "../../lib/raft/mod.ts";
 import { LogDatabase } from "./disk/database.ts";
-import { RaftDisk, SNAPSHOT_PART_BYTES } from "./disk/disk.ts";
+import { RaftDisk } from "./disk/disk.ts";
 import { Floor } from "./disk/floor.ts";
 import { DATA_KEY_BYTES, Sealer } from "./disk/seal.ts";
 import { DataLostError, type StoreFailedError } from "./errors.ts";
@@ -127,13 +127,39 @@ export function openSingleStore<Result>(options: SingleStoreOptions<Result>): St
   });
 }
 
-/** @throws {DataLostError} when anything is missing or damaged */
-export function openDisk(
-  { directory, random, lockedKeys }: DataKeySource & {
-    readonly directory: string;
-    readonly random: Random;
-  },
-): RaftDisk {
+/** Where a store is, and what opens its rows. */
+export interface StoreFiles extends DataKeySource {
+  /** Directory of the store. */
+  readonly directory: string;
+  /** For the salt of the sealed data. */
+  readonly random: Random;
+}
+
+/**
+ * @throws {DataLostError} when anything is missing or damaged
+ * @throws {FormatError} when the store is newer or older
+ */
+export function openDisk(files: StoreFiles): RaftDisk {
+  return openFiles(files, (database, floor) => {
+    database.requireFormat();
+    return new RaftDisk(database, floor);
+  });
+}
+
+/** Opens the database in whatever format it has, for a migration, and closes it. Throws as {@linkcode openStore}. */
+export function withDatabase(files: StoreFiles, use: (database: LogDatabase) => void): void {
+  openFiles(files, (database, floor) => {
+    use(database);
+    database.close();
+    floor.close();
+  });
+}
+
+/** Closes the files only if `use` throws. */
+function openFiles<Result>(
+  { directory, random, lockedKeys }: StoreFiles,
+  use: (database: LogDatabase, floor: Floor) => Result,
+): Result {
   const closing: { close(): void }[] = [];
   try {
     const dataKey = lockedKeys?.() ?? readDataKeys(directory);
@@ -142,8 +168,7 @@ export function openDisk(
     const sealer = new Sealer(dataKey, random, lockedKeys);
     const database = new LogDatabase(`${directory}/log.db`, sealer, floor.incarnation);
     closing.push(database);
-    database.requireFormat();
-    return new RaftDisk(database, floor);
+    return use(database, floor);
   } catch (cause) {
     for (const file of closing) file.close();
     throw lossOf(cause, directory);
@@ -183,12 +208,7 @@ function writeFirstRows(
   // Index 0 stands for an empty state, so an initial state is at index 1.
   const start = snapshot === undefined ? { term: 0, index: 0 } : { term: 1, index: 1 };
   database.createTables();
-  let parts = 0;
-  for (let offset = 0; offset < (snapshot?.length ?? 0); offset += SNAPSHOT_PART_BYTES) {
-    const part = snapshot?.subarray(offset, offset + SNAPSHOT_PART_BYTES) ?? new Uint8Array();
-    database.insertPart(start, parts++, part);
-  }
-  database.writeSnapshot({ ...start, parts, membership });
+  database.insertSnapshot({ ...start, membership }, snapshot ?? new Uint8Array());
   database.writeHardState({
     term: start.term,
     vote: null,

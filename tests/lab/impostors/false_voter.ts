@@ -43,7 +43,7 @@ function attack(file: string, host: string): void {
     { host, port: 7443, key: pem, cert: pem, rejectUnauthorized: false },
     () => {
       socket.write(
-        "GET /v1/raft HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: agent-raft/1\r\nagent-lane: log\r\n\r\n",
+        "GET /v1/raft HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: agent-raft/1\r\nagent-lane: log\r\nagent-instance: a\r\n\r\n",
       );
     },
   );

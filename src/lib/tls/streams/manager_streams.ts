@@ -72,6 +72,7 @@ export class ManagerStreams {
   readonly #incoming = new Set<IncomingStream>();
   /** Addresses on which managers say they listen. Each manager reports only its own. */
   readonly #told = new Map<Id, string>();
+  readonly #refusedOld = new Set<Id>();
   #kept: ReadonlySet<Id> = new Set();
   #receiver: ((from: Id, frame: Frame) => void) | null = null;
   #cancelCheck: Cancel | null = null;
@@ -201,6 +202,7 @@ export class ManagerStreams {
     const { id } = stream.peer;
     const lane = stream.headers.get(LANE_HEADER) ?? "";
     if (this.#isClosed || id === selfId || !LANES.includes(lane)) return stream.close();
+    if (!stream.headers.has(INSTANCE_HEADER)) return this.#refuseOld(stream);
     if (this.#isFromCopy(stream)) return stream.close();
     this.#remember(id, stream.headers.get(ADDRESS_HEADER));
     const others = [...this.#incoming].filter((other) =>
@@ -223,6 +225,18 @@ export class ManagerStreams {
     this.#planCheck();
     incoming.start();
     this.#peers.get(id)?.log.connectNow();
+  }
+
+  /** A manager of c7976cd names no instance. Its entries would have a different result here than there. */
+  #refuseOld(stream: ByteStream): void {
+    const { id } = stream.peer;
+    stream.close();
+    if (this.#refusedOld.has(id)) return;
+    this.#refusedOld.add(id);
+    this.#options.logger.warn(
+      "A manager runs a version of agent that cannot share a log with this one: upgrade it",
+      { manager: id, address: stream.address },
+    );
   }
 
   /** Whether a different process still speaks as this manager. Two of them could vote twice in a term. */

@@ -180,7 +180,7 @@ Deno.test(
     dialer.closeAll();
 
     const request = "GET /v1/raft HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\n" +
-      "Upgrade: agent-raft/1\r\nagent-lane: log\r\n\r\n";
+      "Upgrade: agent-raft/1\r\nagent-lane: log\r\nagent-instance: a\r\n\r\n";
     for (const identity of [undefined, (await cluster.selfSigned()).identity]) {
       const client = new RawClient(end.listener, identity);
       client.send(request);
@@ -234,7 +234,7 @@ Deno.test(
     await using end = await End.open(cluster, book);
     const { identity } = await cluster.card("manager");
     const request = "GET /v1/raft HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\n" +
-      "Upgrade: agent-raft/1\r\nagent-lane: log\r\n\r\n";
+      "Upgrade: agent-raft/1\r\nagent-lane: log\r\nagent-instance: a\r\n\r\n";
     for (
       const rubbish of [
         new Uint8Array([0xff, 0xff, 0xff, 0xff]),
@@ -251,6 +251,21 @@ Deno.test(
     assert.equal(end.lines.filter((line) => line.includes("stream was ended")).length, 3);
   },
 );
+
+Deno.test("a manager of c7976cd gets no stream, and is named once", sanitized, async () => {
+  const [cluster, book] = [await TestCluster.create(), new Map<Id, string>()];
+  await using end = await End.open(cluster, book);
+  const { identity } = await cluster.card("manager");
+  for (let tries = 0; tries < 2; tries++) {
+    const client = new RawClient(end.listener, identity);
+    client.send(
+      "GET /v1/raft HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\n" +
+        "Upgrade: agent-raft/1\r\nagent-lane: log\r\n\r\n",
+    );
+    await client.rest();
+  }
+  assert.equal(end.lines.filter((line) => line.includes("upgrade it")).length, 1);
+});
 
 Deno.test(
   "a manager that acknowledges nothing is sent a limited number of bytes; the rest is dropped",

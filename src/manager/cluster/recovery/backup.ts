@@ -6,6 +6,7 @@ import {
   encodeFrame,
   encodeHex,
   encodeUtf8,
+  FormatError,
   type Frame,
   FrameDecoder,
   FrameError,
@@ -17,7 +18,12 @@ import {
   sha256,
 } from "../../../base/mod.ts";
 import type { Backup } from "../../../model/mod.ts";
-import { captureSnapshot, type ClusterState, decodeSnapshot } from "../../state/mod.ts";
+import {
+  captureSnapshot,
+  type ClusterState,
+  decodeSnapshot,
+  isSnapshotInLines,
+} from "../../state/mod.ts";
 import { Sealer, UnsealError } from "../../store/mod.ts";
 import { BackupError } from "./backup_error.ts";
 import { formatRecoveryKey, recoveryKeyCheck } from "./recovery_key.ts";
@@ -72,17 +78,27 @@ export async function makeBackup(state: ClusterState, random: Random): Promise<B
  * @throws {BackupError} when the file is not a complete backup, or the key is of a different one
  * @throws {StateDecodeError} when a later version of agent has made it
  */
-export function openBackup(bytes: Uint8Array, key: SecretBytes, random: Random): ClusterState {
+export async function openBackup(
+  bytes: Uint8Array,
+  key: SecretBytes,
+  random: Random,
+): Promise<ClusterState> {
+  const snapshot = unsealBackup(bytes, key, random);
+  if (isSnapshotInLines(snapshot)) return decodeSnapshot(snapshot);
+  return decodeSnapshot((await import("../../c7976cd/mod.ts")).migrateSnapshot(snapshot));
+}
+
+/** The snapshot in a backup. @throws {BackupError} as {@linkcode openBackup} */
+export function unsealBackup(bytes: Uint8Array, key: SecretBytes, random: Random): Bytes {
   const [head, ...parts] = framesOf(bytes);
   const header = head?.kind === BackupFrame.head ? head.header : {};
   if (header.format !== FORMAT) {
     throw new BackupError("not-a-backup", "The file is no backup of an agent's cluster");
   }
+  if (typeof header.v !== "number") throw damaged("its head has no version");
   if (header.v !== VERSION) {
-    throw new BackupError(
-      "unknown-version",
-      `The backup has version ${header.v}, and this agent reads ${VERSION}: run the agent that made it`,
-    );
+    const { message } = new FormatError("The backup", header.v, VERSION);
+    throw new BackupError("unknown-version", message);
   }
   if (header.keyCheck !== recoveryKeyCheck(key)) {
     throw new BackupError(
@@ -96,7 +112,7 @@ export function openBackup(bytes: Uint8Array, key: SecretBytes, random: Random):
   const sealer = new Sealer(key.reveal(), random);
   try {
     const opened = parts.map(({ body }, part) => sealer.open(body, placeOf(header, part)));
-    return decodeSnapshot(concatBytes(...opened));
+    return concatBytes(...opened);
   } catch (error) {
     if (!(error instanceof UnsealError)) throw error;
     throw damaged("a part is not as it was written");

@@ -21,6 +21,7 @@ import {
   RejectedError,
   restoreCluster,
 } from "../mod.ts";
+import { unsealBackup } from "./backup.ts";
 import { commit, factsOf, TestPlane, testRandom } from "../testing/plane.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
@@ -68,7 +69,7 @@ Deno.test(
     await using _ = cluster;
     const { state } = cluster.plane;
     const key = parseRecoveryKey(`  ${backup.key}\n`);
-    const opened = openBackup(backup.bytes, key, testRandom);
+    const opened = await openBackup(backup.bytes, key, testRandom);
     assert.equal(decodeUtf8(encodeSnapshot(opened)), decodeUtf8(encodeSnapshot(state)));
     assert.deepEqual(
       [backup.clusterId, backup.revision, backup.writtenAtMs],
@@ -82,7 +83,7 @@ Deno.test(
     assert.ok(!JSON.stringify(cluster.lines).includes("AGTBAK"));
     const again = await backupOf(cluster);
     assert.notEqual(again.key, backup.key);
-    assert.equal(codeOf(() => openBackup(again.bytes, key, testRandom), backup.key), "wrong-key");
+    assert.equal(codeOf(() => unsealBackup(again.bytes, key, testRandom), backup.key), "wrong-key");
   },
 );
 
@@ -121,7 +122,7 @@ Deno.test("a backup that is incomplete or changed does not open", sanitized, asy
   const { cluster, backup: { bytes, key: text } } = await backedUp();
   await using _ = cluster;
   const key = parseRecoveryKey(text);
-  const open = (file: Uint8Array) => codeOf(() => openBackup(file, key, testRandom), text);
+  const open = (file: Uint8Array) => codeOf(() => unsealBackup(file, key, testRandom), text);
   const frames = new FrameDecoder().push(bytes);
   const [head, first, second, ...rest] = frames;
   assert(head !== undefined && first !== undefined && second !== undefined);

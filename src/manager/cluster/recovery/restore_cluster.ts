@@ -51,7 +51,7 @@ export interface Restored {
  */
 export async function restoreCluster(options: RestoreClusterOptions): Promise<Restored> {
   const { backup, key, directory, csr, facts, clock, random } = options;
-  const state = openBackup(backup, key, random);
+  const state = await openBackup(backup, key, random);
   const { publicKey } = checkCsr(csr);
   const nodeId = newId(random);
   const role = "manager";

@@ -26,6 +26,11 @@ export function* jsonSlices(value: object): Generator<Bytes> {
   yield slice.slice(0, length);
 }
 
+/** Whether the text begins as {@linkcode jsonSlices} begins it. A snapshot of c7976cd is a single line. */
+export function isSnapshotInLines(bytes: Uint8Array): boolean {
+  return String.fromCharCode(...bytes.subarray(0, 2)) === "{\n";
+}
+
 function* tokensOf(value: object): Generator<string> {
   yield "{";
   for (const [place, [key, member]] of Object.entries(value).entries()) {

@@ -6,6 +6,7 @@ import {
   encodeUtf8,
   type Id,
   type Json,
+  requireFormat,
 } from "../../../base/mod.ts";
 import type { Entry, EntryKind, HardState, Membership, Position } from "../../../lib/raft/mod.ts";
 import { DataLostError } from "../errors.ts";
@@ -13,6 +14,8 @@ import type { Sealer } from "./seal.ts";
 
 /** Version of the database format. A database of a different version is not opened. */
 const FORMAT_VERSION = 4;
+/** Maximum size of a part of a snapshot. A larger row blocks the thread: one of 20 MiB does so for 110 ms. */
+export const SNAPSHOT_PART_BYTES = 256 * 1024;
 const KINDS: readonly EntryKind[] = ["data", "noop", "membership"];
 
 /** The hard state, with the ends of the log as of that save: they reveal missing rows. */
@@ -37,6 +40,7 @@ export interface SavedSnapshot extends Position {
  */
 export class LogDatabase {
   readonly database: DatabaseSync;
+  readonly #path: string;
   readonly #sealer: Sealer;
   readonly #incarnation: Id;
   readonly #statements = new Map<string, StatementSync>();
@@ -45,6 +49,7 @@ export class LogDatabase {
     this.database = new DatabaseSync(path);
     // SQLite gives the write-ahead log the same mode.
     Deno.chmodSync(path, 0o600);
+    this.#path = path;
     this.#sealer = sealer;
     this.#incarnation = incarnation;
     this.database.exec(`
@@ -76,16 +81,14 @@ export class LogDatabase {
    * Refuses a database that this version of agent cannot read.
    *
    * @throws {DataLostError} when it has no tables
+   * @throws {FormatError} when it is newer or older
    */
   requireFormat(): void {
     const sql = "SELECT count(*) AS count FROM sqlite_schema WHERE name = 'format'";
     if (this.#get(sql)?.count === 0) throw new DataLostError("log.db is missing or empty");
     const version = this.#get("SELECT version FROM format")?.version;
-    if (version === FORMAT_VERSION) return;
-    throw new Error(
-      `The log has format ${version}, and this version of agent reads ${FORMAT_VERSION}: run the agent that ` +
-        "wrote it",
-    );
+    requireFormat(this.#path, version, FORMAT_VERSION);
+    if (version !== FORMAT_VERSION) throw new DataLostError("log.db does not name its format");
   }
 
   /** Runs one transaction. It is durable when this returns; if this throws, it is rolled back. */
@@ -127,11 +130,15 @@ export class LogDatabase {
   }
 
   /**
-   * Entries `from` … `to`, in order.
+   * Entries `from` … `to`, in order. `places` names the kinds that an older format has sealed under a different name.
    *
    * @throws {DataLostError} when one is missing or damaged
    */
-  *entries(from: number, to: number): Generator<Entry> {
+  *entries(
+    from: number,
+    to: number,
+    places: Partial<Record<EntryKind, string>> = {},
+  ): Generator<Entry> {
     const rows = this.#prepare(
       "SELECT position, term, sealed, kind FROM entry " +
         "WHERE position BETWEEN ? AND ? ORDER BY position",
@@ -144,7 +151,11 @@ export class LogDatabase {
       }
       expected++;
       const kind = KINDS[Number(row.kind)] ?? "data";
-      yield { ...place, kind, data: this.#open(row.sealed, this.#place(kind, place)) };
+      yield {
+        ...place,
+        kind,
+        data: this.#open(row.sealed, this.#place(places[kind] ?? kind, place)),
+      };
     }
   }
 
@@ -182,6 +193,15 @@ export class LogDatabase {
       parts,
       this.#sealJson({ voters, learners }, this.#place(`membership/${parts}`, snapshot)),
     );
+  }
+
+  /** Writes a whole snapshot, and makes it the current one. */
+  insertSnapshot(meta: Omit<SavedSnapshot, "parts">, bytes: Uint8Array): void {
+    let parts = 0;
+    for (let offset = 0; offset < bytes.length; offset += SNAPSHOT_PART_BYTES) {
+      this.insertPart(meta, parts++, bytes.subarray(offset, offset + SNAPSHOT_PART_BYTES));
+    }
+    this.writeSnapshot({ ...meta, parts });
   }
 
   /** The current snapshot; null when it is missing. */

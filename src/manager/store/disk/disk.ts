@@ -15,8 +15,6 @@ import type { LogDatabase } from "./database.ts";
 import type { Floor } from "./floor.ts";
 import { LogTail } from "./tail.ts";
 
-/** Maximum size of a part of a snapshot. A larger row blocks the thread: one of 20 MiB does so for 110 ms. */
-export const SNAPSHOT_PART_BYTES = 256 * 1024;
 /** Maximum number of entries that one turn deletes. */
 const SWEPT_ENTRIES = 128;
 
@@ -184,7 +182,7 @@ export class RaftDisk implements Storage {
   }
 
   /**
-   * Writes a part of this member's own snapshot, of at most {@linkcode SNAPSHOT_PART_BYTES}. The snapshot
+   * Writes a part of this member's own snapshot, of at most `SNAPSHOT_PART_BYTES`. The snapshot
    * counts only after {@linkcode finishSnapshot}. Returns false when a leader's snapshot was installed in
    * between: then discard this one.
    */

@@ -5,8 +5,8 @@ import { type Entry, type Membership, MemoryStorage, type Ready } from "../../..
 import { DataLostError } from "../errors.ts";
 import { createStore } from "../mod.ts";
 import { random, restoreAtOnce, withDirectory } from "../testing/store.ts";
-import { LogDatabase } from "./database.ts";
-import { RaftDisk, SNAPSHOT_PART_BYTES } from "./disk.ts";
+import { LogDatabase, SNAPSHOT_PART_BYTES } from "./database.ts";
+import { RaftDisk } from "./disk.ts";
 import { Floor } from "./floor.ts";
 import { Sealer } from "./seal.ts";
 

@@ -4,6 +4,7 @@ import {
   encodeBase32,
   equalBytes,
   type Id,
+  requireFormat,
   sha256,
 } from "../../../base/mod.ts";
 import { DataLostError } from "../errors.ts";
@@ -57,7 +58,9 @@ export class Floor {
   static open(path: string): Floor {
     const file = Deno.openSync(path, { read: true, write: true });
     try {
-      const records = [readSlot(file, 0), readSlot(file, 1)].filter((record) => record !== null);
+      const records = [0, 1].map((slot) => readSlot(file, path, slot)).filter((record) =>
+        record !== null
+      );
       records.sort((left, right) => (left.sequence < right.sequence ? 1 : -1));
       const [newest] = records;
       if (newest === undefined) {
@@ -109,7 +112,7 @@ function encodeRecord(sequence: bigint, incarnation: Id, serial: number): Uint8A
   return concatBytes(fields, sha256(fields).subarray(0, 16));
 }
 
-function readSlot(file: Deno.FsFile, slot: number): FloorRecord | null {
+function readSlot(file: Deno.FsFile, path: string, slot: number): FloorRecord | null {
   file.seekSync(slot * SLOT_STRIDE_BYTES, Deno.SeekMode.Start);
   const bytes = new Uint8Array(RECORD_BYTES);
   let length = 0;
@@ -121,10 +124,7 @@ function readSlot(file: Deno.FsFile, slot: number): FloorRecord | null {
   const fields = bytes.subarray(0, 48);
   if (!equalBytes(sha256(fields).subarray(0, 16), bytes.subarray(48))) return null;
   const view = new DataView(bytes.buffer);
-  const version = view.getBigUint64(40);
-  if (version !== VERSION) {
-    throw new Error(`The floor has version ${version}: run the agent that wrote it`);
-  }
+  requireFormat(path, Number(view.getBigUint64(40)), Number(VERSION));
   return {
     sequence: view.getBigUint64(0),
     incarnation: encodeBase32(bytes.subarray(8, 24)),
