@@ -12,8 +12,8 @@ dropTrustEnvironment();
  * joins does not wait until the agent's code is loaded.
  */
 export const lifecycle: Lifecycle = {
-  init: async (options, say) => (await import("./setup/lifecycle.ts")).initCluster(options, say),
-  join: async (options, say) => (await import("./setup/lifecycle.ts")).joinExisting(options, say),
+  init: async (options, say) => (await import("./setup/repeat.ts")).initOnce(options, say),
+  join: async (options, say) => (await import("./setup/repeat.ts")).joinOnce(options, say),
   recover: async (...args) => (await import("./setup/recover.ts")).recoverCluster(...args),
   restore: async (options, say, tell) =>
     (await import("./setup/restore.ts")).restoreBackup(options, say, tell),

@@ -73,7 +73,7 @@ Deno.test("a joining host loads neither the agent's code nor that of the manager
     /zod/,
     /hono/,
   ];
-  assert.deepEqual(await matching(await loadedBy("src/agent/setup/lifecycle.ts"), others), []);
+  assert.deepEqual(await matching(await loadedBy("src/agent/setup/repeat.ts"), others), []);
 });
 
 Deno.test("a short command loads no module of Node and no large library", async () => {

@@ -156,6 +156,8 @@ export interface Node {
   readonly role: "manager" | "worker";
   /** Set by people, and used by `allowedNodes`. */
   readonly labels: Labels;
+  /** Keys of the labels that it gave itself at its join, and that no person has set since. `allowedNodes` ignores them. */
+  readonly claimedLabels?: readonly string[];
   /** Set by its host. */
   readonly facts: NodeFacts;
   /** Newest first, at most two: both are good until they expire. */

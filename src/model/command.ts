@@ -54,6 +54,8 @@ export interface NewNode {
   readonly role: "manager" | "worker";
   /** Usually empty. */
   readonly labels: Labels;
+  /** Keys of those that give it no rights. Absent: none. Only for `node.join`. */
+  readonly claimedLabels?: readonly string[];
   /** Facts of its host. */
   readonly facts: NodeFacts;
   /** Signed by the leader. */
@@ -112,6 +114,7 @@ export interface CommandBodies extends AuthorityCommands {
   readonly "node.update": {
     readonly id: Id;
     readonly labels?: Labels;
+    readonly claimedLabels?: readonly string[];
     readonly role?: "manager" | "worker";
     /** A demotion makes a root rotation due, unless this is true. */
     readonly keepRoot?: boolean;

@@ -1,6 +1,6 @@
 import type { Id } from "../base/mod.ts";
 import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
-import type { BootKey, Incarnation, NodeFacts } from "./cluster.ts";
+import type { BootKey, Incarnation, Labels, NodeFacts } from "./cluster.ts";
 import type { Fault } from "./fault.ts";
 import type { CheckOrder, PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
@@ -59,6 +59,8 @@ export interface JoinRequest {
    * and not by lost packets later.
    */
   readonly probe: string;
+  /** Labels for the node, from format level 3 on. Those of a worker are only claimed: they give it no rights. */
+  readonly labels?: Labels | undefined;
   /** The joiner's clock. If it is far off, the host could not use its certificate. */
   readonly nowMs: number;
 }

@@ -20,7 +20,7 @@ export const Level = {
    * above. Its managers skip what they do not know in an entry of version 1, and stop at every other version.
    */
   gateway: 2,
-  /** The command `cluster.raise`. Reports have the list of faults. */
+  /** The command `cluster.raise`. Reports have the list of faults. A join can have labels. */
   faults: 3,
   /** The rules for names and addresses of workloads that come back or replace each other. */
   names: 4,

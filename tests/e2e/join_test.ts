@@ -1,5 +1,6 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
+import { makeToken } from "../../src/lib/ca/mod.ts";
 import type { NodeView, TokenCreated, TokenView } from "../../src/protocol/schema/mod.ts";
 import {
   AGENT,
@@ -53,8 +54,12 @@ Deno.test(
       await fails("the VXLAN port is taken", takenPort, /UDP port 19999/);
       await fails("the user is not root", notRoot, /root/);
       await t.step("leaves no process when it is killed", () => killed(scene));
-      await t.step("fails cleanly: the host is a member already", () => memberAlready(scene));
-      await t.step("prints its steps, and the host is a ready member", () => succeeds(scene));
+      await t.step("is repeated on a member, unless it contradicts the membership", () =>
+        memberAlready(scene));
+      await t.step("prints its steps, and the host is a ready member", () =>
+        succeeds(scene));
+      await t.step("gives a worker labels that count when a manager has set them", () =>
+        claims(scene));
     }),
 );
 
@@ -72,6 +77,7 @@ async function failsCleanly(
   assert.equal(stdout, "");
   const reasons = stderr.trim().split("\n").filter((line) => line.startsWith("agent: "));
   assert.equal(reasons.length, 1, stderr);
+  assert.equal(status, attempt === nothingListens || attempt === noSuchHost ? 4 : 1, stderr);
   assert.match(reasons[0] ?? "", says);
   assert.doesNotMatch(stderr, /^\s+at /m);
   assert.doesNotMatch(stderr, new RegExp(scene.token.token));
@@ -250,17 +256,57 @@ async function killed({ joiner, token }: Scene): Promise<void> {
   await joiner.sh("ip neigh del 192.0.2.77 dev eth0");
 }
 
-async function memberAlready({ worker, manager, token }: Scene): Promise<void> {
-  const before = await worker.ready();
-  const { status, stderr } = await worker.agent("join", manager.address, "--token", token.token);
-  assert.notEqual(status, 0);
-  assert.match(stderr, /^agent: .*member of a cluster already.*agent leave.*\n$/);
-  assert.deepEqual((await worker.ready()).nodeId, before.nodeId);
+async function memberAlready(scene: Scene): Promise<void> {
+  const { worker, manager } = scene;
+  const { id, token } = await manager.createToken();
+  await manager.must("token", "rm", id);
+  const { nodeId } = await worker.ready();
+  const pid = worker.agentPid();
+  const again = ["join", manager.address, "--token", token, "--json"];
+  const changed = async (host: ClusterHost, ...args: readonly string[]) =>
+    JSON.parse(await host.must(...args)).changed;
+  assert.equal(await changed(worker, ...again, "--advertise", worker.address), false);
+  assert.equal(await changed(manager, "init", "--json", "--pool", "10.64.0.0/11"), false);
+  const rootSpkiPin = crypto.getRandomValues(new Uint8Array(32));
+  const foreign = makeToken({ rootSpkiPin, secret: new Uint8Array(16) });
+  const refusals: readonly (readonly [ClusterHost, readonly string[], RegExp])[] = [
+    [worker, ["join", manager.address, "--token", foreign], /different one.*agent leave/],
+    [worker, ["init"], /not founded it.*agent leave/],
+    [
+      worker,
+      [...again, "--advertise", "192.0.2.9"],
+      /address is 192.0.2.2:7443, not 192.0.2.9:7443/,
+    ],
+    [worker, [...again, "--vtep", "192.0.2.9"], /VTEP address is 192.0.2.2, not/],
+    [worker, [...again, "--label", "rack=a"], /not joined with the label rack=a/],
+    [manager, ["init", "--pool", "10.96.0.0/12"], /pool is 10.64.0.0\/11, not/],
+  ];
+  for (const [host, args, says] of refusals) {
+    const { status, stderr } = await host.agent(...args);
+    assert.equal(status, 1, stderr);
+    assert.match(stderr, /^agent: .*member of a cluster already.*\n$/);
+    assert.match(stderr, says);
+  }
+  assert.equal(worker.agentPid(), pid);
+  await worker.killAgent();
+  assert.equal(await changed(worker, ...again), true);
+  assert.equal((await worker.ready()).nodeId, nodeId);
+}
+
+async function claims({ joiner, manager }: Scene): Promise<void> {
+  await manager.createNetwork("vault", { allowedNodes: { labels: { zone: "a" } } });
+  const attach = () => joiner.agent("exec", "vault", "--", "true");
+  assert.match((await attach()).stderr, /gave itself the labels/);
+  await manager.must("node", "update", joiner.name, "--label", "rack=7");
+  assert.match(await manager.must("node", "ls"), /zone=a.*only claimed: zone/);
+  assert.match((await attach()).stderr, /gave itself the labels/);
+  await manager.must("node", "update", joiner.name, "--label", "zone=a");
+  assert.equal((await attach()).status, 0);
 }
 
 async function succeeds(scene: Scene): Promise<void> {
   const { joiner, manager, token } = scene;
-  const { status, stderr, stdout } = await join(scene, token.token);
+  const { status, stderr, stdout } = await join(scene, token.token, "--label", "zone=a");
   assert.equal(status, 0);
   assert.match(
     stderr + stdout,

@@ -25,6 +25,15 @@ async function adds(host: ClusterHost): Promise<void> {
   host.startAgent();
   assert.equal(await adding, ip);
   await ask();
+  const ensure = async () =>
+    JSON.parse(
+      await host.must(..."netns add web shop --name web --if-not-exists --json".split(" ")),
+    );
+  const found = await ensure();
+  assert.deepEqual([found.changed, `${found.interfaces[0].ip}\n`], [false, ip]);
+  await host.socket.delete(`/v1/attachments/${found.id}`);
+  assert.equal((await ensure()).changed, true);
+  await ask();
   await host.must("netns", "rm", "web");
   assert.doesNotMatch(await host.sh("ls /run/netns /etc/netns"), /web/);
   await waitFor("the endpoint to go", async () => !/ web /.test(await host.must("endpoint", "ls")));
@@ -36,6 +45,11 @@ async function refuses(host: ClusterHost): Promise<void> {
   const before = await traces();
   const refusals = {
     "add near shop": /exists already/,
+    "add near shop --if-not-exists --name far": /name is null, not "far"/,
+    "add near shop --if-not-exists -p 8080:80": /ports is \[\], not \["8080:80"\]/,
+    "add near shop --if-not-exists --ip 10.64.0.99": /ip is "10.64.0.2", not/,
+    "add near bank --if-not-exists": /networks is \["shop"\], not \["bank"\]/,
+    "add foreign shop --if-not-exists": /has not made it/,
     "add other nowhere --wait": /no network "nowhere"/,
     "add foreign shop": /has not made it/,
     "rm foreign": /has not made it/,

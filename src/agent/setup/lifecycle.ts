@@ -1,4 +1,4 @@
-import { decodeBase64url } from "../../base/mod.ts";
+import { decodeBase64url, type SocketAddress } from "../../base/mod.ts";
 import type {
   BeginOptions,
   InitOptions,
@@ -21,7 +21,14 @@ import {
   MachineWorkloads,
   requireRoom,
 } from "../../host/machine/mod.ts";
-import { holdsMembership, IdentityStore, joinCluster, type NodeRecord } from "../../host/mod.ts";
+import {
+  holdsMembership,
+  IdentityStore,
+  joinCluster,
+  type NodeRecord,
+  resolveManager,
+  untilAnswered,
+} from "../../host/mod.ts";
 import {
   chooseAddresses,
   HostDescription,
@@ -65,21 +72,23 @@ export function initCluster(options: InitOptions, say: Say): Promise<Membership>
     const { foundCluster } = await import("../../manager/cluster/mod.ts");
     // An earlier `agent init` may have left it, killed before this host counted as a member.
     removeIfThere(pathsOf(options).store);
+    const pool = options.pool === undefined ? {} : { addressPool: options.pool };
     const { clusterId, nodeId, certificate, root } = await foundCluster({
       directory: pathsOf(options).store,
       clock: systemClock,
       random: systemRandom,
       csr,
       facts,
-      settings: options.pool === undefined ? {} : { addressPool: options.pool },
+      settings: pool,
     });
-    const about = { clusterId, nodeId, certificate, roots: [root] };
+    const about = { clusterId, nodeId, certificate, roots: [root], ...pool };
     return writeOnlyManager(store, privateKey, facts, about);
   });
 }
 
 /** Membership of the only manager of a cluster. */
-interface OnlyManager extends Pick<NodeRecord, "clusterId" | "nodeId" | "incarnation"> {
+interface OnlyManager
+  extends Pick<NodeRecord, "clusterId" | "nodeId" | "incarnation" | "addressPool"> {
   /** Certificate for its private key, base64url. */
   readonly certificate: string;
   /** Each base64url. */
@@ -112,25 +121,40 @@ export function writeOnlyManager(
 
 /** Makes this host a node of the cluster that a manager and a token name. */
 export function joinExisting(options: JoinOptions, say: Say): Promise<Membership> {
-  return becomeMember(options, say, async (store) => {
-    const { address, host } = parseGivenAddress(options.address, DEFAULT_SETTINGS.controlPort);
-    return await joinCluster({
-      address,
-      token: options.token,
-      facts: await describeHost(options, host, say),
-      store,
-      clock: systemClock,
-      random: systemRandom,
-      onStep: say,
-      becomeManager: async (incarnation) => {
-        const { createStore } = await import("../../manager/store/mod.ts");
-        const directory = pathsOf(options).store;
-        // An earlier join may have left it, killed before this host counted as a member.
-        removeIfThere(directory);
-        createStore({ directory, incarnation, random: systemRandom });
-      },
+  return becomeMember(options, say, (store) => {
+    // One key for all attempts: a leader may have taken this host in without answering.
+    const key = createKeyAndCsr();
+    const patience = { waitMs: options.waitMs, clock: systemClock, onStep: say };
+    return untilAnswered(patience, async (onStep) => {
+      const { address, host } = await managerOf(options);
+      return await joinCluster({
+        address,
+        token: options.token,
+        labels: options.labels,
+        key,
+        facts: await describeHost(options, host, onStep),
+        store,
+        clock: systemClock,
+        random: systemRandom,
+        onStep,
+        becomeManager: async (incarnation) => {
+          const { createStore } = await import("../../manager/store/mod.ts");
+          const directory = pathsOf(options).store;
+          // An earlier join may have left it, killed before this host counted as a member.
+          removeIfThere(directory);
+          createStore({ directory, incarnation, random: systemRandom });
+        },
+      });
     });
   });
+}
+
+/** The manager that `agent join` names. */
+export async function managerOf({ address }: JoinOptions): Promise<SocketAddress> {
+  return parseGivenAddress(
+    await resolveManager(address, systemClock),
+    DEFAULT_SETTINGS.controlPort,
+  );
 }
 
 /** Deletes the files of a membership, and nothing else in its directories. The agent must not run. */

@@ -39,6 +39,24 @@ export class AgentStart {
     return "as-process";
   }
 
+  /**
+   * Like {@linkcode AgentStart.begin}, for a host that was a member before. Its agent stays if it is not ready in time:
+   * it may wait for managers that start later.
+   */
+  async resume(say: Say): Promise<Membership["runs"]> {
+    if (this.#process !== null) {
+      say("Starting the agent");
+      if (await this.#process.resume() === "waits") {
+        say("It runs, but is not ready: see `agent status`");
+      }
+      return "as-process";
+    }
+    if (this.#options.start === "none" || !this.#service.isInstalled()) return this.begin(say);
+    say("Starting agent.service");
+    await this.#service.resume();
+    return "as-service";
+  }
+
   /** Ends the loaded agent, because there is nothing to run. */
   async dismiss(): Promise<void> {
     await this.#process?.dismiss();

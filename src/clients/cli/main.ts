@@ -21,8 +21,15 @@ export async function main(args: readonly string[], ports: Ports): Promise<numbe
       ? ". A login serves only commands about the whole cluster, such as `agent doctor`"
       : "";
     ports.process.stderr.write(`agent: ${withoutTokens(describe(error))}${hint}\n`);
-    return error instanceof CommandError ? error.exitCode : EXIT_CODES.failed;
+    return exitCodeOf(error);
   }
+}
+
+function exitCodeOf(error: unknown): number {
+  if (error instanceof CommandError) return error.exitCode;
+  // A `JoinError`, which a short command does not load.
+  const isUnanswered = error instanceof Error && "code" in error && error.code === "no-answer";
+  return isUnanswered ? EXIT_CODES.unavailable : EXIT_CODES.failed;
 }
 
 /** One line for the user; for a defect of the agent, the stack trace. */

@@ -1,5 +1,5 @@
 import type { LogLevel } from "../../base/mod.ts";
-import type { Directories, RecoveryReport } from "../../model/mod.ts";
+import type { Directories, Labels, RecoveryReport } from "../../model/mod.ts";
 
 /** Options of a host that becomes a node. */
 export interface BeginOptions extends Directories {
@@ -21,10 +21,14 @@ export interface InitOptions extends BeginOptions {
 
 /** Options for joining a cluster. */
 export interface JoinOptions extends BeginOptions {
-  /** Address of a manager: `192.0.2.1`, or with a port. */
+  /** Address or host name of a manager, with or without a port. */
   readonly address: string;
   /** `AGTKN-1-…`: a secret. */
   readonly token: string;
+  /** Labels for the node. */
+  readonly labels: Labels;
+  /** How long to try again while no manager answers, or none leads. */
+  readonly waitMs: number;
 }
 
 /** Options for recovering the cluster of this manager after the loss of its quorum. */
@@ -68,6 +72,8 @@ export interface Membership {
   readonly runs: "as-service" | "as-process" | "not";
   /** Path of its log when it runs as a process. */
   readonly logPath: string;
+  /** Present if the host was such a member already: whether its agent ran. */
+  readonly found?: "running" | "stopped";
 }
 
 /** Reports a step to the user. */

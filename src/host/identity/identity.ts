@@ -17,7 +17,7 @@ import {
   withLink,
 } from "../../lib/ca/mod.ts";
 import type { TlsIdentity } from "../../lib/tls/mod.ts";
-import type { Incarnation, ManagerRecord } from "../../model/mod.ts";
+import type { Incarnation, Labels, ManagerRecord } from "../../model/mod.ts";
 import { isManagerList } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import { migrateRecord } from "../c7976cd/node_record.ts";
@@ -66,6 +66,8 @@ export interface NodeRecord {
   readonly hasMoved?: true;
   /** The cluster's pool of addresses; absent: the default. */
   readonly addressPool?: string;
+  /** The labels with which it joined. Absent on a founder, and on a host that joined with an earlier release. */
+  readonly joinLabels?: Labels;
   /** The managers that a leader or a person has named last. */
   readonly managers: readonly ManagerRecord[];
   /** Revision of the state from which the leader named them; absent if a person or the join has named them. */

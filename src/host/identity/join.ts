@@ -21,8 +21,8 @@ import {
   verifyPeer,
 } from "../../lib/ca/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
-import type { JoinReply, JoinRequest, NodeFacts } from "../../model/mod.ts";
-import { Header } from "../../protocol/mod.ts";
+import type { JoinReply, JoinRequest, Labels, NodeFacts } from "../../model/mod.ts";
+import { Header, Level } from "../../protocol/mod.ts";
 import { checkPin, fetchRoots, JoinError, NodeError } from "../../protocol/trust/mod.ts";
 import type { IdentityStore, NodeRecord } from "./identity.ts";
 import { ProbeResponder } from "./probe_responder.ts";
@@ -34,6 +34,8 @@ const MAX_HOPS = 3;
 const MAX_TRIES = 2;
 /** How long to wait before asking again while the managers elect a leader. */
 const ELECTION_PAUSE_MS = 200;
+/** Statuses of a manager that does not lead, is busy, or has lost its quorum. */
+const LATER: readonly number[] = [421, 429, 503];
 
 /** What a host needs to join. */
 export interface JoinClusterOptions {
@@ -43,6 +45,10 @@ export interface JoinClusterOptions {
   readonly token: string;
   /** Facts about the host. */
   readonly facts: NodeFacts;
+  /** Labels for the node; absent: none. */
+  readonly labels?: Labels;
+  /** The node's key; absent: a new one. With the key of an earlier attempt, the host gets that attempt's answer. */
+  readonly key?: ReturnType<typeof createKeyAndCsr>;
   /** Where the membership is kept. */
   readonly store: IdentityStore;
   /** Time. */
@@ -70,17 +76,27 @@ export interface JoinClusterOptions {
 export async function joinCluster(options: JoinClusterOptions): Promise<NodeRecord> {
   const token = parseTokenText(options.token);
   options.onStep(`Fetching the cluster's root certificate from ${options.address}`);
-  const { shown, probePort } = await fetchRoots(options);
+  const { shown, probePort, level } = await fetchRoots(options);
   options.onStep("Checking it against the pin in the token");
   const { root, clusterId } = checkPin(shown, token.pin, options);
+  const { labels = {} } = options;
+  const hasLabels = Object.keys(labels).length > 0;
+  if (hasLabels && level < Level.faults) {
+    throw new JoinError(
+      "refused",
+      `A label in a join needs format level ${Level.faults}, and the cluster is at level ${level}. ` +
+        "Upgrade its managers, or join without --label and run `agent node update` on a manager",
+    );
+  }
   options.onStep("Asking for a certificate");
-  const { privateKey, csr } = createKeyAndCsr();
+  const { privateKey, csr } = options.key ?? createKeyAndCsr();
   const probe = options.random.bytes(16);
   const request: JoinRequest = {
     v: 1,
     secret: encodeBase32(token.secret),
     csr: encodeBase64url(csr),
     facts: options.facts,
+    ...(hasLabels && { labels }),
     probe: encodeBase64url(probe),
     nowMs: options.clock.nowMs(),
   };
@@ -95,7 +111,8 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   }
 }
 
-function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Array } {
+/** @throws {JoinError} `bad-token` */
+export function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Array } {
   try {
     const { rootSpkiPin, secret } = parseToken(text);
     return { pin: rootSpkiPin, secret };
@@ -202,6 +219,9 @@ function parseReply(answer: DialResponse): JoinReply {
   const detail = isObject(body) && "detail" in body
     ? String(body.detail)
     : `it answered ${answer.status}`;
+  if (LATER.includes(answer.status)) {
+    throw new JoinError("no-answer", `The cluster cannot take this host now: ${detail}`);
+  }
   throw new JoinError("refused", `The cluster refuses this host: ${detail}`);
 }
 
@@ -237,6 +257,7 @@ async function keep(
     controlAddress: facts.controlAddress,
     vtepAddress: facts.vtepAddress,
     managers: reply.managers,
+    joinLabels: options.labels ?? {},
   };
   try {
     store.writeTls(privateKeyPem, certificate, roots);

@@ -17,7 +17,14 @@ import { listen, TestCluster } from "../../lib/tls/testing/cluster.ts";
 import { factsOf } from "../../manager/cluster/testing/plane.ts";
 import { JoinError, type JoinErrorCode } from "../../protocol/trust/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { IdentityStore, joinCluster } from "../mod.ts";
+import {
+  IdentityStore,
+  isTokenOfCluster,
+  joinCluster,
+  type JoinClusterOptions,
+  resolveManager,
+  untilAnswered,
+} from "../mod.ts";
 import { JoinableManager } from "../testing/cluster.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
@@ -29,7 +36,7 @@ class Candidate implements Disposable {
   readonly steps: string[] = [];
   readonly store = new IdentityStore(new StateFiles(this.directory));
 
-  join(address: string, token: string, clock = realClock) {
+  join(address: string, token: string, clock = realClock, more: Partial<JoinClusterOptions> = {}) {
     return joinCluster({
       address,
       token,
@@ -42,6 +49,7 @@ class Candidate implements Disposable {
       random: systemRandom,
       onStep: (step) => this.steps.push(step),
       becomeManager: () => Promise.resolve(),
+      ...more,
     });
   }
 
@@ -129,6 +137,117 @@ Deno.test("a join ends with an error if all answers are lost", sanitized, async 
   await host.fails(host.join(manager.address, text), "no-answer", /before the answer/);
   assert.equal(asked, 2);
 });
+
+Deno.test(
+  "a host that waits gets the answer that an earlier leader has lost",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    using host = new Candidate();
+    const { text } = await manager.cluster.token();
+    let asked = 0;
+    manager.intercept = async (request, _principal, next) => {
+      const answer = await next();
+      if (!request.url.endsWith("/v1/join") || asked++ > 0) return answer;
+      // The new leader cannot be reached yet.
+      return new Response("{}", { status: 421, headers: { "agent-leader": "127.0.0.1:1" } });
+    };
+    const key = createKeyAndCsr();
+    const said: string[] = [];
+    await untilAnswered(
+      { waitMs: 60_000, clock: realClock, onStep: (step) => said.push(step) },
+      () => host.join(manager.address, text, realClock, { key }),
+    );
+    assert.match(said.join("\n"), /^Waiting up to 60 seconds: .*nothing listens there[^\n]*$/);
+    assert.equal(manager.plane.state.nodes.size, 2);
+  },
+);
+
+Deno.test("waiting ends with the time, and at once with a refusal", async () => {
+  const attempts = async (code: JoinErrorCode, waitMs: number) => {
+    let count = 0;
+    const attempt = () => Promise.reject(new JoinError(code, `attempt ${++count}`));
+    await assert.rejects(untilAnswered({ waitMs, clock: realClock, onStep: () => {} }, attempt), {
+      code,
+    });
+    return count;
+  };
+  assert.equal(await attempts("no-answer", 0), 1);
+  assert.equal(await attempts("refused", 60_000), 1);
+  assert.ok(await attempts("no-answer", 20) >= 1);
+});
+
+Deno.test("a busy manager has not refused the host", sanitized, async () => {
+  await using manager = await JoinableManager.start();
+  using host = new Candidate();
+  const { text } = await manager.cluster.token();
+  manager.intercept = (request, _principal, next) =>
+    request.url.endsWith("/v1/join")
+      ? Promise.resolve(Response.json({ detail: "Too much" }, { status: 429 }))
+      : next();
+  await host.fails(host.join(manager.address, text), "no-answer", /now: Too much/);
+});
+
+Deno.test("labels are not sent to a manager that names no level", sanitized, async () => {
+  await using manager = await JoinableManager.start();
+  using host = new Candidate();
+  const { text } = await manager.cluster.token();
+  const bodies: object[] = [];
+  manager.intercept = async (request, _principal, next) => {
+    if (request.url.endsWith("/v1/ca")) {
+      return Response.json({ ...await (await next()).json(), level: undefined });
+    }
+    bodies.push(await request.clone().json());
+    return await next();
+  };
+  const labelled = host.join(manager.address, text, realClock, { labels: { rack: "a" } });
+  await host.fails(labelled, "refused", /needs format level 3, and the cluster is at level 2/);
+  await host.join(manager.address, text, realClock, { labels: {} });
+  assert.deepEqual(bodies.map((body) => "labels" in body), [false]);
+});
+
+Deno.test(
+  "a name stands for its first address with a manager, and only names are looked up",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    const [, port] = manager.address.split(":");
+    const resolve = (text: string, ...found: string[]) =>
+      resolveManager(text, realClock, () => Promise.resolve(found));
+    assert.equal(await resolve(`m.example.com:${port}`, "127.0.0.2", "127.0.0.1"), manager.address);
+    await assert.rejects(resolve(`m:${port}`, "127.0.0.2"), { code: "no-answer", message: /^m: / });
+    await assert.rejects(resolve("m"), { code: "no-answer", message: /no address for the name m/ });
+    const { text: token } = await manager.cluster.token();
+    for (
+      const text of ["192.0.2.1", "192.0.2", "fd00::1", "abcd::1", "https://m", "m:99999", token]
+    ) {
+      assert.equal(await resolve(text), text);
+    }
+  },
+);
+
+Deno.test(
+  "a member knows a token of its cluster, also of a root that it does not trust",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    await using other = await JoinableManager.start();
+    using host = new Candidate();
+    const [{ text: own }, { text: foreign }] = [
+      await manager.cluster.token(),
+      await other.cluster.token(),
+    ];
+    const { clusterId } = await host.join(manager.address, own);
+    const member = { clusterId, files: new StateFiles(host.directory), clock: realClock };
+    const knows = (token: string, address: string) =>
+      isTokenOfCluster(token, member, () => Promise.resolve(address));
+    assert.equal(await knows(own, "127.0.0.1:1"), true);
+    assert.equal(await knows(foreign, other.address), false);
+    assert.equal(await knows(foreign, manager.address), false);
+    host.store.writeRoots([]);
+    assert.equal(await knows(own, manager.address), true);
+  },
+);
 
 Deno.test("a refused join gives the cluster's reason", sanitized, async () => {
   await using manager = await JoinableManager.start();

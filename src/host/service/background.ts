@@ -57,18 +57,30 @@ export class BackgroundAgent {
    * @throws {StartError} when it does not become ready; then it no longer runs
    */
   async begin(): Promise<void> {
-    const { stdin } = this.#child;
+    if (await this.resume() === "waits") {
+      throw await this.#failure("The agent was not ready in time");
+    }
+  }
+
+  /** Like {@linkcode begin}, but an agent that is not ready in time goes on. */
+  async resume(): Promise<"ready" | "waits"> {
+    const { stdin, stdio } = this.#child;
     // If the process has already ended, `#said` reports that.
     stdin?.on("error", () => {});
     stdin?.end("begin\n");
     const said = await withDeadline(this.#said);
-    if (said !== "ready") {
-      await this.dismiss();
-      throw new StartError(
-        `${said ?? "The agent ended before it was ready"}; ${this.#logPath} says more`,
-      );
+    if (said !== "ready" && said !== "waits") {
+      throw await this.#failure(said ?? "The agent ended before it was ready");
     }
+    stdio[READY_FD]?.destroy();
     this.#child.unref();
+    return said;
+  }
+
+  async #failure(reason: string): Promise<StartError> {
+    this.#child.ref();
+    await this.dismiss();
+    return new StartError(`${reason}; ${this.#logPath} says more`);
   }
 
   /** Kills the process; resolves when it has ended. */
@@ -113,7 +125,7 @@ function firstWords(child: ChildProcess): Promise<string | null> {
 
 function withDeadline(said: Promise<string | null>): Promise<string | null> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve("The agent was not ready in time"), DEADLINE_MS);
+    const timer = setTimeout(() => resolve("waits"), DEADLINE_MS);
     void said.then((line) => {
       clearTimeout(timer);
       resolve(line);

@@ -77,6 +77,16 @@ export class Service {
     }
   }
 
+  /** Whether systemd has a unit for this agent. */
+  isInstalled(): boolean {
+    return this.isPossible() && this.#machine.readUnit() !== null;
+  }
+
+  /** Starts the installed service, which stays installed whatever happens. @throws {ServiceError} when the agent ends */
+  async resume(): Promise<void> {
+    if ((await this.#machine.systemctl("start", UNIT)).status !== 0) throw await this.#notStarted();
+  }
+
   /**
    * Stops the service and removes it. Does nothing if this agent is not a service.
    *

@@ -55,6 +55,18 @@ export function changeAddresses(
   return chooseAddresses(host, { advertise, vtep }, null, parseSocketAddress(controlAddress).port);
 }
 
+/** The addresses that a person has given to a member, in the form in which it keeps them. @throws {AddressError} */
+export function givenAddresses(
+  { advertise, vtep }: AddressChoice,
+  own: NodeAddresses,
+): Partial<NodeAddresses> {
+  const { port } = parseSocketAddress(own.controlAddress);
+  return {
+    ...(advertise !== undefined && { controlAddress: parseGivenAddress(advertise, port).address }),
+    ...(vtep !== undefined && { vtepAddress: parseVtep(vtep) }),
+  };
+}
+
 /** Tells a person that the host has other addresses than the chosen one, which may be a VPN's; null: it has none. */
 export function noteOnChoice(host: Host, { controlAddress }: NodeAddresses): string | null {
   const chosen = IpAddress.parse(hostOf(controlAddress));

@@ -15,6 +15,7 @@ export {
   AddressError,
   changeAddresses,
   chooseAddresses,
+  givenAddresses,
   noteOnChoice,
   parseGivenAddress,
 } from "./addresses.ts";

@@ -18,6 +18,13 @@ function* unlimited(schema: z.core.$ZodType, path: string): Iterable<string> {
     const faults = z.safeParse(schema, Array(1000).fill(true)).error?.issues.length;
     if (faults !== 1) yield `${path}: use listOf`;
     yield* unlimited(inner.element, `${path}/0`);
+  } else if (inner instanceof z.ZodRecord) {
+    const many = (value: unknown) =>
+      Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [`a${at}`, value]));
+    const faults = z.safeParse(schema, many(true)).error?.issues.length ?? 0;
+    if (accepts(many("")) || faults > 100) yield `${path}: use recordOf`;
+    yield* unlimited(inner.keyType, `${path}/key`);
+    yield* unlimited(inner.valueType, `${path}/value`);
   } else if (inner instanceof z.ZodUnion) {
     for (const option of inner.options) yield* unlimited(option, path);
   } else if ("unwrap" in inner && typeof inner.unwrap === "function") {
@@ -41,4 +48,9 @@ Deno.test("each text that a worker or a stranger sends is one short line, and ea
 Deno.test("a field without a limit is found", () => {
   const body = z.strictObject({ a: z.array(z.string().max(64).nullable()).optional() });
   assert.deepEqual([...unlimited(body, "")], ["/a: use listOf", "/a/0: use lineOfText"]);
+  assert.deepEqual([...unlimited(z.record(z.string(), z.string()), "")], [
+    ": use recordOf",
+    "/key: use lineOfText",
+    "/value: use lineOfText",
+  ]);
 });

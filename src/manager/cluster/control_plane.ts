@@ -106,6 +106,7 @@ export class ControlPlane implements Control {
       roots,
       ...(replaced.length > 0 && { replaced }),
       plainVxlanPort: this.state.settings.plainVxlanPort,
+      level: this.state.level,
       incarnation: { generation: this.state.generation, id: this.state.incarnation },
     };
   }

@@ -13,6 +13,7 @@ import {
   endpointName,
   id,
   key32,
+  labelKeys,
   labels,
   mac,
   mtuBytes,
@@ -38,10 +39,9 @@ const MAX_RETIRED = 6;
 const level = integer(Level.faults, OWN_LEVEL);
 const epoch = integer(1, Number.MAX_SAFE_INTEGER);
 
-const newNode: Check<NewNode> = object(
-  { id, role, labels, facts: nodeFacts, certificate: certificateRecord },
-  {},
-);
+const nodeFields = { id, role, labels, facts: nodeFacts, certificate: certificateRecord };
+const newNode: Check<NewNode> = object(nodeFields, {});
+const joiningNode: Check<NewNode> = object(nodeFields, { claimedLabels: labelKeys });
 
 const newEndpoint: Check<NewEndpoint> = object(
   { id, networkId: id, nodeId: id },
@@ -66,10 +66,16 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     uses: integer(1, 100_000),
   }, { operatorId: id, rootNumber: revision }),
   "token.delete": identified,
-  "node.join": object({ secretHash: sha256Text, node: newNode }, {}),
+  "node.join": object({ secretHash: sha256Text, node: joiningNode }, {}),
   "node.certify": object({ id, certificate: certificateRecord }, {}),
   "node.describe": object({ id, facts: nodeFacts }, { partners: array(nodeMove, 0, MAX_PARTNERS) }),
-  "node.update": object({ id }, { labels, role, keepRoot: flag, ifRevision: revision }),
+  "node.update": object({ id }, {
+    labels,
+    claimedLabels: labelKeys,
+    role,
+    keepRoot: flag,
+    ifRevision: revision,
+  }),
   "node.remove": object({ id }, { keepRoot: flag, ifRevision: revision }),
   "node.retire-key": object({ id, serial: text(1, 64) }, {}),
   "ca.rotate": object({ rootNumber: revision, root: der, rootKey: der, crossCertificate: der }, {}),

@@ -38,6 +38,16 @@ const COMMAND_FEATURES: {
     isIn: ({ level }) => level !== undefined,
   }],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
+  "node.join": [{
+    level: Level.faults,
+    what: "A label in a join",
+    isIn: ({ node }) => node.claimedLabels !== undefined,
+  }],
+  "node.update": [{
+    level: Level.faults,
+    what: "A claimed label",
+    isIn: ({ claimedLabels }) => claimedLabels !== undefined,
+  }],
 };
 
 /** A property of a network that a host below its level would ignore, and so let more pass than it should. */

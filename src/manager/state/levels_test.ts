@@ -4,7 +4,14 @@ import type { Command } from "../../model/mod.ts";
 import { Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { internalsOf } from "./cluster_state.ts";
 import { idOf, StateConversation } from "./conversation_test.ts";
-import { decodeEntry, decodeSnapshot, dueLevel, encodeSnapshot, propose } from "./mod.ts";
+import {
+  decodeEntry,
+  decodeSnapshot,
+  dueLevel,
+  encodeSnapshot,
+  isAllowed,
+  propose,
+} from "./mod.ts";
 import { projected } from "./testing/projection.ts";
 
 const DONE = / \| rev \d+/;
@@ -174,4 +181,33 @@ Deno.test("a host that cannot enforce a restriction does not get the network", (
   assert.ok(back.changed.nodes.has(idOf("host4")));
   assert.deepEqual(networksOf("host4"), ["shop"]);
   assert.deepEqual(networksOf("host1"), ["bank"]);
+});
+
+Deno.test("claimed labels need level 3, are in snapshots, and allow a node nowhere", () => {
+  const id = idOf("host4");
+  const claim: Command = {
+    kind: "node.update",
+    body: { id, labels: { zone: "a" }, claimedLabels: ["zone"] },
+  };
+  assert.equal(written(oldCluster(), claim).code, "upgrade-needed");
+  const { state } = raisedCluster();
+  const nodeAfter = (command: Command, requestId: string) => {
+    const proposal = propose(state, command, { ...ENVELOPE, requestId });
+    assert("entry" in proposal && state.apply(decodeEntry(proposal.entry)).outcome.ok);
+    const node = decodeSnapshot(encodeSnapshot(state)).nodes.get(id);
+    assert(node !== undefined);
+    return node;
+  };
+  const rule = { ids: [], labels: { zone: "a" } };
+  assert.equal(isAllowed(rule, nodeAfter(claim, "claim")), false);
+  assert.equal(
+    isAllowed(
+      rule,
+      nodeAfter({ kind: "node.update", body: { id, labels: { zone: "a", b: "c" } } }, "other"),
+    ),
+    false,
+  );
+  const confirmed = nodeAfter({ kind: "node.update", body: { id, claimedLabels: [] } }, "confirm");
+  assert.equal(isAllowed(rule, confirmed), true);
+  assert.equal("claimedLabels" in confirmed, false);
 });

@@ -113,6 +113,9 @@ export const labels: Check<Labels> = (value, at) => {
   return checked;
 };
 
+/** Keys of labels. */
+export const labelKeys: Check<readonly string[]> = array(text(1, 256), 0, 64);
+
 /** Ids of nodes, sorted, each once. */
 export const nodeIds: Check<readonly Id[]> = (value, at) =>
   [...new Set(array(id, 0, 1024)(value, at))].sort();

@@ -95,6 +95,10 @@ export const caReply = shape({
     wholeNumber,
     "UDP port at which a joining host has to answer the probe of its address.",
   ],
+  level: [
+    wholeNumber.optional(),
+    "The cluster's format level. A joining host sends nothing newer. Absent: 2.",
+  ],
   incarnation: [incarnation.optional(), "The incarnation of this manager; only members get it."],
 });
 export type CaReply = z.output<typeof caReply>;

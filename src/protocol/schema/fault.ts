@@ -1,8 +1,7 @@
 import * as z from "zod";
-import { isObject } from "../../base/mod.ts";
 import type { Fault } from "../../model/mod.ts";
 import { FAULT_LIMITS } from "../mod.ts";
-import { lineOfText, listOf } from "./parts.ts";
+import { lineOfText, listOf, recordOf } from "./parts.ts";
 import { modelShape, named } from "./shape.ts";
 
 /** Any word, not a list of the known ones: a newer host has more. */
@@ -11,16 +10,10 @@ const word = z.string().regex(/^[a-z][a-zA-Z0-9-]{0,39}$/, {
 });
 const text = lineOfText(0, FAULT_LIMITS.characters);
 
-/** Only one too many is read, for the reason that {@linkcode listOf} gives. */
-const fewArguments = z.preprocess(
-  (all) =>
-    isObject(all)
-      ? Object.fromEntries(Object.entries(all).slice(0, FAULT_LIMITS.arguments + 1))
-      : all,
-  z.record(word, text).refine((all) => Object.keys(all).length <= FAULT_LIMITS.arguments, {
-    error: `A fault has at most ${FAULT_LIMITS.arguments} arguments`,
-  }),
-);
+const fewArguments = recordOf(word, text, {
+  max: FAULT_LIMITS.arguments,
+  error: `A fault has at most ${FAULT_LIMITS.arguments} arguments`,
+});
 
 /** The faults in a host's report. */
 export const faultsInReport: z.ZodType<readonly Fault[]> = listOf(

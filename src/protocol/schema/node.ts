@@ -22,6 +22,7 @@ import {
   bytesText,
   common,
   id,
+  joinLabels,
   labels,
   labelsPatch,
   lineOfText,
@@ -169,6 +170,10 @@ export const nodeView = named(
     index: [wholeNumber, "1 … 65535. It is a part of the SPIs of its packets."],
     role: [role, ROLE],
     labels: [labels, LABELS],
+    claimedLabels: [
+      z.array(z.string()).optional(),
+      "Keys of the labels that a worker gave itself at its join. They allow it on no network until a `PATCH` sets them. Absent: none.",
+    ],
     ...factFields,
     certificates: [z.array(certificateView), "Its certificates, newest first."],
     joinedAt: [timestamp, "When it joined, by the leader's clock."],
@@ -214,6 +219,7 @@ export const joinRequest: z.ZodType<JoinRequest> = named(
     csr,
     facts,
     probe: bytesText(64),
+    labels: joinLabels.optional(),
     nowMs: wholeNumber,
   }),
 );

@@ -1,6 +1,6 @@
 // Import the namespace, not its export `z`, which would add error texts in fifty languages to the program.
 import * as z from "zod";
-import { type Id, type JsonObject, oneLine } from "../../base/mod.ts";
+import { type Id, isObject, type JsonObject, oneLine } from "../../base/mod.ts";
 import type { Labels, Timestamp } from "../../model/mod.ts";
 import { DURATIONS_MS } from "../mod.ts";
 import { shape } from "./shape.ts";
@@ -26,6 +26,19 @@ export function listOf<Item>(item: z.ZodType<Item>, min: number, max: number): z
     const fault = list.findIndex((one, at) => at === max || !item.safeParse(one).success);
     return fault < 0 ? list : list.slice(0, fault + 1);
   }, z.array(item).min(min).max(max));
+}
+
+/** An object with at most `max` members. Only one too many is read, for the reason that {@linkcode listOf} gives. */
+export function recordOf(
+  key: z.ZodType<string>,
+  value: z.ZodType<string>,
+  limit: { readonly max: number; readonly error: string },
+): z.ZodType<Readonly<Record<string, string>>> {
+  const { max, error } = limit;
+  return z.preprocess(
+    (all) => isObject(all) ? Object.fromEntries(Object.entries(all).slice(0, max + 1)) : all,
+    z.record(key, value).refine((all) => Object.keys(all).length <= max, { error }),
+  );
 }
 
 /** No body, or no query. */
@@ -102,6 +115,12 @@ function fewKeys(labels: object): boolean {
 const tooMany = { error: `There can be ${MAX_LABELS} labels` };
 
 export const labels: z.ZodType<Labels> = z.record(labelKey, labelValue).refine(fewKeys, tooMany);
+
+/** Labels from a host that is no member yet. */
+export const joinLabels: z.ZodType<Labels> = recordOf(lineOfText(1, 256), lineOfText(0, 256), {
+  max: MAX_LABELS,
+  ...tooMany,
+});
 
 /** Merge patch of labels: null removes one label, or all. */
 export type LabelsPatch = Readonly<Record<string, string | null>> | null;

@@ -7,7 +7,7 @@ import {
   type Trust,
 } from "../../lib/ca/mod.ts";
 import { decodeShownRoots, fetchRootUnverified, TlsDialError } from "../../lib/tls/mod.ts";
-import { DEFAULT_SETTINGS } from "../mod.ts";
+import { DEFAULT_SETTINGS, UNNAMED_LEVEL } from "../mod.ts";
 import { JoinError } from "./node_error.ts";
 
 /** How long a manager may take to show its roots. */
@@ -30,10 +30,10 @@ export async function fetchPinnedTrust(
   return { clusterId, roots: [root] };
 }
 
-/** Nothing in the answer is verified. A forged port only makes the probe fail. */
+/** Nothing in the answer is verified. A forged port or level only makes the join fail. */
 export async function fetchRoots(
   options: FirstManager,
-): Promise<{ readonly shown: ShownRoots; readonly probePort: number }> {
+): Promise<{ readonly shown: ShownRoots; readonly probePort: number; readonly level: number }> {
   let body: Bytes;
   try {
     ({ body } = await fetchRootUnverified({
@@ -47,8 +47,12 @@ export async function fetchRoots(
   }
   const shown = decodeShownRoots(body);
   if (shown !== null) {
-    const { plainVxlanPort } = JSON.parse(new TextDecoder().decode(body));
-    return { shown, probePort: Number(plainVxlanPort ?? DEFAULT_SETTINGS.plainVxlanPort) };
+    const { plainVxlanPort, level = UNNAMED_LEVEL } = JSON.parse(new TextDecoder().decode(body));
+    return {
+      shown,
+      probePort: Number(plainVxlanPort ?? DEFAULT_SETTINGS.plainVxlanPort),
+      level: Number(level),
+    };
   }
   throw new JoinError(
     "no-answer",

@@ -14,13 +14,17 @@ export const RELEASE: string | null = Deno.env.get("AGENT_LAB_RELEASE") ?? null;
 /** The directory of a host that holds its writes to /usr, /etc, /opt and /var/lib. */
 export const DISK = "/run/disk";
 
-/** Shows a host the programs, with the changes that its {@linkcode DISK} has already. */
-export async function addPrograms(host: Pick<ClusterHost, "sh">): Promise<void> {
+/** The tree of programs that `scripts/setup` unpacks with these arguments. */
+export async function unpackedTree(...args: string[]): Promise<string> {
   const setup = new URL("../../../scripts/setup", import.meta.url).pathname;
-  const args = ["--host-programs", RELEASE ?? ""];
   const { success, stdout } = await new Deno.Command(setup, { args, stderr: "inherit" }).output();
   assert(success, "scripts/setup has unpacked the programs");
-  const tree = new TextDecoder().decode(stdout).trim();
+  return new TextDecoder().decode(stdout).trim();
+}
+
+/** Shows a host the programs of a tree, by default the runtimes, with the changes that its {@linkcode DISK} has already. */
+export async function addPrograms(host: Pick<ClusterHost, "sh">, tree?: string): Promise<void> {
+  tree ??= await unpackedTree("--host-programs", RELEASE ?? "");
   await host.sh(`set -e
     [ -d ${DISK} ] || first_boot=yes
     for name in usr etc opt; do

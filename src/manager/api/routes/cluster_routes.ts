@@ -107,6 +107,7 @@ const join = clusterRoute({
     "csr-rejected",
     "address-unreachable",
     "indexes-exhausted",
+    "upgrade-needed",
   ],
   body: joinRequest,
   query: noQuery,

@@ -9,7 +9,7 @@ import {
 import { lastErrorOf } from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
-import type { ManagerView, NodeView } from "../../../protocol/schema/mod.ts";
+import type { ManagerView, NodePatch, NodeView } from "../../../protocol/schema/mod.ts";
 import { ipsecViewOf, nodePatch, nodeView, patchedNode } from "../../../protocol/schema/node.ts";
 import {
   formatTime,
@@ -93,7 +93,11 @@ const updateNode = clusterRoute({
     // A new role alone is merged with nothing. So it holds even if the node renews meanwhile, as in a root rotation.
     const merged = after.role !== before.role && call.body.labels === undefined
       ? found.revisionAsked()
-      : { labels: after.labels ?? {}, ...found.revisionFor(object) };
+      : {
+        labels: after.labels ?? {},
+        ...claimsAfter(call.body, object),
+        ...found.revisionFor(object),
+      };
     const value = await submit(call, {
       kind: "node.update",
       body: { id, role: after.role, ...keepRootOf(call.query), ...merged },
@@ -162,6 +166,17 @@ export const nodeRoutes: readonly Route<ClusterContext>[] = [
   removeNode,
 ];
 
+/** A label that a patch sets or removes is no longer a claim. */
+function claimsAfter(
+  { labels = {} }: NodePatch,
+  node: Node | undefined,
+): Pick<Node, "claimedLabels"> {
+  const claimedLabels = node?.claimedLabels?.filter((key) =>
+    labels !== null && !Object.hasOwn(labels, key)
+  );
+  return claimedLabels === undefined ? {} : { claimedLabels };
+}
+
 function keepRootOf(
   { rotate }: { readonly rotate?: string | undefined },
 ): { readonly keepRoot?: true } {
@@ -192,6 +207,7 @@ function viewOf(node: Node, view: View): NodeView {
     index,
     role,
     labels,
+    claimedLabels: node.claimedLabels,
     hostname: facts.hostname,
     controlAddress: facts.controlAddress,
     vtepAddress: facts.vtepAddress,

@@ -51,7 +51,7 @@ export class MemberAdmission {
    * @throws {RejectedError} when the joiner is not admitted
    */
   async join(request: JoinRequest, peerAddress: string, self: NodeFacts): Promise<JoinReply> {
-    const { facts } = request;
+    const { facts, labels = {} } = request;
     const secretHash = hashSecret(decodeSecret(request.secret));
     const { role } = this.#findToken(secretHash);
     this.#checkClock(request.nowMs);
@@ -59,9 +59,12 @@ export class MemberAdmission {
     await this.#probe(request, self);
     const id = newId(this.#random);
     const certificate = await this.#issuer.issueNode(this.#log.state, { id, role, publicKey });
+    // Labels decide on which networks a node may be. A manager can set them anyway.
+    const claimedLabels = role === "worker" ? Object.keys(labels).sort() : [];
+    const claims = claimedLabels.length > 0 && { claimedLabels };
     const joined = await this.#log.commit({ kind: "anonymous" }, {
       kind: "node.join",
-      body: { secretHash, node: { id, role, labels: {}, facts, certificate } },
+      body: { secretHash, node: { id, role, labels, ...claims, facts, certificate } },
     });
     this.#logger.info("A node has joined", {
       node: joined.id,

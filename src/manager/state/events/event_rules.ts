@@ -145,6 +145,7 @@ function showNode(tables: Tables, { id }: Identified): Shown | undefined {
     underlayMtuBytes,
     agentVersion,
     ...sorted("labels.", node.labels),
+    ...(node.claimedLabels && { claimedLabels: node.claimedLabels.join(", ") }),
   };
   return { kind: "node", id, name: hostname, fields };
 }

@@ -1,19 +1,22 @@
 import { type Id, present } from "../../../base/mod.ts";
-import type { AllowedNodes, Endpoint, Labels, Node } from "../../../model/mod.ts";
+import type { AllowedNodes, Endpoint, Node } from "../../../model/mod.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
 /** Maximum number of ids that a rejection lists. */
 const MAX_LISTED = 100;
 
-/** A node may attach when it is listed, or when labels are required and it has all of them. */
+/** A node may attach when it is listed, or when labels are required and it has all of them. Its own claims do not count. */
 export function isAllowed(
   allowed: AllowedNodes,
-  node: { readonly id: Id; readonly labels: Labels },
+  node: Pick<Node, "id" | "labels" | "claimedLabels">,
 ): boolean {
   if (allowed === "any" || allowed.ids.includes(node.id)) return true;
   const wanted = Object.entries(allowed.labels);
-  return wanted.length > 0 && wanted.every(([key, value]) => node.labels[key] === value);
+  return wanted.length > 0 &&
+    wanted.every(([key, value]) =>
+      node.labels[key] === value && !node.claimedLabels?.includes(key)
+    );
 }
 
 /** Listed nodes must be members: an unknown id is a mistake. */

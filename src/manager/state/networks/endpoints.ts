@@ -194,10 +194,12 @@ function requireAllowed(tables: Tables, network: Network, nodeId: Id, field: str
   if (node === undefined) reject("not-found", `There is no node ${nodeId}`, { field });
   requireEnforced(tables, [node], network);
   if (isAllowed(network.allowedNodes, node)) return node;
+  const remedy = isAllowed(network.allowedNodes, { ...node, claimedLabels: [] })
+    ? `it gave itself the labels that are needed. \`agent node update ${node.facts.hostname} --label KEY=VALUE\` confirms them`
+    : "change the network's allowedNodes, or use a different node";
   reject(
     "node-not-allowed",
-    `The node ${node.facts.hostname} may not attach to ${network.name}: ` +
-      "change the network's allowedNodes, or use a different node",
+    `The node ${node.facts.hostname} may not attach to ${network.name}: ${remedy}`,
     { field, details: { node: node.id, network: network.id } },
   );
 }

@@ -1,5 +1,5 @@
 import { canonicalJson, type Id, present } from "../../../base/mod.ts";
-import type { CertificateRecord, Labels, NewNode, Node, NodeFacts } from "../../../model/mod.ts";
+import type { CertificateRecord, NewNode, Node, NodeFacts } from "../../../model/mod.ts";
 import { ageMs } from "../../../protocol/mod.ts";
 import { noteLockedDisk } from "../authority/autolock.ts";
 import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
@@ -95,6 +95,7 @@ export function newMember(
       index,
       role: node.role,
       labels: node.labels,
+      ...claimsOf(node.claimedLabels),
       facts: node.facts,
       certificates: [node.certificate],
       bootKey: null,
@@ -162,15 +163,18 @@ export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partn
 export const updateNode: Decide<"node.update"> = (tables, body) => {
   const node = findNode(tables, body.id);
   requireRevision(node.revision, body.ifRevision);
-  const { labels = node.labels, role = node.role } = body;
-  requireStillAllowed(tables, node, labels);
+  const { claimedLabels: claimedBefore, ...unclaimed } = node;
+  const { labels = node.labels, role = node.role, claimedLabels = claimedBefore } = body;
+  const labelled = { labels, ...claimsOf(claimedLabels) };
+  requireStillAllowed(tables, node, labelled);
   if (role === "worker") requireOtherManager(tables, node);
   const isReroled = role !== node.role;
   if (isReroled && role === "manager") requireManagerLevel(tables, node.facts);
-  if (!isReroled && canonicalJson(labels) === canonicalJson(node.labels)) return { value: node };
+  const before = { labels: node.labels, ...claimsOf(claimedBefore) };
+  if (!isReroled && canonicalJson(labelled) === canonicalJson(before)) return { value: node };
   return {
     commit: (revision) => {
-      const updated: Node = { ...node, labels, role, revision };
+      const updated: Node = { ...unclaimed, ...labelled, role, revision };
       tables.putNode(updated);
       if (isReroled) noteDeparture(tables, node, body);
       const touched = isReroled ? { reroledNodes: [node.id], managers: true as const } : {};
@@ -257,14 +261,23 @@ function requireUnusedKey(tables: Tables, certificate: CertificateRecord, field:
   );
 }
 
+/** A node without claims lacks the field, which snapshots below level 3 must not have. */
+function claimsOf(claimedLabels: readonly string[] = []): Pick<Node, "claimedLabels"> {
+  return claimedLabels.length === 0 ? {} : { claimedLabels };
+}
+
 /** The node must stay allowed on the networks where it has endpoints. */
-function requireStillAllowed(tables: Tables, node: Node, labels: Labels): void {
+function requireStillAllowed(
+  tables: Tables,
+  node: Node,
+  labelled: Pick<Node, "labels" | "claimedLabels">,
+): void {
   const { endpoints, networks } = tables.nodeIndex(node.id);
   const denied = new Set<Id>();
   const names: string[] = [];
   for (const networkId of networks.keys()) {
     const network = present(tables.networks.get(networkId), "The network of an endpoint");
-    if (isAllowed(network.allowedNodes, { id: node.id, labels })) continue;
+    if (isAllowed(network.allowedNodes, { id: node.id, ...labelled })) continue;
     denied.add(networkId);
     names.push(network.name);
   }

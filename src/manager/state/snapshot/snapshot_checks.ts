@@ -25,6 +25,7 @@ import {
   endpointName,
   id,
   key32,
+  labelKeys,
   labels,
   mac,
   moment,
@@ -67,7 +68,7 @@ export const node: Check<Node> = object({
   joinedAs: text(1, 253),
   joinedAtMs: time,
   revision,
-}, {});
+}, { claimedLabels: labelKeys });
 
 export const network: Check<Network> = object({
   id,

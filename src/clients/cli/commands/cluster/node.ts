@@ -143,7 +143,7 @@ function formatNodes(nodes: readonly NodeView[]): string {
       one.agentVersion,
       one.encryption === "ok" ? "ok" : "no",
       one.gateway === "ok" ? "ok" : "no",
-      formatLabels(one.labels),
+      formatNodeLabels(one),
     ]),
   );
   const faults = nodes.flatMap(({ hostname, lastError }) =>
@@ -152,6 +152,11 @@ function formatNodes(nodes: readonly NodeView[]): string {
   return table + faults.join("") + formatNotices(lackingNotices("encryption", nodes)) +
     formatNotices(lackingNotices("gateway", nodes)) + formatNotices(upgradeNotices(nodes)) +
     nodes.map(formatUnguarded).join("");
+}
+
+function formatNodeLabels({ labels, claimedLabels }: NodeView): string {
+  return formatLabels(labels) +
+    (claimedLabels ? ` (only claimed: ${claimedLabels.join(", ")})` : "");
 }
 
 function formatNode(node: NodeView): string {
@@ -169,7 +174,7 @@ function formatNode(node: NodeView): string {
     ["Gateway", node.gateway],
     ["Certificate until", node.certificates[0]?.notAfter ?? "-"],
     ["Agent version", node.agentVersion],
-    ["Labels", formatLabels(node.labels)],
+    ["Labels", formatNodeLabels(node)],
     ["Joined", node.joinedAt],
   ]) + formatIpsec(node.ipsec) + formatUnguarded(node) + formatNotices(nodeFaultNotices(node));
 }

@@ -5,7 +5,7 @@ import { argument, command, flag, option } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand, noteToken } from "../../join_command.ts";
-import { text } from "../../options.ts";
+import { duration, labelOptions, text } from "../../options.ts";
 import type { Membership, Ports } from "../../ports.ts";
 import { print } from "../../print.ts";
 import { type Begin, begin, beginOptions, noteHowItRuns, sayTo, stay } from "./begin.ts";
@@ -18,7 +18,7 @@ const FIRST_TOKEN = { role: "worker", uses: 100 } as const;
 export const init = command("init", {
   brief: "Found a cluster with this host as its first manager, or recover one.",
   description:
-    "Founds a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every join token and operator, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every join token and operator, and every write after the backup.",
+    "Founds a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. It can be repeated: then it only starts the agent if that does not run, and makes no token. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every join token and operator, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every join token and operator, and every write after the backup.",
   examples: [
     "agent init",
     "agent init --advertise 192.0.2.1 --vtep 198.51.100.1",
@@ -52,7 +52,8 @@ export const init = command("init", {
     requireNone("a new cluster", { "--dry-run": dryRun });
     const lifecycle = await ports.lifecycle();
     const membership = await lifecycle.init({ ...beginOptions(options), pool }, sayTo(ports));
-    const announce = () => announceCluster(ports, options, membership);
+    const announce = () =>
+      (membership.found ? announceNode : announceCluster)(ports, options, membership);
     if (options.foreground) return await stay(ports, lifecycle, options, announce);
     await announce();
     return EXIT_CODES.ok;
@@ -62,13 +63,19 @@ export const init = command("init", {
 /** `agent join` */
 export const join = command("join", {
   brief: "Make this host a node of a cluster.",
+  description:
+    "The token can also be in the variable AGENT_JOIN_TOKEN. The command can be repeated: on a node of the token's cluster, it only starts the agent if that does not run.",
   examples: [
     "agent join 192.0.2.1 --token AGTKN-1-...",
     "agent join 192.0.2.1:7443 --token-file /root/token",
+    "agent join manager.example.com --token-file /root/token --wait 10m --label rack=a",
   ],
   parameters: {
     ...begin,
-    address: argument(text("ADDRESS"), "Address of a manager, with or without a port."),
+    address: argument(
+      text("ADDRESS"),
+      "Address or host name of a manager, with or without a port.",
+    ),
     token: option(
       "--token",
       text("TOKEN"),
@@ -79,29 +86,40 @@ export const join = command("join", {
       text("PATH"),
       "A file with the token, or - for standard input; unlike --token, this never shows in ps.",
     ),
+    labels: labelOptions(
+      "--label",
+      "A label; can be given several times. A worker's labels allow it on no network until agent node update sets them.",
+    ),
+    waitMs: option(
+      "--wait",
+      duration,
+      "How long to try again while no manager answers, or none leads.",
+    ),
   },
-  run: async (ports, { address, token, tokenFile, ...options }) => {
-    const secret = readToken(ports, token, tokenFile);
+  run: async (ports, { address, token, tokenFile, labels, waitMs = 0, ...options }) => {
+    const secret = readJoinToken(ports, token, tokenFile);
     const lifecycle = await ports.lifecycle();
     const membership = await lifecycle.join(
-      { ...beginOptions(options), address, token: secret },
+      { ...beginOptions(options), address, token: secret, labels, waitMs },
       sayTo(ports),
     );
-    const announce = () => {
-      print(
-        ports,
-        options.format,
-        shown(membership),
-        () => `This host is node ${membership.nodeId} of cluster ${membership.clusterId}.\n`,
-      );
-      noteHowItRuns(ports, membership);
-      return Promise.resolve();
-    };
+    const announce = () => announceNode(ports, options, membership);
     if (options.foreground) return await stay(ports, lifecycle, options, announce);
     await announce();
     return EXIT_CODES.ok;
   },
 });
+
+/** An option counts before the variable. The agent inherits the variable in neither case. */
+function readJoinToken(ports: Ports, token: string | undefined, path: string | undefined): string {
+  const variable = ports.process.takeVariable("AGENT_JOIN_TOKEN");
+  if ((token ?? path) !== undefined) return readToken(ports, token, path);
+  if (variable) return readToken(ports, variable, undefined);
+  throw new CommandError(
+    EXIT_CODES.usage,
+    "Give the token by --token or by --token-file, or in the variable AGENT_JOIN_TOKEN",
+  );
+}
 
 /** The token of `--token` or `--token-file`. It hides the first from `ps`. @throws {CommandError} */
 export function readToken(
@@ -125,6 +143,14 @@ export function readToken(
     );
   }
   return text.trim();
+}
+
+function announceNode(ports: Ports, { format }: Begin, membership: Membership): Promise<void> {
+  const { nodeId, clusterId, found } = membership;
+  const line = `This host is node ${nodeId} of cluster ${clusterId}${found ? " already" : ""}.\n`;
+  print(ports, format, shown(membership), () => line);
+  if (found !== "running") noteHowItRuns(ports, membership);
+  return Promise.resolve();
 }
 
 async function announceCluster(
@@ -159,7 +185,7 @@ async function announceCluster(
 
 /** Only the fields that are a stable part of the output: at run time, the object may have more. */
 function shown(
-  { clusterId, nodeId, controlAddress, runs, logPath }: Membership,
-): Membership {
-  return { clusterId, nodeId, controlAddress, runs, logPath };
+  { clusterId, nodeId, controlAddress, runs, logPath, found }: Membership,
+): Membership & { readonly changed: boolean } {
+  return { clusterId, nodeId, controlAddress, runs, logPath, changed: found !== "running" };
 }

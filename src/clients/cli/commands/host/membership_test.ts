@@ -50,6 +50,10 @@ const JOINS: readonly (readonly [line: string, options: Partial<JoinOptions>])[]
   [`join 192.0.2.1 --token ${TOKEN}`, {}],
   [`join 192.0.2.1 --token-file /root/token`, {}],
   [`join 192.0.2.1 --token-file -`, {}],
+  [`join 192.0.2.1 --token-file - --wait 2m --label rack=a`, {
+    waitMs: 120_000,
+    labels: { rack: "a" },
+  }],
   [`join --token ${TOKEN} 192.0.2.1 --no-service`, { service: "never" }],
   [
     `join 192.0.2.1 --token ${TOKEN} --advertise 192.0.2.9:99 --vtep 198.51.100.9`,
@@ -67,10 +71,44 @@ for (const [line, options] of JOINS) {
     const files = { "/root/token": `${TOKEN}\n`, "-": ` ${TOKEN}\n` };
     const ran = await runLine(line, { ...given, files });
     assert.equal(ran.code, EXIT_CODES.ok);
-    assert.deepEqual(told, [{ ...DEFAULTS, address: "192.0.2.1", token: TOKEN, ...options }]);
+    assert.deepEqual(told, [{
+      ...DEFAULTS,
+      address: "192.0.2.1",
+      token: TOKEN,
+      labels: {},
+      waitMs: 0,
+      ...options,
+    }]);
     assert.match(ran.stderr, /Asking for a certificate/);
   });
 }
+
+Deno.test("the token can come from a variable, and an option counts before it", CLEAN, async () => {
+  const { given, told } = joining();
+  const environment = { AGENT_JOIN_TOKEN: `${TOKEN}\n` };
+  await runLine("join 192.0.2.1", { ...given, environment });
+  await runLine("join 192.0.2.1 --token other", { ...given, environment });
+  assert.deepEqual(told.map(({ token }) => token), [TOKEN, "other"]);
+  const { code, stderr } = await runLine("join 192.0.2.1", {
+    environment: { AGENT_JOIN_TOKEN: "" },
+  });
+  assert.equal(code, EXIT_CODES.usage);
+  assert.match(stderr, /AGENT_JOIN_TOKEN/);
+});
+
+Deno.test(
+  "a repeated init makes no token, and says whether it has started the agent",
+  CLEAN,
+  async () => {
+    await using agent = new AgentDouble({});
+    for (const [found, changed] of [["running", false], ["stopped", true]] as const) {
+      const lifecycle = { init: () => Promise.resolve({ ...MEMBERSHIP, found }) };
+      const { stdout } = await runLine(`init --json --run-dir ${agent.runDir}`, { lifecycle });
+      assert.deepEqual(JSON.parse(stdout), { ...MEMBERSHIP, changed });
+    }
+    assert.deepEqual(agent.seen, []);
+  },
+);
 
 Deno.test("join never prints the token", CLEAN, async () => {
   const { given } = joining();
@@ -91,7 +129,7 @@ Deno.test("join never prints the token", CLEAN, async () => {
 Deno.test("join --json prints the new membership", CLEAN, async () => {
   const { given } = joining();
   const { stdout } = await runLine(`join 192.0.2.1 --token ${TOKEN} --json`, given);
-  assert.deepEqual(JSON.parse(stdout), MEMBERSHIP);
+  assert.deepEqual(JSON.parse(stdout), { ...MEMBERSHIP, changed: true });
 });
 
 Deno.test("the error for a missing token file has its path", CLEAN, async () => {
@@ -125,6 +163,7 @@ Deno.test(
     const json = await runLine(`${line} --json`, { lifecycle });
     assert.deepEqual(JSON.parse(json.stdout), {
       ...MEMBERSHIP,
+      changed: true,
       token: TOKEN,
       joinCommand: `agent join 192.0.2.1:7443 --token ${TOKEN}`,
     });

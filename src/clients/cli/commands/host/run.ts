@@ -36,7 +36,8 @@ export const run = command("run", {
           beginOn === undefined || await ports.process.inputComes() ? "now" : "never",
         onReady: () => {
           isReady = true;
-          void say("ready");
+          // The starting process may have stopped listening.
+          say("ready").catch(() => {});
         },
       });
     } catch (error) {

@@ -1,4 +1,4 @@
-import type { AttachmentRequest } from "../../../../model/mod.ts";
+import type { Attachment, AttachmentRequest } from "../../../../model/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { isAway, pause } from "../../api/poll.ts";
 import { resolvConf } from "../../become.ts";
@@ -8,6 +8,7 @@ import { client, runDir } from "../../options.ts";
 import type { NamedWorkload, Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { requestOf, workloadOptions } from "../../workload_options.ts";
+import { type Ensured, requireSameAttachment } from "./existing.ts";
 
 /** How long `--wait` pauses between two attempts. */
 const RETRY_MS = 1_000;
@@ -32,10 +33,15 @@ const add = command("add", {
     namespace,
     ...workloadOptions,
     wait: flag("--wait", "Wait for the agent and a leader, however long that takes."),
+    ifNotExists: flag(
+      "--if-not-exists",
+      "It is no error if the namespace exists, unless it contradicts the other options.",
+    ),
   },
-  run: async (ports, { runDir, format, namespace, wait, ...workload }) => {
+  run: async (ports, { runDir, format, namespace, wait, ifNotExists, ...workload }) => {
     const named = await (await ports.lifecycle()).namedWorkload(namespace);
-    const attempt = () => attach(new AgentClient(runDir), named, requestOf(workload));
+    const make = ifNotExists ? ensure : attach;
+    const attempt = () => make(new AgentClient(runDir), named, requestOf(workload));
     const made = await (wait ? untilAvailable(ports, attempt) : attempt());
     print(ports, format, made, () => made.interfaces.map(({ ip }) => `${ip}\n`).join(""));
     return EXIT_CODES.ok;
@@ -76,6 +82,20 @@ async function attach(agent: AgentClient, named: NamedWorkload, request: Attachm
     named.remove();
     throw error;
   }
+}
+
+async function ensure(
+  agent: AgentClient,
+  named: NamedWorkload,
+  request: AttachmentRequest,
+): Promise<Ensured<Attachment>> {
+  if (!named.exists()) return { ...await attach(agent, named, request), changed: true };
+  const found = (await agent.attachments()).find(({ netns }) => netns === named.path);
+  if (found !== undefined) requireSameAttachment(found, request);
+  // An earlier command may have been killed before one of these steps.
+  const attachment = found ?? await agent.attach({ ...request, netns: named.path });
+  named.setResolvConf(resolvConf(attachment.dns));
+  return { ...attachment, changed: found === undefined };
 }
 
 async function detach(agent: AgentClient, { path }: NamedWorkload): Promise<void> {

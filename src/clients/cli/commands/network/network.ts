@@ -17,6 +17,7 @@ import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatLabels, formatTable } from "../../table.ts";
 import { ENDPOINT_HEADINGS, endpointRow, namesOf } from "./endpoint_rows.ts";
+import { ensureNetwork } from "./existing.ts";
 import { check, formatNewestCheck, newestCheck } from "./network_check.ts";
 import { rotate } from "./network_rotate.ts";
 import { formatNetwork, formatWithoutWayOut } from "./network_text.ts";
@@ -61,6 +62,10 @@ const create = command("create", {
       duration,
       "How often an encrypted network gets a new key, 5s to 30d; by default as the cluster's setting says.",
     ),
+    ifNotExists: flag(
+      "--if-not-exists",
+      "It is no error if the network exists, unless it contradicts the other options.",
+    ),
   },
   run: async (ports, options) => {
     const { format, name, subnet, mtuBytes, labels } = options;
@@ -72,7 +77,7 @@ const create = command("create", {
       );
     }
     const agent = await clusterClient(ports, options.runDir);
-    const network = await agent.createNetwork({
+    const request = {
       name,
       subnet,
       mtuBytes,
@@ -84,7 +89,9 @@ const create = command("create", {
       ...(options.unguardedNodes.length === 0
         ? {}
         : { unguardedNodes: await idsOf(agent, options.unguardedNodes) }),
-    });
+    };
+    const network =
+      await (options.ifNotExists ? ensureNetwork(agent, request) : agent.createNetwork(request));
     print(ports, format, network, () => formatNetwork(network, new Map()));
     if (encrypted && !internal) {
       note(

@@ -1,0 +1,86 @@
+/**
+ * `agent init` and `agent join`, which can be repeated. On a member they only start the agent, if it does not run.
+ *
+ * @module
+ */
+import type {
+  BeginOptions,
+  InitOptions,
+  JoinOptions,
+  Membership,
+  Say,
+} from "../../clients/cli/mod.ts";
+import { pathsOf, StateFiles } from "../../host/files/mod.ts";
+import {
+  type AskedMembership,
+  contradictionOf,
+  IdentityStore,
+  isTokenOfCluster,
+  type NodeRecord,
+  readCheckedRecord,
+  untilAnswered,
+} from "../../host/mod.ts";
+import { Service, systemd } from "../../host/service/mod.ts";
+import { givenAddresses } from "../../host/underlay/mod.ts";
+import { isRoot, lockFile, systemClock as clock } from "../../lib/sys/mod.ts";
+import { initCluster, joinExisting, LifecycleError, managerOf } from "./lifecycle.ts";
+import { AgentStart } from "./start.ts";
+
+/** @throws {LifecycleError} when the membership is not what `options` ask for */
+export async function initOnce(options: InitOptions, say: Say): Promise<Membership> {
+  if (!hasRecord(options)) return initCluster(options, say);
+  const record = readCheckedRecord(options, new StateFiles(options.stateDir));
+  return await confirm(record, options, { founds: true, pool: options.pool }, say);
+}
+
+/** @throws {LifecycleError} when the membership is not what `options` ask for */
+export async function joinOnce(options: JoinOptions, say: Say): Promise<Membership> {
+  if (!hasRecord(options)) return joinExisting(options, say);
+  const files = new StateFiles(options.stateDir);
+  const record = readCheckedRecord(options, files);
+  const member = { clusterId: record.clusterId, files, clock };
+  const isSame = await untilAnswered(
+    { waitMs: options.waitMs, clock, onStep: say },
+    () => isTokenOfCluster(options.token, member, async () => (await managerOf(options)).address),
+  );
+  if (!isSame) throw refusal(record, "the token is of a different one. Run `agent leave` first");
+  return confirm(record, options, { founds: false, labels: options.labels }, say);
+}
+
+/** Only root can tell. The way of a new member refuses all others. */
+function hasRecord({ stateDir }: BeginOptions): boolean {
+  return isRoot() && new IdentityStore(new StateFiles(stateDir)).exists();
+}
+
+async function confirm(
+  record: NodeRecord,
+  options: BeginOptions,
+  asked: Omit<AskedMembership, "addresses">,
+  say: Say,
+): Promise<Membership> {
+  const contradiction = contradictionOf(record, {
+    ...asked,
+    addresses: givenAddresses(options, record),
+  });
+  if (contradiction !== null) throw refusal(record, contradiction);
+  const service = new Service(systemd, options);
+  const isService = service.isInstalled();
+  if (isService && options.service === "never") {
+    throw refusal(record, "its agent is a service. Leave --no-service out");
+  }
+  const { clusterId, nodeId, controlAddress } = record;
+  const { lock, log: logPath } = pathsOf(options);
+  const member = { clusterId, nodeId, controlAddress, logPath };
+  const answer = lockFile(lock);
+  if (answer.kind === "held") {
+    return { ...member, found: "running", runs: isService ? "as-service" : "as-process" };
+  }
+  answer.lock.release();
+  return { ...member, found: "stopped", runs: await new AgentStart(options).resume(say) };
+}
+
+function refusal({ clusterId }: NodeRecord, reason: string): LifecycleError {
+  return new LifecycleError(
+    `This host is a member of a cluster already (${clusterId}), but ${reason}`,
+  );
+}
