@@ -70,7 +70,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "clients/login": "protocol protocol/trust lib/ca lib/tls lib/sys",
   "clients/dashboard": "health protocol/schema:type lib/sys",
   "clients/cli":
-    "clients/cni clients/dashboard clients/login health protocol/http:type protocol/schema:type lib/autolock",
+    "clients/cni clients/dashboard clients/login health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca",
 };
 
 /** These never import each other. What they must agree on is in `protocol`. */

@@ -295,7 +295,7 @@ export interface Endpoint {
   readonly name: string | null;
   /** Further names, at most 8. Several endpoints can share an alias, but no other endpoint has it as its name. */
   readonly aliases: readonly string[];
-  /** Ports of its host that lead to it, at most 32. */
+  /** Ports of its host that lead to it, at most 256. */
   readonly ports: readonly PublishedPort[];
   /** Unique in its network. */
   readonly ip: string;

@@ -63,7 +63,7 @@ export interface AttachmentRequest {
   readonly name?: string | undefined;
   /** Further names of the endpoint on the first network, at most 8. */
   readonly aliases?: readonly string[] | undefined;
-  /** Ports of this host that lead to the endpoint on the first network, at most 32. */
+  /** Ports of this host that lead to the endpoint on the first network, at most 256. */
   readonly publish?: readonly PublishRequest[] | undefined;
   /**
    * The response stays open as a lease. Its first line is the attachment; no further data follows. The lease

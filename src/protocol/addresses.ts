@@ -28,6 +28,11 @@ export function defaultMac(vni: number, ip: number): MacText {
   );
 }
 
+/** The address of the host at which a port is published; null: all of them, which Docker writes as `0.0.0.0`. */
+export function publishedAt(hostAddress: string | undefined): string | null {
+  return hostAddress === undefined || hostAddress === "0.0.0.0" ? null : hostAddress;
+}
+
 /** Whether both addresses are equal. */
 export function sameAddresses(left: NodeAddresses, right: NodeAddresses): boolean {
   return left.controlAddress === right.controlAddress && left.vtepAddress === right.vtepAddress;

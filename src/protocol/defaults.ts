@@ -16,6 +16,9 @@ export const DURATIONS_MS = {
   epochLimit: [10 * SECOND_MS, 30 * DAY_MS],
 } as const;
 
+/** Maximum number of published ports of one endpoint. The agent holds a socket for each. */
+export const MAX_PUBLISHED_PORTS = 256;
+
 /** Settings of a new cluster. */
 export const DEFAULT_SETTINGS: Settings = {
   certificateValidityMs: 90 * DAY_MS,

@@ -20,10 +20,16 @@ export {
   defaultMac,
   isSummaryRoute,
   nameServerIn,
+  publishedAt,
   sameAddresses,
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";
-export { DEFAULT_SETTINGS, DURATIONS_MS, GATEWAY_UNREPORTED } from "./defaults.ts";
+export {
+  DEFAULT_SETTINGS,
+  DURATIONS_MS,
+  GATEWAY_UNREPORTED,
+  MAX_PUBLISHED_PORTS,
+} from "./defaults.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";
 export {
   dockerFaults,

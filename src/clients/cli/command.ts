@@ -14,6 +14,8 @@ export interface Value<T> {
   readonly choices?: readonly string[];
   /** @throws {SyntaxError} when the text is wrong */
   read(text: string): T;
+  /** A warning about a text that is valid, but probably meant differently. */
+  doubt?(text: string): string | undefined;
 }
 
 /** An option or an argument of a command, with a result of type `T`. */

@@ -7,6 +7,7 @@ import { events } from "./commands/cluster/events.ts";
 import { login, logout } from "./commands/cluster/login.ts";
 import { node } from "./commands/cluster/node.ts";
 import { operator } from "./commands/cluster/operator.ts";
+import { settings } from "./commands/cluster/settings.ts";
 import { token } from "./commands/cluster/token.ts";
 import { advertise } from "./commands/host/advertise.ts";
 import { cni } from "./commands/host/cni.ts";
@@ -21,6 +22,7 @@ import { metrics } from "./commands/host/metrics.ts";
 import { run } from "./commands/host/run.ts";
 import { plan, status } from "./commands/host/status.ts";
 import { unlock } from "./commands/host/unlock.ts";
+import { attachment } from "./commands/network/attachment.ts";
 import { endpoint } from "./commands/network/endpoint.ts";
 import { exec } from "./commands/network/exec.ts";
 import { netns } from "./commands/network/netns.ts";
@@ -36,7 +38,8 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
-    ...[network, endpoint, exec, netns, docker, cni, node, token, ca, plan, advertise, follow],
+    ...[network, endpoint, exec, netns, attachment, docker, cni],
+    ...[node, token, settings, ca, plan, advertise, follow],
     ...[events, operator, login, logout, autolock, unlock],
     ...[install, uninstall],
     completionsOf(() => commands),

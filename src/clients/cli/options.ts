@@ -1,4 +1,4 @@
-import type { LogLevel } from "../../base/mod.ts";
+import { type LogLevel, quote } from "../../base/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { flag, map, option, type Parameter, repeatedOption, type Value } from "./command.ts";
 import { parseDurationMs } from "./duration.ts";
@@ -56,7 +56,7 @@ export const duration: Value<number> = {
   read: (text) => {
     const durationMs = parseDurationMs(text);
     if (durationMs !== null) return durationMs;
-    throw new SyntaxError(`"${text}" is not a duration such as 30s, 15m, 24h or 90d`);
+    throw new SyntaxError(`"${text}" is not a duration such as 30s, 15m, 1h30m or 90d`);
   },
 };
 
@@ -76,6 +76,12 @@ const label: Value<readonly [key: string, value: string]> = {
     if (key !== undefined && value !== undefined) return [key, value];
     throw new SyntaxError(`"${text}" is not KEY=VALUE`);
   },
+  doubt: (text) =>
+    /=.*,\s*[^\s,=]+=/s.test(text)
+      ? `${
+        quote(text)
+      } is one label with a comma in its value. For several labels, give the option once for each`
+      : undefined,
 };
 
 /** `--label key=value`, any number of them. */

@@ -1,6 +1,9 @@
 import { visible } from "../../base/mod.ts";
 import type { Process, TextOutput } from "./ports.ts";
 
+/** Maximum size of a token, a key, a certificate or a configuration that is read. */
+const MAX_TEXT_BYTES = 1_000_000;
+
 /** The real process. */
 export const systemProcess: Process = {
   pid: Deno.pid,
@@ -14,8 +17,13 @@ export const systemProcess: Process = {
       return Infinity;
     }
   },
-  readText: (path) => path === "-" ? readStandardInput() : Deno.readTextFileSync(path),
-  readSecret: (prompt) => Deno.stdin.isTerminal() ? readHiddenLine(prompt) : readStandardInput(),
+  readText: (path) => {
+    if (path === "-") return readShortText(Deno.stdin);
+    using file = Deno.openSync(path);
+    return readShortText(file);
+  },
+  readSecret: (prompt) =>
+    Deno.stdin.isTerminal() ? readHiddenLine(prompt) : readShortText(Deno.stdin),
   takeVariable: (name) => {
     const value = Deno.env.get(name);
     Deno.env.delete(name);
@@ -110,13 +118,20 @@ function readHiddenLine(prompt: string): string {
   }
 }
 
-function readStandardInput(): string {
-  const decoder = new TextDecoder();
-  const buffer = new Uint8Array(4096);
-  let text = "";
-  for (;;) {
-    const count = Deno.stdin.readSync(buffer);
-    if (count === null) return text + decoder.decode();
-    text += decoder.decode(buffer.subarray(0, count), { stream: true });
+/** Windows saves text as UTF-16, with a mark at its beginning. */
+function readShortText(from: Pick<Deno.FsFile, "readSync">): string {
+  const buffer = new Uint8Array(MAX_TEXT_BYTES + 1);
+  let length = 0;
+  for (
+    let count = from.readSync(buffer);
+    count !== null;
+    count = from.readSync(buffer.subarray(length))
+  ) {
+    length += count;
+    if (length > MAX_TEXT_BYTES) {
+      throw new RangeError("it has more than 1 MB: is it the right file?");
+    }
   }
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[buffer.subarray(0, 2).toHex()] ?? "utf-8";
+  return new TextDecoder(encoding).decode(buffer.subarray(0, length));
 }

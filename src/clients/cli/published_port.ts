@@ -1,36 +1,66 @@
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
-import { type Parameter, repeatedOption, type Value } from "./command.ts";
+import { MAX_PUBLISHED_PORTS, publishedAt } from "../../protocol/mod.ts";
+import { map, type Parameter, repeatedOption, type Value } from "./command.ts";
 import { text } from "./options.ts";
 
-const publishRequest: Value<PublishRequest> = {
-  metavar: "[ADDRESS:]HOSTPORT:PORT[/udp][,mode=ingress]",
+const FORM = "[ADDRESS:]HOSTPORT:PORT[/udp][,mode=ingress]";
+const SHORT =
+  /^(?:([0-9.]+):)?([0-9]{1,5}(?:-[0-9]{1,5})?):([0-9]{1,5}(?:-[0-9]{1,5})?)(?:\/(tcp|udp))?(?:,mode=(host|ingress))?$/i;
+
+/** Docker's forms that have no meaning here, and what to write instead. */
+const OTHER_FORMS: readonly (readonly [RegExp, string])[] = [
+  [/^\[/, "ports are published for IPv4 only: leave the address out"],
+  [
+    /^(?:[0-9.]*::|:|[0-9]+\.[0-9.]+:)?[0-9-]+(?:\/\w+)?$/,
+    "name the port of the host, too: none is chosen at random",
+  ],
+  [/\/sctp/i, "only tcp and udp can be published"],
+];
+
+const publishRequests: Value<readonly PublishRequest[]> = {
+  metavar: FORM,
   read: (text) => {
-    const [, hostAddress, hostPort, port, protocol = "tcp", mode = "host"] =
-      /^(?:([0-9.]+):)?([0-9]{1,5}):([0-9]{1,5})(?:\/(tcp|udp))?(?:,mode=(host|ingress))?$/.exec(
-        text,
-      ) ?? [];
-    if (!isPort(hostPort) || !isPort(port)) {
+    const [, address, hostPorts, ports, protocol = "tcp", mode] = SHORT.exec(shortFormOf(text)) ??
+      [];
+    const [outer, inner] = [hostPorts, ports].map(portsOf);
+    if (!outer?.length || !inner?.length) {
+      const [, why = "ports are 1 to 65535"] =
+        hostPorts === undefined && OTHER_FORMS.find(([form]) => form.test(text)) || [];
+      throw new SyntaxError(`"${text}" is not ${FORM}, such as 8080:80; ${why}`);
+    }
+    if (outer.length !== inner.length) {
       throw new SyntaxError(
-        `"${text}" is not [ADDRESS:]HOSTPORT:PORT[/udp][,mode=ingress], such as 8080:80; ports are 1 to 65535`,
+        `"${text}": the two ranges must have the same length, as in 8000-8010:9000-9010`,
       );
     }
-    return {
-      ...(mode === "ingress" ? { mode } : {}),
-      protocol: protocol === "udp" ? "udp" : "tcp",
-      ...(hostAddress === undefined ? {} : { hostAddress }),
-      hostPort: Number(hostPort),
-      port: Number(port),
-    };
+    // An older agent refuses 0.0.0.0.
+    const hostAddress = publishedAt(address);
+    return outer.map((hostPort, at) => ({
+      ...(mode?.toLowerCase() === "ingress" && { mode: "ingress" }),
+      protocol: protocol.toLowerCase() === "udp" ? "udp" : "tcp",
+      ...(hostAddress !== null && { hostAddress }),
+      hostPort,
+      port: inner[at] ?? hostPort,
+    }));
   },
 };
 
 /** `--publish`, `-p`. */
 export const publish: Parameter<readonly PublishRequest[]> = {
-  ...repeatedOption(
-    "--publish",
-    publishRequest,
-    "A port of the host, or with mode=ingress of every host, that leads to a port of the workload; can be given " +
-      "several times.",
+  ...map(
+    repeatedOption(
+      "--publish",
+      publishRequests,
+      "A port of the host, or with mode=ingress of every host, that leads to a port of the workload. Ranges such as " +
+        "8000-8010:8000-8010 work, too; can be given several times.",
+    ),
+    (lists) => {
+      const all = lists.flat();
+      if (all.length <= MAX_PUBLISHED_PORTS) return all;
+      throw new SyntaxError(
+        `these are ${all.length} ports, and a workload can publish at most ${MAX_PUBLISHED_PORTS}`,
+      );
+    },
   ),
   short: "p",
 };
@@ -49,6 +79,21 @@ export function formatPort({ mode, protocol, hostAddress, hostPort, port }: Publ
   return `${address}${hostPort}:${port}${options}`;
 }
 
-function isPort(text: string | undefined): boolean {
-  return Number(text) >= 1 && Number(text) <= 65_535;
+/** Rewrites Swarm's `published=8080,target=80`. There a port is one of every host, unless it says `mode=host`. */
+function shortFormOf(text: string): string {
+  const fields = text.split(",").map((field) => field.split("="));
+  const { published, target, protocol = "tcp", mode = "ingress", ...others } = Object.fromEntries(
+    fields,
+  );
+  const isLong = published !== undefined && target !== undefined &&
+    Object.keys(others).length === 0;
+  return isLong ? `${published}:${target}/${protocol},mode=${mode}` : text;
+}
+
+/** The ports of `80` or `80-89`; none if that is not a range of ports. */
+function portsOf(range: string | undefined): number[] {
+  const [first = 0, last = first] = range?.split("-").map(Number) ?? [];
+  return first < 1 || last > 65_535
+    ? []
+    : Array.from({ length: last - first + 1 }, (_, at) => first + at);
 }

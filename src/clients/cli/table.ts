@@ -3,7 +3,7 @@ export function formatTable(
   headings: readonly string[],
   rows: readonly (readonly string[])[],
 ): string {
-  const lines = [headings, ...rows];
+  const lines = [headings, ...rows].map((cells) => cells.map(inOneCell));
   const widths = headings.map((_, column) =>
     Math.max(...lines.map((cells) => (cells[column] ?? "").length))
   );
@@ -15,11 +15,18 @@ export function formatTable(
 /** Names and values, one line each. */
 export function formatFacts(facts: readonly (readonly [name: string, value: string])[]): string {
   const width = Math.max(...facts.map(([name]) => name.length));
-  return facts.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join("");
+  return facts.map(([name, value]) => `${name.padEnd(width)}  ${inOneCell(value)}\n`).join("");
 }
 
-/** `zone=a,tier=web`, or `-`. */
+/** `zone=a,tier=web`, or `-`. A value that could pass for more than one value is in quotes. */
 export function formatLabels(labels: Readonly<Record<string, string>>): string {
-  const pairs = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+  const pairs = Object.entries(labels).map(([key, value]) =>
+    `${key}=${/[,"\s]/.test(value) ? JSON.stringify(value) : value}`
+  );
   return pairs.length === 0 ? "-" : pairs.join(",");
+}
+
+/** No text of a user or of a different host may begin a row or a column. */
+function inOneCell(text: string): string {
+  return text.replaceAll("\n", "\\n").replaceAll("\t", "\\t");
 }

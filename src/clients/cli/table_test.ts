@@ -22,3 +22,12 @@ Deno.test("labels are pairs, and no labels are a dash", () => {
   assert.equal(formatLabels({ zone: "a", tier: "" }), "zone=a,tier=");
   assert.equal(formatLabels({}), "-");
 });
+
+Deno.test("no text draws a row, a column or a second label", () => {
+  assert.equal(
+    formatLabels({ n: "a\nFAKE  host9", zone: "a,rack=b" }),
+    'n="a\\nFAKE  host9",zone="a,rack=b"',
+  );
+  assert.equal(formatTable(["VERSION"], [["1\nFAKE\thost9"]]), "VERSION\n1\\nFAKE\\thost9\n");
+  assert.equal(formatFacts([["Gateway", "no\nAlive  yes"]]), "Gateway  no\\nAlive  yes\n");
+});

@@ -7,6 +7,7 @@ import type {
   Projection,
   PublishRequest,
 } from "../../model/mod.ts";
+import { publishedAt } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
 
@@ -191,9 +192,10 @@ function requireReserved(
     if (!ownAliases.includes(alias)) refuse(`the alias ${alias}`, `/aliases/${index}`);
   });
   publish.forEach((asked, index) => {
-    const { mode = "host", protocol = "tcp", hostAddress = null, hostPort, port } = asked;
+    const { mode = "host", protocol = "tcp", hostAddress, hostPort, port } = asked;
     const isReserved = ports.some((own) =>
-      own.mode === mode && own.protocol === protocol && own.hostAddress === hostAddress &&
+      own.mode === mode && own.protocol === protocol &&
+      own.hostAddress === publishedAt(hostAddress) &&
       own.hostPort === hostPort && own.port === port
     );
     if (!isReserved) refuse(`the published port ${hostPort}`, `/publish/${index}`);

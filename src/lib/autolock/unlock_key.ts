@@ -6,6 +6,7 @@ import {
   decodeBase64url,
   encodeBase32,
   encodeBase64url,
+  pastedSecret,
   type Random,
   SecretBytes,
 } from "../../base/mod.ts";
@@ -78,7 +79,7 @@ export function openWith(unlockKey: string, lockKey: string, sealed: Uint8Array)
 }
 
 function parseUnlockKey(text: string): BootKeyPair {
-  const [, key, id] = /^AGTKEY-1-([a-z2-7]{51}[aq])-([a-z2-7]{8})$/.exec(text.trim()) ?? [];
+  const [, key, id] = /^AGTKEY-1-([a-z2-7]{51}[aq])-([a-z2-7]{8})$/.exec(pastedSecret(text)) ?? [];
   const pair = key === undefined ? null : bootKeyPair(new SecretBytes(decodeBase32(key)));
   if (pair !== null && keyIdOf(encodeBase64url(pair.publicKey)) === id) return pair;
   throw new AutolockError(

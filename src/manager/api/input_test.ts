@@ -205,10 +205,10 @@ const CASES: readonly BadInput[] = [
     "/publish/0/hostAddress",
   ),
   endpoint(
-    "33 published ports",
+    "257 published ports",
     {
       node: "host2",
-      publish: Array.from({ length: 33 }, (_, at) => ({ hostPort: at + 1, port: 80 })),
+      publish: Array.from({ length: 257 }, (_, at) => ({ hostPort: at + 1, port: 80 })),
     },
     "/publish",
   ),

@@ -48,6 +48,11 @@ const COMMAND_FEATURES: {
     what: "A claimed label",
     isIn: ({ claimedLabels }) => claimedLabels !== undefined,
   }],
+  "endpoints.create": [{
+    level: Level.names,
+    what: "An endpoint with more than 32 published ports",
+    isIn: ({ endpoints }) => endpoints.some(({ ports = [] }) => ports.length > 32),
+  }],
 };
 
 /** A property of a network that a host below its level would ignore, and so let more pass than it should. */

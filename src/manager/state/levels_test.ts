@@ -211,3 +211,29 @@ Deno.test("claimed labels need level 3, are in snapshots, and allow a node nowhe
   assert.equal(isAllowed(rule, confirmed), true);
   assert.equal("claimedLabels" in confirmed, false);
 });
+
+Deno.test("a feature above the cluster's level is refused, with the managers to upgrade", () => {
+  const ports = Array.from(
+    { length: 33 },
+    (_, at) =>
+      ({
+        mode: "host",
+        protocol: "tcp",
+        hostAddress: null,
+        hostPort: 8000 + at,
+        port: 80,
+      }) as const,
+  );
+  const endpoints = [{ id: idOf("web"), networkId: idOf("shop"), nodeId: idOf("host4"), ports }];
+  const command: Command = { kind: "endpoints.create", body: { endpoints } };
+  const [old, raised] = [oldCluster(), raisedCluster()];
+  old.say(`describe host1 level=${OWN_LEVEL}`);
+  assert.match(
+    written(old, command).message,
+    /32 published ports needs format level 4.* Upgrade host2, host3$/,
+  );
+  for (const talk of [old, raised]) talk.say("network shop");
+  // A leader of the old release has written it, and all its managers have rejected it.
+  assert.equal(old.apply(command).outcome.ok, false);
+  assert.equal(raised.apply(command).outcome.ok, true);
+});

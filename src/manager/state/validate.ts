@@ -22,7 +22,7 @@ import type {
   NodeFacts,
   PublishedPort,
 } from "../../model/mod.ts";
-import { GATEWAY_UNREPORTED } from "../../protocol/mod.ts";
+import { GATEWAY_UNREPORTED, MAX_PUBLISHED_PORTS } from "../../protocol/mod.ts";
 import {
   array,
   type Check,
@@ -167,7 +167,7 @@ export const ports: Check<readonly PublishedPort[]> = array(
     port,
   }, {}),
   0,
-  32,
+  MAX_PUBLISHED_PORTS,
 );
 
 /** A prefix of either family, in canonical text. */

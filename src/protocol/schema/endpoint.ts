@@ -1,6 +1,7 @@
 import * as z from "zod";
 import { MAX_ALIASES } from "../../base/mod.ts";
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
+import { MAX_PUBLISHED_PORTS } from "../mod.ts";
 import { addressText, common, endpointName, id, listOf, reference } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
@@ -23,7 +24,7 @@ export const publishRequests: z.ZodType<readonly PublishRequest[]> = listOf(
     }),
   ),
   0,
-  32,
+  MAX_PUBLISHED_PORTS,
 );
 
 export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(

@@ -4,10 +4,12 @@ import type {
   Attachment,
   AttachmentRequest,
   DockerStatus,
+  EndpointNames,
   FollowOptions,
   HostStatus,
   JoinableNetwork,
   ManagerAddress,
+  Settings,
 } from "../../../model/mod.ts";
 import type {
   AuthorityView,
@@ -83,6 +85,11 @@ export class AgentClient extends ApiCaller {
   /** `GET /v1/cluster` */
   cluster(): Promise<ClusterView> {
     return this.get("/v1/cluster");
+  }
+
+  /** `PATCH /v1/cluster` */
+  updateSettings(settings: Partial<Settings>): Promise<ClusterView> {
+    return this.send("PATCH", "/v1/cluster", { settings });
   }
 
   /** `GET /v1/managers` */
@@ -191,6 +198,21 @@ export class AgentClient extends ApiCaller {
     return this.get("/v1/traffic");
   }
 
+  /** `PATCH /v1/endpoints/{endpoint}`, unless it has changed since `revision` */
+  renameEndpoint({ id, revision }: EndpointView, body: EndpointNames): Promise<EndpointView> {
+    return this.json({
+      method: "PATCH",
+      target: `/v1/endpoints/${id}`,
+      body,
+      ifRevision: revision,
+    });
+  }
+
+  /** `GET /v1/endpoints/{endpoint}` */
+  endpoint(id: string): Promise<EndpointView> {
+    return this.get(`/v1/endpoints/${encodeURIComponent(id)}`);
+  }
+
   /** `DELETE /v1/endpoints/{endpoint}` */
   async deleteEndpoint(endpoint: string): Promise<void> {
     await this.delete(`/v1/endpoints/${encodeURIComponent(endpoint)}`);
@@ -244,6 +266,11 @@ export class AgentClient extends ApiCaller {
   /** All pages of `GET /v1/tokens`. */
   tokens(): Promise<TokenView[]> {
     return this.list("/v1/tokens");
+  }
+
+  /** `GET /v1/tokens/{token}` */
+  token(token: string): Promise<TokenView> {
+    return this.get(`/v1/tokens/${encodeURIComponent(token)}`);
   }
 
   /** `DELETE /v1/tokens/{token}` */

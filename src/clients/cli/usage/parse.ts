@@ -1,16 +1,20 @@
-import { parseArgs } from "@pkgjs/parseargs";
 import type { Command, Parameter } from "../command.ts";
 import { commands } from "../commands.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import type { Ports } from "../ports.ts";
+import { note } from "../print.ts";
+import { closestTo } from "./closest.ts";
+import { commandsLike } from "./habits.ts";
 import { formatHelp } from "./help.ts";
+import { readOptions } from "./read_options.ts";
 
 /** Executes a parsed command line; resolves with the exit code. */
 export type Action = (ports: Ports) => Promise<number>;
 
 /** Reads a command line. @throws {CommandError} when it is wrong */
-export function parseCommandLine(args: readonly string[]): Action {
+export function parseCommandLine(typed: readonly string[]): Action {
+  const args = inOwnSpelling(typed);
   const path = pathOf(args);
   const command = path.at(-1) ?? commands;
   const words = path.map(({ name }) => name).join(" ");
@@ -20,8 +24,11 @@ export function parseCommandLine(args: readonly string[]): Action {
   }
   if (ownArgs.includes("--version")) return show(({ version }) => `agent ${version}\n`);
   try {
-    const results = resultsOf(command, args.slice(path.length - 1));
-    return (ports) => command.run(ports, results);
+    const { results, doubts } = resultsOf(command, words, args.slice(path.length - 1));
+    return (ports) => {
+      for (const doubt of doubts) note(ports, `agent: ${doubt}.`);
+      return command.run(ports, results);
+    };
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new CommandError(EXIT_CODES.usage, `${error.message} (see \`${words} --help\`)`);
@@ -46,20 +53,33 @@ function pathOf(args: readonly string[]): readonly Command[] {
   return path;
 }
 
-function resultsOf(command: Command, args: readonly string[]): Readonly<Record<string, unknown>> {
-  if (command.commands.length > 0) throw notACommand(command, args[0]);
-  const { values, words } = readOptions(command, args);
+interface Parsed {
+  readonly results: Readonly<Record<string, unknown>>;
+  /** Warnings about values that are probably meant differently. */
+  readonly doubts: readonly string[];
+}
+
+function resultsOf(command: Command, path: string, args: readonly string[]): Parsed {
+  if (command.commands.length > 0) throw notACommand(command, args);
+  const { values, words } = readOptions(command, path, args);
+  const doubts: string[] = [];
   const results = Object.entries(command.parameters).map(([name, parameter]) => {
     const { option, times } = parameter;
     const isLast = times === "any" || times === "some";
     const texts = option === undefined
       ? words.splice(0, isLast ? words.length : 1)
-      : values[option.slice(2)]?.map(String) ?? [];
+      : values.get(option.slice(2)) ?? [];
+    doubts.push(...texts.flatMap((text) => parameter.value?.doubt?.(text) ?? []));
     return [name, resultOf(parameter, texts)];
   });
   const [unexpected] = words;
-  if (unexpected !== undefined) throw new SyntaxError(`Unexpected argument: \`${unexpected}\``);
-  return Object.fromEntries(results);
+  if (unexpected === undefined) return { results: Object.fromEntries(results), doubts };
+  if (!args.slice(0, args.lastIndexOf(unexpected)).at(-1)?.includes("AGT")) {
+    throw new SyntaxError(`Unexpected argument: \`${unexpected}\``);
+  }
+  throw new SyntaxError(
+    "A further word follows the token. If it was wrapped, put all of it in quotes",
+  );
 }
 
 function resultOf(parameter: Parameter<unknown>, texts: readonly string[]): unknown {
@@ -79,57 +99,26 @@ function resultOf(parameter: Parameter<unknown>, texts: readonly string[]): unkn
   }
 }
 
-interface Given {
-  /** By option, without its hyphens. */
-  readonly values: Readonly<Record<string, readonly (string | boolean)[]>>;
-  readonly positionals: string[];
-}
-
-/** Separates options, with their values, from the other words. */
-function readOptions(command: Command, args: readonly string[]) {
-  const options = Object.values(command.parameters).flatMap(({ option, short, value }) =>
-    option === undefined ? [] : [[option.slice(2), {
-      type: value === undefined ? "boolean" : "string",
-      multiple: true,
-      ...(short === undefined ? {} : { short }),
-    }]]
-  );
-  try {
-    const { values, positionals }: Given = parseArgs({
-      args,
-      options: Object.fromEntries(options),
-      allowPositionals: true,
-    });
-    return { values, words: positionals };
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    // The library also explains how an argument can begin with a hyphen, but only `exec` takes such arguments.
-    const reason = error.message.replace(/\.?\sTo specify .*/s, "").replaceAll("'", "`");
-    const isForExec = command.name === "exec" && !args.includes("--");
-    throw new SyntaxError(
-      isForExec ? `${reason}. Put -- before the command that is to be run` : reason,
+function notACommand({ commands }: Command, args: readonly string[]): SyntaxError {
+  const [word] = args;
+  if (word === undefined) return new SyntaxError("Say what to do");
+  const names = commands.map(({ name }) => name);
+  if (word.startsWith("-") && args.some((later) => names.includes(later))) {
+    return new SyntaxError(
+      `Options come after the command: put \`${word.split("=")[0]}\` at the end`,
     );
   }
+  const meant = commandsLike(word).find((name) => names.includes(name)) ?? closestTo(word, names);
+  return new SyntaxError(
+    `\`${word}\` is not a command${meant === undefined ? "" : `. Did you mean \`${meant}\`?`}`,
+  );
 }
 
-function notACommand({ commands }: Command, word: string | undefined): SyntaxError {
-  if (word === undefined) return new SyntaxError("Say what to do");
-  const [closest] = commands.map(({ name }) => ({ name, distance: editDistance(name, word) }))
-    .filter(({ distance }) => distance <= 2).sort((one, other) => one.distance - other.distance);
-  const hint = closest === undefined ? "" : `. Did you mean \`${closest.name}\`?`;
-  return new SyntaxError(`\`${word}\` is not a command${hint}`);
-}
-
-/** Number of letters to insert, delete or replace to make one word of the other (Levenshtein). */
-function editDistance(from: string, to: string): number {
-  let before = Array.from({ length: to.length + 1 }, (_, index) => index);
-  for (const [row, letter] of [...from].entries()) {
-    const now = [row + 1];
-    for (const [column, other] of [...to].entries()) {
-      const replaced = (before[column] ?? 0) + (letter === other ? 0 : 1);
-      now.push(Math.min(replaced, (before[column + 1] ?? 0) + 1, (now[column] ?? 0) + 1));
-    }
-    before = now;
-  }
-  return before.at(-1) ?? 0;
+/** Rewrites `help COMMAND`, `version` and `-v`, which other programs have. */
+function inOwnSpelling(args: readonly string[]): readonly string[] {
+  const path = pathOf(args);
+  const [word = "", ...rest] = args.slice(path.length - 1);
+  if (path.at(-1)?.commands.length === 0) return args;
+  if (word === "help") return [...args.slice(0, path.length - 1), ...rest, "--help"];
+  return path.length === 1 && ["version", "-v", "-V"].includes(word) ? ["--version"] : args;
 }

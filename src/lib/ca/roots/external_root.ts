@@ -61,7 +61,7 @@ export function externalRootCommand(clusterId: Id): string {
 
 function readOnlyCertificate(pem: string): Bytes {
   try {
-    const [der, ...more] = pemToCertificates(pem);
+    const [der, ...more] = pemToCertificates(blocksOf(pem, "CERTIFICATE").join("\n"));
     if (der !== undefined && more.length === 0) return der;
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
@@ -75,8 +75,7 @@ function readOnlyCertificate(pem: string): Bytes {
 /** Signs with the key, because a key file can claim any public key. */
 function readKeyOf({ tbs, spki }: Certificate, pem: string): Bytes {
   try {
-    // `openssl ecparam -genkey` writes the curve before the key.
-    const key = createPrivateKey(pem.slice(pem.lastIndexOf("-----BEGIN ")));
+    const key = createPrivateKey(blocksOf(pem, "(?:[A-Z]+ )?PRIVATE KEY").at(-1) ?? "");
     if (isSignedBy({ tbs, signature: sign("sha256", tbs, key) }, spki)) {
       return new Uint8Array(key.export({ type: "pkcs8", format: "der" }));
     }
@@ -88,4 +87,15 @@ function readKeyOf({ tbs, spki }: Certificate, pem: string): Bytes {
     );
   }
   throw new RootRejectedError("wrong-key", "The key does not belong to the root");
+}
+
+/** The blocks with this label, in their strict form. Other blocks and text around them are ignored: RFC 7468 section 2. */
+function blocksOf(pem: string, label: string): string[] {
+  return [...pem.matchAll(new RegExp(`-----BEGIN (${label})-----([^-]*)-----END \\1-----`, "g"))]
+    .map(
+      ([, found, body = ""]) => {
+        const lines = body.replaceAll(/\s/g, "").match(/.{1,64}/g) ?? [];
+        return [`-----BEGIN ${found}-----`, ...lines, `-----END ${found}-----`, ""].join("\n");
+      },
+    );
 }

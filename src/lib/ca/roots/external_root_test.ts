@@ -22,6 +22,12 @@ async function make(command: string): Promise<ExternalRoot> {
 const FITTING = {
   "as advised": COMMAND,
   "with a key in SEC 1": `${COMMAND} && openssl ec -in root.key -out sec1 && mv sec1 root.key`,
+  "with an empty line after the key": `${COMMAND} && echo >>root.key`,
+  "with an indented key, and spaces at its line ends": `${COMMAND} && sed -i 's/.*/  & /' root.key`,
+  "with text before the certificate":
+    `${COMMAND} && openssl x509 -in root.pem -text >c && mv c root.pem`,
+  "with key and certificate in one file":
+    `${COMMAND} && cat root.key root.pem >c && cp c root.key && mv c root.pem`,
   "with a longer name": COMMAND.replace("/CN=root", "/C=DE/OU=net/CN=Example"),
   "with a key identifier of its own":
     `${COMMAND} -addext subjectKeyIdentifier=0102 -addext authorityKeyIdentifier=none`,

@@ -7,6 +7,7 @@ import {
   callerOf,
   type Route,
 } from "../../../protocol/http/mod.ts";
+import { publishedAt } from "../../../protocol/mod.ts";
 import {
   endpointPatch,
   endpointRequest,
@@ -285,7 +286,7 @@ function portOf({ mode, protocol, hostAddress, hostPort, port }: PublishRequest)
   return {
     mode: mode ?? "host",
     protocol: protocol ?? "tcp",
-    hostAddress: hostAddress ?? null,
+    hostAddress: publishedAt(hostAddress),
     hostPort,
     port,
   };

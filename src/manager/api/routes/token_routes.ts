@@ -96,7 +96,8 @@ const getToken = clusterRoute({
   method: "GET",
   path: "/v1/tokens/{token}",
   operationId: "getToken",
-  summary: "One join token, without its text",
+  summary:
+    "One join token, by its id or by the SHA-256 of its secret in base64url, without its text",
   access: "operator",
   status: 200,
   problems: ["not-found"],
@@ -105,7 +106,7 @@ const getToken = clusterRoute({
   reply: tokenView,
   handle: async ({ context, param }) => {
     const { state } = await context.control.leader().read();
-    const token = state.tokens.get(param);
+    const token = state.tokens.get(param) ?? state.tokenBySecret(param);
     if (token === undefined) throw notFound("token", param, IN_PATH);
     return { body: presentViewOf(token, state), revision: token.revision };
   },

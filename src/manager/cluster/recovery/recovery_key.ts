@@ -3,6 +3,7 @@ import {
   decodeBase32,
   encodeBase32,
   encodeUtf8,
+  pastedSecret,
   SecretBytes,
   sha256,
 } from "../../../base/mod.ts";
@@ -31,7 +32,7 @@ export function recoveryKeyCheck(key: SecretBytes): string {
  * @throws {BackupError} `bad-key`, which does not quote the text
  */
 export function parseRecoveryKey(text: string): SecretBytes {
-  const [prefix, version, key, check, ...more] = text.trim().split("-");
+  const [prefix, version, key, check, ...more] = pastedSecret(text).split("-");
   if (prefix !== PREFIX || key === undefined || check === undefined || more.length > 0) {
     throw badKey(`it is not of the form ${PREFIX}-${VERSION}-<key>-<checksum>`);
   }

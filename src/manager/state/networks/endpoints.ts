@@ -196,7 +196,7 @@ function requireAllowed(tables: Tables, network: Network, nodeId: Id, field: str
   if (isAllowed(network.allowedNodes, node)) return node;
   const remedy = isAllowed(network.allowedNodes, { ...node, claimedLabels: [] })
     ? `it gave itself the labels that are needed. \`agent node update ${node.facts.hostname} --label KEY=VALUE\` confirms them`
-    : "change the network's allowedNodes, or use a different node";
+    : `allow it with \`agent network update ${network.name} --allow-node ${node.facts.hostname}\`, or use a different node`;
   reject(
     "node-not-allowed",
     `The node ${node.facts.hostname} may not attach to ${network.name}: ${remedy}`,

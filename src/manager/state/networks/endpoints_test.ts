@@ -141,13 +141,13 @@ Deno.test("a node that is not allowed on a network gets no endpoint there", () =
     > endpoint listed/a@host1
     a 10.64.0.2 02:00:0a:40:00:02 | rev 7 | changed <host1>
     > endpoint listed/b@host2
-    node-not-allowed /endpoints/0/nodeId: The node host2 may not attach to listed: change the network's allowedNodes, or use a different node | {"node":"<host2>","network":"<listed>"}
+    node-not-allowed /endpoints/0/nodeId: The node host2 may not attach to listed: allow it with \`agent network update listed --allow-node host2\`, or use a different node | {"node":"<host2>","network":"<listed>"}
     > endpoint labelled/c@host1
-    node-not-allowed /endpoints/0/nodeId: The node host1 may not attach to labelled: change the network's allowedNodes, or use a different node | {"node":"<host1>","network":"<labelled>"}
+    node-not-allowed /endpoints/0/nodeId: The node host1 may not attach to labelled: allow it with \`agent network update labelled --allow-node host1\`, or use a different node | {"node":"<host1>","network":"<labelled>"}
     > endpoint labelled/d@host2
     d 10.64.1.2 02:01:0a:40:01:02 | rev 8 | changed <host2>
     > endpoint nobody/e@host1
-    node-not-allowed /endpoints/0/nodeId: The node host1 may not attach to nobody: change the network's allowedNodes, or use a different node | {"node":"<host1>","network":"<nobody>"}
+    node-not-allowed /endpoints/0/nodeId: The node host1 may not attach to nobody: allow it with \`agent network update nobody --allow-node host1\`, or use a different node | {"node":"<host1>","network":"<nobody>"}
   `);
 });
 

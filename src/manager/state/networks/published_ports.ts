@@ -102,7 +102,10 @@ function isClusterPort(tables: Tables, { protocol, hostPort }: PublishedPort): b
 
 function publicationsOf(tables: Tables, port: PublishedPort): readonly Publication[] {
   return tables.ports.endpointsAt(port).flatMap((holder) =>
-    holder.ports.map((port) => ({ port, holder }))
+    holder.ports.filter(({ hostPort }) => hostPort === port.hostPort).map((port) => ({
+      port,
+      holder,
+    }))
   );
 }
 

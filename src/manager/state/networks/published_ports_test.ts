@@ -58,15 +58,16 @@ Deno.test("a published port is a port at an IPv4 address of a host", () => {
   `);
 });
 
-Deno.test("an endpoint has at most 32 published ports", () => {
+Deno.test("an endpoint has at most 256 published ports, and 32 at level 2", () => {
   const c = new StateConversation();
   c.check(CLUSTER);
   const ports = (count: number) =>
     Array.from({ length: count }, (_, index) => `${index + 1}:80`).join(",");
   assert.equal(
-    c.say(`endpoint a/x@host1 ports=${ports(33)}`),
-    "invalid-value /endpoints/0/ports: There are 33 items, not 0 to 32",
+    c.say(`endpoint a/x@host1 ports=${ports(257)}`),
+    "invalid-value /endpoints/0/ports: There are 257 items, not 0 to 256",
   );
+  assert.match(c.say(`endpoint a/x@host1 ports=${ports(33)}`), /^invalid-value/);
   assert.match(c.say(`endpoint a/x@host1 ports=${ports(32)}`), / rev 6 /);
   assert.equal(c.state.endpoints.get(idOf("x"))?.ports.length, 32);
 });

@@ -17,6 +17,12 @@ export const backup = command("backup", {
     path: argument(text("FILE"), "Path of the new file; it must not exist yet."),
   },
   run: async (ports, { runDir, format, path }) => {
+    if (path === "-") {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "Standard output is for the recovery key, which must not travel with the backup: name a file",
+      );
+    }
     const agent = await clusterClient(ports, runDir);
     const { file, key, ...about } = await agent.backup();
     try {

@@ -1,8 +1,12 @@
+import { messageOf, pastedSecret } from "../../../../base/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { command, group, option, severalArguments } from "../../command.ts";
+import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand, noteToken } from "../../join_command.ts";
 import { choice, client, duration, integer, reference } from "../../options.ts";
+import type { Ports } from "../../ports.ts";
 import { print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatTable } from "../../table.ts";
@@ -52,10 +56,14 @@ const ls = command("ls", {
 const rm = command("rm", {
   brief: "Revoke tokens: no host can join with them any longer.",
   examples: ["agent token rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
-  parameters: { ...client, tokens: severalArguments(reference("TOKEN"), "Ids.") },
+  parameters: {
+    ...client,
+    tokens: severalArguments(reference("TOKEN"), "Ids, or the tokens themselves."),
+  },
   run: async (ports, { runDir, format, tokens }) => {
     const agent = await clusterClient(ports, runDir);
-    return removeEach(ports, format, tokens, (token) => agent.deleteToken(token));
+    const ids = await Promise.all(tokens.map((token) => idOf(ports, agent, token)));
+    return removeEach(ports, format, ids, (token) => agent.deleteToken(token));
   },
 });
 
@@ -65,3 +73,23 @@ export const token = group("token", {
   examples: ["agent token create"],
   commands: [create, ls, rm],
 });
+
+/** The id of a token that may be given by its text. Only the hash of its secret is sent. */
+async function idOf(ports: Ports, agent: AgentClient, given: string): Promise<string> {
+  if (!given.includes("AGT")) return given;
+  ports.process.hideArgument(given);
+  const { hashSecret, parseToken } = await import("../../../../lib/ca/mod.ts");
+  try {
+    return (await agent.token(hashSecret(parseToken(pastedSecret(given)).secret))).id;
+  } catch (cause) {
+    if (cause instanceof CommandError && cause.exitCode !== EXIT_CODES.failed) throw cause;
+    // A leader of level 2 finds tokens only by their ids, so this one may still be valid.
+    const reason = cause instanceof RefusedError && cause.problem.code === "not-found"
+      ? "The leader has not found this token"
+      : messageOf(cause);
+    throw new CommandError(
+      EXIT_CODES.failed,
+      `${reason}. Nothing was revoked: \`agent token ls\` has the ids`,
+    );
+  }
+}

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../../base/mod.ts";
+import { messageOf, pastedSecret } from "../../../../base/mod.ts";
 import type { TokenCreated } from "../../../../protocol/schema/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { argument, command, flag, option } from "../../command.ts";
@@ -131,7 +131,7 @@ export function readToken(
   if ((token === undefined) === (path === undefined)) {
     throw new CommandError(EXIT_CODES.usage, "Give the token by --token or by --token-file");
   }
-  if (path === undefined) return token?.trim() ?? "";
+  if (path === undefined) return pastedSecret(token ?? "");
   let text: string;
   try {
     text = ports.process.readText(path);
@@ -142,7 +142,7 @@ export function readToken(
       { cause: error },
     );
   }
-  return text.trim();
+  return pastedSecret(text);
 }
 
 function announceNode(ports: Ports, { format }: Begin, membership: Membership): Promise<void> {

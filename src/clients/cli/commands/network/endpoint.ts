@@ -1,3 +1,6 @@
+import { isId } from "../../../../base/mod.ts";
+import type { EndpointView } from "../../../../protocol/schema/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import {
   argument,
@@ -5,8 +8,10 @@ import {
   group,
   option,
   optionalArgument,
+  repeatedOption,
   severalArguments,
 } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client, reference, text } from "../../options.ts";
 import { print } from "../../print.ts";
@@ -63,19 +68,83 @@ const ls = command("ls", {
   },
 });
 
+const BY = "an id, an address, NAME or NAME.NETWORK";
+
+const update = command("update", {
+  brief: "Rename an endpoint, or change its aliases.",
+  examples: [
+    "agent endpoint update web.shop --name www",
+    "agent endpoint update web --network-alias front --rm-alias old",
+  ],
+  parameters: {
+    ...client,
+    endpoint: argument(reference("ENDPOINT"), `The endpoint: ${BY}.`),
+    name: option("--name", text("NAME"), "Its new name; an empty one takes the name away."),
+    added: { ...aliases, brief: "An alias to add; can be given several times." },
+    removed: repeatedOption(
+      "--rm-alias",
+      text("NAME"),
+      "An alias to remove; can be given several times.",
+    ),
+  },
+  run: async (ports, { runDir, format, endpoint, name, added, removed }) => {
+    const agent = await clusterClient(ports, runDir);
+    const before = await agent.endpoint(await idOf(agent, endpoint));
+    const after = await agent.renameEndpoint(before, {
+      name: name === undefined ? before.name : name || null,
+      aliases: [...new Set([...before.aliases, ...added])].filter((alias) =>
+        !removed.includes(alias)
+      ),
+    });
+    print(
+      ports,
+      format,
+      after,
+      () => `${after.id}  ${[after.name ?? "-", ...after.aliases].join(", ")}\n`,
+    );
+    return EXIT_CODES.ok;
+  },
+});
+
 const rm = command("rm", {
   brief: "Delete endpoints; a workload that is attached loses its interface.",
-  examples: ["agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
-  parameters: { ...client, endpoints: severalArguments(reference("ENDPOINT"), "Ids.") },
+  examples: ["agent endpoint rm web.shop", "agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
+  parameters: { ...client, endpoints: severalArguments(reference("ENDPOINT"), `Each is ${BY}.`) },
   run: async (ports, { runDir, format, endpoints }) => {
     const agent = await clusterClient(ports, runDir);
-    return removeEach(ports, format, endpoints, (endpoint) => agent.deleteEndpoint(endpoint));
+    return removeEach(
+      ports,
+      format,
+      endpoints,
+      async (endpoint) => agent.deleteEndpoint(await idOf(agent, endpoint)),
+    );
   },
 });
 
 /** `agent endpoint …` */
 export const endpoint = group("endpoint", {
-  brief: "Reserve, list and delete endpoints.",
+  brief: "Reserve, list, rename and delete endpoints.",
   examples: ["agent endpoint ls shop"],
-  commands: [add, ls, rm],
+  commands: [add, ls, update, rm],
 });
+
+/** The id of the only endpoint that this text names. A worker may not list endpoints, so an id is not looked up. */
+async function idOf(agent: AgentClient, given: string): Promise<string> {
+  if (isId(given)) return given;
+  const names = namesOf(await agent.networks(), []);
+  const longName = ({ name, networkId }: EndpointView): string => `${name}.${names.get(networkId)}`;
+  const fitting = (await agent.allEndpoints()).filter((one) =>
+    one.ip === given ||
+    (one.name !== null && [one.name, longName(one)].includes(given.toLowerCase()))
+  );
+  const [found, ...others] = fitting;
+  if (found !== undefined && others.length === 0) return found.id;
+  throw new CommandError(
+    EXIT_CODES.failed,
+    found === undefined
+      ? `There is no endpoint "${given}": \`agent endpoint ls\` lists them`
+      : `"${given}" fits several endpoints: write ${
+        fitting.slice(0, 5).map(longName).join(" or ")
+      }`,
+  );
+}

@@ -9,6 +9,7 @@ import type { NamedWorkload, Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { requestOf, workloadOptions } from "../../workload_options.ts";
 import { type Ensured, requireSameAttachment } from "./existing.ts";
+import { listOfAttachments } from "./attachment.ts";
 
 /** How long `--wait` pauses between two attempts. */
 const RETRY_MS = 1_000;
@@ -48,6 +49,12 @@ const add = command("add", {
   },
 });
 
+const ls = listOfAttachments(
+  "netns",
+  "List the named namespaces that are on networks.",
+  ({ netns, container }) => netns !== null && container === null,
+);
+
 const remove = command("rm", {
   brief: "Remove a namespace that `agent netns add` has made.",
   examples: ["agent netns rm web"],
@@ -67,7 +74,7 @@ const remove = command("rm", {
 export const netns = group("netns", {
   brief: "Put named network namespaces on networks, for instance for systemd units.",
   examples: ["agent netns add web shop --name web"],
-  commands: [add, remove],
+  commands: [add, ls, remove],
 });
 
 async function attach(agent: AgentClient, named: NamedWorkload, request: AttachmentRequest) {

@@ -34,7 +34,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
     ...(encryption === null || encryption.away.length === 0
       ? []
       : [["Away", `${formatNames(encryption.away, names)}: ${AWAY_MEANS}`] as const]),
-    ["Allowed nodes", allowedNodes === "any" ? "any" : formatAllowed(allowedNodes)],
+    ["Allowed nodes", allowedNodes === "any" ? "any" : formatAllowed(allowedNodes, names)],
     ...(unguardedNodes.length === 0
       ? []
       : [["May be unguarded on", formatNames(unguardedNodes, names)] as const]),
@@ -82,8 +82,9 @@ function formatInterval({ rotationIntervalMs, rotation }: EncryptionView): strin
 
 function formatAllowed(
   { ids, labels }: Exclude<NetworkView["allowedNodes"], "any">,
+  names: Names,
 ): string {
-  const parts = [...ids];
+  const parts = ids.map((id) => names.get(id) ?? id);
   if (Object.keys(labels).length > 0) parts.push(`those with ${formatLabels(labels)}`);
-  return parts.join(", ");
+  return parts.join(", ") || "none";
 }

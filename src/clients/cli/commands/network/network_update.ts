@@ -1,8 +1,19 @@
+import type { Labels } from "../../../../model/mod.ts";
+import type { NetworkPatch, NetworkView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
-import { argument, command, repeatedOption } from "../../command.ts";
+import {
+  argument,
+  command,
+  flag,
+  option,
+  repeatedOption,
+  type Results,
+  type Value,
+} from "../../command.ts";
+import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
-import { client, reference } from "../../options.ts";
+import { client, duration, integer, labelOptions, reference, text } from "../../options.ts";
 import { print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { formatNetwork } from "./network_text.ts";
@@ -14,35 +25,138 @@ export const allowUnguarded = repeatedOption(
   "A host that may have the network even if its kernel cannot guard it; can be given several times.",
 );
 
+/** A value, or `default` for null. */
+function orDefault<T>(value: Value<T>): Value<T | null> {
+  return { ...value, read: (text) => text === "default" ? null : value.read(text) };
+}
+
+const parameters = {
+  ...client,
+  network: argument(reference("NETWORK"), "Id or name."),
+  labels: labelOptions("--label", "A label to set; can be given several times."),
+  removedLabels: repeatedOption(
+    "--rm-label",
+    text("KEY"),
+    "A label to remove; can be given several times.",
+  ),
+  mtuBytes: option(
+    "--mtu",
+    orDefault(integer("BYTES", 1)),
+    "Largest packet; `default`: what the hosts' network carries.",
+  ),
+  rotationIntervalMs: option(
+    "--rotation-interval",
+    orDefault(duration),
+    "How often an encrypted network gets a new key; `default`: as the cluster's setting says.",
+  ),
+  addedNodes: repeatedOption(
+    "--allow-node",
+    reference("NODE"),
+    "One more node that may attach. A network that was open to all is then limited.",
+  ),
+  removedNodes: repeatedOption(
+    "--rm-allow-node",
+    reference("NODE"),
+    "A node to take off that list.",
+  ),
+  allowedLabels: labelOptions(
+    "--allow-label",
+    "A label that nodes must have to attach, unless they are on that list.",
+  ),
+  droppedLabels: repeatedOption(
+    "--rm-allow-label",
+    text("KEY"),
+    "A label that they need no longer.",
+  ),
+  allowAny: flag("--allow-any", "Let all nodes attach."),
+  allowed: allowUnguarded,
+  refused: repeatedOption(
+    "--refuse-unguarded",
+    reference("NODE"),
+    "A host that may no longer have it unguarded; can be given several times.",
+  ),
+};
+
 /** `agent network update NETWORK` */
 export const update = command("update", {
-  brief: "Change on which hosts a network may be unguarded.",
+  brief: "Change the labels, MTU, key interval or allowed hosts of a network.",
   description:
-    "Changes which hosts may have a network although their kernels cannot guard it. Without this, a host whose kernel lacks nf_tables refuses the network, and agent status there explains the risk.",
-  examples: ["agent network update shop --allow-unguarded host3"],
-  parameters: {
-    ...client,
-    network: argument(reference("NETWORK"), "Id or name."),
-    allowed: allowUnguarded,
-    refused: repeatedOption(
-      "--refuse-unguarded",
-      reference("NODE"),
-      "A host that may no longer have it unguarded; can be given several times.",
-    ),
-  },
-  run: async (ports, { runDir, format, network, allowed, refused }) => {
+    "Changes what the options name, and keeps the rest. The name, the subnet, --encrypted and --internal stay as the network was made. A host whose kernel lacks nf_tables refuses a network unless --allow-unguarded names it, and agent status there explains the risk.",
+  examples: [
+    "agent network update bank --allow-node host3 --label tier=db",
+    "agent network update vault --rotation-interval 1h --mtu default",
+    "agent network update shop --allow-unguarded host3",
+  ],
+  parameters,
+  run: async (ports, options) => {
+    const { runDir, format, labels, removedLabels, mtuBytes, rotationIntervalMs } = options;
     const agent = await clusterClient(ports, runDir);
-    const before = await agent.network(network);
-    const added = await idsOf(agent, allowed);
-    const removed = await idsOf(agent, refused);
-    const unguardedNodes = [...new Set([...before.unguardedNodes, ...added])]
-      .filter((id) => !removed.includes(id));
-    const view = await agent.updateNetwork(before, { unguardedNodes });
+    const before = await agent.network(options.network);
+    const view = await agent.updateNetwork(before, {
+      labels: labelsPatch(labels, removedLabels),
+      mtuBytes,
+      rotationIntervalMs,
+      allowedNodes: await allowedNodesPatch(agent, before, options),
+      unguardedNodes: await changedIds(
+        agent,
+        before.unguardedNodes,
+        options.allowed,
+        options.refused,
+      ),
+    });
     const nodes = format === "json" ? [] : await agent.nodes();
     print(ports, format, view, () => formatNetwork(view, namesOf([], nodes)));
     return EXIT_CODES.ok;
   },
 });
+
+/** Undefined: no change. */
+function labelsPatch(set: Labels, removed: readonly string[]): NetworkPatch["labels"] {
+  const patch = { ...set, ...Object.fromEntries(removed.map((key) => [key, null])) };
+  return Object.keys(patch).length === 0 ? undefined : patch;
+}
+
+async function allowedNodesPatch(
+  agent: AgentClient,
+  { name, allowedNodes: before }: NetworkView,
+  { addedNodes, removedNodes, allowedLabels, droppedLabels, allowAny }: Results<typeof parameters>,
+): Promise<NetworkPatch["allowedNodes"]> {
+  const labels = labelsPatch(allowedLabels, droppedLabels);
+  if (labels === undefined && addedNodes.length + removedNodes.length === 0) {
+    return allowAny ? "any" : undefined;
+  }
+  if (allowAny) {
+    throw new CommandError(
+      EXIT_CODES.usage,
+      "--allow-any lets all nodes attach: name no nodes or labels with it",
+    );
+  }
+  if (before === "any" && removedNodes.length + droppedLabels.length > 0) {
+    throw new CommandError(
+      EXIT_CODES.failed,
+      `All nodes may attach to ${name}: name those that may, with --allow-node`,
+    );
+  }
+  return {
+    ids: await changedIds(
+      agent,
+      before === "any" ? [] : before.ids ?? [],
+      addedNodes,
+      removedNodes,
+    ),
+    labels,
+  };
+}
+
+async function changedIds(
+  agent: AgentClient,
+  before: readonly string[],
+  added: readonly string[],
+  removed: readonly string[],
+): Promise<string[]> {
+  const all = new Set([...before, ...await idsOf(agent, added)]);
+  return [...all.difference(new Set(await idsOf(agent, removed)))];
+}
 
 /** Ids of nodes, by id or hostname: the API takes only ids here, but users know hostnames. */
 export async function idsOf(

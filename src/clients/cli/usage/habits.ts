@@ -1,0 +1,89 @@
+/** What people type out of habit from Docker and other tools, and what holds here. */
+
+const NOT_NEEDED = "It is not needed: leave it out";
+
+const OF_WORKLOADS: Readonly<Record<string, string>> = {
+  "-i -t --interactive --tty": "The command always has this terminal: leave it out",
+  "--rm": "The endpoint always ends with its workload: leave it out",
+  "-d --detach":
+    "The command stays in the foreground: start it as a service, or end the line with &",
+  "-e --env": "The command inherits the environment: set the variable before `agent`",
+  "-v --volume -w --workdir -u --user":
+    "The command runs with the files and the user of this shell",
+  "-P --publish-all": "Name each port with --publish",
+  "--net": "It is called --network",
+  "--alias --net-alias": "It is called --network-alias",
+  "--hostname": "Others find it by --name",
+};
+
+const OF_MEMBERS: Readonly<Record<string, string>> = {
+  "--advertise-addr --listen-addr": "It is called --advertise",
+  "--data-path-addr": "It is called --vtep",
+};
+
+/** By command, then by options with a space between them. `agent` stands for all commands. */
+const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "agent": {
+    "--format --output -q --quiet --filter":
+      "Use --json, and choose the fields with a tool such as jq",
+  },
+  "agent network create": {
+    "-o --opt": "For encryption write --encrypted, and for the MTU --mtu",
+    "-d --driver --scope --ipam-driver":
+      "A network is always an overlay of the whole cluster: leave it out",
+    "--attachable": "Workloads can always attach: leave it out",
+    "--gateway --aux-address":
+      "The first address of the subnet is always the agent's. `agent endpoint add --ip` reserves others",
+    "--ip-range":
+      "Addresses come from the whole --subnet. `agent endpoint add --ip` reserves single ones",
+    "--ingress": `${NOT_NEEDED}. --publish with mode=ingress works on any plain network`,
+    "--ipv6": "Networks have only IPv4",
+  },
+  "agent exec": OF_WORKLOADS,
+  "agent netns add": OF_WORKLOADS,
+  "agent attachment add": OF_WORKLOADS,
+  "agent init": {
+    ...OF_MEMBERS,
+    "--default-addr-pool": "It is called --pool",
+    "--autolock": "Run `agent autolock enable` afterwards",
+    "--cert-expiry": "Run `agent settings set certificate-validity=DURATION` afterwards",
+  },
+  "agent join": OF_MEMBERS,
+  "agent node update": {
+    "--label-add": "It is called --label",
+    "--label-rm": "It is called --rm-label",
+    "--role": "Use `agent node promote` or `demote`",
+  },
+  "agent token create": { "--ttl --expires": "It is called --lifetime" },
+};
+
+/** Other tools' words for commands, and ours that may be meant. */
+const COMMANDS: Readonly<Record<string, string>> = {
+  "list ps": "ls",
+  "remove delete del prune": "rm",
+  "show get describe": "inspect ls status",
+  "create new": "add",
+  "add new": "create",
+  "set edit rename": "update",
+  "update": "set",
+  "info": "status",
+  "config": "settings",
+  "join-token": "token",
+  "swarm": "init",
+};
+
+/** What to do instead of an option that this command lacks; undefined if it is none of a known habit. */
+export function adviceOnOption(command: string, option: string): string | undefined {
+  return meaningsOf({ ...OPTIONS["agent"], ...OPTIONS[command] }, option)[0];
+}
+
+/** Our commands that a word of a different tool may stand for. */
+export function commandsLike(word: string): readonly string[] {
+  return meaningsOf(COMMANDS, word).flatMap((names) => names.split(" "));
+}
+
+function meaningsOf(table: Readonly<Record<string, string>>, word: string): string[] {
+  return Object.entries(table).filter(([words]) => words.split(" ").includes(word)).map((
+    [, meaning],
+  ) => meaning);
+}

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { EXIT_CODES } from "../exit.ts";
+import { runLine } from "../testing/machine.ts";
+
+for (
+  const [line, clean] of [
+    ["help", "--help"],
+    ["help network create", "network create --help"],
+    ["network help", "network --help"],
+    ["version", "--version"],
+    ["-v", "--version"],
+    ["-V", "--version"],
+  ]
+) {
+  Deno.test(`agent ${line} is agent ${clean}`, async () =>
+    assert.deepEqual(await runLine(line), await runLine(clean)));
+}
+
+for (
+  const [line, says] of [
+    ["--json node ls", /Options come after the command/],
+    ["node --json ls", /Options come after the command/],
+    ["network list", /Did you mean `ls`/],
+    ["endpoint create shop", /Did you mean `add`/],
+    ["x", /`x` is not a command \(/],
+    ["network create --opt encrypted shop", /`--opt`.*--encrypted/],
+    ["network create --opt=encrypted shop", /`--opt`.*--encrypted/],
+    ["network create -d overlay shop", /`-d`.*leave it out/],
+    ["network create --attachable shop", /leave it out/],
+    ["network create shop --gateway 10.0.0.1", /first address/],
+    ["network create shop --encrypt", /Did you mean `--encrypted`/],
+    ["network create shop --encrypted=true", /`--encrypted` takes no value/],
+    ["network create shop --mtu", /`--mtu` needs a value/],
+    ["network create shop --mtu --json", /`--mtu` needs a value/],
+    ["network create \u2013encrypted", /long dash/],
+    ["node ls --format json", /--json/],
+    ["exec -it shop -- bash", /`-i`.*leave it out/],
+    ["init --advertise-addr 192.0.2.1", /called --advertise/],
+    ["backup -", /name a file/],
+    ["settings set rotation=1h", /none of key-rotation-interval/],
+    ["settings set epoch-limit 1h", /write epoch-limit=DURATION/],
+    ["join 192.0.2.1 --token AGTKN-1-aaaa-se cret", /wrapped/],
+  ] as const
+) {
+  Deno.test(`agent ${line}: the refusal names the right form`, async () => {
+    const { code, stderr } = await runLine(line);
+    assert.equal(code, EXIT_CODES.usage);
+    assert.match(stderr, says);
+  });
+}
