@@ -24,11 +24,17 @@ export class FormatError extends Error {
 
 /**
  * Checks the version of stored data, before the rest of it. A value that is no version is left to the caller's check for
- * damage.
+ * damage. The first format of some files names no version: a later one has the member `v`.
  *
  * @throws {FormatError} when `found` is a different version than `reads`
  */
 export function requireFormat(what: string, found: unknown, reads: number): void {
   if (typeof found !== "number" || !Number.isSafeInteger(found) || found < 0) return;
   if (found !== reads) throw new FormatError(what, found, reads);
+}
+
+/** The message for a token or a key, `PREFIX-VERSION-…`, whose version is above `reads`; otherwise null. */
+export function newerTextFault(what: string, text: string, reads: number): string | null {
+  const [, version] = /^[A-Z]+-([1-9][0-9]?)-/.exec(text.trim()) ?? [];
+  return Number(version) > reads ? new FormatError(what, Number(version), reads).message : null;
 }

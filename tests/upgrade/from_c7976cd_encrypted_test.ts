@@ -22,6 +22,7 @@ Deno.test("an encrypted network of c7976cd goes on under new keys", async () => 
     for (const host of hosts) await host.must("--version");
     for (const host of hosts) await host.killAgent();
     for (const host of hosts) host.startAgent();
+    await Promise.all(hosts.map((host) => host.ready()));
     await waitFor("only new keys", async () => {
       const sas = await allSas();
       for (const { key, added } of sas) {
@@ -30,7 +31,6 @@ Deno.test("an encrypted network of c7976cd goes on under new keys", async () => 
       }
       return sas.length === 4 && sas.every(({ key }) => !old.some((sa) => sa.key === key));
     }).then((found) => assert.equal(found, true, "no key is installed twice"));
-    await Promise.all(hosts.map((host) => host.ready()));
     await waitFor("an answer", () => a.reaches(b.ip));
     for (const host of hosts) {
       await waitFor("an empty plan", async () => (await host.plan()).length === 0);

@@ -38,6 +38,12 @@ export class NotRunningError extends CommandError {
   }
 }
 
+/** Whether the error is one that a correct program does not throw. */
+export function isDefect(error: unknown): boolean {
+  return error instanceof TypeError || error instanceof RangeError ||
+    error instanceof ReferenceError || (error instanceof Error && error.name === "InvariantError");
+}
+
 /** Problems that may be gone when the same request is retried. */
 const TRY_AGAIN: ReadonlySet<string> = new Set<ProblemDocument["code"]>([
   "unavailable",

@@ -1,6 +1,6 @@
 import { oneLine, shortageOf } from "../../base/mod.ts";
 import { mayHaveLogin } from "./api/cluster_client.ts";
-import { CommandError, NotRunningError } from "./errors.ts";
+import { CommandError, isDefect, NotRunningError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import { pluginMain } from "./plugin.ts";
 import type { Ports } from "./ports.ts";
@@ -35,9 +35,7 @@ function exitCodeOf(error: unknown): number {
 /** One line for the user; for a defect of the agent, the stack trace. */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const isDefect = error instanceof TypeError || error instanceof RangeError ||
-    error instanceof ReferenceError || error.name === "InvariantError";
-  return isDefect
+  return isDefect(error)
     ? `A defect of the agent: ${error.stack ?? error.message}`
     : oneLine(shortageOf(error) ?? error.message).trim();
 }

@@ -1,4 +1,11 @@
-import { encodeUtf8, messageOf, parseSocketAddress, present } from "../../base/mod.ts";
+import {
+  encodeUtf8,
+  FormatError,
+  messageOf,
+  parseSocketAddress,
+  present,
+  requireFormat,
+} from "../../base/mod.ts";
 import {
   certificateToPem,
   clusterIdOfRoot,
@@ -35,7 +42,8 @@ export interface Login {
 export function readLogin(directory: string): Login {
   const read = (name: string) => Deno.readTextFileSync(`${directory}/${name}`);
   try {
-    const { csr, leader, managers, renewedAtMs } = JSON.parse(read(RECORD_FILE));
+    const { v, csr, leader, managers, renewedAtMs } = JSON.parse(read(RECORD_FILE));
+    requireFormat(`The login in ${directory}`, v, 1);
     if (!isManagerList(managers)) throw new SyntaxError(`${RECORD_FILE} lists no managers`);
     const roots = pemToCertificates(read("roots.pem"));
     const identity = { privateKeyPem: read("key.pem"), certificatePem: read("certificate.pem") };
@@ -50,9 +58,11 @@ export function readLogin(directory: string): Login {
       renewedAtMs: Number(renewedAtMs),
     };
   } catch (cause) {
+    if (cause instanceof FormatError) throw new LoginError("failed", cause.message);
     throw new LoginError(
       "failed",
-      `The login in ${directory} cannot be read (${messageOf(cause)}): \`agent logout\` deletes it`,
+      `The login in ${directory} cannot be read (${messageOf(cause)}). ` +
+        "Put a good copy back. If there is none, move the directory away, and log in with a new token",
     );
   }
 }

@@ -3,7 +3,7 @@
  *
  * - `node.json` names the managers without their keys. That is mended here, whenever the file is read.
  * - `boot.key` has the kernel's boot id alone, and `journal` has no destinations. Neither is converted: the host makes a
- *   new boot key as after a reboot, so no IPsec key of that release is ever derived again.
+ *   new boot key, so no IPsec key of that release is ever derived again.
  *
  * @module
  */

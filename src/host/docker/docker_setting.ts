@@ -1,4 +1,12 @@
-import { decodeUtf8, encodeUtf8, findJoinable, type Logger, messageOf } from "../../base/mod.ts";
+import {
+  decodeUtf8,
+  encodeUtf8,
+  findJoinable,
+  FormatError,
+  type Logger,
+  messageOf,
+  requireFormat,
+} from "../../base/mod.ts";
 import { systemClock } from "../../lib/sys/mod.ts";
 import type { DockerStatus } from "../../model/mod.ts";
 import { inTime } from "../dataplane/mod.ts";
@@ -6,7 +14,10 @@ import { type HostAgent, HostError, type NodeFiles } from "../mod.ts";
 import type { ContainerResolvers, DockerHost } from "./host.ts";
 import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
 
-/** Exists while Docker is enabled. It has the names of the chosen networks, one on each line. */
+/**
+ * Exists while Docker is enabled. It has the names of the chosen networks, one on each line. A later format begins
+ * with the line `format NUMBER`, which no name can be.
+ */
 const FILE = "docker";
 
 /** What a {@linkcode DockerSetting} works with. */
@@ -40,13 +51,18 @@ export class DockerSetting {
     const saved = files.read(FILE);
     if (saved === null) return;
     try {
+      const [, version = "1"] = /^format (\d+)\n/.exec(decodeUtf8(saved)) ?? [];
+      requireFormat(`The file ${FILE} in the state directory`, Number(version), 1);
       this.#plugin = new DockerPlugin(this.#options, decodeUtf8(saved).match(/\S+/g) ?? []);
     } catch (error) {
       // The host's other workloads still need their agent.
       const problem = `The plugin did not start (${
         messageOf(error)
       }): mend that, then run \`agent docker enable\``;
-      this.#failure = { networks: [], problems: [problem] };
+      this.#failure = {
+        networks: [],
+        problems: [error instanceof FormatError ? error.message : problem],
+      };
     }
   }
 

@@ -29,8 +29,8 @@ import {
 /** Mode bit of directories that all users share, such as /tmp. */
 const STICKY = 0o1000;
 const ADVICE =
-  "Put this host's own file back. If there is no copy, run `agent node rm` for this host on a different " +
-  "manager, then `agent leave --force` and `agent join` here. On the only manager, keep the directory `store`, and " +
+  "Put this host's own file back. If there is none, keep a copy of the state directory. Run `agent node rm` for this " +
+  "host on a different manager, then `agent leave --force` and `agent join` here. On the only manager, keep the directory `store`, and " +
   "restore a backup on a fresh host";
 
 /** Lets only root into the directory, which may have been there before the agent. */

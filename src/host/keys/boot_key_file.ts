@@ -9,6 +9,7 @@ import {
 } from "../../base/mod.ts";
 import { PUBLIC_KEY_BYTES } from "../../lib/esp/mod.ts";
 import type { RunFiles } from "../ports.ts";
+import { JOURNAL_FILE } from "./journal_file.ts";
 
 /** Name of the file in the run directory. */
 export const BOOT_KEY_FILE = "boot.key";
@@ -47,6 +48,14 @@ export function readBootKey(files: RunFiles): StoredBootKey | null {
     // The parser's error quotes the text, which has the private key: do not pass it on.
     return null;
   }
+}
+
+/** Whether a newer program has written the key or its journal. Then it is not known which SAs were installed with the key. */
+export function isOfNewerProgram(files: RunFiles): boolean {
+  const versionOf = (name: string, head: RegExp): number =>
+    Number(head.exec(new TextDecoder().decode(files.read(name)?.subarray(0, 32)))?.[1]);
+  return versionOf(BOOT_KEY_FILE, /^\{"v":(\d+)/) > 1 ||
+    versionOf(JOURNAL_FILE, /^agent-journal (\d+)/) > 1;
 }
 
 interface File {

@@ -24,7 +24,7 @@ import {
 import type { NodeReport, Projection, ReportReply } from "../../model/mod.ts";
 import type { RunFiles } from "../ports.ts";
 import type { BootId } from "./boot_id.ts";
-import { BOOT_KEY_FILE, readBootKey, writeBootKey } from "./boot_key_file.ts";
+import { BOOT_KEY_FILE, isOfNewerProgram, readBootKey, writeBootKey } from "./boot_key_file.ts";
 import { JOURNAL_FILE, JournalFile } from "./journal_file.ts";
 
 /** Ports of {@linkcode BootKeys}. */
@@ -80,6 +80,8 @@ export class BootKeys {
   #committed: { readonly publicKey: string | null; readonly incarnation: Id } | null = null;
   /** Whether a report that was made with the current key has been answered. */
   #isAnswered = false;
+  /** Set when the stored key is of a different version of agent. It is replaced, and never used. */
+  #foreign: BootKeyReason | null = null;
   #removed = false;
   #fault: string | null = null;
 
@@ -90,7 +92,10 @@ export class BootKeys {
     this.#reportNumber = stored?.reportNumber ?? options.firstReportNumber;
     this.#incarnation = stored?.incarnation ?? null;
     this.#current = null;
+    if (isOfNewerProgram(options.files)) this.#foreign = "newer-format";
     if (stored === null) return;
+    // c7976cd named a boot by the kernel's id alone.
+    if (options.boot.text.startsWith(`${stored.bootId}.`)) this.#foreign ??= "older-format";
     const pair = bootKeyPair(stored.privateKey);
     const { bootId, incarnation } = stored;
     const published = { key: digestOf(pair), bootId, incarnation };
@@ -234,7 +239,8 @@ export class BootKeys {
       writeBootKey(files, { privateKey, bootId, incarnation, reportNumber });
       this.#current = { pair, published, journal, afterNumber: reportNumber };
       this.#fault = null;
-      logger.info("This host has a new boot key", { reason });
+      logger.info("This host has a new boot key", { reason: this.#foreign ?? reason });
+      this.#foreign = null;
     } catch (error) {
       const fault = "This host cannot write its boot key, so its encrypted networks are closed: " +
         (shortageOf(error) ?? messageOf(error));

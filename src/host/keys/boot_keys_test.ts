@@ -15,6 +15,10 @@ import {
   TestRun,
 } from "../testing/boot_keys.ts";
 
+function rewrite({ disk }: TestRun, name: string, from: string, to: string): void {
+  disk.replace(name, encodeUtf8(decodeUtf8(disk.read(name) ?? new Uint8Array()).replace(from, to)));
+}
+
 /** The usable key, or null. */
 function usable({ pair }: BootKeys): string | null {
   return pair === null ? null : encodeBase64url(pair.publicKey);
@@ -81,6 +85,9 @@ Deno.test("an unusable key is replaced by a new one with an empty journal", () =
     ["journal-missing", (run) => run.disk.remove("journal")],
     ["journal-damaged", (run) => run.disk.replace("journal", encodeUtf8(""))],
     ["journal-damaged", (run) => run.disk.replace("journal", Uint8Array.of(0xff, 0x0a))],
+    ["newer-format", (run) => rewrite(run, "boot.key", '"v":1', '"v":2')],
+    ["newer-format", (run) => rewrite(run, "journal", "agent-journal 1", "agent-journal 2")],
+    ["older-format", (run) => void (run.bootId += ".random")],
     ["rebooted", (run) => void (run.bootId = "boot-2")],
   ];
   for (const [reason, damage] of table) {

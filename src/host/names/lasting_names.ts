@@ -8,6 +8,7 @@ import {
   type Logger,
   messageOf,
   RepeatingTask,
+  requireFormat,
 } from "../../base/mod.ts";
 import { type Host, type NameService, type Namespace, sandboxName } from "../../kernel/mod.ts";
 import type { LocalEndpoint, Projection } from "../../model/mod.ts";
@@ -87,7 +88,8 @@ export class LastingNames implements NameService {
     this.#write();
   }
 
-  #resume(names: Names): void {
+  #resume(names: Names & { readonly v?: unknown }): void {
+    requireFormat(NAMES_FILE, names.v, 1);
     const { host, server, service } = this.#ports;
     server.former.restore(names.former ?? []);
     server.update(names, names.local);

@@ -1,7 +1,17 @@
 import { DatabaseSync } from "node:sqlite";
-import { type Id, messageOf, shortageOf } from "../../base/mod.ts";
+import {
+  FormatError,
+  type Id,
+  isObject,
+  messageOf,
+  requireFormat,
+  shortageOf,
+} from "../../base/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { LocatedWorkload } from "../ports.ts";
+
+/** Version of the records. A later layout of the tables has to set SQLite's `user_version` above it. */
+const VERSION = 1;
 
 /** One interface of an attachment. */
 export interface AttachedEndpoint {
@@ -43,7 +53,8 @@ export interface AttachmentRecord {
 
 /** What a person can do when the file at this path is damaged or missing. */
 export function lostAttachmentsAdvice(path: string): string {
-  return `Put a good copy back, or begin with an empty one: \`truncate -s 0 ${path}\`. Then ` +
+  return `Put a good copy back. If there is none, keep a copy of the state directory, and begin with an empty file: ` +
+    `\`truncate -s 0 ${path}\`. Then ` +
     "workloads have to be attached again, and `agent endpoint rm` frees their old endpoints";
 }
 
@@ -51,7 +62,7 @@ export function lostAttachmentsAdvice(path: string): string {
  * Attachments on disk. A record is written before any request to the leader and any change to the kernel, so
  * a crash leaves no endpoint without a record.
  *
- * All methods throw a {@linkcode HostError} that names the file.
+ * All methods throw a {@linkcode HostError} that names the file, or a {@linkcode FormatError}.
  */
 export class AttachmentStore {
   readonly #path: string;
@@ -67,22 +78,31 @@ export class AttachmentStore {
       return database;
     });
     // With an exclusive lock, SQLite needs no file for shared memory. So the database also opens on a full disk.
-    this.#use(() =>
+    this.#use(() => {
+      this.#database.exec("PRAGMA locking_mode = EXCLUSIVE");
+      const layout = this.#database.prepare("PRAGMA user_version").get()?.user_version;
+      requireFormat(path, layout || VERSION, VERSION);
       this.#database.exec(`
-        PRAGMA locking_mode = EXCLUSIVE;
         PRAGMA journal_mode = WAL;
         PRAGMA synchronous = FULL;
         CREATE TABLE IF NOT EXISTS attachment (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT;
-      `)
-    );
+      `);
+    });
   }
 
   /** All of them, oldest first. */
   readAll(): AttachmentRecord[] {
     return this.#use(() => {
       const rows = this.#database.prepare("SELECT record FROM attachment ORDER BY rowid").all();
-      // Only this program writes the file; `v` is the version of the record's format.
-      return rows.map((row) => JSON.parse(String(row.record)) as AttachmentRecord);
+      return rows.map((row) => {
+        const record: unknown = JSON.parse(String(row.record));
+        if (isObject(record)) requireFormat(this.#path, record.v, VERSION);
+        if (!isObject(record) || record.v !== VERSION) {
+          throw new SyntaxError("a record has no version");
+        }
+        // Only this program writes the file.
+        return record as unknown as AttachmentRecord;
+      });
     });
   }
 
@@ -109,6 +129,7 @@ export class AttachmentStore {
     try {
       return work();
     } catch (cause) {
+      if (cause instanceof FormatError) throw cause;
       const reason = messageOf(cause);
       const isDamaged = cause instanceof SyntaxError ||
         /malformed|not a database|no such/.test(reason);

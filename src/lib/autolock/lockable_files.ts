@@ -17,8 +17,10 @@ import {
   decodeUtf8,
   encodeBase64url,
   encodeUtf8,
+  FormatError,
   present,
   type Random,
+  requireFormat,
 } from "../../base/mod.ts";
 import type { Autolock } from "../../model/mod.ts";
 import { AutolockError, keyIdOf, openWith, sealTo } from "./unlock_key.ts";
@@ -167,15 +169,16 @@ export class LockableFiles {
     const bytes = this.#disk.read(AUTOLOCK_FILE);
     if (bytes === null) return { setting: NEVER_SET, sealed: new Uint8Array() };
     try {
-      const { lockKey, revision, sealed } = JSON.parse(decodeUtf8(bytes));
+      const { v, lockKey, revision, sealed } = JSON.parse(decodeUtf8(bytes));
+      requireFormat(AUTOLOCK_FILE, v, 1);
       if (
         Number.isSafeInteger(revision) &&
         (lockKey === null || decodeBase64url(lockKey).length === 32)
       ) {
         return { setting: { lockKey, revision }, sealed: decodeBase64url(sealed) };
       }
-    } catch {
-      // The error below reports it.
+    } catch (error) {
+      if (error instanceof FormatError) throw error;
     }
     throw damaged();
   }
@@ -183,7 +186,8 @@ export class LockableFiles {
 
 function damaged(): AutolockError {
   return new AutolockError(
-    `${AUTOLOCK_FILE} in the state directory is damaged. Remove this manager from the cluster and let the host ` +
+    `${AUTOLOCK_FILE} in the state directory is damaged. Put a good copy back. If there is none, keep a copy of ` +
+      "the directory. Remove this manager from the cluster and let the host " +
       "join again, or restore a backup if it is the only one",
   );
 }

@@ -6,6 +6,7 @@ import {
   decodeBase64url,
   encodeBase32,
   encodeBase64url,
+  newerTextFault,
   pastedSecret,
   type Random,
   SecretBytes,
@@ -83,7 +84,10 @@ function parseUnlockKey(text: string): BootKeyPair {
   const pair = key === undefined ? null : bootKeyPair(new SecretBytes(decodeBase32(key)));
   if (pair !== null && keyIdOf(encodeBase64url(pair.publicKey)) === id) return pair;
   throw new AutolockError(
-    "This is no unlock key, or a character is wrong: copy it as `agent autolock` printed it",
+    (pastedSecret(text).startsWith("AGTKEY-")
+      ? newerTextFault("The unlock key", pastedSecret(text), 1)
+      : null) ??
+      "This is no unlock key, or a character is wrong: copy it as `agent autolock` printed it",
   );
 }
 

@@ -4,6 +4,7 @@ import {
   encodeBase32,
   encodeBase64url,
   equalBytes,
+  newerTextFault,
   sha256,
 } from "../../base/mod.ts";
 import { CertificateError, readCertificate } from "./encoding/certificate.ts";
@@ -62,7 +63,8 @@ export function parseToken(text: string, kind: TokenKind = "join"): JoinToken {
   if (version !== VERSION) {
     throw new TokenRejectedError(
       "unknown-version",
-      `The token's version is not ${VERSION}: this agent may be older than the one that made it`,
+      newerTextFault(`The ${kind} token`, text, Number(VERSION)) ??
+        `The token's version is not ${VERSION}: was it cut off, or a character changed?`,
     );
   }
   if (pin === undefined || secret === undefined || more.length > 0) {

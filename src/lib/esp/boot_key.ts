@@ -27,6 +27,8 @@ export type BootKeyReason =
   | "rebooted"
   | "journal-missing"
   | "journal-damaged"
+  | "newer-format"
+  | "older-format"
   | "new-incarnation"
   | "copied-or-restored";
 

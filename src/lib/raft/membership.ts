@@ -1,4 +1,11 @@
-import { assert, type Bytes, decodeUtf8, encodeUtf8, present } from "../../base/mod.ts";
+import {
+  assert,
+  type Bytes,
+  decodeUtf8,
+  encodeUtf8,
+  present,
+  requireFormat,
+} from "../../base/mod.ts";
 import type { Log } from "./log.ts";
 import type { Entry, MemberId, Membership, MembershipChange, Refusal } from "./types.ts";
 
@@ -12,6 +19,11 @@ const MAX_MEMBERS = 64;
 export function encodeMembership(membership: Membership): Bytes {
   const { voters, learners } = membership;
   return encodeUtf8(JSON.stringify({ v: VERSION, voters, learners }));
+}
+
+/** Checks the data of a `membership` entry from the disk. @throws {FormatError} when its version is different */
+export function requireMembershipFormat(data: Uint8Array): void {
+  requireFormat("A list of managers in the log", JSON.parse(decodeUtf8(data)).v, VERSION);
 }
 
 /** Decodes the output of {@linkcode encodeMembership}; null if the data is anything else. */

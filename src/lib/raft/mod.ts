@@ -86,7 +86,7 @@
  * @module
  */
 export type { Limits } from "./limits.ts";
-export { decodeMembership, majorityOf } from "./membership.ts";
+export { decodeMembership, majorityOf, requireMembershipFormat } from "./membership.ts";
 export { MemoryStorage } from "./memory_storage.ts";
 export type * from "./message.ts";
 export { Raft, type RaftOptions } from "./raft.ts";

@@ -1,6 +1,6 @@
 import type { Bytes, Clock, Id, Logger, Random } from "../../base/mod.ts";
 import type { Limits, MemberId, Membership } from "../../lib/raft/mod.ts";
-import { LogDatabase } from "./disk/database.ts";
+import { LogDatabase, refuseNewerDatabase } from "./disk/database.ts";
 import { RaftDisk } from "./disk/disk.ts";
 import { Floor } from "./disk/floor.ts";
 import { DATA_KEY_BYTES, Sealer } from "./disk/seal.ts";
@@ -171,7 +171,10 @@ function openFiles<Result>(
     return use(database, floor);
   } catch (cause) {
     for (const file of closing) file.close();
-    throw lossOf(cause, directory);
+    const error = lossOf(cause, directory);
+    // A newer store may keep its keys or its floor in a different way.
+    if (error instanceof DataLostError) refuseNewerDatabase(`${directory}/log.db`);
+    throw error;
   }
 }
 
@@ -194,7 +197,7 @@ function lossOf(cause: unknown, directory: string): unknown {
   const reason = isUnreadable ? `log.db: ${cause.message}` : cause.message;
   return new DataLostError(
     `The store in ${directory} is damaged (${reason}): what was promised with it cannot be ` +
-      "kept. Nothing was changed. Remove this manager from the cluster and let the host join " +
+      "kept. Nothing was changed. Keep a copy of it. Remove this manager from the cluster and let the host join " +
       "again, or restore the file system or a backup where it is the only one",
     { cause },
   );

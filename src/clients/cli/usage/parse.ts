@@ -1,3 +1,4 @@
+import { explainMismatch } from "../api/version_mismatch.ts";
 import type { Command, Parameter } from "../command.ts";
 import { commands } from "../commands.ts";
 import { CommandError } from "../errors.ts";
@@ -27,11 +28,24 @@ export function parseCommandLine(typed: readonly string[]): Action {
     const { results, doubts } = resultsOf(command, words, args.slice(path.length - 1));
     return (ports) => {
       for (const doubt of doubts) note(ports, `agent: ${doubt}.`);
-      return command.run(ports, results);
+      return runCommand(command, ports, results);
     };
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new CommandError(EXIT_CODES.usage, `${error.message} (see \`${words} --help\`)`);
+  }
+}
+
+async function runCommand(
+  command: Command,
+  ports: Ports,
+  results: Readonly<Record<string, unknown>>,
+): Promise<number> {
+  try {
+    return await command.run(ports, results);
+  } catch (error) {
+    const { runDir } = results;
+    throw typeof runDir === "string" ? await explainMismatch(error, ports, runDir) : error;
   }
 }
 

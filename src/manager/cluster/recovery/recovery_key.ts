@@ -3,6 +3,7 @@ import {
   decodeBase32,
   encodeBase32,
   encodeUtf8,
+  newerTextFault,
   pastedSecret,
   SecretBytes,
   sha256,
@@ -33,6 +34,10 @@ export function recoveryKeyCheck(key: SecretBytes): string {
  */
 export function parseRecoveryKey(text: string): SecretBytes {
   const [prefix, version, key, check, ...more] = pastedSecret(text).split("-");
+  const newer = prefix === PREFIX
+    ? newerTextFault("The recovery key", pastedSecret(text), Number(VERSION))
+    : null;
+  if (newer !== null) throw new BackupError("bad-key", newer);
   if (prefix !== PREFIX || key === undefined || check === undefined || more.length > 0) {
     throw badKey(`it is not of the form ${PREFIX}-${VERSION}-<key>-<checksum>`);
   }

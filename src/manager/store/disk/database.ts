@@ -18,6 +18,24 @@ const FORMAT_VERSION = 4;
 export const SNAPSHOT_PART_BYTES = 256 * 1024;
 const KINDS: readonly EntryKind[] = ["data", "noop", "membership"];
 
+/**
+ * Needs no key, and makes no file.
+ *
+ * @throws {FormatError} when the file is a database of a newer format
+ */
+export function refuseNewerDatabase(path: string): void {
+  let version: unknown;
+  try {
+    Deno.statSync(path);
+    using database = new DatabaseSync(path);
+    database.exec("PRAGMA locking_mode = EXCLUSIVE");
+    version = database.prepare("SELECT version FROM format").get()?.version;
+  } catch {
+    // The caller reports the damage.
+  }
+  if (Number(version) > FORMAT_VERSION) requireFormat(path, version, FORMAT_VERSION);
+}
+
 /** The hard state, with the ends of the log as of that save: they reveal missing rows. */
 export interface SavedState extends HardState {
   /** Position right before the first entry. */

@@ -5,6 +5,7 @@ import {
   type HardState,
   type Position,
   type Ready,
+  requireMembershipFormat,
   type SnapshotChunk,
   type SnapshotMeta,
   type Storage,
@@ -67,6 +68,7 @@ export class RaftDisk implements Storage {
     this.#starts = starts;
     this.#tail = new LogTail(base);
     for (const entry of database.entries(base.index + 1, Number.MAX_SAFE_INTEGER)) {
+      if (entry.kind === "membership") requireMembershipFormat(entry.data);
       this.#tail.push(entry);
       if (entry.index > saved.index) this.#bytesSinceSnapshot += entryBytes(entry);
     }

@@ -1,0 +1,57 @@
+// needs: root vxlan
+import assert from "node:assert/strict";
+import { withHosts } from "../lab/cluster/cluster.ts";
+import { releasedProgram } from "./rolling.ts";
+
+/** Commands that a1c3dc2 has. */
+const LINES = [
+  "status",
+  "doctor",
+  "plan",
+  "metrics",
+  "events",
+  "node ls",
+  "ca status",
+  "token create",
+  "token ls",
+  "operator ls",
+  "network create shop",
+  "network ls",
+  "network inspect old",
+  "endpoint ls old",
+  "exec old -- true",
+  "netns add web old",
+];
+
+/** Runs each of the commands against an agent of a release, and returns those that ask for a restart. */
+async function refusedBy(release: string): Promise<string[]> {
+  const refused: string[] = [];
+  await withHosts(1, async (_lab, [host]) => {
+    assert.ok(host);
+    await host.lab.exec(await releasedProgram(release), "init");
+    await host.createNetwork("old");
+    await host.addWorkload("a", ["old"]);
+    for (const line of LINES) {
+      const { status, stdout, stderr } = await host.agent(...line.split(" "));
+      assert.doesNotMatch(stdout + stderr, /undefined|NaN|defect|is not known/, line);
+      if (stderr === "" || status === 0) continue;
+      assert.match(
+        stderr,
+        /^agent: The running agent is older .* restart the agent[^\n]*\n$/,
+        line,
+      );
+      assert.equal(status, 1);
+      refused.push(line);
+    }
+  });
+  return refused;
+}
+
+Deno.test("commands go on working with a running agent of a1c3dc2", async () => {
+  assert.deepEqual(await refusedBy("a1c3dc2"), []);
+});
+
+Deno.test("a command that an agent of c7976cd cannot serve says to restart the agent", async () => {
+  const refused = await refusedBy("c7976cd");
+  for (const line of ["events", "exec old -- true"]) assert.ok(refused.includes(line), line);
+});
