@@ -2,13 +2,11 @@ import { type Cancel, shortageOf } from "../../base/mod.ts";
 import { GATEWAY } from "../../kernel/gateway/mod.ts";
 import { SANDBOX_PREFIX } from "../../kernel/mod.ts";
 import {
-  bootId,
   identifyProcess,
   inNamespace,
   isRunning,
   listNamedNamespaces,
   namedNamespacePath,
-  namespaceCookie,
   type NetworkNamespace,
   openCurrentNamespace,
   openNamespace,
@@ -21,6 +19,7 @@ import {
 import type { AttachmentRequest, WorkloadTarget } from "../../model/mod.ts";
 import { HostError, type LocatedWorkload, type Workloads } from "../mod.ts";
 import { EmptyWatch } from "./empty_watch.ts";
+import { NamespaceKeys } from "./namespace_keys.ts";
 import { allPids } from "./processes.ts";
 
 /** Errors that mean that a namespace or a process does not exist. */
@@ -45,12 +44,13 @@ interface Held {
  */
 export class MachineWorkloads implements Workloads {
   readonly #watcher: Watcher;
-  readonly #bootId = bootId();
+  readonly #keys: NamespaceKeys;
   /** By process. */
   readonly #held = new Map<string, Held>();
 
   /** `watcher` reports the end of processes. */
-  constructor(watcher: Watcher) {
+  constructor(watcher: Watcher, keys: NamespaceKeys = new NamespaceKeys()) {
+    this.#keys = keys;
     this.#watcher = watcher;
   }
 
@@ -59,7 +59,7 @@ export class MachineWorkloads implements Workloads {
     wanted: Pick<AttachmentRequest, "netns" | "pid" | "handover">,
   ): LocatedWorkload {
     if (wanted.handover === true) {
-      return { target: { kind: "handover", path: null }, namespace: `${this.#bootId}/` };
+      return { target: { kind: "handover", path: null }, namespace: this.#keys.prefix };
     }
     const target = wanted.netns === undefined
       ? locateProcess(wanted.pid)
@@ -67,7 +67,7 @@ export class MachineWorkloads implements Workloads {
     const namespace = openTarget(target);
     try {
       refuseOwn(namespace, target);
-      const workload = { target, namespace: this.#keyOf(namespace) };
+      const workload = { target, namespace: this.#keys.of(namespace) };
       if (target.kind === "pid") this.#hold(target, namespace);
       else namespace.close();
       return workload;
@@ -84,7 +84,7 @@ export class MachineWorkloads implements Workloads {
     if (target.kind === "path") return this.#adoptPath(workload, target, isThisBoot);
     if (!isThisBoot) return null;
     if (target.kind === "handover") return workload;
-    const namespace = this.#findByCookie(workload.namespace, target);
+    const namespace = this.#find(workload.namespace, target);
     if (namespace === null) return null;
     this.#hold(target, namespace);
     return workload;
@@ -92,7 +92,7 @@ export class MachineWorkloads implements Workloads {
 
   /** Whether it was located since the host has booted. */
   isOfThisBoot({ namespace }: LocatedWorkload): boolean {
-    return namespace.startsWith(`${this.#bootId}/`);
+    return namespace.startsWith(this.#keys.prefix);
   }
 
   /** Releases the namespace. To be called once for each time that it was located or adopted. */
@@ -108,7 +108,7 @@ export class MachineWorkloads implements Workloads {
   /** Calls `callback` once, when no process is left in the namespace, or it is gone. */
   onEmpty(workload: LocatedWorkload, callback: () => void): Cancel {
     const namespace = this.open(workload.target);
-    if (namespace === null || this.#keyOf(namespace) !== workload.namespace) {
+    if (namespace === null || this.#keys.of(namespace) !== workload.namespace) {
       namespace?.close();
       const timer = setTimeout(callback, 0);
       return () => clearTimeout(timer);
@@ -161,20 +161,25 @@ export class MachineWorkloads implements Workloads {
     const namespace = this.open(target);
     // After a reboot the namespace may not be made yet, so wait for it.
     if (namespace === null) return isThisBoot ? null : workload;
-    const key = this.#keyOf(namespace);
+    const key = this.#keys.of(namespace);
     namespace.close();
     return !isThisBoot || key === workload.namespace ? { target, namespace: key } : null;
   }
 
   /** Finds the namespace through the process that was named, or through any process that is still in it. */
-  #findByCookie(key: string, target: ProcessTarget): NetworkNamespace | null {
-    const pids = isRunning(target) ? [target.pid] : allPids();
+  #find(key: string, target: ProcessTarget): NetworkNamespace | null {
+    if (isRunning(target)) {
+      const namespace = nullIfAbsent(() => openNamespaceOfPid(target.pid));
+      if (namespace !== null && this.#keys.of(namespace) === key) return namespace;
+      namespace?.close();
+      return null;
+    }
     const seen = new Set<number>();
-    for (const pid of pids) {
+    for (const pid of allPids()) {
       const namespace = nullIfAbsent(() => openNamespaceOfPid(pid));
       if (namespace === null) continue;
       const { inode } = namespace.identity;
-      if (!seen.has(inode) && this.#keyOf(namespace) === key) return namespace;
+      if (!seen.has(inode) && this.#keys.proves(key, namespace)) return namespace;
       seen.add(inode);
       namespace.close();
     }
@@ -190,10 +195,6 @@ export class MachineWorkloads implements Workloads {
       namespace.close();
       held.holders++;
     }
-  }
-
-  #keyOf(namespace: NetworkNamespace): string {
-    return `${this.#bootId}/${namespaceCookie(namespace)}`;
   }
 }
 

@@ -9,6 +9,7 @@ import {
 } from "../../lib/sys/mod.ts";
 import { HostError } from "../mod.ts";
 import { MachineWorkloads } from "./mod.ts";
+import { NamespaceKeys } from "./namespace_keys.ts";
 import { NamedNamespace, Sleeper } from "./testing/namespaces.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
@@ -236,3 +237,32 @@ Deno.test("an invalid workload is refused, and the error names the field", sanit
   }
   assert.equal(descriptors(), before);
 });
+
+Deno.test(
+  "a kernel without cookies has workloads, and a stranger with the inode of one is not adopted",
+  sanitized,
+  async () => {
+    await using watcher = new Watcher();
+    const workloads = new MachineWorkloads(watcher, new NamespaceKeys(() => null));
+    await using first = await Sleeper.start();
+    await using second = await Sleeper.start(`/proc/${first.pid}/ns/net`);
+    using named = new NamedNamespace();
+    const workload = workloads.locate({ pid: first.pid });
+    const path = `/proc/${second.pid}/ns/net`;
+    assert.equal(workloads.locate({ netns: path }).namespace, workload.namespace);
+    const other = workloads.locate({ netns: named.path });
+    assert.notEqual(other.namespace, workload.namespace);
+    assert.deepEqual(workloads.adopt(other), other);
+    workloads.release(workload);
+    assert.deepEqual(workloads.adopt(workload), workload);
+    workloads.release(workload);
+
+    await first.end();
+    assert.equal(workloads.adopt(workload), null, "nothing tells it from a new namespace");
+    const alias = `agent endpoint ${"a".repeat(26)}`;
+    const args = [`--net=${path}`, "ip", "link", "set", "lo", "alias", alias];
+    assert((await new Deno.Command("nsenter", { args }).output()).success);
+    assert.deepEqual(workloads.adopt(workload), workload);
+    workloads.release(workload);
+  },
+);
