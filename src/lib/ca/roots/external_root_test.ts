@@ -29,6 +29,9 @@ const FITTING = {
   "with key and certificate in one file":
     `${COMMAND} && cat root.key root.pem >c && cp c root.key && mv c root.pem`,
   "with a longer name": COMMAND.replace("/CN=root", "/C=DE/OU=net/CN=Example"),
+  "with a name in PrintableString, as Go writes it":
+    `printf '[req]\\ndistinguished_name=dn\\nstring_mask=nombstr\\n[dn]\\n' >cnf && ${COMMAND} -config cnf ` +
+    "-addext subjectKeyIdentifier=hash",
   "with a key identifier of its own":
     `${COMMAND} -addext subjectKeyIdentifier=0102 -addext authorityKeyIdentifier=none`,
 };

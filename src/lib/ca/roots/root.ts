@@ -193,12 +193,13 @@ export function constrainedTo(certificate: Certificate, clusterId: Id): boolean 
     equalBytes(constraint.value, nameConstraints(clusterId));
 }
 
-/** The id in the first attribute of a name. */
+/** The id in the first attribute of a name. RFC 5280 section 4.1.2.4 allows two string types. */
 function organizationOf(name: Uint8Array): Id | null {
   try {
     const attribute = new DerReader(name).enter(TAG.sequence).enter(TAG.set).enter(TAG.sequence);
     attribute.oid();
-    const text = decodeUtf8(attribute.content(TAG.utf8String));
+    const tag = attribute.peek() === TAG.printableString ? TAG.printableString : TAG.utf8String;
+    const text = decodeUtf8(attribute.content(tag));
     return isId(text) ? text : null;
   } catch (error) {
     if (error instanceof DerError || error instanceof TypeError) return null;
