@@ -61,7 +61,13 @@ export {
   privateKeyToPem,
 } from "./encoding/pem.ts";
 export { BACKDATE_MS, renewalTime, type RenewalTimeOptions } from "./renewal.ts";
-export { clusterIdOfRoot, createRoot, type CreateRootOptions, type Root } from "./roots/root.ts";
+export {
+  clusterIdOfRoot,
+  createRoot,
+  type CreateRootOptions,
+  hasPrintableName,
+  type Root,
+} from "./roots/root.ts";
 export {
   claimOfKey,
   isLaterKey,

@@ -1,23 +1,11 @@
 import assert from "node:assert/strict";
-import type { ExternalRoot } from "../../../model/mod.ts";
 import { certificateToPem, externalRootCommand, issue, readExternalRoot } from "../mod.ts";
+import { makeRoot, printable } from "../testing/external_root.ts";
 import { key, trust } from "../testing/fixture.ts";
 import { CLUSTER, MEMBER, someBytes, someId } from "../testing/forge.ts";
 import { opensslOk, withFiles } from "../testing/openssl.ts";
 
 const COMMAND = externalRootCommand(CLUSTER);
-
-async function make(command: string): Promise<ExternalRoot> {
-  const made = { certificate: "", key: "" };
-  await withFiles({}, async (cwd) => {
-    const { success, stderr } = await new Deno.Command("sh", { args: ["-c", command], cwd })
-      .output();
-    assert(success, new TextDecoder().decode(stderr));
-    made.certificate = Deno.readTextFileSync(`${cwd}/root.pem`);
-    made.key = Deno.readTextFileSync(`${cwd}/root.key`);
-  });
-  return made;
-}
 
 const FITTING = {
   "as advised": COMMAND,
@@ -29,16 +17,14 @@ const FITTING = {
   "with key and certificate in one file":
     `${COMMAND} && cat root.key root.pem >c && cp c root.key && mv c root.pem`,
   "with a longer name": COMMAND.replace("/CN=root", "/C=DE/OU=net/CN=Example"),
-  "with a name in PrintableString, as Go writes it":
-    `printf '[req]\\ndistinguished_name=dn\\nstring_mask=nombstr\\n[dn]\\n' >cnf && ${COMMAND} -config cnf ` +
-    "-addext subjectKeyIdentifier=hash",
+  "with a name in PrintableString, as Go writes it": printable(COMMAND),
   "with a key identifier of its own":
     `${COMMAND} -addext subjectKeyIdentifier=0102 -addext authorityKeyIdentifier=none`,
 };
 
 for (const [what, command] of Object.entries(FITTING)) {
   Deno.test(`a root from outside signs what openssl accepts: ${what}`, async () => {
-    const external = await make(command);
+    const external = await makeRoot(command);
     const nowMs = Date.now();
     const { certificate: root, privateKey: rootKey } = readExternalRoot(external, trust, nowMs);
     const member = {
@@ -92,7 +78,7 @@ const UNFIT: Readonly<Record<string, readonly [string, RegExp]>> = {
 
 for (const [what, [command, message]] of Object.entries(UNFIT)) {
   Deno.test(`a root from outside is refused: ${what}`, async () => {
-    const external = await make(command);
+    const external = await makeRoot(command);
     assert.throws(() => readExternalRoot(external, trust, Date.now()), {
       name: "RootRejectedError",
       message,
@@ -101,7 +87,7 @@ for (const [what, [command, message]] of Object.entries(UNFIT)) {
 }
 
 Deno.test("a root from outside is refused before its time, and a second time", async () => {
-  const external = await make(COMMAND);
+  const external = await makeRoot(COMMAND);
   assert.throws(() => readExternalRoot(external, trust, Date.now() - 600_000), /not valid before/);
   const roots = [readExternalRoot(external, trust, Date.now()).certificate];
   assert.throws(

@@ -193,11 +193,21 @@ export function constrainedTo(certificate: Certificate, clusterId: Id): boolean 
     equalBytes(constraint.value, nameConstraints(clusterId));
 }
 
+/** Whether a root names its cluster in a PrintableString. Release a1c3dc2 refuses such a root. */
+export function hasPrintableName(der: Uint8Array): boolean {
+  return firstValueOf(readRoot(der).certificate.subject).peek() === TAG.printableString;
+}
+
+function firstValueOf(name: Uint8Array): DerReader {
+  const attribute = new DerReader(name).enter(TAG.sequence).enter(TAG.set).enter(TAG.sequence);
+  attribute.oid();
+  return attribute;
+}
+
 /** The id in the first attribute of a name. RFC 5280 section 4.1.2.4 allows two string types. */
 function organizationOf(name: Uint8Array): Id | null {
   try {
-    const attribute = new DerReader(name).enter(TAG.sequence).enter(TAG.set).enter(TAG.sequence);
-    attribute.oid();
+    const attribute = firstValueOf(name);
     const tag = attribute.peek() === TAG.printableString ? TAG.printableString : TAG.utf8String;
     const text = decodeUtf8(attribute.content(tag));
     return isId(text) ? text : null;

@@ -23,11 +23,13 @@ import {
   createRoot,
   crossSign,
   externalRootCommand,
+  hasPrintableName,
   readExternalRoot,
   type Root,
   RootRejectedError,
 } from "../../../lib/ca/mod.ts";
 import type { Command, ExternalRoot, Outcome, RequestOrigin } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import { holdsRotation } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
@@ -91,6 +93,7 @@ export class RootRotation {
     const root = external === null || isRepeated
       ? await this.#createRoot()
       : this.#readRoot(external);
+    this.#requireReadable(root);
     return await this.#log.write({ ...origin, command: await this.#commandFor(root) });
   }
 
@@ -142,6 +145,21 @@ export class RootRotation {
       }\``;
       throw new RejectedError({ code: "invalid-value", message, field: "/external" });
     }
+  }
+
+  /** Every host reads the root, so older workers count too: one that refused it would lose its managers. */
+  #requireReadable({ certificate }: Root): void {
+    const older = [...this.#log.state.nodes.values()]
+      .filter(({ facts }) => facts.featureLevel < Level.names);
+    const [first] = older;
+    if (first === undefined || !hasPrintableName(certificate)) return;
+    throw new RejectedError({
+      code: "upgrade-needed",
+      message:
+        `The root's name is a PrintableString, which the agent of ${first.facts.hostname} cannot read. ` +
+        "Upgrade all hosts, or make a root whose name is a UTF8String",
+      details: { level: Level.names, nodes: older.map(({ id }) => id) },
+    });
   }
 
   async #commandFor(next: Root): Promise<Command & { readonly kind: "ca.rotate" }> {

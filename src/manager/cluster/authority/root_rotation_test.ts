@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import { encodeBase64url, encodeUtf8, type Id, sha256 } from "../../../base/mod.ts";
 import { eventually } from "../../../base/testing/clock.ts";
+import { externalRootCommand } from "../../../lib/ca/mod.ts";
+import { makeRoot, printable } from "../../../lib/ca/testing/external_root.ts";
 import type { Command } from "../../../model/mod.ts";
+import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
 import { decodeSnapshot, encodeSnapshot, isTokenDead } from "../../state/mod.ts";
+import { factsOf } from "../testing/plane.ts";
 import { TestPlanes } from "../testing/managers.ts";
 import { commit, TestPlane } from "../testing/plane.ts";
 
@@ -153,4 +157,23 @@ Deno.test("a login token that a former manager has seen admits no machine", sani
   await assert.rejects(logIn(unused), { code: "token-dead" });
   await eventually(() => plane.state.rootHistory.rootNumber === 1);
   assert.deepEqual([...plane.state.operators.keys()], [used]);
+});
+
+Deno.test("a root named in a PrintableString waits until workers can read it, too", async () => {
+  await using cluster = await TestPlane.found({
+    facts: factsOf("first", { featureLevel: OWN_LEVEL }),
+  });
+  const { plane, manager: principal } = cluster;
+  const old = await cluster.member("old", "worker", { featureLevel: Level.gateway });
+  const external = await makeRoot(printable(externalRootCommand(plane.state.clusterId)));
+  const rotate = () =>
+    plane.leader().rotateRoot(
+      { principal, requestId: plane.newId(), from: null, bodyHash: "rotate" },
+      external,
+    );
+  await assert.rejects(rotate, /the agent of old cannot read/);
+  assert.equal(plane.state.rootHistory.rootNumber, 0);
+  await commit(plane, principal, DEPARTURES.removed(old.id));
+  await rotate();
+  assert.equal(plane.state.rootHistory.rootNumber, 1);
 });
