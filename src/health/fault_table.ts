@@ -193,6 +193,17 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
         `${ssh}nsenter --net=${netns} sysctl net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0`,
     }),
   },
+  "foreign-source": {
+    notice: ({ host, subject, network, ip, sandbox, port, ssh }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The workload ${subject} on ${host} sends with a foreign source address`,
+      text:
+        `${network} has dropped such packets within the last 5 minutes. The workload may send only with ${ip} ` +
+        "and its own MAC address. Floating addresses and routed subnets do not work: use an alias, or masquerade.",
+      command: `${ssh}ip netns exec ${sandbox} tcpdump -neQ in -i ${port}`,
+    }),
+  },
   "docker": {
     notice: ({ host, reason }) => ({
       subject: "workloads",
@@ -250,6 +261,18 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
 
   // Limits
 
+  "arp-table-full": {
+    notice: ({ host, ssh }) => ({
+      subject: "limits",
+      tone: "bad",
+      title: `The ARP table of ${host} is full`,
+      text:
+        "Within the last 5 minutes, the kernel had no room for a neighbour, and dropped the packets to it. The host " +
+        "and all its workloads share one limit. Raise it, and keep the setting in /etc/sysctl.d.",
+      command:
+        `${ssh}sysctl net.ipv4.neigh.default.gc_thresh2=32768 net.ipv4.neigh.default.gc_thresh3=65536`,
+    }),
+  },
   "few-descriptors": {
     notice: ({ host, share, ssh }) => ({
       subject: "limits",

@@ -80,8 +80,10 @@ function buildEndpoint(
 ): DesiredEndpoint | null {
   const endpoint = findOrdered(network.endpoints, ({ id }) => id, endpointId);
   if (endpoint?.nodeId !== here) return null;
+  const name = endpoint.name ?? endpoint.aliases[0];
   return {
     ...local,
+    ...(name === undefined ? {} : { name }),
     id: endpointId,
     ip: endpoint.ip,
     prefixLength: Cidr.parse(network.subnet).prefixLength,

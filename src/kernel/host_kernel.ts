@@ -1,5 +1,6 @@
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
+import { DropPart } from "./drop_part.ts";
 import { EndpointPart } from "./endpoint_part.ts";
 import { CONTAINER_FILTER } from "./filters/container_filter.ts";
 import { GuardSupport } from "./filters/guard_support.ts";
@@ -79,6 +80,7 @@ export class HostKernel {
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
       new EndpointPart({ host, sandboxes, applier, slicer, endpoints, tables, expect }),
+      new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
       new GatewayPart(
         new HostGateway({
           ...ofHost,

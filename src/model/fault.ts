@@ -48,6 +48,8 @@ export interface FaultArguments {
   "route-overlaps": never;
   /** The workload that is the subject forwards packets between its networks. */
   "joins-networks": "networks" | "netns";
+  /** Port security has lately dropped packets of the workload that is the subject, for their source address. */
+  "foreign-source": "network" | "ip" | "sandbox" | "port";
   /** Docker does not have all that it should. */
   "docker": "reason";
   /** The disk keeps this manager from working as one. */
@@ -58,6 +60,8 @@ export interface FaultArguments {
   "run-directory-full": "path" | "free";
   /** The agent is near its limit of open files. */
   "few-descriptors": "share";
+  /** The kernel has lately had no room for an ARP entry. */
+  "arp-table-full": never;
   /** Nothing listens at the address of `agent run --metrics`. */
   "no-metrics": "reason";
   /** A part of the agent could not look for its faults. */

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { NetworkView } from "../../src/protocol/schema/mod.ts";
 import { type Cluster, withCluster, type Workload } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { Capture } from "../lab/traffic/capture.ts";
 import { FORGED_PORT, forgedVxlan } from "../lab/traffic/forged_frame.ts";
 
@@ -31,7 +32,7 @@ class Scene {
     const reds: Workload[] = [];
     const blues: Workload[] = [];
     for (const [index, host] of cluster.hosts.entries()) {
-      reds.push(await host.addWorkload(`red${index + 1}`, ["red"]));
+      reds.push(await host.addWorkload(`red${index + 1}`, ["red"], { name: `red${index + 1}` }));
       blues.push(await host.addWorkload(`blue${index + 1}`, ["blue"]));
     }
     return new Scene(cluster, red, reds, blues);
@@ -84,6 +85,7 @@ Deno.test(
     withCluster(3, async (cluster) => {
       const scene = await Scene.build(cluster);
       await t.step("workloads of one network reach each other across hosts", () => reach(scene));
+      await t.step("doctor names a workload that uses a second address", () => addAddress(scene));
       await t.step(
         "with an address of the other network's subnet, a workload reaches nothing there",
         () => scene.attack(() => stealAddresses(scene)),
@@ -115,6 +117,20 @@ async function reach({ reds, blues }: Scene): Promise<void> {
       }
     }
   }
+}
+
+async function addAddress({ reds }: Scene): Promise<void> {
+  const [user, other] = [at(reds, 1), at(reds, 2)];
+  // Dropped too, but no foreign address.
+  await other.tries("ping -c 1 -W 0.1 -I eth0 ff02::1");
+  await user.sh(`ip address add 10.64.0.200/32 dev eth0
+    ping -c 1 -W 0.1 -I 10.64.0.200 ${other.ip} || :
+    ip address del 10.64.0.200/32 dev eth0`);
+  const named = async ({ host }: Workload) =>
+    (await host.agent("doctor")).stdout.match(/\S+ on \S+(?= sends with a foreign source)/g);
+  await waitFor("the manager to name it", async () => await named(at(reds, 0)) !== null);
+  assert.deepEqual(await named(at(reds, 0)), ["red2 on host2"]);
+  assert.equal(await named(other), null);
 }
 
 /** Pings these addresses. No ping may be answered. */

@@ -9,6 +9,8 @@
  *     type filter hook ingress device "epabcdefghijklm" priority 0
  *     ether type ip ether saddr 02:… ip saddr 10.64.0.2 accept
  *     ether type arp ether saddr 02:… arp saddr ether 02:… arp saddr ip 10.64.0.2 accept
+ *     ether type ip ip saddr != 0.0.0.0 counter              # a foreign source address
+ *     ether type arp arp saddr ip != 0.0.0.0 counter         # 0.0.0.0 is nobody's: DHCP, IGMP, probes of ARP
  *     drop
  *   }
  * }
@@ -24,6 +26,7 @@ import { formatMac, IpAddress, type MacText } from "../../base/mod.ts";
 import {
   compareNftContent,
   type Connection,
+  dumpNftCounters,
   type NftChain,
   type NftContent,
   type NftRule,
@@ -45,6 +48,8 @@ export const PORT_TABLES = "netdev";
 
 const ETH_P_IP = 0x0800;
 const ETH_P_ARP = 0x0806;
+const UNSPECIFIED = IpAddress.parse("0.0.0.0");
+const CHAIN = "ingress";
 
 const { etherType, etherSaddr, ipSaddr, arpSaddrEther, arpSaddrIp } = packetField;
 
@@ -65,9 +70,11 @@ export function portTable(port: string, { mac, ip }: Sender): NftTable {
       { field: arpSaddrIp, is: address },
       "accept",
     ],
+    [{ field: etherType, is: ETH_P_IP }, { field: ipSaddr, isNot: UNSPECIFIED }, "counter"],
+    [{ field: etherType, is: ETH_P_ARP }, { field: arpSaddrIp, isNot: UNSPECIFIED }, "counter"],
     ["drop"],
   ];
-  const chain: NftChain = { name: "ingress", hook: "ingress", device: port, priority: 0, rules };
+  const chain: NftChain = { name: CHAIN, hook: "ingress", device: port, priority: 0, rules };
   return { family: PORT_TABLES, name: port, sets: [], chains: [chain] };
 }
 
@@ -87,6 +94,12 @@ export async function readSenders(
     await pause();
   }
   return senders;
+}
+
+/** Number of packets that a port has dropped for a foreign source address. @throws {NetlinkError} */
+export function countForeign(connection: Connection, port: string): bigint {
+  return connection.dump(dumpNftCounters({ family: PORT_TABLES, name: port }, CHAIN)).flat()
+    .reduce((sum, { packets }) => sum + packets, 0n);
 }
 
 /** Takes the addresses from the first rule, and then compares the whole table with the one that they make. */

@@ -1,11 +1,14 @@
-import { deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
+import { deleteNftTable, NetlinkError, replaceNftTable } from "../../lib/netlink/mod.ts";
 import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
-import { PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
+import { RisingCount } from "../round/rising_count.ts";
+import { countForeign, PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
 
 /** The tables of the ports in a sandbox that is open. The kernel keeps them when this is closed. */
 export class PortTables {
   readonly #tables: KeptTables;
   #senders = new Map<string, Sender | null>();
+  /** Packets with a foreign source address, by port. */
+  readonly #foreign = new Map<string, RisingCount>();
 
   /** @param onNews called when a different program has changed a table */
   constructor(host: Host, namespace: Namespace, onNews: () => void) {
@@ -35,12 +38,32 @@ export class PortTables {
   set(port: string, sender: Sender): void {
     this.#tables.connection.transact(replaceNftTable(portTable(port, sender)));
     this.#senders.set(port, sender);
+    this.#foreign.set(port, new RisingCount(0n));
   }
 
   /** Deletes the table of a port that is gone. @throws {NetlinkError} */
   delete(port: string): void {
     this.#tables.connection.transact([deleteNftTable({ family: PORT_TABLES, name: port })]);
     this.#senders.delete(port);
+    this.#foreign.delete(port);
+  }
+
+  /** Reads how many packets a port has dropped for a foreign source address. */
+  count(port: string, nowMs: number): void {
+    if (!this.#senders.get(port)) return;
+    const foreign = this.#foreign.get(port) ?? new RisingCount();
+    this.#foreign.set(port, foreign);
+    try {
+      foreign.note(countForeign(this.#tables.connection, port), nowMs);
+    } catch (error) {
+      // The table was just deleted, and a notification is about to say so.
+      if (!(error instanceof NetlinkError)) throw error;
+    }
+  }
+
+  /** Whether {@linkcode count} has lately found such packets. */
+  hasDropped(port: string, nowMs: number): boolean {
+    return this.#foreign.get(port)?.hasRisen(nowMs) ?? false;
   }
 
   /** Stops watching. */

@@ -64,6 +64,8 @@ export interface NameServerAddress {
 export interface DesiredEndpoint {
   /** Its id in the cluster's state. */
   readonly id: Id;
+  /** What people call the workload: its name, or else its first alias. */
+  readonly name?: string;
   /** The network it is on. */
   readonly networkId: Id;
   /** Its address in the network. */

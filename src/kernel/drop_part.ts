@@ -1,0 +1,88 @@
+import { isDeepStrictEqual } from "node:util";
+import type { Clock } from "../base/mod.ts";
+import type { KnownFault } from "../model/mod.ts";
+import type { Host } from "./access/mod.ts";
+import type { PortTables } from "./filters/port_tables.ts";
+import { portName, sandboxName } from "./names.ts";
+import type { Desired, DesiredEndpoint } from "./round/desired.ts";
+import type { KernelPart } from "./round/kernel_part.ts";
+import { RisingCount } from "./round/rising_count.ts";
+
+/** Maximum number of ports whose counters one poll reads. Each costs a request, so the ports take turns. */
+const PORTS_PER_POLL = 32;
+
+/** What a {@linkcode DropPart} works with. */
+export interface DropPartOptions {
+  readonly host: Pick<Host, "readHostNetFile">;
+  readonly clock: Pick<Clock, "monotonicMs">;
+  /** The tables of a sandbox's ports; undefined when it is not open. */
+  readonly tablesOf: (sandbox: string) => Pick<PortTables, "count" | "hasDropped"> | undefined;
+}
+
+/** Finds packets of workloads that the kernel drops in silence: for a foreign source address, or for a full ARP table. */
+export class DropPart implements KernelPart {
+  readonly #options: DropPartOptions;
+  readonly #tableFulls = new RisingCount();
+  /** Index of the first endpoint that the next poll reads. */
+  #turn = 0;
+  #faults: readonly KnownFault[] = [];
+  #hasNews = false;
+
+  constructor(options: DropPartOptions) {
+    this.#options = options;
+  }
+
+  get hasWork(): boolean {
+    return this.#hasNews;
+  }
+
+  poll(desired: Desired): readonly string[] {
+    const nowMs = this.#options.clock.monotonicMs();
+    const faults = [...this.#findForeignSources(desired, nowMs), ...this.#findFullTable(nowMs)];
+    this.#hasNews ||= !isDeepStrictEqual(faults, this.#faults);
+    this.#faults = faults;
+    return [];
+  }
+
+  faults(): readonly KnownFault[] {
+    return this.#faults;
+  }
+
+  endRound(): void {
+    this.#hasNews = false;
+  }
+
+  #findForeignSources({ networks, endpoints }: Desired, nowMs: number): KnownFault[] {
+    const names = new Map(networks.map(({ id, name }) => [id, name]));
+    const first = this.#turn < endpoints.length ? this.#turn : 0;
+    this.#turn = first + PORTS_PER_POLL;
+    return endpoints.flatMap((endpoint, at) => {
+      const network = names.get(endpoint.networkId) ?? "";
+      const tables = this.#options.tablesOf(sandboxName(network));
+      const port = portName(endpoint.id);
+      if (at >= first && at < this.#turn) tables?.count(port, nowMs);
+      return tables?.hasDropped(port, nowMs) ? [foreignSource(endpoint, network)] : [];
+    });
+  }
+
+  #findFullTable(nowMs: number): KnownFault[] {
+    // The table is one for all namespaces. Only the machine's first namespace has this file.
+    const text = this.#options.host.readHostNetFile("stat/arp_cache");
+    if (text !== null) this.#tableFulls.note(readTableFulls(text), nowMs);
+    return this.#tableFulls.hasRisen(nowMs)
+      ? [{ code: "arp-table-full", subject: null, arguments: {} }]
+      : [];
+  }
+}
+
+function foreignSource({ id, ip, name }: DesiredEndpoint, network: string): KnownFault {
+  const values = { network, ip, sandbox: sandboxName(network), port: portName(id) };
+  return { code: "foreign-source", subject: name ?? ip, arguments: values };
+}
+
+/** How often the kernel had no room for a neighbour. After the titles, each processor has a line of hexadecimal figures. */
+function readTableFulls(text: string): bigint {
+  const [titles = [], ...lines] = text.trim().split("\n").map((line) => line.trim().split(/\s+/));
+  const column = titles.indexOf("table_fulls");
+  return lines.reduce((sum, figures) => sum + BigInt(`0x${figures[column] ?? 0}`), 0n);
+}
