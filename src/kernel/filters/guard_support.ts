@@ -94,7 +94,7 @@ export class GuardSupport implements KernelPart {
     const lack = network.mayBeUnguarded ? null : this.#describeLack(network);
     return lack === null
       ? null
-      : `${lack}. Install nf_tables for this kernel (Linux 5.7 or newer), or allow it: ` +
+      : `${lack}. Install nf_tables for this kernel (Linux 5.10 or newer), or allow it: ` +
         `agent network update ${network.name} --allow-unguarded ${this.#host.hostname()}`;
   }
 

@@ -22,7 +22,7 @@ export async function probeGateway(host: Host): Promise<string> {
     const lack = await findTableLack(host, namespace, EXAMPLES);
     if (lack === null) return "ok";
     return `the host's kernel does not support the nftables rules that translate addresses (${lack}): install ` +
-      "nf_tables and its NAT for this kernel (Linux 5.7 or newer)";
+      "nf_tables and its NAT for this kernel (Linux 5.10 or newer)";
   } finally {
     namespace.close();
   }
