@@ -95,7 +95,7 @@ export class HostAgent {
     });
     this.#stream = this.#openStream();
     this.#faultSources = new FaultSources(clock);
-    this.addFaults(() => joiningFaults(this.attachments()));
+    this.addFaults(() => joiningFaults(this.#joining()));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
       requests: this.#requests,
@@ -317,6 +317,12 @@ export class HostAgent {
         onRemoved();
       },
     });
+  }
+
+  /** A view searches the projection, so only these few get one. */
+  #joining(): readonly Attachment[] {
+    return this.#attachments.list().filter((record) => this.#attachments.joinsNetworks(record))
+      .map((record) => this.#view(record));
   }
 
   #view(record: AttachmentRecord): Attachment {

@@ -2,8 +2,10 @@ import { type Clock, messageOf } from "../../base/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 
-/** How long reports repeat a reading. They come in bursts, and a reading enters workloads and counts descriptors. */
+/** Minimum time for which reports repeat a reading. They come in bursts, and a reading enters workloads and counts descriptors. */
 const REUSE_MS = 2_000;
+/** How many times its own duration a reading is repeated, so that readings take at most 2 % of a large host's time. */
+const REUSE_FACTOR = 50;
 
 /** Returns the present faults of a part of the agent. */
 export type FaultSource = () => readonly KnownFault[];
@@ -13,7 +15,7 @@ export class FaultSources {
   readonly #clock: Clock;
   readonly #sources: FaultSource[] = [];
   #last: readonly KnownFault[] = [];
-  #lastAtMs = -Infinity;
+  #goodUntilMs = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -21,23 +23,26 @@ export class FaultSources {
 
   add(source: FaultSource): void {
     this.#sources.push(source);
-    this.#lastAtMs = -Infinity;
+    this.#goodUntilMs = -Infinity;
   }
 
   /** Asks all parts. A part that throws must not stop the reports, or the host would count as dead. */
   read(): readonly KnownFault[] {
-    this.#lastAtMs = this.#clock.monotonicMs();
-    return this.#last = this.#sources.flatMap((source) => {
+    const beganAtMs = this.#clock.monotonicMs();
+    this.#last = this.#sources.flatMap((source) => {
       try {
         return source();
       } catch (error) {
         return faultIf("unexamined", messageOf(error));
       }
     });
+    const tookMs = this.#clock.monotonicMs() - beganAtMs;
+    this.#goodUntilMs = beganAtMs + Math.max(REUSE_MS, REUSE_FACTOR * tookMs);
+    return this.#last;
   }
 
   /** The last reading if it is recent, or else a new one. */
   recent(): readonly KnownFault[] {
-    return this.#clock.monotonicMs() - this.#lastAtMs < REUSE_MS ? this.#last : this.read();
+    return this.#clock.monotonicMs() < this.#goodUntilMs ? this.#last : this.read();
   }
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
+import { HandClock } from "../../base/testing/clock.ts";
 import { factsOf } from "../../manager/api/testing/control.ts";
-import { systemClock } from "../../lib/sys/mod.ts";
 import type { NodeReport } from "../../model/mod.ts";
 import { faultIf, Level } from "../../protocol/mod.ts";
 import { SimulatedOverlay } from "../testing/overlay.ts";
@@ -24,8 +24,25 @@ Deno.test("a report has the list of faults only at a level that has it", () => {
 });
 
 Deno.test("a part that cannot look for its faults does not hide those of the others", () => {
-  const sources = new FaultSources(systemClock);
+  const sources = new FaultSources(new HandClock());
   sources.add(() => assert.fail("EMFILE"));
   sources.add(() => FAULTS);
   assert.deepEqual(sources.recent(), [...faultIf("unexamined", "EMFILE"), ...FAULTS]);
+});
+
+Deno.test("reports repeat a reading of faults, and a slow one for longer", () => {
+  for (const [tookMs, expected] of [[0, 30], [200, 6]] as const) {
+    const clock = new HandClock();
+    const sources = new FaultSources(clock);
+    let readings = 0;
+    sources.add(() => {
+      readings++;
+      clock.pass(tookMs);
+      return [];
+    });
+    for (const endMs = clock.monotonicMs() + 60_000; clock.monotonicMs() < endMs; clock.pass(100)) {
+      sources.recent();
+    }
+    assert.equal(readings, expected);
+  }
 });
