@@ -40,7 +40,7 @@ await withCluster(5, async (cluster) => {
     waitFor(`five rates and ${faults} faults`, async () => {
       const traffic = await manager.socket.get<TrafficView>("/v1/traffic");
       const { items } = await manager.socket.get<Page<CheckDigestView>>("/v1/checks");
-      return traffic.items.length === 4 && traffic.plainNetworks?.length === 1 &&
+      return traffic.items.length === 4 && traffic.plainNetworks?.[0]?.nodeIds.length === 3 &&
         items.every(({ finishedAt }) => finishedAt !== null) &&
         items.flatMap((check) => check.faults).length === faults;
     });

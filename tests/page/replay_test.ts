@@ -84,8 +84,8 @@ async function well(tab: Tab): Promise<void> {
   const talks = tab.find("region", "Who talks to whom");
   await shows(talks.getByRole("listitem").first(), /^host2 and host3 on shop \d+ kB\/s$/);
   await shows(
-    talks.getByRole("listitem").last(),
-    /^host1, host2 and host4 on metrics [\d.]+ kB\/s$/,
+    talks.getByRole("listitem").filter({ hasText: "metrics" }),
+    /^host1.* and host4 on metrics [\d.]+ kB\/s$/,
   );
   assert.equal(await talks.getByRole("img").locator("path.rate").count(), 4);
   await shows(tab.find("row").last(), /^host5 192\.0\.2\.5 Well worker ledger \S+ 90 days left$/);

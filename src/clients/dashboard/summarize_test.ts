@@ -92,8 +92,8 @@ Deno.test("summary: a wrong clock of the own host does not end the certificates 
   assert.deepEqual([state?.tone, certificate?.text], ["ok", "89 days left"]);
 });
 
-Deno.test("summary: idle networks take no room on the map, and two busy hosts of a plain one are a pair", () => {
-  const sight = crowd(4, 2);
+Deno.test("summary: idle networks take no room on the map, and a plain one has a pair only if it has two hosts", () => {
+  let sight = crowd(4, 2);
   const talksOf = (...plainNetworks: NetworkRate[]) =>
     summarize(
       { ...sight, details: { ...sight.details, traffic: { items: [], plainNetworks } } },
@@ -101,12 +101,14 @@ Deno.test("summary: idle networks take no room on the map, and two busy hosts of
     )
       .map?.talks.items.map(({ kind, who, what }) => [kind, who, what]);
   assert.deepEqual(talksOf(), []);
-  assert.deepEqual(
-    talksOf({ networkId: "net2", nodeIds: ["id2", "id4"], bytesPerSecond: 72_000 }),
-    [
-      ["rate", "host2 and host4", "72 kB/s"],
-    ],
-  );
+  const rate = { networkId: "net2", nodeIds: ["id2", "id3"], bytesPerSecond: 72_000 };
+  assert.deepEqual(talksOf(rate), [["shared", "host2 and host3", "72 kB/s"]]);
+  sight = crowd(2, 2);
+  assert.deepEqual(talksOf({ ...rate, nodeIds: ["id1", "id2"] }), [[
+    "rate",
+    "host1 and host2",
+    "72 kB/s",
+  ]]);
 });
 
 Deno.test("summary: it says that a single manager has no spare", () => {

@@ -55,7 +55,7 @@ function* faults(networks: readonly FoundNetwork[]): Iterable<Candidate> {
   }
 }
 
-/** The kernel counts by pair only in IPsec. But if only two hosts are busy on a plain network, they are a pair. */
+/** The kernel counts by pair only in IPsec. So a plain network has a pair's rate only if it has two hosts. */
 function* rates(
   networks: readonly FoundNetwork[],
   { items, plainNetworks = [] }: TrafficView,
@@ -67,7 +67,7 @@ function* rates(
     if (network === undefined) continue;
     const what = `${plainBytes(bytesPerSecond)}/s`;
     const weight = bytesPerSecond / (all[0]?.bytesPerSecond || Infinity);
-    yield nodeIds.length === 2
+    yield network.view.encrypted || network.members.size === 2
       ? { kind: "rate", network, nodeIds, what, weight }
       : { kind: "shared", network, nodeIds, what, weight: 0 };
   }
