@@ -61,8 +61,8 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/dataplane": "host:type host/names:type kernel kernel/access kernel/ipsec:type",
   "host/underlay": "host host/counters kernel protocol lib/sys",
   "host/counters": "host:type kernel:type kernel/ipsec lib/esp lib/netlink lib/sys",
-  "host/names": "host:type host/files host/machine kernel protocol lib/sys",
-  "host/docker": "host host/dataplane host/names protocol lib/netlink lib/sys",
+  "host/names": "host:type host/files host/machine kernel protocol lib/netlink lib/sys",
+  "host/docker": "host host/dataplane host/names protocol lib/sys",
   "host/metrics": "health kernel:type protocol/http:type",
   "host/service": "host/files lib/sys",
 

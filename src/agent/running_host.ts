@@ -19,7 +19,9 @@ import {
   hostResolver,
   LastingNames,
   MachineNameService,
+  nameFaults,
   NameServer,
+  PodmanResolvers,
   readResolverSettings,
   ResolvConfWatch,
 } from "../host/names/mod.ts";
@@ -112,7 +114,10 @@ export async function startHost(
   });
   const overlay = new ReconciledOverlay(
     { host, ...ports, keys: bootKeys, names, gatewayProbe },
-    (status) => agent.overlayChanged(status),
+    (status) => {
+      agent.overlayChanged(status);
+      podman.changed();
+    },
   );
   const trimming = setInterval(returnFreeMemory, TRIM_MS);
   const description = new HostDescription({
@@ -173,11 +178,13 @@ export async function startHost(
       });
     },
   });
+  const podman = new PodmanResolvers(watcher, nameServer, () => agent.attachments());
   const announcements = new Announcements({ addresses, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));
   agent.addFaults(() => resourceFaults(readResources(options)));
+  agent.addFaults(() => nameFaults(nameServer, podman));
   agent.addFaults(() => dockerFaults(docker.status()));
   return {
     agent,
@@ -206,6 +213,7 @@ export async function startHost(
       announcements.close();
       paths.close();
       resolvConf.close();
+      podman.close();
       await overlay.close();
       clearInterval(trimming);
       await watcher.close();

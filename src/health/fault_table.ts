@@ -204,6 +204,25 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}ip netns exec ${sandbox} tcpdump -neQ in -i ${port}`,
     }),
   },
+  "name-clash": {
+    notice: ({ host, subject, name, network, hidden }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The workload ${subject} has two networks with the name ${name}`,
+      text: `On ${host}, it gets ${name} of ${network}, and not the different one of ${hidden}. ` +
+        "Rename one of the two, or take the workload off one network.",
+    }),
+  },
+  "bridge-names": {
+    notice: ({ host, subject, reason }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The container ${subject} on ${host} may miss the names of one of its networks`,
+      text: `Names of a bridge of Podman beside those of the cluster need Linux 5.13. ${
+        sentence(reason)
+      }`,
+    }),
+  },
   "docker": {
     notice: ({ host, reason }) => ({
       subject: "workloads",

@@ -50,6 +50,10 @@ export interface FaultArguments {
   "joins-networks": "networks" | "netns";
   /** Port security has lately dropped packets of the workload that is the subject, for their source address. */
   "foreign-source": "network" | "ip" | "sandbox" | "port";
+  /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */
+  "name-clash": "name" | "network" | "hidden";
+  /** The agent cannot answer in the Podman container that is the subject, which is on a bridge with names, too. */
+  "bridge-names": "reason";
   /** Docker does not have all that it should. */
   "docker": "reason";
   /** The disk keeps this manager from working as one. */

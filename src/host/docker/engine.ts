@@ -27,11 +27,24 @@ const container = z.object({
   State: z.object({ Error: z.string() }),
   HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
   NetworkSettings: z.object({
+    SandboxKey: z.string().nullish(),
     Networks: z.record(
       z.string(),
-      z.object({ EndpointID: z.string(), Aliases: names, DNSNames: names }),
+      z.object({
+        EndpointID: z.string(),
+        IPAddress: z.string().nullish(),
+        Aliases: names,
+        DNSNames: names,
+      }),
     ).nullish(),
   }),
+});
+const listedContainer = z.object({
+  Id: z.string(),
+  Names: names,
+  NetworkSettings: z.object({
+    Networks: z.record(z.string(), z.object({ EndpointID: z.string() })).nullish(),
+  }).nullish(),
 });
 
 /** A network as dockerd has it. */
@@ -55,6 +68,7 @@ export const engine = {
     call("POST", `/networks/${id}/disconnect`, { Container, Force: true }),
   container: async (id: string) =>
     container.nullable().parse(await call("GET", `/containers/${id}/json`)),
+  running: async () => z.array(listedContainer).parse(await call("GET", "/containers/json")),
   start: (id: string) => call("POST", `/containers/${id}/start`),
   async containers(filter: { readonly status: ["exited"] } | { readonly network: [string] }) {
     const filters = encodeURIComponent(JSON.stringify(filter));

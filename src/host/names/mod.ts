@@ -43,8 +43,11 @@ export {
   type QuerySource,
 } from "./server/name_server.ts";
 export type { Resolver } from "./server/upstream.ts";
-export { DNS_PORT } from "./dns_stream.ts";
-export { askByTcp, hostResolver, type Question, readResolverSettings } from "./host_resolver.ts";
+export type { RuntimeContainer, RuntimeNames } from "./server/runtime_names.ts";
+export { hostResolver, readResolverSettings } from "./host_resolver.ts";
+export { intercept, INTERCEPTION_PORT } from "./interception.ts";
 export { LastingNames } from "./lasting_names.ts";
-export { MachineNameService, serveDns } from "./name_service.ts";
+export { nameFaults } from "./name_faults.ts";
+export { MachineNameService } from "./name_service.ts";
+export { PodmanResolvers } from "./podman_resolvers.ts";
 export { ResolvConfWatch } from "./resolv_conf_watch.ts";

@@ -26,6 +26,8 @@ export interface NameClient {
   readonly id: Id;
   /** Its name, or else its address. */
   readonly title: string;
+  /** The node of this host. */
+  readonly nodeId: Id;
   /** All its networks, because its C library asks only one name server. The first that has a name wins. */
   readonly networks: readonly NamedNetwork[];
 }
@@ -49,6 +51,11 @@ export class Directory {
     return this.#clients.get(networkId)?.get(ip) ?? null;
   }
 
+  /** All workloads of this host. Those in a namespace with a path have that as their key. */
+  get clients(): ReadonlyMap<string, NameClient> {
+    return this.#byWorkload;
+  }
+
   /** The workload in the namespace at this path. */
   findAt(path: string): NameClient | null {
     return this.#byWorkload.get(path) ?? null;
@@ -66,7 +73,12 @@ export class Directory {
     const networks = [...new Set(found.map(({ network }) => network))];
     // Runtimes connect a container's networks in a different order at each start. Docker's resolver sorts them, too.
     if (first.isContainer) networks.sort((left, right) => left.name < right.name ? -1 : 1);
-    const client = { id: first.endpointId, title: own.name ?? own.ip, networks };
+    const client = {
+      id: first.endpointId,
+      title: own.name ?? own.ip,
+      nodeId: own.nodeId,
+      networks,
+    };
     this.#byWorkload.set(workloadOf(first), client);
     for (const { network, endpoint } of found) {
       const clients = this.#clients.get(network.id) ?? new Map();

@@ -1,12 +1,11 @@
 import type { Clock, Id } from "../../../base/mod.ts";
 import type { NetworkNames } from "./directory.ts";
+import { isContainerId } from "./runtime_names.ts";
 
 /** How long a name stays the cluster's after its workload has ended. */
 const KEPT_MS = 24 * 60 * 60 * 1000;
 /** Maximum number of such names on a host. The oldest go first. */
 const MAX_NAMES = 4096;
-/** Runtimes give each container its short id as an alias. It never comes back. */
-const CONTAINER_ID = /^[0-9a-f]{12}$/;
 
 /** A name with its network, and the time at which its workload has ended, in milliseconds since 1970. */
 export type FormerName = readonly [key: string, endedAtMs: number];
@@ -60,7 +59,8 @@ export class FormerNames {
   }
 
   #add(networkId: Id, name: string): void {
-    if (CONTAINER_ID.test(name)) return;
+    // An id never comes back.
+    if (isContainerId(name)) return;
     const key = keyOf(networkId, name);
     this.#endedAtMs.delete(key);
     this.#endedAtMs.set(key, this.#clock.nowMs());

@@ -1,6 +1,7 @@
 import type { Bytes, Clock, Id, Random } from "../../../base/mod.ts";
 import type { LocalEndpoint } from "../../../model/mod.ts";
 import { answerQuestion, type NameAnswer } from "./answer.ts";
+import { type Clash, findClashes } from "./clashes.ts";
 import { BADVERS, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
 import { type ClusterNames, Directory, type NameClient } from "./directory.ts";
 import { FormerNames } from "./former_names.ts";
@@ -14,6 +15,7 @@ import {
   writeAnswer,
   writeFailure,
 } from "./message.ts";
+import { runtimeHas, type RuntimeNames } from "./runtime_names.ts";
 import { Searches } from "./searches.ts";
 import { type Resolver, Upstream } from "./upstream.ts";
 
@@ -29,6 +31,12 @@ export interface QuerySource {
 
 /** The answer to a message; null when it deserves none. Names of the cluster are answered at once. It never rejects. */
 export type DnsReply = Bytes | null | Promise<Bytes>;
+
+/** Answers inside one container. */
+export interface ContainerServer extends Disposable {
+  /** Answers a message of the container. */
+  answer(message: Bytes, transport: DnsTransport): DnsReply;
+}
 
 /** The name servers that this host uses itself. */
 export interface HostResolver extends Resolver {
@@ -54,6 +62,8 @@ export class NameServer {
   readonly #upstream: Upstream;
   readonly #forwarder: Forwarder;
   readonly #searches: Searches;
+  /** By the path of a container's namespace. */
+  readonly #runtimes = new Map<string, RuntimeNames>();
   #directory: Directory;
 
   /** Answers nothing before the first {@linkcode NameServer.update}. */
@@ -86,27 +96,46 @@ export class NameServer {
   }
 
   /**
-   * Answers a container whose runtime has a resolver of its own. That resolver gets all questions but those for names
-   * on the container's overlay networks, because it knows the container's other networks and its choice of servers.
+   * Answers a container whose runtime has a resolver of its own, until it is disposed. That resolver gets all questions
+   * but those for the cluster's names, because it knows the container's other networks and its choice of servers.
    *
    * @param path of the container's namespace
    */
-  inFrontOf(
-    resolver: Resolver,
-    path: string,
-  ): (message: Bytes, transport: DnsTransport) => DnsReply {
+  inFrontOf(path: string, runtime: RuntimeNames, resolver: Resolver): ContainerServer {
     const upstream = new Upstream(resolver, this.#options.clock, this.#options.random);
-    return (message, transport) => {
+    this.#runtimes.set(path, runtime);
+    const answer = (message: Bytes, transport: DnsTransport): DnsReply => {
       const query = readQuery(message);
       if (query === null) return refuseOpcode(message);
       if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
+      const passOn = () => this.#forwarder.forward(upstream, query, transport, path);
       const client = this.#directory.findAt(path);
-      const answer = client && this.#find(query, client);
-      if (client !== null && answer?.code === NOERROR) {
-        return this.#write(query, transport, client, answer);
+      if (client === null) return passOn();
+      const isInDomain = runtime.domain !== undefined && query.name.endsWith(`.${runtime.domain}`);
+      // The search list has the runtime's domain and ours in any order. So the cluster's names win in both.
+      const name = isInDomain ? query.name.slice(0, -`.${runtime.domain}`.length) : query.name;
+      const found = this.#find({ ...query, name }, client);
+      const write = (answer: NameAnswer) => this.#write(query, transport, client, answer);
+      if (found?.code === NOERROR && found.name !== undefined) return write(found);
+      if (isInDomain) return passOn();
+      if (found === null) {
+        const isStranded = runtime.isClosed && !runtimeHas(runtime, name);
+        return isStranded ? this.#askHost(query, transport, client) : passOn();
       }
-      return this.#forwarder.forward(upstream, query, transport, path);
+      if (found.records.length > 0) return write(found);
+      // No workload has the name now. But a bridge may have it, or a container whose name the cluster learns late.
+      return Promise.resolve(runtime.refresh?.()).then(() =>
+        runtimeHas(runtime, name) ? passOn() : write(found)
+      );
     };
+    return { answer, [Symbol.dispose]: () => void this.#runtimes.delete(path) };
+  }
+
+  /** The names that stand for different workloads on two networks of a workload of this host. */
+  clashes(): readonly Clash[] {
+    return [...this.#directory.clients].flatMap(([path, client]) =>
+      findClashes(client, this.#runtimes.get(path)?.neighbours() ?? [])
+    );
   }
 
   #find(query: DnsQuery, client: NameClient): NameAnswer | null {

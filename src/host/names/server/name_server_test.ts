@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Bytes, Random } from "../../../base/mod.ts";
 import { HandClock } from "../../../base/testing/clock.ts";
-import type { ProjectedNetwork } from "../../../model/mod.ts";
+import type { ProjectedEndpoint, ProjectedNetwork } from "../../../model/mod.ts";
 import {
   describeReply,
   endpointOf,
@@ -13,6 +13,7 @@ import {
   TYPES,
 } from "../testing/messages.ts";
 import { NameServer } from "./name_server.ts";
+import type { RuntimeNames } from "./runtime_names.ts";
 
 const SHOP = networkOf(1, "shop", [
   endpointOf(1, 2, "web", ["www"]),
@@ -201,4 +202,60 @@ Deno.test("before the first projection there is no answer", async () => {
   const server = new NameServer({ clock: new HandClock(), random: counting(), resolver });
   const origin = { networkId: idOf(1), ip: ON_SHOP, transport: "udp" } as const;
   assert.equal(await server.answer(makeQuery("web"), origin), null);
+});
+
+/** The workload `both` as a container whose runtime has a resolver, and these containers on its bridge. */
+function startContainer(names: Omit<RuntimeNames, "neighbours">, ...bridge: readonly string[][]) {
+  const { server, update } = start();
+  const neighbours = () => bridge.map((names) => ({ network: "app", ip: "172.30.0.2", names }));
+  const { answer } = server.inFrontOf("/run/netns/both", { ...names, neighbours }, {
+    servers: () => ["127.0.0.11"],
+    ask: ({ query }) =>
+      Promise.resolve(
+        Uint8Array.from(query, (byte, at) => at === 2 ? 0x81 : at === 3 ? 0x85 : byte),
+      ),
+  });
+  const ask = async (name: string) =>
+    describeReply(await answer(makeQuery(name), "udp")).replace("REFUSED", "the runtime's");
+  return { server, update, ask };
+}
+
+Deno.test("a runtime gets all questions but those for the cluster's names", async () => {
+  const { ask, update } = startContainer({}, ["web"], ["files.example.test"]);
+  assert.equal(await ask("web"), "NOERROR A 10.64.1.2");
+  for (const name of ["web.app", "nas", "www.example"]) {
+    assert.equal(await ask(name), "the runtime's", name);
+  }
+  update(without(4));
+  assert.equal(await ask("files.example.test"), "the runtime's");
+  assert.equal(await ask("nobody.shop"), "NXDOMAIN SOA");
+});
+
+Deno.test("the name of a container that has just started again is the runtime's", async () => {
+  const names: string[] = [];
+  const refresh = () => Promise.resolve(void names.push("web"));
+  const { ask, update } = startContainer({ refresh }, names);
+  update(without(2));
+  assert.equal(await ask("web"), "the runtime's");
+});
+
+Deno.test("the cluster's names win in Podman's domain, and a closed bridge gets only its own", async () => {
+  const { ask } = startContainer({ domain: "dns.podman", isClosed: true }, ["db"]);
+  assert.equal(await ask("web.dns.podman"), "NOERROR A 10.64.1.2");
+  assert.equal(await ask("db.dns.podman"), "the runtime's");
+  assert.equal(await ask("db"), "the runtime's");
+  assert.equal(await ask("www.example"), "NOERROR");
+});
+
+Deno.test("a name of different workloads on two networks is a clash, and one workload on both is none", () => {
+  const { server, update } = startContainer({}, ["blog-db", "vault"], ["cart", "www"]);
+  const elsewhere = (endpoint: ProjectedEndpoint) =>
+    endpoint.name === "web" ? { ...endpoint, aliases: [], nodeId: idOf(2) } : endpoint;
+  const vault = { workload: "cart", name: "vault", network: "bank", hidden: "app" };
+  assert.deepEqual(server.clashes(), [vault]);
+  update({ ...SHOP, endpoints: SHOP.endpoints.map(elsewhere) });
+  assert.deepEqual(server.clashes(), [
+    { workload: "cart", name: "web", network: "shop", hidden: "bank" },
+    vault,
+  ]);
 });

@@ -3,6 +3,7 @@ import {
   AF_INET,
   EINPROGRESS,
   MSG_DONTWAIT,
+  SO_MARK,
   SO_RCVBUFFORCE,
   SO_REUSEADDR,
   SOCK_CLOEXEC,
@@ -26,6 +27,8 @@ export interface LocalAddress {
   readonly ip: string;
   /** 1 … 65535, or 0 for any free port. */
   readonly port: number;
+  /** The mark of the packets that are sent from it, for rules of nftables. */
+  readonly mark?: number;
 }
 
 /** Callback for received datagrams. */
@@ -147,13 +150,14 @@ export function connectTcp(from: LocalAddress, { host, port, address }: SocketAd
   return fd;
 }
 
-function openBound({ namespace, ip, port }: LocalAddress, type: number): number {
+function openBound({ namespace, ip, port, mark }: LocalAddress, type: number): number {
   const flags = type | SOCK_CLOEXEC | SOCK_NONBLOCK;
   const fd = inNamespace(namespace, () => check(libc.socket(AF_INET, flags, 0), "socket", "inet"));
   try {
     // Connections of an earlier process may still be in the state TIME_WAIT.
     if (type === SOCK_STREAM) setSocketOption(fd, SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR");
     else enlargeQueue(fd);
+    if (mark !== undefined) setSocketOption(fd, SOL_SOCKET, SO_MARK, mark, "SO_MARK");
     check(libc.bind(fd, encodeAddress(ip, port), SOCKADDR_IN_BYTES), "bind", `${ip}:${port}`);
     return fd;
   } catch (error) {

@@ -1,0 +1,85 @@
+import type { Clock } from "../../base/mod.ts";
+import { inTime } from "../dataplane/mod.ts";
+import type { RuntimeContainer, RuntimeNames } from "../names/mod.ts";
+import { dockerdRuns, engine } from "./engine.ts";
+
+/** How long a look at dockerd is good for further questions. */
+const FRESH_MS = 100;
+/** The same without a question. */
+const SELDOM_MS = 2_000;
+/** dockerd answers no names on these networks. */
+const NAMELESS = ["bridge", "host", "none"];
+
+interface Container {
+  /** Of its namespace. */
+  readonly path: string;
+  /** The container on each of its networks. */
+  readonly places: readonly RuntimeContainer[];
+}
+
+/** The names that dockerd answers itself. A question to dockerd cannot find them out, because it asks outside for others. */
+export class DockerNames {
+  readonly #clock: Clock;
+  /** By id, name and endpoints. Aliases change only with the endpoint. */
+  #containers: ReadonlyMap<string, Container> = new Map();
+  #looking: Promise<unknown> | null = null;
+  #lookedAtMs = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** What dockerd knows for the container with this namespace. */
+  of(path: string): RuntimeNames {
+    return { neighbours: () => this.#neighbours(path), refresh: () => this.#refresh(FRESH_MS) };
+  }
+
+  /** Follows dockerd while no question needs that. */
+  refreshSeldom(): Promise<void> {
+    return this.#refresh(SELDOM_MS);
+  }
+
+  /** Asks dockerd. If it fails or is slow, the last names stay: the plugin reports that trouble. */
+  async #refresh(freshMs: number): Promise<void> {
+    if (this.#clock.monotonicMs() - this.#lookedAtMs < freshMs || !dockerdRuns()) return;
+    await (this.#looking ??= this.#lookInTime());
+  }
+
+  #lookInTime(): Promise<unknown> {
+    const look = this.#look().catch(() => {}).finally(() => {
+      this.#looking = null;
+      this.#lookedAtMs = this.#clock.monotonicMs();
+    });
+    return inTime(look, this.#clock);
+  }
+
+  async #look(): Promise<void> {
+    const containers = new Map<string, Container>();
+    for (const { Id, Names, NetworkSettings } of await engine.running()) {
+      const networks = Object.entries(NetworkSettings?.Networks ?? {});
+      if (networks.every(([name]) => NAMELESS.includes(name))) continue;
+      const key = [Id, Names, networks.map(([, { EndpointID }]) => EndpointID)].join();
+      const container = this.#containers.get(key) ?? await inspect(Id);
+      if (container !== null) containers.set(key, container);
+    }
+    this.#containers = containers;
+  }
+
+  #neighbours(path: string): readonly RuntimeContainer[] {
+    const all = [...this.#containers.values()];
+    const own = all.find((one) => one.path === path)?.places.map(({ network }) => network) ?? [];
+    return all.flatMap(({ places }) => places.filter(({ network }) => own.includes(network)));
+  }
+}
+
+async function inspect(id: string): Promise<Container | null> {
+  const container = await engine.container(id);
+  if (container === null) return null;
+  const { SandboxKey, Networks } = container.NetworkSettings;
+  const places = Object.entries(Networks ?? {}).filter(([network]) => !NAMELESS.includes(network))
+    .map(([network, { IPAddress, Aliases, DNSNames }]): RuntimeContainer => {
+      const names = [container.Name.replace(/^\//, ""), ...Aliases ?? [], ...DNSNames ?? []];
+      return { network, ip: IPAddress ?? "", names: names.map((name) => name.toLowerCase()) };
+    });
+  return { path: SandboxKey ?? "", places };
+}

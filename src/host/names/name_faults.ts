@@ -1,0 +1,18 @@
+import type { KnownFault } from "../../model/mod.ts";
+import type { PodmanResolvers } from "./podman_resolvers.ts";
+import type { NameServer } from "./server/name_server.ts";
+
+/** Maximum number of clashes that are reported, so that two equal stacks leave room for other faults. */
+const MAX_CLASHES = 8;
+
+/** What is wrong with the names of this host's workloads. */
+export function nameFaults(server: NameServer, podman: PodmanResolvers): readonly KnownFault[] {
+  return [
+    ...podman.problems().map(({ container, reason }): KnownFault => (
+      { code: "bridge-names", subject: container, arguments: { reason } }
+    )),
+    ...server.clashes().slice(0, MAX_CLASHES).map(({ workload, ...clash }): KnownFault => (
+      { code: "name-clash", subject: workload, arguments: clash }
+    )),
+  ];
+}
