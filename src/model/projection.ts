@@ -115,6 +115,12 @@ export interface RefusedSa {
   readonly epoch: number;
 }
 
+/** An endpoint to which a name leads only if no other endpoint has that name. */
+export interface AbsentEndpoint {
+  /** The endpoint's own. */
+  readonly id: Id;
+}
+
 /** A network as a member sees it. */
 export interface ProjectedNetwork {
   /** The network's own. */
@@ -184,6 +190,8 @@ export interface Projection {
   readonly retained: readonly RetainedNetwork[];
   /** Reports about the networks above, ordered by id. They are not in the log. */
   readonly installed: readonly InstalledNetwork[];
+  /** Endpoints with aliases whose hosts are silent, or have not reported their workloads since. Not in the log. */
+  readonly absent?: readonly AbsentEndpoint[];
   /**
    * Revision of the last removal of a network or node of which this node may have SAs; 0: there is none. By
    * reporting that it has applied this projection, the node confirms that these SAs are gone.

@@ -62,9 +62,9 @@ export class LastingNames implements NameService {
   }
 
   /** Answers with these names from now on. */
-  update({ networks }: Projection, local: readonly LocalEndpoint[]): void {
-    this.#ports.server.update({ networks }, local);
-    this.#unwritten = { networks, local };
+  update({ networks, absent = [] }: Projection, local: readonly LocalEndpoint[]): void {
+    this.#ports.server.update({ networks, absent }, local);
+    this.#unwritten = { networks, absent, local };
     this.#writes.later(WRITE_DELAY_MS);
   }
 
@@ -125,7 +125,10 @@ function keyOf({ identity }: Namespace, networkId: Id): string {
 }
 
 /** Copies field by field, because the networks of a projection have secrets. */
-function encodeNames({ networks, local }: Names, former: readonly FormerName[]): Uint8Array {
+function encodeNames(
+  { networks, absent = [], local }: Names,
+  former: readonly FormerName[],
+): Uint8Array {
   const names: Names = {
     networks: networks.map(({ id, name, internal, subnet, endpoints }) => ({
       id,
@@ -140,6 +143,7 @@ function encodeNames({ networks, local }: Names, former: readonly FormerName[]):
         nodeId,
       })),
     })),
+    absent,
     local,
     former,
   };

@@ -55,6 +55,7 @@ import { IncarnationCheck } from "./nodes/incarnation_check.ts";
 import { NodeReports } from "./nodes/node_reports.ts";
 import { NodeStreams } from "./nodes/node_streams.ts";
 import { Presence } from "./nodes/presence.ts";
+import { AbsentEndpoints } from "./nodes/absent_endpoints.ts";
 import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
 import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
@@ -82,6 +83,7 @@ export class Leader implements LeaderControl {
   readonly #traffic: TrafficWatch;
   readonly #timekeeper: Timekeeper;
   readonly #serving: ServingEndpoints;
+  readonly #absent: AbsentEndpoints;
   readonly #streams: NodeStreams;
   readonly #admission: MemberAdmission;
   readonly #certifier: Certifier;
@@ -114,12 +116,19 @@ export class Leader implements LeaderControl {
       endpoints: () => ingressEndpoints(state()),
       onChange: () => this.#streams.refreshAll(),
     });
+    this.#absent = new AbsentEndpoints({
+      clock,
+      presence: this.#presence,
+      state,
+      onChange: () => this.#streams.refreshAll(),
+    });
     this.#streams = new NodeStreams({
       clock,
       state,
       stateTimeMs: () => log.stateTimeMs(),
       installed: () => this.#keys.installed,
       serving: () => this.#serving.ids,
+      absent: (networkId) => this.#absent.on(networkId),
       onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
     });
     const isConnected = (nodeId: Id) => this.#streams.isConnected(nodeId);
@@ -294,6 +303,7 @@ export class Leader implements LeaderControl {
   /** Entries were applied: sends nodes what concerns them. */
   onApplied(results: readonly Applied[]): void {
     this.#serving.begin();
+    this.#absent.begin();
     this.#rotation.look();
     for (const applied of results) {
       const { changed } = applied;
@@ -326,6 +336,7 @@ export class Leader implements LeaderControl {
     this.#schedule.close();
     this.#checks.close();
     this.#serving.close();
+    this.#absent.close();
     this.#streams.closeAll();
     return this.#rotation.close();
   }

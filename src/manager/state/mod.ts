@@ -31,7 +31,7 @@ export { decodeEntry, encodeEntry } from "./entry.ts";
 export { dueLevel, type EntryEnvelope, type Proposal, propose } from "./proposal.ts";
 export { operatorRemainingMs } from "./authority/operators.ts";
 export { type CommandValues, valueOf } from "./outcome.ts";
-export { type PiecedProjection, project } from "./projection/project.ts";
+export { endpointsOn, hasAliases, type PiecedProjection, project } from "./projection/project.ts";
 export { ingressEndpoints } from "./projection/project_ingress.ts";
 export {
   cutInstalled,

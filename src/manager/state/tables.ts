@@ -118,6 +118,8 @@ export class Tables {
   managerCount = 0;
   /** Networks with endpoints on several nodes. */
   readonly sharedNetworks: Set<Id> = new Set();
+  /** Number of endpoints that have an alias. */
+  aliasedEndpoints = 0;
   /** The last search: until something is freed, the next one goes on from there. */
   subnetSearch: SubnetSearch | null = null;
   readonly #nodeIndex = new Map<Id, NodeIndex>();
@@ -238,6 +240,7 @@ export class Tables {
     count(network.nodes, endpoint.nodeId, 1);
     if (network.nodes.size > 1) this.sharedNetworks.add(networkId);
     node.endpoints.add(endpoint);
+    if (endpoint.aliases.length > 0) this.aliasedEndpoints++;
     this.ports.add(endpoint);
     count(node.networks, endpoint.networkId, 1);
   }
@@ -258,6 +261,7 @@ export class Tables {
     count(network.nodes, endpoint.nodeId, -1);
     if (network.nodes.size < 2) this.sharedNetworks.delete(endpoint.networkId);
     node.endpoints.delete(endpoint);
+    if (endpoint.aliases.length > 0) this.aliasedEndpoints--;
     this.ports.delete(endpoint);
     count(node.networks, endpoint.networkId, -1);
   }

@@ -266,6 +266,7 @@ export const projection = named(
         except: refusedSas,
       })),
     })),
+    absent: z.array(modelShape("AbsentEndpoint", { id })).optional(),
     goneUpTo: wholeNumber,
     digest: z.string(),
   }),

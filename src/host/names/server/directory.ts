@@ -1,5 +1,10 @@
 import { Cidr, findOrdered, type Id, IpAddress } from "../../../base/mod.ts";
-import type { LocalEndpoint, ProjectedEndpoint, ProjectedNetwork } from "../../../model/mod.ts";
+import type {
+  LocalEndpoint,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+} from "../../../model/mod.ts";
 import { TYPE_A } from "./constants.ts";
 import type { FormerNames } from "./former_names.ts";
 import type { AnswerRecord } from "./message.ts";
@@ -15,7 +20,7 @@ export interface NetworkNames
 }
 
 /** What names need of a projection. */
-export interface ClusterNames {
+export interface ClusterNames extends Pick<Projection, "absent"> {
   /** The networks of this host. */
   readonly networks: readonly NetworkNames[];
 }
@@ -40,8 +45,14 @@ export class Directory {
   readonly #byWorkload = new Map<string, NameClient>();
 
   /** `local` has the endpoints of this host, which tell its workloads apart. The oldest come first. */
-  constructor({ networks }: ClusterNames, local: readonly LocalEndpoint[], former: FormerNames) {
-    this.#networks = new Map(networks.map((one) => [one.id, new NamedNetwork(one, former)]));
+  constructor(names: ClusterNames, local: readonly LocalEndpoint[], former: FormerNames) {
+    const { networks } = names;
+    const absent = new Set(names.absent?.map(({ id }) => id));
+    // This host knows better than a leader that has not heard it.
+    for (const { endpointId } of local) absent.delete(endpointId);
+    this.#networks = new Map(
+      networks.map((one) => [one.id, new NamedNetwork(one, former, absent)]),
+    );
     const workloads = Map.groupBy(local, workloadOf);
     for (const endpoints of workloads.values()) this.#addClient(endpoints);
   }
@@ -101,18 +112,24 @@ export class NamedNetwork {
   readonly #subnet: Cidr;
   readonly #endpoints: NetworkNames["endpoints"];
   readonly #former: FormerNames;
+  readonly #absent: ReadonlySet<Id>;
   /** Made by the first question: most projections are replaced before one comes. */
   #holders: ReadonlyMap<string, readonly NamedEndpoint[]> | null = null;
   /** Of the names that were asked for. */
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
-  constructor({ id, name, internal, subnet, endpoints }: NetworkNames, former: FormerNames) {
+  constructor(
+    { id, name, internal, subnet, endpoints }: NetworkNames,
+    former: FormerNames,
+    absent: ReadonlySet<Id>,
+  ) {
     this.id = id;
     this.name = name;
     this.internal = internal;
     this.#subnet = Cidr.parse(subnet);
     this.#endpoints = endpoints;
     this.#former = former;
+    this.#absent = absent;
   }
 
   /** The endpoints of each name and alias. */
@@ -126,7 +143,9 @@ export class NamedNetwork {
     if (known !== undefined) return known;
     const holders = this.holders.get(name);
     if (holders === undefined) return [];
-    const records = holders.map(({ ip }) => ({
+    const living = holders.filter(({ id }) => !this.#absent.has(id));
+    // The workloads of a silent host may well run: its agent can be stopped, or cut off from the managers only.
+    const records = (living.length > 0 ? living : holders).map(({ ip }) => ({
       type: TYPE_A,
       data: IpAddress.parse(ip).toBytes(),
     }));

@@ -141,6 +141,21 @@ Deno.test("the first network of a workload wins, and for a container the first b
   assert.equal(await start({ isContainer: true }).ask(ON_BOTH, "web"), "NOERROR A 10.64.2.2");
 });
 
+Deno.test("a name leads to silent hosts only while no living one has it", async () => {
+  const { ask, server } = start();
+  const silent = (...lasts: readonly number[]) => {
+    const absent = lasts.map((last) => ({ id: idOf(1000 + last) }));
+    server.update({ networks: [SHOP], absent }, [localOf("client", 1, 4)]);
+    return ask("10.64.1.4", "www");
+  };
+  assert.equal(await silent(2), "NOERROR A 10.64.1.3");
+  assert.equal(await ask("10.64.1.4", "web"), "NOERROR A 10.64.1.2");
+  assert.equal(await silent(2, 3), "NOERROR A 10.64.1.2 A 10.64.1.3");
+  // The leader has not heard this host yet.
+  server.update({ networks: [SHOP], absent: [{ id: idOf(1002) }] }, [localOf("web", 1, 2)]);
+  assert.equal(await ask(ON_SHOP, "www"), "NOERROR A 10.64.1.3 A 10.64.1.2");
+});
+
 const DAY_MS = 24 * 60 * 60 * 1000;
 const without = (last: number): ProjectedNetwork => ({
   ...SHOP,

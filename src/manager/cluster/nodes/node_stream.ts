@@ -68,8 +68,8 @@ export class NodeStream {
   refresh(): void {
     if (this.#closed || !this.#acknowledged || this.#isBehind()) return;
     const state = this.#options.state();
-    const { installed, serving } = this.#options;
-    const projection = project(state, this.#nodeId, installed(), serving());
+    const { installed, serving, absent } = this.#options;
+    const projection = project(state, this.#nodeId, installed(), serving(), absent);
     if (projection === null) return this.close();
     const about = { managers: managerAddresses(state), isRootExposed: isRootExposed(state) };
     const managersText = JSON.stringify(about);

@@ -1,4 +1,4 @@
-import { type Bytes, type Clock, type Id, Slicer } from "../../../base/mod.ts";
+import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
 import type { CheckOrder } from "../../../model/mod.ts";
 import type { ClusterState, InstalledSource, PiecedProjection } from "../../state/mod.ts";
 import { NodeStream } from "./node_stream.ts";
@@ -20,6 +20,8 @@ export interface NodeStreamsOptions {
   readonly installed: () => InstalledSource;
   /** The endpoints that get new connections to ports of every host. */
   readonly serving: () => ReadonlySet<Id>;
+  /** The endpoints of a network whose hosts are silent; absent: there are none. */
+  readonly absent?: (networkId: Id) => readonly Piece[];
   /** Called with each projection that is sent. */
   readonly onSent: (nodeId: Id, projection: PiecedProjection) => void;
 }

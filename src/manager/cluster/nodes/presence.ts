@@ -73,11 +73,16 @@ export class Presence {
    */
   serves({ id, nodeId }: Pick<Endpoint, "id" | "nodeId">): boolean | null {
     const sighting = this.#sightings.get(nodeId);
-    const silentSinceMs = sighting?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
-    if (this.#clock.monotonicMs() - silentSinceMs >= SILENCE_MS) return false;
+    if (this.isSilent(nodeId)) return false;
     if (sighting === undefined) return null;
     if (sighting.report.attached.includes(id)) return true;
     return sighting.report.applied === null ? null : false;
+  }
+
+  /** Whether this leader has waited in vain for a report of the node. */
+  isSilent(nodeId: Id): boolean {
+    const sinceMs = this.#sightings.get(nodeId)?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
+    return this.#clock.monotonicMs() - sinceMs >= SILENCE_MS;
   }
 
   /** How the node's clock differs from this leader's, if it has reported recently. */

@@ -1,5 +1,5 @@
 import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
-import type { ProjectedEndpoint, Projection } from "../../../model/mod.ts";
+import type { Endpoint, ProjectedEndpoint, Projection } from "../../../model/mod.ts";
 import { overlayMtuBytes, type PublishedPorts } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import { enforces } from "../levels.ts";
@@ -29,12 +29,14 @@ const NO_ENDPOINTS: ReadonlySet<Id> = new Set();
  * and each piece is made once for all members: with 1,000 members, a new endpoint changes 1,000 projections.
  *
  * @param serving the endpoints behind ports of every host that are known to serve; pass the same object until they change
+ * @param absentOn the endpoints of a network whose hosts are silent
  */
 export function project(
   state: ClusterState,
   nodeId: Id,
   source: InstalledSource,
   serving: ReadonlySet<Id> = NO_ENDPOINTS,
+  absentOn: (networkId: Id) => readonly Piece[] = () => [],
 ): PiecedProjection | null {
   const { tables } = internalsOf(state);
   const node = tables.nodes.get(nodeId);
@@ -49,6 +51,7 @@ export function project(
   const installed = ids.flatMap((networkId) => source.installed(networkId) ?? []);
   const ingress = projectIngress(tables, serving);
   const addresses = projectSubnets(tables);
+  const absent = ids.flatMap((networkId) => absentOn(networkId));
   const goneUpTo = tables.keys.goneUpTo(nodeId);
   const content = {
     v: 2,
@@ -72,10 +75,21 @@ export function project(
     ingressHosts: namePieces(ingress.hosts),
     retained: namePieces(retained),
     installed: namePieces(installed),
+    ...(absent.length > 0 && { absent: namePieces(absent) }),
     goneUpTo,
   };
   const pieces = [...networks, ingress.ports, ...ingress.hosts, ...retained, ...installed];
-  return { ...makePiece([content], [addresses, ...pieces]), goneUpTo };
+  return { ...makePiece([content], [addresses, ...pieces, ...absent]), goneUpTo };
+}
+
+/** The endpoints of a node, ordered by id. */
+export function endpointsOn(state: ClusterState, nodeId: Id): readonly Endpoint[] {
+  return internalsOf(state).tables.nodeIndex(nodeId).endpoints.ordered();
+}
+
+/** Whether an endpoint of the cluster has an alias. */
+export function hasAliases(state: ClusterState): boolean {
+  return internalsOf(state).tables.aliasedEndpoints > 0;
 }
 
 function projectNetwork(tables: Tables, networkId: Id): Piece {

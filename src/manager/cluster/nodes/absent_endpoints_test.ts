@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import type { Id } from "../../../base/mod.ts";
+import { HandClock } from "../../../base/testing/clock.ts";
+import { reportOf, type TestMember, TestPlane } from "../testing/plane.ts";
+import { TestReader } from "../testing/reader.ts";
+
+Deno.test("members learn which endpoints a silent host has, until it reports their workloads again", async () => {
+  const clock = new HandClock();
+  await using cluster = await TestPlane.found({ clock });
+  const [living, dying] = [await cluster.member("living"), await cluster.member("dying")];
+  const [shop, bank] = [await cluster.network("shop"), await cluster.network("bank")];
+  const api = { aliases: ["api"] };
+  await cluster.endpoint(shop.id, living.id, undefined, api);
+  const first = await cluster.endpoint(shop.id, dying.id, undefined, api);
+  const second = await cluster.endpoint(shop.id, dying.id, undefined, api);
+  await cluster.endpoint(shop.id, dying.id, "alone");
+  await cluster.endpoint(bank.id, dying.id, undefined, api);
+  const stream = await TestReader.open(cluster, living.id);
+  let projection = await stream.projection();
+  const report = ({ id, facts }: TestMember, received: string, ...attached: Id[]) =>
+    cluster.plane.leader().report(id, reportOf(facts, { received, applied: received, attached }));
+  const absentAfter = async (seconds: number) => {
+    for (let second = 0; second < seconds; second++) {
+      await report(living, projection.digest);
+      clock.pass(1_000);
+    }
+    projection = await stream.projection();
+    return projection.absent?.map(({ id }) => id);
+  };
+  assert.equal(projection.absent, undefined);
+  await report(dying, "digest", first, second);
+  assert.deepEqual(await absentAfter(10), [first, second].sort());
+  await report(dying, "digest", first);
+  assert.deepEqual(await absentAfter(1), [second]);
+  await report(dying, "digest", first, second);
+  assert.equal(await absentAfter(1), undefined);
+});
