@@ -24,11 +24,21 @@ export function isName(text: string): boolean {
 }
 
 /**
- * Whether `text` can be the name or an alias of an endpoint: as {@linkcode isName}, but underscores may stand for
+ * Whether `text` can be the name of an endpoint: as {@linkcode isName}, but underscores may stand for
  * hyphens. Names of containers often have them, and resolvers accept them (RFC 2181 section 11).
  */
 export function isEndpointName(text: string): boolean {
   return isName(text.replaceAll("_", "-"));
+}
+
+/** Maximum length of a domain name as text (RFC 1035 section 2.3.4). */
+const MAX_DOMAIN_CHARACTERS = 253;
+
+/** Whether `text` can be an alias of an endpoint: such a name, or a domain name like `files.example.com`. */
+export function isAlias(text: string): boolean {
+  if (!text.includes(".")) return isEndpointName(text);
+  return text.length <= MAX_DOMAIN_CHARACTERS &&
+    text.split(".").every((label) => /^[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$/.test(label));
 }
 
 /** Whether `text` can be the login name of a person: 1 to 64 letters, digits and `._@-`. */

@@ -29,6 +29,7 @@ import { Reporter } from "./report/reporter.ts";
 import type { OpenLease } from "./workloads/attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore } from "./workloads/attachment_store.ts";
 import { Attachments } from "./workloads/attachments.ts";
+import { possibleAliases } from "./workloads/aliases.ts";
 import { viewAttachment } from "./workloads/host_views.ts";
 
 /** A node's half of the agent: one for each host, managers included. */
@@ -181,8 +182,17 @@ export class HostAgent {
 
   /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
   async attach(request: AttachRequest): Promise<Attachment> {
-    const record = await this.#attachments.attach(request.request, request);
+    let asked = request.request;
+    if (asked.container !== undefined && asked.aliases?.some((alias) => alias.includes("."))) {
+      asked = { ...asked, aliases: await this.possibleAliases(asked.aliases) };
+    }
+    const record = await this.#attachments.attach(asked, request);
     return this.#view(record);
+  }
+
+  /** Those aliases of a container that the cluster can have. The container starts without the others. @throws {HostError} */
+  possibleAliases(aliases: readonly string[]): Promise<readonly string[]> {
+    return possibleAliases(aliases, this.#reporter);
   }
 
   /** Opens a lease of an attachment. Closing it only triggers a check of the workload. */

@@ -46,6 +46,7 @@ export class Reporter {
   #meter: RateMeter | null = null;
   #refusal: string | null = null;
   #level = UNNAMED_LEVEL;
+  #knowsLevel = false;
 
   /** Nothing is sent before the first {@linkcode Reporter.send}. */
   constructor(options: ReporterOptions) {
@@ -59,6 +60,11 @@ export class Reporter {
   /** The cluster's format level, as the leader last named it. */
   get level(): number {
     return this.#level;
+  }
+
+  /** Whether a leader has answered a report of this process. */
+  get knowsLevel(): boolean {
+    return this.#knowsLevel;
   }
 
   /** Why the leader has found the last report invalid, and the remedy; or null. */
@@ -88,6 +94,7 @@ export class Reporter {
   #setLevel(level: number): void {
     if (level !== this.#level) this.sendSoon();
     this.#level = level;
+    this.#knowsLevel = true;
   }
 
   #rates(): Pick<NodeReport, "peerRates" | "plainRates"> {

@@ -25,6 +25,12 @@ interface FeatureOf<Subject> extends Feature {
   isIn(subject: Subject): boolean;
 }
 
+const DOTTED_ALIAS: Feature = { level: Level.names, what: "An alias with a dot" };
+
+function hasDottedAlias({ aliases = [] }: { readonly aliases?: readonly string[] }): boolean {
+  return aliases.some((alias) => alias.includes("."));
+}
+
 /**
  * Each kind, field and wider value that came after level 2. The bodies have passed their checks. A command without a
  * row here would be written while older managers would stop at it, or skip it.
@@ -52,7 +58,11 @@ const COMMAND_FEATURES: {
     level: Level.names,
     what: "An endpoint with more than 32 published ports",
     isIn: ({ endpoints }) => endpoints.some(({ ports = [] }) => ports.length > 32),
+  }, {
+    ...DOTTED_ALIAS,
+    isIn: ({ endpoints }) => endpoints.some(hasDottedAlias),
   }],
+  "endpoint.rename": [{ ...DOTTED_ALIAS, isIn: hasDottedAlias }],
 };
 
 /** A property of a network that a host below its level would ignore, and so let more pass than it should. */

@@ -237,3 +237,26 @@ Deno.test("a feature above the cluster's level is refused, with the managers to 
   assert.equal(old.apply(command).outcome.ok, false);
   assert.equal(raised.apply(command).outcome.ok, true);
 });
+
+Deno.test("an alias with dots needs the level of names, and outlasts a snapshot", () => {
+  const longest = [63, 63, 63, 61].map((length) => "a".repeat(length)).join(".");
+  const aliases = [..."abcdefgh"].map((letter) => longest.replace("a", letter));
+  const endpoint = { id: idOf("files"), networkId: NETWORK.id, nodeId: idOf("host1"), aliases };
+  const create: Command = { kind: "endpoints.create", body: { endpoints: [endpoint] } };
+  const rename: Command = {
+    kind: "endpoint.rename",
+    body: { id: endpoint.id, name: null, aliases },
+  };
+  const [old, raised] = [oldCluster(), raisedCluster()];
+  for (const talk of [old, raised]) assert.match(talk.say("network shop"), DONE);
+  for (const command of [create, rename]) {
+    assert.match(written(old, command).message, /^An alias with a dot needs format level 4.*host1/);
+    assert.ok(raised.apply(command).outcome.ok);
+  }
+  const restored = decodeSnapshot(encodeSnapshot(raised.state));
+  assert.deepEqual(restored.endpoints.get(endpoint.id)?.aliases, aliases);
+  for (const alias of [`${longest}a`, "a..b", "a.", ".a", "a.B", "a.-b", "*.a"]) {
+    const body = { ...rename.body, aliases: [alias] };
+    assert.equal(raised.apply({ ...rename, body }).outcome.ok, false, alias);
+  }
+});

@@ -2,6 +2,7 @@ import {
   Cidr,
   type Id,
   IpAddress,
+  isAlias,
   isEndpointName,
   isId,
   isName,
@@ -80,7 +81,7 @@ export const name: Check<string> = (value, at) => {
   return value;
 };
 
-/** Name or alias of an endpoint. */
+/** Name of an endpoint. */
 export const endpointName: Check<string> = (value, at) => {
   if (typeof value !== "string" || !isEndpointName(value)) {
     rejectValue(
@@ -92,8 +93,19 @@ export const endpointName: Check<string> = (value, at) => {
   return value;
 };
 
+const alias: Check<string> = (value, at) => {
+  if (typeof value !== "string" || !value.includes(".")) return endpointName(value, at);
+  if (!isAlias(value)) {
+    rejectValue(
+      at,
+      "An alias with dots has at most 253 characters, and a name between each two dots",
+    );
+  }
+  return value;
+};
+
 /** Further names of an endpoint. */
-export const aliases: Check<readonly string[]> = array(endpointName, 0, MAX_ALIASES);
+export const aliases: Check<readonly string[]> = array(alias, 0, MAX_ALIASES);
 
 /** Labels, with their keys sorted. */
 export const labels: Check<Labels> = (value, at) => {

@@ -2,7 +2,7 @@ import * as z from "zod";
 import { MAX_ALIASES } from "../../base/mod.ts";
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
 import { MAX_PUBLISHED_PORTS } from "../mod.ts";
-import { addressText, common, endpointName, id, listOf, reference } from "./parts.ts";
+import { addressText, alias, common, endpointName, id, listOf, reference } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 /** Maximum number of endpoints in a request, and of an attachment. */
@@ -40,7 +40,7 @@ export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
   ),
 );
 
-export const aliases: z.ZodType<readonly string[]> = listOf(endpointName, 0, MAX_ALIASES);
+export const aliases: z.ZodType<readonly string[]> = listOf(alias, 0, MAX_ALIASES);
 
 const chosen = {
   node: [reference.optional(), "Id or hostname; by default the node that the call comes from."],

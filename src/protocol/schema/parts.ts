@@ -64,13 +64,23 @@ export const name: z.ZodType<string> = z.string().regex(
   },
 );
 
-/** Name or alias of an endpoint, with the same rule as `isEndpointName`. */
+/** Name of an endpoint, with the same rule as `isEndpointName`. */
 export const endpointName: z.ZodType<string> = z.string().regex(
   /^(?![a-z2-7]{26}$)[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$/,
   {
     error:
       "A name is 1 to 63 of a-z, 0-9, hyphens and underscores, has a letter or digit at both " +
       "ends, and does not look like an id (26 of a-z and 2-7)",
+  },
+);
+
+/** Alias of an endpoint, with the same rule as `isAlias`. */
+export const alias: z.ZodType<string> = z.string().regex(
+  /^(?![a-z2-7]{26}$)(?!.{254})[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?)*$/,
+  {
+    error:
+      "A name is 1 to 63 of a-z, 0-9, hyphens and underscores, has a letter or digit at both " +
+      "ends, and does not look like an id (26 of a-z and 2-7). An alias can join names with dots, up to 253 characters",
   },
 );
 
