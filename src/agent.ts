@@ -4,30 +4,26 @@
  *
  * @module
  */
-import { AGENT_VERSION } from "./agent/version.ts";
-import { endProcess, type ExecHost, main, systemProcess } from "./clients/cli/mod.ts";
+import { AGENT_COMMIT, AGENT_VERSION } from "./agent/version.ts";
+import {
+  dropTrustEnvironment,
+  endProcess,
+  type ExecHost,
+  main,
+  systemProcess,
+} from "./clients/cli/mod.ts";
 
 /** Runs the command in the arguments, and ends the process with its exit code. */
 export async function runAgent(args: readonly string[]): Promise<never> {
+  dropTrustEnvironment();
   const code = await main(args, {
     process: systemProcess,
     version: AGENT_VERSION,
+    commit: AGENT_COMMIT,
     lifecycle: async () => (await import("./agent/lifecycle_port.ts")).lifecycle,
     execHost: loadExecHost,
   });
   return endProcess(code);
-}
-
-/** Variables that the single file sets for the program. A workload must not inherit them. */
-const OWN_VARIABLES = new Set([
-  "AGENT_EXECUTABLE",
-  "DENO_DIR",
-  "DENO_NO_UPDATE_CHECK",
-  "DENO_DISABLE_NODE_SHIM",
-]);
-
-function withoutOwnVariables(env: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !OWN_VARIABLES.has(name)));
 }
 
 async function loadExecHost(): Promise<ExecHost> {
@@ -37,7 +33,6 @@ async function loadExecHost(): Promise<ExecHost> {
     becomeCommand: (options) =>
       becomeCommand({
         ...options,
-        env: withoutOwnVariables(options.env),
         prepare: () => {
           using namespace = sys.openCurrentNamespace();
           prepareWorkload(namespace);

@@ -54,31 +54,24 @@ async function compressedRuntime(runtime: Runtime): Promise<string> {
   return compressed;
 }
 
-/** A directory's files as one archive; the same files give the same bytes. */
-async function archive(directory: string): Promise<Uint8Array<ArrayBuffer>> {
-  const reproducible = [
-    "--sort=name",
-    "--mtime=@0",
-    "--owner=0",
-    "--group=0",
-    "--numeric-owner",
-    "--mode=0600",
-  ];
-  const { success, stdout } = await new Deno.Command("tar", {
-    args: [...reproducible, "-C", directory, "-cf", "-", ...names(directory)],
-    stdin: "null",
-    stderr: "inherit",
-  }).output();
-  if (!success) throw new Error(`tar could not pack ${directory}`);
-  return stdout;
+/** A directory's files, each after a line with its size and name. The same files give the same bytes. */
+function archive(directory: string): Promise<Uint8Array<ArrayBuffer>> {
+  const names = [...Deno.readDirSync(directory)].map(({ name }) => name).sort();
+  return new Blob(names.flatMap((name) => {
+    // The stub cannot unpack an empty file.
+    const text = new Blob([Deno.readTextFileSync(`${directory}/${name}`) || "\n"]);
+    return [`${text.size} ${name}\n`, text];
+  })).bytes();
 }
 
-const names = (directory: string) =>
-  [...Deno.readDirSync(directory)].map(({ name }) => name).sort();
-
-/** Fills in the stub, and pads it to a fixed size, because the offsets in it depend on its length. */
+/**
+ * Fills in the stub, without the comments after its first paragraph. Pads it to a fixed size, because the offsets in
+ * it depend on its length.
+ */
 export function fillStub(stub: string, values: Readonly<Record<string, string | number>>): string {
-  const filled = stub.replace(/@([A-Z_]+)@/g, (_, name) => {
+  const head = stub.indexOf("\n\n") + 1;
+  const code = stub.slice(0, head) + stub.slice(head).replaceAll(/^ *#.*\n/gm, "");
+  const filled = code.replace(/@([A-Z_]+)@/g, (_, name) => {
     const value = values[name];
     if (value === undefined) throw new Error(`the stub has the unknown placeholder @${name}@`);
     return `${value}`;

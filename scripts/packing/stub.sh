@@ -1,8 +1,11 @@
 #!/bin/sh
 # agent @VERSION@ (@COMMIT@) for @ARCH@ Linux, in one file: this script, and behind it the compressed program
 # and runtime. It unpacks them once, into <state-dir>/runtime for root and into the user's cache otherwise,
-# and becomes the runtime. It uses only sh and Debian's Essential commands, and neither relies on the
+# and becomes the runtime. It uses only sh, coreutils, gzip and flock, and neither relies on the
 # caller's PATH nor changes it.
+
+# The build drops all further comments.
+# shellcheck disable=SC3043,SC3045 # dash, bash and BusyBox have `local` and `ulimit -S`
 
 agent_fail() {
   printf 'agent: %s\n' "$*" >&2
@@ -20,18 +23,63 @@ agent_check() {
   agent_fail "refusing to use $1: its owner and mode are $2, and must be $3:700; remove it, or name another place with --state-dir"
 }
 
-# Prints the directory of the unpacked runtime. Runs in a subshell, so nothing it sets remains.
-agent_runtime() {
-  PATH=/usr/bin:/bin:/usr/sbin:/sbin
-  umask 077
-  state=/var/lib/agent
-  while [ $# -gt 0 ] && [ "$1" != -- ]; do
+# Sets _agent_command to the command's name, and _agent_state to the directory that --state-dir names.
+agent_read_arguments() {
+  _agent_command='' _agent_state=/var/lib/agent
+  # The words after `exec` are those of a different program.
+  while [ $# -gt 0 ] && [ "$1" != -- ] && [ "$_agent_command" != exec ]; do
     case $1 in
-      --state-dir=*) state=${1#*=} ;;
-      --state-dir) [ $# -lt 2 ] || state=$2 ;;
+      --state-dir=*) _agent_state=${1#*=} ;;
+      --state-dir) [ $# -lt 2 ] || { _agent_state=$2 && shift; } ;;
+      --run-dir) [ $# -lt 2 ] || shift ;;
+      -*) ;;
+      *) _agent_command=${_agent_command:-$1} ;;
     esac
     shift
   done
+}
+
+# Notes what the command of `exec` must get, for src/lib/sys/processes/inheritance.ts. The environment comes
+# from the kernel, because the shell drops names such as `discovery.type` and adds others.
+agent_note_caller() {
+  local PATH=/usr/bin:/bin status words limit count=0
+  # The kernel takes at most 128 KiB in one variable.
+  { read -r status </proc/self/stat && { words=$(ulimit -Sn && exec base64 -w 65536); } </proc/self/environ; } ||
+    agent_fail "exec needs /proc, and the command base64 of coreutils"
+  # shellcheck disable=SC2086 # a number, then lines of base64
+  set -- $words
+  limit=$1
+  shift
+  for words; do
+    export "AGENT_CALLER_$count=$words"
+    count=$((count + 1))
+  done
+  export "AGENT_CALLER=$count $limit $status"
+}
+
+# Unsets the variables that the runtime obeys. They are meant for other programs, and could make this one load
+# code, trust further certificates, or send out telemetry.
+agent_hide_variables() {
+  local word
+  set -f
+  # A word inside a value may look like a name. To unset that name does no harm.
+  for word in $(export -p); do
+    case $word in
+      # `init` and `join` name the descriptor of --ready-fd in it.
+      DENO_EXTRA_STDIO_FDS=*) [ "$_agent_command" = run ] || unset DENO_EXTRA_STDIO_FDS ;;
+      DENO_*=* | NODE_*=* | OTEL_*=* | NPM_CONFIG_*=*)
+        word=${word%%=*}
+        case $word in *[!A-Za-z0-9_]*) ;; *) unset "$word" ;; esac
+        ;;
+    esac
+  done
+  set +f
+  unset COMPLETE SSLKEYLOGFILE
+}
+
+# Sets _agent_runtime to the directory of the unpacked runtime.
+agent_find_runtime() {
+  local PATH=/usr/bin:/bin:/usr/sbin:/sbin state="$_agent_state" base found uid
   case $state in /*) ;; *) state=$PWD/$state ;; esac
   base=$state/runtime
   # One process (stat) is enough when everything is in place, as at every start but the first. The file was
@@ -47,7 +95,7 @@ agent_runtime() {
     found=$(stat -L -c %u:%a /proc/self/ "$state" "$base" "$base/@HASH@" 2>/dev/null) || found="$found missing"
   fi
   case $found in
-    *missing) agent_unpack ;;
+    *missing) (agent_unpack) || exit 1 ;;
     *)
       # shellcheck disable=SC2086 # four words
       set -- $found
@@ -58,10 +106,15 @@ agent_runtime() {
   esac
   [ -x "$base/@HASH@/agent" ] ||
     agent_fail "cannot execute $base/@HASH@/agent: its file system may be mounted noexec; mount it exec, or name another place with --state-dir"
-  printf '%s\n' "$base/@HASH@"
+  _agent_runtime=$base/@HASH@
 }
 
+# Runs in a subshell, so nothing that it sets remains.
 agent_unpack() {
+  umask 077
+  for tool in gzip flock sha256sum; do
+    command -v $tool >/dev/null || agent_fail "the first start unpacks this file with the command $tool, which is missing: install it"
+  done
   [ "$(uname -m)" = @ARCH@ ] || agent_fail "this file is for @ARCH@ machines, and this one is $(uname -m)"
   mkdir -p "$base" || agent_fail "cannot make $base to unpack into; name another place with --state-dir"
   agent_check "$state" "$(stat -L -c %u:%a "$state")" "$uid"
@@ -79,12 +132,16 @@ agent_unpack() {
   trap 'exit 1' HUP INT TERM
   failure="could not unpack into $base: either @NEEDED_MB@ MB are not free there, or $AGENT_EXECUTABLE is damaged or was replaced meanwhile"
   mkdir "$tmp" || agent_fail "$failure"
-  tail -c +@PROGRAM_AT@ "$AGENT_EXECUTABLE" | head -c @PROGRAM_SIZE@ | gzip -dc >"$tmp/program.tar"
+  tail -c +@PROGRAM_AT@ "$AGENT_EXECUTABLE" | head -c @PROGRAM_SIZE@ | gzip -dc >"$tmp/modules"
   tail -c +@RUNTIME_AT@ "$AGENT_EXECUTABLE" | gzip -dc >"$tmp/agent"
-  printf '%s\n' '@PROGRAM_HASH@  program.tar' '@RUNTIME_HASH@  agent' |
+  printf '%s\n' '@PROGRAM_HASH@  modules' '@RUNTIME_HASH@  agent' |
     (cd "$tmp" && sha256sum -c --status 2>/dev/null) || agent_fail "$failure"
-  { mkdir "$tmp/program" && tar -xf "$tmp/program.tar" -C "$tmp/program" --no-same-owner; } || agent_fail "$failure"
-  rm "$tmp/program.tar"
+  mkdir "$tmp/program" || agent_fail "$failure"
+  # Each module follows a line with its size and name. Minimal systems have no tar.
+  while read -r size name; do
+    dd bs="$size" count=1 iflag=fullblock status=none >"$tmp/program/$name" || agent_fail "$failure"
+  done <"$tmp/modules"
+  rm "$tmp/modules"
   chmod 700 "$tmp/agent"
   [ -x "$tmp/agent" ] ||
     agent_fail "cannot execute what is in $base: its file system is mounted noexec; mount it exec, or name another place with --state-dir"
@@ -101,7 +158,10 @@ agent_unpack() {
 # The shell reads this block to its end before it runs it, because the file may be replaced meanwhile.
 {
   case $0 in /*) AGENT_EXECUTABLE=$0 ;; *) AGENT_EXECUTABLE=$PWD/$0 ;; esac
-  _agent_runtime=$(agent_runtime "$@") || exit 1
+  agent_read_arguments "$@"
+  agent_hide_variables
+  agent_find_runtime
+  [ "$_agent_command" != exec ] || agent_note_caller
   # The runtime's own caches (parsed program, V8 code) halve the time of a start.
   DENO_DIR=$_agent_runtime/cache
   DENO_NO_UPDATE_CHECK=1
@@ -110,10 +170,8 @@ agent_unpack() {
   export AGENT_EXECUTABLE DENO_DIR DENO_NO_UPDATE_CHECK DENO_DISABLE_NODE_SHIM
   # Without these options, half the resident memory of a busy agent is garbage that is not collected yet.
   _agent_memory=--max-semi-space-size=1,--optimize-for-size
-  # Only the cluster decides which peers TLS trusts.
-  unset DENO_CERT DENO_TLS_CA_STORE NODE_EXTRA_CA_CERTS NODE_TLS_REJECT_UNAUTHORIZED
   set -- "$_agent_runtime/program/main.js" "$@"
-  if [ "${2-}" = run ]; then
+  if [ "$_agent_command" = run ]; then
     # The cache of V8 code would save the agent 0.1 s once, and cost it 3 MB for months.
     set -- --no-code-cache "$@"
     # With a large state, a manager's garbage collector would go through all of it after each 8 MB. This costs 2 MB.
@@ -121,7 +179,7 @@ agent_unpack() {
   fi
   set -- "$_agent_runtime/agent" run --allow-all --v8-flags="$_agent_memory" --unstable-no-legacy-abort --quiet --no-prompt --no-config --no-lock --no-remote --no-npm \
     --cached-only "$@"
-  unset _agent_runtime _agent_memory
+  unset _agent_command _agent_state _agent_runtime _agent_memory
   exec "$@"
   exit 126
 }

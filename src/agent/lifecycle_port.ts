@@ -1,10 +1,7 @@
 import { messageOf } from "../base/mod.ts";
 import type { Lifecycle, RunOptions } from "../clients/cli/mod.ts";
 import { READY_STATUS } from "../host/service/mod.ts";
-import { dropTrustEnvironment, notifyServiceManager } from "../lib/sys/mod.ts";
-
-// Before the first connection: environment variables must not change which certificates this program trusts.
-dropTrustEnvironment();
+import { notifyServiceManager, raiseOpenFileLimit } from "../lib/sys/mod.ts";
 
 /**
  * The life of an agent on this host, for the command line. Each part is loaded only when it is needed. Code
@@ -46,6 +43,7 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
     READY_AT_LATEST_MS,
   );
   try {
+    raiseOpenFileLimit();
     const { runDaemon } = await import("./daemon.ts");
     if (await mayBegin() === "never") return 0;
     return await runDaemon({

@@ -25,6 +25,7 @@ Deno.test(
         });
 
       await step("output and exit code are the command's own", () => ownExitCode(two));
+      await step("the command inherits what it would without exec", () => inherits(two));
       await step("the command is on every requested network", () => onNetworks(two, far));
       await step("the command does not forward packets between its networks by default", () =>
         joinsNoNetworks(two, far));
@@ -56,6 +57,30 @@ Deno.test(
       );
     }),
 );
+
+/** Lines of a shell in which `EXEC` stands for `env` or for `agent exec`. Both must print the same. */
+const INHERITED = [
+  "EXEC bash --version",
+  "EXEC echo --name web --state-dir /proc/none",
+  `EXEC printf '%s|' '' 'a b' -- "$(printf 'caf\\351')" "$(printf 'caf\\350')" | od -c`,
+  "env -i EXEC /usr/bin/env",
+  `env -i discovery.type=single IFS=: PWD=/nowhere state=mine AGENT_EXECUTABLE=mine COMPLETE=bash \\
+    NODE_OPTIONS='--require dotenv/config' NODE_EXTRA_CA_CERTS=/etc/corp.pem DENO_DIR=/run/cache \\
+    DENO_V8_FLAGS=--help OTEL_DENO=true "LATIN=$(printf 'caf\\351\\n*')" EXEC /usr/bin/env | od -c`,
+  `large=$(seq 20000); env -i A="$large" B="$large" EXEC /usr/bin/env | cksum`,
+  "ulimit -Sn 1024; umask 027; EXEC sh -c 'cat /proc/self/limits; umask'",
+  "echo given | EXEC sh -c 'cat <&3; readlink /proc/self/fd/9' 3<&0 9</dev/zero </dev/null",
+  // Only the last digits of the masks, because the C library keeps signals 32 and 33 for itself.
+  "trap '' PIPE HUP; EXEC grep SigIgn /proc/self/status | cut -c 18-",
+  "EXEC grep -E 'SigIgn|SigBlk' /proc/self/status | cut -c 18-",
+];
+
+async function inherits(host: ClusterHost): Promise<void> {
+  for (const line of INHERITED) {
+    const plain = await host.sh(line.replace("EXEC ", "/usr/bin/env "));
+    assert.equal(await host.sh(line.replace("EXEC ", `${AGENT} exec red `)), plain, line);
+  }
+}
 
 async function ownExitCode(host: ClusterHost): Promise<void> {
   const script = "echo out; echo err >&2; exit 42";

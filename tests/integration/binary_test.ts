@@ -95,6 +95,7 @@ Deno.test(
       uid: "mine",
       _: "x",
       NODE_EXTRA_CA_CERTS: "/evil",
+      NODE_OPTIONS: "--require /evil",
     };
     const second = await start([agent, `--state-dir=${state}`], env);
     assert.equal(second.env.PATH, "/nowhere");
@@ -116,6 +117,8 @@ Deno.test(
       "/proc/none",
     ]);
     assert.equal(other.args.length, 6);
+    // So do those after `exec`.
+    await start([agent, "--state-dir", state, "exec", "shop", "tool", "--state-dir", "/proc/none"]);
   },
 );
 
@@ -209,6 +212,7 @@ Deno.test("it prints why it cannot unpack or run", sanitized, async (t) => {
     ], {
       PATH: "/usr/sbin:/usr/bin:/sbin:/bin",
     });
+  const without = (tool: string) => `mount --bind /dev/null "$(command -v ${tool})"`;
   await t.step("noexec", async () => {
     const { code, stderr } = await inMount(`mount -t tmpfs -o mode=700,noexec tmpfs ${state}`);
     assert.equal(code, 1);
@@ -234,6 +238,19 @@ Deno.test("it prints why it cannot unpack or run", sanitized, async (t) => {
     const { code, stderr } = await inMount(`mount -t tmpfs -o mode=700,ro tmpfs ${state}`);
     assert.equal(code, 1);
     assert.match(stderr, /agent: cannot make .*; name another place with --state-dir/);
+  });
+  await t.step("no gzip", async () => {
+    const { code, stderr } = await inMount(
+      `mount -t tmpfs -o mode=700 tmpfs ${state}; ${without("gzip")}`,
+    );
+    assert.equal(code, 1);
+    assert.match(stderr, /^agent: .* gzip, which is missing/);
+  });
+  await t.step("it needs no tar", async () => {
+    const { code, stderr } = await inMount(
+      `mount -t tmpfs -o mode=700 tmpfs ${state}; ${without("tar")}`,
+    );
+    assert.equal(code, 0, stderr);
   });
   await t.step("a file cut short", async () => {
     const { size } = Deno.statSync(agent);

@@ -32,7 +32,6 @@ export async function becomeWorkload(ports: Ports, workload: Workload): Promise<
   try {
     return host.becomeCommand({
       argv,
-      env: environmentOf(process.environment()),
       keepFds: [stream.fd],
       prepare: () => {
         const { dns } = openLease(stream, { ...attachment, pid: process.pid, lease: true });
@@ -94,15 +93,6 @@ function openLease(stream: BlockingStream, request: AttachmentRequest): Attachme
     if (response.status === 201 && response.body.includes("\n")) return JSON.parse(response.body);
     if (response.isComplete) throw refusalOf(response.status ?? 0, response.body);
   }
-}
-
-/** The user's environment, without the variables that the start of this program has added. */
-function environmentOf(
-  all: Readonly<Record<string, string>>,
-): Readonly<Record<string, string>> {
-  if (all.AGENT_EXECUTABLE === undefined) return all;
-  const { AGENT_EXECUTABLE: _, DENO_DIR: __, DENO_NO_UPDATE_CHECK: ___, ...rest } = all;
-  return rest;
 }
 
 function explained(error: unknown, program: string): unknown {

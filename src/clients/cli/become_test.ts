@@ -93,10 +93,9 @@ Deno.test(
       `exec --run-dir ${server.runDir} shop --name web --ip 10.64.0.9 --interface lan0 ` +
       "--network-alias www -p 8080:80 " +
       "--network bank,ip=10.64.1.9,interface=lan1 --network log --";
-    const shell = 'echo $$; readlink /proc/self/ns/net; echo "$KEPT$AGENT_EXECUTABLE"; exit 7';
+    const shell = 'echo $$; readlink /proc/self/ns/net; echo "$KEPT"; exit 7';
     const { code, stdout, stderr } = await run([...line.split(" "), "sh", "-c", shell], {
       KEPT: "kept",
-      AGENT_EXECUTABLE: "/usr/bin/agent",
     });
     const [pid, namespace, variables] = stdout.trim().split("\n");
     assert.deepEqual([code, stderr, variables], [7, "", "kept"]);

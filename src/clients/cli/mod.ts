@@ -35,3 +35,4 @@ export { observeSocket } from "./api/observe.ts";
 export { DEFAULT_PREFIX } from "./options.ts";
 export type * from "./ports.ts";
 export { systemProcess } from "./process.ts";
+export { dropTrustEnvironment } from "./trust_variables.ts";

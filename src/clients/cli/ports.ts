@@ -153,9 +153,7 @@ export interface BlockingStream {
 export interface BecomeOptions {
   /** The program, looked up in `PATH` unless it has a slash, and its arguments. */
   readonly argv: readonly string[];
-  /** Its whole environment. */
-  readonly env: Readonly<Record<string, string>>;
-  /** Descriptors above 2 that it inherits. */
+  /** Descriptors of this program that it inherits, besides those of the caller. */
   readonly keepFds: readonly number[];
   /** Runs in the new namespace, before the command; synchronous. */
   prepare(): void;
@@ -174,7 +172,7 @@ export interface ExecHost {
    * @param runDir directory of the agent, which restores the file when the host replaces its own
    */
   useResolvConf(text: string, runDir: string): void;
-  /** Becomes a command in a new network namespace; does not return. */
+  /** Becomes a command in a new network namespace, with the caller's environment and limits; does not return. */
   becomeCommand(options: BecomeOptions): never;
 }
 
@@ -226,6 +224,8 @@ export interface Ports {
   readonly process: Process;
   /** Version of this program. */
   readonly version: string;
+  /** The commit that it was built from, if it was built. */
+  readonly commit?: string | undefined;
   /** Loads the functions for founding, joining and running. */
   lifecycle(): Promise<Lifecycle>;
   /** Loads the functions for becoming a different command. */

@@ -92,6 +92,10 @@ export const EFD_CLOEXEC = O_CLOEXEC;
 export const EFD_NONBLOCK = 0o4000;
 export const SIGPIPE = 13;
 export const SIG_DFL = 0n;
+export const SIG_IGN = 1n;
+
+// sys/resource.h
+export const RLIMIT_NOFILE = 7;
 
 // asm-generic/unistd.h; numbers since 424 are the same on every architecture. Called by number, because
 // only glibc 2.36 and newer have a wrapper.

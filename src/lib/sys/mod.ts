@@ -24,7 +24,6 @@
  */
 export { systemClock } from "./clock.ts";
 export { becomeCommand, type CommandOptions } from "./processes/command.ts";
-export { dropTrustEnvironment } from "./processes/environment.ts";
 export { type AnyErrnoName, SyscallError } from "./errors.ts";
 export {
   type FileLock,
@@ -33,7 +32,7 @@ export {
   lockFile,
   writeFileDurably,
 } from "./file.ts";
-export { descriptorUse, freeBytes } from "./processes/resources.ts";
+export { descriptorUse, freeBytes, raiseOpenFileLimit } from "./processes/resources.ts";
 export type { FrameChannel, FrameFilter, FrameListener } from "./sockets/frame_socket.ts";
 export {
   connectTcp,

@@ -6,6 +6,7 @@ import { EXIT_CODES } from "../exit.ts";
 import type { Ports } from "../ports.ts";
 import { note } from "../print.ts";
 import { closestTo } from "./closest.ts";
+import { withCommandSeparated } from "./command_words.ts";
 import { commandsLike } from "./habits.ts";
 import { formatHelp } from "./help.ts";
 import { readOptions } from "./read_options.ts";
@@ -19,13 +20,15 @@ export function parseCommandLine(typed: readonly string[]): Action {
   const path = pathOf(args);
   const command = path.at(-1) ?? commands;
   const words = path.map(({ name }) => name).join(" ");
-  const ownArgs = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
+  const given = args.slice(path.length - 1);
+  const rest = command.name === "exec" ? withCommandSeparated(command, given) : given;
+  const ownArgs = rest.includes("--") ? rest.slice(0, rest.indexOf("--")) : rest;
   if (ownArgs.includes("--help") || ownArgs.includes("-h")) {
     return show(({ process }) => formatHelp(command, words, process.columns()));
   }
-  if (ownArgs.includes("--version")) return show(({ version }) => `agent ${version}\n`);
+  if (ownArgs.includes("--version")) return show(versionLine);
   try {
-    const { results, doubts } = resultsOf(command, words, args.slice(path.length - 1));
+    const { results, doubts } = resultsOf(command, words, rest);
     return (ports) => {
       for (const doubt of doubts) note(ports, `agent: ${doubt}.`);
       return runCommand(command, ports, results);
@@ -47,6 +50,11 @@ async function runCommand(
     const { runDir } = results;
     throw typeof runDir === "string" ? await explainMismatch(error, ports, runDir) : error;
   }
+}
+
+/** Scripts read the first two words. */
+function versionLine({ version, commit }: Ports): string {
+  return `agent ${version}${commit === undefined ? "" : ` (${commit})`}\n`;
 }
 
 function show(text: (ports: Ports) => string): Action {

@@ -148,7 +148,7 @@ const WRONG: readonly (readonly [line: string, says: RegExp])[] = [
   ["network inspect ..", /"\.\." is not an id or a name/],
   ["endpoint add", /NETWORK/],
   ["exec shop", /Say what to run/],
-  ["exec shop ls -l", /Put -- before the command/],
+  ["exec shop -l ls", /Unknown option `-l`/],
   ["exec shop --network bank,port=1 -- ls", /"port=1" is neither/],
   ["exec shop -p 8080 -- ls", /"8080" is not \[ADDRESS:\]HOSTPORT:PORT/],
   ["exec shop --publish 0:80 -- ls", /"0:80".*ports are 1 to 65535/],

@@ -1,16 +1,16 @@
-import { type Bytes, concatBytes } from "../../../base/mod.ts";
-import { F_SETFD, FD_CLOEXEC, SIG_DFL, SIGPIPE } from "../constants.ts";
+import type { Bytes } from "../../../base/mod.ts";
+import { F_SETFD, SIG_DFL, SIG_IGN, SIGPIPE } from "../constants.ts";
 import { check, SyscallError } from "../errors.ts";
-import { addressOf, cString, lastErrno, libc } from "../libc.ts";
+import { addressOf, lastErrno, libc, pinnedBytes } from "../libc.ts";
 import { inNewNamespace } from "../namespaces/namespace.ts";
+import { bytesOfArguments, readInheritance } from "./inheritance.ts";
+import { setOpenFileLimit } from "./resources.ts";
 
-/** The command to become, and its environment. */
+/** The command to become. */
 export interface CommandOptions {
   /** The program, looked up in this process's `PATH` unless it has a slash, and its arguments. */
   readonly argv: readonly string[];
-  /** Its whole environment. */
-  readonly env: Readonly<Record<string, string>>;
-  /** Descriptors above 2 that it inherits; all others are closed. */
+  /** Descriptors of this program that it inherits, although they were opened with `FD_CLOEXEC`. */
   readonly keepFds: readonly number[];
   /** Runs in the new namespace, before the command; as with `inNamespace`, synchronous. */
   prepare(): void;
@@ -18,11 +18,12 @@ export interface CommandOptions {
 
 /**
  * Makes a network namespace, prepares it, and becomes the command in it, with the same process and terminal.
- * Signals and exit status are then the command's own. It does not return.
+ * Signals and exit status are then the command's own. It gets the environment, the descriptors and the limits that
+ * this process was started with. It does not return.
  *
  * @throws what `prepare` throws, or {@linkcode SyscallError}: call `execvpe` with `ENOENT` when
  *   there is no such program and `EACCES` when it may not be run. This process is then back in its former
- *   namespace, and unchanged, except that descriptors which were inheritable by accident no longer are.
+ *   namespace, and unchanged, except that `keepFds` stay inheritable.
  */
 export function becomeCommand(options: CommandOptions): never {
   return inNewNamespace(() => {
@@ -31,22 +32,23 @@ export function becomeCommand(options: CommandOptions): never {
   });
 }
 
-function execute({ argv, env, keepFds }: CommandOptions): never {
+function execute({ argv, keepFds }: CommandOptions): never {
   const [program] = argv;
   if (program === undefined) throw new TypeError("Cannot become a command: argv is empty");
-  const file = cString(program);
-  const args = pointerArray(argv);
-  const variables = pointerArray(
-    Object.entries(env).map(([name, value]) => `${name}=${value}`),
-  );
-  // The exec itself closes them, so that this process keeps them if the program cannot be run.
-  closeStrayDescriptorsAtExec(new Set([0, 1, 2, ...keepFds]));
+  const { variables, maxOpenFiles, ignoresSigpipe } = readInheritance();
+  const words = bytesOfArguments(argv);
+  const file = new Uint8Array([...words[0] ?? [], 0]);
+  const [args, environment] = [pointerArray(words), pointerArray(variables)];
+  // The runtime opens all its own descriptors with FD_CLOEXEC, so the others are the caller's.
   for (const fd of keepFds) check(libc.fcntl(fd, F_SETFD, 0), "fcntl", `descriptor ${fd}`);
-  // Deno ignores SIGPIPE, and an exec keeps ignored signals ignored: `yes | head` would not end.
-  const former = libc.signal(SIGPIPE, SIG_DFL);
-  libc.execvpe(file, args, variables);
+  // The runtime has raised the limit, and select(2) fails with descriptors above 1,023.
+  const formerLimit = maxOpenFiles === null ? null : setOpenFileLimit(maxOpenFiles);
+  // The runtime ignores SIGPIPE, and an exec keeps ignored signals ignored: `yes | head` would not end.
+  const formerAction = libc.signal(SIGPIPE, ignoresSigpipe ? SIG_IGN : SIG_DFL);
+  libc.execvpe(file, args, environment);
   const errno = lastErrno();
-  libc.signal(SIGPIPE, former);
+  libc.signal(SIGPIPE, formerAction);
+  if (formerLimit !== null) setOpenFileLimit(formerLimit);
   throw new SyscallError("execvpe", errno, program);
 }
 
@@ -54,24 +56,14 @@ function execute({ argv, env, keepFds }: CommandOptions): never {
  * A zero-terminated array of pointers to C strings, followed by the strings. They share one buffer, because
  * memory that only a raw address refers to would be garbage collected.
  */
-function pointerArray(texts: readonly string[]): Bytes {
-  const strings = texts.map(cString);
-  const pointers = new Uint8Array(8 * (texts.length + 1));
-  const array = concatBytes(pointers, ...strings);
-  const view = new DataView(array.buffer);
-  let offset = pointers.length;
+function pointerArray(strings: readonly Bytes[]): Bytes {
+  let offset = 8 * (strings.length + 1);
+  const array = pinnedBytes(strings.reduce((sum, { length }) => sum + length + 1, offset));
+  const [view, address] = [new DataView(array.buffer), addressOf(array)];
   for (const [index, string] of strings.entries()) {
-    view.setBigUint64(8 * index, addressOf(array) + BigInt(offset), true);
-    offset += string.length;
+    view.setBigUint64(8 * index, address + BigInt(offset), true);
+    array.set(string, offset);
+    offset += string.length + 1;
   }
   return array;
-}
-
-/** Deno opens some of its own descriptors, and inherits others, without `FD_CLOEXEC`. */
-function closeStrayDescriptorsAtExec(kept: ReadonlySet<number>): void {
-  for (const { name } of Deno.readDirSync("/proc/self/fd")) {
-    const fd = Number(name);
-    // This fails only for the descriptor of this directory listing, which is closed by now.
-    if (!kept.has(fd)) libc.fcntl(fd, F_SETFD, FD_CLOEXEC);
-  }
 }

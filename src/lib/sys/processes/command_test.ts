@@ -1,25 +1,28 @@
 import assert from "node:assert/strict";
+import { decodeUtf8 } from "../../../base/mod.ts";
 import { killed, readUntil, runScript, spawnScript } from "../testing/script.ts";
 
 /** A script that becomes `sh -c <shell>`. */
-function becomeShell(shell: string, env = "Deno.env.toObject()"): string {
+function becomeShell(shell: string): string {
   return `
     const argv = ["sh", "-c", ${JSON.stringify(shell)}];
-    sys.becomeCommand({ argv, env: ${env}, keepFds: [], prepare: () => {} });
+    sys.becomeCommand({ argv, keepFds: [], prepare: () => {} });
   `;
 }
 
 Deno.test("the process becomes the command: arguments, environment, exit status", async () => {
-  const { code, stdout, stderr } = await runScript(`
+  const script = `
+    Deno.env.set("ADDED", "by this program");
     sys.becomeCommand({
-      argv: ["sh", "-c", 'echo "$0|$1|$GREETING|$HOME|$$"; exit 42', "näme", "two words"],
-      env: { GREETING: "hello = world" },
+      argv: ["sh", "-c", 'echo "$0|$1|$GREETING|$ADDED|$$"; exit 42', "näme", "two words"],
       keepFds: [],
       prepare: () => console.log(Deno.pid),
     });
-  `);
-  assert.equal(stderr, "");
-  const [pid, line] = stdout.trim().split("\n");
+  `;
+  const child = spawnScript(script, { env: { GREETING: "hello = world" } });
+  const { code, stdout, stderr } = await child.output();
+  assert.equal(decodeUtf8(stderr), "");
+  const [pid, line] = decodeUtf8(stdout).trim().split("\n");
   assert.equal(line, `näme|two words|hello = world||${pid}`);
   assert.equal(code, 42);
 });
@@ -35,7 +38,6 @@ Deno.test("what prepares it runs in that namespace", async () => {
   const { stdout } = await runScript(`
     sys.becomeCommand({
       argv: ["readlink", "/proc/self/ns/net"],
-      env: Deno.env.toObject(),
       keepFds: [],
       prepare: () => console.log(Deno.readLinkSync("/proc/thread-self/ns/net")),
     });
@@ -61,26 +63,20 @@ Deno.test("SIGPIPE is not ignored, nor any other signal that whoever started us 
   assert.equal(ignoredBy(stdout) & ~(1n << 31n) & ~ours, 0n);
 });
 
-Deno.test("it inherits standard streams and what is named, nothing else", async () => {
-  const child = spawnScript(`
-    // Descriptors that children would inherit: what Deno does not mark, and one more.
-    const stray = libc.eventfd(0, 0);
-    const kept = libc.eventfd(0, 0o2000000);
-    console.log(kept);
-    sys.becomeCommand({
-      argv: ["sh", "-c", "exec ls /proc/self/fd"],
-      env: Deno.env.toObject(),
-      keepFds: [kept],
-      prepare: () => {},
-    });
-  `);
-  const { stdout } = await child.output();
-  const [kept, ...open] = new TextDecoder().decode(stdout).trim().split("\n");
-  assert(kept !== undefined);
-  // One further descriptor belongs to the listing itself.
-  const expected = ["0", "1", "2", kept];
-  assert.deepEqual(open.filter((fd) => !expected.includes(fd)).length, 1);
-  for (const fd of expected) assert(open.includes(fd));
+Deno.test("it inherits the caller's descriptors and what is named, and none of the runtime", async () => {
+  const list = "cd /proc/$$/fd && echo *";
+  const caller = ["sh", "-c", 'exec "$0" "$@" 3</dev/null 7</dev/null'];
+  const descriptorsOf = async (under: readonly string[]) => {
+    const script = `
+      const kept = libc.fcntl(1, 1030 /* F_DUPFD_CLOEXEC */, 99);
+      sys.becomeCommand({ argv: ["sh", "-c", "${list}"], keepFds: [kept], prepare: () => {} });
+    `;
+    return decodeUtf8((await spawnScript(script, {}, under).output()).stdout).trim().split(" ");
+  };
+  // Without the runtime: the shell lists its descriptors, and the script is never run.
+  const plain = await descriptorsOf([...caller, "sh", "-c", list]);
+  assert(plain.includes("7"));
+  assert.deepEqual((await descriptorsOf(caller)).sort(), [...plain, "99"].sort());
 });
 
 Deno.test("a program that cannot be run leaves the process as it was", async (t) => {
@@ -100,7 +96,6 @@ Deno.test("a program that cannot be run leaves the process as it was", async (t)
         try {
           sys.becomeCommand({
             argv: [${JSON.stringify(program)}],
-            env: {},
             keepFds: [],
             prepare: () => {},
           });
@@ -125,7 +120,7 @@ Deno.test("when preparing fails nothing is run", async () => {
     const before = Deno.readLinkSync("/proc/thread-self/ns/net");
     const prepare = () => { throw new RangeError("no lo"); };
     try {
-      sys.becomeCommand({ argv: ["echo", "ran"], env: {}, keepFds: [], prepare });
+      sys.becomeCommand({ argv: ["echo", "ran"], keepFds: [], prepare });
     } catch (error) {
       console.log(error.message, Deno.readLinkSync("/proc/thread-self/ns/net") === before);
     }

@@ -97,7 +97,7 @@ Deno.test("the processes of a namespace are found, and no others", async () => {
   assert(pidsInNamespace(here.identity).includes(Deno.pid));
   const child = spawnScript(`
     const argv = ["sh", "-c", "sleep 1000 & echo $!; wait"];
-    sys.becomeCommand({ argv, env: Deno.env.toObject(), keepFds: [], prepare: () => {} });
+    sys.becomeCommand({ argv, keepFds: [], prepare: () => {} });
   `);
   let grandchild = 0;
   try {

@@ -1,4 +1,4 @@
-import { O_PATH } from "../constants.ts";
+import { O_PATH, RLIMIT_NOFILE } from "../constants.ts";
 import { closeDescriptor, openDescriptor, readSmallFile } from "../descriptor.ts";
 import { check } from "../errors.ts";
 import { libc, pinnedBytes } from "../libc.ts";
@@ -21,4 +21,23 @@ export function freeBytes(path: string): number {
 export function descriptorUse(): { readonly openFiles: number; readonly maxOpenFiles: number } {
   const [, limit] = /^Max open files +(\d+)/m.exec(readSmallFile("/proc/self/limits")) ?? [];
   return { openFiles: [...Deno.readDirSync("/proc/self/fd")].length, maxOpenFiles: Number(limit) };
+}
+
+/**
+ * Raises the soft limit of open files to the hard one. The usual 1,024 are enough for only 150 workloads, and the
+ * runtime of a compiled program does not raise them.
+ */
+export function raiseOpenFileLimit(): void {
+  setOpenFileLimit("hard");
+}
+
+/** Sets the soft `RLIMIT_NOFILE`. Returns the former one. @throws {SyscallError} */
+export function setOpenFileLimit(soft: bigint | "hard"): bigint {
+  // struct rlimit: the soft limit, then the hard one.
+  const limits = new BigUint64Array(2);
+  check(libc.getrlimit(RLIMIT_NOFILE, limits), "getrlimit", "open files");
+  const [former = 0n, hard = 0n] = limits;
+  limits[0] = soft === "hard" ? hard : soft;
+  if (limits[0] !== former) check(libc.setrlimit(RLIMIT_NOFILE, limits), "setrlimit", "open files");
+  return former;
 }

@@ -17,7 +17,7 @@ const SUN_PATH_BYTES = 108;
  * const stream = BlockingUnixStream.connect("/run/agent/agent.sock");
  * stream.write(new TextEncoder().encode("GET / HTTP/1.1\r\nHost: agent\r\n\r\n"));
  * const head = stream.read(4096);
- * becomeCommand({ argv: ["sh"], env: {}, keepFds: [stream.fd], prepare: () => {} });
+ * becomeCommand({ argv: ["sh"], keepFds: [stream.fd], prepare: () => {} });
  * ```
  */
 export class BlockingUnixStream {

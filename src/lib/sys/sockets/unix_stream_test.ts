@@ -66,7 +66,6 @@ Deno.test("a stream that a command inherited ends with it, even when it is kille
       const stream = sys.BlockingUnixStream.connect(${JSON.stringify(path)});
       sys.becomeCommand({
         argv: ["sh", "-c", "echo ready; exec sleep 1000"],
-        env: Deno.env.toObject(),
         keepFds: [stream.fd],
         prepare: () => stream.write(new TextEncoder().encode("lease\\n")),
       });

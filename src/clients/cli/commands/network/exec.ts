@@ -22,7 +22,7 @@ export const exec = command("exec", {
     ),
     argv: severalArguments(
       text("CMD"),
-      "What to run, with its arguments; put -- before it.",
+      "What to run, with its arguments. The options of exec come before it; -- may stand between them.",
       "Say what to run: agent exec NETWORK -- CMD",
     ),
   },

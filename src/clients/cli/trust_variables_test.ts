@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { dropTrustEnvironment } from "./environment.ts";
+import { dropTrustEnvironment } from "./trust_variables.ts";
 
 Deno.test("variables that change whom TLS trusts are deleted, others stay", () => {
   Deno.env.set("NODE_TLS_REJECT_UNAUTHORIZED", "0");

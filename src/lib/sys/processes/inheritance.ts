@@ -1,0 +1,56 @@
+import { type Bytes, encodeUtf8 } from "../../../base/mod.ts";
+import { SIGPIPE } from "../constants.ts";
+
+/** What the caller has given to this process, as it was before the shell and the runtime changed it. */
+export interface Inheritance {
+  /** Each is `NAME=value`. They are bytes, because they need not be UTF-8. */
+  readonly variables: readonly Bytes[];
+  /** The soft limit of open files; null when it is still the caller's. */
+  readonly maxOpenFiles: bigint | null;
+  /** systemd starts services so. */
+  readonly ignoresSigpipe: boolean;
+}
+
+/**
+ * Reads it from the notes of `scripts/packing/stub.sh`. `AGENT_CALLER` has a count, the limit, and the shell's
+ * `/proc/self/stat`. That many variables, from `AGENT_CALLER_0` on, have the environment in base64.
+ *
+ * Without the stub, the kernel still has the environment of the start.
+ */
+export function readInheritance(): Inheritance {
+  const note = Deno.build.standalone ? undefined : Deno.env.get("AGENT_CALLER");
+  if (note === undefined) {
+    const variables = splitAtZeros(Deno.readFileSync("/proc/self/environ"));
+    return { variables, maxOpenFiles: null, ignoresSigpipe: false };
+  }
+  const [count, limit = ""] = note.split(" ");
+  const parts = Array.from({ length: Number(count) }, (_, n) => Deno.env.get(`AGENT_CALLER_${n}`));
+  // proc_pid_stat(5): field 33 is the mask of ignored signals; the third follows the program's name.
+  const ignored = BigInt(note.slice(note.lastIndexOf(")") + 2).split(" ")[33 - 3] ?? 0);
+  return {
+    variables: splitAtZeros(Uint8Array.fromBase64(parts.join(""))),
+    maxOpenFiles: BigInt(limit),
+    ignoresSigpipe: (ignored >> BigInt(SIGPIPE - 1) & 1n) === 1n,
+  };
+}
+
+/** The bytes of some of this process's arguments. The runtime has replaced those that are not UTF-8. */
+export function bytesOfArguments(args: readonly string[]): Bytes[] {
+  if (!args.some((text) => text.includes("\ufffd"))) return args.map((text) => encodeUtf8(text));
+  const given = splitAtZeros(Deno.readFileSync("/proc/self/cmdline"));
+  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  // From the end, because different bytes can have the same text.
+  return args.toReversed().map((text) => {
+    const index = given.findLastIndex((bytes) => decoder.decode(bytes) === text);
+    return (index < 0 ? undefined : given.splice(index)[0]) ?? encodeUtf8(text);
+  }).reverse();
+}
+
+/** The parts that each end with a zero, without it. */
+function splitAtZeros(bytes: Bytes): Bytes[] {
+  const parts: Bytes[] = [];
+  for (let start = 0, end; (end = bytes.indexOf(0, start)) >= 0; start = end + 1) {
+    parts.push(bytes.subarray(start, end));
+  }
+  return parts;
+}
