@@ -1,7 +1,7 @@
 import { messageOf } from "../base/mod.ts";
 import type { Lifecycle, RunOptions } from "../clients/cli/mod.ts";
 import { READY_STATUS } from "../host/service/mod.ts";
-import { notifyServiceManager, raiseOpenFileLimit } from "../lib/sys/mod.ts";
+import { needingRoot, notifyServiceManager, raiseOpenFileLimit } from "../lib/sys/mod.ts";
 
 /**
  * The life of an agent on this host, for the command line. Each part is loaded only when it is needed. Code
@@ -15,12 +15,28 @@ export const lifecycle: Lifecycle = {
   restore: async (options, say, tell) =>
     (await import("./setup/restore.ts")).restoreBackup(options, say, tell),
   ownCommand: async () => (await import("../host/service/mod.ts")).ownCommand(),
-  install: async (prefix) => (await import("./setup/install.ts")).installProgram(prefix),
-  uninstall: async (prefix) => (await import("./setup/install.ts")).uninstallProgram(prefix),
+  install: (prefix, say) =>
+    needingRoot(
+      `install into ${prefix}`,
+      async () => (await import("./setup/install.ts")).installProgram(prefix, say),
+    ),
+  uninstall: (prefix) =>
+    needingRoot(
+      `remove files from ${prefix}`,
+      async () => (await import("./setup/install.ts")).uninstallProgram(prefix),
+    ),
+  followPackage: async (change, usual, say) => {
+    const { releasePackage, usePackage } = await import("./setup/package.ts");
+    await (change === "installed" ? usePackage : releasePackage)(usual, say);
+  },
   namedWorkload: async (name) =>
     (await import("./setup/workload_namespace.ts")).namedWorkload(name),
-  run: runAndTell,
-  leave: async (directories, say) => (await import("./setup/leave.ts")).leaveHost(directories, say),
+  run: (options) => needingRoot("run the agent", () => runAndTell(options)),
+  leave: (directories, say) =>
+    needingRoot(
+      "remove the agent",
+      async () => (await import("./setup/leave.ts")).leaveHost(directories, say),
+    ),
 };
 
 /** How long a boot waits for a node whose managers are away. */

@@ -1,6 +1,6 @@
 // needs: root netns vxlan
 import assert from "node:assert/strict";
-import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { AGENT, type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 
 Deno.test("what services need of a host", (t) =>
@@ -68,6 +68,12 @@ async function installs(host: ClusterHost): Promise<void> {
     assert.match((await host.agent(command, ...prefix)).stderr, /may be a different program/);
   }
   await host.sh("rm /run/local/bin/agent");
+  const asUser =
+    `XDG_CACHE_HOME=/run/user setpriv --reuid=65534 --regid=65534 --clear-groups /run/agent.copy`;
+  await host.sh(`install -d -o 65534 /run/user && install ${AGENT} /run/agent.copy`);
+  for (const line of ["install --prefix /run/local", "run"]) {
+    assert.match(await host.sh(`! ${asUser} ${line} 2>&1`), /^agent: Only root may .* sudo\n$/);
+  }
   await host.must("install", ...prefix);
   // The second time is an upgrade.
   await host.must("install", ...prefix);

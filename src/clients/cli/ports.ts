@@ -115,8 +115,10 @@ export interface Lifecycle {
   leave(directories: Directories, say: Say): Promise<void>;
   /** The command line that starts this program again, by an absolute path. */
   ownCommand(): Promise<readonly string[]>;
-  /** Copies this program and its companion files below a prefix. Resolves with their paths. */
-  install(prefix: string): Promise<readonly string[]>;
+  /** Copies this program and its companion files below a prefix, and refreshes its unit. Resolves with their paths. */
+  install(prefix: string, say: Say): Promise<readonly string[]>;
+  /** Makes the host use this program after a package has installed it, or stops using it before its removal. */
+  followPackage(change: "installed" | "removed", usual: Directories, say: Say): Promise<void>;
   /** Removes these files. Resolves with their paths. */
   uninstall(prefix: string): Promise<readonly string[]>;
   /** The namespace of this name, whether it exists or not. Rejects when a different program has the name. */

@@ -44,6 +44,12 @@ export class CniFiles {
     return this.#write(paths, pluginScript(command, this.#directories), 0o755);
   }
 
+  /** Makes the installed plugins, if there are any, run this command line. */
+  refresh(command: readonly string[]): string[] {
+    const paths = this.#made().filter((path) => path.endsWith(`/${PLUGIN}`) && exists(path));
+    return this.#write(paths, pluginScript(command, this.#directories), 0o755);
+  }
+
   /** Writes the configuration of a network, unless Kubernetes would put its pods on that network. */
   addNetwork(
     name: string,

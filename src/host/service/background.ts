@@ -8,6 +8,13 @@ import { pathsOf } from "../files/mod.ts";
 
 /** Descriptor on which the child reports that it is ready, or why it has failed. */
 export const READY_FD = 3;
+/** Options with which the child waits for the word to begin, and reports on that descriptor. */
+export const WAITING_OPTIONS: readonly string[] = [
+  "--ready-fd",
+  `${READY_FD}`,
+  "--begin-on",
+  "stdin",
+];
 const DEADLINE_MS = 30_000;
 
 /** The agent in the background did not become ready. */
@@ -42,10 +49,8 @@ export class BackgroundAgent {
   static load(directories: Directories): BackgroundAgent {
     const { log } = pathsOf(directories);
     const logFd = openSync(log, "a", 0o600);
-    const { stateDir, runDir } = directories;
     const [program, ...args] = ownCommand();
-    args.push("run", "--state-dir", stateDir, "--run-dir", runDir);
-    args.push("--ready-fd", String(READY_FD), "--begin-on", "stdin");
+    args.push(...runArguments(directories), ...WAITING_OPTIONS);
     const child = spawn(program, args, { detached: true, stdio: ["pipe", logFd, logFd, "pipe"] });
     closeSync(logFd);
     return new BackgroundAgent(child, log);
@@ -100,12 +105,17 @@ function killGroup(leader: number): void {
   }
 }
 
+/** The arguments that run the agent of these directories. */
+export function runArguments({ stateDir, runDir }: Directories): readonly string[] {
+  return ["run", "--state-dir", stateDir, "--run-dir", runDir];
+}
+
 /** Command line that starts this program again, by an absolute path. */
 export function ownCommand(): [string, ...string[]] {
+  if (Deno.build.standalone) return [Deno.execPath()];
   const executable = Deno.env.get("AGENT_EXECUTABLE");
   // Keep a symbolic link as it is: an administrator may change its target to install a different version.
   if (executable !== undefined) return [absolute(executable)];
-  if (Deno.build.standalone) return [Deno.execPath()];
   return [Deno.execPath(), "run", "--allow-all", Deno.mainModule];
 }
 

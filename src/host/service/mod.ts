@@ -1,9 +1,13 @@
 /**
  * Keeps the agent running: as a {@linkcode Service} of systemd, or as a {@linkcode BackgroundAgent} on a host without it.
+ * {@linkcode ProgramFiles}, {@linkcode InstalledService} and {@linkcode RunningAgent} replace its program.
  *
  * @module
  */
 export { BackgroundAgent, ownCommand } from "./background.ts";
+export { isSameFile, ProgramFiles } from "./program_files.ts";
+export { InstalledService } from "./installed_service.ts";
+export { RunningAgent } from "./running_agent.ts";
 export { Service } from "./service.ts";
 export { READY_STATUS } from "./service_unit.ts";
-export { systemd } from "./systemd.ts";
+export { systemd, UNIT_PATH } from "./systemd.ts";

@@ -26,6 +26,10 @@ export interface ServiceMachine {
   writeUnit(text: string): void;
   /** Does nothing if the file does not exist. */
   removeUnit(): void;
+  /** Whether the drop-in of a removed package exists. */
+  isSuspended(): boolean;
+  /** Writes that drop-in, or removes it. */
+  setSuspension(text: string | null): void;
   /** Runs `systemctl`. */
   systemctl(...args: readonly string[]): Promise<CommandResult>;
   /** Waits. */
@@ -102,32 +106,27 @@ export class Service {
   async #startAndWait(): Promise<void> {
     const started = await this.#machine.systemctl("start", UNIT);
     if (started.status !== 0) throw await this.#notStarted();
-    for (let waitedMs = 0; await this.#statusText() !== READY_STATUS; waitedMs += LOOK_AGAIN_MS) {
+    for (
+      let waitedMs = 0;
+      await statusText(this.#machine) !== READY_STATUS;
+      waitedMs += LOOK_AGAIN_MS
+    ) {
       if (waitedMs >= READY_DEADLINE_MS) throw await this.#notStarted();
       await this.#machine.pause(LOOK_AGAIN_MS);
     }
   }
 
   async #notStarted(): Promise<ServiceError> {
-    const said = await this.#statusText();
+    const said = await statusText(this.#machine);
     const reason = said === "" ? "The agent ended before it was ready" : said;
     return new ServiceError(`${reason}; \`journalctl -u ${UNIT}\` says more`);
-  }
-
-  async #statusText(): Promise<string> {
-    const { text } = await this.#machine.systemctl(
-      "show",
-      "--property=StatusText",
-      "--value",
-      UNIT,
-    );
-    return text.trim();
   }
 
   /** Removes the service in any state, so each of these commands may fail. */
   async #takeAway(): Promise<void> {
     if (this.#machine.hasSystemd()) await this.#machine.systemctl("disable", "--now", UNIT);
     this.#machine.removeUnit();
+    this.#machine.setSuspension(null);
     if (!this.#machine.hasSystemd()) return;
     await this.#machine.systemctl("daemon-reload");
     // A unit that failed would be listed until the next boot.
@@ -142,4 +141,10 @@ export class Service {
         "mend that, or use --no-service",
     );
   }
+}
+
+/** What the agent has last told systemd about itself. */
+export async function statusText(machine: ServiceMachine): Promise<string> {
+  const { text } = await machine.systemctl("show", "--property=StatusText", "--value", UNIT);
+  return text.trim();
 }

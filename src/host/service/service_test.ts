@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { InstalledService } from "./installed_service.ts";
 import { Service, ServiceError, type ServiceMachine } from "./service.ts";
-import { isUnitOf, READY_STATUS, unitText } from "./service_unit.ts";
+import { isUnitOf, parseUnit, READY_STATUS, unitText } from "./service_unit.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const DIRECTORIES = { stateDir: "/var/lib/agent", runDir: "/run/agent" };
@@ -9,6 +10,7 @@ const COMMAND = ["/usr/local/bin/agent"];
 /** A simulated systemd that records its commands. `answers` are chosen by a command's first word. */
 class NotedSystemd implements ServiceMachine {
   unit: string | null = null;
+  suspension: string | null = null;
   readonly told: string[] = [];
   readonly #answers: Readonly<Record<string, { status: number; text: string }>>;
   readonly #there: "systemd" | "no systemd";
@@ -37,6 +39,14 @@ class NotedSystemd implements ServiceMachine {
   removeUnit(): void {
     this.unit = null;
     this.told.push("unlink");
+  }
+
+  isSuspended(): boolean {
+    return this.suspension !== null;
+  }
+
+  setSuspension(text: string | null): void {
+    this.suspension = text;
   }
 
   systemctl(...args: readonly string[]) {
@@ -150,7 +160,7 @@ Deno.test("systemd accepts the unit without a warning", async () => {
     const program = `${directory}/my agent`;
     Deno.writeTextFileSync(program, "#!/bin/sh\n", { mode: 0o755 });
     const path = `${directory}/agent.service`;
-    Deno.writeTextFileSync(path, unitText([program, "50%", "$HOME"], DIRECTORIES));
+    Deno.writeTextFileSync(path, unitText([program, "50%", "$HOME", "a\rb\nc"], DIRECTORIES));
     const verify = new Deno.Command("systemd-analyze", {
       args: ["verify", "--man=no", "--recursive-errors=no", path],
     });
@@ -160,4 +170,56 @@ Deno.test("systemd accepts the unit without a warning", async () => {
   } finally {
     Deno.removeSync(directory, { recursive: true });
   }
+});
+
+Deno.test("the program and the directories of a unit are read as they were written", () => {
+  for (const name of ["plain", "my dir", "50%", "$HOME", "$$%%", 'a"b\\n', "a\rb\nc\td"]) {
+    const directories = { stateDir: `/var/${name}`, runDir: `/run/${name}` };
+    const command = parseUnit(unitText([`/opt/${name}`], directories));
+    assert.deepEqual([command?.program, command?.directories], [`/opt/${name}`, directories]);
+  }
+});
+
+/** The unit of an older version, to which a person has added an option. */
+const OLD_UNIT = unitText(COMMAND, DIRECTORIES).replace(/^LimitNOFILE=.*\n/m, "")
+  .replace(/^ExecStart=.*/m, "$& --metrics ${ADDRESS}");
+
+Deno.test("a refreshed unit is that of this version, with the same arguments", async () => {
+  const machine = new NotedSystemd();
+  machine.unit = OLD_UNIT;
+  assert.equal(await InstalledService.find(machine)?.refresh("/usr/bin/agent"), true);
+  assert.match(machine.unit, /^LimitNOFILE=524288$/m);
+  assert.match(machine.unit, /^ExecStart=\/usr\/bin\/agent run .* --metrics \$\{ADDRESS\}$/m);
+  assert.deepEqual(machine.told, ["write", "daemon-reload"]);
+  assert.equal(await InstalledService.find(machine)?.refresh("/usr/bin/agent"), false);
+});
+
+Deno.test("a unit that a person has written is not the installed service", () => {
+  const machine = new NotedSystemd();
+  machine.unit = OLD_UNIT.slice(OLD_UNIT.indexOf("[Unit]"));
+  assert.equal(InstalledService.find(machine), null);
+});
+
+Deno.test("a stopped service is wanted only if the removal of its package has stopped it", async () => {
+  const machine = new NotedSystemd({
+    "is-active": { status: 3, text: "inactive\n" },
+    "is-enabled": { status: 0, text: "enabled\n" },
+  });
+  machine.unit = OLD_UNIT;
+  const service = InstalledService.find(machine);
+  assert.equal(await service?.isWanted(), false);
+  await service?.suspend();
+  assert.match(machine.suspension ?? "", /^ConditionFileIsExecutable=\/usr\/local\/bin\/agent$/m);
+  assert.equal(await service?.isWanted(), true);
+  await service?.refresh("/usr/bin/agent");
+  assert.equal(machine.suspension, null);
+});
+
+Deno.test("a restart that fails gives the agent's reason", async () => {
+  const machine = new NotedSystemd({
+    restart: { status: 1, text: "" },
+    show: { status: 0, text: "The disk is full\n" },
+  });
+  machine.unit = OLD_UNIT;
+  await assert.rejects(async () => await InstalledService.find(machine)?.restart(), /disk is full/);
 });

@@ -31,6 +31,19 @@ const CAPABILITIES = [
   "CAP_NET_BIND_SERVICE",
 ] as const;
 
+/** Maximum number of the agent's open files. systemd's default of 1,024 is enough for only 150 workloads. */
+const MAX_OPEN_FILES = 524_288;
+
+/** The command line of a unit. */
+export interface UnitCommand {
+  /** Path of the program. */
+  readonly program: string;
+  /** All that follows the program, as the unit has it. */
+  readonly rest: string;
+  /** The directories that it names. */
+  readonly directories: Directories;
+}
+
 /**
  * The unit that keeps an agent running.
  *
@@ -41,6 +54,15 @@ const CAPABILITIES = [
  */
 export function unitText(command: readonly string[], { stateDir, runDir }: Directories): string {
   const line = [...command, "run", "--state-dir", stateDir, "--run-dir", runDir];
+  return textAround(line.map(quoted).join(" "));
+}
+
+/** The same for the command line of an existing unit. */
+export function unitTextOf({ program, rest }: UnitCommand): string {
+  return textAround(`${quoted(program, 0)}${rest}`);
+}
+
+function textAround(commandLine: string): string {
   return `${MARK}
 [Unit]
 Description=Overlay networks of this host (agent)
@@ -54,18 +76,44 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 NotifyAccess=main
-ExecStart=${line.map(quoted).join(" ")}
+ExecStart=${commandLine}
 # An agent that was removed from its cluster, or was told to stop, ends well and stays away.
 Restart=on-failure
 RestartSec=1
 # Only the agent itself: what the kernel has of it goes on forwarding, and so do workloads.
 KillMode=process
 TimeoutStopSec=20
+LimitNOFILE=${MAX_OPEN_FILES}
 CapabilityBoundingSet=${CAPABILITIES.join(" ")}
 
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/** A drop-in that keeps systemd from starting a program that is missing, once a second and for ever. */
+export function suspensionText(program: string): string {
+  return `# Written by \`agent\` when its package was removed.
+[Unit]
+ConditionFileIsExecutable=${program.replaceAll("%", "%%")}
+`;
+}
+
+const WORD = String.raw`("(?:[^"\\]|\\.)*"|[^ "\n]+)`;
+const EXEC_START = new RegExp(
+  `^ExecStart=${WORD}( run --state-dir ${WORD} --run-dir ${WORD}[^\n]*)`,
+  "m",
+);
+
+/** The command line of a unit that any version has written for a built program; null for any other text. */
+export function parseUnit(text: string): UnitCommand | null {
+  const [, program, rest = "", stateDir = "", runDir = ""] = EXEC_START.exec(text) ?? [];
+  if (!text.startsWith(`${MARK}\n`) || program === undefined) return null;
+  return {
+    program: unquoted(program, 0),
+    rest,
+    directories: { stateDir: unquoted(stateDir, 1), runDir: unquoted(runDir, 1) },
+  };
 }
 
 /** Whether a unit's text was made by {@linkcode unitText} for an agent with these directories. */
@@ -86,5 +134,14 @@ function quoted(word: string, position: number): string {
   const named = word.replaceAll("%", "%%");
   const plain = position === 0 ? named : named.replaceAll("$", "$$$$");
   if (/^[\w@%+=:,./$-]+$/.test(plain)) return plain;
-  return `"${plain.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
+  return `"${plain.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n").replaceAll("\r", "\\r")}"`;
+}
+
+/** Undoes {@linkcode quoted}. */
+function unquoted(text: string, position: number): string {
+  const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r" };
+  const plain = text.startsWith('"')
+    ? text.slice(1, -1).replace(/\\(.)/g, (_, letter: string) => escapes[letter] ?? letter)
+    : text;
+  return (position === 0 ? plain : plain.replaceAll("$$", "$")).replaceAll("%%", "%");
 }

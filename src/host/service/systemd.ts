@@ -5,12 +5,13 @@ import {
   sameNamespace,
   writeFileDurably,
 } from "../../lib/sys/mod.ts";
-import { readIfThere, removeIfThere } from "../files/mod.ts";
+import { isThere, readIfThere, removeIfEmpty, removeIfThere } from "../files/mod.ts";
 import type { CommandResult, ServiceMachine } from "./service.ts";
 import { UNIT } from "./service_unit.ts";
 
 /** Path of the agent's unit, in the directory for an administrator's units. */
-const UNIT_PATH = `/etc/systemd/system/${UNIT}`;
+export const UNIT_PATH: string = `/etc/systemd/system/${UNIT}`;
+const SUSPENSION_PATH = `${UNIT_PATH}.d/package-removed.conf`;
 
 /** The machine's systemd. */
 export const systemd: ServiceMachine = {
@@ -18,6 +19,16 @@ export const systemd: ServiceMachine = {
   readUnit: () => readIfThere(UNIT_PATH),
   writeUnit: (text) => writeFileDurably(UNIT_PATH, encodeUtf8(text), 0o644),
   removeUnit: () => removeIfThere(UNIT_PATH),
+  isSuspended: () => isThere(SUSPENSION_PATH),
+  setSuspension(text) {
+    if (text !== null) {
+      Deno.mkdirSync(`${UNIT_PATH}.d`, { recursive: true, mode: 0o755 });
+      writeFileDurably(SUSPENSION_PATH, encodeUtf8(text), 0o644);
+    } else if (isThere(SUSPENSION_PATH)) {
+      removeIfThere(SUSPENSION_PATH);
+      removeIfEmpty(`${UNIT_PATH}.d`);
+    }
+  },
   async systemctl(...args): Promise<CommandResult> {
     const command = new Deno.Command("systemctl", {
       args: [...args],

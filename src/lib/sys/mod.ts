@@ -76,6 +76,7 @@ export {
   identifyProcess,
   isRoot,
   isRunning,
+  needingRoot,
   pidsInNamespace,
   type ProcessIdentity,
 } from "./processes/process.ts";

@@ -75,6 +75,7 @@ const nothingLives: Lifecycle = {
   restore: () => Promise.reject(new TypeError("restore is not expected here")),
   run: () => Promise.reject(new TypeError("run is not expected here")),
   install: () => Promise.reject(new TypeError("install is not expected here")),
+  followPackage: () => Promise.reject(new TypeError("followPackage is not expected here")),
   uninstall: () => Promise.reject(new TypeError("uninstall is not expected here")),
   namedWorkload: () => Promise.reject(new TypeError("namedWorkload is not expected here")),
   ownCommand: () => Promise.reject(new TypeError("ownCommand is not expected here")),

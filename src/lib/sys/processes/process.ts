@@ -117,3 +117,20 @@ export function hostname(): string {
 export function isRoot(): boolean {
   return libc.geteuid() === 0;
 }
+
+/**
+ * Runs an action that usually needs root. When the kernel denies it to a different user, the error says what helps.
+ * It does not refuse beforehand, because a user may have the directories and the capabilities.
+ *
+ * @param what completes "Only root may …"
+ */
+export async function needingRoot<T>(what: string, action: () => Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (cause) {
+    const isDenied = cause instanceof Deno.errors.PermissionDenied ||
+      isErrno(cause, "EACCES", "EPERM");
+    if (isRoot() || !isDenied) throw cause;
+    throw new Error(`Only root may ${what}: run this as root, for example with sudo`, { cause });
+  }
+}

@@ -1,6 +1,7 @@
 import { command, map, option } from "../../command.ts";
-import { DEFAULT_PREFIX, directory, format } from "../../options.ts";
-import { reportFiles } from "../../print.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { choice, DEFAULT_DIRECTORIES, DEFAULT_PREFIX, directory, format } from "../../options.ts";
+import { note, reportFiles } from "../../print.ts";
 
 const prefix = map(
   option("--prefix", directory, `The directory above bin and share; ${DEFAULT_PREFIX} by default.`),
@@ -10,11 +11,24 @@ const prefix = map(
 /** `agent install` */
 export const install = command("install", {
   brief: "Install this program, its manual page and its completions.",
-  description: "To upgrade, run this with the new file, then `systemctl restart agent`.",
+  description:
+    "To upgrade, run this with the new file, then `systemctl restart agent`. It also writes the unit of the service again.",
   examples: ["agent install"],
-  parameters: { prefix, format },
-  run: async (ports, { prefix, format }) =>
-    reportFiles(ports, format, "Wrote", await (await ports.lifecycle()).install(prefix)),
+  parameters: {
+    prefix,
+    format,
+    // For the scripts of the .deb and the .rpm, which have installed the files themselves.
+    change: option("--package", choice("CHANGE", ["installed", "removed"])),
+  },
+  run: async (ports, { prefix, format, change }) => {
+    const lifecycle = await ports.lifecycle();
+    const say = (step: string) => note(ports, step);
+    if (change === undefined) {
+      return reportFiles(ports, format, "Wrote", await lifecycle.install(prefix, say));
+    }
+    await lifecycle.followPackage(change, DEFAULT_DIRECTORIES, say);
+    return EXIT_CODES.ok;
+  },
 });
 
 /** `agent uninstall` */
