@@ -1,16 +1,15 @@
 /**
- * Builds the agent as one file; see `usage`. `deno compile` where its runtime (`denort`) is available,
- * otherwise a self-extracting file that works the same for its user.
+ * Builds the agent as one file; see `usage`. `deno compile` where its runtime (`denort`) is available and the result
+ * passes a trial, otherwise a self-extracting file that works the same for its user.
  *
  * @module
  */
-import { cpSync } from "node:fs";
-import { basename, dirname } from "node:path";
-import { parseArgs } from "node:util";
 import process from "node:process";
-import { onInterrupt } from "../runner/child.ts";
-import { RunDirectory } from "../runner/run_directory.ts";
-import { bundlePage, embedPage, pageFiles } from "./page_assets.ts";
+import { parseArgs } from "node:util";
+import { type BuildInfo, buildInfo, bundle, config, withHiddenImports } from "./bundle.ts";
+import { inWorkDirectory, mustRun, root, sha256 } from "./commands.ts";
+import { compileAndTry } from "./compiled.ts";
+import { pageFiles } from "./page_assets.ts";
 import { packSelfExtracting, type Runtime } from "./self_extracting.ts";
 
 const usage = `Usage: scripts/build [--target x86_64|aarch64|all] [--form auto|self-extracting]
@@ -18,72 +17,20 @@ const usage = `Usage: scripts/build [--target x86_64|aarch64|all] [--form auto|s
 
 Builds DIR/agent for the architecture of this machine, and DIR/agent-x86_64 or DIR/agent-aarch64 for a
 different one. The default is this machine, main.ts and dist. A file that is up to date is not built again.
-Uses "deno compile" if its runtime is available. Otherwise, or with --form self-extracting, it makes a
-self-extracting file.`;
+Uses "deno compile" if its runtime is available, and tries each part of the result. If that fails, for a different
+architecture, or with --form self-extracting, it makes a self-extracting file.`;
 
-const root = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
-const config = `--config=${root}/deno.json`;
-const triples: Readonly<Record<string, string>> = {
-  x86_64: "x86_64-unknown-linux-gnu",
-  aarch64: "aarch64-unknown-linux-gnu",
-};
-
-/** Facts about the build, which the program reads from the global `AGENT_BUILD`. */
-interface BuildInfo {
-  readonly version: string;
-  readonly commit: string;
-}
+const ARCHITECTURES = ["x86_64", "aarch64"];
 
 function say(text: string): void {
   process.stderr.write(`build: ${text}\n`);
 }
 
-/** Children to kill when a build is interrupted: they would go on writing, and make its directory again. */
-const running = new Set<Deno.ChildProcess>();
-
-async function endRunning(): Promise<void> {
-  for (const child of running) {
-    child.kill("SIGKILL");
-    await child.status;
-  }
-}
-
-async function run(command: readonly string[], limitMs?: number) {
-  const [program = "", ...args] = command;
-  const child = new Deno.Command(program, {
-    args,
-    cwd: root,
-    stdin: "null",
-    stdout: "piped",
-    stderr: "piped",
-    env: { NO_COLOR: "1" },
-    ...(limitMs === undefined ? {} : { signal: AbortSignal.timeout(limitMs) }),
-  }).spawn();
-  running.add(child);
-  const { success, stdout, stderr } = await child.output();
-  running.delete(child);
-  const text = new TextDecoder();
-  return { success, stdout: text.decode(stdout), stderr: text.decode(stderr) };
-}
-
-async function mustRun(command: readonly string[]): Promise<string> {
-  const { success, stdout, stderr } = await run(command);
-  if (!success) throw new Error(`"${command.join(" ")}" failed:\n${stderr}${stdout}`);
-  return stdout;
-}
-
-async function buildInfo(): Promise<BuildInfo> {
-  const { version } = JSON.parse(Deno.readTextFileSync(`${root}/deno.json`));
-  const describe = ["describe", "--always", "--dirty", "--exclude=*", "--abbrev=12"];
-  const git = await run(["git", "-C", root, ...describe]).catch(() => undefined);
-  return { version, commit: git?.success ? git.stdout.trim() : "unknown" };
-}
-
 /** The digest of all inputs of a build, so that nothing is built twice. */
-async function inputsDigest(graph: string, info: BuildInfo): Promise<string> {
+async function inputsDigest(graph: string, info: BuildInfo, form: string): Promise<string> {
   const { modules } = JSON.parse(graph);
   const local: string[] = modules.flatMap((module: { local?: string }) => module.local ?? []);
-  const own = ["build.ts", "page_assets.ts", "self_extracting.ts", "stub.sh", "runtimes.txt"];
+  const own = [...Deno.readDirSync(`${root}/scripts/packing`)].map(({ name }) => name);
   const files = [
     ...local,
     ...pageFiles(),
@@ -92,89 +39,10 @@ async function inputsDigest(graph: string, info: BuildInfo): Promise<string> {
     `${root}/deno.lock`,
   ].sort();
   const parts = [
-    JSON.stringify(info),
+    JSON.stringify([info, form]),
     ...files.map((file) => `${file}\n${Deno.readTextFileSync(file)}`),
   ];
-  return await sha256(new TextEncoder().encode(parts.join("\0")));
-}
-
-async function sha256(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)).toHex();
-}
-
-/**
- * The whole program as a directory of modules: `main.js`, and modules that it loads on demand. With a single
- * module every start would read and evaluate all of it: `--version` would take 100 ms, not 25 ms.
- */
-async function bundle(entry: string, info: BuildInfo, directory: string): Promise<string> {
-  const program = `${directory}/program`;
-  // Without `--keep-names`: it names each closure when it is made, for 15 to 30 % of a request's time and 1.5 MB.
-  await mustRun([
-    Deno.execPath(),
-    "bundle",
-    "--quiet",
-    config,
-    "--platform=deno",
-    "--minify",
-    "--code-splitting",
-    `--outdir=${program}`,
-    entry,
-  ]);
-  embedPage(program, await mustRun(bundlePage));
-  const bundled = `${program}/${basename(entry, ".ts")}.js`;
-  const banner = `globalThis.AGENT_BUILD=Object.freeze(${JSON.stringify(info)});\n`;
-  const main = banner + Deno.readTextFileSync(bundled);
-  Deno.removeSync(bundled);
-  Deno.writeTextFileSync(`${program}/main.js`, main);
-  return program;
-}
-
-/** Runs `deno compile`; returns the reason if it cannot be done here. */
-async function compile(
-  program: string,
-  architecture: string,
-  file: string,
-): Promise<string | undefined> {
-  const target = `--target=${triples[architecture]}`;
-  const flags = [
-    ...["--allow-all", "--no-check", "--no-config", "--no-prompt", "--quiet"],
-    // The same options as in scripts/packing/stub.sh.
-    "--unstable-no-legacy-abort",
-    "--v8-flags=--max-semi-space-size=1,--optimize-for-size",
-  ];
-  const command = [
-    Deno.execPath(),
-    "compile",
-    ...flags,
-    target,
-    `--output=${file}`,
-    `${program}/main.js`,
-  ];
-  const { success, stderr } = await run(command, 120_000);
-  if (success) return undefined;
-  const why = stderr.match(/^\s*\d+: (error sending request.*?)$/m)?.[1] ??
-    stderr.trim().split("\n")[0];
-  return `deno compile could not get its runtime: ${why}`;
-}
-
-/**
- * A copy of the program in which the runtime cannot tell which modules a command may load later. Otherwise it
- * reads them all at each start. `deno compile` gets the original, because it has to find them.
- *
- * Only `main.js` and what it always loads are changed. The daemon must read all its modules at its start: later
- * their files may be gone, or no descriptor may be free.
- */
-function withHiddenImports(program: string): string {
-  const copy = Deno.makeTempDirSync({ dir: dirname(program) });
-  cpSync(program, copy, { recursive: true });
-  const alwaysLoaded = new Set(["main.js"]);
-  for (const name of alwaysLoaded) {
-    const text = Deno.readTextFileSync(`${program}/${name}`);
-    for (const [file] of text.matchAll(/(?<=\b(?:from|import)"\.\/)[^"]+/g)) alwaysLoaded.add(file);
-    const hidden = text.replaceAll(/\bimport\(("\.\/[^"]+")\)/g, "import(String($1))");
-    Deno.writeTextFileSync(`${copy}/${name}`, hidden);
-  }
-  return copy;
+  return await sha256(parts.join("\0"));
 }
 
 async function pinnedRuntime(architecture: string): Promise<Runtime> {
@@ -195,9 +63,11 @@ async function buildFor(
   info: BuildInfo,
 ): Promise<string> {
   const partial = `${output}.partial`;
-  const reason = form === "auto"
-    ? await compile(program, architecture, partial)
-    : "it was asked for";
+  const reason = form !== "auto"
+    ? "it was asked for"
+    : architecture !== Deno.build.arch
+    ? `a compiled program for ${architecture} cannot be tried on this machine`
+    : await compileAndTry(program, info, partial);
   if (reason !== undefined) {
     await packSelfExtracting(partial, {
       stub: Deno.readTextFileSync(`${root}/scripts/packing/stub.sh`),
@@ -226,9 +96,9 @@ function parse(args: string[]) {
       help: { type: "boolean" },
     },
   });
-  const architectures = values.target === "all" ? Object.keys(triples) : [values.target];
+  const architectures = values.target === "all" ? ARCHITECTURES : [values.target];
   for (const name of architectures) {
-    if (triples[name] === undefined) {
+    if (!ARCHITECTURES.includes(name)) {
       throw new Error(`--target ${name} is none of x86_64, aarch64, all`);
     }
   }
@@ -244,31 +114,20 @@ async function main(): Promise<void> {
   if (options.help) return console.log(usage);
   const info = await buildInfo();
   const graph = await mustRun([Deno.execPath(), "info", "--json", config, options.entry]);
-  const digest = await inputsDigest(graph, info);
+  const digest = await inputsDigest(graph, info, options.form);
   const stale = options.architectures.map((architecture) => {
     const name = architecture === Deno.build.arch ? "agent" : `agent-${architecture}`;
     const output = `${options.output}/${name}`;
     return { architecture, output, stamp: `${options.output}/.${name}.inputs` };
   }).filter(({ output, stamp }) => read(stamp) !== `${digest} ${sizeOf(output)}\n`);
   if (stale.length === 0) return;
-  // Without a listener, a signal would leave the directory behind. The listener runs at the next `await`,
-  // when `directory` exists.
-  const stopListening = onInterrupt((status) => {
-    void endRunning().finally(() => {
-      directory[Symbol.dispose]();
-      Deno.exit(status);
-    });
-  });
-  using directory = new RunDirectory("agent-build");
-  try {
-    const program = await bundle(options.entry, info, directory.path);
+  await inWorkDirectory(async (directory) => {
+    const program = await bundle(options.entry, info, directory);
     for (const target of stale) {
       say(await buildFor(target, options.form, program, info));
       Deno.writeTextFileSync(target.stamp, `${digest} ${sizeOf(target.output)}\n`);
     }
-  } finally {
-    stopListening();
-  }
+  });
 }
 
 function read(path: string): string | undefined {

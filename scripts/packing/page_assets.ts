@@ -4,13 +4,17 @@
  * @module
  */
 
-const folder = new URL("../../src/clients/dashboard/page/", import.meta.url).pathname;
+import { root } from "./commands.ts";
+
+const folder = `${root}/src/clients/dashboard/page/`;
+
+/** The arguments by which Deno finds the page's modules. */
+export const pageEntry: readonly string[] = [`--config=${folder}deno.json`, `${folder}main.tsx`];
 
 /** The command that prints the page's script. */
 export const bundlePage: readonly string[] = [
   ...[Deno.execPath(), "bundle", "--quiet", "--platform=browser", "--minify"],
-  `--config=${folder}deno.json`,
-  `${folder}main.tsx`,
+  ...pageEntry,
 ];
 
 /** The paths of all files that the page is made of. */

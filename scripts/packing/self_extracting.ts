@@ -7,6 +7,7 @@
 import { createReadStream, createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { createGzip, gzipSync } from "node:zlib";
+import { sha256 } from "./commands.ts";
 
 /** A Deno executable and its pinned hash. */
 export interface Runtime {
@@ -28,11 +29,6 @@ export interface Contents {
  * Size of the stub: one block that the shell reads at a time, so that the stub survives being overwritten.
  */
 const stubSize = 8192;
-
-async function sha256(...parts: Uint8Array<ArrayBuffer>[]): Promise<string> {
-  const bytes = await new Blob(parts).arrayBuffer();
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)).toHex();
-}
 
 /**
  * The compressed runtime. It is kept beside the runtime, because compressing takes seconds and always gives
@@ -93,9 +89,7 @@ export async function packSelfExtracting(file: string, contents: Contents): Prom
     COMMIT: contents.commit,
     ARCH: contents.architecture,
     // Includes the stub that unpacks both, so that a changed layout gets a new directory.
-    HASH: await sha256(
-      new TextEncoder().encode(`${contents.runtime.sha256} ${programHash} ${contents.stub}`),
-    ),
+    HASH: await sha256(`${contents.runtime.sha256} ${programHash} ${contents.stub}`),
     PROGRAM_HASH: programHash,
     RUNTIME_HASH: contents.runtime.sha256,
     PROGRAM_AT: stubSize + 1,
