@@ -49,6 +49,7 @@ export function suiteOf(path: string): string {
 export const namedOnly: Readonly<Record<string, string>> = {
   page: "the dashboard in a browser; installs Chromium, which takes 350 MB",
   service: "servers with systemd; needs 2 GB of memory, both CPUs and some minutes",
+  package: "the .deb, the .rpm and the installation by npm; installs rpm, and builds three times",
   life: "years in the life of a cluster: addresses, clocks, clones, power cuts; takes many minutes",
 };
 
