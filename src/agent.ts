@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { AGENT_COMMIT, AGENT_VERSION } from "./agent/version.ts";
+import { AGENT_VERSION, agentCommit } from "./agent/version.ts";
 import {
   dropTrustEnvironment,
   endProcess,
@@ -19,7 +19,7 @@ export async function runAgent(args: readonly string[]): Promise<never> {
   const code = await main(args, {
     process: systemProcess,
     version: AGENT_VERSION,
-    commit: AGENT_COMMIT,
+    commit: agentCommit(),
     lifecycle: async () => (await import("./agent/lifecycle_port.ts")).lifecycle,
     execHost: loadExecHost,
   });
