@@ -17,7 +17,8 @@ export function withCommandSeparated(exec: Command, args: readonly string[]): re
   for (let seen = 0; first < args.length;) {
     const word = args[first] ?? "";
     if (word === "--") return args;
-    if (/^-./.test(word)) first += wordsOfOption(parameters, word) ?? 1;
+    // A long dash is a mistyped option, which is refused later.
+    if (/^[-\u2010-\u2015\u2212]./.test(word)) first += wordsOfOption(parameters, word) ?? 1;
     else if (seen++ < ownArguments) first++;
     else break;
   }
