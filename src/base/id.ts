@@ -49,16 +49,23 @@ export function isUserName(text: string): boolean {
 /** Maximum number of aliases of an endpoint. */
 export const MAX_ALIASES = 8;
 
-/** The names of a container that its endpoint can have, in lower case. Runtimes allow more, such as dots. */
+/**
+ * The names of a container that its endpoint can have, in lower case. Runtimes allow more, such as dots.
+ *
+ * A name that the user has also given as an alias stays one, so that other hosts can share it. Runtimes put the short id
+ * behind the user's aliases, and the hostname behind that.
+ */
 export function containerNames(
   name: string | null | undefined,
   aliases: readonly string[],
 ): { readonly name: string | null; readonly aliases: string[] } {
   const own = name?.toLowerCase() ?? "";
   const others = [...new Set(aliases.map((alias) => alias.toLowerCase()))];
+  const shortId = others.findIndex((alias) => /^[0-9a-f]{12}$/.test(alias));
+  const kept = others.filter((alias, at) => alias !== own || shortId < 0 || at < shortId);
   return {
     name: isEndpointName(own) ? own : null,
-    aliases: others.filter((alias) => alias !== own && isEndpointName(alias)).slice(0, MAX_ALIASES),
+    aliases: kept.filter(isEndpointName).slice(0, MAX_ALIASES),
   };
 }
 

@@ -291,9 +291,9 @@ export interface Endpoint {
   readonly networkId: Id;
   /** The node of its host. */
   readonly nodeId: Id;
-  /** Unique in its network, or null. */
+  /** Unique in its network, or null. If it is also one of its aliases, it is shared, and unique only on its host. */
   readonly name: string | null;
-  /** Further names, at most 8. Several endpoints can share an alias, but no other endpoint has it as its name. */
+  /** Further names, at most 8. Several endpoints can have an alias, but none has it as a name that is not shared. */
   readonly aliases: readonly string[];
   /** Ports of its host that lead to it, at most 256. */
   readonly ports: readonly PublishedPort[];

@@ -40,7 +40,7 @@ export interface NewEndpoint {
 
 /** The names by which workloads find an endpoint. */
 export interface EndpointNames {
-  /** Unique in its network, or null. */
+  /** Unique in its network unless it is also one of the aliases, or null. */
   readonly name: string | null;
   /** Further names, which other endpoints can have, too. */
   readonly aliases: readonly string[];

@@ -83,6 +83,8 @@ export interface AttachRequest {
   readonly requestId: string;
   /** Whether the id is the client's `Idempotency-Key`, or was drawn for this attempt. */
   readonly origin: "client" | "drawn";
+  /** The workload gets a new endpoint, even if one of its name is reserved on this host. */
+  readonly ignoresReserved?: boolean;
   /** Digest of method, path and body as the client sent them. */
   readonly bodyHash: string;
   /**

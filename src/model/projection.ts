@@ -23,7 +23,7 @@ export interface IngressHost {
 export interface ProjectedEndpoint {
   /** The endpoint's own. */
   readonly id: Id;
-  /** Unique in its network, or null. */
+  /** Unique in its network unless it is also one of the aliases, or null. */
   readonly name: string | null;
   /** Further names, which other endpoints can have, too. */
   readonly aliases: readonly string[];

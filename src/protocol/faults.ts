@@ -109,12 +109,15 @@ export function resourceFaults(resources: HostResources | undefined): KnownFault
 
 /** A fault for each workload that forwards packets between its networks. */
 export function joiningFaults(attachments: readonly Attachment[]): KnownFault[] {
-  return attachments.filter(({ joinsNetworks }) => joinsNetworks).map((one) => ({
+  // A container has an attachment for each of its networks.
+  const joining = attachments.filter(({ joinsNetworks }) => joinsNetworks);
+  return [...Map.groupBy(joining, ({ netns, pid }) => netns ?? pid)].map(([place, all]) => ({
     code: "joins-networks",
-    subject: one.netns ?? `of process ${one.pid}`,
+    subject: typeof place === "string" ? place : `of process ${place}`,
     arguments: {
-      networks: one.interfaces.map(({ networkName }) => networkName).join(", "),
-      netns: one.netns ?? `/proc/${one.pid}/ns/net`,
+      networks: all.flatMap(({ interfaces }) => interfaces.map((one) => one.networkName)).sort()
+        .join(", "),
+      netns: typeof place === "string" ? place : `/proc/${place}/ns/net`,
     },
   }));
 }

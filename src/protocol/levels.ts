@@ -22,7 +22,11 @@ export const Level = {
   gateway: 2,
   /** The command `cluster.raise`. Reports have the list of faults. A join can have labels. */
   faults: 3,
-  /** The rules for names and addresses of workloads that come back or replace each other. */
+  /**
+   * The rules for names and addresses of workloads that come back or replace each other:
+   *
+   * - A name that is also an alias of its endpoint is unique only on its host, and has a former address there.
+   */
   names: 4,
 } as const;
 

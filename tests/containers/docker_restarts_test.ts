@@ -1,9 +1,14 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import type { Cluster, ClusterHost, Workload } from "../lab/cluster/cluster.ts";
+import {
+  type Cluster,
+  type ClusterHost,
+  STATE_DIR,
+  type Workload,
+} from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import type { TestLab } from "../lab/hosts.ts";
-import { endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
+import { addressOf, endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
 import { reboot, startDocker, stopDocker, withRuntimeCluster } from "./runtimes.ts";
 
 const WEB = "10.64.0.80";
@@ -66,6 +71,22 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
   async "a killed container is started again by its restart policy"({ host }) {
     await host.sh("kill -9 $(docker inspect -f '{{.State.Pid}}' web)");
     await prints(host, "docker inspect -f '{{.RestartCount}} {{.State.Status}}' web", "1 running");
+  },
+
+  async "without --ip, a container has its address again after a crash, and after a restart of dockerd"(
+    { host },
+  ) {
+    await host.sh("docker update --restart no web");
+    await serve(host, "free", "--network shop --restart always");
+    const before = await addressOf(host, "free");
+    await host.sh("docker restart web; kill -9 $(docker inspect -f '{{.State.Pid}}' free)");
+    await prints(host, "docker inspect -f '{{.RestartCount}} {{.State.Status}}' free", "1 running");
+    assert.equal(await addressOf(host, "free"), before);
+    await prints(host, `grep -o 'free\\|web' ${STATE_DIR}/docker-restarting`, "free");
+    await stopDocker(host, "TERM");
+    await startDocker(host);
+    assert.equal(await addressOf(host, "free"), before);
+    await host.sh("docker rm -f free && docker update --restart always web && docker start web");
   },
 
   async "dockerd, the agent and a container are killed, and dockerd is back first"({ host, peer }) {

@@ -10,6 +10,14 @@ export async function serve(host: ClusterHost, name: string, options: string): P
     sh -c 'echo ${name} >/www/index.html; exec httpd -f -h /www'`);
 }
 
+/** The address of a container on the network `shop`. */
+export async function addressOf(host: ClusterHost, name: string): Promise<string> {
+  const format = "{{.NetworkSettings.Networks.shop.IPAddress}}";
+  const address = (await host.sh(`docker inspect -f '${format}' ${name}`)).trim();
+  assert.match(address, /^10\.64\./);
+  return address;
+}
+
 /** A command for busybox that prints a page. */
 export function wget(server: string): string {
   return `timeout 5 wget -qO- http://${server}/`;

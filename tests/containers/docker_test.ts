@@ -5,7 +5,7 @@ import { assertTablesLoad } from "../lab/cluster/firewalls.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { FORGED_PORT, forgedVxlan } from "../lab/traffic/forged_frame.ts";
 import { UdpSocket } from "../lab/traffic/sockets.ts";
-import { endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
+import { addressOf, endpointsOf, onlyLeft, prints, serve, wget } from "./docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 
 const OUR_NETWORKS = "docker network ls --filter driver=agent --format '{{.Name}}' | xargs";
@@ -16,6 +16,7 @@ version: "3"
 services:
   api:
     image: busybox
+    container_name: api
     command: sh -c 'echo api >/www/index.html; exec httpd -f -h /www'
     networks: [shop]
 networks:
@@ -110,21 +111,69 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     }
   },
 
-  async "one compose file on two hosts gives one service, and status names the container that has no name"(
-    { one, two, client },
+  async "one compose file on two hosts gives one service, whose containers keep their addresses"(
+    { cluster, one, two, client },
   ) {
     const compose = "docker-compose -p app -f /run/app.yml";
     for (const host of [one, two]) {
       await Deno.writeTextFile(host.lab.path("/run/app.yml"), COMPOSE);
       await host.sh(`${compose} up -d`);
-      await prints(client, wget("api"), "api");
     }
     await prints(client, "nslookup -type=a api. | grep -c 10.64.0", "2");
-    await waitFor(
-      "the status to say it",
-      async () => /container app.api.1 lacks one of its names/.test(await two.must("status")),
-    );
+    assert.equal(await client.sh(wget("api")), "api\n");
+    await onlyLeft(cluster, "api", "api", "client", "web");
+    const addresses = () => Promise.all([one, two].map((host) => addressOf(host, "api")));
+    const before = await addresses();
     await Promise.all([one, two].map((host) => host.sh(`${compose} down -t 0`)));
+    for (const host of [two, one]) await host.sh(`${compose} up -d`);
+    assert.deepEqual(await addresses(), before);
+    for (const host of [one, two]) assert.doesNotMatch(await host.must("status"), /lacks one/);
+    await Promise.all([one, two].map((host) => host.sh(`${compose} down -t 0`)));
+  },
+
+  async "a container gets its address again, whatever has started meanwhile"({ one }) {
+    for (const name of ["left", "right"]) await serve(one, name, "--network shop");
+    const addresses = () => Promise.all(["left", "right"].map((name) => addressOf(one, name)));
+    const before = await addresses();
+    await one.sh("docker restart left && docker stop left right");
+    await one.sh("docker network connect shop post && docker start right && docker start left");
+    assert.deepEqual(await addresses(), before);
+    await one.sh("docker rm -f right");
+  },
+
+  async "a copy with the MAC address of its original works, also beside it"({ one, client }) {
+    const mac = await one.sh(
+      "docker inspect -f '{{.NetworkSettings.Networks.shop.MacAddress}}' left",
+    );
+    await serve(one, "copy", `--network shop --mac-address ${mac.trim()}`);
+    await prints(client, `${wget("copy")} && ${wget("left")}`, "copy\nleft");
+    await one.sh("docker rm -f left copy");
+  },
+
+  async "status names a container that forwards between two networks, once"({ one }) {
+    await one.sh("docker network disconnect shop post");
+    await serve(one, "router", "--network shop --sysctl net.ipv4.ip_forward=1");
+    await one.sh("docker network connect mail router");
+    await waitFor("the status to say it", async () => {
+      const warnings = (await one.must("status")).match(/forwards packets between .*/g);
+      assert.deepEqual(warnings, ["forwards packets between mail and shop"]);
+      return true;
+    });
+    await one.sh("docker rm -f router");
+  },
+
+  async "a prune leaves the networks, and stopped containers keep their settings"(
+    { cluster, two },
+  ) {
+    await serve(two, "job", "--network mail --ip 10.64.3.9 --network-alias nightly");
+    // The filter spares the networks that earlier steps have made by hand.
+    const prune = "docker network prune -f --filter label=agent.network";
+    assert.match(await two.sh(`docker stop job && ${prune} && docker start job`), /^mail$/m);
+    await waitFor("its names", async () => {
+      const job = (await endpointsOf(cluster, "mail")).find(({ name }) => name === "job");
+      return job?.ip === "10.64.3.9" && job.aliases.includes("nightly");
+    });
+    await two.sh(`docker rm -f job && ${prune} && docker run --rm --network mail busybox true`);
   },
 
   async "a container keeps its other names when one alias is taken"({ one, client }) {
@@ -133,6 +182,10 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
       client,
       `${wget("twin")} && ${wget("spare")} && ${wget("web")}`,
       "twin\ntwin\nweb",
+    );
+    await waitFor(
+      "the status to say it",
+      async () => /container twin lacks one of its names/.test(await one.must("status")),
     );
     await one.sh("docker rm -f twin");
   },

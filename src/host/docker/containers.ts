@@ -1,8 +1,10 @@
-import { type Clock, containerNames, type Id, messageOf } from "../../base/mod.ts";
-import type { Attachment, AttachmentInterface, EndpointNames } from "../../model/mod.ts";
-import { engine } from "./engine.ts";
+import { type Clock, type Id, messageOf } from "../../base/mod.ts";
+import type { AttachmentInterface, EndpointNames } from "../../model/mod.ts";
+import { engine, hasRestartPolicy } from "./engine.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
+import { endpointNames } from "./identity.ts";
 import { leadsTo } from "./networks.ts";
+import type { RestartingContainer } from "./restarting.ts";
 
 /** How long an attachment waits for its container. dockerd repeats a call for at most 30 s. */
 const JOIN_MS = 60_000;
@@ -14,12 +16,22 @@ interface Member {
   readonly EndpointID: string;
 }
 
+/** What dockerd has told about the container of an attachment. */
+interface Inspected {
+  /** In Docker. It is all that can change while the container has the endpoint. */
+  readonly Name: string;
+  readonly names: EndpointNames;
+  readonly restarts: boolean;
+}
+
 /** What a comparison has found. */
 export interface ContainersReport {
   /** Whether a container is just starting, so that dockerd does not tell its names yet. */
   readonly isStarting: boolean;
   /** Whether an attachment has ended, whose address a container may have waited for. */
   readonly hasFreed: boolean;
+  /** The running containers that have a restart policy. */
+  readonly restarting: readonly RestartingContainer[];
   readonly problems: readonly string[];
 }
 
@@ -27,8 +39,8 @@ export interface ContainersReport {
 export class Containers {
   readonly #host: DockerHost;
   readonly #clock: Clock;
-  /** By attachment: the name that its container had when the endpoint got all its names. */
-  #named = new Map<Id, string>();
+  /** By attachment. */
+  #inspected = new Map<Id, Inspected>();
 
   constructor(host: DockerHost, clock: Clock) {
     this.#host = host;
@@ -40,7 +52,8 @@ export class Containers {
     // Read before dockerd is asked, so that dockerd knows each one that has joined.
     const attachments = dockerAttachments(this.#host);
     const members = await findMembers(attachments.flatMap(({ interfaces }) => interfaces));
-    const named = new Map<Id, string>();
+    const inspected = new Map<Id, Inspected>();
+    const restarting: RestartingContainer[] = [];
     const problems: string[] = [];
     let isStarting = false;
     let hasFreed = false;
@@ -55,47 +68,33 @@ export class Containers {
           if (netns === null && isNew) return;
           await this.#host.detach(id);
           hasFreed = true;
-        } else if (
-          this.#named.get(id) === member.Name || await this.#name(attachment, endpoint, member)
-        ) {
-          named.set(id, member.Name);
-        } else isStarting ||= isNew;
+          return;
+        }
+        const known = this.#inspected.get(id);
+        const found = known?.Name === member.Name ? known : await inspect(member);
+        isStarting ||= found === null && isNew;
+        if (found === null) return;
+        inspected.set(id, found);
+        const { Name: name, names, restarts } = found;
+        const isShared = names.aliases.some((alias) => alias === names.name);
+        if (restarts) restarting.push({ networkId: endpoint.networkId, name, isShared });
+        await this.#rename(attachment, endpoint.endpointId, names);
       } catch (error) {
         // The container has just ended, or the host's status says already that no leader answers.
         if (hasCode(error, "not-found") || hasCode(error, "unavailable")) return;
         if (!hasCode(error, "name-taken")) throw error;
         problems.push(
-          `The container ${member?.Name} lacks one of its names. ${
-            messageOf(error)
-          }: rename one of the two`,
+          `The container ${member?.Name} lacks one of its names, until that is free or the container is renamed. ` +
+            messageOf(error),
         );
       }
     }));
-    this.#named = named;
-    return { isStarting, hasFreed, problems: problems.sort() };
-  }
-
-  /** False: dockerd does not tell the names yet. */
-  async #name(
-    attachment: Attachment,
-    { endpointId }: AttachmentInterface,
-    member: Member,
-  ): Promise<boolean> {
-    const container = await engine.container(member.containerId);
-    const settings = Object.values(container?.NetworkSettings.Networks ?? {})
-      .find(({ EndpointID }) => EndpointID === member.EndpointID);
-    if (settings === undefined) return false;
-    const { name, aliases } = containerNames(member.Name, [
-      ...settings.Aliases ?? [],
-      ...settings.DNSNames ?? [],
-    ]);
-    await this.#rename(attachment, endpointId, { name, aliases });
-    return true;
+    this.#inspected = inspected;
+    return { isStarting, hasFreed, restarting, problems: problems.sort() };
   }
 
   /**
-   * Gives the endpoint those of the names that are free. For example, one compose file on two hosts gives two containers
-   * the same name, and their service's alias must work all the same.
+   * Gives the endpoint those of the names that are free. The next comparison tries the others again.
    *
    * @throws a refusal, if there was one
    */
@@ -119,6 +118,19 @@ export class Containers {
       throw error;
     }
   }
+}
+
+/** Null: dockerd does not tell the names yet. */
+async function inspect({ containerId, Name, EndpointID }: Member): Promise<Inspected | null> {
+  const container = await engine.container(containerId);
+  const settings = Object.values(container?.NetworkSettings.Networks ?? {})
+    .find((one) => one.EndpointID === EndpointID);
+  if (container === null || settings === undefined) return null;
+  return {
+    Name,
+    names: endpointNames(Name, container, settings),
+    restarts: hasRestartPolicy(container),
+  };
 }
 
 /** Docker's endpoints on the networks of these interfaces, by the `container` of their attachments. */

@@ -13,6 +13,7 @@ import { inTime } from "../dataplane/mod.ts";
 import { type HostAgent, HostError, type NodeFiles } from "../mod.ts";
 import type { ContainerResolvers, DockerHost } from "./host.ts";
 import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
+import { RESTARTING_FILE } from "./restarting.ts";
 
 /**
  * Exists while Docker is enabled. It has the names of the chosen networks, one on each line. A later format begins
@@ -45,6 +46,7 @@ export class DockerSetting {
     this.#options = {
       host: dockerHost(agent, this.#closing.signal),
       resolvers,
+      files,
       clock: systemClock,
       logger,
     };
@@ -120,14 +122,23 @@ export async function disableDocker(files: NodeFiles): Promise<readonly string[]
       messageOf(error)
     }): remove them with \`docker network rm\``,
   ]);
+  files.remove(RESTARTING_FILE);
   files.remove(FILE);
   return problems;
 }
 
 function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
   return {
+    // Docker's names replace those of the endpoint, and a reserved one would keep them.
     attach: (request, signal) =>
-      agent.attach({ request, requestId: agent.newId(), origin: "drawn", bodyHash: "", signal }),
+      agent.attach({
+        request,
+        requestId: agent.newId(),
+        origin: "drawn",
+        bodyHash: "",
+        ignoresReserved: true,
+        signal,
+      }),
     claim: (id, claim) => agent.claim(id, claim),
     detach: (id) => agent.detach(id),
     attachments: () => agent.attachments(),

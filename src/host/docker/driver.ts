@@ -2,7 +2,8 @@
  * The network driver and the IPAM driver (libnetwork, `docs/remote.md` and `docs/ipam.md`). For each network of a
  * container that starts, dockerd calls:
  *
- * 1. `RequestAddress`: the leader makes the endpoint, and its interface waits in the host's namespace.
+ * 1. `RequestAddress`: the leader makes the endpoint, and its interface waits in the host's namespace. If
+ *    `starting.ts` finds the container, the endpoint has its name at once, and so its former address.
  * 2. `CreateEndpoint`, with that address: the attachment gets Docker's id of the endpoint.
  * 3. `Join`: the attachment gets the path of the container's namespace. Then dockerd moves the interface there.
  *
@@ -10,15 +11,28 @@
  * the next container by then. If dockerd gives up before step 2, `containers.ts` ends the attachment.
  */
 import * as z from "zod";
-import { Cidr, findJoinable, type JsonObject, messageOf, present } from "../../base/mod.ts";
+import {
+  Cidr,
+  findJoinable,
+  type Id,
+  IpAddress,
+  type JsonObject,
+  messageOf,
+  parseMac,
+  present,
+} from "../../base/mod.ts";
 import type { Attachment, AttachmentInterface } from "../../model/mod.ts";
 import { nameServerIn } from "../../protocol/mod.ts";
 import { CONTAINER_PREFIX, type DockerHost, DRIVER, hasCode } from "./host.ts";
+import { firstNames, type KnownContainer } from "./identity.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
 import { PASSING } from "./stranded.ts";
 
 const HOW_TO_CREATE = "`agent docker enable` makes Docker's networks. To make one by hand: " +
   `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME`;
+
+/** The option in which Docker 29 sends the name of the container. */
+const NAME_OPTION = "com.docker.network.endpoint.name";
 
 const options = z.record(z.string(), z.string()).nullish();
 const poolCall = z.object({
@@ -32,18 +46,23 @@ const networkCall = z.object({
   IPv4Data: z.array(z.object({ AddressSpace: z.string() })).nullable(),
   Options: z.object({ "com.docker.network.generic": options }),
 });
+const deletionCall = z.object({ NetworkID: z.string() });
 const endpointCall = z.object({ EndpointID: z.string().min(1) });
 const creationCall = endpointCall.extend({
   Interface: z.object({ Address: z.string(), MacAddress: z.string() }),
 });
 const joinCall = endpointCall.extend({ SandboxKey: z.string() });
 
-/** What the driver tells the rest of the plugin. */
+/** What the driver tells and asks the rest of the plugin. */
 export interface DriverListener {
   /** A container has joined a network or left it. */
   onChange(): void;
   /** A container could not start, but a later try may succeed. */
   onStranded(): void;
+  /** dockerd deletes this network of its own. It waits until this resolves, and no longer lists the network. */
+  onDeleted(dockerId: string): Promise<void>;
+  /** The container that waits for an address of this network, if it can be found. `told` is the name that dockerd sent. */
+  findStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;
 }
 
 /** The methods of both drivers. */
@@ -58,8 +77,12 @@ export function driverMethods(host: DockerHost, listener: DriverListener): Metho
     ...IDLE_METHODS,
     "IpamDriver.RequestPool": (body) => requestPool(host, read(poolCall, body)),
     "NetworkDriver.CreateNetwork": (body) => createNetwork(read(networkCall, body)),
+    "NetworkDriver.DeleteNetwork": async (body) => {
+      await listener.onDeleted(read(deletionCall, body).NetworkID);
+      return {};
+    },
     "IpamDriver.RequestAddress": (body, signal) =>
-      requestAddress(host, read(addressCall, body), signal).catch((cause: unknown) => {
+      requestAddress(host, listener, read(addressCall, body), signal).catch((cause: unknown) => {
         if (hasCode(cause, "address-taken")) {
           throw new Error(`${PASSING.addressTaken}: ${messageOf(cause)}`, { cause });
         }
@@ -114,6 +137,7 @@ function createNetwork({ IPv4Data, Options }: z.infer<typeof networkCall>): Json
 
 async function requestAddress(
   host: DockerHost,
+  listener: DriverListener,
   { PoolID, Address, Options }: z.infer<typeof addressCall>,
   signal: AbortSignal,
 ): Promise<JsonObject> {
@@ -121,8 +145,22 @@ async function requestAddress(
     throw new Error("An agent network has no gateway address: leave out --gateway");
   }
   const networks = [{ network: PoolID, ip: Address === "" ? undefined : Address }];
-  const made = await host.attach({ handover: true, container: CONTAINER_PREFIX, networks }, signal);
-  const { ip, prefixLength } = present(made.interfaces[0], "The interface of a new attachment");
+  const request = { handover: true, container: CONTAINER_PREFIX, networks } as const;
+  const container = Address === ""
+    ? await listener.findStarting(PoolID, Options?.[NAME_OPTION])
+    : null;
+  for (const { name, aliases } of firstNames(container)) {
+    try {
+      return addressOf(await host.attach({ ...request, name: name ?? undefined, aliases }, signal));
+    } catch (error) {
+      if (!hasCode(error, "name-taken")) throw error;
+    }
+  }
+  return addressOf(await host.attach(request, signal));
+}
+
+function addressOf({ interfaces }: Attachment): JsonObject {
+  const { ip, prefixLength } = present(interfaces[0], "The interface of a new attachment");
   return { Address: `${ip}/${prefixLength}` };
 }
 
@@ -133,18 +171,30 @@ async function createEndpoint(
   const { Address, MacAddress } = call.Interface;
   await host.started();
   // Newer versions of dockerd repeat a call whose answer was lost.
-  const { id, mac } = requireInterface(
+  const own = requireInterface(
     findClaimed(host, call) ?? findUnclaimed(host, Address.replace(/\/.*/, "")),
   );
-  if (MacAddress !== "" && MacAddress !== mac) {
-    await host.detach(id);
+  if (MacAddress !== "" && !isGenerated(MacAddress, own)) {
+    await host.detach(own.id);
     throw new Error(
       "On an agent network the MAC address follows from the IP address: leave out --mac-address",
     );
   }
-  host.claim(id, { container: CONTAINER_PREFIX + call.EndpointID, netns: null });
+  host.claim(own.id, { container: CONTAINER_PREFIX + call.EndpointID, netns: null });
   // A driver may fill in only what dockerd has left empty.
-  return MacAddress === "" ? { Interface: { MacAddress: mac } } : {};
+  return MacAddress === "" ? { Interface: { MacAddress: own.mac } } : {};
+}
+
+/**
+ * Whether the cluster has derived this MAC address from an address of the interface's network. A container that was made
+ * from `docker inspect` asks for such a one. It starts, and the agent puts the right one on its interface.
+ */
+function isGenerated(asked: string, { ip, prefixLength, mac }: AttachmentInterface): boolean {
+  const [bytes, own] = [parseMac(asked), parseMac(mac)];
+  const owner = IpAddress.parse(bytes.slice(2).join("."));
+  const hostBits = BigInt(32 - prefixLength);
+  return bytes[0] === own[0] && bytes[1] === own[1] &&
+    owner.value >> hostBits === IpAddress.parse(ip).value >> hostBits;
 }
 
 async function join(host: DockerHost, call: z.infer<typeof joinCall>): Promise<JsonObject> {

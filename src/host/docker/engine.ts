@@ -22,31 +22,41 @@ const network = z.object({
     .nullish(),
 });
 const names = z.array(z.string()).nullish();
+const endpoint = z.object({
+  NetworkID: z.string(),
+  EndpointID: z.string(),
+  IPAddress: z.string().nullish(),
+  Aliases: names,
+  DNSNames: names,
+  Links: names,
+  DriverOpts: texts,
+  IPAMConfig: z.object({ IPv4Address: z.string().optional() }).nullish(),
+  GwPriority: z.number().optional(),
+});
 const container = z.object({
   Name: z.string(),
   State: z.object({ Error: z.string() }),
+  Config: z.object({ Labels: texts }),
   HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
   NetworkSettings: z.object({
     SandboxKey: z.string().nullish(),
-    Networks: z.record(
-      z.string(),
-      z.object({
-        EndpointID: z.string(),
-        IPAddress: z.string().nullish(),
-        Aliases: names,
-        DNSNames: names,
-      }),
-    ).nullish(),
+    Networks: z.record(z.string(), endpoint).nullish(),
   }),
 });
-const listedContainer = z.object({
+const listed = z.object({
   Id: z.string(),
   Names: names,
-  NetworkSettings: z.object({
-    Networks: z.record(z.string(), z.object({ EndpointID: z.string() })).nullish(),
-  }).nullish(),
+  Labels: texts,
+  State: z.string(),
+  NetworkSettings: z.object({ Networks: z.record(z.string(), endpoint).nullish() }).nullish(),
 });
 
+/** A container as `docker inspect` shows it. */
+export type DockerContainer = z.infer<typeof container>;
+/** A container as the list shows it: without aliases. */
+export type ListedContainer = z.infer<typeof listed>;
+/** A container's settings for one network. */
+export type DockerEndpoint = z.infer<typeof endpoint>;
 /** A network as dockerd has it. */
 export type DockerNetwork = z.infer<typeof network>;
 
@@ -58,17 +68,31 @@ export function dockerdRuns(): boolean {
   return existsSync(PID_FILE);
 }
 
+/** Whether dockerd starts the container again by itself. */
+export function hasRestartPolicy({ HostConfig }: DockerContainer): boolean {
+  return !["", "no"].includes(HostConfig.RestartPolicy.Name);
+}
+
 /** Each function rejects with dockerd's own words. What does not exist is null, and no error. */
 export const engine = {
   networks: async () => z.array(network).parse(await call("GET", "/networks")),
   network: async (id: string) => network.nullable().parse(await call("GET", `/networks/${id}`)),
   createNetwork: (body: JsonObject) => call("POST", "/networks/create", body),
   deleteNetwork: (id: string) => call("DELETE", `/networks/${id}`),
+  connect: (id: string, Container: string, EndpointConfig: object) =>
+    call("POST", `/networks/${id}/connect`, { Container, EndpointConfig }),
   disconnect: (id: string, Container: string) =>
     call("POST", `/networks/${id}/disconnect`, { Container, Force: true }),
   container: async (id: string) =>
     container.nullable().parse(await call("GET", `/containers/${id}/json`)),
-  running: async () => z.array(listedContainer).parse(await call("GET", "/containers/json")),
+  running: async () => z.array(listed).parse(await call("GET", "/containers/json")),
+  /** Resolves when dockerd has answered about the container. */
+  probe: (id: string, signal: AbortSignal) =>
+    call("GET", `/containers/${id}/json`, undefined, signal),
+  /** Also the stopped ones, newest first. */
+  all: async () => z.array(listed).parse(await call("GET", "/containers/json?all=1")),
+  /** The cheapest question. */
+  ping: () => call("HEAD", "/_ping"),
   start: (id: string) => call("POST", `/containers/${id}/start`),
   async containers(filter: { readonly status: ["exited"] } | { readonly network: [string] }) {
     const filters = encodeURIComponent(JSON.stringify(filter));
@@ -79,12 +103,12 @@ export const engine = {
 };
 
 async function call(
-  method: "GET" | "POST" | "DELETE",
+  method: "HEAD" | "GET" | "POST" | "DELETE",
   path: string,
-  body?: JsonObject,
+  body?: object,
+  signal: AbortSignal = AbortSignal.timeout(ANSWER_MS),
 ): Promise<unknown> {
   const headers = { "content-type": "application/json" };
-  const signal = AbortSignal.timeout(ANSWER_MS);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request({ socketPath: SOCKET, agent: false, method, path, headers, signal }, resolve)
       .on("error", reject).end(body === undefined ? undefined : JSON.stringify(body));

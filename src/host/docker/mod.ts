@@ -3,12 +3,15 @@
  * called `agent` (`driver.ts`). It is also a client of dockerd, for all that dockerd does not tell a driver:
  *
  * - `networks.ts` makes a Docker network for each network that this host may join;
+ * - `pruned.ts` connects stopped containers again when such a network was deleted and made anew;
+ * - `starting.ts` finds the container that waits for an address, so that it gets the one that it had;
  * - `containers.ts` gives endpoints the names of their containers, and deletes those that dockerd has forgotten;
  * - `stranded.ts` starts containers that their restart policy could not start while the cluster was away.
  *
  * Contract:
- * - The driver never waits for dockerd's API. While dockerd starts, that API waits for the driver.
- * - This folder keeps nothing on disk. The host's attachments have all that a restarted agent needs.
+ * - The driver needs no answer of dockerd's API, and waits for one only briefly. While dockerd starts, that API waits for
+ *   the driver.
+ * - The host's attachments have all that a restarted agent needs. The file of `restarting.ts` is only a hint.
  * - Published ports and the way out are Docker's own, over its bridge `docker_gwbridge`. Docker before version 28
  *   makes a container's namespace after its last request to a driver, so the agent's gateway would come too late.
  *

@@ -46,10 +46,13 @@ export function planNetworks(
   return { deletions, creations, networks, problems };
 }
 
+/** A network of the cluster. A Docker network that was made by hand may have its name. */
+export type ClusterNetwork = Pick<JoinableNetwork, "id" | "name">;
+
 /** Whether the containers of a Docker network are on this network of the cluster. */
 export function leadsTo(
   { Driver, IPAM }: DockerNetwork,
-  { id, name }: Pick<JoinableNetwork, "id" | "name">,
+  { id, name }: ClusterNetwork,
 ): boolean {
   return Driver === DRIVER && [id, name].includes(IPAM.Options?.network ?? "");
 }

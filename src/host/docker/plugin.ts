@@ -4,21 +4,28 @@ import {
   type LastingServer,
   type Logger,
   messageOf,
+  pause,
   RepeatingTask,
 } from "../../base/mod.ts";
-import type { DockerStatus } from "../../model/mod.ts";
+import type { DockerStatus, JoinableNetwork } from "../../model/mod.ts";
+import type { NodeFiles } from "../mod.ts";
 import { Containers } from "./containers.ts";
 import { driverMethods } from "./driver.ts";
 import { dockerdRuns, engine } from "./engine.ts";
 import { type ContainerResolvers, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { applyNetworks, deleteAllNetworks, planNetworks } from "./networks.ts";
 import { IDLE_METHODS, removePluginSocket, servePlugin } from "./protocol.ts";
+import { reconnectStopped } from "./pruned.ts";
+import { RestartingContainers } from "./restarting.ts";
+import { StartingContainers } from "./starting.ts";
 import { startStranded } from "./stranded.ts";
 
 /** How often to compare Docker with the cluster. */
 const INTERVAL_MS = 3_000;
 /** How often to ask for the names of a container that is starting. */
 const STARTING_MS = 50;
+/** How long a deletion in Docker waits for the successor of its network. */
+const SUCCESSOR_MS = 5_000;
 
 const NOT_RUNNING = "dockerd does not run: start it";
 
@@ -28,6 +35,8 @@ export interface DockerPluginOptions {
   readonly host: DockerHost;
   /** Names inside containers. */
   readonly resolvers: ContainerResolvers;
+  /** The state directory. */
+  readonly files: NodeFiles;
   /** Time. */
   readonly clock: Clock;
   /** Where log lines go. */
@@ -41,10 +50,14 @@ export class DockerPlugin {
   readonly #options: DockerPluginOptions;
   readonly #server: LastingServer;
   readonly #containers: Containers;
+  readonly #restarting: RestartingContainers;
   /** Two tasks, because the first waits for the leader, and the second for containers that start. */
   readonly #tasks: { readonly networks: RepeatingTask; readonly containers: RepeatingTask };
   readonly #problems = new Map<RepeatingTask, readonly string[]>();
   #networks: readonly string[] = [];
+  #joinable: readonly JoinableNetwork[] = [];
+  /** The Docker networks that the last comparison has set out to delete. */
+  #unwanted: readonly string[] = [];
   #mayHaveStranded = true;
 
   /** Answers dockerd from now on, whether or not a leader is known. */
@@ -52,6 +65,9 @@ export class DockerPlugin {
     this.#options = options;
     this.chosen = chosen;
     this.#containers = new Containers(options.host, options.clock);
+    const restarting = this.#restarting = new RestartingContainers(options.files);
+    const dockerd = { ...engine, runs: dockerdRuns };
+    const starting = new StartingContainers({ ...options, restarting, dockerd });
     this.#tasks = {
       networks: this.#repeat(() => this.#keepNetworks()),
       containers: this.#repeat(() => this.#keepContainers()),
@@ -62,6 +78,9 @@ export class DockerPlugin {
         this.#tasks.containers.later(STARTING_MS);
       },
       onStranded: () => this.#mayHaveStranded = true,
+      onDeleted: (dockerId) => this.#replace(dockerId),
+      findStarting: (id, told) =>
+        starting.find(this.#joinable.find((one) => one.id === id) ?? { id, name: id }, told),
     });
     this.#server = keepServing(options.clock, () => servePlugin(methods));
     this.#keepResolvers();
@@ -100,28 +119,43 @@ export class DockerPlugin {
     return task;
   }
 
+  /** Makes a deleted network again before dockerd answers its client, whose next command may need it. */
+  async #replace(dockerId: string): Promise<void> {
+    if (this.#unwanted.includes(dockerId)) return;
+    const done = new AbortController();
+    void this.synchronize().then(() => done.abort());
+    await pause(this.#options.clock, SUCCESSOR_MS, done.signal);
+  }
+
   async #keepNetworks(): Promise<readonly string[]> {
     const { host, logger } = this.#options;
-    const joinable = await host.joinableNetworks();
-    const plan = planNetworks(this.chosen, joinable, await engine.networks());
+    this.#joinable = await host.joinableNetworks();
+    const plan = planNetworks(this.chosen, this.#joinable, await engine.networks());
     if (this.#tasks.networks.isClosed) return [];
+    this.#unwanted = plan.deletions.map(({ Id }) => Id);
     const { networks, problems } = await applyNetworks(plan);
     this.#networks = networks;
-    if (this.#mayHaveStranded) {
-      this.#mayHaveStranded = false;
-      await startStranded(logger).catch((error) => {
-        this.#mayHaveStranded = true;
-        throw error;
-      });
+    if (!this.#mayHaveStranded && plan.creations.length === 0) return problems;
+    this.#mayHaveStranded = false;
+    try {
+      if (await reconnectStopped(networks, logger)) this.#mayHaveStranded = true;
+      await startStranded(logger);
+    } catch (error) {
+      this.#mayHaveStranded = true;
+      throw error;
     }
     return problems;
   }
 
   async #keepContainers(): Promise<readonly string[]> {
-    const { isStarting, hasFreed, problems } = await this.#containers.synchronize();
+    const { isStarting, hasFreed, restarting, problems } = await this.#containers.synchronize();
     this.#mayHaveStranded ||= hasFreed;
     if (isStarting) this.#tasks.containers.later(STARTING_MS);
     this.#keepResolvers();
+    // A dockerd that shuts down stops the containers, too. But it no longer answers then.
+    if (!this.#restarting.has(restarting) && await engine.ping().then(() => true, () => false)) {
+      if (!this.#tasks.containers.isClosed) this.#restarting.replace(restarting);
+    }
     return problems;
   }
 

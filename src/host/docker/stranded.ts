@@ -4,7 +4,7 @@
  * has tried them all. So the driver refuses, and the agent starts these containers later.
  */
 import { type Logger, messageOf } from "../../base/mod.ts";
-import { engine } from "./engine.ts";
+import { engine, hasRestartPolicy } from "./engine.ts";
 import { DRIVER } from "./host.ts";
 import { PLUGIN_SOCKET } from "./protocol.ts";
 
@@ -23,7 +23,7 @@ const OUR_REASONS = [...Object.values(PASSING), PLUGIN_SOCKET, `plugin "${DRIVER
 export async function startStranded(logger: Logger): Promise<void> {
   for (const { Id } of await engine.containers({ status: ["exited"] })) {
     const found = await engine.container(Id);
-    if (found === null || ["", "no"].includes(found.HostConfig.RestartPolicy.Name)) continue;
+    if (found === null || !hasRestartPolicy(found)) continue;
     if (!OUR_REASONS.some((reason) => found.State.Error.includes(reason))) continue;
     const container = found.Name;
     await engine.start(Id).then(

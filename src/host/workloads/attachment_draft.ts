@@ -26,6 +26,7 @@ export interface WantedEndpoint {
 export interface DraftFacts {
   /** Names of the interfaces that are in the workload. */
   readonly interfaceNames: readonly string[];
+  /** Has the reserved endpoints. */
   readonly projection: Projection | null;
   /** Endpoints of other attachments. */
   readonly taken: ReadonlySet<Id>;

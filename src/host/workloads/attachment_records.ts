@@ -132,7 +132,10 @@ export function isGoing({ phase }: AttachmentRecord): boolean {
 
 /** The same path is the same workload, even if a different namespace is there now. */
 function isSameWorkload(one: LocatedWorkload, other: LocatedWorkload): boolean {
-  if (one.target.kind === "handover") return false;
+  if (one.target.kind === "handover") {
+    const { path } = one.target;
+    return path !== null && other.target.kind === "handover" && other.target.path === path;
+  }
   return one.namespace === other.namespace ||
     (one.target.kind === "path" && other.target.kind === "path" &&
       one.target.path === other.target.path);

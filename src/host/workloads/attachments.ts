@@ -228,7 +228,7 @@ export class Attachments {
         lease: request.lease ?? false,
         endpoints: draftEndpoints(request, {
           interfaceNames: [...workloads.interfaceNames(workload), ...promised],
-          projection: projection.value,
+          projection: origin.ignoresReserved === true ? null : projection.value,
           taken: new Set([...taken, ...this.#deleted]),
           random,
         }),

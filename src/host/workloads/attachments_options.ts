@@ -33,4 +33,5 @@ export interface AttachmentsOptions {
 /** Identifies a request over all its tries; `signal` aborts this try. */
 export interface AttachOrigin extends RequestKey {
   readonly signal: AbortSignal;
+  readonly ignoresReserved?: boolean;
 }

@@ -80,7 +80,8 @@ export function planEndpoint(
 
 /**
  * The runtime moves the interface and sets it up, at a time that it does not tell. So the interface is left alone
- * wherever it is, except for its MTU, which changes with the members of the network.
+ * wherever it is, except for two things. Its MTU changes with the members of the network. And the runtime may have given
+ * it a MAC address that the port's filter drops: that of the container from which this one was copied.
  */
 function planHandover(
   endpoint: DesiredEndpoint,
@@ -89,14 +90,18 @@ function planHandover(
   found: TargetState,
   seen: "seen" | "unseen",
 ): EndpointPlan {
-  const { id, target, interfaceName, mtuBytes } = endpoint;
+  const { id, target, interfaceName, mtuBytes, mac } = endpoint;
   const port = linkNamed(sandbox.links, portName(id));
   if (port !== null) {
     const operations = planPort(endpoint, sandbox, port, bridge);
     const inside = found.kind === "here" ? peerOf(port, found.workload) : null;
-    if (inside !== null && inside.mtuBytes !== mtuBytes) {
-      const device = deviceOf(inside);
-      operations.push({ kind: "set-interface", target, device, changes: { mtuBytes } });
+    if (inside === null) return attached(operations);
+    const changes: DeviceChanges = {
+      ...(inside.mtuBytes !== mtuBytes && { mtuBytes }),
+      ...(inside.address !== mac && { address: mac }),
+    };
+    if (Object.keys(changes).length > 0) {
+      operations.push({ kind: "set-interface", target, device: deviceOf(inside), changes });
     }
     return attached(operations);
   }

@@ -268,10 +268,10 @@ export class ClusterState {
     return this.#tables.tokenBySecret.get(secretHash);
   }
 
-  /** The endpoint of that name in a network. */
+  /** The endpoint of that name in a network; of several that share it, the first by id. */
   endpointByName(networkId: Id, name: string): Endpoint | undefined {
     if (!this.#tables.networks.has(networkId)) return undefined;
-    return this.#tables.networkIndex(networkId).byName.get(name);
+    return this.#tables.networkIndex(networkId).names.called(name)[0];
   }
 
   /** Endpoints of a network, ordered by id; none when there is no such network. */

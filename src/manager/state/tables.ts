@@ -11,11 +11,12 @@ import type {
   Settings,
   Token,
 } from "../../model/mod.ts";
-import { UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import { Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import { EventList } from "./events/event_list.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./levels.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
+import { NameIndex, sharesName } from "./networks/name_index.ts";
 import { PortIndex } from "./networks/port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./networks/prefix_index.ts";
 import { RoundRobin } from "./networks/round_robin.ts";
@@ -48,9 +49,7 @@ export interface NetworkIndex {
   readonly endpoints: EndpointSet;
   readonly byIp: Map<number, Endpoint>;
   readonly byMac: Map<string, Endpoint>;
-  readonly byName: Map<string, Endpoint>;
-  /** Aliases, and how many endpoints have each. */
-  readonly aliases: Map<string, number>;
+  readonly names: NameIndex;
   /** Nodes with an endpoint, and how many each has. */
   readonly nodes: Map<Id, number>;
   /** Every address below it is taken, or is a former address: where the search begins. */
@@ -193,8 +192,7 @@ export class Tables {
         endpoints: new EndpointSet(),
         byIp: new Map(),
         byMac: new Map(),
-        byName: new Map(),
-        aliases: new Map(),
+        names: new NameIndex(),
         nodes: new Map(),
         lowestFree: prefix.start + 2,
         projected: null,
@@ -229,14 +227,13 @@ export class Tables {
     this.endpoints.set(endpoint.id, endpoint);
     network.projected = null;
     network.endpoints.add(endpoint);
-    const { networkId, name } = endpoint;
+    const { networkId, nodeId, name } = endpoint;
     const ip = ipv4Number(endpoint.ip);
     this.former.forget(this.former.of(networkId).get(ip));
-    if (name !== null) this.former.forget(this.former.named(networkId, name));
+    if (name !== null) this.former.forgetName(networkId, name, nodeId);
     network.byIp.set(ip, endpoint);
     network.byMac.set(endpoint.mac, endpoint);
-    if (endpoint.name !== null) network.byName.set(endpoint.name, endpoint);
-    for (const alias of endpoint.aliases) count(network.aliases, alias, 1);
+    network.names.add(endpoint);
     count(network.nodes, endpoint.nodeId, 1);
     if (network.nodes.size > 1) this.sharedNetworks.add(networkId);
     node.endpoints.add(endpoint);
@@ -254,10 +251,11 @@ export class Tables {
     network.endpoints.delete(endpoint);
     network.byIp.delete(ip);
     network.byMac.delete(endpoint.mac);
-    if (endpoint.name !== null) network.byName.delete(endpoint.name);
-    for (const alias of endpoint.aliases) count(network.aliases, alias, -1);
-    if (endpoint.name === null) network.lowestFree = Math.min(network.lowestFree, ip);
-    else this.former.add({ networkId: endpoint.networkId, name: endpoint.name, ip });
+    network.names.delete(endpoint);
+    const { networkId, nodeId, name } = endpoint;
+    const isShared = this.level >= Level.names && sharesName(endpoint);
+    if (name === null) network.lowestFree = Math.min(network.lowestFree, ip);
+    else this.former.add({ networkId, name, ip, ...(isShared && { nodeId }) });
     count(network.nodes, endpoint.nodeId, -1);
     if (network.nodes.size < 2) this.sharedNetworks.delete(endpoint.networkId);
     node.endpoints.delete(endpoint);

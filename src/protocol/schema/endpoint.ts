@@ -44,7 +44,10 @@ export const aliases: z.ZodType<readonly string[]> = listOf(alias, 0, MAX_ALIASE
 
 const chosen = {
   node: [reference.optional(), "Id or hostname; by default the node that the call comes from."],
-  name: [endpointName.optional(), "Unique in its network."],
+  name: [
+    endpointName.optional(),
+    "Unique in its network; only on its host if it is also among `aliases`.",
+  ],
   aliases: [aliases.optional(), "Further names. Several endpoints can have the same alias."],
   publish: [publishRequests.optional(), "Ports of the node that lead to it."],
   ip: [addressText.optional(), "Its address; by default the lowest free one of the network."],
@@ -88,7 +91,10 @@ export const endpointView = named(
     id: common.id,
     networkId: [id, "Network that it is on."],
     nodeId: [id, "Host that it is on."],
-    name: [endpointName.nullable(), "Unique in its network."],
+    name: [
+      endpointName.nullable(),
+      "Unique in its network; only on its host if it is also among `aliases`.",
+    ],
     aliases: [aliases, "Further names."],
     ports: [publishedPorts, "Ports of its node that lead to it."],
     ip: [addressText, "Its address, without a length."],

@@ -1,5 +1,5 @@
-import { type Id, type MacText, parseMac, present, quote } from "../../../base/mod.ts";
-import type { Endpoint, EndpointNames, Network, NewEndpoint, Node } from "../../../model/mod.ts";
+import { type Id, type MacText, parseMac, present } from "../../../base/mod.ts";
+import type { Endpoint, Network, NewEndpoint, Node } from "../../../model/mod.ts";
 import { defaultMac } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
@@ -8,6 +8,7 @@ import { requireWithinQuota } from "../nodes/worker_quota.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
 import { isAllowed } from "./allowed.ts";
+import { NameDraft } from "./endpoint_names.ts";
 import { defaultMacOwner, formatIpv4, isInside, isReserved, lowestFreeAddress } from "./ipam.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 
@@ -17,8 +18,7 @@ interface Draft {
   readonly index: NetworkIndex;
   readonly ips: Set<number>;
   readonly macs: Set<MacText>;
-  readonly names: Set<string>;
-  readonly aliases: Set<string>;
+  readonly names: NameDraft;
   /** The network's `lowestFree` after the command. */
   lowestFree: number;
 }
@@ -84,7 +84,7 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
     );
   }
   const draft = openDraft(tables, before.networkId, "");
-  takeNames(draft, id, body, "");
+  draft.names.take({ ...before, name, aliases }, "");
   return {
     commit: (revision) => {
       const endpoint = { ...before, name, aliases, revision };
@@ -134,7 +134,7 @@ function plan(tables: Tables, asked: readonly NewEndpoint[]): Planned[] {
     drafts.set(one.networkId, draft);
     const node = requireAllowed(tables, draft.network, one.nodeId, `${field}/nodeId`);
     requireEncryption(draft.network, node, `${field}/nodeId`);
-    takeNames(draft, one.id, { name: one.name ?? null, aliases: one.aliases ?? [] }, field);
+    draft.names.take({ ...one, name: one.name ?? null, aliases: one.aliases ?? [] }, field);
     return { asked: one, draft, field, ip: null };
   });
 }
@@ -149,44 +149,9 @@ function openDraft(tables: Tables, networkId: Id, field: string): Draft {
     index: tables.networkIndex(networkId),
     ips: new Set(),
     macs: new Set(),
-    names: new Set(),
-    aliases: new Set(),
+    names: new NameDraft(tables, network),
     lowestFree: tables.networkIndex(networkId).lowestFree,
   };
-}
-
-/** A name leads to one endpoint. An alias may lead to several, so it cannot be the name of a further one. */
-function takeNames(draft: Draft, id: Id, { name, aliases }: EndpointNames, field: string): void {
-  const { index, names } = draft;
-  const requireNoName = (wanted: string, at: string) => {
-    const holder = index.byName.get(wanted);
-    if (!names.has(wanted) && (holder === undefined || holder.id === id)) return;
-    rejectName(draft, `is called ${quote(wanted)}`, at, holder);
-  };
-  if (name !== null) {
-    requireNoName(name, `${field}/name`);
-    const holder = index.aliases.has(name)
-      ? index.endpoints.ordered().find((other) => other.id !== id && other.aliases.includes(name))
-      : undefined;
-    if (draft.aliases.has(name) || holder !== undefined) {
-      rejectName(draft, `has the alias ${quote(name)}`, `${field}/name`, holder);
-    }
-  }
-  aliases.forEach((alias, position) => requireNoName(alias, `${field}/aliases/${position}`));
-  if (name !== null) names.add(name);
-  for (const alias of aliases) draft.aliases.add(alias);
-}
-
-function rejectName(
-  { network }: Draft,
-  what: string,
-  field: string,
-  holder: Endpoint | undefined,
-): never {
-  reject("name-taken", `An endpoint of ${network.name} ${what} already`, {
-    field,
-    ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
-  });
 }
 
 function requireAllowed(tables: Tables, network: Network, nodeId: Id, field: string): Node {
@@ -270,9 +235,9 @@ function chosenAddress({ asked, draft, field }: Planned): number | null {
 
 function formerAddress(
   tables: Tables,
-  { asked: { networkId, name }, draft }: Planned,
+  { asked: { networkId, nodeId, name }, draft }: Planned,
 ): number | null {
-  const ip = name === undefined ? undefined : tables.former.named(networkId, name)?.ip;
+  const ip = name === undefined ? undefined : tables.former.named(networkId, name, nodeId)?.ip;
   if (ip === undefined || draft.ips.has(ip)) return null;
   draft.ips.add(ip);
   return ip;

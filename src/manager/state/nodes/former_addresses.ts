@@ -5,12 +5,14 @@ import { endpointName, id } from "../validate.ts";
 /** Maximum number of former addresses in the cluster. The oldest is forgotten first. */
 export const MAX_FORMER_ADDRESSES = 32_768;
 
-/** The address that a named endpoint had when it was deleted. No endpoint has the name or the address now. */
+/** The address that a named endpoint had when it was deleted. No endpoint has the address now. */
 export interface FormerAddress {
   readonly networkId: Id;
   readonly name: string;
   /** IPv4, as a number. */
   readonly ip: number;
+  /** Only for a shared name, which has an address on each host. */
+  readonly nodeId?: Id;
 }
 
 /** A former address in a snapshot. */
@@ -18,7 +20,7 @@ export const formerAddress: Check<FormerAddress> = object({
   networkId: id,
   name: endpointName,
   ip: integer(0, 2 ** 32 - 1),
-}, {});
+}, { nodeId: id });
 
 /** Remembers addresses by name, so that a workload gets the same one after a restart. */
 export class FormerAddresses {
@@ -41,14 +43,22 @@ export class FormerAddresses {
     return this.#byNetwork.get(networkId) ?? new Map();
   }
 
-  named(networkId: Id, name: string): FormerAddress | undefined {
-    return this.#byName.get(networkId + name);
+  /** The address for an endpoint of this name on this node. */
+  named(networkId: Id, name: string, nodeId: Id): FormerAddress | undefined {
+    return this.#byName.get(keyOf({ networkId, name, nodeId })) ??
+      this.#byName.get(keyOf({ networkId, name }));
+  }
+
+  /** An endpoint on this node has the name again. */
+  forgetName(networkId: Id, name: string, nodeId: Id): void {
+    this.forget(this.#byName.get(keyOf({ networkId, name, nodeId })));
+    this.forget(this.#byName.get(keyOf({ networkId, name })));
   }
 
   /** Adds one as the newest. */
   add(former: FormerAddress): void {
-    const { networkId, name, ip } = former;
-    this.#byName.set(networkId + name, former);
+    const { networkId, ip } = former;
+    this.#byName.set(keyOf(former), former);
     this.#byNetwork.set(networkId, (this.#byNetwork.get(networkId) ?? new Map()).set(ip, former));
     if (this.#byName.size > MAX_FORMER_ADDRESSES) this.forget(this.#byName.values().next().value);
   }
@@ -56,11 +66,15 @@ export class FormerAddresses {
   /** Does nothing for `undefined`. */
   forget(former: FormerAddress | undefined): void {
     if (former === undefined) return;
-    const { networkId, name, ip } = former;
-    this.#byName.delete(networkId + name);
+    const { networkId, ip } = former;
+    this.#byName.delete(keyOf(former));
     const byIp = this.#byNetwork.get(networkId);
     byIp?.delete(ip);
     if (byIp?.size === 0) this.#byNetwork.delete(networkId);
     this.#onForgotten(former);
   }
+}
+
+function keyOf({ networkId, name, nodeId }: Omit<FormerAddress, "ip">): string {
+  return nodeId === undefined ? networkId + name : `${networkId}${name} ${nodeId}`;
 }

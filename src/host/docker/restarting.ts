@@ -1,0 +1,60 @@
+import * as z from "zod";
+import { decodeUtf8, encodeUtf8, type Id } from "../../base/mod.ts";
+import type { NodeFiles } from "../mod.ts";
+import type { KnownContainer } from "./identity.ts";
+
+/** Name of the file in the state directory. */
+export const RESTARTING_FILE = "docker-restarting";
+
+/** A container with a restart policy, on one network of the cluster. */
+export interface RestartingContainer extends KnownContainer {
+  readonly networkId: Id;
+}
+
+const saved = z.array(z.object({ networkId: z.string(), name: z.string(), isShared: z.boolean() }));
+
+/**
+ * The containers that dockerd will start at its own next start, also after a reboot. It answers no question until it has
+ * done so. Without the file they only get new addresses, so its failures are ignored.
+ */
+export class RestartingContainers {
+  readonly #files: NodeFiles;
+  #containers: readonly RestartingContainer[] = [];
+
+  constructor(files: NodeFiles) {
+    this.#files = files;
+    try {
+      const bytes = files.read(RESTARTING_FILE);
+      if (bytes !== null) this.#containers = saved.parse(JSON.parse(decodeUtf8(bytes)));
+    } catch {
+      // The next change replaces it.
+    }
+  }
+
+  /** Those of one network. */
+  on(networkId: Id): readonly KnownContainer[] {
+    return this.#containers.filter((one) => one.networkId === networkId);
+  }
+
+  /** Whether exactly these are on record. */
+  has(containers: readonly RestartingContainer[]): boolean {
+    return format(containers) === format(this.#containers);
+  }
+
+  /** Puts exactly these on record. */
+  replace(containers: readonly RestartingContainer[]): void {
+    this.#containers = containers;
+    try {
+      this.#files.write(RESTARTING_FILE, encodeUtf8(format(containers)));
+    } catch {
+      // The status shows a full disk.
+    }
+  }
+}
+
+function format(containers: readonly RestartingContainer[]): string {
+  const lines = containers.map(({ networkId, name, isShared }) =>
+    JSON.stringify({ networkId, name, isShared })
+  );
+  return `[${lines.sort().join(",\n")}]\n`;
+}

@@ -1,0 +1,172 @@
+/**
+ * Finds out for which container dockerd requests an address, so that the leader can give it the one that its name had.
+ *
+ * Docker 29 sends the name along. Earlier versions tell nothing before the address is fixed. But dockerd holds the lock
+ * of a container while it starts or connects it. Its list of containers needs no lock, and `inspect` does. So the
+ * container is the one that is not on the network yet, and about which dockerd does not answer.
+ *
+ * If several start at the same moment, nothing tells them apart. A guess could give one the address of a different one,
+ * to which clients still connect. So they get new addresses, all but the last.
+ */
+import { type Clock, type Logger, pause } from "../../base/mod.ts";
+import { type DockerNetwork, type engine, type ListedContainer } from "./engine.ts";
+import { COMPOSE_LABEL, type KnownContainer } from "./identity.ts";
+import { type ClusterNetwork, leadsTo } from "./networks.ts";
+import type { RestartingContainers } from "./restarting.ts";
+
+/** How long dockerd may take for an answer that needs no lock. While it starts, it answers nothing. */
+const ANSWER_MS = 2_000;
+/** Maximum number of containers that are asked about at once. */
+const AT_ONCE = 32;
+/** Number of later questions that dockerd answers first, before an open question counts as held by a lock. */
+const LATER_QUESTIONS = 3;
+/** How long to wait before each of them. */
+const LATER_MS = 40;
+
+/** The calls of the Engine API that the search makes. */
+export type StartingEngine =
+  & Pick<typeof engine, "networks" | "network" | "all" | "probe" | "ping">
+  & { runs(): boolean };
+
+/** What {@linkcode StartingContainers} works with. */
+export interface StartingOptions {
+  readonly restarting: Pick<RestartingContainers, "on">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly dockerd: StartingEngine;
+}
+
+/** The containers that dockerd is starting. */
+export class StartingContainers {
+  readonly #options: StartingOptions;
+  readonly #dockerd: StartingEngine;
+  /** Whether a question is overdue. Otherwise each container would hold up the start of dockerd again. */
+  #isSilent = false;
+
+  constructor(options: StartingOptions) {
+    this.#options = options;
+    this.#dockerd = options.dockerd;
+  }
+
+  /**
+   * The container that waits for an address of this network; null: unknown. Never rejects.
+   *
+   * @param told its name, if dockerd has sent that
+   */
+  async find(network: ClusterNetwork, told: string | undefined): Promise<KnownContainer | null> {
+    const { restarting, logger } = this.#options;
+    const found = await this.#ask(network, told).catch(() => restarting.on(network.id));
+    if (told !== undefined) {
+      return found.find(({ name }) => name === told) ?? { name: told, isShared: false };
+    }
+    if (found.length < 2) return found[0] ?? null;
+    logger.info(
+      "Docker before version 29 does not say which of several starting containers wants an address, so " +
+        "it gets a new one. To keep addresses, start them one after the other, or give them --ip",
+      { containers: found.map(({ name }) => name).join(" ") },
+    );
+    return null;
+  }
+
+  /** @throws when dockerd does not answer */
+  async #ask(
+    network: ClusterNetwork,
+    told: string | undefined,
+  ): Promise<readonly KnownContainer[]> {
+    if (this.#isSilent || !this.#dockerd.runs()) {
+      throw new Error("dockerd does not answer");
+    }
+    const all = await this.#inTime(this.#dockerd.all());
+    const found = told === undefined
+      ? await this.#findLocked(await this.#candidates(all, network))
+      : all;
+    return found.map((one) => ({
+      name: nameOf(one),
+      isShared: COMPOSE_LABEL in (one.Labels ?? {}),
+    }));
+  }
+
+  /** The stopped containers of the network, newest first. Then the running ones, which may be connected to it. */
+  async #candidates(
+    all: readonly ListedContainer[],
+    network: ClusterNetwork,
+  ): Promise<readonly ListedContainer[]> {
+    const networks = (await this.#inTime(this.#dockerd.networks()))
+      .filter((one) => leadsTo(one, network));
+    const served = new Set<string>();
+    for (const { Id } of networks) {
+      const members = (await this.#inTime(this.#dockerd.network(Id)))?.Containers ?? {};
+      for (const { Name } of Object.values(members)) served.add(Name);
+    }
+    const waiting = all.filter((one) => !served.has(nameOf(one)));
+    const runs = ({ State }: ListedContainer) => State === "running" || State === "paused";
+    return [
+      ...waiting.filter((one) => !runs(one) && networks.some((local) => isOn(one, local))),
+      ...waiting.filter(runs),
+    ];
+  }
+
+  async #findLocked(candidates: readonly ListedContainer[]): Promise<readonly ListedContainer[]> {
+    for (let from = 0; from < candidates.length; from += AT_ONCE) {
+      // One of the candidates is locked for certain. So the very last open question needs no waiting.
+      const certain = from + AT_ONCE >= candidates.length ? 1 : 0;
+      const locked = await this.#unanswered(candidates.slice(from, from + AT_ONCE), certain);
+      if (locked.length > 0) return locked;
+    }
+    return [];
+  }
+
+  /** Asks about each container, until only `certain` questions are open, or the open ones stay so. */
+  async #unanswered(
+    containers: readonly ListedContainer[],
+    certain: number,
+  ): Promise<readonly ListedContainer[]> {
+    if (containers.length <= certain) return containers;
+    const open = new Set(containers);
+    const done = new AbortController();
+    let later = 0;
+    for (const one of containers) {
+      void this.#dockerd.probe(one.Id, done.signal).catch(() => {}).then(() => {
+        if (done.signal.aborted) return;
+        open.delete(one);
+        later = 0;
+        if (open.size <= certain) done.abort();
+      });
+    }
+    try {
+      while (later++ < LATER_QUESTIONS) {
+        await pause(this.#options.clock, LATER_MS, done.signal);
+        if (done.signal.aborted) break;
+        await this.#inTime(this.#dockerd.ping());
+      }
+      return [...open];
+    } finally {
+      done.abort();
+    }
+  }
+
+  #inTime<Answer>(answer: Promise<Answer>): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.#options.clock.schedule(ANSWER_MS, () => {
+        this.#isSilent = true;
+        reject(new Error("dockerd does not answer"));
+      });
+      void answer.then(resolve, reject).finally(() => {
+        cancel();
+        this.#isSilent = false;
+      });
+    });
+  }
+}
+
+/** The list also has the names under which old-style links lead to the container, such as `/web/db`. */
+function nameOf({ Names }: ListedContainer): string {
+  return Names?.find((name) => name.lastIndexOf("/") === 0)?.slice(1) ?? "";
+}
+
+/** Before its first start, a container has its networks as the user has named them. */
+function isOn({ NetworkSettings }: ListedContainer, { Id, Name }: DockerNetwork): boolean {
+  return Object.keys(NetworkSettings?.Networks ?? {}).some((key) =>
+    key === Name || Id.startsWith(key)
+  );
+}
