@@ -1,5 +1,13 @@
 import assert from "node:assert/strict";
-import { canonicalJson, isId, isName, jsonDigest, newId, type Random } from "./mod.ts";
+import {
+  canonicalJson,
+  containerNames,
+  isId,
+  isName,
+  jsonDigest,
+  newId,
+  type Random,
+} from "./mod.ts";
 
 const counting: Random = {
   bytes: (length) => Uint8Array.from({ length }, (_, index) => index),
@@ -46,4 +54,11 @@ Deno.test("equal values have one JSON text and one digest", () => {
   assert.notEqual(jsonDigest(left), jsonDigest({ ...left, e: 0 }));
   assert.notEqual(jsonDigest(JSON.parse('{"__proto__":1}')), jsonDigest({}));
   assert.equal(jsonDigest(null).length, 43);
+});
+
+Deno.test("a container shares its name if the user gave it as an alias, and not if it is only the hostname", () => {
+  const id = "0123456789ab";
+  assert.deepEqual(containerNames("Api", ["api", id, "api"]).aliases, ["api", id]);
+  assert.deepEqual(containerNames("api", ["api"]).aliases, ["api"]);
+  assert.deepEqual(containerNames("api", ["www", id, "api"]).aliases, ["www", id]);
 });

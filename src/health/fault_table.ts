@@ -223,6 +223,17 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       }`,
     }),
   },
+  "name-lost": {
+    notice: ({ host, subject, name, network }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The workload ${subject} on ${host} has lost its name ${name} in ${network}`,
+      text:
+        "A replacement can take a name while its host is silent. End this workload, or end the " +
+        "replacement and start this one again.",
+      command: `agent endpoint ls ${network}`,
+    }),
+  },
   "docker": {
     notice: ({ host, reason }) => ({
       subject: "workloads",

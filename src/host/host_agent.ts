@@ -31,6 +31,7 @@ import { type AttachmentRecord, AttachmentStore } from "./workloads/attachment_s
 import { Attachments } from "./workloads/attachments.ts";
 import { possibleAliases } from "./workloads/aliases.ts";
 import { viewAttachment } from "./workloads/host_views.ts";
+import { lostNameFaults } from "./workloads/lost_names.ts";
 
 /** A node's half of the agent: one for each host, managers included. */
 export class HostAgent {
@@ -97,6 +98,7 @@ export class HostAgent {
     this.#stream = this.#openStream();
     this.#faultSources = new FaultSources(clock);
     this.addFaults(() => joiningFaults(this.#joining()));
+    this.addFaults(() => lostNameFaults(this.#attachments.list(), this.#projection.value));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
       requests: this.#requests,

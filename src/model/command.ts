@@ -46,6 +46,12 @@ export interface EndpointNames {
   readonly aliases: readonly string[];
 }
 
+/** The leader's finding in a command that gives names. */
+export interface SilentNodes {
+  /** Their endpoints lose the names that the command wants. They keep all else, because their hosts may come back. */
+  readonly silentNodes?: readonly Id[];
+}
+
 /** A node to be made a member. */
 export interface NewNode {
   /** Drawn by the leader. */
@@ -201,13 +207,16 @@ export interface CommandBodies extends AuthorityCommands {
   /** Rejected while the network has endpoints. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Makes all of them or none. */
-  readonly "endpoints.create": {
+  readonly "endpoints.create": SilentNodes & {
     readonly endpoints: readonly NewEndpoint[];
     /** A worker asks for them itself, so its quota applies. */
     readonly byWorker?: boolean;
   };
   /** Replaces the name and all aliases. */
-  readonly "endpoint.rename": EndpointNames & { readonly id: Id; readonly ifRevision?: number };
+  readonly "endpoint.rename": EndpointNames & SilentNodes & {
+    readonly id: Id;
+    readonly ifRevision?: number;
+  };
   /** Deletes those that exist. A missing one is no error, because a host retries until it gets an answer. */
   readonly "endpoints.delete": { readonly ids: readonly Id[]; readonly ifRevision?: number };
 }

@@ -54,6 +54,8 @@ export interface FaultArguments {
   "name-clash": "name" | "network" | "hidden";
   /** The agent cannot answer in the Podman container that is the subject, which is on a bridge with names, too. */
   "bridge-names": "reason";
+  /** The workload that is the subject no longer has the `name` with which it was attached to `network`. */
+  "name-lost": "name" | "network";
   /** Docker does not have all that it should. */
   "docker": "reason";
   /** The disk keeps this manager from working as one. */

@@ -118,3 +118,11 @@ export interface Liveness extends ClockSkew {
   /** Endpoints of the node that are attached to a workload. */
   readonly attached: ReadonlySet<Id>;
 }
+
+/** For how long a leader has heard a node, or not. */
+export interface NodeContact {
+  /** Since its last report. A leader counts at most from its own election. */
+  readonly silentForMs: number;
+  /** Since it came back from a silence; 0 while it is silent, `Infinity` if it never was. */
+  readonly heardForMs: number;
+}

@@ -113,9 +113,12 @@ export function joiningFaults(attachments: readonly Attachment[]): KnownFault[] 
   const joining = attachments.filter(({ joinsNetworks }) => joinsNetworks);
   return [...Map.groupBy(joining, ({ netns, pid }) => netns ?? pid)].map(([place, all]) => ({
     code: "joins-networks",
-    subject: typeof place === "string" ? place : `of process ${place}`,
+    // The path of a container's namespace tells a person nothing.
+    subject: all.find(({ container, name }) => container !== null && name !== null)?.name ??
+      (typeof place === "string" ? place : `of process ${place}`),
     arguments: {
-      networks: all.flatMap(({ interfaces }) => interfaces.map((one) => one.networkName)).sort()
+      networks: all.map(({ interfaces }) => interfaces.map((one) => one.networkName).join(", "))
+        .sort()
         .join(", "),
       netns: typeof place === "string" ? place : `/proc/${place}/ns/net`,
     },

@@ -26,6 +26,7 @@ export const Level = {
    * The rules for names and addresses of workloads that come back or replace each other:
    *
    * - A name that is also an alias of its endpoint is unique only on its host, and has a former address there.
+   * - Commands that give names have `silentNodes`, whose endpoints lose these names.
    */
   names: 4,
 } as const;

@@ -53,12 +53,18 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     assert.equal(await page, "web\n");
   },
 
-  async "without the agent no container starts, and one that is removed is cleaned up later"(
-    { host },
+  async "without the agent no container starts, and replacements take the names until they end"(
+    { cluster: { manager }, host },
   ) {
     await serve(host, "brief", "--network shop");
+    await host.must("netns", "add", "db", "shop", "--name", "db");
     await host.killAgent();
+    const replace = (name: string) => manager.must("netns", "add", name, "shop", "--name", name);
+    await assert.rejects(replace("db"), /name-taken/);
     await Promise.all([
+      waitFor("the name to be free", () => replace("db").then(() => true)).then(() =>
+        replace("web")
+      ),
       assert.rejects(
         host.sh("docker run --rm --network shop busybox true"),
         /agent.sock: connect: connection refused/,
@@ -66,6 +72,13 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
       host.sh("docker rm -f brief"),
     ]);
     await host.restartAgent();
+    await waitFor("the status to say it", async () => {
+      const status = await host.must("status");
+      return /has lost its name db in shop/.test(status) &&
+        /web lacks one of its names/.test(status);
+    });
+    await host.must("netns", "rm", "db");
+    for (const name of ["db", "web"]) await manager.must("netns", "rm", name);
   },
 
   async "a killed container is started again by its restart policy"({ host }) {

@@ -155,8 +155,8 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await serve(one, "router", "--network shop --sysctl net.ipv4.ip_forward=1");
     await one.sh("docker network connect mail router");
     await waitFor("the status to say it", async () => {
-      const warnings = (await one.must("status")).match(/forwards packets between .*/g);
-      assert.deepEqual(warnings, ["forwards packets between mail and shop"]);
+      const warnings = (await one.must("status")).match(/\S+ forwards packets between [^:]*/g);
+      assert.deepEqual(warnings, ["router forwards packets between mail and shop"]);
       return true;
     });
     await one.sh("docker rm -f router");

@@ -46,6 +46,8 @@ export interface AttachmentRecord {
   readonly container?: string | undefined;
   /** The name with which its endpoints were made. */
   readonly name: string | null;
+  /** The aliases with which its first endpoint was made. Records of older agents have none. */
+  readonly aliases?: readonly string[] | undefined;
   readonly lease: boolean;
   readonly endpoints: readonly AttachedEndpoint[];
   readonly createdAtMs: number;

@@ -225,6 +225,7 @@ export class Attachments {
         workload,
         container: request.container,
         name: request.name ?? null,
+        aliases: request.aliases,
         lease: request.lease ?? false,
         endpoints: draftEndpoints(request, {
           interfaceNames: [...workloads.interfaceNames(workload), ...promised],

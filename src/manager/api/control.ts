@@ -15,6 +15,7 @@ import type {
   NetworkCheck,
   NetworkWriteRequest,
   NewOperator,
+  NodeContact,
   NodeHeaders,
   NodePrincipal,
   NodeReport,
@@ -115,6 +116,8 @@ export interface View {
   readonly state: Omit<ClusterState, "apply" | "authority">;
   /** What the leader knows of a node from its reports. */
   liveness(nodeId: Id): Liveness;
+  /** For how long the leader has heard a node, or not. */
+  contact(nodeId: Id): NodeContact;
   /** Reports of the nodes that hold an encrypted network's keys, ordered by node; none for other networks. */
   members(networkId: Id): readonly MemberReport[];
   /** The newest check of a network, running or finished; null when there was none since this leader was elected. */

@@ -103,7 +103,7 @@ export class Leader implements LeaderControl {
     this.#voters = new Voters(options);
     const log = new LeaderLog({ ...options, voters: this.#voters });
     this.#log = log;
-    this.#presence = new Presence(clock);
+    this.#presence = new Presence(clock, state().nodes.keys());
     this.#traffic = new TrafficWatch(clock);
     this.#timekeeper = new Timekeeper({
       ...options,
@@ -184,6 +184,7 @@ export class Leader implements LeaderControl {
           ],
         };
       },
+      contact: (nodeId) => this.#presence.contactOf(nodeId),
       members: (networkId) =>
         this.#keys.members(networkId).map((member) => ({
           ...member,

@@ -131,9 +131,13 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.delete": identified,
   "network.delete": identified,
-  "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, { byWorker: flag }),
+  "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {
+    byWorker: flag,
+    silentNodes: nodeIds,
+  }),
   "endpoint.rename": object({ id, name: nullable(endpointName), aliases }, {
     ifRevision: revision,
+    silentNodes: nodeIds,
   }),
   "endpoints.delete": object({ ids: array(id, 1, MAX_DELETED) }, { ifRevision: revision }),
 };

@@ -33,6 +33,7 @@ import { checkEnvelope, levelOfEntry, type UncheckedEntry } from "./entry.ts";
 import { beginEvent } from "./events/events.ts";
 import { freeNumbers, publishKey, retireEpochs, rotateNetwork } from "./keys/keys.ts";
 import { featureAbove, raiseLevel } from "./levels.ts";
+import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
 import { createEndpoints, deleteEndpoints, renameEndpoint } from "./networks/endpoints.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
@@ -272,6 +273,11 @@ export class ClusterState {
   endpointByName(networkId: Id, name: string): Endpoint | undefined {
     if (!this.#tables.networks.has(networkId)) return undefined;
     return this.#tables.networkIndex(networkId).names.called(name)[0];
+  }
+
+  /** The endpoints that have one of the names that an endpoint wants, and would keep it from them. */
+  nameHolders(claim: NameClaim): readonly Endpoint[] {
+    return nameHolders(this.#tables, claim);
   }
 
   /** Endpoints of a network, ordered by id; none when there is no such network. */

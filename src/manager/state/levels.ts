@@ -7,6 +7,7 @@ import type {
   Node,
   NodeFacts,
   Rejection,
+  SilentNodes,
 } from "../../model/mod.ts";
 import { Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { Decide } from "./decision.ts";
@@ -30,6 +31,12 @@ const DOTTED_ALIAS: Feature = { level: Level.names, what: "An alias with a dot" 
 function hasDottedAlias({ aliases = [] }: { readonly aliases?: readonly string[] }): boolean {
   return aliases.some((alias) => alias.includes("."));
 }
+
+const TAKEOVER: FeatureOf<SilentNodes> = {
+  level: Level.names,
+  what: "Taking a name from a silent host",
+  isIn: ({ silentNodes }) => silentNodes !== undefined,
+};
 
 /**
  * Each kind, field and wider value that came after level 2. The bodies have passed their checks. A command without a
@@ -61,8 +68,8 @@ const COMMAND_FEATURES: {
   }, {
     ...DOTTED_ALIAS,
     isIn: ({ endpoints }) => endpoints.some(hasDottedAlias),
-  }],
-  "endpoint.rename": [{ ...DOTTED_ALIAS, isIn: hasDottedAlias }],
+  }, TAKEOVER],
+  "endpoint.rename": [{ ...DOTTED_ALIAS, isIn: hasDottedAlias }, TAKEOVER],
 };
 
 /** A property of a network that a host below its level would ignore, and so let more pass than it should. */

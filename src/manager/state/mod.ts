@@ -27,7 +27,7 @@ export { type Applied, type ChangeSet, NOTHING_CHANGED } from "./applied.ts";
 export { awaitsAutolock } from "./authority/autolock.ts";
 export { ClusterState } from "./cluster_state.ts";
 export { StateDecodeError, type StateDecodeErrorCode } from "./decode_error.ts";
-export { decodeEntry, encodeEntry } from "./entry.ts";
+export { decodeEntry, encodeEntry, versionAt } from "./entry.ts";
 export { dueLevel, type EntryEnvelope, type Proposal, propose } from "./proposal.ts";
 export { operatorRemainingMs } from "./authority/operators.ts";
 export { type CommandValues, valueOf } from "./outcome.ts";

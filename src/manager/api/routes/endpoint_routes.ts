@@ -36,6 +36,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf } from "../page.ts";
+import { findSilentNodes, rethrowWithRemedy } from "./name_takeover.ts";
 
 const NETWORK_IN_PATH = { in: "path", field: "network" } as const;
 const ENDPOINT_IN_PATH = { in: "path", field: "endpoint" } as const;
@@ -68,10 +69,17 @@ const createEndpoint = clusterRoute({
     const found = new Found(await call.context.control.leader().read(), call);
     const networkId = found.network(call.param, NETWORK_IN_PATH).id;
     const endpoint = newEndpoint({ call, found, asked: call.body, networkId, field: "" });
+    const silent = findSilentNodes(found.view, [endpoint]);
     const value = await submit(withCaller(call, [call.body]), {
       kind: "endpoints.create",
-      body: { endpoints: [endpoint], byWorker: callerOf(call.context.principal) === "worker" },
-    }, { found, fieldOf: fieldOfOne });
+      body: {
+        endpoints: [endpoint],
+        byWorker: callerOf(call.context.principal) === "worker",
+        ...silent,
+      },
+    }, { found, fieldOf: fieldOfOne }).catch((error) =>
+      rethrowWithRemedy(found.view, silent, error)
+    );
     const [created] = valueOf("endpoints.create", value).endpoints.map(newViewOf);
     if (created === undefined) throw new TypeError("The state made no endpoint");
     return {
@@ -101,10 +109,13 @@ const createEndpoints = clusterRoute({
       const endpoint = newEndpoint({ call, found, asked, networkId, field });
       return { ...endpoint, id: asked.id ?? endpoint.id };
     });
+    const silent = findSilentNodes(found.view, endpoints);
     const value = await submit(withCaller(call, call.body.endpoints), {
       kind: "endpoints.create",
-      body: { endpoints, byWorker: callerOf(call.context.principal) === "worker" },
-    }, { found, fieldOf: fieldOfSeveral });
+      body: { endpoints, byWorker: callerOf(call.context.principal) === "worker", ...silent },
+    }, { found, fieldOf: fieldOfSeveral }).catch((error) =>
+      rethrowWithRemedy(found.view, silent, error)
+    );
     return { body: { endpoints: valueOf("endpoints.create", value).endpoints.map(newViewOf) } };
   },
 });
@@ -184,10 +195,12 @@ const renameEndpoint = clusterRoute({
       assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
     }
     const { name = object?.name, aliases = object?.aliases } = call.body;
+    const names = { name: name ?? null, aliases: aliases ?? [] };
+    const silent = findSilentNodes(view, object === undefined ? [] : [{ ...object, ...names }]);
     const value = await submit(call, {
       kind: "endpoint.rename",
-      body: { id, name: name ?? null, aliases: aliases ?? [], ...found.revisionFor(object) },
-    }, { found, fieldOf: idFromPath });
+      body: { id, ...names, ...silent, ...found.revisionFor(object) },
+    }, { found, fieldOf: idFromPath }).catch((error) => rethrowWithRemedy(view, silent, error));
     const endpoint = valueOf("endpoint.rename", value);
     return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
   },

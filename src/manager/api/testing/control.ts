@@ -22,6 +22,7 @@ import type {
   MemberReport,
   NetworkCheck,
   NetworkWriteRequest,
+  NodeContact,
   NodeFacts,
   NodeHeaders,
   NodePrincipal,
@@ -38,7 +39,7 @@ import type {
 } from "../../../model/mod.ts";
 import { DEFAULT_SETTINGS, reportedFaults } from "../../../protocol/mod.ts";
 import type { CaReply } from "../../../protocol/schema/mod.ts";
-import { ClusterState, valueOf } from "../../state/mod.ts";
+import { ClusterState, valueOf, versionAt } from "../../state/mod.ts";
 import type { Control, LeaderControl, View } from "../control.ts";
 
 export function factsOf(hostname: string, host: number): NodeFacts {
@@ -59,6 +60,7 @@ export class TestControl implements Control, LeaderControl {
   readonly state: ClusterState = ClusterState.empty();
   readonly written: WriteRequest[] = [];
   readonly alive = new Map<Id, Liveness>();
+  readonly contacts: Map<Id, NodeContact> = new Map();
   readonly memberReports = new Map<Id, readonly MemberReport[]>();
   /** Incarnations that callers have sent. */
   readonly incarnations: NodeHeaders["incarnation"][] = [];
@@ -100,6 +102,13 @@ export class TestControl implements Control, LeaderControl {
     });
     this.workerId = this.#joined("host2", 2);
     this.otherWorkerId = this.#joined("host3", 3);
+  }
+
+  /** Upgrades the manager, and raises the cluster's format level. */
+  raiseTo(level: number): void {
+    const facts = { ...factsOf("host1", 1), featureLevel: level };
+    this.#apply({ kind: "node.describe", body: { id: this.managerId, facts } });
+    this.#apply({ kind: "cluster.raise", body: { level } });
   }
 
   newId(): Id {
@@ -169,6 +178,7 @@ export class TestControl implements Control, LeaderControl {
       faults: () => this.faults,
       traffic: () => ({ items: [], plainNetworks: [] }),
       faultsOfNode: () => [],
+      contact: (nodeId) => this.contacts.get(nodeId) ?? { silentForMs: 0, heardForMs: Infinity },
     };
   }
 
@@ -177,8 +187,13 @@ export class TestControl implements Control, LeaderControl {
     await this.#lead();
     this.written.push(request);
     const { command, principal, from, ...origin } = request;
-    const entry = { v: 1, ...command, ...origin, principal: formatPrincipal(principal) };
-    const complete: CommandEntry = { ...entry, v: 1, from, at: this.stateTimeMs() };
+    const entry = { ...command, ...origin, principal: formatPrincipal(principal) };
+    const complete: CommandEntry = {
+      ...entry,
+      v: versionAt(this.state.level),
+      from,
+      at: this.stateTimeMs(),
+    };
     return this.state.apply(complete).outcome;
   }
 
@@ -346,7 +361,7 @@ export class TestControl implements Control, LeaderControl {
   #apply(command: Command): void {
     const requestId = this.newId();
     const { outcome } = this.state.apply({
-      v: 1,
+      v: versionAt(command.kind === "cluster.raise" ? command.body.level : this.state.level),
       ...command,
       requestId,
       principal: "test",

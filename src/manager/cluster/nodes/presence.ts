@@ -1,5 +1,5 @@
 import type { Clock, Id } from "../../../base/mod.ts";
-import type { ClockSkew, Endpoint, Liveness, NodeReport } from "../../../model/mod.ts";
+import type { ClockSkew, Endpoint, Liveness, NodeContact, NodeReport } from "../../../model/mod.ts";
 import { clockSkew, reportedFaults } from "../../../protocol/mod.ts";
 
 /** How long a node may be silent and still count as alive: it reports every three seconds. */
@@ -9,6 +9,8 @@ interface Sighting {
   readonly report: NodeReport;
   readonly seenAtMs: number;
   readonly seenAtMonotonicMs: number;
+  /** When its last silence ended. */
+  readonly backAtMonotonicMs: number;
 }
 
 const NEVER_SEEN: Liveness = {
@@ -25,8 +27,11 @@ export class Presence {
   readonly #clock: Clock;
   readonly #beganAtMonotonicMs: number;
   readonly #sightings = new Map<Id, Sighting>();
+  readonly #expected: ReadonlySet<Id>;
 
-  constructor(clock: Clock) {
+  /** @param members those at the election. The first report of a later one ends no silence. */
+  constructor(clock: Clock, members: Iterable<Id> = []) {
+    this.#expected = new Set(members);
     this.#clock = clock;
     this.#beganAtMonotonicMs = clock.monotonicMs();
   }
@@ -34,7 +39,9 @@ export class Presence {
   /** @returns `changed` when a route, a policy or the agent has changed on the host since its last report */
   record(nodeId: Id, report: NodeReport): "changed" | "same" {
     const before = this.#sightings.get(nodeId)?.report.pathRevision ?? report.pathRevision;
+    const { heardForMs } = this.contactOf(nodeId);
     this.#sightings.set(nodeId, {
+      backAtMonotonicMs: this.#clock.monotonicMs() - heardForMs,
       report,
       seenAtMs: this.#clock.nowMs(),
       seenAtMonotonicMs: this.#clock.monotonicMs(),
@@ -83,6 +90,16 @@ export class Presence {
   isSilent(nodeId: Id): boolean {
     const sinceMs = this.#sightings.get(nodeId)?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
     return this.#clock.monotonicMs() - sinceMs >= SILENCE_MS;
+  }
+
+  /** For how long the node has reported, or not. */
+  contactOf(nodeId: Id): NodeContact {
+    const nowMs = this.#clock.monotonicMs();
+    const sighting = this.#sightings.get(nodeId);
+    const expectedAtMs = this.#expected.has(nodeId) ? this.#beganAtMonotonicMs : nowMs;
+    const silentForMs = nowMs - (sighting?.seenAtMonotonicMs ?? expectedAtMs);
+    const backAtMs = sighting?.backAtMonotonicMs ?? -Infinity;
+    return { silentForMs, heardForMs: silentForMs < SILENCE_MS ? nowMs - backAtMs : 0 };
   }
 
   /** How the node's clock differs from this leader's, if it has reported recently. */

@@ -50,3 +50,23 @@ Deno.test("a removed node counts as never seen", () => {
   presence.forget("a");
   assert.equal(presence.of("a", false).lastSeenAtMs, null);
 });
+
+Deno.test("a new leader counts silence from its election, and knows who has just come back", () => {
+  const clock = new HandClock();
+  const presence = new Presence(clock, ["a", "b"]);
+  const report = (id: string) => presence.record(id, reportOf(factsOf(id)));
+  assert.equal(presence.contactOf("a").silentForMs, 0);
+  clock.pass(9_000);
+  report("a");
+  assert.deepEqual(presence.contactOf("a"), { silentForMs: 0, heardForMs: Infinity });
+  clock.pass(40_000);
+  assert.deepEqual(presence.contactOf("a"), { silentForMs: 40_000, heardForMs: 0 });
+  assert.deepEqual(presence.contactOf("b"), { silentForMs: 49_000, heardForMs: 0 });
+  for (const id of ["a", "b", "joined"]) report(id);
+  clock.pass(3_000);
+  report("a");
+  assert.deepEqual(
+    ["a", "b", "joined"].map((id) => presence.contactOf(id).heardForMs),
+    [3_000, 3_000, Infinity],
+  );
+});

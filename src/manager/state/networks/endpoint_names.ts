@@ -5,8 +5,9 @@
  * - An alias may lead to several.
  * - A name that is also an alias of its endpoint is shared: it is unique only on its host, as the name of a container
  *   is. Below `Level.names` it counts as any other name.
+ * - An endpoint on a node that the command calls silent loses the names that are in the way.
  */
-import { type Id, quote } from "../../../base/mod.ts";
+import { type Id, present, quote } from "../../../base/mod.ts";
 import type { Endpoint, EndpointNames, Network } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { reject } from "../rejected.ts";
@@ -20,19 +21,23 @@ export type NameClaim = EndpointNames & Pick<Endpoint, "id" | "networkId" | "nod
 export class NameDraft {
   readonly #tables: Tables;
   readonly #network: Network;
+  readonly #silentNodes: readonly Id[];
+  /** The endpoints that lose names, as they will be. */
+  readonly #losers = new Map<Id, Endpoint>();
   readonly #names = new Set<string>();
   readonly #aliases = new Set<string>();
 
-  constructor(tables: Tables, network: Network) {
+  constructor(tables: Tables, network: Network, silentNodes: readonly Id[]) {
     this.#tables = tables;
     this.#network = network;
+    this.#silentNodes = silentNodes;
   }
 
   /** @param field points to the claim in the command @throws {Rejected} `name-taken` */
   take(claim: NameClaim, field: string): void {
     const { name, aliases } = claim;
     for (const { wanted, at, as, holders } of rivalsOf(this.#tables, claim)) {
-      const [holder] = holders;
+      const holder = holders.find((one) => !this.#takeFrom(one, wanted));
       const isInCommand = (as === "name" ? this.#names : this.#aliases).has(wanted);
       if (holder === undefined && !isInCommand) continue;
       const what = `${as === "name" ? "is called" : "has the alias"} ${quote(wanted)}`;
@@ -44,6 +49,36 @@ export class NameDraft {
     if (name !== null) this.#names.add(name);
     for (const alias of aliases) this.#aliases.add(alias);
   }
+
+  /** Takes the names from the endpoints of silent nodes. Call it before the claims are written. */
+  commit(revision: number): void {
+    for (const loser of this.#losers.values()) {
+      this.#tables.deleteEndpoint(present(this.#tables.endpoints.get(loser.id), "The endpoint"));
+      this.#tables.addEndpoint({ ...loser, revision });
+    }
+  }
+
+  /** False: the holder keeps the name. */
+  #takeFrom(holder: Endpoint, wanted: string): boolean {
+    if (!this.#silentNodes.includes(holder.nodeId)) return false;
+    const before = this.#losers.get(holder.id) ?? holder;
+    const name = before.name === wanted ? null : before.name;
+    const aliases = before.aliases.filter((alias) => alias !== wanted);
+    if (changesIngress(before, aliases)) return false;
+    this.#losers.set(holder.id, { ...before, name, aliases });
+    return true;
+  }
+}
+
+/** Whether these aliases would change which endpoints share this one's ports of every host. The first alias says that. */
+export function changesIngress({ aliases, ports }: Endpoint, next: readonly string[]): boolean {
+  return next[0] !== aliases[0] && ports.some(({ mode }) => mode === "ingress");
+}
+
+/** The endpoints whose names are in the way of a claim; none when there is no such network. */
+export function nameHolders(tables: Tables, claim: NameClaim): Endpoint[] {
+  if (!tables.networks.has(claim.networkId)) return [];
+  return rivalsOf(tables, claim).flatMap(({ holders }) => holders);
 }
 
 /** The endpoints that keep a claim from one of its names. */

@@ -1,5 +1,12 @@
 import { type Id, type MacText, parseMac, present } from "../../../base/mod.ts";
-import type { Endpoint, Network, NewEndpoint, Node } from "../../../model/mod.ts";
+import type {
+  CommandBodies,
+  Endpoint,
+  Network,
+  NewEndpoint,
+  Node,
+  SilentNodes,
+} from "../../../model/mod.ts";
 import { defaultMac } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
@@ -8,7 +15,7 @@ import { requireWithinQuota } from "../nodes/worker_quota.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
 import { isAllowed } from "./allowed.ts";
-import { NameDraft } from "./endpoint_names.ts";
+import { changesIngress, NameDraft } from "./endpoint_names.ts";
 import { defaultMacOwner, formatIpv4, isInside, isReserved, lowestFreeAddress } from "./ipam.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 
@@ -32,7 +39,7 @@ interface Planned {
 }
 
 export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
-  const planned = plan(tables, body.endpoints);
+  const planned = plan(tables, body);
   requireFreePorts(tables, body.endpoints);
   // Chosen addresses come first, so that no automatic one of the same command takes them.
   for (const one of planned) one.ip = chosenAddress(one);
@@ -43,7 +50,10 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   return {
     commit: (revision) => {
       const nodes = new Set<Id>();
-      for (const { draft } of made) draft.index.lowestFree = draft.lowestFree;
+      for (const draft of new Set(made.map(({ draft }) => draft))) {
+        draft.index.lowestFree = draft.lowestFree;
+        draft.names.commit(revision);
+      }
       const endpoints = made.map(({ asked, ip, mac }): Endpoint => {
         const endpoint: Endpoint = {
           id: asked.id,
@@ -77,17 +87,18 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   const before = tables.endpoints.get(id);
   if (before === undefined) reject("not-found", `There is no endpoint ${id}`, { field: "/id" });
   requireRevision(before.revision, body.ifRevision);
-  if (aliases[0] !== before.aliases[0] && before.ports.some(({ mode }) => mode === "ingress")) {
+  if (changesIngress(before, aliases)) {
     rejectValue(
       "/aliases",
       "The first alias cannot change: it says which endpoints share this one's port of every host",
     );
   }
-  const draft = openDraft(tables, before.networkId, "");
+  const draft = openDraft(tables, body, before.networkId, "");
   draft.names.take({ ...before, name, aliases }, "");
   return {
     commit: (revision) => {
       const endpoint = { ...before, name, aliases, revision };
+      draft.names.commit(revision);
       tables.deleteEndpoint(before);
       tables.addEndpoint(endpoint);
       return { value: endpoint, touched: { nodes: new Set(draft.index.nodes.keys()) } };
@@ -121,16 +132,16 @@ export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
 };
 
 /** Resolves networks and nodes, and checks all that does not depend on addresses. */
-function plan(tables: Tables, asked: readonly NewEndpoint[]): Planned[] {
+function plan(tables: Tables, body: CommandBodies["endpoints.create"]): Planned[] {
   const ids = new Set<Id>();
   const drafts = new Map<Id, Draft>();
-  return asked.map((one, position) => {
+  return body.endpoints.map((one, position) => {
     const field = `/endpoints/${position}`;
     if (ids.has(one.id) || tables.endpoints.has(one.id)) {
       rejectValue(`${field}/id`, "An endpoint has this id already");
     }
     ids.add(one.id);
-    const draft = drafts.get(one.networkId) ?? openDraft(tables, one.networkId, field);
+    const draft = drafts.get(one.networkId) ?? openDraft(tables, body, one.networkId, field);
     drafts.set(one.networkId, draft);
     const node = requireAllowed(tables, draft.network, one.nodeId, `${field}/nodeId`);
     requireEncryption(draft.network, node, `${field}/nodeId`);
@@ -139,7 +150,12 @@ function plan(tables: Tables, asked: readonly NewEndpoint[]): Planned[] {
   });
 }
 
-function openDraft(tables: Tables, networkId: Id, field: string): Draft {
+function openDraft(
+  tables: Tables,
+  { silentNodes = [] }: SilentNodes,
+  networkId: Id,
+  field: string,
+): Draft {
   const network = tables.networks.get(networkId);
   if (network === undefined) {
     reject("not-found", `There is no network ${networkId}`, { field: `${field}/networkId` });
@@ -149,7 +165,7 @@ function openDraft(tables: Tables, networkId: Id, field: string): Draft {
     index: tables.networkIndex(networkId),
     ips: new Set(),
     macs: new Set(),
-    names: new NameDraft(tables, network),
+    names: new NameDraft(tables, network, silentNodes),
     lowestFree: tables.networkIndex(networkId).lowestFree,
   };
 }

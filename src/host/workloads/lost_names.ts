@@ -1,0 +1,36 @@
+import { findOrdered } from "../../base/mod.ts";
+import type { KnownFault, Projection } from "../../model/mod.ts";
+import type { AttachmentRecord } from "./attachment_store.ts";
+
+/**
+ * A fault for each name that a workload has lost. A replacement may take it while the workload's host is silent. The
+ * workload keeps its address and runs on, so two of them may now do the same work.
+ *
+ * A runtime to which interfaces were handed over changes their names itself, and has its own fault.
+ */
+export function lostNameFaults(
+  records: readonly AttachmentRecord[],
+  projection: Projection | null,
+): KnownFault[] {
+  return records.flatMap(({ workload, name, aliases = [], endpoints }) => {
+    if (workload.target.kind === "handover") return [];
+    return endpoints.flatMap(({ endpointId, networkId }, place) => {
+      const network = projection?.networks.find(({ id }) => id === networkId);
+      const own = network && findOrdered(network.endpoints, ({ id }) => id, endpointId);
+      if (!network || !own) return [];
+      // A person may have changed the names on purpose. So an alias counts only while it is the name of a different endpoint.
+      const lostAliases = (place === 0 ? aliases : []).filter((alias) =>
+        !own.aliases.includes(alias) &&
+        network.endpoints.some((one) => one !== own && one.name === alias)
+      );
+      const lost = new Set(
+        name !== null && own.name === null ? [name, ...lostAliases] : lostAliases,
+      );
+      return [...lost].map((one): KnownFault => ({
+        code: "name-lost",
+        subject: own.name ?? own.ip,
+        arguments: { name: one, network: network.name },
+      }));
+    });
+  });
+}
