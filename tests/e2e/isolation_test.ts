@@ -221,9 +221,9 @@ async function routeThroughHost(scene: Scene): Promise<void> {
   });
   const away = [...reds.map(({ ip }) => ip), ...cluster.hosts.map(({ address }) => address)];
   await withDefaultRoutes(scene, () => pingAll(attacker, away));
-  // The host's own packet to such an address leaves by its default route. The capture sees it, so it would
+  // The host's own packet to an address of no network leaves by its default route. The capture sees it, so it would
   // also have seen packets of the workload.
-  await attacker.host.lab.output(["ping", "-c", "1", "-W", "0.3", at(reds, 1).ip]);
+  await attacker.host.lab.output(["ping", "-c", "1", "-W", "0.3", "10.64.200.1"]);
   await leaks.sees(/./);
   const packets = await leaks.stop(`not arp and not src host ${attacker.host.address}`);
   assert.deepEqual(packets, []);
