@@ -4,15 +4,11 @@ import { Cidr, encodeHex, IpAddress } from "../../src/base/mod.ts";
 import {
   addPolicy,
   addSa,
-  countPolicies,
-  countSas,
   decodeXfrmNotifications,
   deletePolicy,
   deleteSa,
   dumpPolicies,
   dumpSas,
-  flushPolicies,
-  flushSas,
   formatSpi,
   getPolicy,
   getReplayState,
@@ -30,6 +26,12 @@ import {
   XFRMNLGRP_SA,
   type XfrmNotification,
 } from "../../src/lib/netlink/mod.ts";
+import {
+  countPolicies,
+  countSas,
+  flushPolicies,
+  flushSas,
+} from "../../src/lib/netlink/testing/xfrm.ts";
 import { Watcher } from "../../src/lib/sys/mod.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import {

@@ -193,7 +193,6 @@ export {
   XFRMNLGRP_POLICY,
   XFRMNLGRP_SA,
 } from "./xfrm/constants.ts";
-export { countPolicies, countSas, type PolicyCount } from "./xfrm/counts.ts";
 export type { Lifetimes, LifetimeUse } from "./xfrm/lifetime.ts";
 export type { Mark } from "./xfrm/mark.ts";
 export type { XfrmMode, XfrmModeInfo } from "./xfrm/mode.ts";
@@ -208,7 +207,6 @@ export {
   addPolicy,
   deletePolicy,
   dumpPolicies,
-  flushPolicies,
   getPolicy,
   type NewPolicy,
   type PolicyId,
@@ -226,7 +224,6 @@ export {
   addSa,
   deleteSa,
   dumpSas,
-  flushSas,
   formatSpi,
   getSa,
   type NewSa,

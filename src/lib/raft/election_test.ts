@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { MemoryStorage, Raft } from "./mod.ts";
+import { Raft } from "./mod.ts";
+import { MemoryStorage } from "./testing/memory_storage.ts";
 
 Deno.test("of two rival candidates, exactly one tries again after two heartbeats", () => {
   const roles = ([["a", "b"], ["b", "a"]] as const).map(([id, rival]) => {

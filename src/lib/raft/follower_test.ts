@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { type Entry, MemoryStorage, type Message, Raft, type Ready } from "./mod.ts";
+import { type Entry, type Message, Raft, type Ready } from "./mod.ts";
+import { MemoryStorage } from "./testing/memory_storage.ts";
 
 const random = { below: () => 0, bytes: (length: number) => new Uint8Array(length) };
 const membership = { voters: ["a", "b", "c"], learners: [] };

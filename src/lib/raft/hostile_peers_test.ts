@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeMembership } from "./membership.ts";
-import { type Entry, MemoryStorage, type Message, Raft } from "./mod.ts";
+import { type Entry, type Message, Raft } from "./mod.ts";
+import { MemoryStorage } from "./testing/memory_storage.ts";
 
 /** Mostly valid numbers, and now and then an invalid one. */
 const number = fc.oneof(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { InvariantError } from "../../base/mod.ts";
 import { Log } from "./log.ts";
-import { MemoryStorage } from "./memory_storage.ts";
+import { MemoryStorage } from "./testing/memory_storage.ts";
 import type { Ready } from "./ready.ts";
 import { type Entry, NO_BYTES } from "./types.ts";
 

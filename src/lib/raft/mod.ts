@@ -18,22 +18,21 @@
  * Messages go to and from the leader only: a follower refuses proposals and reads, and names the leader.
  *
  * ```ts
- * import { MemoryStorage, type Message, Raft, type Ready } from "./mod.ts";
+ * import { type Message, Raft, type Ready, type Storage } from "./mod.ts";
  * import type { Random } from "../../base/mod.ts";
  *
  * declare const random: Random;
+ * declare const storage: Storage;
  * declare const save: (ready: Ready) => void;
  * declare const send: (messages: readonly Message[]) => void;
  * declare const apply: (ready: Ready) => void;
  *
- * const storage = new MemoryStorage({ voters: ["a"], learners: [] });
  * const raft = new Raft({ id: "a", storage, random, floor: 0 });
  * raft.campaign();
  * raft.propose(new Uint8Array([1]));
  * for (let ready = raft.ready(); ready !== null; ready = raft.ready()) {
  *   send(ready.early);
  *   save(ready);
- *   storage.save(ready);
  *   send(ready.messages);
  *   apply(ready);
  *   raft.advance();
@@ -87,7 +86,6 @@
  */
 export type { Limits } from "./limits.ts";
 export { decodeMembership, majorityOf, requireMembershipFormat } from "./membership.ts";
-export { MemoryStorage } from "./memory_storage.ts";
 export type * from "./message.ts";
 export { Raft, type RaftOptions } from "./raft.ts";
 export type { Ready } from "./ready.ts";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { InvariantError } from "../../base/mod.ts";
-import { type Limits, MemoryStorage, Raft } from "./mod.ts";
+import { type Limits, Raft } from "./mod.ts";
+import { MemoryStorage } from "./testing/memory_storage.ts";
 
 const random = { below: () => 0, bytes: (length: number) => new Uint8Array(length) };
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { MemoryStorage, Raft } from "./mod.ts";
+import { Raft } from "./mod.ts";
+import { MemoryStorage } from "./testing/memory_storage.ts";
 
 const PATIENCE_TICKS = 120;
 

@@ -2,7 +2,7 @@ import type { Entry, HardState, Position, SnapshotMeta } from "./types.ts";
 
 /**
  * The part of the disk that the core reads. The caller writes it, as each {@linkcode Ready} says. The calls
- * are synchronous, so keep the end of the log in memory, as {@linkcode MemoryStorage} does.
+ * are synchronous, so keep the end of the log in memory.
  */
 export interface Storage {
   /** As last saved. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeFrame, type Frame, FrameDecoder, type JsonObject, newId } from "../../base/mod.ts";
-import { type Entry, MemoryStorage, type Message, Raft } from "../../lib/raft/mod.ts";
+import { type Entry, type Message, Raft } from "../../lib/raft/mod.ts";
+import { MemoryStorage } from "../../lib/raft/testing/memory_storage.ts";
 import { decodeMessage, encodeMessage, MessageError } from "./message_codec.ts";
 import { random } from "./testing/store.ts";
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../../src/base/mod.ts";
-import { addPolicy, countPolicies, deletePolicy, dumpPolicies, flushPolicies, formatSpi, getPolicy, NetlinkError, type NewPolicy, type Policy, type PolicyId, replacePolicy, type Selector } from "../../../src/lib/netlink/mod.ts";
+import { addPolicy, deletePolicy, dumpPolicies, formatSpi, getPolicy, NetlinkError, type NewPolicy, type Policy, type PolicyId, replacePolicy, type Selector } from "../../../src/lib/netlink/mod.ts";
+import { countPolicies, flushPolicies } from "../../../src/lib/netlink/testing/xfrm.ts";
 import { type Edit, replayDump, replayQuery, testRequests } from "./golden.ts";
 
 const PORT = 20001;

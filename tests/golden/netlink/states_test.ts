@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Cidr, concatBytes, decodeHex, IpAddress, SecretBytes } from "../../../src/base/mod.ts";
-import { addSa, countSas, deleteSa, dumpSas, flushSas, formatSpi, getReplayState, getSa, IPPROTO_ESP, NetlinkError, type NewSa, type Sa, type SaId, setReplayState, updateLarvalSa } from "../../../src/lib/netlink/mod.ts";
+import { addSa, deleteSa, dumpSas, formatSpi, getReplayState, getSa, IPPROTO_ESP, NetlinkError, type NewSa, type Sa, type SaId, setReplayState, updateLarvalSa } from "../../../src/lib/netlink/mod.ts";
+import { countSas, flushSas } from "../../../src/lib/netlink/testing/xfrm.ts";
 import { cutTo, type Edit, replayDump, replayQuery, testRequests } from "./golden.ts";
 
 const KEY = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f20212223";

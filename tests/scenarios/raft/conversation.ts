@@ -30,11 +30,11 @@ import {
   type Limits,
   type MemberId,
   type Membership,
-  MemoryStorage,
   type Message,
   Raft,
   type Ready,
 } from "../../../src/lib/raft/mod.ts";
+import { MemoryStorage } from "../../../src/lib/raft/testing/memory_storage.ts";
 import { describe, place, roleOf, wordsOf } from "./text.ts";
 
 const text = new TextDecoder();

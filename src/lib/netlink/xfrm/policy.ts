@@ -150,16 +150,6 @@ export function dumpPolicies(): ComparableDump<Policy> {
   };
 }
 
-/** Deletes all policies of the namespace, also those of other programs. Succeeds when there are none. */
-export function flushPolicies(): Request {
-  return {
-    describe: () => "flush policies",
-    type: c.XFRM_MSG_FLUSHPOLICY,
-    flags: NLM_F_REQUEST | NLM_F_ACK,
-    payload: new Uint8Array(),
-  };
-}
-
 /** `struct xfrm_userpolicy_id`: selector (56 bytes), index (u32), direction (u8), padding. */
 export const USERPOLICY_ID_BYTES = 64;
 

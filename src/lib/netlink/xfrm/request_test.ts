@@ -5,7 +5,8 @@ import { NetlinkError } from "../errors.ts";
 import { encodeRequests } from "../message.ts";
 import { addPolicy, deletePolicy, getPolicy, type NewPolicy } from "./policy.ts";
 import { getReplayState, setReplayState } from "./replay_state.ts";
-import { addSa, deleteSa, flushSas, getSa, type NewSa, updateLarvalSa } from "./sa.ts";
+import { addSa, deleteSa, getSa, type NewSa, updateLarvalSa } from "./sa.ts";
+import { flushSas } from "../testing/xfrm.ts";
 import type { Selector } from "./selector.ts";
 
 const v4 = IpAddress.parse("192.0.2.1");

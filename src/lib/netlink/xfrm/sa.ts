@@ -176,23 +176,6 @@ export function dumpSas(): ComparableDump<Sa> {
 }
 
 /**
- * Deletes all SAs of the namespace, or all of one protocol, also those of other programs. Succeeds when there
- * are none.
- *
- * @throws {RangeError}
- */
-export function flushSas(protocol?: number): Request {
-  if (protocol !== undefined) checkRange("protocol", protocol, 1, 255);
-  return {
-    describe: () => "flush SAs",
-    type: c.XFRM_MSG_FLUSHSA,
-    flags: NLM_F_REQUEST | NLM_F_ACK,
-    // `struct xfrm_usersa_flush` is the protocol, one byte; 0 is all.
-    payload: Uint8Array.of(protocol ?? 0),
-  };
-}
-
-/**
  * `struct xfrm_usersa_id`:
  *
  * | offset | bytes | field                 |

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { newId, present } from "../../../base/mod.ts";
-import { type Entry, type Membership, MemoryStorage, type Ready } from "../../../lib/raft/mod.ts";
+import { type Entry, type Membership, type Ready } from "../../../lib/raft/mod.ts";
+import { MemoryStorage } from "../../../lib/raft/testing/memory_storage.ts";
 import { DataLostError } from "../errors.ts";
 import { createStore } from "../mod.ts";
 import { random, restoreAtOnce, withDirectory } from "../testing/store.ts";

@@ -1,6 +1,6 @@
-import { assert, concatBytes, present } from "../../base/mod.ts";
-import type { Ready } from "./ready.ts";
-import type { Storage } from "./storage.ts";
+import { assert, concatBytes, present } from "../../../base/mod.ts";
+import type { Ready } from "../ready.ts";
+import type { Storage } from "../storage.ts";
 import {
   type Entry,
   entryBytes,
@@ -10,7 +10,7 @@ import {
   type Position,
   type SnapshotChunk,
   type SnapshotMeta,
-} from "./types.ts";
+} from "../types.ts";
 
 /** A {@linkcode Storage} in memory: as the readable copy of a disk, or alone in tests. */
 export class MemoryStorage implements Storage {

@@ -1,7 +1,8 @@
 import { AttributeReader, headView } from "../attribute_reader.ts";
-import { NLM_F_REQUEST } from "../constants.ts";
-import type { Query } from "../request.ts";
-import * as c from "./constants.ts";
+import { NLM_F_ACK, NLM_F_REQUEST } from "../constants.ts";
+import { checkRange } from "../attribute_writer.ts";
+import type { Query, Request } from "../request.ts";
+import * as c from "../xfrm/constants.ts";
 
 /** Number of policies of a namespace. */
 export interface PolicyCount {
@@ -64,4 +65,31 @@ function readPolicyCounts(reader: AttributeReader): PolicyCount {
   const view = headView(reader.bytes(), 24, "xfrmu_spdinfo");
   const u32 = (offset: number) => view.getUint32(offset, true);
   return { in: u32(0), out: u32(4), fwd: u32(8), ofSockets: u32(12) + u32(16) + u32(20) };
+}
+
+/**
+ * Deletes all SAs of the namespace, or all of one protocol, also those of other programs. Succeeds when there
+ * are none.
+ *
+ * @throws {RangeError}
+ */
+export function flushSas(protocol?: number): Request {
+  if (protocol !== undefined) checkRange("protocol", protocol, 1, 255);
+  return {
+    describe: () => "flush SAs",
+    type: c.XFRM_MSG_FLUSHSA,
+    flags: NLM_F_REQUEST | NLM_F_ACK,
+    // `struct xfrm_usersa_flush` is the protocol, one byte; 0 is all.
+    payload: Uint8Array.of(protocol ?? 0),
+  };
+}
+
+/** Deletes all policies of the namespace, also those of other programs. Succeeds when there are none. */
+export function flushPolicies(): Request {
+  return {
+    describe: () => "flush policies",
+    type: c.XFRM_MSG_FLUSHPOLICY,
+    flags: NLM_F_REQUEST | NLM_F_ACK,
+    payload: new Uint8Array(),
+  };
 }
