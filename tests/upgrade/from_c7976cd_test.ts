@@ -19,25 +19,48 @@ function createOnce(host: ClusterHost, name: string) {
   return host.socket.request("POST", "/v1/networks", { name }, { "idempotency-key": name });
 }
 
+/** Kills the last two managers while only the leader has a write. Returns the objects from before that write. */
+async function killWithUnansweredWrite(pair: readonly ClusterHost[]) {
+  for (let attempt = 1;; attempt++) {
+    const before = await waitFor("the objects", async () => storedObjects(await leaderOf(pair)));
+    const leader = await leaderOf(pair);
+    const [follower = leader] = pair.filter((host) => host !== leader);
+    const lastIndex = (await managerOf(leader))?.lastIndex ?? NaN;
+    await follower.lab.exec("kill", "-STOP", `${follower.agentPid()}`);
+    const answer = createOnce(leader, `unanswered-${attempt}`).catch(() => null);
+    const found = await waitFor("the leader to take the write, or to step down", async () => {
+      const manager = await managerOf(leader);
+      return manager !== null && (manager.lastIndex > lastIndex || manager.role !== "leader") &&
+        manager;
+    });
+    if (found.lastIndex > lastIndex) {
+      for (const host of [leader, follower]) await host.killAgent();
+      await answer;
+      return { leader, follower, before };
+    }
+    // A leader without a majority steps down within a second, which may be before it reads the request.
+    await follower.lab.exec("kill", "-CONT", `${follower.agentPid()}`);
+    await answer;
+  }
+}
+
 Deno.test("a cluster of c7976cd starts whole, although its managers were killed at different entries", async (t) => {
   await withHosts(5, async (_lab, [first, second, third, worker, late]) => {
     assert.ok(first && second && third && worker && late);
     const managers = [first, second, third];
     await formOld([...managers, worker], 3);
     await voters(managers, 3);
-    const leader = await leaderOf(managers);
-    const [follower, laggard] = managers.filter((host) => host !== leader);
-    assert.ok(follower && laggard);
+    const laggard = third;
 
-    await leader.socket.patch("/v1/cluster", { settings: { subnetPrefixLength: 26 } });
-    await leader.socket.patch(`/v1/nodes/${worker.name}`, { labels: { zone: "a" } });
-    await leader.createNetwork("gone");
-    await leader.createNetwork("shop", { labels: { tier: "web" } });
-    await leader.createNetwork("zone", { allowedNodes: { ids: [], labels: { zone: "a" } } });
-    await leader.createNetwork("secret", { encrypted: true });
-    await leader.socket.post("/v1/networks/secret/rotate", {});
-    await leader.socket.delete("/v1/networks/gone");
-    await leader.socket.post("/v1/networks/shop/endpoints", {
+    await first.socket.patch("/v1/cluster", { settings: { subnetPrefixLength: 26 } });
+    await first.socket.patch(`/v1/nodes/${worker.name}`, { labels: { zone: "a" } });
+    await first.createNetwork("gone");
+    await first.createNetwork("shop", { labels: { tier: "web" } });
+    await first.createNetwork("zone", { allowedNodes: { ids: [], labels: { zone: "a" } } });
+    await first.createNetwork("secret", { encrypted: true });
+    await first.socket.post("/v1/networks/secret/rotate", {});
+    await first.socket.delete("/v1/networks/gone");
+    await first.socket.post("/v1/networks/shop/endpoints", {
       name: "reserved",
       node: worker.name,
     });
@@ -47,21 +70,12 @@ Deno.test("a cluster of c7976cd starts whole, although its managers were killed 
 
     // The laggard lacks the next entries. The follower has the last of them, but not that it is committed.
     await laggard.killAgent();
-    const { token } = await leader.createToken({ uses: 2 });
-    const acknowledged = await createOnce(leader, "acknowledged");
+    await leaderOf([first, second]);
+    const { token } = await first.createToken({ uses: 2 });
+    const acknowledged = await createOnce(first, "acknowledged");
     assert.equal(acknowledged.status, 201);
-    const [before, settings] = [await storedObjects(leader), await settingsOf(leader)];
-    // The leader alone gets one more entry.
-    const lastIndex = (await managerOf(leader))?.lastIndex ?? NaN;
-    await leader.lab.exec("kill", "-STOP", `${leader.agentPid()}`);
-    await follower.killAgent();
-    const unanswered = createOnce(leader, "unanswered").catch(() => null);
-    await leader.lab.exec("kill", "-CONT", `${leader.agentPid()}`);
-    await waitFor("an entry that only the leader has", async () => {
-      return ((await managerOf(leader))?.lastIndex ?? NaN) > lastIndex;
-    });
-    await leader.killAgent();
-    await unanswered;
+    const settings = await settingsOf(first);
+    const { leader, follower, before } = await killWithUnansweredWrite([first, second]);
     await worker.killAgent("TERM");
 
     await t.step("each acknowledged write is there, and no other", async () => {

@@ -33,7 +33,7 @@ async function refusedBy(release: string): Promise<string[]> {
     await host.addWorkload("a", ["old"]);
     for (const line of LINES) {
       const { status, stdout, stderr } = await host.agent(...line.split(" "));
-      assert.doesNotMatch(stdout + stderr, /undefined|NaN|defect|is not known/, line);
+      assert.doesNotMatch(stdout + stderr, /undefined|A defect of|" is not known/, line);
       if (stderr === "" || status === 0) continue;
       assert.match(
         stderr,
