@@ -29,7 +29,7 @@ import { Reporter } from "./report/reporter.ts";
 import type { OpenLease } from "./workloads/attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore } from "./workloads/attachment_store.ts";
 import { Attachments } from "./workloads/attachments.ts";
-import { possibleAliases } from "./workloads/aliases.ts";
+import { hasNames, possibleAliases } from "./workloads/aliases.ts";
 import { viewAttachment } from "./workloads/host_views.ts";
 import { lostNameFaults } from "./workloads/lost_names.ts";
 
@@ -186,15 +186,10 @@ export class HostAgent {
   async attach(request: AttachRequest): Promise<Attachment> {
     let asked = request.request;
     if (asked.container !== undefined && asked.aliases?.some((alias) => alias.includes("."))) {
-      asked = { ...asked, aliases: await this.possibleAliases(asked.aliases) };
+      asked = { ...asked, aliases: await possibleAliases(asked.aliases, this.#reporter) };
     }
     const record = await this.#attachments.attach(asked, request);
     return this.#view(record);
-  }
-
-  /** Those aliases of a container that the cluster can have. The container starts without the others. @throws {HostError} */
-  possibleAliases(aliases: readonly string[]): Promise<readonly string[]> {
-    return possibleAliases(aliases, this.#reporter);
   }
 
   /** Opens a lease of an attachment. Closing it only triggers a check of the workload. */
@@ -208,8 +203,15 @@ export class HostAgent {
   }
 
   /** Has the leader replace the names of an endpoint of this host. @throws {HostError} */
-  rename(endpointId: Id, names: EndpointNames, signal: AbortSignal): Promise<void> {
-    return this.#requests.renameEndpoint(endpointId, names, signal);
+  async rename(
+    endpointId: Id,
+    { name, aliases: all }: EndpointNames,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const names = { name, aliases: await possibleAliases(all, this.#reporter) };
+    // The caller asks again and again for what was left out.
+    if (names.aliases !== all && hasNames(this.projection(), endpointId, names)) return;
+    await this.#requests.renameEndpoint(endpointId, names, signal);
   }
 
   /** Asks the leader for the networks that this host may join. @throws {HostError} */

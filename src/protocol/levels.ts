@@ -27,6 +27,7 @@ export const Level = {
    *
    * - A name that is also an alias of its endpoint is unique only on its host, and has a former address there.
    * - Commands that give names have `silentNodes`, whose endpoints lose these names.
+   * - An alias can have dots.
    */
   names: 4,
 } as const;

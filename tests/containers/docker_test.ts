@@ -57,9 +57,13 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
   async "a container finds one of a different host by name with its first question"(
     { cluster, one, two },
   ) {
-    await serve(one, "web", "--network shop --ip 10.64.0.80 --network-alias My_Site -p 8080:80");
+    await serve(
+      one,
+      "web",
+      "--network shop --ip 10.64.0.80 --network-alias My_Site --network-alias www.example.test -p 8080:80",
+    );
     await onlyLeft(cluster, "web");
-    for (const name of ["web", "my_site", "web.shop"]) {
+    for (const name of ["web", "my_site", "web.shop", "www.example.test"]) {
       assert.equal(await two.sh(`docker run --rm --network shop busybox ${wget(name)}`), "web\n");
     }
     assert.equal(await two.must("exec", "shop", "--", "dig", "+short", "web"), "10.64.0.80\n");
@@ -74,12 +78,19 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await two.sh(
       "docker network create --subnet 172.30.0.0/24 near && docker network connect near client",
     );
-    await serve(two, "cache", "--network near --ip 172.30.0.9");
+    await serve(two, "cache", "--network near --ip 172.30.0.9 --network-alias my_site");
     const dig = "nsenter -n -t $(docker inspect -f '{{.State.Pid}}' client) dig @127.0.0.11 +short";
     for (const transport of ["+notcp", "+tcp"]) {
       assert.equal(await two.sh(`${dig} ${transport} cache web`), "172.30.0.9\n10.64.0.80\n");
     }
+    assert.match(await two.sh(`${dig} +noshort down.shop`), /status: NXDOMAIN/);
+    const hasNotice = async () =>
+      /client has two networks with the name my_site.*of shop.*of near/.test(
+        (await two.agent("doctor")).stdout,
+      );
+    await waitFor("the notice of the clash", hasNotice);
     await two.sh("docker network disconnect near client");
+    await waitFor("the end of the notice", async () => !await hasNotice());
   },
 
   async "a running container is connected to a second network, and disconnected"(

@@ -5,7 +5,13 @@ import { waitFor } from "../lab/cluster/wait.ts";
 import type { TestLab } from "../lab/hosts.ts";
 import { attachmentsOf, nothingLeft } from "./leftovers.ts";
 import { addPodmanNetwork, preparePodman, serving } from "./podman.ts";
-import { IMAGE_ROOT, reboot, startContainerd, withRuntimeCluster } from "./runtimes.ts";
+import {
+  IMAGE_ROOT,
+  PODMAN_BACKEND,
+  reboot,
+  startContainerd,
+  withRuntimeCluster,
+} from "./runtimes.ts";
 
 /** The manager `one` has the containers `web` on `shop` and `vault` on `bank`. Claims use the worker `two`. */
 interface Scene {
@@ -76,6 +82,21 @@ const CLAIMS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       assert.equal(await pageAt(one, `192.0.2.2:${port}`), "app\n");
       assert.deepEqual(await two.plan(), []);
     }
+  },
+  async "names of the network go before the host's search domain, also with dots"({ two }) {
+    await two.sh(
+      "rm -f /etc/resolv.conf; printf 'nameserver 192.0.2.1\\nsearch corp.test\\n' >/etc/resolv.conf",
+    );
+    const said = await run(
+      two,
+      "--network shop",
+      `cat /etc/resolv.conf; ${GET} web; ${GET} www.example.test`,
+    );
+    assert.match(said, /^search agent\.internal corp\.test\b.*web\nweb\n$/ms);
+    // C libraries read three of these lines.
+    assert.deepEqual([...new Set(said.match(/^nameserver .*/gm)?.slice(0, 3))], [
+      "nameserver 10.64.0.1",
+    ]);
   },
   async "a refusal says why"({ one, two }) {
     await assert.rejects(
@@ -148,6 +169,28 @@ const CLAIMS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   },
 };
 
+/** Only netavark's bridges have names. */
+const NETAVARK_CLAIMS: typeof CLAIMS = {
+  async "each name server of a container has the names of its overlay and of its bridge"({ two }) {
+    await two.sh(`podman network create --subnet 10.89.7.0/24 inner &&
+      podman run -d --name db --network inner --network-alias my_www --ip 10.89.7.9 busybox sleep 600 &&
+      podman run -d --name app --network inner --network shop busybox sleep 600`);
+    const dig =
+      "nsenter -n -t $(podman inspect -f '{{.State.Pid}}' app) dig +short +tries=1 +time=2";
+    await waitFor(
+      "the notice",
+      async () =>
+        /app has two networks with the name my_www.*of shop.*of inner/.test(
+          (await two.agent("doctor")).stdout,
+        ),
+    );
+    for (const options of ["@10.89.7.1", "@10.64.0.1", "@10.89.7.1 +tcp", "@10.64.0.1 +tcp"]) {
+      const said = await two.sh(`${dig} ${options} db web my_www.dns.podman`);
+      assert.equal(said, "10.89.7.9\n10.64.0.2\n10.64.0.2\n", options);
+    }
+  },
+};
+
 Deno.test(
   "Podman and containerd use the networks",
   { sanitizeOps: true, sanitizeResources: true },
@@ -159,10 +202,13 @@ Deno.test(
       await Promise.all([preparePodman(one, "shop", "bank"), preparePodman(two, "shop")]);
       await addPodmanNetwork(two, "bank", 0);
       await one.sh(`set -e
-      podman run -d --name web --network shop --network-alias my_www ${serving("web")}
+      podman run -d --name web --network shop --network-alias my_www --network-alias www.example.test ${
+        serving("web")
+      }
       podman run -d --name vault --network bank ${serving("vault")}
       mkdir /run/www; echo outside >/run/www/index.html; busybox httpd -p ${OUTSIDE} -h /run/www`);
-      for (const [name, claim] of Object.entries(CLAIMS)) {
+      const claims = { ...(PODMAN_BACKEND === "netavark" && NETAVARK_CLAIMS), ...CLAIMS };
+      for (const [name, claim] of Object.entries(claims)) {
         await t.step(name, async () => {
           try {
             await claim({ cluster, lab, one, two });

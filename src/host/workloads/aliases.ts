@@ -1,9 +1,12 @@
+import type { Id } from "../../base/mod.ts";
+import type { EndpointNames, Projection } from "../../model/mod.ts";
 import { Level } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { Reporter } from "../report/reporter.ts";
 
 /**
- * The aliases that the cluster's format level allows: below `Level.names`, none with a dot.
+ * The aliases that the cluster's format level allows: below `Level.names`, none with a dot. A container starts without
+ * the others.
  *
  * @throws {HostError} `unavailable` while no leader has named the level, as after a reboot
  */
@@ -18,4 +21,13 @@ export async function possibleAliases(
     throw new HostError("unavailable", "No leader has answered this host yet: see `agent status`");
   }
   return reporter.level >= Level.names ? aliases : plain;
+}
+
+/** Whether an endpoint has exactly these names. */
+export function hasNames(projection: Projection | null, id: Id, names: EndpointNames): boolean {
+  return (projection?.networks ?? []).some(({ endpoints }) =>
+    endpoints.some((one) =>
+      one.id === id && one.name === names.name && one.aliases.join() === names.aliases.join()
+    )
+  );
 }
