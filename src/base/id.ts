@@ -50,7 +50,7 @@ export function isUserName(text: string): boolean {
 export const MAX_ALIASES = 8;
 
 /**
- * The names of a container that its endpoint can have, in lower case. Runtimes allow more, such as dots.
+ * The names of a container that its endpoint can have, in lower case. A name with dots becomes an alias.
  *
  * A name that the user has also given as an alias stays one, so that other hosts can share it. Runtimes put the short id
  * behind the user's aliases, and the hostname behind that.
@@ -63,9 +63,10 @@ export function containerNames(
   const others = [...new Set(aliases.map((alias) => alias.toLowerCase()))];
   const shortId = others.findIndex((alias) => /^[0-9a-f]{12}$/.test(alias));
   const kept = others.filter((alias, at) => alias !== own || shortId < 0 || at < shortId);
+  if (own.includes(".") && !kept.includes(own)) kept.push(own);
   return {
     name: isEndpointName(own) ? own : null,
-    aliases: kept.filter(isEndpointName).slice(0, MAX_ALIASES),
+    aliases: kept.filter(isAlias).slice(0, MAX_ALIASES),
   };
 }
 

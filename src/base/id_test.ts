@@ -62,3 +62,10 @@ Deno.test("a container shares its name if the user gave it as an alias, and not 
   assert.deepEqual(containerNames("api", ["api"]).aliases, ["api"]);
   assert.deepEqual(containerNames("api", ["www", id, "api"]).aliases, ["www", id]);
 });
+
+Deno.test("a container keeps its names with dots, as aliases", () => {
+  assert.deepEqual(containerNames("My.App", ["Files.Example.com", "a..b", "*.a"]), {
+    name: null,
+    aliases: ["files.example.com", "my.app"],
+  });
+});
