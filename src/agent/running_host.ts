@@ -104,7 +104,7 @@ export async function startHost(
     ...ports,
     onChange: () => agent.factsChanged(),
   });
-  const nameServer = new NameServer({ resolver: hostResolver, ...ports });
+  const nameServer = new NameServer({ resolver: hostResolver(watcher), ...ports });
   const names = new LastingNames({
     host,
     server: nameServer,

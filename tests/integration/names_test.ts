@@ -27,7 +27,7 @@ async function withServer(test: (dig: (question: string) => Promise<string>) => 
   using server = createNamedNamespace(SERVER);
   createNamedNamespace(CLIENT).close();
   await using watcher = new Watcher();
-  const resolver = { ...hostResolver, servers: () => ["127.0.0.1"] };
+  const resolver = { ...hostResolver(watcher), servers: () => ["127.0.0.1"] };
   const names = new NameServer({ resolver, clock: systemClock, random: systemRandom });
   const endpoints = Array.from({ length: MANY }, (_, at) => endpointOf(1, 2 + at, null, ["many"]));
   const [client] = endpoints;

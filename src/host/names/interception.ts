@@ -31,8 +31,8 @@ import {
   openNetlinkSocket,
   type Watcher,
 } from "../../lib/sys/mod.ts";
+import { askByTcp, askByUdp, type Question } from "./ask_server.ts";
 import { DNS_PORT } from "./dns_stream.ts";
-import { askByTcp, type Question } from "./host_resolver.ts";
 import { serveDns } from "./name_service.ts";
 import type { NameServer } from "./server/name_server.ts";
 import type { RuntimeNames } from "./server/runtime_names.ts";
@@ -105,14 +105,7 @@ function tableFor(servers: readonly string[]): NftTable {
 }
 
 function ask(watcher: Watcher, from: LocalAddress, question: Question): Promise<Bytes> {
-  const { server, transport, query, isReply, signal } = question;
-  const to = socketAddress(server, DNS_PORT);
-  if (transport === "tcp") return askByTcp(new Socket({ fd: connectTcp(from, to) }), question);
-  const { promise, resolve, reject } = Promise.withResolvers<Bytes>();
-  const channel = watcher.openDatagrams(from, (reply, sender) => {
-    if (sender.address === to.address && isReply(reply)) resolve(reply);
-  });
-  signal.addEventListener("abort", () => reject(signal.reason));
-  channel.send(query, to);
-  return promise.finally(() => channel.close());
+  if (question.transport === "udp") return askByUdp(watcher, from, question);
+  const fd = connectTcp(from, socketAddress(question.server, DNS_PORT));
+  return askByTcp(new Socket({ fd }), question);
 }

@@ -121,9 +121,7 @@ export class Watcher implements AsyncDisposable {
       },
     });
     return {
-      send: (datagram, to) => {
-        if (!this.#closed) socket.send(datagram, to);
-      },
+      send: (datagram, to) => !this.#closed && socket.send(datagram, to),
       close: () => {
         socket.end();
         cancel();

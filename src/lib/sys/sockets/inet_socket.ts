@@ -1,7 +1,9 @@
 import { type Bytes, IpAddress, type SocketAddress, socketAddress } from "../../../base/mod.ts";
 import {
   AF_INET,
+  EAGAIN,
   EINPROGRESS,
+  ENOBUFS,
   MSG_DONTWAIT,
   SO_MARK,
   SO_RCVBUFFORCE,
@@ -14,15 +16,15 @@ import {
 } from "../constants.ts";
 import { closeDescriptor } from "../descriptor.ts";
 import { check, isErrno, SyscallError } from "../errors.ts";
-import { ffiBytes, libc } from "../libc.ts";
+import { ffiBytes, lastErrno, libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { BATCH_DATAGRAMS, DatagramBatch, SOCKADDR_IN_BYTES } from "./datagram_batch.ts";
 import { setSocketOption } from "./netlink_socket.ts";
 
 /** An IPv4 address of a namespace, and a port. */
 export interface LocalAddress {
-  /** The namespace that has the address. */
-  readonly namespace: NetworkNamespace;
+  /** The namespace that has the address; null: that of this process. */
+  readonly namespace: NetworkNamespace | null;
   /** The address. */
   readonly ip: string;
   /** 1 … 65535, or 0 for any free port. */
@@ -36,8 +38,8 @@ export type DatagramListener = (datagram: Bytes, from: SocketAddress) => void;
 
 /** Sends datagrams from an address, and ends receiving them there. */
 export interface DatagramChannel {
-  /** Sends one datagram; drops it if the socket is closed or the kernel refuses it. UDP may lose any datagram. */
-  send(datagram: Uint8Array, to: SocketAddress): void;
+  /** Sends one datagram; false if the socket is closed or there is no route. UDP may lose any datagram. */
+  send(datagram: Uint8Array, to: SocketAddress): boolean;
   /** Closing it again does nothing. */
   close(): void;
 }
@@ -88,14 +90,23 @@ export class UdpSocket {
   }
 
   /** As {@linkcode DatagramChannel.send}. */
-  send(datagram: Uint8Array, to: SocketAddress): void {
-    if (this.#isClosed) return;
+  send(datagram: Uint8Array, to: SocketAddress): boolean {
+    if (this.#isClosed) return false;
     if (to === this.#sender && batches !== undefined) {
-      return batches.outgoing.queue(this.fd, datagram, batches.incoming, this.#slot);
+      batches.outgoing.queue(this.fd, datagram, batches.incoming, this.#slot);
+      return true;
     }
     const bytes = ffiBytes(datagram);
     const address = encodeAddress(to.host, to.port);
-    libc.sendto(this.fd, bytes, BigInt(bytes.length), MSG_DONTWAIT, address, address.length);
+    const sent = libc.sendto(
+      this.fd,
+      bytes,
+      BigInt(bytes.length),
+      MSG_DONTWAIT,
+      address,
+      address.length,
+    );
+    return sent !== -1 || [EAGAIN, ENOBUFS].includes(lastErrno());
   }
 
   /** Sends what is queued, and nothing afterwards. Call it before the descriptor is closed. */
@@ -152,7 +163,8 @@ export function connectTcp(from: LocalAddress, { host, port, address }: SocketAd
 
 function openBound({ namespace, ip, port, mark }: LocalAddress, type: number): number {
   const flags = type | SOCK_CLOEXEC | SOCK_NONBLOCK;
-  const fd = inNamespace(namespace, () => check(libc.socket(AF_INET, flags, 0), "socket", "inet"));
+  const open = () => check(libc.socket(AF_INET, flags, 0), "socket", "inet");
+  const fd = namespace === null ? open() : inNamespace(namespace, open);
   try {
     // Connections of an earlier process may still be in the state TIME_WAIT.
     if (type === SOCK_STREAM) setSocketOption(fd, SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR");
