@@ -3,7 +3,9 @@
  * Published ports, the way out and the name server of the agent, beside the same by hand in the way of Docker, with
  * `dnsmasq` as its name server: in one run, in turn. What counts are the ratios within each pair of runs.
  *
- * Usage: scripts/bench reach [--pairs N] [--seconds N]
+ * Usage: scripts/bench reach [--pairs N] [--seconds N] [--names]
+ *
+ * `--names` measures only the name server.
  *
  * @module
  */
@@ -31,6 +33,8 @@ const PORTS = [5201, 7];
 /** Number of names that both name servers know. */
 const NAMES = 10;
 const QUESTIONS = "/run/questions";
+/** Number of questions that are passed on at once. The host's name server takes 200 ms for each. */
+const BURST = 1_000;
 
 const titles: Titles = {
   tcp1: ["TCP, 1 stream, Gbit/s", 2],
@@ -40,6 +44,10 @@ const dnsTitles: Titles = {
   answers: ["DNS answers a second", 0],
   p50: ["a DNS answer, p50, ms", 3],
   p99: ["a DNS answer, p99, ms", 3],
+};
+const forwardingTitles: Titles = {
+  answered: [`of ${BURST} at once, answered`, 0],
+  burstMs: ["until the last answer, ms", 0],
 };
 
 /** One after the other, each closed before the next. */
@@ -73,6 +81,28 @@ function answerTimes(seconds: number): Measurement {
       return { p50: percentile(timesMs, 50), p99: percentile(timesMs, 99) };
     },
   };
+}
+
+/** For names of the outside. Each is asked once, so a lost question stays lost. */
+const burst: Measurement = {
+  run: async ({ from, netns, ip }) => {
+    const said = await from.exec(...inside(netns, ...program("burst", ip, `${BURST}`)));
+    const { lost, burstMs } = JSON.parse(said);
+    return { answered: BURST - lost, burstMs };
+  },
+};
+
+/** Gives a host a name server of its own. */
+async function startHostResolver(host: ClusterHost): Promise<void> {
+  await host.sh(
+    "echo nameserver 127.0.0.1 >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf",
+  );
+  const resolver = new URL("../lab/traffic/host_resolver.ts", import.meta.url).pathname;
+  host.start([Deno.execPath(), "run", "-A", "--quiet", resolver], { output: "null" });
+  await waitFor(
+    "the host's name server",
+    () => host.sh("dig +tries=1 +time=1 @127.0.0.1 ready.example"),
+  );
 }
 
 /** Asks for names. @throws {Error} when a question was not answered, or not with an address */
@@ -111,11 +141,17 @@ async function startDnsmasq(host: TestHost, names: ReadonlyMap<string, string>):
   const lines = [...names].map(([name, ip]) => `${ip} ${name}\n`);
   Deno.writeTextFileSync(host.path("/run/names"), lines.join(""));
   const source = ["--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--addn-hosts=/run/names"];
-  host.spawn(["dnsmasq", "--keep-in-foreground", "--user=root", ...source], {
-    output: "null",
-  });
+  const place = ["--bind-interfaces", `--listen-address=${BRIDGE_ADDRESS}`];
+  // By default it passes on 150 questions at once.
+  const forwarding = ["--server=127.0.0.1", `--dns-forward-max=${BURST}`];
+  host.spawn(
+    ["dnsmasq", "--keep-in-foreground", "--user=root", ...source, ...place, ...forwarding],
+    {
+      output: "null",
+    },
+  );
   await waitFor("dnsmasq to listen", async () => {
-    return / 0+:0035 /.test(await host.exec("cat", "/proc/net/udp"));
+    return /:0035 /.test(await host.exec("cat", "/proc/net/udp"));
   });
 }
 
@@ -133,6 +169,7 @@ async function startServers(path: Path): Promise<void> {
 interface Options {
   readonly pairs: number;
   readonly seconds: number;
+  readonly onlyNames: boolean;
 }
 
 function parse(args: string[]): Options {
@@ -141,12 +178,13 @@ function parse(args: string[]): Options {
     options: {
       pairs: { type: "string", default: "5" },
       seconds: { type: "string", default: "1" },
+      names: { type: "boolean", default: false },
     },
   });
-  return { pairs: Number(values.pairs), seconds: Number(values.seconds) };
+  return { pairs: Number(values.pairs), seconds: Number(values.seconds), onlyNames: values.names };
 }
 
-const { pairs, seconds } = parse(Deno.args);
+const { pairs, seconds, onlyNames } = parse(Deno.args);
 
 async function compare(
   title: string,
@@ -168,6 +206,7 @@ await withHosts(3, async (_lab, [ours, docker, outside]) => {
   const { nameServer, names } = await setUpOurs(ours);
   await setUpNat(docker.lab, WORKLOAD, PORTS);
   await startDnsmasq(docker.lab, names);
+  for (const host of [ours, docker]) await startHostResolver(host);
   await outside.sh(`ip netns attach ${WORKLOAD} $$`);
   const questions = [...names.keys()].map((name) => `${name} A\n`).join("");
   for (const { lab } of [ours, docker]) Deno.writeTextFileSync(lab.path(QUESTIONS), questions);
@@ -183,30 +222,39 @@ await withHosts(3, async (_lab, [ours, docker, outside]) => {
     const ip = host === ours ? nameServer : BRIDGE_ADDRESS;
     return { from: host.lab, to: host.lab, ip };
   });
-  for (const path of [...inward, outward[0]]) await startServers(path);
+  for (const path of onlyNames ? [] : [...inward, outward[0]]) await startServers(path);
 
   const kernel = Deno.osRelease();
   console.log(`kernel ${kernel}; ${pairs} pairs, the order swapped from pair to pair`);
   const traffic = [tcpThroughput(1, seconds), connectionRate(seconds / 2)];
-  const published = await compare("a published port", inward, traffic, titles);
-  const egress = await compare("the way out", outward, traffic, titles);
+  const published = onlyNames ? null : await compare("a published port", inward, traffic, titles);
+  const egress = onlyNames ? null : await compare("the way out", outward, traffic, titles);
   const questionsOf = [answerRate(seconds / 2), answerTimes(seconds / 2)];
   const dns = await compare("the name server", toNameServer, questionsOf, dnsTitles);
+  const forwarding = await compare("forwarded questions", toNameServer, [burst], forwardingTitles);
+  // Each figure of a pair is the mean of two runs.
+  const lost = (side: "ours" | "byHand") =>
+    forwarding.measured.reduce(
+      (sum, { answered }) => sum + 2 * (BURST - (answered?.[side] ?? 0)),
+      0,
+    );
   const dnsMedian = (name: string, side: "ours" | "byHand", digits: number) =>
     Number(median(dns.measured.map((pair) => pair[name]?.[side] ?? Number.NaN)).toFixed(digits));
   console.log(JSON.stringify({
     bench: "reach",
     kernel,
     pairs,
-    published_ratio: published.ratios.tcp1_ratio,
-    egress_ratio: egress.ratios.tcp1_ratio,
-    connections_ratio: published.ratios.connections_ratio,
-    egress_connections_ratio: egress.ratios.connections_ratio,
+    published_ratio: published?.ratios.tcp1_ratio,
+    egress_ratio: egress?.ratios.tcp1_ratio,
+    connections_ratio: published?.ratios.connections_ratio,
+    egress_connections_ratio: egress?.ratios.connections_ratio,
     dns_per_s: dnsMedian("answers", "ours", 0),
     dnsmasq_per_s: dnsMedian("answers", "byHand", 0),
     dns_p50_ms: dnsMedian("p50", "ours", 3),
     dnsmasq_p50_ms: dnsMedian("p50", "byHand", 3),
     dns_p99_ms: dnsMedian("p99", "ours", 3),
     dnsmasq_p99_ms: dnsMedian("p99", "byHand", 3),
+    forwarded_lost: lost("ours"),
+    dnsmasq_forwarded_lost: lost("byHand"),
   }));
 });

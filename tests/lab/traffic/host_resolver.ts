@@ -5,8 +5,8 @@
  *
  * @module
  */
-import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
+import { Watcher } from "../../../src/lib/sys/mod.ts";
 
 const ADDRESS = "127.0.0.1";
 const FAR_MS = 200;
@@ -35,13 +35,15 @@ function replyTo(query: Uint8Array, transport: "udp" | "tcp"): Uint8Array {
   return reply;
 }
 
-const socket = createSocket("udp4");
-socket.on("message", (query: Uint8Array, { address, port }) => {
-  const send = () => socket.send(replyTo(query, "udp"), port, address);
-  if (nameOf(query).includes("far")) setTimeout(send, FAR_MS);
-  else send();
-});
-socket.bind(53, ADDRESS);
+// Not the runtime's socket, whose queue is too short for a burst.
+const socket = new Watcher().openDatagrams(
+  { namespace: null, ip: ADDRESS, port: 53 },
+  (query, from) => {
+    const send = () => socket.send(replyTo(query, "udp"), from);
+    if (nameOf(query).includes("far")) setTimeout(send, FAR_MS);
+    else send();
+  },
+);
 createServer((connection) => {
   // Each query comes in one piece, because it is short.
   connection.on("data", (part: Uint8Array) => {
