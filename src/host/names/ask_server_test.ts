@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { Connection, setLink } from "../../lib/netlink/mod.ts";
 import {
-  inNewNamespace,
-  openCurrentNamespace,
+  createNamedNamespace,
+  deleteNamedNamespace,
   openNetlinkSocket,
   Watcher,
 } from "../../lib/sys/mod.ts";
@@ -11,7 +11,10 @@ import { askByUdp } from "./ask_server.ts";
 import { makeQuery } from "./testing/messages.ts";
 
 Deno.test("a query that a server has dropped is sent again, and one without a route fails at once", async () => {
-  using namespace = inNewNamespace(openCurrentNamespace);
+  const name = `ask-server-${Deno.pid}`;
+  using namespace = createNamedNamespace(name);
+  // The open namespace outlives its name.
+  deleteNamedNamespace(name);
   const connection = new Connection(openNetlinkSocket({ family: "route", namespace }));
   connection.request(setLink("lo", { up: true }));
   connection.close();
