@@ -23,7 +23,9 @@ const MIN_FREE_BYTES = { state: 100_000_000, run: 1_000_000 } as const;
 const MAX_DESCRIPTOR_SHARE = 0.8;
 
 /** The codes whose only argument is a reason. */
-type ReasonCode = { [Code in FaultCode]: FaultArguments[Code] extends "reason" ? Code : never }[
+export type ReasonCode = {
+  [Code in FaultCode]: FaultArguments[Code] extends "reason" ? Code : never;
+}[
   FaultCode
 ];
 

@@ -38,6 +38,7 @@ export {
   joiningFaults,
   lastErrorOf,
   limitFaults,
+  type ReasonCode,
   reportedFaults,
   resourceFaults,
   singleFaultsOf,
