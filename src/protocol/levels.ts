@@ -28,6 +28,9 @@ export const Level = {
    * - A name that is also an alias of its endpoint is unique only on its host, and has a former address there.
    * - Commands that give names have `silentNodes`, whose endpoints lose these names.
    * - An alias can have dots.
+   *
+   * Also: an endpoint can have 256 published ports, reports have the rates of plain networks, and a root from outside can
+   * have its name in PrintableString.
    */
   names: 4,
 } as const;

@@ -21,6 +21,7 @@ Deno.test("a founded cluster still exists after a restart", sanitized, async () 
   assert.deepEqual(cluster.plane.ca(), {
     v: 1,
     clusterId,
+    level: 2,
     keyLinks: [],
     roots: [root],
     plainVxlanPort: cluster.plane.state.settings.plainVxlanPort,
