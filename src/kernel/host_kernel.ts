@@ -5,7 +5,6 @@ import { EndpointPart } from "./endpoint_part.ts";
 import { CONTAINER_FILTER } from "./filters/container_filter.ts";
 import { GuardSupport } from "./filters/guard_support.ts";
 import { HostTable } from "./filters/host_table.ts";
-import { VXLAN_FILTER } from "./filters/vxlan_filter.ts";
 import { HostGateway } from "./gateway/mod.ts";
 import { GatewayPart } from "./gateway_part.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
@@ -21,6 +20,7 @@ import { type KernelPart, Round } from "./round/kernel_part.ts";
 import { Problems } from "./round/problems.ts";
 import type { Problem, ReconcileResult } from "./round/result.ts";
 import { SubnetPart } from "./subnet_part.ts";
+import { TrackingPart } from "./tracking_part.ts";
 
 /** The overlay networks in one host's kernel, as a list of parts. */
 export class HostKernel {
@@ -68,13 +68,14 @@ export class HostKernel {
         portsInUse: () => sandboxes.encryptedPorts,
       }),
     );
-    const tables = [VXLAN_FILTER, CONTAINER_FILTER]
-      .map((filter) => new HostTable(filter, { ...ofHost, support }));
+    const tracking = new TrackingPart({ ...ofHost, support });
+    const tables = [tracking.table, new HostTable(CONTAINER_FILTER, { ...ofHost, support })];
     const subnets = new SubnetPart({ ...ofHost, connection, support });
     this.#parts = [
       support,
       subnets,
       subnets.table,
+      tracking,
       ...tables,
       ipsec,
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),

@@ -5,6 +5,7 @@ import {
   decodeNotifications,
   deleteRoute,
   dumpRoutes,
+  filterDump,
   type NftTable,
   type Notification,
   type Request,
@@ -129,15 +130,12 @@ export class SubnetPart implements KernelPart {
     this.#cancelWatch ??= this.#watch();
     const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
     this.#isInSubnets = isInSubnets;
-    const all = dumpRoutes({ family: 4 });
     // A router has a million routes.
-    const routes = await connection.dumpInParts({
-      ...all,
-      decode(message) {
-        const route = all.decode(message);
-        return route && (isGuardRoute(route) || isInSubnets(route.destination)) ? route : null;
-      },
-    }, () => slicer.pause());
+    const asked = filterDump(
+      dumpRoutes({ family: 4 }),
+      (route) => isGuardRoute(route) || isInSubnets(route.destination),
+    );
+    const routes = await connection.dumpInParts(asked, () => slicer.pause());
     const { closed, overlaps } = planSubnetGuard(subnets, routes);
     this.#overlaps = overlaps;
     this.#wanted = byText(closed);

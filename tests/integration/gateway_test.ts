@@ -57,6 +57,8 @@ gatewayTest(
   [SHOP],
   async (lab, scene) => {
     assert.equal(await scene.ask(lab.workload("web"), OUTSIDE), `outside sees ${HOST}`);
+    // udev replaces a MAC address of type 1 (random), and leaves one of type 3 (set).
+    assert.equal(await lab.in(lab.host(1), "cat /sys/class/net/agent0/addr_assign_type"), "3\n");
     // Addresses of the pool that no network has belong to the outside.
     await lab.in(lab.host(2), "ip address add 10.64.1.5/32 dev lo");
     await lab.in(lab.host(1), `ip route add default via ${OUTSIDE}`);
@@ -213,7 +215,51 @@ gatewayTest(
     await hears("cart sees");
     await lab.apply([1], [{ ...SHOP, endpoints: [WEB, cart] }]);
     await hears("-");
+    // Its flow now has no translation.
+    const flows = () => lab.in(lab.host(1), "cat /proc/net/nf_conntrack");
+    await until(
+      "a new flow",
+      async () => /dport=5300 .UNREPLIED. src=192.0.2.1 /.test(await flows()),
+    );
+    await lab.apply([1], [{ ...SHOP, endpoints: [{ ...WEB, ports }, cart] }]);
+    await hears("web sees");
     await answers.cancel();
+  },
+);
+
+gatewayTest(
+  "UDP flows that began while the host's rules were missing follow them, in both directions",
+  [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(5300, { protocol: "udp" })] }] }],
+  async (lab, scene) => {
+    const host = lab.host(1);
+    await lab.reconciler(1).close();
+    // A different program keeps conntrack at work.
+    await lab.in(
+      host,
+      `nft 'flush ruleset; table ip office { chain in { type filter hook input priority 0; ct state invalid drop; }; }'`,
+    );
+    const clients = [
+      scene.start(lab.host(2), "flow", HOST, 5300),
+      scene.start(lab.workload("web"), "flow", OUTSIDE, 80),
+    ];
+    await until("both flows", async () => {
+      const flows = await lab.in(host, "cat /proc/net/nf_conntrack");
+      return /dport=5300 /.test(flows) && /src=169.254.71.2 .*dport=80 /.test(flows);
+    });
+    lab.start(1);
+    await lab.apply([1], [{
+      ...SHOP,
+      endpoints: [{ ...WEB, ports: [publish(5300, { protocol: "udp" })] }],
+    }]);
+    for (const { stdout } of clients) {
+      const answers = stdout.pipeThrough(new TextDecoderStream()).getReader();
+      let text = "";
+      await until(
+        "an answer",
+        async () => (text += (await answers.read()).value).includes(" sees "),
+      );
+      await answers.cancel();
+    }
   },
 );
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { FORGED_PORT, forgedVxlan } from "../lab/traffic/forged_frame.ts";
 import { UdpSocket } from "../lab/traffic/sockets.ts";
 import {
+  attempt,
   type Lab,
   type LabNetwork,
   overlayTest,
@@ -73,7 +74,9 @@ overlayTest("a plain network accepts packets only from its own members", 3, asyn
     ] as const
   ) assert.equal(delivered(lab, host, network, expected), expected, sender);
   const host = lab.host(1);
-  const table = () => lab.in(host, "nft list ruleset");
+  // The tables come back in any order.
+  const table = async () =>
+    (await lab.in(host, "nft --stateless list ruleset")).split(/^(?=table )/m).sort().join("");
   const right = await table();
   assert.deepEqual(await lab.reconciler(1).plan(), []);
   // Users save the whole ruleset and load it at the next boot. Our tables must not prevent that.
@@ -116,3 +119,44 @@ for (const table of ["inet agent_vxlan", "ip agent_containers"]) {
     await until("it is attached", () => Promise.resolve(reconciler.result.attached.length === 1));
   });
 }
+
+overlayTest(
+  "packets of a plain network take no room in conntrack, unless the host's firewall needs that",
+  2,
+  async (lab) => {
+    const host = lab.host(1);
+    const firewall = (rule: string) =>
+      lab.in(
+        host,
+        `nft 'table inet office; flush table inet office; table inet office {
+      chain input { type filter hook input priority 0; policy drop; ct state invalid drop; ${rule}; }
+    }'`,
+      );
+    const flows = async () =>
+      (await lab.in(host, "cat /proc/net/nf_conntrack")).match(/dport=19999/g) ?? [];
+    await firewall("udp dport 19999 accept; icmp type destination-unreachable counter accept");
+    await startShop(lab);
+    assert.ok(await lab.reaches("web", "10.64.0.4"));
+    assert.deepEqual(await flows(), []);
+    // An error about such a packet is not invalid: it may teach the path's MTU.
+    await lab.in(
+      lab.host(2),
+      "nft 'table ip office { chain input { type filter hook input priority -1; udp dport 19999 reject; }; }'",
+    );
+    await attempt(`ip netns exec ${lab.workload("web")} ping -c 1 -W 0.1 10.64.0.4`);
+    await until(
+      "the error",
+      async () =>
+        /unreachable counter packets [1-9]/.test(await lab.in(host, "nft list table inet office")),
+    );
+    await lab.in(lab.host(2), "nft delete table ip office");
+
+    await firewall("udp dport 19999 ct state new accept");
+    await until("the network works again", () => lab.reaches("web", "10.64.0.4"));
+    assert.notDeepEqual(await flows(), []);
+    await lab.reconciler(1).close();
+    const successor = lab.start(1);
+    await lab.apply([1], [SHOP]);
+    assert.notEqual(successor.stats.lastNoopMs, null, "a restarted agent does not try it again");
+  },
+);

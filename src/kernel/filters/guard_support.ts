@@ -10,7 +10,7 @@ import { vxlanTable } from "./vxlan_filter.ts";
 
 /** One of the nftables tables that guard networks. */
 interface GuardKind {
-  readonly name: "senders" | "members" | "cleartext";
+  readonly name: "senders" | "members" | "untracked" | "cleartext";
   /** Which networks it guards. */
   readonly guards: (network: Pick<DesiredNetwork, "encryption">) => boolean;
   /** What can happen without it. */
@@ -40,6 +40,12 @@ const GUARDS: readonly GuardKind[] = [
     guards: ({ encryption }) => encryption === null,
     risk: "hosts that are not on the network could send packets into it",
     table: present(vxlanTable([PLAIN]), "The table of a plain network"),
+  },
+  {
+    name: "untracked",
+    guards: () => false,
+    risk: "packets of plain networks take room in the table of conntrack",
+    table: present(vxlanTable([PLAIN], "untracked"), "The table of a plain network"),
   },
   {
     name: "cleartext",

@@ -1,5 +1,5 @@
 import { messageOf, type Slicer } from "../../base/mod.ts";
-import type { NftTable, NftTableId, Request } from "../../lib/netlink/mod.ts";
+import type { Connection, NftTable, NftTableId, Request } from "../../lib/netlink/mod.ts";
 import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import type { Desired, DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart, Round } from "../round/kernel_part.ts";
@@ -10,7 +10,7 @@ export interface HostFilter {
   readonly table: NftTableId;
   /** Names it in messages. */
   readonly title: string;
-  /** Null when nothing needs it. Pure. */
+  /** Null when nothing needs it. It changes nothing. */
   build(desired: Desired): NftTable | null;
   /** Whether an endpoint must not be attached without the table. Pure. */
   guards(endpoint: DesiredEndpoint, network: DesiredNetwork): boolean;
@@ -49,6 +49,17 @@ export class HostTable implements KernelPart {
   /** Whether the table may have been changed. */
   get hasWork(): boolean {
     return this.#tables.isStale;
+  }
+
+  /** For questions about the table. @throws when the kernel has no netfilter */
+  get connection(): Connection {
+    return this.#tables.connection;
+  }
+
+  /** The filter builds a different table for the same desired state. */
+  rebuild(): void {
+    this.#desired = null;
+    this.readAgain();
   }
 
   /** Why the endpoint must not be attached now; null when it may. */

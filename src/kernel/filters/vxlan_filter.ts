@@ -22,7 +22,7 @@
  * ```
  *
  * One set has all networks. With a rule for each network, packets of the tenth would take 12 % longer.
- * The tunnel between the gateways counts as one more network.
+ * The tunnel between the gateways counts as one more network. `untracked.ts` adds to this table.
  *
  * It trusts a packet's source address. Encrypted networks do not need it: an SA proves which host has sent a
  * packet.
@@ -39,8 +39,10 @@ import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { DesiredNetwork } from "../round/desired.ts";
 import type { HostFilter } from "./host_table.ts";
+import { TRACKED, type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
-const TABLE = { family: "inet", name: "agent_vxlan" } as const;
+/** Its family and name. */
+export const VXLAN_TABLE = { family: "inet", name: "agent_vxlan" } as const;
 
 /** Where a packet's source address is. Rules name the family too, or `nft` cannot load what it lists. */
 const SOURCES = {
@@ -60,7 +62,10 @@ function asNetwork({ local, port, peers }: DesiredTunnel): FilteredNetwork {
 }
 
 /** The table for these networks; null when none of them is plain. Pure. */
-export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | null {
+export function vxlanTable(
+  networks: readonly FilteredNetwork[],
+  tracking: Tracking = "tracked",
+): NftTable | null {
   const plain = networks.filter(({ encryption }) => encryption === null);
   const [first] = plain;
   if (first === undefined) return null;
@@ -88,32 +93,35 @@ export function vxlanTable(networks: readonly FilteredNetwork[]): NftTable | nul
     counting: false,
     elements: plain.map((network) => [network.vni]),
   };
-  const rulesWith = (refusal: NftRule) =>
-    [...new Set(plain.map(({ port }) => port))].flatMap((port): NftRule[] => {
-      const isVxlan = [
-        { field: packetField.l4proto, is: IPPROTO_UDP },
-        { field: packetField.thDport, is: port },
-      ];
-      const isIp = { field: packetField.nfproto, is: nfproto };
-      return [[isIp, ...isVxlan, { fields, in: members.name }, "accept"], [...isVxlan, ...refusal]];
-    });
+  const packets = [...new Set(plain.map(({ port }) => port))].map((port): VxlanPackets => {
+    const toPort = [
+      { field: packetField.l4proto, is: IPPROTO_UDP },
+      { field: packetField.thDport, is: port },
+    ];
+    const isIp = { field: packetField.nfproto, is: nfproto };
+    const fromMember = [isIp, ...toPort, { fields, in: members.name }];
+    return { port, toPort, fromMember, ofOwnNetwork: [...toPort, { fields: vni, in: own.name }] };
+  });
+  const rulesWith = (refused: "toPort" | "ofOwnNetwork") =>
+    packets.flatMap((one): NftRule[] => [[...one.fromMember, "accept"], [...one[refused], "drop"]]);
   const chains: NftChain[] = [
-    { name: "input", hook: "input", priority: 0, rules: rulesWith(["drop"]) },
-    {
-      name: "forward",
-      hook: "forward",
-      priority: 0,
-      rules: rulesWith([{ fields: vni, in: own.name }, "drop"]),
-    },
+    { name: "input", hook: "input", priority: 0, rules: rulesWith("toPort") },
+    { name: "forward", hook: "forward", priority: 0, rules: rulesWith("ofOwnNetwork") },
   ];
-  return { ...TABLE, sets: [members, own], chains };
+  return tracking === "tracked" ? { ...VXLAN_TABLE, sets: [members, own, TRACKED], chains } : {
+    ...VXLAN_TABLE,
+    sets: [members, own],
+    chains: [...chains, ...untrackingChains(family, packets)],
+  };
 }
 
 /** Plain networks take packets from their members only. */
-export const VXLAN_FILTER: HostFilter = {
-  table: TABLE,
-  title: "the filter of plain networks' packets",
-  build: ({ networks, gateway: { tunnel } }) =>
-    vxlanTable(tunnel === null ? networks : [...networks, asNetwork(tunnel)]),
-  guards: (_endpoint, { encryption }) => encryption === null,
-};
+export function vxlanFilter(tracking: () => Tracking): HostFilter {
+  return {
+    table: VXLAN_TABLE,
+    title: "the filter of plain networks' packets",
+    build: ({ networks, gateway: { tunnel } }) =>
+      vxlanTable(tunnel === null ? networks : [...networks, asNetwork(tunnel)], tracking()),
+    guards: (_endpoint, { encryption }) => encryption === null,
+  };
+}

@@ -4,10 +4,12 @@ import {
   createLink,
   deleteFlow,
   dumpFlows,
+  filterDump,
   type Request,
 } from "../../lib/netlink/mod.ts";
 import type { Host } from "../access/mod.ts";
 import type { Firewalls } from "./firewalls.ts";
+import { isEnded } from "./flows.ts";
 import type { Places } from "./places.ts";
 import { IP_FORWARD } from "./settings.ts";
 import { type EndedFlows, formatStep, type Step } from "./step.ts";
@@ -96,13 +98,12 @@ async function deleteUnlessGone(connection: Connection, request: Request): Promi
 
 async function endFlows(
   connection: Connection,
-  { protocol, hostPort: destinationPort, target, mark }: EndedFlows,
+  ended: EndedFlows,
   slicer: Slicer,
 ): Promise<void> {
-  const asked = dumpFlows({ family: 4, protocol, destinationPort });
-  const all = await connection.dumpInParts(asked, () => slicer.pause());
-  const flows = all.filter(({ answeredBy }) => target === null || answeredBy.equals(target))
-    .filter((flow) => mark === undefined || flow.mark === mark);
+  const all = dumpFlows({ family: 4, protocol: ended.protocol });
+  const asked = filterDump(all, (flow) => isEnded(flow, ended));
+  const flows = await connection.dumpInParts(asked, () => slicer.pause());
   for (const error of connection.batch(flows.map(deleteFlow))) {
     // ENOENT: the flow has just ended by itself.
     if (error !== null && error.code !== "ENOENT") throw error;

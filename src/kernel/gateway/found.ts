@@ -6,20 +6,25 @@ import {
   dumpLinks,
   dumpMarkRules,
   dumpNeighbours,
+  dumpNftElements,
   dumpRoutes,
   type FdbEntry,
   type InterfaceAddress,
   type Link,
   type MarkRule,
   type Neighbour,
+  type NftKey,
+  type NftSetId,
   type Request,
   type Route,
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
+import { isLack } from "../access/mod.ts";
 import type { FirewalldChange } from "./firewalld.ts";
 import type { ForeignChange } from "./firewalls.ts";
 import { TUNNEL_INDEX } from "./names.ts";
 import type { EndedFlows } from "./step.ts";
+import { TABLE } from "./tables.ts";
 
 /** What matters to the gateway in a namespace. */
 export interface FoundNamespace {
@@ -68,7 +73,7 @@ export interface FoundGateway {
   readonly foreignRules: readonly ForeignChange[];
   /** What is to do about firewalld; null when it does not run, or all is right. */
   readonly firewalld: FirewalldChange | null;
-  /** Flows that began with rules which are to change. */
+  /** Flows that began with rules which are to change, or without those which are to come. */
   readonly ended: { readonly gateway: readonly EndedFlows[]; readonly host: readonly EndedFlows[] };
   /** Names of the host's interfaces that forward packets only for the gateway, or will. */
   readonly opened: readonly string[];
@@ -109,4 +114,14 @@ export function readTunnel(connection: Connection, { links }: FoundNamespace): F
   const routes = connection.dump(dumpRoutes({ family: 4, index }))
     .filter(({ nextHops }) => nextHops.some(({ gateway }) => gateway !== null));
   return { entries: connection.dump(dumpFdb({ index })), routes, rules };
+}
+
+/** The elements of a set of our table; null when there is no such set. */
+export function readElements(connection: Connection, set: NftSetId): readonly NftKey[] | null {
+  try {
+    return connection.dump(dumpNftElements(TABLE, set)).flat().map(({ key }) => key);
+  } catch (error) {
+    if (isLack(error)) return null;
+    throw error;
+  }
 }

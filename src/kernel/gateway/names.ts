@@ -42,6 +42,12 @@ export const GATEWAY_ADDRESS = IpAddress.parse("169.254.1.1");
 /** MAC address of every {@linkcode WORKLOAD_LINK}. Each is alone with the gateway on its link. */
 export const WORKLOAD_MAC: MacText = "02:00:a9:fe:01:02";
 
+/**
+ * MAC address of {@linkcode HOST_LINK}. udev replaces a random one some time after the link appears, and the gateway
+ * would go on sending to the former.
+ */
+export const HOST_MAC: MacText = "02:00:a9:fe:47:01";
+
 /** Destination of a default route. */
 export const ANYWHERE = Cidr.parse("0.0.0.0/0");
 

@@ -14,8 +14,8 @@ export interface Pair {
   readonly index: number;
   /** Name at the other end. */
   readonly peerName: string;
-  /** Ethernet address of the other end; null: any. */
-  readonly peerMac: MacText | null;
+  /** Ethernet address of the other end. */
+  readonly peerMac: MacText;
 }
 
 /** The gateway's end of a link, if it leads to this peer. */
@@ -47,8 +47,7 @@ export function planPair(
     const reason = `${where} has an interface ${foreign.name} that is not the agent's: rename it`;
     return [{ kind: "refuse", reason }];
   }
-  const end = { name: peerName, index: LINK_INDEX, namespaceFd: peer.fd };
-  const other = peerMac === null ? end : { ...end, address: peerMac };
+  const other = { name: peerName, index: LINK_INDEX, namespaceFd: peer.fd, address: peerMac };
   return [
     ...(gateway.links.has(index) ? [deletion("gateway", deleteLink(index))] : []),
     ...there.map((link) => deletion(place, deleteLink(link.index))),

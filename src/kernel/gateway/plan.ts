@@ -41,6 +41,7 @@ import {
   gatewayPort,
   HOST_ADDRESS,
   HOST_LINK,
+  HOST_MAC,
   LINK_INDEX,
   LINK_LOCAL,
   TUNNEL_INDEX,
@@ -118,7 +119,7 @@ function planCommon(
 ): readonly Step[] {
   const gateway = found.gateway ?? NOTHING;
   const host = afterPair(gateway, found.host, LINK_INDEX);
-  const uplink = { name: UPLINK, index: LINK_INDEX, peerName: HOST_LINK, peerMac: null };
+  const uplink = { name: UPLINK, index: LINK_INDEX, peerName: HOST_LINK, peerMac: HOST_MAC };
   const refused = [LINK_LOCAL, ...overlayPrefixes.map((prefix) => Cidr.parse(prefix))];
   const barriers = refused.map((destination): NewRoute => ({ destination, type: "unreachable" }));
   const wayOut: NewRoute = { destination: ANYWHERE, gateway: HOST_ADDRESS, index: LINK_INDEX };
@@ -251,16 +252,17 @@ function removeOthers(
 
 /** The host's rules, those of other programs, and the end of flows that began with former rules. */
 function planHostRules(
-  { rules, foreignRules, firewalld, ended, gateway }: FoundGateway,
+  { rules, foreignRules, firewalld, ended }: FoundGateway,
 ): readonly Step[] {
   const endFlows = (place: "gateway" | "host") =>
     ended[place].map((flows: EndedFlows): Step => ({ kind: "end-flows", place, flows }));
   return [
     ...planRules("host", rules.host),
+    // At once: after a failure in between, the next look would find no change of rules.
+    ...endFlows("gateway"),
+    ...endFlows("host"),
     ...foreignRules.map((change: ForeignChange): Step => ({ kind: "foreign-rules", ...change })),
     ...(firewalld === null ? [] : [{ kind: "firewalld", change: firewalld } as const]),
-    ...(gateway === null ? [] : endFlows("gateway")),
-    ...endFlows("host"),
   ];
 }
 

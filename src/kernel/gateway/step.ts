@@ -6,8 +6,20 @@ import { GATEWAY } from "./names.ts";
 /** Where something is changed: in the gateway's namespace, in the host's, or in that of a workload. */
 export type StepPlace = "gateway" | "host" | Id;
 
+/** Flows that have to meet the rules again. */
+export type EndedFlows = MisledFlows | UntranslatedFlows;
+
+/** Flows that began while a rule was missing: those to these ports, and those that leave with the gateway's own address. */
+export interface UntranslatedFlows {
+  /** 17 for UDP. */
+  readonly protocol: number;
+  readonly ports: readonly number[];
+  /** The addresses of the namespace. A flow to a different one only passes through. */
+  readonly addresses: readonly IpAddress[];
+}
+
 /** Flows to a port of the host that leads elsewhere now, or nowhere. */
-export interface EndedFlows {
+export interface MisledFlows {
   /** 6 for TCP, 17 for UDP. */
   readonly protocol: number;
   readonly hostPort: number;
@@ -50,10 +62,7 @@ export type Step =
   }
   /** Has firewalld accept the gateway's packets, or no longer. */
   | { readonly kind: "firewalld"; readonly change: FirewalldChange }
-  /**
-   * Ends the flows to a port of the host. They follow the rules that they began with: without this, a client that
-   * goes on sending would never reach the port's next user.
-   */
+  /** See `flows.ts`. */
   | { readonly kind: "end-flows"; readonly place: "gateway" | "host"; readonly flows: EndedFlows }
   /** Something that is not ours is in the way. The steps after it are not done. */
   | { readonly kind: "refuse"; readonly reason: string };
@@ -76,6 +85,9 @@ export function formatStep(step: Step): readonly string[] {
     case "firewalld":
       return [`host: firewall-cmd ${FIREWALLD_CHANGES[step.change].join(" ")}`];
     case "end-flows": {
+      if ("ports" in step.flows) {
+        return [`${formatPlace(step.place)}: end UDP flows that began without a rule`];
+      }
       const { protocol, hostPort, target, mark } = step.flows;
       const to = mark === undefined ? target : `the peer with mark 0x${mark.toString(16)}`;
       const which = `${hostPort}${to === null ? "" : ` that go to ${to}`}`;

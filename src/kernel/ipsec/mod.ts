@@ -48,6 +48,8 @@ export {
   type GuardDrops,
   type GuardSide,
   guardTable,
+  quotedPort,
+  quotesUdp,
   readGuardDrops,
 } from "./guard/guard_table.ts";
 export {

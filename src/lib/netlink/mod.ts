@@ -48,7 +48,7 @@ export {
 } from "./connection.ts";
 export { DecodeError, type ErrnoName, type ExtendedAck, NetlinkError } from "./errors.ts";
 export { decodeMessages, type Message } from "./message.ts";
-export type { ComparableDump, Dump, Query, Request } from "./request.ts";
+export { type ComparableDump, type Dump, filterDump, type Query, type Request } from "./request.ts";
 export { TableDigest } from "./table_digest.ts";
 export { OverrunError, type Transport } from "./transport.ts";
 export {

@@ -36,3 +36,14 @@ export interface ComparableDump<T> extends Dump<T> {
    */
   readonly blank: (datagram: DataView, start: number, end: number) => void;
 }
+
+/** A dump that keeps only some of the objects, so that the others take no memory. */
+export function filterDump<T>(dump: Dump<T>, isKept: (object: T) => boolean): Dump<T> {
+  return {
+    ...dump,
+    decode(message) {
+      const object = dump.decode(message);
+      return object !== null && isKept(object) ? object : null;
+    },
+  };
+}

@@ -71,6 +71,34 @@ for (const firewall of [IPTABLES, UFW, FIREWALLD, DOCKER]) {
 }
 
 Deno.test(
+  "a plain network works between ufw and firewalld, and takes no room in conntrack",
+  { sanitizeOps: true, sanitizeResources: true },
+  () =>
+    withHosts(2, async (_, [one, two]) => {
+      assert(one !== undefined && two !== undefined);
+      await Promise.all(
+        [[one, UFW] as const, [two, FIREWALLD] as const].map(async ([host, firewall]) => {
+          await addFirewalls(host);
+          await firewall.start(host);
+        }),
+      );
+      await Cluster.form([one, two]);
+      await one.createNetwork("shop", { internal: true });
+      const near = await one.addWorkload("near", ["shop"]);
+      const far = await two.addWorkload("far", ["shop"]);
+      await serve(far);
+      await waitFor("the peer", () => near.reaches(far.ip));
+      assert.equal(await ask(near, far.ip), `far sees ${near.ip}`);
+      for (const host of [one, two]) {
+        const flows = await host.sh("cat /proc/net/nf_conntrack");
+        assert.match(flows, /dport=7443/);
+        // Joining tests the port with a datagram.
+        assert.doesNotMatch(flows, /dport=19999 .UNREPLIED/);
+      }
+    }),
+);
+
+Deno.test(
   "`agent status` and `agent network check` name the rules that still drop packets, and say what to do",
   { sanitizeOps: true, sanitizeResources: true },
   () =>

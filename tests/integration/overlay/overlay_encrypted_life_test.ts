@@ -39,11 +39,11 @@ async function addWorkloads(lab: Lab, ...names: string[]): Promise<void> {
   for (const name of names) await lab.addWorkload(name);
 }
 
-/** Everything of IPsec and the guard on host 1. */
+/** Everything of IPsec and the guard on host 1. Subnets stay closed after the host has left their networks. */
 function picture(lab: Lab): Promise<string> {
   const name = lab.host(1);
   return run(`ip -n ${name} xfrm state | grep -v seq || true; ip -n ${name} xfrm policy
-    ip netns exec ${name} nft list ruleset
+    ip netns exec ${name} nft list ruleset | sed '/^table ip agent_subnets/,/^}/d'
     ip netns exec ${name} sysctl net.ipv4.conf.lo.disable_policy`);
 }
 

@@ -28,8 +28,10 @@ import {
   type Connection,
   dumpNftElements,
   hasNftTable,
+  type NftField,
   type NftRule,
   type NftSet,
+  type NftStatement,
   type NftTable,
   packetField,
 } from "../../../lib/netlink/mod.ts";
@@ -168,16 +170,17 @@ export function guardTable(ports: readonly number[]): NftTable {
 
 /** Drops ICMP errors about packets of an encrypted network, because they quote decrypted data. */
 function quotesOurs(family: 4 | 6): NftRule {
+  return [quotesUdp(family), { fields: [quotedPort(family)], in: QUOTED_SET.name }, "drop"];
+}
+
+/** Matches an ICMP error if it is about a packet of UDP. */
+export function quotesUdp(family: 4 | 6): NftStatement {
   const offset = ICMP_BYTES + QUOTED[family].protocolOffset;
-  return [
-    { field: { type: "inet_proto", from: "transport", offset }, is: IPPROTO_UDP },
-    { fields: [quotedPort(family)], in: QUOTED_SET.name },
-    "drop",
-  ];
+  return { field: { type: "inet_proto", from: "transport", offset }, is: IPPROTO_UDP };
 }
 
 /** The port that a packet was for, in an ICMP error about it. */
-function quotedPort(family: 4 | 6) {
+export function quotedPort(family: 4 | 6): Extract<NftField, { offset: number }> {
   const offset = ICMP_BYTES + QUOTED[family].headerBytes + thDport.offset;
   return { type: "integer16", from: "transport", offset } as const;
 }

@@ -24,6 +24,8 @@ export interface Flow {
   readonly destinationPort: number;
   /** Source of the answers: where the packets go after any translation. */
   readonly answeredBy: IpAddress;
+  /** Destination of the answers: where the packets come from after any translation. */
+  readonly answeredTo: IpAddress;
   /** The mark that a rule has given it; 0: none. */
   readonly mark: number;
 }
@@ -34,29 +36,30 @@ export interface FlowFilter {
   readonly family: IpFamily;
   /** Only those of this protocol. */
   readonly protocol: number;
-  /** Only those whose first packet was for this port, before any translation. */
-  readonly destinationPort: number;
+  /** Only those whose first packet was for this port, before any translation. By default all. */
+  readonly destinationPort?: number;
 }
 
 /** Asks for the flows that conntrack follows in the namespace. */
 export function dumpFlows({ family, protocol, destinationPort }: FlowFilter): Dump<Flow> {
   return {
     answer: "many",
-    describe: () => `dump flows of protocol ${protocol} to port ${destinationPort}`,
+    describe: () => `dump flows of protocol ${protocol} to port ${destinationPort ?? "any"}`,
     type: c.IPCTNL_MSG_CT_GET,
     flags: NLM_F_REQUEST | NLM_F_DUMP,
     payload: encodeNfgenmsg(family === 4 ? "ip" : "ip6"),
     // Kernels before 5.8 cannot filter by port.
     decode(message) {
       const flow = decodeFlow(message);
-      const isAskedFor = flow?.protocol === protocol && flow.destinationPort === destinationPort;
+      const isAskedFor = flow?.protocol === protocol &&
+        (destinationPort === undefined || flow.destinationPort === destinationPort);
       return isAskedFor ? flow : null;
     },
   };
 }
 
 /** Makes the kernel forget a flow: its next packet meets the rules as a new one. `ENOENT` when there is none. */
-export function deleteFlow(flow: Omit<Flow, "answeredBy" | "mark">): Request {
+export function deleteFlow(flow: Omit<Flow, "answeredBy" | "answeredTo" | "mark">): Request {
   const { protocol, source, sourcePort, destination, destinationPort } = flow;
   const isIpv4 = source.family === 4;
   const writer = new AttributeWriter(encodeNfgenmsg(isIpv4 ? "ip" : "ip6"));
@@ -88,11 +91,13 @@ function decodeFlow({ payload }: Message): Flow | null {
     else if (reader.type === c.CTA_TUPLE_REPLY) answer = readTuple(reader.nest());
     else if (reader.type === c.CTA_MARK) mark = reader.u32be();
   }
-  return first === null || answer === null ? null : { ...first, answeredBy: answer.source, mark };
+  return first === null || answer === null
+    ? null
+    : { ...first, answeredBy: answer.source, answeredTo: answer.destination, mark };
 }
 
 /** Addresses and ports of the packets in one direction. */
-type Tuple = Omit<Flow, "answeredBy" | "mark">;
+type Tuple = Omit<Flow, "answeredBy" | "answeredTo" | "mark">;
 
 function readTuple(tuple: AttributeReader): Tuple | null {
   const flow: Partial<Filling<Tuple>> = {};

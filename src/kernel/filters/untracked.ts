@@ -1,0 +1,76 @@
+/**
+ * Each connection of a workload has its own outer source port. If conntrack followed these packets, they would fill its
+ * table, and the host would drop new flows of all its programs. So the table of `vxlan_filter.ts` also has:
+ *
+ * ```
+ * chain untrack_in { type filter hook prerouting priority raw
+ *   udp dport 19999 ip saddr . @th,96,24 @members counter notrack
+ *   icmp type destination-unreachable … notrack }           # about such a packet; else it would count as invalid
+ * chain untrack_out { type filter hook output priority raw
+ *   udp dport 19999 @th,96,24 @networks counter notrack }
+ * chain passed_in { type filter hook input priority 200; udp dport 19999 counter }
+ * chain passed_out { type filter hook postrouting priority 200; udp dport 19999 counter }
+ * ```
+ *
+ * A firewall that opens the port only for `ct state new` drops untracked packets. The counters show that. Then the table
+ * has the empty set `tracked` in the place of these chains, which tells it to the next agent, too.
+ *
+ * An encrypted network needs none of this: its packets have one source port.
+ */
+import type { IpFamily } from "../../base/mod.ts";
+import { type NftChain, type NftRule, type NftSet, packetField } from "../../lib/netlink/mod.ts";
+import { quotedPort, quotesUdp } from "../ipsec/mod.ts";
+
+/** Whether conntrack follows the packets of plain networks. */
+export type Tracking = "tracked" | "untracked";
+
+/** Marks a table whose packets have to be tracked. */
+export const TRACKED: NftSet = {
+  name: "tracked",
+  key: ["inet_service"],
+  counting: false,
+  elements: [],
+};
+
+/** For each direction, the chains that count before and after other programs' filters. */
+export const UNTRACKED_COUNTERS = [
+  { before: "untrack_in", after: "passed_in" },
+  { before: "untrack_out", after: "passed_out" },
+] as const;
+
+/** `NF_IP_PRI_RAW`, which is before conntrack; and a priority after which other programs have no filters. */
+const PRIORITY = { raw: -300, afterOthers: 200 } as const;
+
+/** The errors that teach a path's MTU: RFC 1191, section 4; RFC 4443, section 3.2. */
+const TOO_BIG: Readonly<Record<IpFamily, NftRule>> = {
+  4: [{ field: packetField.l4proto, is: 1 }, { field: packetField.icmpType, is: 3 }],
+  6: [{ field: packetField.l4proto, is: 58 }, { field: packetField.icmpv6Type, is: 2 }],
+};
+
+/** What the packets of plain networks on one port look like. */
+export interface VxlanPackets {
+  readonly port: number;
+  readonly toPort: NftRule;
+  readonly fromMember: NftRule;
+  readonly ofOwnNetwork: NftRule;
+}
+
+/** The chains that keep conntrack from following these packets. Pure. */
+export function untrackingChains(
+  family: IpFamily,
+  all: readonly VxlanPackets[],
+): readonly NftChain[] {
+  const [inward, outward] = UNTRACKED_COUNTERS;
+  const counted = all.map(({ toPort }): NftRule => [...toPort, "counter"]);
+  const received = all.flatMap(({ port, fromMember }): NftRule[] => [
+    [...fromMember, "counter", "notrack"],
+    [...TOO_BIG[family], quotesUdp(family), { field: quotedPort(family), is: port }, "notrack"],
+  ]);
+  const sent = all.map(({ ofOwnNetwork }): NftRule => [...ofOwnNetwork, "counter", "notrack"]);
+  return [
+    { name: inward.before, hook: "prerouting", priority: PRIORITY.raw, rules: received },
+    { name: outward.before, hook: "output", priority: PRIORITY.raw, rules: sent },
+    { name: inward.after, hook: "input", priority: PRIORITY.afterOthers, rules: counted },
+    { name: outward.after, hook: "postrouting", priority: PRIORITY.afterOthers, rules: counted },
+  ];
+}

@@ -1,0 +1,81 @@
+import { dumpNftCounters, dumpNftElements, NetlinkError } from "../lib/netlink/mod.ts";
+import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
+import { TRACKED, type Tracking, UNTRACKED_COUNTERS } from "./filters/untracked.ts";
+import { VXLAN_TABLE, vxlanFilter } from "./filters/vxlan_filter.ts";
+import type { Desired } from "./round/desired.ts";
+import type { KernelPart } from "./round/kernel_part.ts";
+
+/** Packets that were counted before and after other programs' filters. */
+interface Counts {
+  readonly arrived: bigint;
+  readonly passed: bigint;
+}
+
+/** Decides whether conntrack follows the packets of plain networks: see `filters/untracked.ts`. */
+export class TrackingPart implements KernelPart {
+  /** The part that keeps the filter of plain networks. It comes after this one. */
+  readonly table: HostTable;
+  readonly #support: HostTableOptions["support"];
+  /** Null before the first look. */
+  #tracking: Tracking | null = null;
+  readonly #counts = new Map<string, Counts>();
+
+  constructor(options: HostTableOptions) {
+    this.#support = options.support;
+    this.table = new HostTable(vxlanFilter(() => this.#tracking ?? "tracked"), options);
+  }
+
+  look(): Promise<void> {
+    this.#tracking ??= this.#support.lacks("untracked") || this.#isMarked()
+      ? "tracked"
+      : "untracked";
+    return Promise.resolve();
+  }
+
+  /** Has the packets tracked from now on if the host's firewall has let none of them pass since the last call. */
+  poll({ networks, gateway }: Desired): readonly string[] {
+    const hasTable = gateway.tunnel !== null ||
+      networks.some(({ encryption }) => encryption === null);
+    if (
+      this.#tracking === "untracked" && hasTable &&
+      UNTRACKED_COUNTERS.some((one) => this.#areDropped(one))
+    ) {
+      this.#tracking = "tracked";
+      this.table.rebuild();
+    }
+    return [];
+  }
+
+  #areDropped({ before, after }: typeof UNTRACKED_COUNTERS[number]): boolean {
+    const last = this.#counts.get(before) ?? { arrived: 0n, passed: 0n };
+    // In this order, a packet that comes in between counts as passed.
+    const arrived = this.#count(before);
+    const passed = this.#count(after);
+    if (arrived === null || passed === null) return false;
+    this.#counts.set(before, { arrived, passed });
+    return arrived > last.arrived && arrived > passed && passed === last.passed;
+  }
+
+  /** Null when there is no such chain, as after `nft flush ruleset`. */
+  #count(chain: string): bigint | null {
+    const counters =
+      unlessRefused(() => this.table.connection.dump(dumpNftCounters(VXLAN_TABLE, chain)).flat()) ??
+        [];
+    return counters.length === 0 ? null : counters.reduce((sum, { packets }) => sum + packets, 0n);
+  }
+
+  #isMarked(): boolean {
+    return unlessRefused(() =>
+      this.table.connection.dump(dumpNftElements(VXLAN_TABLE, TRACKED))
+    ) !== null;
+  }
+}
+
+function unlessRefused<Answer>(ask: () => Answer): Answer | null {
+  try {
+    return ask();
+  } catch (error) {
+    if (error instanceof NetlinkError) return null;
+    throw error;
+  }
+}
