@@ -359,7 +359,8 @@ gatewayTest(
     const web = lab.workload("web");
     await scene.serve(web, "web");
     await run(
-      `ip -n ${web} link add other0 up type bridge; ip -n ${web} address add 172.31.9.2/24 dev other0
+      `ip -n ${web} link add other0 up type veth peer name other1; ip -n ${web} link set other1 up
+      ip -n ${web} address add 172.31.9.2/24 dev other0
       ip -n ${web} route add default via 172.31.9.1`,
     );
     await lab.apply([1], [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(8080)] }] }]);
@@ -369,6 +370,47 @@ gatewayTest(
       /^default via 172.31.9.1 dev other0 *\n$/,
     );
     assert.deepEqual(await lab.reconciler(1).plan(), []);
+    // As `podman network disconnect` does it.
+    await run(`ip -n ${web} link delete other0`);
+    await until("the way out", async () => await scene.ask(web, OUTSIDE) !== null);
+  },
+);
+
+gatewayTest(
+  "a workload manages its own routes: what it has deleted stays deleted",
+  [SHOP],
+  async (lab, scene) => {
+    const web = lab.workload("web");
+    const sh = (script: string) => lab.in(web, `sh -ec '${script}'`);
+    /** The routes by `gw0` after a new agent has looked. */
+    const routes = async () => {
+      await lab.reconciler(1).close();
+      lab.start(1);
+      await lab.apply([1], [SHOP]);
+      assert.deepEqual(await lab.reconciler(1).plan(), []);
+      return (await sh("ip route show dev gw0")).match(/^\S+/gm) ?? [];
+    };
+    const reset = async () => {
+      await sh("ip link set gw0 down");
+      assert.deepEqual(await routes(), ["default", "169.254.1.1"]);
+    };
+    await sh(`ip route add ${OUTSIDE} via 169.254.1.1; ip route delete default`);
+    assert.deepEqual(await routes(), ["169.254.1.1", OUTSIDE]);
+    assert.equal(await scene.ask(web, OUTSIDE), `outside sees ${HOST}`);
+    await sh("ip link set eth0 down");
+    assert.deepEqual(await routes(), ["169.254.1.1", OUTSIDE]);
+    await sh("ip route flush dev gw0");
+    assert.deepEqual(await routes(), []);
+    await reset();
+    await sh("ip link add vpn0 up type bridge; ip route replace default dev vpn0");
+    assert.deepEqual(await routes(), ["169.254.1.1"]);
+    await sh("ip link delete vpn0");
+    assert.deepEqual(await routes(), ["169.254.1.1"]);
+    // As an earlier release has left it.
+    await lab.reconciler(1).close();
+    await sh(`ip route add default via 169.254.1.1 dev gw0 src 10.64.0.2 metric 4278094 onlink
+    ip route delete 169.254.1.1; ip route flush table 4278094`);
+    assert.deepEqual(await routes(), ["default", "169.254.1.1"]);
   },
 );
 
@@ -397,7 +439,6 @@ const DAMAGES: readonly (readonly [name: string, script: string])[] = [
   ["gateway forwards nothing", "ip netns exec $GW sysctl -qw net.ipv4.ip_forward=0"],
   ["workload's link down", "ip -n $WEB link set gw0 down"],
   ["workload's link deleted", "ip -n $WEB link delete gw0"],
-  ["workload's default route deleted", "ip -n $WEB route delete default"],
   ["workload's address deleted for a moment", "ip -n $WEB address flush dev eth0"],
   // Docker does this when it starts, and an administrator may take it back.
   ["host becomes a router", "ip netns exec $HOST sysctl -qw net.ipv4.ip_forward=1"],

@@ -22,7 +22,7 @@ import {
 import { isLack } from "../access/mod.ts";
 import type { FirewalldChange } from "./firewalld.ts";
 import type { ForeignChange } from "./firewalls.ts";
-import { TUNNEL_INDEX } from "./names.ts";
+import { MARK_TABLE, TUNNEL_INDEX } from "./names.ts";
 import type { EndedFlows } from "./step.ts";
 import { TABLE } from "./tables.ts";
 
@@ -34,6 +34,8 @@ export interface FoundNamespace {
   readonly addresses: readonly InterfaceAddress[];
   /** IPv4 routes of the main table; none of the host. */
   readonly routes: readonly Route[];
+  /** Routes of the table of marks; only workloads have some. */
+  readonly marks: readonly Route[];
   /** IPv4 only; none of the host and of workloads. */
   readonly neighbours: readonly Neighbour[];
   /** By name, below `/proc/sys`. */
@@ -84,6 +86,7 @@ export const NOTHING: FoundNamespace = {
   links: new Map(),
   addresses: [],
   routes: [],
+  marks: [],
   neighbours: [],
   settings: new Map(),
 };
@@ -96,14 +99,17 @@ export function readHost(connection: Connection): FoundNamespace {
 
 /** Reads a workload's namespace. */
 export function readWorkload(connection: Connection): FoundNamespace {
-  const routes = connection.dump(dumpRoutes({ family: 4, table: RT_TABLE_MAIN }));
-  return { ...readHost(connection), routes };
+  // The kernel refuses to dump a table that has never had a route.
+  const tables = Map.groupBy(connection.dump(dumpRoutes({ family: 4 })), ({ table }) => table);
+  const [routes = [], marks = []] = [tables.get(RT_TABLE_MAIN), tables.get(MARK_TABLE)];
+  return { ...readHost(connection), routes, marks };
 }
 
 /** Reads the gateway's own namespace. */
 export function readGateway(connection: Connection): FoundNamespace {
   const neighbours = connection.dump(dumpNeighbours({ family: 4 }));
-  return { ...readWorkload(connection), neighbours };
+  const routes = connection.dump(dumpRoutes({ family: 4, table: RT_TABLE_MAIN }));
+  return { ...readHost(connection), routes, neighbours };
 }
 
 /** Reads what belongs to the tunnel. Routing rules stay when its link is deleted. */

@@ -23,7 +23,7 @@ import {
 } from "./found.ts";
 import { TUNNEL_INDEX } from "./names.ts";
 import type { OpenPlace, Places } from "./places.ts";
-import { hasOtherWayOut } from "./plan.ts";
+import { hasOtherWayOut } from "./plan_workload_routes.ts";
 import type { SeenWorkloads } from "./seen_workloads.ts";
 import { forwardingOf, GATEWAY_SETTING_NAMES, HOST_SETTING_NAMES } from "./settings.ts";
 import { gatewayTable, hostTable, OPENED, TABLE } from "./tables.ts";

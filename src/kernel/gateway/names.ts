@@ -48,6 +48,9 @@ export const WORKLOAD_MAC: MacText = "02:00:a9:fe:01:02";
  */
 export const HOST_MAC: MacText = "02:00:a9:fe:47:01";
 
+/** The routing table of a workload that has the marks of `plan_workload_routes.ts`. */
+export const MARK_TABLE = 0x41474e;
+
 /** Destination of a default route. */
 export const ANYWHERE = Cidr.parse("0.0.0.0/0");
 

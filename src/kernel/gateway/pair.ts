@@ -66,6 +66,7 @@ export function afterPair(gateway: FoundNamespace, peer: FoundPeer, index: numbe
     links: new Map([...peer.links].filter(([key]) => key !== LINK_INDEX)),
     addresses: peer.addresses.filter((one) => one.index !== LINK_INDEX),
     routes: peer.routes.filter(({ nextHops }) => nextHops[0]?.index !== LINK_INDEX),
+    marks: peer.marks.filter(({ nextHops }) => nextHops[0]?.index !== LINK_INDEX),
     settings: new Map([...peer.settings].filter(([name]) => !name.includes(`/${HOST_LINK}/`))),
   };
 }

@@ -7,7 +7,7 @@
  * 4. The link to the host, still down.
  * 5. The host's rules.
  * 6. The link goes up, and both sides begin to forward.
- * 7. Each workload's link and routes.
+ * 7. Each workload's link and routes: see `plan_workload_routes.ts`.
  * 8. The tunnel to the other gateways. It is last because the rest works without it.
  */
 import { Cidr, type Id, IpAddress } from "../../base/mod.ts";
@@ -23,7 +23,6 @@ import { LINK_GROUP } from "../access/mod.ts";
 import {
   byDestination,
   deletion,
-  hasAddress,
   isRoute,
   planAddress,
   planLink,
@@ -52,15 +51,13 @@ import {
   WORKLOAD_MAC,
 } from "./names.ts";
 import { afterPair, findLink, planPair } from "./pair.ts";
+import { planWorkloadRoutes } from "./plan_workload_routes.ts";
 import { forwardingOf, GATEWAY_SETTINGS, HOST_LINK_SETTINGS, IP_FORWARD } from "./settings.ts";
 import type { EndedFlows, Step } from "./step.ts";
 import { planTunnel } from "./tunnel.ts";
 
 /** Ifindex of `lo` in every namespace. */
 const LOOPBACK_INDEX = 1;
-
-/** Metric of a workload's default route: every other default route goes first. */
-const LAST_METRIC = 0x41474e;
 
 /** `RTPROT_KERNEL`: the kernel has made the route with an address, and removes it with that. */
 const RTPROT_KERNEL = 2;
@@ -178,8 +175,7 @@ function planWorkload(
     }),
     ...planNeighbours(workload, index, near === undefined ? NOTHING : gateway),
     ...planRoutes("gateway", near === undefined ? NOTHING : gateway, routesTo(workload, index)),
-    // The kernel refuses a route whose source address the workload does not have.
-    ...(source !== undefined && hasAddress(peer, source) ? planWayOut(id, peer, source) : []),
+    ...(source === undefined ? [] : planWorkloadRoutes(id, peer, source)),
   ];
 }
 
@@ -199,32 +195,6 @@ function planNeighbours(
       "gateway",
       replaceNeighbour({ index, address: IpAddress.parse(address), mac, state: "permanent" }),
     )
-  );
-}
-
-/** A workload that has a default route keeps it, and gets only a route to the gateway itself. */
-function planWayOut(id: Id, peer: FoundPeer, preferredSource: IpAddress): readonly Step[] {
-  const toGateway = { index: LINK_INDEX, preferredSource };
-  const ownDefault: NewRoute = {
-    ...toGateway,
-    destination: ANYWHERE,
-    gateway: GATEWAY_ADDRESS,
-    onLink: true,
-    metric: LAST_METRIC,
-  };
-  if (!hasOtherWayOut(peer)) return planRoutes(id, peer, [ownDefault]);
-  return [
-    ...peer.routes.filter((route) => isRoute(route, ownDefault))
-      .map(() => deletion(id, deleteRoute(ownDefault))),
-    ...planRoutes(id, peer, [{ ...toGateway, destination: new Cidr(GATEWAY_ADDRESS, 32) }]),
-  ];
-}
-
-/** Whether a workload has a default route that does not lead to the gateway. */
-export function hasOtherWayOut({ routes }: FoundNamespace): boolean {
-  return routes.some(({ destination, type, nextHops }) =>
-    destination.prefixLength === 0 && type === "unicast" &&
-    nextHops.every(({ index }) => index !== LINK_INDEX)
   );
 }
 

@@ -120,7 +120,7 @@ Deno.test("a workload keeps a default route of its own", () => {
   const pod = peer({ addresses: [address(5, "10.64.0.2")], routes: [route] });
   const { workloads } = planGateway(DESIRED, { ...EMPTY, workloads: new Map([[WEB.id, pod]]) });
   const lines = workloads.get(WEB.id)?.flatMap(formatStep).join("\n") ?? "";
-  assert.match(lines, /add route to 169\.254\.1\.1\/32/);
+  assert.match(lines, /replace route to 169\.254\.1\.1\/32/);
   assert.doesNotMatch(lines, /0\.0\.0\.0\/0/);
 });
 
