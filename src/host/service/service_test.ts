@@ -223,3 +223,20 @@ Deno.test("a restart that fails gives the agent's reason", async () => {
   machine.unit = OLD_UNIT;
   await assert.rejects(async () => await InstalledService.find(machine)?.restart(), /disk is full/);
 });
+
+Deno.test(
+  "the service of a member stays as it is, even if it does not start again",
+  sanitized,
+  async () => {
+    const machine = new NotedSystemd({
+      start: { status: 1, text: "" },
+      show: { status: 0, text: "Damaged" },
+    });
+    const service = new Service(machine, DIRECTORIES);
+    assert.equal(service.isInstalled(), false);
+    machine.unit = unitText(COMMAND, DIRECTORIES);
+    assert.equal(service.isInstalled(), true);
+    await assert.rejects(service.resume(), /^ServiceError: Damaged/);
+    assert.deepEqual(machine.told, ["start agent.service", SHOW]);
+  },
+);
