@@ -69,13 +69,18 @@ function viewInterface(
 }
 
 /** The name server of one network answers for all networks of the workload that asks. */
-function dnsOf(network: ProjectedNetwork | undefined, { search, options }: HostDns): WorkloadDns {
+export function dnsOf(
+  network: Pick<ProjectedNetwork, "subnet"> | undefined,
+  host: HostDns,
+): WorkloadDns {
   if (network === undefined) return { nameservers: [], search: [], options: [] };
+  // A host shortens these to reach its next server. A workload has only one, and would just give up early.
+  const options = host.options.filter((option) => !/^(timeout|attempts):/.test(option));
   return {
     nameservers: [nameServerIn(Cidr.parse(network.subnet)).toString()],
-    search: [WORKLOAD_DOMAIN, ...search],
+    search: [WORKLOAD_DOMAIN, ...host.search],
     // `ndots:0` has `web` looked up as it is, in one step. But with it, musl never tries the host's domains.
-    options: search.length > 0
+    options: host.search.length > 0
       ? options
       : [...options.filter((option) => !option.startsWith("ndots:")), "ndots:0"],
   };

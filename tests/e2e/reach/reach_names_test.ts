@@ -68,6 +68,7 @@ Deno.test(
         "a command keeps its resolv.conf when the host replaces its own",
         () => survives(scene),
       );
+      await t.step("an alias leads to a silent host only when it is back", () => avoids(scene));
       await t.step("a killed agent answers again when it is back", () => restarts(scene));
       await t.step("it also answers when it starts without a manager", () => startsAlone(scene));
       await t.step("nothing of it is left when the host leaves the cluster", async () => {
@@ -246,6 +247,24 @@ async function survives({ two, web }: Scene): Promise<void> {
   await two.sh("touch /run/replaced");
   assert.match(await new Response(waiting.stdout).text(), new RegExp(`^${web.ip} `));
   await waiting.stderr.cancel();
+}
+
+async function avoids({ one, two, web, server }: Scene): Promise<void> {
+  const more = { aliases: ["api.example"] };
+  const [near, far] = [
+    await one.addWorkload("api", ["shop"], more),
+    await two.addWorkload("api", ["shop"], more),
+  ];
+  const leadsTo = (...ips: readonly string[]) =>
+    waitFor(`the addresses ${ips}`, async () => {
+      const said = await web.sh(`dig +short +tries=1 +time=3 @${server} api.example`);
+      return `${said.trim().split("\n").sort()}` === `${ips.toSorted()}`;
+    }, 30_000);
+  await leadsTo(near.ip, far.ip);
+  await two.killAgent();
+  await leadsTo(near.ip);
+  await two.restartAgent();
+  await leadsTo(near.ip, far.ip);
 }
 
 async function restarts(scene: Scene): Promise<void> {

@@ -9,6 +9,9 @@ const load = () => import("../../../cni/mod.ts");
 
 const install = command("install", {
   brief: "Install the plugin for CNI and netavark on this host.",
+  description:
+    "Podman does not tell the plugin about `podman run --dns`. With netavark, that option has no effect unless the container is " +
+    "on a bridge, too. With CNI, it replaces the names of the cluster.",
   examples: ["agent cni install"],
   parameters: {
     ...client,
