@@ -83,7 +83,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     for (const transport of ["+notcp", "+tcp"]) {
       assert.equal(await two.sh(`${dig} ${transport} cache web`), "172.30.0.9\n10.64.0.80\n");
     }
-    assert.match(await two.sh(`${dig} +noshort down.shop`), /status: NXDOMAIN/);
+    assert.match(await two.sh(`${dig.replace("+short", "")} down.shop`), /status: NXDOMAIN/);
     const hasNotice = async () =>
       /client has two networks with the name my_site.*of shop.*of near/.test(
         (await two.agent("doctor")).stdout,
