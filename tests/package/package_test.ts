@@ -108,7 +108,9 @@ function onHost(test: (host: ClusterHost) => Promise<void>): Promise<void> {
 }
 
 async function talks(host: ClusterHost): Promise<void> {
-  await host.sh("cd / && agent init && agent network create shop && agent netns add web shop");
+  await host.sh(
+    "cd / && agent init && agent network create shop && agent netns add web shop --name web",
+  );
   await reachesWeb(host);
 }
 
@@ -129,7 +131,7 @@ async function takesOver(host: ClusterHost, made: string): Promise<void> {
   const old = (await mustRun([`${root}/scripts/setup`, "--release", "a1c3dc2"])).trim();
   // The plugin's script has the path of a download, which is gone later.
   await host.sh(`set -e; ${old} install; agent init; agent network create shop
-    agent netns add web shop; cp ${old} /run/download; /run/download cni install; rm /run/download`);
+    agent netns add web shop --name web; cp ${old} /run/download; /run/download cni install; rm /run/download`);
   // The second time is an upgrade of the package.
   for (const options of ["--install", "--upgrade --force"]) {
     const former = host.agentPid();

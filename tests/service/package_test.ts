@@ -65,7 +65,7 @@ Deno.test("the .deb on servers that run a1c3dc2 loses no packet", async (t) => {
 async function form({ one, two }: Scene): Promise<void> {
   await one.sh("agent init && agent network create vault --encrypted && agent cni install");
   await two.sh(await one.sh("agent token create"));
-  await one.sh(`agent netns add vault vault --ip ${VAULT}`);
+  await one.sh(`agent netns add vault vault --name vault --ip ${VAULT}`);
   await two.sh("agent netns add client vault");
 }
 
