@@ -121,7 +121,7 @@ async function reachesWeb(host: ClusterHost): Promise<void> {
 }
 
 async function keepsState(host: ClusterHost, removal: string): Promise<void> {
-  const state = "cd /var/lib/agent && ls store && cat node.json";
+  const state = "cd /var/lib/agent && ls store/log.db && grep nodeId node.json";
   const before = await host.sh(state);
   await host.sh(`${removal} && ! command -v agent`);
   assert.equal(await host.sh(state), before);

@@ -112,7 +112,8 @@ async function runsPackage(server: Server): Promise<void> {
 async function removes({ one }: Scene): Promise<void> {
   const state =
     "find /var/lib/agent -name runtime -prune -o -type f ! -name lock -exec sha256sum {} + | sort";
-  const identity = "cat /var/lib/agent/node.json";
+  // Not the whole file, because a running agent also notes in it when it last learned of the managers.
+  const identity = `grep -E '"(clusterId|nodeId)"' /var/lib/agent/node.json`;
   const before = await one.sh(identity);
   await one.sh("dpkg --remove agent && ! command -v agent && ! systemctl is-active agent");
   const stopped = await one.sh(state);
