@@ -26,9 +26,13 @@ export class TrackingPart implements KernelPart {
   }
 
   look(): Promise<void> {
-    this.#tracking ??= this.#support.lacks("untracked") || this.#isMarked()
-      ? "tracked"
-      : "untracked";
+    try {
+      this.#tracking ??= this.#support.lacks("untracked") || this.#isMarked()
+        ? "tracked"
+        : "untracked";
+    } catch {
+      // The table's own part meets the same error, and reports it. The next round asks again.
+    }
     return Promise.resolve();
   }
 
@@ -56,26 +60,25 @@ export class TrackingPart implements KernelPart {
     return arrived > last.arrived && arrived > passed && passed === last.passed;
   }
 
-  /** Null when there is no such chain, as after `nft flush ruleset`. */
+  /** Null when the chain cannot be read, as after `nft flush ruleset`. */
   #count(chain: string): bigint | null {
-    const counters =
-      unlessRefused(() => this.table.connection.dump(dumpNftCounters(VXLAN_TABLE, chain)).flat()) ??
-        [];
-    return counters.length === 0 ? null : counters.reduce((sum, { packets }) => sum + packets, 0n);
+    try {
+      const counters = this.table.connection.dump(dumpNftCounters(VXLAN_TABLE, chain)).flat();
+      return counters.length === 0
+        ? null
+        : counters.reduce((sum, { packets }) => sum + packets, 0n);
+    } catch {
+      return null;
+    }
   }
 
   #isMarked(): boolean {
-    return unlessRefused(() =>
-      this.table.connection.dump(dumpNftElements(VXLAN_TABLE, TRACKED))
-    ) !== null;
-  }
-}
-
-function unlessRefused<Answer>(ask: () => Answer): Answer | null {
-  try {
-    return ask();
-  } catch (error) {
-    if (error instanceof NetlinkError) return null;
-    throw error;
+    try {
+      this.table.connection.dump(dumpNftElements(VXLAN_TABLE, TRACKED));
+      return true;
+    } catch (error) {
+      if (error instanceof NetlinkError) return false;
+      throw error;
+    }
   }
 }
