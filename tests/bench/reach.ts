@@ -97,8 +97,7 @@ async function startHostResolver(host: ClusterHost): Promise<void> {
   await host.sh(
     "echo nameserver 127.0.0.1 >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf",
   );
-  const resolver = new URL("../lab/traffic/host_resolver.ts", import.meta.url).pathname;
-  host.start([Deno.execPath(), "run", "-A", "--quiet", resolver], { output: "null" });
+  host.start(program("far_server"), { output: "null" });
   await waitFor(
     "the host's name server",
     () => host.sh("dig +tries=1 +time=1 @127.0.0.1 ready.example"),

@@ -1,15 +1,14 @@
 /**
  * The name server of a host, as systemd-resolved would be: on the host's 127.0.0.1, where no workload reaches it.
  * Names have the address 203.0.113.5, but of single labels only `nas`, and none that has `nobody` or `nas.` in it.
- * By UDP, names with `big` get a truncated answer, and names with `far` get theirs after 200 ms.
+ * By UDP, names with `big` get a truncated answer.
  *
  * @module
  */
+import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
-import { Watcher } from "../../../src/lib/sys/mod.ts";
 
 const ADDRESS = "127.0.0.1";
-const FAR_MS = 200;
 const NXDOMAIN = 3;
 
 function nameOf(query: Uint8Array): string {
@@ -35,15 +34,11 @@ function replyTo(query: Uint8Array, transport: "udp" | "tcp"): Uint8Array {
   return reply;
 }
 
-// Not the runtime's socket, whose queue is too short for a burst.
-const socket = new Watcher().openDatagrams(
-  { namespace: null, ip: ADDRESS, port: 53 },
-  (query, from) => {
-    const send = () => socket.send(replyTo(query, "udp"), from);
-    if (nameOf(query).includes("far")) setTimeout(send, FAR_MS);
-    else send();
-  },
-);
+const socket = createSocket("udp4");
+socket.on("message", (query: Uint8Array, { address, port }) => {
+  socket.send(replyTo(query, "udp"), port, address);
+});
+socket.bind(53, ADDRESS);
 createServer((connection) => {
   // Each query comes in one piece, because it is short.
   connection.on("data", (part: Uint8Array) => {
