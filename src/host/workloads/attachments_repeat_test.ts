@@ -1,7 +1,6 @@
 // needs: root
 import assert from "node:assert/strict";
 import { eventually } from "../../base/testing/clock.ts";
-import { commit } from "../../manager/cluster/testing/plane.ts";
 import { NamedNamespace, Sleeper } from "../machine/testing/namespaces.ts";
 import {
   hold,
@@ -76,19 +75,15 @@ Deno.test(
     const reports = hold("/v1/self/report");
     manager.intercept = reports.intercept;
     // One projection is not acknowledged, so the next one does not come before a report.
-    const { id } = await manager.cluster.network("other");
-    const outstanding = await manager.cluster.endpoint(id, host.record.nodeId);
-    await eventually(() => host.agent.projection()?.networks.length === 1);
+    const acknowledged = host.agent.projection();
+    await manager.cluster.network("other");
+    await eventually(() => host.agent.projection() !== acknowledged);
     const made = host.attach(request, { signal: client.signal });
     const refused = assert.rejects(made, refusal("unavailable"));
-    await eventually(() => manager.plane.state.endpoints.size === 2);
+    await eventually(() => manager.plane.state.endpoints.size === 1);
     client.abort();
     await refused;
     reports.release();
-    await commit(manager.plane, manager.cluster.manager, {
-      kind: "endpoints.delete",
-      body: { ids: [outstanding] },
-    });
   },
 );
 
