@@ -15,8 +15,17 @@ const QUEUED_OF_ONE = 4096;
 const QUEUED_MS = 5_000;
 /** How long an equal query shares the reply of the first. musl sends one to each `nameserver` line at once. */
 const COPY_MS = 500;
-/** Maximum length of a query, which limits the memory of the queue. */
-const QUERY_BYTES = 1232;
+/** How many may share it. Further ones count as queries of their own, so that the limits above hold for them. */
+const COPIES = 8;
+/** Maximum length of a query that has to wait, which limits the memory of those. */
+export const QUERY_BYTES = 1232;
+
+/** A query that others can share. */
+interface Begun {
+  readonly atMs: number;
+  readonly reply: Promise<Bytes>;
+  copies: number;
+}
 
 /** The queries of one workload. */
 interface Share {
@@ -30,7 +39,7 @@ export class Forwarder {
   readonly #clock: Clock;
   /** By workload, in the order of their turns. */
   readonly #shares = new Map<string, Share>();
-  readonly #begun = new Map<string, { readonly atMs: number; readonly reply: Promise<Bytes> }>();
+  readonly #begun = new Map<string, Begun>();
   #underWay = 0;
   #queued = 0;
 
@@ -49,12 +58,14 @@ export class Forwarder {
     const key = `${client} ${transport} ${encodeHex(query.message)}`;
     const atMs = this.#clock.monotonicMs();
     const first = this.#begun.get(key);
-    if (first !== undefined && atMs - first.atMs < COPY_MS) return first.reply;
+    if (first !== undefined && atMs - first.atMs < COPY_MS && ++first.copies < COPIES) {
+      return first.reply;
+    }
     const reply = this.#inTurn(client, () => upstream.ask(query, transport)).then((found) => {
       if (this.#begun.get(key)?.reply === reply) this.#begun.delete(key);
       return found ?? writeFailure(query, SERVFAIL);
     });
-    this.#begun.set(key, { atMs, reply });
+    this.#begun.set(key, { atMs, reply, copies: 0 });
     return reply;
   }
 

@@ -188,3 +188,14 @@ Deno.test("copies of a query are sent once, but a later repetition is sent again
   asked[0]?.reply();
   assert.deepEqual(await Promise.all(copies), [FOUND, FOUND, FOUND]);
 });
+
+Deno.test("a flood of copies is refused when the workload's queue is full", async () => {
+  const { forward, pass } = start("a");
+  let refused = 0;
+  for (let copy = 0; copy < 8 * (512 + 4096) + 100; copy++) {
+    void forward("web", "www.example").then(() => refused++);
+  }
+  await settled();
+  assert.equal(refused, 100);
+  await pass(10_000);
+});

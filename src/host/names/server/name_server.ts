@@ -5,7 +5,7 @@ import { type Clash, findClashes } from "./clashes.ts";
 import { BADVERS, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
 import { type ClusterNames, Directory, type NameClient } from "./directory.ts";
 import { FormerNames } from "./former_names.ts";
-import { Forwarder } from "./forwarder.ts";
+import { Forwarder, QUERY_BYTES } from "./forwarder.ts";
 import {
   type DnsQuery,
   type DnsTransport,
@@ -18,6 +18,9 @@ import {
 import { runtimeHas, type RuntimeNames } from "./runtime_names.ts";
 import { Searches } from "./searches.ts";
 import { type Resolver, Upstream } from "./upstream.ts";
+
+/** Maximum number of a container's queries that wait for news from its runtime. Further ones are answered without. */
+const AWAITING_RUNTIME = 256;
 
 /** Where a message comes from. */
 export interface QuerySource {
@@ -104,6 +107,7 @@ export class NameServer {
   inFrontOf(path: string, runtime: RuntimeNames, resolver: Resolver): ContainerServer {
     const upstream = new Upstream(resolver, this.#options.clock, this.#options.random);
     this.#runtimes.set(path, runtime);
+    let awaiting = 0;
     const answer = (message: Bytes, transport: DnsTransport): DnsReply => {
       const query = readQuery(message);
       if (query === null) return refuseOpcode(message);
@@ -124,9 +128,10 @@ export class NameServer {
       }
       if (found.records.length > 0) return write(found);
       // No workload has the name now. But a bridge may have it, or a container whose name the cluster learns late.
-      return Promise.resolve(runtime.refresh?.()).then(() =>
-        runtimeHas(runtime, name) ? passOn() : write(found)
-      );
+      const decide = () => runtimeHas(runtime, name) ? passOn() : write(found);
+      if (awaiting >= AWAITING_RUNTIME || message.length > QUERY_BYTES) return decide();
+      awaiting++;
+      return Promise.resolve(runtime.refresh?.()).finally(() => awaiting--).then(decide);
     };
     return { answer, [Symbol.dispose]: () => void this.#runtimes.delete(path) };
   }

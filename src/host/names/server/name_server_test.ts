@@ -254,6 +254,17 @@ Deno.test("the name of a container that has just started again is the runtime's"
   assert.equal(await ask("web"), "the runtime's");
 });
 
+Deno.test("only so many queries of a container wait for a runtime that is slow", async () => {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const { ask } = startContainer({ refresh: () => promise });
+  let answered = 0;
+  const all = Array.from({ length: 257 }, () => ask("nobody.shop").then(() => answered++));
+  await Promise.race(all);
+  assert.equal(answered, 1);
+  resolve();
+  await Promise.all(all);
+});
+
 Deno.test("the cluster's names win in Podman's domain, and a closed bridge gets only its own", async () => {
   const { ask } = startContainer({ domain: "dns.podman", isClosed: true }, ["db"]);
   assert.equal(await ask("web.dns.podman"), "NOERROR A 10.64.1.2");
