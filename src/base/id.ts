@@ -64,9 +64,13 @@ export function containerNames(
   const shortId = others.findIndex((alias) => /^[0-9a-f]{12}$/.test(alias));
   const kept = others.filter((alias, at) => alias !== own || shortId < 0 || at < shortId);
   if (own.includes(".") && !kept.includes(own)) kept.push(own);
+  const all = kept.filter(isAlias);
+  // Where there are too many, those with dots give way: a cluster of a lower format level cannot have them.
+  const fitting = [...all.filter(isEndpointName), ...all.filter((alias) => !isEndpointName(alias))]
+    .slice(0, MAX_ALIASES);
   return {
     name: isEndpointName(own) ? own : null,
-    aliases: kept.filter(isAlias).slice(0, MAX_ALIASES),
+    aliases: all.filter((alias) => fitting.includes(alias)),
   };
 }
 

@@ -69,3 +69,11 @@ Deno.test("a container keeps its names with dots, as aliases", () => {
     aliases: ["files.example.com", "my.app"],
   });
 });
+
+Deno.test("of too many aliases, those with dots give way", () => {
+  const dotted = Array.from({ length: 8 }, (_, number) => `n${number}.example`);
+  assert.deepEqual(containerNames("web", [...dotted, "api"]).aliases, [
+    ...dotted.slice(0, 7),
+    "api",
+  ]);
+});

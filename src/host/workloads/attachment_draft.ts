@@ -179,7 +179,7 @@ function findReserved(
 
 /** Attaching does not change a reserved endpoint, so it must have everything that the request asks for. */
 function requireReserved(
-  { aliases = [], publish = [] }: AttachmentRequest,
+  { aliases = [], publish = [], container }: AttachmentRequest,
   { name, aliases: ownAliases, ports }: ProjectedEndpoint,
 ): void {
   const refuse = (what: string, field: string): never => {
@@ -190,7 +190,9 @@ function requireReserved(
     );
   };
   aliases.forEach((alias, index) => {
-    if (!ownAliases.includes(alias)) refuse(`the alias ${alias}`, `/aliases/${index}`);
+    // A runtime passes on all names of a container, such as a hostname with dots. Those are no reason to refuse it.
+    const isNeeded = alias !== name && (container === undefined || !alias.includes("."));
+    if (isNeeded && !ownAliases.includes(alias)) refuse(`the alias ${alias}`, `/aliases/${index}`);
   });
   publish.forEach((asked, index) => {
     const { mode = "host", protocol = "tcp", hostAddress, hostPort, port } = asked;

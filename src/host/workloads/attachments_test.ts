@@ -136,7 +136,8 @@ Deno.test(
       host.attach({ ...request, publish: publish(81) }),
       refusal("name-taken", "/publish/0"),
     );
-    const made = await host.attach({ ...request, aliases: ["www"], publish: publish(80) });
+    const aliases = ["www", "web", "web.example"];
+    const made = await host.attach({ ...request, container: "c1", aliases, publish: publish(80) });
     assert.deepEqual([made.aliases, made.ports], [["www"], ports]);
   },
 );
