@@ -1,6 +1,6 @@
-import { dumpNftCounters, dumpNftElements, NetlinkError } from "../lib/netlink/mod.ts";
+import { dumpNftCounters, NetlinkError } from "../lib/netlink/mod.ts";
 import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
-import { TRACKED, type Tracking, UNTRACKED_COUNTERS } from "./filters/untracked.ts";
+import { type Tracking, UNTRACKED_COUNTERS } from "./filters/untracked.ts";
 import { VXLAN_TABLE, vxlanFilter } from "./filters/vxlan_filter.ts";
 import type { Desired } from "./round/desired.ts";
 import type { KernelPart } from "./round/kernel_part.ts";
@@ -27,7 +27,7 @@ export class TrackingPart implements KernelPart {
 
   look(): Promise<void> {
     try {
-      this.#tracking ??= this.#support.lacks("untracked") || this.#isMarked()
+      this.#tracking ??= this.#support.lacks("untracked") || this.#findsTracked()
         ? "tracked"
         : "untracked";
     } catch {
@@ -72,10 +72,12 @@ export class TrackingPart implements KernelPart {
     }
   }
 
-  #isMarked(): boolean {
+  /** Whether a table is there that has packets tracked: an earlier agent has decided so, or knew no other way. */
+  #findsTracked(): boolean {
+    const hasRules = (chain: string) =>
+      this.table.connection.dump(dumpNftCounters(VXLAN_TABLE, chain)).length > 0;
     try {
-      this.table.connection.dump(dumpNftElements(VXLAN_TABLE, TRACKED));
-      return true;
+      return hasRules("input") && !hasRules(UNTRACKED_COUNTERS[0].before);
     } catch (error) {
       if (error instanceof NetlinkError) return false;
       throw error;

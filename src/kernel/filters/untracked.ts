@@ -13,24 +13,16 @@
  * ```
  *
  * A firewall that opens the port only for `ct state new` drops untracked packets. The counters show that. Then the table
- * has the empty set `tracked` in the place of these chains, which tells it to the next agent, too.
+ * goes without these chains. An agent that finds it so leaves it so, also after an upgrade, which thus loses no packet.
  *
  * An encrypted network needs none of this: its packets have one source port.
  */
 import type { IpFamily } from "../../base/mod.ts";
-import { type NftChain, type NftRule, type NftSet, packetField } from "../../lib/netlink/mod.ts";
+import { type NftChain, type NftRule, packetField } from "../../lib/netlink/mod.ts";
 import { quotedPort, quotesUdp } from "../ipsec/mod.ts";
 
 /** Whether conntrack follows the packets of plain networks. */
 export type Tracking = "tracked" | "untracked";
-
-/** Marks a table whose packets have to be tracked. */
-export const TRACKED: NftSet = {
-  name: "tracked",
-  key: ["inet_service"],
-  counting: false,
-  elements: [],
-};
 
 /** For each direction, the chains that count before and after other programs' filters. */
 export const UNTRACKED_COUNTERS = [

@@ -39,7 +39,7 @@ import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { DesiredNetwork } from "../round/desired.ts";
 import type { HostFilter } from "./host_table.ts";
-import { TRACKED, type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
+import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
 /** Its family and name. */
 export const VXLAN_TABLE = { family: "inet", name: "agent_vxlan" } as const;
@@ -108,11 +108,8 @@ export function vxlanTable(
     { name: "input", hook: "input", priority: 0, rules: rulesWith("toPort") },
     { name: "forward", hook: "forward", priority: 0, rules: rulesWith("ofOwnNetwork") },
   ];
-  return tracking === "tracked" ? { ...VXLAN_TABLE, sets: [members, own, TRACKED], chains } : {
-    ...VXLAN_TABLE,
-    sets: [members, own],
-    chains: [...chains, ...untrackingChains(family, packets)],
-  };
+  if (tracking === "untracked") chains.push(...untrackingChains(family, packets));
+  return { ...VXLAN_TABLE, sets: [members, own], chains };
 }
 
 /** Plain networks take packets from their members only. */
