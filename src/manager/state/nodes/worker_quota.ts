@@ -40,7 +40,7 @@ function requireAddressesLeft(tables: Tables, node: Node, own: readonly NewEndpo
     rejectOver(
       node,
       `${most} addresses of ${name}, so that some are left for other hosts: use a larger subnet, or raise ` +
-        "the setting workerSubnetPercent",
+        "the setting worker-subnet-percent",
     );
   }
 }
