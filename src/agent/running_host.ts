@@ -4,6 +4,7 @@ import {
   EncryptionFile,
   EncryptionProbe,
   inTime,
+  LastingSubnets,
   ReconciledOverlay,
 } from "../host/dataplane/mod.ts";
 import { DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
@@ -112,8 +113,17 @@ export async function startHost(
     files: runFiles,
     ...ports,
   });
+  const subnets = new LastingSubnets({ host, files, ...ports });
   const overlay = new ReconciledOverlay(
-    { host, ...ports, keys: bootKeys, names, gatewayProbe },
+    {
+      host,
+      ...ports,
+      keys: bootKeys,
+      names,
+      subnets,
+      gatewayProbe,
+      managers: () => agent.managerAddresses,
+    },
     (status) => {
       agent.overlayChanged(status);
       podman.changed();
@@ -178,6 +188,7 @@ export async function startHost(
       });
     },
   });
+  subnets.resume(agent.managerAddresses);
   const podman = new PodmanResolvers(watcher, nameServer, () => agent.attachments());
   const announcements = new Announcements({ addresses, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);

@@ -1,4 +1,4 @@
-import { type Id, newId } from "../base/mod.ts";
+import { type Id, newId, parseSocketAddress } from "../base/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
@@ -126,6 +126,13 @@ export class HostAgent {
   get addressPool(): string {
     return this.#projection.value?.addressPool ?? this.record.addressPool ??
       DEFAULT_SETTINGS.addressPool;
+  }
+
+  /** The IP addresses of the managers that this node knows. */
+  get managerAddresses(): readonly string[] {
+    return this.#contact.incarnation.managers.map(({ address }) =>
+      parseSocketAddress(address).host
+    );
   }
 
   /** The cluster's format level, as far as this node knows: it sends the leader nothing newer. */

@@ -30,10 +30,13 @@ import type {
  * Joins the cluster's projection with this host's attachments. Returns a network for each one in the
  * projection, and an endpoint for each attachment that the projection confirms. An attachment whose endpoint
  * is not in the projection (not yet, or no longer) has no address, so it is left out.
+ *
+ * @param managers the IP addresses of the managers that this host knows
  */
 export function buildDesired(
   projection: Projection,
   attachments: readonly LocalEndpoint[],
+  managers: readonly string[] = [],
 ): Desired {
   const { node, clusterId, incarnation, retained } = projection;
   const networks = new Map(projection.networks.map((network) => [network.id, network]));
@@ -57,17 +60,23 @@ export function buildDesired(
     endpoints,
     retained,
     gateway: buildGateway(projection, endpoints),
-    subnets: buildSubnets(projection),
+    subnets: buildSubnets(projection, managers),
   };
 }
 
-/** A leader of an earlier release names only the networks of this host, and only the members on them. */
-function buildSubnets({ subnets, membersInSubnets = [], networks }: Projection): DesiredSubnets {
+/**
+ * A leader of an earlier release names only the networks of this host, and only the members on them. The managers stay
+ * open, too: a host that had closed the way to its leader would never learn better.
+ */
+function buildSubnets(
+  { subnets, membersInSubnets = [], networks }: Projection,
+  managers: readonly string[],
+): DesiredSubnets {
   if (subnets !== undefined) return { prefixes: subnets, memberAddresses: membersInSubnets };
   const prefixes = networks.map(({ subnet }) => subnet);
   const isInside = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
   const peers = networks.flatMap(({ endpoints }) => endpoints.map((one) => one.vtepAddress));
-  const memberAddresses = [...new Set(peers)]
+  const memberAddresses = [...new Set([...peers, ...managers])]
     .filter((peer) => !peer.includes(":") && isInside(Cidr.parse(`${peer}/32`)));
   return { prefixes, memberAddresses };
 }

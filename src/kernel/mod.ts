@@ -63,6 +63,7 @@ export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 export {
+  closeSubnets,
   deadInterface,
   type HostInterface,
   hostInterfaces,

@@ -1,5 +1,6 @@
 import { Cidr, IpAddress, type IpFamily } from "../base/mod.ts";
 import {
+  addRoute,
   Connection,
   dumpAddresses,
   dumpLinks,
@@ -14,7 +15,8 @@ import {
 import { isSummaryRoute } from "../protocol/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { mergePrefixes } from "./filters/prefixes.ts";
-import { isGuardRoute } from "./filters/subnet_guard.ts";
+import { guardRoute, isGuardRoute, planSubnetGuard } from "./filters/subnet_guard.ts";
+import type { DesiredSubnets } from "./round/desired.ts";
 import { endpointOfAlias } from "./names.ts";
 
 /** The address that a host would send from. */
@@ -95,6 +97,21 @@ export function hostRoutes(host: Host, pool: Cidr): readonly string[] {
     );
     const prefixes = routes.map(({ destination }) => destination);
     return mergePrefixes(prefixes, MAX_HOST_ROUTES).map(String);
+  });
+}
+
+/**
+ * Adds the routes that close these subnets, on a host that has none of them, as after a boot. The reconciler takes them
+ * over with its first round.
+ */
+export function closeSubnets(host: Host, subnets: DesiredSubnets): void {
+  connected(host, (connection) => {
+    const routes = connection.dump(dumpRoutes({ family: 4 }));
+    if (routes.some(isGuardRoute)) return;
+    const { closed } = planSubnetGuard(subnets, routes);
+    const failure = connection.batch(closed.map((prefix) => addRoute(guardRoute(prefix))))
+      .find((error) => error !== null);
+    if (failure !== undefined) throw failure;
   });
 }
 

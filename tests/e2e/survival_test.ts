@@ -208,6 +208,26 @@ Deno.test(
     }),
 );
 
+Deno.test(
+  "after a boot, a host closes the subnets although no manager answers",
+  sanitized,
+  () =>
+    withHosts(2, async (lab, [one, two]) => {
+      assert(one !== undefined && two !== undefined);
+      await Cluster.form([one, two]);
+      await one.createNetwork("red", { subnet: "172.30.0.0/24" });
+      await waitFor("the file", () => two.sh(`grep 172.30 ${STATE_DIR}/subnets.json`));
+      await one.killAgent();
+      await powerCycle(lab, two);
+      await two.sh(`ip route replace default via ${one.address}`);
+      const routeTo = (ip: string) => two.sh(`ip route get ${ip} 2>&1 || true`);
+      assert.match(await routeTo("172.30.0.9"), / via /);
+      two.startAgent();
+      await waitFor("the guard", async () => /No route to host/.test(await routeTo("172.30.0.9")));
+      assert.match(await routeTo("172.30.1.9"), / via /);
+    }),
+);
+
 /** Switches the host off and on. It keeps only its disk. */
 async function reboot(lab: TestLab, host: ClusterHost): Promise<void> {
   await powerCycle(lab, host);

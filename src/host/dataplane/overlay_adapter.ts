@@ -9,6 +9,7 @@ import {
 import type { KnownFault, LocalEndpoint, Projection } from "../../model/mod.ts";
 import type { Overlay, OverlayStatus } from "../mod.ts";
 import type { LastingNames } from "../names/mod.ts";
+import type { LastingSubnets } from "./lasting_subnets.ts";
 
 const NOTHING: OverlayStatus = {
   applied: null,
@@ -35,6 +36,8 @@ export class ReconciledOverlay implements Overlay {
   readonly #onStatus: (status: OverlayStatus) => void;
   readonly #keys: KeyRing;
   readonly #names: LastingNames | undefined;
+  readonly #subnets: LastingSubnets | undefined;
+  readonly #managers: (() => readonly string[]) | undefined;
   readonly #origins = new WeakMap<Desired, Origin>();
   #status = NOTHING;
 
@@ -44,12 +47,18 @@ export class ReconciledOverlay implements Overlay {
       readonly keys: KeyRing;
       /** Gets the names of each projection. */
       readonly names?: LastingNames;
+      /** Gets the subnets of each projection. */
+      readonly subnets?: LastingSubnets;
+      /** The IP addresses of the known managers. */
+      readonly managers?: () => readonly string[];
     },
     onStatus: (status: OverlayStatus) => void,
   ) {
     this.#onStatus = onStatus;
     this.#keys = options.keys;
     this.#names = options.names;
+    this.#subnets = options.subnets;
+    this.#managers = options.managers;
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
   }
 
@@ -61,7 +70,8 @@ export class ReconciledOverlay implements Overlay {
   /** Sets what the kernel should have. Only the latest call counts. */
   setDesired(projection: Projection, local: readonly LocalEndpoint[]): void {
     this.#names?.update(projection, local);
-    const desired = buildDesired(projection, local);
+    const desired = buildDesired(projection, local, this.#managers?.());
+    this.#subnets?.update(desired.subnets);
     this.#origins.set(desired, { digest: projection.digest, bootKey: this.#keys.pair });
     this.#reconciler.setDesired(desired);
     // A desired state that changes nothing in the kernel must be reported as applied, too.
@@ -87,12 +97,14 @@ export class ReconciledOverlay implements Overlay {
   /** Removes everything of the agent from the kernel. */
   removeAll(): ReturnType<Reconciler["removeAll"]> {
     this.#names?.closeUnused();
+    this.#subnets?.update(null);
     return this.#reconciler.removeAll();
   }
 
   /** Stops; the kernel stays as it is. */
   close(): Promise<void> {
     this.#names?.close();
+    this.#subnets?.close();
     return this.#reconciler.close();
   }
 

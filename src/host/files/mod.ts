@@ -21,5 +21,6 @@ export {
   removeIfThere,
   removeUnlessMounted,
   RUN_ENTRIES,
+  SUBNETS_FILE,
 } from "./paths.ts";
 export { RunDirectory } from "./run_files.ts";

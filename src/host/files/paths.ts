@@ -17,6 +17,9 @@ export function pathsOf({ stateDir, runDir }: Directories) {
   };
 }
 
+/** The file of the state directory with the subnets that this host closes. */
+export const SUBNETS_FILE = "subnets.json";
+
 /** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
@@ -31,6 +34,7 @@ export const MEMBERSHIP_ENTRIES = [
   "attachments.db-shm",
   "agent.log",
   "encryption",
+  SUBNETS_FILE,
 ] as const;
 
 /** The file of the run directory with the names of workloads. */

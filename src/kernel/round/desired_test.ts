@@ -235,3 +235,8 @@ Deno.test("exactly the cluster's subnets are closed; under an older leader, the 
   assert.deepEqual(older.subnets.prefixes, ["10.64.3.0/24", "10.64.4.0/24"]);
   assert.deepEqual(older.gateway.overlayPrefixes, ["10.64.0.0/11"]);
 });
+
+Deno.test("under an older leader, a manager whose address is in a subnet stays open", () => {
+  const { subnets } = buildDesired(PROJECTION, [], ["10.64.3.77", "198.51.100.1", "2001:db8::1"]);
+  assert.deepEqual(subnets.memberAddresses, ["10.64.3.77"]);
+});
