@@ -58,7 +58,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/files": "host:type lib/sys",
   "host/api": "protocol/http protocol/schema lib/sys lib/tls",
   "host/machine": "host kernel kernel/gateway lib/netlink lib/sys lib/tls",
-  "host/dataplane": "host:type host/names:type kernel kernel/access kernel/ipsec:type",
+  "host/dataplane": "host:type host/files host/names:type kernel kernel/access kernel/ipsec:type",
   "host/underlay": "host host/counters kernel protocol lib/sys",
   "host/counters": "host:type kernel:type kernel/ipsec lib/esp lib/netlink lib/sys",
   "host/names": "host:type host/files host/machine kernel protocol lib/netlink lib/sys",
