@@ -154,10 +154,11 @@ export class SubnetPart implements KernelPart {
     const requests = prefixes.map(requestOf);
     const errors = requests.length === 0
       ? []
-      : await slicer.offThread(() => connection.batchOffThread(requests));
+      : await slicer.offThread(() => connection.batchOffThread(requests))
+        .catch((error: unknown) => requests.map(() => ({ message: messageOf(error) })));
     const done = prefixes.filter((_, place) => errors[place] === null);
     round.note("host", done.length, this.#isRepair && done.length > 0 ? [TITLE] : []);
-    const failures = errors.flatMap((error) => error?.message ?? []);
+    const failures = [...new Set(errors.flatMap((error) => error?.message ?? []))];
     if (failures.length > 0) {
       round.problems.set(PROBLEM, TITLE, failures);
       // The next round reads again, and tries again.
