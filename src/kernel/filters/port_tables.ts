@@ -55,9 +55,8 @@ export class PortTables {
     this.#foreign.set(port, foreign);
     try {
       foreign.note(countForeign(this.#tables.connection, port), nowMs);
-    } catch (error) {
-      // The table was just deleted, and a notification is about to say so.
-      if (!(error instanceof NetlinkError)) throw error;
+    } catch {
+      // The table was just deleted, or cannot be read: the next round finds that out, and reports it.
     }
   }
 
