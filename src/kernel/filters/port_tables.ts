@@ -1,4 +1,4 @@
-import { deleteNftTable, NetlinkError, replaceNftTable } from "../../lib/netlink/mod.ts";
+import { deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
 import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import { RisingCount } from "../round/rising_count.ts";
 import { countForeign, PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
