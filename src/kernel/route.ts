@@ -14,8 +14,13 @@ import {
 } from "../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../protocol/mod.ts";
 import type { Host } from "./access/mod.ts";
-import { mergePrefixes } from "./filters/prefixes.ts";
-import { guardRoute, isGuardRoute, planSubnetGuard } from "./filters/subnet_guard.ts";
+import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
+import {
+  dumpRoutesInSubnets,
+  guardRoute,
+  isGuardRoute,
+  planSubnetGuard,
+} from "./filters/subnet_guard.ts";
 import type { DesiredSubnets } from "./round/desired.ts";
 import { endpointOfAlias } from "./names.ts";
 
@@ -106,7 +111,8 @@ export function hostRoutes(host: Host, pool: Cidr): readonly string[] {
  */
 export function closeSubnets(host: Host, subnets: DesiredSubnets): void {
   connected(host, (connection) => {
-    const routes = connection.dump(dumpRoutes({ family: 4 }));
+    const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
+    const routes = connection.dump(dumpRoutesInSubnets(isInSubnets));
     if (routes.some(isGuardRoute)) return;
     const { closed } = planSubnetGuard(subnets, routes);
     const failure = connection.batch(closed.map((prefix) => addRoute(guardRoute(prefix))))

@@ -4,8 +4,6 @@ import {
   type Connection,
   decodeNotifications,
   deleteRoute,
-  dumpRoutes,
-  filterDump,
   type NftTable,
   type Notification,
   type Request,
@@ -17,6 +15,7 @@ import type { KnownFault } from "../model/mod.ts";
 import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
 import { prefixFinder } from "./filters/prefixes.ts";
 import {
+  dumpRoutesInSubnets,
   guardRoute,
   isGuardRoute,
   leadsSomewhere,
@@ -130,11 +129,7 @@ export class SubnetPart implements KernelPart {
     this.#cancelWatch ??= this.#watch();
     const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
     this.#isInSubnets = isInSubnets;
-    // A router has a million routes.
-    const asked = filterDump(
-      dumpRoutes({ family: 4 }),
-      (route) => isGuardRoute(route) || isInSubnets(route.destination),
-    );
+    const asked = dumpRoutesInSubnets(isInSubnets);
     const routes = await connection.dumpInParts(asked, () => slicer.pause());
     const { closed, overlaps } = planSubnetGuard(subnets, routes);
     this.#overlaps = overlaps;

@@ -25,6 +25,9 @@
  */
 import { Cidr } from "../../base/mod.ts";
 import {
+  type Dump,
+  dumpRoutes,
+  filterDump,
   type NewRoute,
   type NftTable,
   packetField,
@@ -51,6 +54,14 @@ export interface SubnetGuard {
   readonly closed: readonly Cidr[];
   /** Routes of the host that keep a part of the subnets open. */
   readonly overlaps: readonly Cidr[];
+}
+
+/** Asks for the routes that the guard depends on, and for its own. It keeps no others: a router has a million. */
+export function dumpRoutesInSubnets(isInSubnets: (prefix: Cidr) => boolean): Dump<Route> {
+  return filterDump(
+    dumpRoutes({ family: 4 }),
+    (route) => isGuardRoute(route) || isInSubnets(route.destination),
+  );
 }
 
 /** What to close on a host with these routes. Pure. */
