@@ -1,6 +1,15 @@
 import type { Bytes } from "../../../base/mod.ts";
 import { MSG_DONTWAIT } from "../constants.ts";
 import { addressOf, libc, pinnedBytes } from "../libc.ts";
+import {
+  HEADER_BYTES,
+  IOVEC,
+  IOVEC_BYTES,
+  IOVEC_COUNT,
+  IOVEC_LENGTH,
+  NAMELEN,
+  RECEIVED,
+} from "./mmsghdr.ts";
 
 /** Maximum number of datagrams per system call. */
 export const BATCH_DATAGRAMS = 32;
@@ -9,15 +18,6 @@ export const SOCKADDR_IN_BYTES = 16;
 
 /** Longer than any datagram. Pages that are never written take no memory. */
 const SLOT_BYTES = 1 << 16;
-
-// struct mmsghdr and struct iovec: see the table in netlink_receiver.ts.
-const HEADER_BYTES = 64;
-const NAMELEN = 8;
-const IOVEC = 16;
-const IOVEC_COUNT = 24;
-const RECEIVED = 56;
-const IOVEC_BYTES = 16;
-const IOVEC_LENGTH = 8;
 
 const IOVECS = BATCH_DATAGRAMS * HEADER_BYTES;
 const PEERS = IOVECS + BATCH_DATAGRAMS * IOVEC_BYTES;

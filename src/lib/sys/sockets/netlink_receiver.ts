@@ -8,6 +8,17 @@ import {
 } from "../constants.ts";
 import { SyscallError } from "../errors.ts";
 import { addressOf, lastErrno, libc, pinnedBytes } from "../libc.ts";
+import {
+  CONTROL,
+  CONTROLLEN,
+  HEADER_BYTES,
+  IOVEC,
+  IOVEC_BYTES,
+  IOVEC_COUNT,
+  IOVEC_LENGTH,
+  NAMELEN,
+  RECEIVED,
+} from "./mmsghdr.ts";
 
 /** One netlink datagram. */
 export interface Datagram {
@@ -29,25 +40,11 @@ export const DATAGRAMS_AT_ONCE = 16;
 const SLOT_BYTES = 1 << 20;
 
 /*
- * struct mmsghdr (64-bit): a struct msghdr, and in front of the next one the length that was received.
+ * struct sockaddr_nl: u16 family, u16 zero, u32 port ID, u32 groups
+ * struct cmsghdr (64-bit): u64 length with this header, i32 level, i32 type, data
  *
- *  0 pointer name                 struct iovec: pointer, u64 length
- *  8 u32     name length
- * 16 pointer iovec                struct sockaddr_nl: u16 family, u16 zero, u32 port ID, u32 groups
- * 24 u64     iovec count
- * 32 pointer control              struct cmsghdr (64-bit):
- * 40 u64     control length        0 u64 length, this header included
- * 48 i32     flags                 8 i32 level
- * 56 u32     received             12 i32 type
- *                                 16 data
- *
- * All sockets share one set, because receiving is synchronous.
+ * All sockets share one set of messages, because receiving is synchronous.
  */
-const HEADER_BYTES = 64;
-const NAMELEN = 8;
-const CONTROLLEN = 40;
-const RECEIVED = 56;
-const IOVEC_BYTES = 16;
 const SOCKADDR_NL_BYTES = 12;
 const SENDER_BYTES = 16;
 const CONTROL_BYTES = 64;
@@ -67,11 +64,11 @@ const view = new DataView(call.buffer);
     const header = slot * HEADER_BYTES;
     const iovec = IOVECS + slot * IOVEC_BYTES;
     put(header, callAddress + BigInt(SENDERS + slot * SENDER_BYTES));
-    put(header + 16, callAddress + BigInt(iovec));
-    put(header + 24, 1);
-    put(header + 32, callAddress + BigInt(CONTROLS + slot * CONTROL_BYTES));
+    put(header + IOVEC, callAddress + BigInt(iovec));
+    put(header + IOVEC_COUNT, 1);
+    put(header + CONTROL, callAddress + BigInt(CONTROLS + slot * CONTROL_BYTES));
     put(iovec, bufferAddress + BigInt(slot * SLOT_BYTES));
-    put(iovec + 8, SLOT_BYTES);
+    put(iovec + IOVEC_LENGTH, SLOT_BYTES);
   }
 }
 
