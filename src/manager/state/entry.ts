@@ -95,7 +95,7 @@ export function decodeEntry(bytes: Uint8Array, ownLevel: number = OWN_LEVEL): Co
     });
   }
   requireUnderstood(entry);
-  return entry as unknown as CommandEntry;
+  return entry as CommandEntry;
 }
 
 /**
