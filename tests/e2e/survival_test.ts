@@ -228,6 +228,26 @@ Deno.test(
     }),
 );
 
+Deno.test(
+  "after a boot, a manager behind the default route stays open although a subnet has its address",
+  sanitized,
+  () =>
+    withHosts(2, async (lab, [one, two]) => {
+      assert(one !== undefined && two !== undefined);
+      await Cluster.form([one, two]);
+      await one.killAgent();
+      await powerCycle(lab, two);
+      await two.sh(`set -e
+        echo '{"v":1,"prefixes":["192.0.2.0/24"],"memberAddresses":[]}' >${STATE_DIR}/subnets.json
+        ip route delete 192.0.2.0/24
+        ip route replace default via 192.0.2.200 dev eth0 onlink`);
+      const routeTo = (ip: string) => two.sh(`ip route get ${ip} 2>&1 || true`);
+      two.startAgent();
+      await waitFor("the guard", async () => /No route to host/.test(await routeTo("192.0.2.77")));
+      assert.match(await routeTo(one.address), / via /);
+    }),
+);
+
 /** Switches the host off and on. It keeps only its disk. */
 async function reboot(lab: TestLab, host: ClusterHost): Promise<void> {
   await powerCycle(lab, host);

@@ -133,6 +133,14 @@ Deno.test(
       refusal("name-taken", "/aliases/1"),
     );
     await assert.rejects(
+      host.attach({ ...request, aliases: ["www", "web.example"] }),
+      refusal("name-taken", "/aliases/1"),
+    );
+    await assert.rejects(
+      host.attach({ ...request, container: "c1", aliases: ["front"] }),
+      refusal("name-taken", "/aliases/0"),
+    );
+    await assert.rejects(
       host.attach({ ...request, publish: publish(81) }),
       refusal("name-taken", "/publish/0"),
     );

@@ -8,6 +8,7 @@ import {
   DockerSetting,
   type DockerSettingOptions,
 } from "../../../src/host/docker/docker_setting.ts";
+import { LastingSubnets } from "../../../src/host/dataplane/mod.ts";
 import { RunDirectory, StateFiles } from "../../../src/host/files/mod.ts";
 import { readCheckedRecord } from "../../../src/host/mod.ts";
 import { LastingNames } from "../../../src/host/names/mod.ts";
@@ -119,6 +120,14 @@ const NEWER: Readonly<Record<string, (recording: Recording) => unknown>> = {
     // Without a name server, a file that is taken gives a different error.
     const ports = { files: new RunDirectory(`${directory}/run`), logger: keepingLogger(lines) };
     new LastingNames(ports as unknown as ConstructorParameters<typeof LastingNames>[0]);
+    throw new Error(String(lines[0]?.fields.reason));
+  },
+  "subnets.json": ({ directory }) => {
+    const files = new StateFiles(`${directory}/worker`);
+    files.write("subnets.json", encodeUtf8('{"v":2,"prefixes":[],"memberAddresses":[]}'));
+    const lines: LogLine[] = [];
+    const ports = { files, logger: keepingLogger(lines) };
+    new LastingSubnets(ports as unknown as ConstructorParameters<typeof LastingSubnets>[0]).resume([]);
     throw new Error(String(lines[0]?.fields.reason));
   },
   "a join token": ({ token }) => parseToken(token.replace("-1-", "-2-")),
