@@ -8,7 +8,7 @@ import { waitFor } from "../lab/cluster/wait.ts";
 import { Pinger } from "../lab/traffic/pinger.ts";
 import { MixedCluster, releasedProgram } from "./rolling.ts";
 
-/** The fields of each kind of object that change only when somebody changes them. */
+/** The fields of each kind of object that only a request changes. */
 const STORED = {
   nodes: "id index hostname role labels controlAddress joinedAt",
   networks: "id name vni subnet labels mtuBytes allowedNodes internal createdAt",

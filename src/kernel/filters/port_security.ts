@@ -10,7 +10,7 @@
  *     ether type ip ether saddr 02:… ip saddr 10.64.0.2 accept
  *     ether type arp ether saddr 02:… arp saddr ether 02:… arp saddr ip 10.64.0.2 accept
  *     ether type ip ip saddr != 0.0.0.0 counter              # a foreign source address
- *     ether type arp arp saddr ip != 0.0.0.0 counter         # 0.0.0.0 is nobody's: DHCP, IGMP, probes of ARP
+ *     ether type arp arp saddr ip != 0.0.0.0 counter         # DHCP, IGMP and probes of ARP send from 0.0.0.0
  *     drop
  *   }
  * }

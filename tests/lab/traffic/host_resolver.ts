@@ -1,6 +1,6 @@
 /**
  * The name server of a host, as systemd-resolved would be: on the host's 127.0.0.1, where no workload reaches it.
- * Names have the address 203.0.113.5, but of single labels only `nas`, and none that has `nobody` or `nas.` in it.
+ * Names have the address 203.0.113.5. Names with `nobody` or `nas.` in them do not exist, nor do single labels except `nas`.
  * By UDP, names with `big` get a truncated answer.
  *
  * @module

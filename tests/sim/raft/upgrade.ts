@@ -41,7 +41,7 @@ export function factsOf(number: number, featureLevel: number): NodeFacts {
 
 /**
  * All managers begin with the oldest program that can run, and get newer ones in any order. Some go back, also after
- * the level has risen. They report their levels, and whoever leads raises the cluster's level by the product's rule.
+ * the level has risen. They report their levels, and the leader raises the cluster's level by the product's rule.
  */
 export class Upgrade {
   /** How often a manager has stopped at something newer. */

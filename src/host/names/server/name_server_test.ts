@@ -254,7 +254,7 @@ Deno.test("the name of a container that has just started again is the runtime's"
   assert.equal(await ask("web"), "the runtime's");
 });
 
-Deno.test("only so many queries of a container wait for a runtime that is slow", async () => {
+Deno.test("at most 256 queries of a container wait for a runtime that is slow", async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   const { ask } = startContainer({ refresh: () => promise });
   let answered = 0;

@@ -51,7 +51,7 @@ Deno.test("a removed node counts as never seen", () => {
   assert.equal(presence.of("a", false).lastSeenAtMs, null);
 });
 
-Deno.test("a new leader counts silence from its election, and knows who has just come back", () => {
+Deno.test("a new leader counts silence from its election, and knows which hosts have just come back", () => {
   const clock = new HandClock();
   const presence = new Presence(clock, ["a", "b"]);
   const report = (id: string) => presence.record(id, reportOf(factsOf(id)));

@@ -84,7 +84,7 @@ const update = command("update", {
 const promote = command("promote", {
   brief: "Make a node a manager.",
   description:
-    "Makes a node a manager: it gets the cluster's whole state, with all keys, and has a vote as soon as it has caught up. With three managers one may fail, with five two. An even number survives no more failures than the odd number below it.",
+    "Makes a node a manager: it gets the cluster's whole state, with all keys, and has a vote as soon as it has caught up. With three managers one may fail, with five two. Four managers survive only as many failures as three.",
   examples: ["agent node promote host2"],
   parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
   run: async (ports, { runDir, format, node }) => {
