@@ -40,5 +40,6 @@ export type * from "./pair_check.ts";
 export type * from "./projection.ts";
 export type * from "./protocol.ts";
 export type * from "./recovery.ts";
+export type * from "./routes.ts";
 export type * from "./sites.ts";
 export type * from "./traffic.ts";

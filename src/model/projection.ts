@@ -1,5 +1,6 @@
 import type { Id, MacText } from "../base/mod.ts";
 import type { PublishedPort } from "./cluster.ts";
+import type { KubernetesRanges, ProjectedRoute } from "./routes.ts";
 import type { ProjectedSites } from "./sites.ts";
 
 /** A port that every host of the cluster leads to the same endpoints. */
@@ -45,6 +46,8 @@ export interface ProjectedEndpoint {
   readonly nodeId: Id;
   /** Underlay address of the host that it is on. */
   readonly vtepAddress: string;
+  /** True when it is that host's own interface. */
+  readonly isHost?: boolean;
 }
 
 /** A node that has, or may still have, SAs of an encrypted network. */
@@ -164,6 +167,10 @@ export interface ProjectedNetwork {
   readonly encryption: ProjectedEncryption | null;
   /** All endpoints of the network, ordered by id. */
   readonly endpoints: readonly ProjectedEndpoint[];
+  /** The prefixes behind its endpoints, ascending. Absent: none. */
+  readonly routes?: readonly ProjectedRoute[];
+  /** Absent: it is no pod network. */
+  readonly kubernetes?: KubernetesRanges;
 }
 
 /**
@@ -182,10 +189,14 @@ export interface Projection {
   /** Subnets of networks are from here, unless a person has chosen them: `10.64.0.0/11`. */
   readonly addressPool: string;
   /**
-   * The subnets of all networks of the cluster, as the fewest prefixes that cover exactly them, ascending. Absent: the
-   * leader is of a release that does not send them.
+   * The subnets, routes and pod ranges of all networks of the cluster, as the fewest prefixes that cover exactly them,
+   * ascending. Absent: the leader is of a release that does not send them.
    */
   readonly subnets?: readonly string[];
+  /** The routes of all networks that lead to a LAN behind a host, ascending. Absent: none. */
+  readonly lans?: readonly string[];
+  /** The service ranges of all networks, ascending. They are not among the subnets. Absent: none. */
+  readonly serviceRanges?: readonly string[];
   /** Underlay addresses of members that lie in these subnets, ordered. There are none unless a host came after the network. */
   readonly membersInSubnets?: readonly string[];
   /** UDP port of all plain networks. */

@@ -40,6 +40,10 @@ export const Level = {
    * A host below this level gets no network that has members in other sites.
    */
   sites: 5,
+  /** An endpoint can be a host's own interface. A network can have routes, and the ranges of Kubernetes. */
+  routes: 6,
+  /** Hosts report at the pace that the leader names, and are sent nothing that they have. */
+  scale: 7,
 } as const;
 
 /** The highest level that this program understands. */
