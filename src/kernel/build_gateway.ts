@@ -26,7 +26,7 @@ export function buildGateway(
   const workloads = new Map<string, Joined[]>();
   for (const endpoint of endpoints) {
     // A runtime that takes an interface over has its own way out and its own ports.
-    if (endpoint.target.kind === "handover") continue;
+    if (endpoint.target.kind === "handover" || endpoint.target.kind === "host") continue;
     const network = byId.get(endpoint.networkId);
     const projected = network?.endpoints.find(({ id }) => id === endpoint.id);
     if (network === undefined || projected === undefined) continue;

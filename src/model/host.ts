@@ -3,6 +3,7 @@ import type { ClockSkew, Incarnation, PublishedPort } from "./cluster.ts";
 import type { Fault } from "./fault.ts";
 import type { PeerFault } from "./pair_check.ts";
 import type { NodeAddresses, ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
+import type { HostTarget } from "./routes.ts";
 import type { NamedPath } from "./sites.ts";
 
 /** Directories of an agent. */
@@ -292,8 +293,9 @@ export interface NamespaceIdentity {
   readonly inode: number;
 }
 
-/** Where a workload is: a file that stands for its network namespace, or one of its processes. */
+/** Where a workload is: a file that stands for its network namespace, one of its processes, or the host itself. */
 export type WorkloadTarget =
+  | HostTarget
   | { readonly kind: "path"; readonly path: string }
   /** A runtime moves the interface into the workload. `path` is its namespace, once the runtime has named it. */
   | { readonly kind: "handover"; readonly path: string | null }

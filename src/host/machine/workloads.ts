@@ -81,6 +81,7 @@ export class MachineWorkloads implements Workloads {
   /** As {@linkcode MachineWorkloads.locate} after a restart; null when that workload is gone. */
   adopt(workload: LocatedWorkload): LocatedWorkload | null {
     const { target } = workload;
+    if (target.kind === "host") return workload;
     const isThisBoot = this.isOfThisBoot(workload);
     if (target.kind === "path") return this.#adoptPath(workload, target, isThisBoot);
     if (!isThisBoot) return null;
@@ -146,6 +147,7 @@ export class MachineWorkloads implements Workloads {
 
   /** The namespace of a workload, as a descriptor that the caller has to close; null when it is gone. */
   open(target: WorkloadTarget): NetworkNamespace | null {
+    if (target.kind === "host") return openCurrentNamespace();
     if (target.kind !== "pid") {
       const { path } = target;
       return path === null ? null : nullIfAbsent(() => openNamespace(path));
@@ -211,7 +213,7 @@ function locateProcess(pid: number | undefined): ProcessTarget {
   });
 }
 
-function openTarget(target: Exclude<WorkloadTarget, { kind: "handover" }>): NetworkNamespace {
+function openTarget(target: Extract<WorkloadTarget, { kind: "path" | "pid" }>): NetworkNamespace {
   let namespace: NetworkNamespace;
   try {
     namespace = target.kind === "path"

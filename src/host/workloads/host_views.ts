@@ -24,7 +24,7 @@ export function viewAttachment(
   const [first] = places;
   return {
     id,
-    netns: target.kind === "pid" ? null : target.path,
+    netns: "path" in target ? target.path : null,
     pid: target.kind === "pid" ? target.pid : null,
     container: record.container ?? null,
     name: first === undefined ? name : first.endpoint.name,

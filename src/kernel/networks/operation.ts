@@ -116,6 +116,7 @@ export function isUnclaimed(target: WorkloadTarget): boolean {
 
 /** A path, or `pid 4711`. */
 export function formatTarget(target: WorkloadTarget): string {
+  if (target.kind === "host") return "the host";
   return target.kind === "pid" ? `pid ${target.pid}` : target.path ?? "a runtime";
 }
 

@@ -268,6 +268,7 @@ function loopback(networkId: Id): Link {
 }
 
 function pathOf(target: WorkloadTarget): string {
+  if (target.kind === "host") return "host";
   return target.kind === "pid" ? String(target.pid) : target.path ?? "";
 }
 

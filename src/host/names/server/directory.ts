@@ -100,6 +100,7 @@ export class Directory {
 
 /** Equal for the endpoints of one workload. An interface that went to an unknown place is taken to be alone there. */
 function workloadOf({ endpointId, target }: LocalEndpoint): string {
+  if (target.kind === "host") return target.kind;
   return target.kind === "pid" ? JSON.stringify(target) : target.path ?? endpointId;
 }
 
