@@ -51,6 +51,7 @@ export const namedOnly: Readonly<Record<string, string>> = {
   service: "servers with systemd; needs 2 GB of memory, both CPUs and some minutes",
   package: "the .deb, the .rpm and the installation by npm; installs rpm, and builds three times",
   life: "years in the life of a cluster: addresses, clocks, clones, power cuts; takes many minutes",
+  orchestrators: "the real Nomad and Kubernetes; needs micromamba, which fetches 250 MB",
 };
 
 /** The files of a suite; without one, all that neither {@linkcode namedOnly} nor `by-name` leaves out. */
@@ -73,7 +74,7 @@ export function runsByName(files: readonly TestFile[]): { path: string; what: st
 }
 
 /** Suites whose files run separately, each with its own time limit: they are long, and mostly wait. */
-const longSuites = ["e2e", "upgrade", "pki", "containers", "life"];
+const longSuites = ["e2e", "upgrade", "pki", "containers", "life", "orchestrators"];
 
 /**
  * Splits files into runs. Files that need features which this kernel lacks run in the guest. There each file
