@@ -2,6 +2,7 @@ import { Cidr } from "../base/mod.ts";
 import type { IngressPort, ProjectedEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
 import { CARRIER_PORT } from "../protocol/mod.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
+import { mergePrefixes, subtractPrefixes } from "./filters/prefixes.ts";
 import type { DesiredGateway, ForwardedPort, GatewayWorkload } from "./gateway/mod.ts";
 import { formatTarget } from "./networks/operation.ts";
 import type { DesiredEndpoint } from "./round/desired.ts";
@@ -21,7 +22,7 @@ export function buildGateway(
   projection: Projection,
   endpoints: readonly DesiredEndpoint[],
 ): DesiredGateway {
-  const { addressPool, plainVxlanPort, networks, ingress, transit, sites } = projection;
+  const { plainVxlanPort, networks, ingress, transit, sites } = projection;
   const byId = new Map(networks.map((network) => [network.id, network]));
   const workloads = new Map<string, Joined[]>();
   for (const endpoint of endpoints) {
@@ -46,10 +47,37 @@ export function buildGateway(
     forwarded: ingress.flatMap((port) => buildForwarded(port, targetsOf(port), own) ?? []),
     tunnels,
     ...buildEncrypted(ingress, [...workloads.values()].flat()),
-    // A leader of an earlier release does not say which subnets exist.
-    overlayPrefixes: projection.subnets ?? [addressPool, ...subnetsOutside(addressPool, networks)],
+    overlayPrefixes: buildRefused(projection),
+    ...buildLans(projection, [...workloads.values()], own),
     vxlanPorts: [...new Set(vxlanPorts)],
   };
+}
+
+function buildRefused(projection: Projection): readonly string[] {
+  const { subnets, lans = [], serviceRanges = [], addressPool, networks } = projection;
+  // A leader of an earlier release does not say which subnets exist.
+  if (subnets === undefined) return [addressPool, ...subnetsOutside(addressPool, networks)];
+  if (lans.length + serviceRanges.length === 0) return subnets;
+  const parse = (prefixes: readonly string[]) => prefixes.map((prefix) => Cidr.parse(prefix));
+  const closed = subtractPrefixes(parse(subnets), parse(lans));
+  return mergePrefixes([...closed, ...parse(serviceRanges)], Infinity).map(String);
+}
+
+function buildLans(
+  { lans, networks }: Projection,
+  joined: readonly (readonly Joined[])[],
+  own: readonly GatewayWorkload[],
+): Pick<DesiredGateway, "lans"> {
+  if (lans === undefined) return {};
+  const [allLans, ownIds] = [new Set(lans), new Set(own.map(({ id }) => id))];
+  const routed = networks.flatMap(({ id, vni, routes = [] }) => {
+    const prefixes = routes.map(({ prefix }) => prefix).filter((prefix) => allLans.has(prefix));
+    if (prefixes.length === 0) return [];
+    const workloads = joined.filter((all) => all.some(({ network }) => network.id === id))
+      .flatMap(([first]) => first?.endpoint.id ?? []).filter((one) => ownIds.has(one));
+    return workloads.length === 0 ? [] : [{ vni, prefixes, workloads }];
+  });
+  return routed.length === 0 ? {} : { lans: routed };
 }
 
 /** Nothing if no port of every host leads to an encrypted network. */

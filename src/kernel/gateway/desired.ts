@@ -12,10 +12,22 @@ export interface DesiredGateway {
   readonly tunnels: readonly DesiredTunnel[];
   /** What must never pass the plain tunnel. Absent: no port of every host leads to an encrypted network. */
   readonly encrypted?: EncryptedIngress;
-  /** Prefixes of overlay addresses. No packet to them leaves by the gateway. */
+  /** Prefixes of overlay addresses, of routes that are no LANs, and of Services. No packet to them leaves by the gateway. */
   readonly overlayPrefixes: readonly string[];
+  /** Absent: no workload of the gateway is on a network with a route to a LAN. */
+  readonly lans?: readonly RoutedLans[];
   /** UDP ports to which workloads may not send: other hosts would take their packets for those of this host's VXLAN devices. */
   readonly vxlanPorts: readonly number[];
+}
+
+/** The LANs behind the hosts of one network. */
+export interface RoutedLans {
+  /** The network's. */
+  readonly vni: number;
+  /** Not empty. */
+  readonly prefixes: readonly string[];
+  /** Ids of the gateway's workloads on that network. */
+  readonly workloads: readonly Id[];
 }
 
 /** Whether the host needs a gateway. */

@@ -26,7 +26,7 @@
  * ```
  *
  * No workload can pose as another one: the namespace has a route to each workload's addresses, and its kernel drops
- * packets that come from elsewhere (`rp_filter`). `tunnel_rules.ts` adds to this table.
+ * packets that come from elsewhere (`rp_filter`). The files in `rules` add to this table.
  *
  * In the host's namespace:
  *
@@ -75,6 +75,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { HostPort } from "../access/mod.ts";
 import type { DesiredGateway } from "./desired.ts";
+import { lanRules } from "./rules/lan_rules.ts";
 import { GATEWAY_ADDRESS, gatewayPort, HOST_LINK, UPLINK, UPLINK_ADDRESS } from "./names.ts";
 import {
   CHOOSE_PLACE,
@@ -85,7 +86,7 @@ import {
   PUBLISHED,
   publishedElements,
 } from "./port_maps.ts";
-import { tunnelRules } from "./tunnel_rules.ts";
+import { tunnelRules } from "./rules/tunnel_rules.ts";
 
 /** Both tables have this name, each in its namespace. */
 export const TABLE = { family: "ip", name: "agent_gateway" } as const;
@@ -114,6 +115,7 @@ export function gatewayTable(
 ): NftTable {
   const { workloads, vxlanPorts } = desired;
   const tunnel = tunnelRules(desired);
+  const lans = lanRules(desired.lans ?? []);
   const fromUplink = { field: iifname, is: UPLINK };
   const toUplink = { field: oifname, is: UPLINK };
   return {
@@ -122,6 +124,7 @@ export function gatewayTable(
       { ...PUBLISHED, counting: false, elements: publishedElements(workloads) },
       { ...INGRESS, counting: false, elements: ingressElements(workloads) },
       ...tunnel.sets,
+      ...lans.sets,
       {
         name: "vxlan",
         key: ["inet_service"],
@@ -175,6 +178,7 @@ export function gatewayTable(
           // The kernel does not translate such a packet: it would leave with the workload's address.
           [{ field: packetField.ctState, hasAnyOf: conntrackState.invalid }, "drop"],
           [fromUplink, isPublished, "accept"],
+          ...lans.forward,
           [toUplink, { fields: [ipSaddr], in: "with_way_out" }, "accept"],
           [{ field: iifname, isNot: UPLINK }, { reject: "admin-prohibited" }],
         ],
@@ -186,6 +190,7 @@ export function gatewayTable(
         priority: PRIORITY.srcnat,
         rules: [
           [toUplink, "masquerade"],
+          ...lans.postrouting,
           [
             { fields: [oifname], in: "with_other_way_out" },
             { snat: { address: GATEWAY_ADDRESS } },

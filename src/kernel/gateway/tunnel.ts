@@ -18,7 +18,7 @@
  * The last two send on the port of the transit keys, so only in ESP. A near peer has two identities, and so two marks: an
  * answer takes the way by which its connection came. The mark of a far address never has a route by the plain device.
  *
- * `tunnel_rules.ts` sets the marks. This file plans the devices, and four objects for each peer:
+ * `rules/tunnel_rules.ts` sets the marks. This file plans the devices, and four objects for each peer:
  *
  * ```
  * ip rule:    fwmark 0xc0000202 lookup 3221225986

@@ -37,7 +37,7 @@
  *   iifname "agent_tunnel" ip saddr 240.65.0.1 drop }       # an answer to a connection that went on in ESP
  * ```
  */
-import { IpAddress } from "../../base/mod.ts";
+import { IpAddress } from "../../../base/mod.ts";
 import {
   conntrackStatus,
   type NftChain,
@@ -45,9 +45,9 @@ import {
   type NftSet,
   type NftStatement,
   packetField,
-} from "../../lib/netlink/mod.ts";
-import type { DesiredGateway, DesiredTunnel, EncryptedIngress } from "./desired.ts";
-import { markOf, TUNNELS, UPLINK } from "./names.ts";
+} from "../../../lib/netlink/mod.ts";
+import type { DesiredGateway, DesiredTunnel, EncryptedIngress } from "../desired.ts";
+import { markOf, TUNNELS, UPLINK } from "../names.ts";
 import {
   CHOOSE_PLACE,
   forwardedElements,
@@ -56,7 +56,7 @@ import {
   PORT_AND_PLACE,
   PROTOCOLS,
   type TunnelGroup,
-} from "./port_maps.ts";
+} from "../port_maps.ts";
 
 /** Size of the headers of IPv4 and TCP, without options. */
 const HEADER_BYTES = 40;
