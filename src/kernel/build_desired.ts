@@ -15,6 +15,7 @@ import type {
   Desired,
   DesiredEndpoint,
   DesiredNetwork,
+  DesiredRoute,
   DesiredSubnets,
   NameServerAddress,
   RemoteEndpoint,
@@ -35,9 +36,11 @@ export function buildDesired(
   const { node } = projection;
   const networks = new Map(projection.networks.map((network) => [network.id, network]));
   const reachOf = reachIn(projection);
+  const routes = new Map(projection.networks.map((network) => [network, buildRoutes(network)]));
   const endpoints = attachments.flatMap((attachment) => {
     const network = networks.get(attachment.networkId);
-    return network === undefined ? [] : buildEndpoint(node.id, network, attachment) ?? [];
+    if (network === undefined) return [];
+    return buildEndpoint(node.id, network, routes.get(network) ?? [], attachment) ?? [];
   });
   const { encryptions, ...ipsec } = buildIpsec(projection, reachOf);
   const subnets = buildSubnets(projection, managers);
@@ -81,13 +84,20 @@ function buildSubnets(
 function buildEndpoint(
   here: Id,
   network: ProjectedNetwork,
+  allRoutes: readonly DesiredRoute[],
   { endpointId, ...local }: LocalEndpoint,
 ): DesiredEndpoint | null {
   const endpoint = findOrdered(network.endpoints, ({ id }) => id, endpointId);
   if (endpoint?.nodeId !== here) return null;
   const name = endpoint.name ?? endpoint.aliases[0];
+  const behind = network.routes?.filter((route) => route.endpointId === endpointId) ?? [];
+  const routes = behind.length === 0
+    ? allRoutes
+    : allRoutes.filter(({ via }) => via !== endpoint.ip);
   return {
     ...local,
+    ...(routes.length === 0 ? {} : { routes }),
+    ...(behind.length === 0 ? {} : { behind }),
     ...(name === undefined ? {} : { name }),
     id: endpointId,
     ip: endpoint.ip,
@@ -96,6 +106,14 @@ function buildEndpoint(
     mtuBytes: network.mtuBytes,
     nameServer: nameServerOf(network),
   };
+}
+
+/** A route without its endpoint is left out. Packets for it take the default route, and the gateway or the host refuses them. */
+function buildRoutes({ routes = [], endpoints }: ProjectedNetwork): readonly DesiredRoute[] {
+  return routes.flatMap(({ prefix, endpointId }) => {
+    const via = endpointId === null ? null : findOrdered(endpoints, ({ id }) => id, endpointId)?.ip;
+    return via ? [{ prefix, via }] : [];
+  });
 }
 
 function buildNetwork(

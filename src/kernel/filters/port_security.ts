@@ -16,13 +16,16 @@
  * }
  * ```
  *
+ * The port of a router has the first two rules again for each prefix behind it. That for ARP is needed because the
+ * kernel asks with the source address of the packet that waits, if that is one of its own.
+ *
  * So each frame of a workload is checked once, when it comes in. Frames of other hosts are not checked, because
  * these hosts have done the same. A port goes up only after its table is installed.
  *
  * Everything except IPv4 and ARP is dropped too: router advertisements, VLAN tags, and forged copies of the
  * frames with which hosts check each other.
  */
-import { formatMac, IpAddress, type MacText } from "../../base/mod.ts";
+import { Cidr, formatMac, IpAddress, type MacText } from "../../base/mod.ts";
 import {
   compareNftContent,
   type Connection,
@@ -33,14 +36,28 @@ import {
   type NftTable,
   packetField,
   readComparedValues,
+  readMasks,
   readNftTables,
 } from "../../lib/netlink/mod.ts";
+import type { DesiredEndpoint } from "../round/desired.ts";
 
 /** The addresses with which a workload may send. */
 export interface Sender {
   readonly mac: MacText;
   /** IPv4 address. */
   readonly ip: string;
+  /** The prefixes behind it. Absent: none. */
+  readonly prefixes?: readonly string[];
+}
+
+/** The addresses of an endpoint. */
+export function senderOf({ mac, ip, behind }: DesiredEndpoint): Sender {
+  return { mac, ip, ...(behind && { prefixes: behind.map(({ prefix }) => prefix) }) };
+}
+
+/** Equal for equal senders. */
+export function formatSender({ mac, ip, prefixes = [] }: Sender): string {
+  return [mac, ip, ...prefixes].join(" ");
 }
 
 /** The family of the tables. */
@@ -51,12 +68,14 @@ const ETH_P_ARP = 0x0806;
 const UNSPECIFIED = IpAddress.parse("0.0.0.0");
 const CHAIN = "ingress";
 
+/** Number of values that the two rules for an address or a prefix compare with. The third is that address. */
+const VALUES_PER_SOURCE = 7;
+
 const { etherType, etherSaddr, ipSaddr, arpSaddrEther, arpSaddrIp } = packetField;
 
 /** The table of a port, which lets through this sender and nothing else. Pure. */
-export function portTable(port: string, { mac, ip }: Sender): NftTable {
-  const address = IpAddress.parse(ip);
-  const rules: readonly NftRule[] = [
+export function portTable(port: string, { mac, ip, prefixes = [] }: Sender): NftTable {
+  const accept = (address: IpAddress | Cidr): readonly NftRule[] => [
     [
       { field: etherType, is: ETH_P_IP },
       { field: etherSaddr, is: mac },
@@ -70,6 +89,10 @@ export function portTable(port: string, { mac, ip }: Sender): NftTable {
       { field: arpSaddrIp, is: address },
       "accept",
     ],
+  ];
+  const rules: readonly NftRule[] = [
+    ...accept(IpAddress.parse(ip)),
+    ...prefixes.flatMap((prefix) => accept(Cidr.parse(prefix))),
     [{ field: etherType, is: ETH_P_IP }, { field: ipSaddr, isNot: UNSPECIFIED }, "counter"],
     [{ field: etherType, is: ETH_P_ARP }, { field: arpSaddrIp, isNot: UNSPECIFIED }, "counter"],
     ["drop"],
@@ -90,7 +113,7 @@ export async function readSenders(
 ): Promise<Map<string, Sender | null>> {
   const senders = new Map<string, Sender | null>();
   for (const [port, content] of await readNftTables(connection, PORT_TABLES, pause)) {
-    senders.set(port, senderOf(port, content));
+    senders.set(port, decodeSender(port, content));
     await pause();
   }
   return senders;
@@ -102,10 +125,23 @@ export function countForeign(connection: Connection, port: string): bigint {
     .reduce((sum, { packets }) => sum + packets, 0n);
 }
 
-/** Takes the addresses from the first rule, and then compares the whole table with the one that they make. */
-function senderOf(port: string, content: NftContent): Sender | null {
-  const [, mac, ip] = readComparedValues(content);
+/** Takes the addresses from the rules for IPv4, and then compares the whole table with the one that they make. */
+function decodeSender(port: string, content: NftContent): Sender | null {
+  const values = readComparedValues(content);
+  const [, mac, ip] = values;
   if (mac?.length !== 6 || ip?.length !== 4) return null;
-  const sender = { mac: formatMac(mac), ip: `${IpAddress.fromBytes(ip)}` };
+  const prefixes: string[] = [];
+  const masks = values.length > 2 * VALUES_PER_SOURCE ? readMasks(content) : [];
+  for (const mask of masks.filter((_, place) => place % 2 === 0)) {
+    const address = values[(prefixes.length + 1) * VALUES_PER_SOURCE + 2];
+    if (address?.length !== 4 || mask.length !== 4) return null;
+    const length = IpAddress.fromBytes(mask).value.toString(2).replaceAll("0", "").length;
+    prefixes.push(`${Cidr.containing(IpAddress.fromBytes(address), length)}`);
+  }
+  const sender = {
+    mac: formatMac(mac),
+    ip: `${IpAddress.fromBytes(ip)}`,
+    ...(prefixes.length > 0 && { prefixes }),
+  };
   return compareNftContent(content, portTable(port, sender)) === null ? sender : null;
 }

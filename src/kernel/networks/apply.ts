@@ -15,6 +15,7 @@ import type { Host, Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
 import { endpointAlias, FAR_VXLAN, VXLAN } from "../names.ts";
+import { routeRequests } from "./endpoint_routes.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import {
   type AttachOperation,
@@ -193,6 +194,7 @@ async function applyOne(
         device: operation.port,
       });
     case "set-interface":
+    case "set-routes":
     case "add-address": {
       const requests = interfaceRequests(operation);
       const results = inTarget(context.host, operation.target, (inside) => inside.batch(requests));
@@ -204,12 +206,13 @@ async function applyOne(
 }
 
 function interfaceRequests(
-  operation: Extract<Operation, { kind: "set-interface" | "add-address" }>,
+  operation: Extract<Operation, { kind: "set-interface" | "set-routes" | "add-address" }>,
 ): Request[] {
   const { index } = operation.device;
   if (operation.kind === "set-interface") {
     return [setLink(index, linkChangesOf(operation.changes))];
   }
+  if (operation.kind === "set-routes") return routeRequests(operation.changes, index);
   const address = IpAddress.parse(operation.ip);
   return [addAddress({ index, address, prefixLength: operation.prefixLength })];
 }
@@ -262,12 +265,15 @@ async function attach(
 ): Promise<void> {
   const { host, support } = context;
   const { port, target, interfaceName, endpointId, prefixLength, mac, ip, nameServer } = operation;
+  const { prefixes, routes = [] } = operation;
   let made = false;
   const makePort = (namespace: Namespace) => {
     const results = live.connection.batch(attachRequests(operation, namespace.fd));
     made = results[0] === null;
     throwIfRefused(results);
-    if (!support.lacks("senders")) live.portTables.set(port.name, { mac, ip });
+    if (!support.lacks("senders")) {
+      live.portTables.set(port.name, { mac, ip, ...(prefixes && { prefixes }) });
+    }
     throwIfRefused(live.connection.batch([setLink(port.index, { up: true })]));
   };
   try {
@@ -286,6 +292,7 @@ async function attach(
           mac: nameServer.mac,
           state: "permanent",
         }),
+        ...routeRequests({ replaced: routes, deleted: [] }, index),
       ]));
       return true;
     });

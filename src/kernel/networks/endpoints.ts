@@ -98,6 +98,7 @@ export class Endpoints {
   ): Promise<EndpointReport> {
     const before = this.#states.get(endpoint.id) ?? UNKNOWN;
     const wasAttached = before.kind === "attached";
+    if (endpoint.routes !== undefined) live.watchRoutes();
     const plan = this.plan(endpoint, live, bridge);
     if (plan.kind !== "attached") {
       this.#states.set(endpoint.id, { ...before, kind: plan.kind, verified: null });

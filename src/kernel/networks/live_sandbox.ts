@@ -14,6 +14,7 @@ import {
   type Neighbour,
   type Notification,
   RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_IPV4_ROUTE,
   RTNLGRP_LINK,
   RTNLGRP_NEIGH,
   TableDigest,
@@ -23,6 +24,7 @@ import type { FarSide } from "../far/mod.ts";
 import { PortTables } from "../filters/port_tables.ts";
 import { BRIDGE, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { type Announced, encodeAnnouncement } from "./announcement.ts";
+import { isEndpointRoute } from "./endpoint_routes.ts";
 import { EntryTables } from "./entry_tables.ts";
 import { linkNamed, type Sandbox } from "./model.ts";
 import { SETTING_NAMES } from "./plan.ts";
@@ -50,7 +52,7 @@ type TableNotification = Extract<Notification, { kind: "fdb" | "neighbour" }>;
  * queued before the dump can make the tables wrong for a moment; later ones in the queue correct them.
  *
  * The namespace is held open, so it goes on forwarding if its name is deleted, until that is repaired. It
- * costs five descriptors, and a sixth after the first announcement.
+ * costs five descriptors, one more after the first announcement, and one more for a network with routes.
  */
 export class LiveSandbox {
   readonly name: string;
@@ -61,6 +63,7 @@ export class LiveSandbox {
   readonly #far: FarSide;
   readonly #listener: SandboxListener;
   #cancelWatch: Cancel | null;
+  #cancelRouteWatch: Cancel | null = null;
   /** Kept open, because closing a packet socket waits until no processor uses it. */
   #frames: FrameSender | null = null;
   #stale: Stale = "everything";
@@ -120,6 +123,15 @@ export class LiveSandbox {
       farEntries: this.#tables.farEntries,
       neighbours: this.#tables.neighbours,
     };
+  }
+
+  /** Hears of the workloads' routes from now on. The host's come with them, and can change all the time. */
+  watchRoutes(): void {
+    this.#cancelRouteWatch ??= this.#host.watch(this.namespace, [RTNLGRP_IPV4_ROUTE], {
+      onDatagram: (datagram, nsid) => this.#hear(datagram, nsid),
+      // The next full check finds what was missed.
+      onOverrun: () => {},
+    });
   }
 
   /** Has {@linkcode look} read everything. */
@@ -232,6 +244,7 @@ export class LiveSandbox {
     if (this.#cancelWatch === null) return;
     this.#cancelWatch();
     this.#cancelWatch = null;
+    this.#cancelRouteWatch?.();
     this.connection.close();
     this.portTables.close();
     this.#frames?.close();
@@ -289,8 +302,10 @@ export class LiveSandbox {
       ? notification.link.index
       : notification.kind === "address"
       ? notification.address.index
-      : null;
-    if (index === null) return;
+      : notification.kind === "route" && isEndpointRoute(notification.route)
+      ? notification.route.nextHops[0]?.index
+      : undefined;
+    if (index === undefined) return;
     for (const port of this.#links.values()) {
       if (port.linkNamespaceId === nsid && port.linkIndex === index) {
         this.#listener.onPeerChange(port.name);

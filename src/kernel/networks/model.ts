@@ -1,5 +1,5 @@
 import type { Id, MacText } from "../../base/mod.ts";
-import type { FdbEntry, InterfaceAddress, Link } from "../../lib/netlink/mod.ts";
+import type { FdbEntry, InterfaceAddress, Link, Route } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import type { Sender } from "../filters/port_security.ts";
 import { BRIDGE, FAR_VXLAN, networkOfAlias, VXLAN, VXLAN_INDEX } from "../names.ts";
@@ -49,6 +49,8 @@ export interface WorkloadNamespace {
   /** By ifindex. */
   readonly links: ReadonlyMap<number, Link>;
   readonly addresses: readonly InterfaceAddress[];
+  /** Only ours: see `endpoint_routes.ts`. Absent: none. */
+  readonly routes?: readonly Route[];
 }
 
 /** Whether an endpoint's target exists, and what is in it. */

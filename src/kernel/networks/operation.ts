@@ -1,7 +1,8 @@
 import { type Id, type MacText, unreachable } from "../../base/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
-import { PORT_TABLES, type Sender } from "../filters/port_security.ts";
-import type { NameServerAddress } from "../round/desired.ts";
+import { formatSender, PORT_TABLES, type Sender } from "../filters/port_security.ts";
+import type { DesiredRoute, NameServerAddress } from "../round/desired.ts";
+import { formatRouteChanges, type RouteChanges } from "./endpoint_routes.ts";
 
 /** A link of a sandbox. The index may be one that an earlier operation of the plan chooses. */
 export interface Device {
@@ -91,6 +92,12 @@ export type Operation =
     readonly device: Device;
     readonly ip: string;
     readonly prefixLength: number;
+  }
+  | {
+    readonly kind: "set-routes";
+    readonly target: WorkloadTarget;
+    readonly device: Device;
+    readonly changes: RouteChanges;
   };
 
 /** Makes a veth from the bridge into a workload: all of it, or nothing. */
@@ -107,6 +114,10 @@ export interface AttachOperation {
   readonly mtuBytes: number;
   /** The workload knows its MAC address from the beginning, so that no forged ARP reply can change it. */
   readonly nameServer: Pick<NameServerAddress, "ip" | "mac">;
+  /** The prefixes behind the endpoint. Absent: none. */
+  readonly prefixes?: readonly string[];
+  /** Absent: none. */
+  readonly routes?: readonly DesiredRoute[];
 }
 
 /** Whether the interface is made in the host's namespace, for a runtime that has not said where it goes. */
@@ -130,8 +141,8 @@ export function formatOperation(operation: Operation): string {
     case "set-setting":
       return `sysctl ${operation.name}=${operation.value}`;
     case "set-sender": {
-      const { device, sender: { mac, ip } } = operation;
-      return `nft replace table ${PORT_TABLES} ${device.name} accept ${mac} ${ip}`;
+      const { device, sender } = operation;
+      return `nft replace table ${PORT_TABLES} ${device.name} accept ${formatSender(sender)}`;
     }
     case "delete-sender":
       return `nft delete table ${PORT_TABLES} ${operation.port}`;
@@ -173,6 +184,10 @@ export function formatOperation(operation: Operation): string {
       }`;
     case "add-address":
       return `address add ${operation.ip}/${operation.prefixLength} dev ${operation.device.name} in ${
+        formatTarget(operation.target)
+      }`;
+    case "set-routes":
+      return `${formatRouteChanges(operation.changes)} dev ${operation.device.name} in ${
         formatTarget(operation.target)
       }`;
     default:

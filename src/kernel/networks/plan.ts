@@ -2,6 +2,7 @@ import { IpAddress } from "../../base/mod.ts";
 import type { Link, VxlanInfo } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
+import { formatSender, senderOf } from "../filters/port_security.ts";
 import {
   BRIDGE,
   endpointOfAlias,
@@ -193,12 +194,13 @@ class Planner {
   #planSenders(endpoints: readonly DesiredEndpoint[]): void {
     if (this.#support.lacks("senders")) return;
     const { links, senders } = this.#sandbox;
-    for (const { id, mac, ip } of endpoints) {
-      const port = linkNamed(links, portName(id));
+    for (const endpoint of endpoints) {
+      const port = linkNamed(links, portName(endpoint.id));
       if (port === null) continue;
       const found = senders.get(port.name);
-      if (found?.mac === mac && found.ip === ip) continue;
-      this.#devices.push({ kind: "set-sender", device: deviceOf(port), sender: { mac, ip } });
+      const sender = senderOf(endpoint);
+      if (found && formatSender(found) === formatSender(sender)) continue;
+      this.#devices.push({ kind: "set-sender", device: deviceOf(port), sender });
     }
     const wanted = new Set(endpoints.map(({ id }) => portName(id)));
     for (const port of senders.keys()) {

@@ -1,6 +1,8 @@
 import type { Link } from "../../lib/netlink/mod.ts";
+import { senderOf } from "../filters/port_security.ts";
 import { endpointAlias, endpointOfAlias, portName } from "../names.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
+import { planRouteChanges } from "./endpoint_routes.ts";
 import {
   freeIndex,
   hasAddress,
@@ -80,7 +82,7 @@ export function planEndpoint(
 
 /**
  * The runtime moves the interface and sets it up, at a time that it does not tell. So the interface is left alone
- * wherever it is, except for two things. Its MTU changes with the members of the network. And the runtime may have given
+ * wherever it is, except for three things. Its MTU and its routes change with the network. And the runtime may have given
  * it a MAC address that the port's filter drops: that of the container from which this one was copied.
  */
 function planHandover(
@@ -94,7 +96,9 @@ function planHandover(
   const port = linkNamed(sandbox.links, portName(id));
   if (port !== null) {
     const operations = planPort(endpoint, sandbox, port, bridge);
-    const inside = found.kind === "here" ? peerOf(port, found.workload) : null;
+    if (found.kind !== "here") return attached(operations);
+    const { workload } = found;
+    const inside = peerOf(port, workload);
     if (inside === null) return attached(operations);
     const changes: DeviceChanges = {
       ...(inside.mtuBytes !== mtuBytes && { mtuBytes }),
@@ -102,6 +106,9 @@ function planHandover(
     };
     if (Object.keys(changes).length > 0) {
       operations.push({ kind: "set-interface", target, device: deviceOf(inside), changes });
+    }
+    if (inside.up && hasAddress(workload.addresses, inside, endpoint)) {
+      operations.push(...planRoutes(endpoint, workload, inside));
     }
     return attached(operations);
   }
@@ -119,7 +126,7 @@ function planAttach(
   bridge: Device,
   interfaceName: string,
 ): Operation {
-  const { id: endpointId, ip, prefixLength, mac, mtuBytes, nameServer } = endpoint;
+  const { id: endpointId, prefixLength, mtuBytes, nameServer, routes } = endpoint;
   return {
     kind: "attach",
     endpointId,
@@ -127,11 +134,11 @@ function planAttach(
     bridge,
     target: endpoint.target,
     interfaceName,
-    ip,
+    ...senderOf(endpoint),
     prefixLength,
-    mac,
     mtuBytes,
     nameServer,
+    ...(routes && { routes }),
   };
 }
 
@@ -192,7 +199,18 @@ function planInterface(
   if (!hasAddress(workload.addresses, inside, endpoint)) {
     operations.push({ kind: "add-address", target, device, ip, prefixLength });
   }
-  return operations;
+  return [...operations, ...planRoutes(endpoint, workload, inside)];
+}
+
+function planRoutes(
+  { target, routes = [] }: DesiredEndpoint,
+  workload: WorkloadNamespace,
+  inside: Link,
+): Operation[] {
+  const changes = planRouteChanges(routes, workload.routes ?? [], inside.index);
+  return changes === null
+    ? []
+    : [{ kind: "set-routes", target, device: deviceOf(inside), changes }];
 }
 
 function firstFreeName(workload: WorkloadNamespace): string {

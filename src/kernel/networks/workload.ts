@@ -1,6 +1,14 @@
-import { Connection, dumpAddresses, dumpLinks, getNamespaceId } from "../../lib/netlink/mod.ts";
+import {
+  Connection,
+  dumpAddresses,
+  dumpLinks,
+  dumpRoutes,
+  filterDump,
+  getNamespaceId,
+} from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
+import { isEndpointRoute } from "./endpoint_routes.ts";
 import type { TargetState, WorkloadNamespace } from "./model.ts";
 import { formatTarget } from "./operation.ts";
 
@@ -25,9 +33,9 @@ export class WorkloadLooks {
   look(sandbox: Connection | null, target: WorkloadTarget): TargetState {
     const found = this.#looks.get(formatTarget(target)) ?? this.#lookInside(target);
     if (found === null) return { kind: "absent" };
-    const { links, addresses, namespace: { fd } } = found;
+    const { namespace: { fd }, ...contents } = found;
     const namespaceId = sandbox?.get(getNamespaceId({ fd })) ?? null;
-    return { kind: "here", workload: { links, addresses, namespaceId } };
+    return { kind: "here", workload: { ...contents, namespaceId } };
   }
 
   /** Forgets what was read. */
@@ -42,8 +50,7 @@ export class WorkloadLooks {
     try {
       const look = connected(this.#host, namespace, (connection) => ({
         namespace,
-        links: new Map(connection.dump(dumpLinks()).map((link) => [link.index, link])),
-        addresses: connection.dump(dumpAddresses({ family: 4 })),
+        ...readContents(connection),
       }));
       this.#looks.set(formatTarget(target), look);
       return look;
@@ -52,6 +59,18 @@ export class WorkloadLooks {
       throw error;
     }
   }
+}
+
+/** Routes are read by interface, because the namespace may be that of a host with a million of them. */
+function readContents(connection: Connection): Omit<Look, "namespace"> {
+  const links = new Map(connection.dump(dumpLinks()).map((link) => [link.index, link]));
+  const addresses = connection.dump(dumpAddresses({ family: 4 }));
+  const routes = [...new Set(addresses.map(({ index }) => index))]
+    .filter((index) => links.get(index)?.info?.kind === "veth")
+    .flatMap((index) =>
+      connection.dump(filterDump(dumpRoutes({ family: 4, index }), isEndpointRoute))
+    );
+  return { links, addresses, routes };
 }
 
 /** Runs `action` with a connection in a workload's namespace; null when there is none. */

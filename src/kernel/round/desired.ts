@@ -1,5 +1,5 @@
 import type { Id, MacText } from "../../base/mod.ts";
-import type { WorkloadTarget } from "../../model/mod.ts";
+import type { ProjectedRoute, WorkloadTarget } from "../../model/mod.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
 
@@ -113,4 +113,16 @@ export interface DesiredEndpoint {
   readonly interfaceName: string | null;
   /** Whether a container runtime has made the workload. */
   readonly isContainer?: boolean;
+  /** The network's routes that lead to other endpoints. Absent: none. */
+  readonly routes?: readonly DesiredRoute[];
+  /** The network's routes that lead to this endpoint. It may send from their prefixes. Absent: none. */
+  readonly behind?: readonly ProjectedRoute[];
+}
+
+/** A route on an endpoint's interface. */
+export interface DesiredRoute {
+  /** `192.168.7.0/24`. */
+  readonly prefix: string;
+  /** Address of the endpoint behind which it lies. */
+  readonly via: string;
 }

@@ -165,6 +165,7 @@ export {
   hasNftTable,
   type NftContent,
   readComparedValues,
+  readMasks,
   readNftTables,
 } from "./nft/installed.ts";
 export type { NftNatTarget } from "./nft/nat.ts";

@@ -106,20 +106,33 @@ export function compareNftContent(content: NftContent, table: NftTable): string 
 
 /** The values that the rules of a table compare with, in their order. @throws {DecodeError} */
 export function readComparedValues(content: NftContent): readonly Uint8Array[] {
+  return readConstants(content, "cmp", c.NFTA_CMP_DATA);
+}
+
+/** The masks that the rules of a table apply to fields, such as those of prefixes, in their order. @throws {DecodeError} */
+export function readMasks(content: NftContent): readonly Uint8Array[] {
+  return readConstants(content, "bitwise", c.NFTA_BITWISE_MASK);
+}
+
+function readConstants(content: NftContent, kind: string, type: number): readonly Uint8Array[] {
   const rules = content.get(c.NFT_MSG_GETRULE) ?? [];
   return rules.flatMap((rule) =>
     nestsIn(new AttributeReader(rule, 0), c.NFTA_RULE_EXPRESSIONS)
       .flatMap((list) => nestsIn(list, c.NFTA_LIST_ELEM))
-      .flatMap(readComparedValue)
+      .flatMap((expression) => readConstant(expression, kind, type))
   );
 }
 
-function readComparedValue(expression: AttributeReader): readonly Uint8Array[] {
+function readConstant(
+  expression: AttributeReader,
+  kind: string,
+  type: number,
+): readonly Uint8Array[] {
   let name = "";
   while (expression.next()) {
     if (expression.type === c.NFTA_EXPR_NAME) name = expression.string();
-    if (expression.type !== c.NFTA_EXPR_DATA || name !== "cmp") continue;
-    const [data] = nestsIn(expression.nest(), c.NFTA_CMP_DATA);
+    if (expression.type !== c.NFTA_EXPR_DATA || name !== kind) continue;
+    const [data] = nestsIn(expression.nest(), type);
     if (data?.next()) return [data.bytes()];
   }
   return [];

@@ -1,0 +1,74 @@
+/**
+ * The routes of a network, on the interface of each of its endpoints:
+ *
+ * ```
+ * 192.168.7.0/24 via 10.64.0.5 dev eth0 metric 4278095 onlink
+ * ```
+ *
+ * The metric marks them as ours. Every other route stays as it is, and goes first if it is for the same prefix.
+ */
+import { Cidr, IpAddress } from "../../base/mod.ts";
+import {
+  deleteRoute,
+  replaceRoute,
+  type Request,
+  type Route,
+  RT_TABLE_MAIN,
+} from "../../lib/netlink/mod.ts";
+import type { DesiredRoute } from "../round/desired.ts";
+
+/** Above the metrics that people and network managers choose, and below that of a host's `unreachable` routes. */
+export const ROUTE_METRIC = 0x41474f;
+
+/** What is due on one interface. */
+export interface RouteChanges {
+  /** A route that has a different router is replaced in one step, so no packet takes the default route meanwhile. */
+  readonly replaced: readonly DesiredRoute[];
+  /** Prefixes. */
+  readonly deleted: readonly string[];
+}
+
+/** Whether a route is one of ours on an endpoint's interface. */
+export function isEndpointRoute({ type, metric, table }: Route): boolean {
+  return type === "unicast" && metric === ROUTE_METRIC && table === RT_TABLE_MAIN;
+}
+
+/**
+ * Compares the routes by one interface with what they should be; null when they are right. Pure.
+ *
+ * @param found ours in the interface's namespace
+ */
+export function planRouteChanges(
+  wanted: readonly DesiredRoute[],
+  found: readonly Route[],
+  index: number,
+): RouteChanges | null {
+  const routers = new Map(
+    found.filter(({ nextHops }) => nextHops[0]?.index === index)
+      .map(({ destination, nextHops }) => [`${destination}`, `${nextHops[0]?.gateway}`]),
+  );
+  const replaced = wanted.filter(({ prefix, via }) => routers.get(prefix) !== via);
+  for (const { prefix } of wanted) routers.delete(prefix);
+  const deleted = [...routers.keys()];
+  return replaced.length + deleted.length === 0 ? null : { replaced, deleted };
+}
+
+/** The requests for the interface with this ifindex. New routes come first: they may take over from those that go. */
+export function routeRequests({ replaced, deleted }: RouteChanges, index: number): Request[] {
+  const key = (to: string) => ({ destination: Cidr.parse(to), index, metric: ROUTE_METRIC });
+  return [
+    // With `onlink`, the route does not depend on the one to the subnet, which is the workload's to change.
+    ...replaced.map(({ prefix, via }) =>
+      replaceRoute({ ...key(prefix), gateway: IpAddress.parse(via), onLink: true })
+    ),
+    ...deleted.map((prefix) => deleteRoute(key(prefix))),
+  ];
+}
+
+/** As commands of iproute2. */
+export function formatRouteChanges({ replaced, deleted }: RouteChanges): string {
+  return [
+    ...replaced.map(({ prefix, via }) => `route replace ${prefix} via ${via}`),
+    ...deleted.map((prefix) => `route delete ${prefix}`),
+  ].join(", ");
+}
