@@ -84,7 +84,10 @@ export class EpochReports implements InstalledSource {
     const changes = changesOf(before?.networks ?? new Map(), networks);
     // Most reports only acknowledge a projection: then peers see the same as before.
     if (!sameKey || changes.receiving.length > 0) this.#reports++;
-    return changes;
+    // What was reported with a different key did not count, so peers have to learn of all of it.
+    return sameKey
+      ? changes
+      : { ...changes, receiving: [...new Set([...changes.receiving, ...networks.keys()])] };
   }
 
   /** The node has no boot key: its earlier report no longer counts. */

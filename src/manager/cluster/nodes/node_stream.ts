@@ -2,7 +2,6 @@ import { type Bytes, type Cancel, encodeFrame, encodeNews, type Id } from "../..
 import type { CheckOrder, DialOrder, ProbeOrder, ProjectionHeader } from "../../../model/mod.ts";
 import { StreamFrame } from "../../../protocol/mod.ts";
 import { type PiecedProjection, project } from "../../state/mod.ts";
-import { isRootExposed, managerAddresses } from "./lookup.ts";
 import type { NodeStreamsOptions } from "./node_streams.ts";
 
 const HEARTBEAT_MS = 2_000;
@@ -13,6 +12,9 @@ const HEARTBEAT_MS = 2_000;
 const PATIENCE_MS = 30_000;
 /** Maximum size of a part: with its header it must fit into a frame. */
 const PART_BYTES = 512 * 1024;
+
+/** What is sent with each projection, and is not part of its digest. */
+export type AboutManagers = Pick<ProjectionHeader, "managers" | "isRootExposed">;
 
 /**
  * One stream to a node, with a window of one: the next projection is sent when the node has acknowledged
@@ -25,14 +27,16 @@ export class NodeStream {
   readonly readable: ReadableStream<Bytes>;
   readonly #nodeId: Id;
   readonly #options: NodeStreamsOptions;
+  readonly #about: () => AboutManagers;
   readonly #onSent: (projection: PiecedProjection) => void;
   readonly #onClose: () => void;
   #controller: ReadableStreamDefaultController<Bytes> | null = null;
   readonly #orders = new Map<Id, CheckOrder>();
   /** The last projection that was sent. The node has its pieces, so they are not sent again. */
   #sent: PiecedProjection | null = null;
-  /** The managers are sent with a projection, but are not part of its digest. */
-  #sentManagers: string | null = null;
+  #sentAbout: AboutManagers | null = null;
+  /** Whether the projection may have changed since the last one was made. */
+  #isDue = false;
   #acknowledged = true;
   #closed = false;
   #cancelHeartbeat: Cancel;
@@ -42,20 +46,23 @@ export class NodeStream {
   constructor(
     nodeId: Id,
     options: NodeStreamsOptions,
-    { onSent, onClose }: {
+    { about, onSent, onClose }: {
+      /** Returns the same object until it changes. */
+      readonly about: () => AboutManagers;
       readonly onSent: (projection: PiecedProjection) => void;
       readonly onClose: () => void;
     },
   ) {
     this.#nodeId = nodeId;
     this.#options = options;
+    this.#about = about;
     this.#onSent = onSent;
     this.#onClose = onClose;
     this.readable = new ReadableStream<Bytes>({
       start: (controller) => void (this.#controller = controller),
       // Called when all frames have been read.
       pull: () => {
-        this.refresh();
+        this.#sendIfDue();
         this.#sendOrders();
       },
       cancel: () => this.close(),
@@ -64,20 +71,25 @@ export class NodeStream {
     this.#cancelDeadline = this.#scheduleDeadline();
   }
 
-  /** Sends the node's projection, if it has changed and the window is open. */
+  /** The node's projection may have changed. If it has, it is sent as soon as the window is open. */
   refresh(): void {
-    if (this.#closed || !this.#acknowledged || this.#isBehind()) return;
+    this.#isDue = true;
+    this.#sendIfDue();
+  }
+
+  #sendIfDue(): void {
+    if (!this.#isDue || this.#closed || !this.#acknowledged || this.#isBehind()) return;
+    this.#isDue = false;
     const state = this.#options.state();
     const { installed, serving, absent } = this.#options;
     const projection = project(state, this.#nodeId, installed(), serving(), absent);
     if (projection === null) return this.close();
-    const about = { managers: managerAddresses(state), isRootExposed: isRootExposed(state) };
-    const managersText = JSON.stringify(about);
+    const about = this.#about();
     const before = this.#sent;
-    if (projection.digest === before?.digest && managersText === this.#sentManagers) return;
+    if (projection.digest === before?.digest && about === this.#sentAbout) return;
     // Set these before a frame is enqueued: a read may call this function again.
     this.#sent = projection;
-    this.#sentManagers = managersText;
+    this.#sentAbout = about;
     this.#acknowledged = false;
     this.#onSent(projection);
     const header: Omit<ProjectionHeader, "part" | "parts"> = {
@@ -97,7 +109,7 @@ export class NodeStream {
     this.#acknowledged = true;
     this.#cancelDeadline();
     this.#cancelDeadline = this.#scheduleDeadline();
-    this.refresh();
+    this.#sendIfDue();
   }
 
   /** Sends an order for a check once, when all earlier frames have been read. */

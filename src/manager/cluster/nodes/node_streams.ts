@@ -1,7 +1,8 @@
 import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
 import type { CheckOrder, DialOrder, ProbeOrder } from "../../../model/mod.ts";
 import type { ClusterState, InstalledSource, PiecedProjection } from "../../state/mod.ts";
-import { NodeStream } from "./node_stream.ts";
+import { isRootExposed, managerAddresses } from "./lookup.ts";
+import { type AboutManagers, NodeStream } from "./node_stream.ts";
 
 /** Maximum number of streams to a node: an old one, and the new one that replaces it. */
 const MAX_STREAMS_PER_NODE = 2;
@@ -41,6 +42,8 @@ export class NodeStreams {
   readonly #sends = new Map<Id, Send[]>();
   /** Nodes for which the state has changed, and whose streams have not been refreshed yet. */
   readonly #due = new Set<Id>();
+  /** As of a revision: finding the managers takes a walk over all nodes. */
+  #about: { readonly revision: number; readonly value: AboutManagers } | null = null;
   #isRefreshing = false;
   #refreshed: Promise<void> = Promise.resolve();
 
@@ -54,6 +57,7 @@ export class NodeStreams {
    */
   open(nodeId: Id, signal: AbortSignal): ReadableStream<Bytes> {
     const stream: NodeStream = new NodeStream(nodeId, this.#options, {
+      about: () => this.#aboutManagers(),
       onSent: (projection) => this.#noteSend(nodeId, stream, projection),
       onClose: () => this.#forget(nodeId, stream),
     });
@@ -85,6 +89,7 @@ export class NodeStreams {
    */
   refresh(nodeIds: Iterable<Id>): Promise<void> {
     for (const nodeId of nodeIds) this.#due.add(nodeId);
+    this.#aboutManagers();
     if (!this.#isRefreshing) this.#refreshed = this.#refreshDue();
     return this.#refreshed;
   }
@@ -127,6 +132,19 @@ export class NodeStreams {
   /** Ends all streams of a node. */
   drop(nodeId: Id): void {
     for (const stream of [...this.#streams.get(nodeId) ?? []]) stream.close();
+  }
+
+  /** When it has changed, all nodes are due. */
+  #aboutManagers(): AboutManagers {
+    const state = this.#options.state();
+    const before = this.#about;
+    if (before?.revision === state.revision) return before.value;
+    const now = { managers: managerAddresses(state), isRootExposed: isRootExposed(state) };
+    const isSame = before !== null && JSON.stringify(before.value) === JSON.stringify(now);
+    const value = isSame ? before.value : now;
+    this.#about = { revision: state.revision, value };
+    if (before !== null && !isSame) { for (const id of this.#streams.keys()) this.#due.add(id); }
+    return value;
   }
 
   async #refreshDue(): Promise<void> {
