@@ -1,4 +1,5 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
+import type { KubernetesRanges } from "./routes.ts";
 import type { NodePlace } from "./sites.ts";
 
 /** Free text of a person about an object: at most 64 keys, with keys and values of at most 256 characters. */
@@ -268,6 +269,10 @@ export interface Network {
   readonly internal: boolean;
   /** Null: packets between hosts are in the clear. Chosen when the network is made. */
   readonly keys: NetworkKeys | null;
+  /** Absent: it is no pod network. Chosen when it is made. */
+  readonly kubernetes?: KubernetesRanges;
+  /** Which prefix of the pod range is tried next, counted from 0. Absent: 0. */
+  readonly nextPodPrefix?: number;
   /** State time. */
   readonly createdAtMs: number;
   /**
@@ -312,9 +317,13 @@ export interface Endpoint {
   readonly ip: string;
   /** Unique in its network. */
   readonly mac: MacText;
+  /** True when it is its host's own interface. A node has at most one on a network. */
+  readonly isHost?: boolean;
+  /** True when the node's prefix of the pod range lies behind it. */
+  readonly hasPods?: boolean;
   /** State time. */
   readonly createdAtMs: number;
-  /** Revision of its last change. Only its names can change. */
+  /** Revision of its last change. Only its names and `hasPods` can change. */
   readonly revision: number;
 }
 
@@ -368,6 +377,7 @@ export type RejectionCode =
   | "port-taken"
   | "pool-exhausted"
   | "subnet-exhausted"
+  | "routes-exhausted"
   | "quota-exceeded"
   | "indexes-exhausted"
   | "vnis-exhausted"

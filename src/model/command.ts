@@ -11,6 +11,7 @@ import type {
   Settings,
 } from "./cluster.ts";
 import type { NewOperator } from "./operator.ts";
+import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
 import type { NodePlace } from "./sites.ts";
 
 /** The new addresses of a member. */
@@ -37,6 +38,10 @@ export interface NewEndpoint {
   readonly ip?: string;
   /** Unicast, free in its network. */
   readonly mac?: string;
+  /** True: it is its host's own interface, and has no published ports. */
+  readonly isHost?: boolean;
+  /** True: the node gets a prefix of the pod range, or the one that it has. Only with `isHost`. */
+  readonly hasPods?: boolean;
 }
 
 /** The names by which workloads find an endpoint. */
@@ -131,7 +136,7 @@ export interface CommandBodies extends AuthorityCommands {
     readonly keepRoot?: boolean;
     readonly ifRevision?: number;
   };
-  /** Its endpoints are deleted, too. For a manager, a root rotation is due unless `keepRoot` is true. */
+  /** Its endpoints and routes are deleted, too. For a manager, a root rotation is due unless `keepRoot` is true. */
   readonly "node.remove": {
     readonly id: Id;
     readonly keepRoot?: boolean;
@@ -149,6 +154,8 @@ export interface CommandBodies extends AuthorityCommands {
     readonly unguardedNodes?: readonly Id[];
     /** Absent: true. Only a command that says so opens a way out. */
     readonly internal?: boolean;
+    /** Absent: it is no pod network. */
+    readonly kubernetes?: KubernetesRanges;
     /** Encrypts the network from its first packet on. Absent: it is plain. The secret is that of epoch 1. */
     readonly encryption?: {
       readonly secret: string;
@@ -218,8 +225,12 @@ export interface CommandBodies extends AuthorityCommands {
   readonly "operator.login": { readonly id: Id; readonly spkiHash: string };
   /** The join tokens that it has made are deleted, too. */
   readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
-  /** Rejected while the network has endpoints. */
+  /** Rejected while the network has endpoints. Its routes are deleted, too. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
+  /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource`. */
+  readonly "route.add": Omit<NetworkRoute, "isPods">;
+  /** Rejected for the prefix of a node that has pods. */
+  readonly "route.delete": Pick<NetworkRoute, "networkId" | "prefix">;
   /** Makes all of them or none. */
   readonly "endpoints.create": SilentNodes & {
     readonly endpoints: readonly NewEndpoint[];
@@ -229,6 +240,8 @@ export interface CommandBodies extends AuthorityCommands {
   /** Replaces the name and all aliases. */
   readonly "endpoint.rename": EndpointNames & SilentNodes & {
     readonly id: Id;
+    /** As in `endpoints.create`. Absent: it does not change. */
+    readonly hasPods?: boolean;
     readonly ifRevision?: number;
   };
   /** Deletes those that exist. A missing one is no error, because a host retries until it gets an answer. */

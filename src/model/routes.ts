@@ -2,6 +2,8 @@ import type { Id } from "../base/mod.ts";
 
 /** A prefix that lies behind an endpoint, because a manager has allowed it. */
 export interface NetworkRoute {
+  /** The network whose members get it. */
+  readonly networkId: Id;
   /** `192.168.7.0/24`. It overlaps no other route and no network. */
   readonly prefix: string;
   /** The node of the endpoint. An endpoint of the same name on a different node gets nothing. */
@@ -23,7 +25,7 @@ export interface KubernetesRanges {
 }
 
 /** A route as the members of its network see it. */
-export interface ProjectedRoute extends Omit<NetworkRoute, "nodeId" | "via"> {
+export interface ProjectedRoute extends Omit<NetworkRoute, "networkId" | "nodeId" | "via"> {
   /** One of the network's endpoints. Null: there is none now, so the prefix is closed. */
   readonly endpointId: Id | null;
 }

@@ -73,6 +73,7 @@ export {
   siteOf,
   TRANSIT_NAME,
 } from "./sites.ts";
+export { DEFAULT_KUBERNETES_RANGES, isLan, MAX_ROUTES, podPrefixesOf } from "./routes.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { Header, NOT_LEADING, StreamFrame } from "./wire.ts";

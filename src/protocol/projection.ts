@@ -18,7 +18,10 @@ export interface PublishedPorts {
 /** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
 interface SentProjection extends Omit<Projection, "digest" | "transit"> {
   /** At most one item. It is a piece of its own, so that a projection names it with one digest. */
-  readonly addresses?: readonly Pick<Projection, "subnets" | "membersInSubnets">[];
+  readonly addresses?: readonly Pick<
+    Projection,
+    "subnets" | "membersInSubnets" | "lans" | "serviceRanges"
+  >[];
   /** At most one item, for the same reason. */
   readonly transits?: readonly ProjectedTransit[];
   /**
@@ -26,6 +29,8 @@ interface SentProjection extends Omit<Projection, "digest" | "transit"> {
    * not know yet that a host has gone back to one. So they are in a field that it ignores.
    */
   readonly farNetworks?: readonly ProjectedNetwork[];
+  /** The networks with routes, and pod networks. For the same reason, they are in a field of their own. */
+  readonly routedNetworks?: readonly ProjectedNetwork[];
   readonly published: readonly PublishedPorts[];
 }
 
@@ -44,8 +49,15 @@ export function readProjection(
 ): Projection | null {
   const [content] = reader.read(news, digest) ?? [];
   if (!isContent(content)) return null;
-  const { networks, farNetworks = [], published, addresses, transits: [transit] = [], ...rest } =
-    content;
+  const {
+    networks,
+    farNetworks = [],
+    routedNetworks = [],
+    published,
+    addresses,
+    transits: [transit] = [],
+    ...rest
+  } = content;
   const portsOf = new Map(published.map(({ endpointId, ports }) => [endpointId, ports]));
   const withPorts = (endpoint: ProjectedEndpoint) => {
     const ports = portsOf.get(endpoint.id);
@@ -55,7 +67,9 @@ export function readProjection(
     ...rest,
     ...addresses?.[0],
     ...(transit !== undefined && { transit }),
-    networks: [...networks, ...farNetworks].sort((one, other) => one.id < other.id ? -1 : 1)
+    networks: [...networks, ...farNetworks, ...routedNetworks].sort((one, other) =>
+      one.id < other.id ? -1 : 1
+    )
       .map((one) => ({ ...one, endpoints: one.endpoints.map(withPorts) })),
     digest,
   };

@@ -3,6 +3,7 @@ import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../mod
 import { DURATIONS_MS, Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
 import { subnet } from "./networks/subnet.ts";
+import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
 import {
   aliases,
@@ -48,7 +49,7 @@ const joiningNode: Check<NewNode> = object(nodeFields, { ...place, claimedLabels
 
 const newEndpoint: Check<NewEndpoint> = object(
   { id, networkId: id, nodeId: id },
-  { name: endpointName, aliases, ports, ip: overlayAddress, mac },
+  { name: endpointName, aliases, ports, ip: overlayAddress, mac, isHost: flag, hasPods: flag },
 );
 
 const identified = object({ id }, { ifRevision: revision });
@@ -96,6 +97,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       mtuBytes,
       unguardedNodes: nodeIds,
       internal: flag,
+      kubernetes: kubernetesRanges,
       encryption: object({ secret: key32 }, { rotationIntervalMs }),
     },
   ),
@@ -142,11 +144,14 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.delete": identified,
   "network.delete": identified,
+  "route.add": newRoute,
+  "route.delete": object({ networkId: id, prefix: routePrefix }, {}),
   "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {
     byWorker: flag,
     silentNodes: nodeIds,
   }),
   "endpoint.rename": object({ id, name: nullable(endpointName), aliases }, {
+    hasPods: flag,
     ifRevision: revision,
     silentNodes: nodeIds,
   }),

@@ -5,6 +5,7 @@ import type { Decide } from "./decision.ts";
 import { newMember } from "./nodes/nodes.ts";
 import { requireCarrierPortFree } from "./nodes/sites.ts";
 import { reject, rejectValue, requireRevision } from "./rejected.ts";
+import { requirePoolFree } from "./routes/claims.ts";
 import { requireConsistent } from "./settings.ts";
 import type { Tables } from "./tables.ts";
 
@@ -54,6 +55,9 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
     );
   }
   requirePortsUnused(tables, settings);
+  if (settings.addressPool !== cluster.settings.addressPool) {
+    requirePoolFree(tables, settings.addressPool, "/settings/addressPool");
+  }
   if (tables.sites.areSeveral) requireCarrierPortFree(settings, "/settings");
   return {
     commit: (revision) => {

@@ -9,6 +9,7 @@ import type {
   Moment,
   Network,
   NetworkKeys,
+  NetworkRoute,
   Node,
   Operator,
   RequestRecord,
@@ -52,6 +53,7 @@ import { recoverCluster } from "./recover.ts";
 import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.ts";
 import { reject, Rejected } from "./rejected.ts";
 import { AnsweredRequests } from "./requests.ts";
+import { addRoute, deleteRoute, endpointOfRoute } from "./routes/routes.ts";
 import { Tables } from "./tables.ts";
 
 const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
@@ -87,6 +89,8 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "operator.create": createOperator,
   "operator.login": logInOperator,
   "operator.delete": deleteOperator,
+  "route.add": addRoute,
+  "route.delete": deleteRoute,
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,
@@ -341,6 +345,18 @@ export class ClusterState {
   nodesOfNetwork(networkId: Id): readonly Id[] {
     if (!this.#tables.networks.has(networkId)) return [];
     return [...this.#tables.networkIndex(networkId).nodes.keys()];
+  }
+
+  /** The routes of all networks, or those of one in ascending order. */
+  routes(networkId?: Id): readonly NetworkRoute[] {
+    const { routes } = this.#tables;
+    return networkId === undefined ? routes.all() : routes.ofNetwork(networkId);
+  }
+
+  /** The endpoint to which a route leads; undefined: it is closed, or its network is gone. */
+  endpointOfRoute(route: NetworkRoute): Endpoint | undefined {
+    if (!this.#tables.networks.has(route.networkId)) return undefined;
+    return endpointOfRoute(this.#tables, route);
   }
 
   /** Applies a committed entry, or returns why it is rejected. Never throws, for any entry. */

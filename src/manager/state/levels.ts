@@ -4,6 +4,7 @@ import type {
   CommandBodies,
   CommandKind,
   Network,
+  NewEndpoint,
   Node,
   NodeFacts,
   NodePlace,
@@ -52,6 +53,22 @@ const SITE_MTU: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   isIn: ({ settings }) => settings.siteMtuBytes !== undefined,
 };
 
+/** An endpoint with `isHost`. */
+export const HOST_INTERFACE: Feature = { level: Level.routes, what: "A host's interface" };
+
+/** A host that does not know routes would send the packets for their prefixes by its way out, in the clear. */
+export const ROUTES: Feature = { level: Level.routes, what: "A route" };
+
+const POD_RANGE: FeatureOf<Pick<Network, "kubernetes">> = {
+  level: Level.routes,
+  what: "A pod range",
+  isIn: ({ kubernetes }) => kubernetes !== undefined,
+};
+
+function isAboutHost({ isHost, hasPods }: Pick<NewEndpoint, "isHost" | "hasPods">): boolean {
+  return isHost !== undefined || hasPods !== undefined;
+}
+
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -95,15 +112,26 @@ const COMMAND_FEATURES: {
   "transit.close": TRANSIT,
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
-  "endpoints.create": [{
-    level: Level.names,
-    what: "An endpoint with more than 32 published ports",
-    isIn: ({ endpoints }) => endpoints.some(({ ports = [] }) => ports.length > 32),
-  }, {
-    ...DOTTED_ALIAS,
-    isIn: ({ endpoints }) => endpoints.some(hasDottedAlias),
-  }, TAKEOVER],
-  "endpoint.rename": [{ ...DOTTED_ALIAS, isIn: hasDottedAlias }, TAKEOVER],
+  "network.create": [POD_RANGE],
+  "route.add": [{ ...ROUTES, isIn: () => true }],
+  "route.delete": [{ ...ROUTES, isIn: () => true }],
+  "endpoints.create": [
+    {
+      level: Level.names,
+      what: "An endpoint with more than 32 published ports",
+      isIn: ({ endpoints }) => endpoints.some(({ ports = [] }) => ports.length > 32),
+    },
+    {
+      ...DOTTED_ALIAS,
+      isIn: ({ endpoints }) => endpoints.some(hasDottedAlias),
+    },
+    TAKEOVER,
+    { ...HOST_INTERFACE, isIn: ({ endpoints }) => endpoints.some(isAboutHost) },
+  ],
+  "endpoint.rename": [{ ...DOTTED_ALIAS, isIn: hasDottedAlias }, TAKEOVER, {
+    ...HOST_INTERFACE,
+    isIn: isAboutHost,
+  }],
 };
 
 /** Its command looks as that of any other port, so the rule for ports asks for it: see {@linkcode requireLevel}. */
@@ -113,10 +141,15 @@ export const ENCRYPTED_INGRESS: Feature = {
 };
 
 /** A property of a network that a host below its level would ignore, and so let more pass than it should. */
-export type Restriction = FeatureOf<Network>;
+export interface Restriction extends Feature {
+  isIn(network: Network, tables: Tables): boolean;
+}
 
 /** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
-export const RESTRICTIONS: readonly Restriction[] = [];
+export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, {
+  ...ROUTES,
+  isIn: ({ id }, { routes }) => routes.hasAny(id),
+}];
 
 /** Maximum number of hosts that a refusal names. */
 const MAX_NAMED = 10;
@@ -188,20 +221,27 @@ export function requireLevel(tables: Tables, feature: Feature, node: Node, field
 
 /** Whether a node enforces every restriction of a network. */
 export function enforces(tables: Tables, { facts }: Node, network: Network): boolean {
-  return newestAbove(levelOf(facts), tables.restrictions, network) === undefined;
+  return tables.restrictions.every((one) =>
+    one.level <= levelOf(facts) || !one.isIn(network, tables)
+  );
 }
 
 /** Checks that these nodes enforce every restriction of a network. @throws {Rejected} naming those that do not */
 export function requireEnforced(tables: Tables, nodes: readonly Node[], network: Network): void {
-  const older = nodes.filter((node) => !enforces(tables, node, network));
-  const lowest = Math.min(...older.map(({ facts }) => levelOf(facts)));
-  const lacking = newestAbove(lowest, tables.restrictions, network);
-  if (lacking === undefined) return;
+  const [newest] = tables.restrictions.filter((one) => one.isIn(network, tables))
+    .sort((one, other) => other.level - one.level);
+  if (newest !== undefined) requireKnownOn(nodes, network, newest);
+}
+
+/** Checks that these hosts of a network know one of its features. @throws {Rejected} naming those that do not */
+export function requireKnownOn(nodes: readonly Node[], network: Network, lacking: Feature): void {
+  const older = nodes.filter(({ facts }) => levelOf(facts) < lacking.level);
+  if (older.length === 0) return;
   reject(
     "upgrade-needed",
     `${lacking.what} of ${network.name} needs format level ${lacking.level} on each of its hosts. ` +
       `Upgrade ${hostnamesOf(older)}`,
-    { details: { level: lacking.level, nodes: older.map(({ id }) => id) } },
+    { details: { level: lacking.level, nodes: older.map(({ id }) => id).sort() } },
   );
 }
 

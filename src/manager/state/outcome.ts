@@ -4,6 +4,7 @@ import type {
   CommandKind,
   Endpoint,
   Network,
+  NetworkRoute,
   Node,
   Operator,
   Settings,
@@ -88,6 +89,10 @@ export interface CommandValues {
   readonly "autolock.set": Autolock;
   /** The deleted network. */
   readonly "network.delete": { readonly id: Id };
+  /** The route, which may have existed. */
+  readonly "route.add": NetworkRoute;
+  /** The deleted route. */
+  readonly "route.delete": NetworkRoute;
   /** In the order of the command. */
   readonly "endpoints.create": { readonly endpoints: readonly Endpoint[] };
   /** With its new names. */

@@ -6,6 +6,7 @@ import type {
   Moment,
   Network,
   NetworkKeys,
+  NetworkRoute,
   Node,
   Operator,
   RootHistory,
@@ -25,6 +26,7 @@ import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
+import { ipv4Prefix, RouteTable } from "./routes/route_table.ts";
 
 /** Data of the cluster as a whole. */
 export interface Cluster {
@@ -50,6 +52,8 @@ export interface SubnetSearch {
 export interface NetworkPiece extends Piece {
   /** Whether it has hosts in several sites. */
   readonly isFar: boolean;
+  /** Whether it has routes, or is a pod network. */
+  readonly isRouted: boolean;
 }
 
 /** Indexes for fast look-ups in one network. */
@@ -59,6 +63,8 @@ export interface NetworkIndex {
   readonly byIp: Map<number, Endpoint>;
   readonly byMac: Map<string, Endpoint>;
   readonly names: NameIndex;
+  /** Hosts' own interfaces, by node. */
+  readonly hosts: Map<Id, Endpoint>;
   /** Nodes with an endpoint, and how many each has. */
   readonly nodes: Map<Id, number>;
   /** Every address below it is taken, or is a former address: where the search begins. */
@@ -100,6 +106,7 @@ export class Tables {
   readonly nodes: Map<Id, Node> = new Map();
   readonly networks: Map<Id, Network> = new Map();
   readonly endpoints: Map<Id, Endpoint> = new Map();
+  readonly routes: RouteTable = new RouteTable();
   readonly tokens: Map<Id, Token> = new Map();
   readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
@@ -116,8 +123,10 @@ export class Tables {
   readonly memberAddresses: Map<string, number> = new Map();
   readonly networkByName: Map<string, Network> = new Map();
   readonly tokenBySecret: Map<string, Token> = new Map();
-  /** Subnets of networks. */
+  /** Subnets, pod ranges and other routes than those of pods, each held by its network. */
   readonly subnets: PrefixIndex = new PrefixIndex();
+  /** Several networks can hold the same. */
+  readonly serviceRanges: PrefixIndex = new PrefixIndex();
   /** The subnets as the nodes of each site see them; emptied when they change. */
   readonly projectedSubnets: Map<string, Piece> = new Map();
   readonly sites: SiteIndex = new SiteIndex();
@@ -217,9 +226,10 @@ export class Tables {
     for (const prefix of hostPrefixes(node)) this.hostPrefixes.add(prefix, node.id);
   }
 
-  /** Removes a node that has no endpoints. The caller releases its index. */
+  /** Removes a node that has no endpoints, and its routes. The caller releases its index. */
   deleteNode(node: Node): void {
     assert(this.nodeIndex(node.id).endpoints.size === 0, "a node goes after its endpoints");
+    for (const route of this.routes.ofNode(node.id)) this.deleteRoute(route);
     this.#unindexNode(node);
     this.#freeHostPrefixes(node);
     this.nodes.delete(node.id);
@@ -229,7 +239,7 @@ export class Tables {
     this.ports.projected = null;
   }
 
-  /** Adds a network or replaces it: name, VNI, slot and subnet never change. */
+  /** Adds a network or replaces it: name, VNI, slot, subnet and ranges never change. */
   putNetwork(network: Network): void {
     if (this.networks.has(network.id)) this.networkIndex(network.id).projected = null;
     else {
@@ -240,11 +250,12 @@ export class Tables {
         byIp: new Map(),
         byMac: new Map(),
         names: new NameIndex(),
+        hosts: new Map(),
         nodes: new Map(),
         lowestFree: prefix.start + 2,
         projected: null,
       });
-      this.subnets.add(prefix, network.id);
+      for (const [index, held] of this.#prefixesOf(network)) index.add(held, network.id);
       this.projectedSubnets.clear();
     }
     this.keys.replace(network.id, this.networks.get(network.id)?.keys ?? null, network.keys);
@@ -252,12 +263,13 @@ export class Tables {
     this.networkByName.set(network.name, network);
   }
 
-  /** Removes a network that has no endpoints, and frees its VNI. The caller releases its slot. */
+  /** Removes a network that has no endpoints with its routes, and frees its VNI. The caller releases its slot. */
   deleteNetwork(network: Network): void {
     const index = this.networkIndex(network.id);
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
-    this.subnets.remove(index.prefix, network.id);
+    for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
+    for (const [index, held] of this.#prefixesOf(network)) index.remove(held, network.id);
     this.projectedSubnets.clear();
     this.subnetSearch = null;
     this.networks.delete(network.id);
@@ -265,6 +277,24 @@ export class Tables {
     this.#networkIndex.delete(network.id);
     this.vnis.release(network.vni);
     this.keys.replace(network.id, network.keys, null);
+  }
+
+  /** Adds a route, or replaces one that has the same prefix, network and node. */
+  putRoute(route: NetworkRoute): void {
+    assert(this.nodes.has(route.nodeId), "a route has a node");
+    this.networkIndex(route.networkId).projected = null;
+    this.routes.put(route);
+    if (route.isPods === true) return;
+    this.subnets.add(ipv4Prefix(route.prefix), route.networkId);
+    this.projectedSubnets.clear();
+  }
+
+  deleteRoute(route: NetworkRoute): void {
+    this.networkIndex(route.networkId).projected = null;
+    this.routes.delete(route);
+    if (route.isPods === true) return;
+    this.subnets.remove(ipv4Prefix(route.prefix), route.networkId);
+    this.projectedSubnets.clear();
   }
 
   addEndpoint(endpoint: Endpoint): void {
@@ -281,6 +311,7 @@ export class Tables {
     network.byIp.set(ip, endpoint);
     network.byMac.set(endpoint.mac, endpoint);
     network.names.add(endpoint);
+    if (endpoint.isHost === true) network.hosts.set(nodeId, endpoint);
     count(network.nodes, endpoint.nodeId, 1);
     if (network.nodes.size > 1) this.sharedNetworks.add(networkId);
     node.endpoints.add(endpoint);
@@ -300,6 +331,7 @@ export class Tables {
     network.byIp.delete(ip);
     network.byMac.delete(endpoint.mac);
     network.names.delete(endpoint);
+    if (endpoint.isHost === true) network.hosts.delete(endpoint.nodeId);
     const { networkId, nodeId, name } = endpoint;
     const isShared = this.level >= Level.names && sharesName(endpoint);
     if (name === null) network.lowestFree = Math.min(network.lowestFree, ip);
@@ -321,6 +353,16 @@ export class Tables {
   deleteToken(token: Token): void {
     this.tokens.delete(token.id);
     this.tokenBySecret.delete(token.secretHash);
+  }
+
+  /** The prefixes that a network has for its whole life, each with its index. */
+  #prefixesOf({ subnet, kubernetes }: Network): (readonly [PrefixIndex, Ipv4Prefix])[] {
+    const own = [this.subnets, ipv4Prefix(subnet)] as const;
+    return kubernetes === undefined ? [own] : [
+      own,
+      [this.subnets, ipv4Prefix(kubernetes.podRange)],
+      [this.serviceRanges, ipv4Prefix(kubernetes.serviceRange)],
+    ];
   }
 
   #hasEncryptedIngress({ networkId, ports }: Endpoint): boolean {

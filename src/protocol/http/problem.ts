@@ -73,6 +73,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "port-taken": { status: 409, title: "The port is taken" },
   "pool-exhausted": { status: 409, title: "The address pool is exhausted" },
   "subnet-exhausted": { status: 409, title: "The subnet is exhausted" },
+  "routes-exhausted": { status: 409, title: "There are too many routes" },
   "quota-exceeded": { status: 409, title: "The worker has all that it may have" },
   "indexes-exhausted": { status: 409, title: "The node indexes are exhausted" },
   "vnis-exhausted": { status: 409, title: "The VNIs are exhausted" },

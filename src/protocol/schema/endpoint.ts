@@ -42,6 +42,9 @@ export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
 
 export const aliases: z.ZodType<readonly string[]> = listOf(alias, 0, MAX_ALIASES);
 
+const IS_HOST = "True when it is its host's own interface.";
+const HAS_PODS = "True when the node's prefix of the pod range lies behind it.";
+
 const chosen = {
   node: [reference.optional(), "Id or hostname; by default the node that the call comes from."],
   name: [
@@ -52,6 +55,8 @@ const chosen = {
   publish: [publishRequests.optional(), "Ports of the node that lead to it."],
   ip: [addressText.optional(), "Its address; by default the lowest free one of the network."],
   mac: [addressText.optional(), "Its MAC address; by default derived from network and address."],
+  isHost: [z.boolean().optional(), `${IS_HOST} A node has at most one on a network.`],
+  hasPods: [z.boolean().optional(), `${HAS_PODS} Only with \`isHost\`, on a pod network.`],
 } as const;
 
 export const endpointRequest = named("EndpointRequest", shape(chosen));
@@ -82,6 +87,10 @@ export const endpointPatch = named(
   shape({
     name: [endpointName.nullish(), "Unique in its network. Null removes the name."],
     aliases: [aliases.nullish(), "Replaces all aliases."],
+    hasPods: [
+      z.boolean().optional(),
+      `${HAS_PODS} With false, the node keeps its prefix, which is closed.`,
+    ],
   }),
 );
 
@@ -99,6 +108,8 @@ export const endpointView = named(
     ports: [publishedPorts, "Ports of its node that lead to it."],
     ip: [addressText, "Its address, without a length."],
     mac: [addressText, "Its MAC address: six pairs of digits."],
+    isHost: [z.boolean().optional(), IS_HOST],
+    hasPods: [z.boolean().optional(), HAS_PODS],
     attachment: [
       z.enum(["attached", "unattached"]),
       "Whether a workload is attached; always `unattached` in answers to a `POST`.",

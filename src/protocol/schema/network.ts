@@ -1,5 +1,6 @@
 import * as z from "zod";
 import type { AllowedNodes, JoinableNetwork } from "../../model/mod.ts";
+import { DEFAULT_KUBERNETES_RANGES } from "../mod.ts";
 import {
   addressText,
   common,
@@ -46,6 +47,22 @@ const changeable = {
   ],
 } as const;
 
+const kubernetesRequest = shape({
+  podRange: [
+    addressText.optional(),
+    `Each node gets a prefix of it for its pods; by default \`${DEFAULT_KUBERNETES_RANGES.podRange}\`.`,
+  ],
+  serviceRange: [
+    addressText.optional(),
+    `The addresses of Services; by default \`${DEFAULT_KUBERNETES_RANGES.serviceRange}\`.`,
+  ],
+});
+
+const kubernetesRanges = named(
+  "KubernetesRanges",
+  modelShape("KubernetesRanges", { podRange: addressText, serviceRange: addressText }),
+);
+
 export const networkRequest = named(
   "NetworkRequest",
   shape({
@@ -59,6 +76,10 @@ export const networkRequest = named(
       "Whether its packets are encrypted between hosts. False by default.",
     ],
     internal: [z.boolean().optional(), "Whether its workloads have no way out. False by default."],
+    kubernetes: [
+      kubernetesRequest.optional(),
+      "Makes it a pod network of Kubernetes, also if it is empty.",
+    ],
     ...changeable,
   }),
 );
@@ -153,6 +174,7 @@ export const networkView = named(
       encryptionView.nullable(),
       "Null when it is not encrypted. State at the time of the answer; answers to a `POST` list no members.",
     ],
+    kubernetes: [kubernetesRanges.optional(), "Absent: it is no pod network."],
     createdAt: common.createdAt,
     revision: common.revision,
   }),

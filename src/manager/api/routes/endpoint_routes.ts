@@ -52,6 +52,8 @@ const PROBLEMS_OF_CREATION = [
   "port-taken",
   "subnet-exhausted",
   "quota-exceeded",
+  "in-use",
+  "upgrade-needed",
 ] as const;
 
 const createEndpoint = clusterRoute({
@@ -179,11 +181,11 @@ const renameEndpoint = clusterRoute({
   method: "PATCH",
   path: "/v1/endpoints/{endpoint}",
   operationId: "renameEndpoint",
-  summary: "Change the name or the aliases of an endpoint; a worker its own only",
+  summary: "Change the names of an endpoint, or whether it has pods; a worker its own only",
   access: "operatorOrOwn",
   status: 200,
   conditional: "if-match",
-  problems: ["not-found", "revision-mismatch", "name-taken"],
+  problems: ["not-found", "revision-mismatch", "name-taken", "in-use", "subnet-exhausted"],
   body: endpointPatch,
   query: noQuery,
   reply: endpointView,
@@ -194,12 +196,18 @@ const renameEndpoint = clusterRoute({
     if (object !== undefined) {
       assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
     }
-    const { name = object?.name, aliases = object?.aliases } = call.body;
+    const { name = object?.name, aliases = object?.aliases, hasPods } = call.body;
     const names = { name: name ?? null, aliases: aliases ?? [] };
     const silent = findSilentNodes(view, object === undefined ? [] : [{ ...object, ...names }]);
     const value = await submit(call, {
       kind: "endpoint.rename",
-      body: { id, ...names, ...silent, ...found.revisionFor(object) },
+      body: {
+        id,
+        ...names,
+        ...(hasPods !== undefined && { hasPods }),
+        ...silent,
+        ...found.revisionFor(object),
+      },
     }, { found, fieldOf: idFromPath }).catch((error) => rethrowWithRemedy(view, silent, error));
     const endpoint = valueOf("endpoint.rename", value);
     return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
@@ -259,7 +267,7 @@ function newEndpoint(
   },
 ): NewEndpoint {
   const { control, principal } = call.context;
-  const { node, name, aliases, publish, ip, mac } = asked;
+  const { node, name, aliases, publish, ip, mac, isHost, hasPods } = asked;
   if (node === undefined && principal.kind !== "node") {
     throw new ApiProblem(
       "invalid-value",
@@ -282,6 +290,8 @@ function newEndpoint(
     ...(publish === undefined ? {} : { ports: publish.map(portOf) }),
     ...(ip === undefined ? {} : { ip }),
     ...(mac === undefined ? {} : { mac }),
+    ...(isHost && { isHost }),
+    ...(hasPods && { hasPods }),
   };
 }
 
@@ -338,6 +348,8 @@ function newViewOf(endpoint: Endpoint): EndpointView {
     ports,
     ip,
     mac,
+    ...(endpoint.isHost && { isHost: true }),
+    ...(endpoint.hasPods && { hasPods: true }),
     attachment: "unattached",
     createdAt: formatTime(createdAtMs),
     revision,

@@ -6,6 +6,7 @@ import {
   checkBody,
   type Route,
 } from "../../../protocol/http/mod.ts";
+import { DEFAULT_KUBERNETES_RANGES } from "../../../protocol/mod.ts";
 import type {
   AllowedNodesRequest,
   NetworkRequest,
@@ -58,6 +59,7 @@ const createNetwork = clusterRoute({
     "pool-exhausted",
     "vnis-exhausted",
     "slots-exhausted",
+    "upgrade-needed",
     "not-found",
   ],
   body: networkRequest,
@@ -79,6 +81,7 @@ const createNetwork = clusterRoute({
         ...(unguardedNodes === undefined ? {} : { unguardedNodes }),
         internal: internal ?? false,
         ...encryptionOf(call.body),
+        ...kubernetesOf(call.body),
       },
     });
     const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
@@ -267,7 +270,7 @@ function viewOf(
   members: readonly MemberReport[],
 ): NetworkView {
   const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
-  const { internal, createdAtMs, revision } = network;
+  const { internal, kubernetes, createdAtMs, revision } = network;
   return {
     id,
     name,
@@ -280,6 +283,7 @@ function viewOf(
     internal,
     encrypted: keys !== null,
     encryption: keys === null ? null : encryptionView(keys, state, members),
+    ...(kubernetes !== undefined && { kubernetes }),
     createdAt: formatTime(createdAtMs),
     revision,
   };
@@ -295,6 +299,13 @@ function encryptionOf({ encrypted, rotationIntervalMs }: NetworkRequest) {
     );
   }
   return { encryption: rotationIntervalMs === undefined ? {} : { rotationIntervalMs } };
+}
+
+function kubernetesOf({ kubernetes }: NetworkRequest) {
+  if (kubernetes === undefined) return {};
+  const defaults = DEFAULT_KUBERNETES_RANGES;
+  const { podRange = defaults.podRange, serviceRange = defaults.serviceRange } = kubernetes;
+  return { kubernetes: { podRange, serviceRange } };
 }
 
 /** The client's request has `encrypted` where the command has secrets. */

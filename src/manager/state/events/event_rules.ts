@@ -68,6 +68,8 @@ export const EVENT_RULES: {
   "operator.create": { action: "added", show: showOperator },
   "operator.login": { action: "logged in", show: showOperator },
   "operator.delete": { action: "removed", show: showOperator },
+  "route.add": { action: "added", show: showRoute },
+  "route.delete": { action: "removed", show: showRoute },
   "endpoints.create": {
     ...ENDPOINTS,
     action: "created",
@@ -165,6 +167,8 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
     subnet,
     encrypted: keys !== null,
     internal: network.internal || null,
+    podRange: network.kubernetes?.podRange,
+    serviceRange: network.kubernetes?.serviceRange,
     allowedNodes: allowed === "any" ? allowed : hostnames(tables, allowed.ids),
     allowedLabels: allowed === "any" ? null : pairs(allowed.labels),
     unguardedNodes: hostnames(tables, network.unguardedNodes),
@@ -176,6 +180,20 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
   return { kind: "network", id, name, fields };
 }
 
+/** A route has no id of its own, so it is shown with that of its network. */
+function showRoute(tables: Tables, { prefix }: { readonly prefix: string }): Shown | undefined {
+  const route = tables.routes.get(prefix);
+  if (route === undefined) return undefined;
+  const fields = {
+    network: tables.networks.get(route.networkId)?.name,
+    node: hostnames(tables, [route.nodeId]),
+    via: route.via,
+    keepsSource: route.keepsSource,
+    isPods: route.isPods,
+  };
+  return { kind: "route", id: route.networkId, name: prefix, fields };
+}
+
 /** The first of the endpoints stands for all. */
 function showEndpoints(tables: Tables, ids: readonly Id[]): Shown | undefined {
   const [first, ...others] = ids.flatMap((id) => tables.endpoints.get(id) ?? []);
@@ -185,6 +203,8 @@ function showEndpoints(tables: Tables, ids: readonly Id[]): Shown | undefined {
     node: hostnames(tables, [first.nodeId]),
     ip: first.ip,
     aliases: first.aliases.join(",") || null,
+    isHost: first.isHost,
+    hasPods: first.hasPods,
     otherEndpoints: others.length || null,
   };
   return { kind: "endpoint", id: first.id, name: first.name ?? "", fields };

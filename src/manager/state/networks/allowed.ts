@@ -1,5 +1,6 @@
 import { type Id, present } from "../../../base/mod.ts";
-import type { AllowedNodes, Endpoint, Node } from "../../../model/mod.ts";
+import type { AllowedNodes, Endpoint, Network, Node } from "../../../model/mod.ts";
+import { requireEnforced } from "../levels.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -17,6 +18,22 @@ export function isAllowed(
     wanted.every(([key, value]) =>
       node.labels[key] === value && !node.claimedLabels?.includes(key)
     );
+}
+
+/** The node, if it may have endpoints on the network. @throws {Rejected} when it may not */
+export function requireAllowed(tables: Tables, network: Network, nodeId: Id, field: string): Node {
+  const node = tables.nodes.get(nodeId);
+  if (node === undefined) reject("not-found", `There is no node ${nodeId}`, { field });
+  requireEnforced(tables, [node], network);
+  if (isAllowed(network.allowedNodes, node)) return node;
+  const remedy = isAllowed(network.allowedNodes, { ...node, claimedLabels: [] })
+    ? `it gave itself the labels that are needed. \`agent node update ${node.facts.hostname} --label KEY=VALUE\` confirms them`
+    : `allow it with \`agent network update ${network.name} --allow-node ${node.facts.hostname}\`, or use a different node`;
+  reject(
+    "node-not-allowed",
+    `The node ${node.facts.hostname} may not attach to ${network.name}: ${remedy}`,
+    { field, details: { node: node.id, network: network.id } },
+  );
 }
 
 /** Listed nodes must be members: an unknown id is a mistake. */

@@ -10,12 +10,12 @@ import type {
 import { defaultMac } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
-import { requireEnforced } from "../levels.ts";
 import { knowsSites, requireReachOn } from "../nodes/sites.ts";
 import { requireWithinQuota } from "../nodes/worker_quota.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { HostDraft } from "../routes/host_endpoints.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
-import { isAllowed } from "./allowed.ts";
+import { requireAllowed } from "./allowed.ts";
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
 import { defaultMacOwner, formatIpv4, isInside, isReserved, lowestFreeAddress } from "./ipam.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
@@ -40,7 +40,8 @@ interface Planned {
 }
 
 export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
-  const planned = plan(tables, body);
+  const hosts = new HostDraft(tables);
+  const planned = plan(tables, body, hosts);
   requireReach(tables, planned);
   requireFreePorts(tables, body.endpoints);
   // Chosen addresses come first, so that no automatic one of the same command takes them.
@@ -66,12 +67,15 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
           ports: asked.ports ?? [],
           ip: formatIpv4(present(ip, "The address of an endpoint")),
           mac,
+          ...(asked.isHost === true && { isHost: true }),
+          ...(asked.hasPods === true && { hasPods: true }),
           createdAtMs: tables.timeMs,
           revision,
         };
         tables.addEndpoint(endpoint);
         return endpoint;
       });
+      hosts.commit();
       for (const nodeId of nodesWithPortsOf(tables, endpoints)) nodes.add(nodeId);
       for (const { draft } of made) {
         for (const nodeId of draft.index.nodes.keys()) nodes.add(nodeId);
@@ -97,9 +101,17 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   }
   const draft = openDraft(tables, body, before.networkId, "");
   draft.names.take({ ...before, name, aliases }, "");
+  const { hasPods: hadPods = false, ...kept } = before;
+  const { hasPods = hadPods } = body;
+  const hosts = new HostDraft(tables);
+  if (hasPods && !hadPods) {
+    const node = requireAllowed(tables, draft.network, before.nodeId, "");
+    hosts.take({ ...before, hasPods }, draft.network, node, "");
+  }
   return {
     commit: (revision) => {
-      const endpoint = { ...before, name, aliases, revision };
+      const endpoint = { ...kept, name, aliases, ...(hasPods && { hasPods }), revision };
+      hosts.commit();
       draft.names.commit(revision);
       tables.deleteEndpoint(before);
       tables.addEndpoint(endpoint);
@@ -134,7 +146,11 @@ export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
 };
 
 /** Resolves networks and nodes, and checks all that does not depend on addresses. */
-function plan(tables: Tables, body: CommandBodies["endpoints.create"]): Planned[] {
+function plan(
+  tables: Tables,
+  body: CommandBodies["endpoints.create"],
+  hosts: HostDraft,
+): Planned[] {
   const ids = new Set<Id>();
   const drafts = new Map<Id, Draft>();
   return body.endpoints.map((one, position) => {
@@ -147,6 +163,7 @@ function plan(tables: Tables, body: CommandBodies["endpoints.create"]): Planned[
     drafts.set(one.networkId, draft);
     const node = requireAllowed(tables, draft.network, one.nodeId, `${field}/nodeId`);
     requireEncryption(draft.network, node, `${field}/nodeId`);
+    hosts.take(one, draft.network, node, field);
     draft.names.take({ ...one, name: one.name ?? null, aliases: one.aliases ?? [] }, field);
     return { asked: one, draft, field, ip: null };
   });
@@ -180,21 +197,6 @@ function openDraft(
     names: new NameDraft(tables, network, silentNodes),
     lowestFree: tables.networkIndex(networkId).lowestFree,
   };
-}
-
-function requireAllowed(tables: Tables, network: Network, nodeId: Id, field: string): Node {
-  const node = tables.nodes.get(nodeId);
-  if (node === undefined) reject("not-found", `There is no node ${nodeId}`, { field });
-  requireEnforced(tables, [node], network);
-  if (isAllowed(network.allowedNodes, node)) return node;
-  const remedy = isAllowed(network.allowedNodes, { ...node, claimedLabels: [] })
-    ? `it gave itself the labels that are needed. \`agent node update ${node.facts.hostname} --label KEY=VALUE\` confirms them`
-    : `allow it with \`agent network update ${network.name} --allow-node ${node.facts.hostname}\`, or use a different node`;
-  reject(
-    "node-not-allowed",
-    `The node ${node.facts.hostname} may not attach to ${network.name}: ${remedy}`,
-    { field, details: { node: node.id, network: network.id } },
-  );
 }
 
 function requireEncryption(network: Network, { id, facts }: Node, field: string): void {

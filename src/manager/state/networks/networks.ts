@@ -1,21 +1,14 @@
-import { canonicalJson, Cidr, type Id, present, quote } from "../../../base/mod.ts";
+import { canonicalJson, type Id, quote } from "../../../base/mod.ts";
 import type { Network, NetworkKeys } from "../../../model/mod.ts";
 import type { Decide } from "../decision.ts";
 import { everyHolder, firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
 import { enforces, requireEnforced } from "../levels.ts";
-import { bindingPrefixes } from "../nodes/host_routes.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
 import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
-import { lowestFreeSubnet } from "./ipam.ts";
-import {
-  formatIpv4Prefix,
-  type Ipv4Prefix,
-  type PrefixIndex,
-  prefixSize,
-  toIpv4Prefix,
-} from "./prefix_index.ts";
+import { automaticSubnet, chosenSubnet } from "./free_subnets.ts";
 
 export const createNetwork: Decide<"network.create"> = (tables, body) => {
   if (tables.networks.has(body.id) || tables.transit?.id === body.id) {
@@ -29,9 +22,11 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
     });
   }
   requireMembers(tables, body);
+  const { kubernetes } = body;
   const subnet = body.subnet === undefined
-    ? automaticSubnet(tables)
+    ? automaticSubnet(tables, kubernetes)
     : chosenSubnet(tables, body.subnet);
+  if (kubernetes !== undefined) requireFreeRanges(tables, kubernetes, subnet);
   const vni = tables.vnis.peek();
   if (vni === null) reject("vnis-exhausted", "All VNIs from 4096 to 16777215 are in use");
   const { encryption } = body;
@@ -52,6 +47,7 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
           ...firstKeys(slot, tables.now),
           rotationIntervalMs: encryption?.rotationIntervalMs ?? null,
         },
+        ...(kubernetes !== undefined && { kubernetes }),
         createdAtMs: tables.timeMs,
         revision,
       };
@@ -161,84 +157,4 @@ function findNetwork(tables: Tables, id: Id): Network {
   const network = tables.networks.get(id);
   if (network === undefined) reject("not-found", `There is no network ${id}`, { field: "/id" });
   return network;
-}
-
-function automaticSubnet(tables: Tables): string {
-  const { addressPool, subnetPrefixLength } = tables.requireCluster().settings;
-  const pool = toIpv4Prefix(Cidr.parse(addressPool));
-  const last = tables.subnetSearch;
-  const goesOn = last !== null && last.pool === addressPool && last.length === subnetPrefixLength;
-  const found = lowestFreeSubnet(
-    pool,
-    subnetPrefixLength,
-    [tables.subnets, tables.hostPrefixes],
-    goesOn ? last.from : pool.start,
-  );
-  tables.subnetSearch = {
-    pool: addressPool,
-    length: subnetPrefixLength,
-    from: found?.start ?? pool.start + prefixSize(pool.length),
-  };
-  return formatIpv4Prefix(found ?? subnetOverRoutes(tables, pool));
-}
-
-/** A subnet that overlaps only routes which are not binding. */
-function subnetOverRoutes(tables: Tables, pool: Ipv4Prefix): Ipv4Prefix {
-  const { settings } = tables.requireCluster();
-  const { addressPool, subnetPrefixLength: length } = settings;
-  const binding = bindingPrefixes(tables.nodes.values(), settings);
-  const found = lowestFreeSubnet(pool, length, [tables.subnets, binding], pool.start);
-  if (found !== null) return found;
-  const unused = lowestFreeSubnet(pool, length, [tables.subnets], pool.start);
-  const obstacle = unused === null ? null : obstacleOf(tables, binding, unused);
-  reject(
-    "pool-exhausted",
-    `No /${length} of the pool ${addressPool} is free of networks and of hosts' routes` +
-      `${
-        obstacle === null ? "" : `, such as ${obstacle.text}`
-      }: choose a subnet, or enlarge the pool`,
-  );
-}
-
-function chosenSubnet(tables: Tables, subnet: string): string {
-  const prefix = toIpv4Prefix(Cidr.parse(subnet));
-  const taken = tables.subnets.overlap(prefix);
-  if (taken !== null) {
-    const holder = holderOf(tables.subnets.holderOf(taken), tables.networks);
-    reject(
-      "subnet-taken",
-      `${subnet} overlaps ${holder.subnet} of the network ${holder.name}: choose a different one`,
-      { field: "/subnet", details: { network: holder.id } },
-    );
-  }
-  requireFreeOnHosts(tables, subnet, prefix);
-  return subnet;
-}
-
-function requireFreeOnHosts(tables: Tables, subnet: string, prefix: Ipv4Prefix): void {
-  if (tables.hostPrefixes.overlap(prefix) === null) return;
-  const binding = bindingPrefixes(tables.nodes.values(), tables.requireCluster().settings);
-  const obstacle = obstacleOf(tables, binding, prefix);
-  if (obstacle === null) return;
-  reject("subnet-in-use-on-host", `${subnet} overlaps ${obstacle.text}: choose a different one`, {
-    field: "/subnet",
-    details: obstacle.details,
-  });
-}
-
-/** Names the route of a host that overlaps a prefix; null when there is none. */
-function obstacleOf(tables: Tables, routes: PrefixIndex, prefix: Ipv4Prefix) {
-  const found = routes.overlap(prefix);
-  if (found === null) return null;
-  const { id, facts } = holderOf(routes.holderOf(found), tables.nodes);
-  const route = formatIpv4Prefix(found);
-  const what = found.length === 32 ? "address or route" : "route";
-  return {
-    text: `the ${what} ${route} of the host ${facts.hostname}`,
-    details: { node: id, route },
-  };
-}
-
-function holderOf<T>(id: Id | undefined, all: ReadonlyMap<Id, T>): T {
-  return present(all.get(present(id, "The holder of a prefix")), "The holder of a prefix");
 }

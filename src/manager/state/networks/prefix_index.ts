@@ -74,12 +74,15 @@ export class PrefixIndex {
     return lowest;
   }
 
+  /** The prefixes held, ascending. */
+  all(): Ipv4Prefix[] {
+    return this.#keys.map((key) => ({ start: Math.floor(key / 64), length: key % 64 }));
+  }
+
   /** The fewest prefixes that cover the same addresses, ascending. The prefixes held must be disjoint. */
   merged(): Ipv4Prefix[] {
     const merged: Ipv4Prefix[] = [];
-    for (const key of this.#keys) {
-      let start = Math.floor(key / 64);
-      let length = key % 64;
+    for (let { start, length } of this.all()) {
       for (let last = merged.at(-1); last?.length === length; last = merged.at(-1)) {
         const size = prefixSize(length);
         if (last.start + size !== start || last.start % (2 * size) !== 0) break;

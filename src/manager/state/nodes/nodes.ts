@@ -17,6 +17,7 @@ import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { nodesWithIngress } from "../networks/published_ports.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { requireOutsideRoutes } from "../routes/claims.ts";
 import type { Tables } from "../tables.ts";
 import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
@@ -55,6 +56,7 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
   }
   const addMember = newMember(tables, node, token.id);
   requireUsableSite(tables, node, "/node/site");
+  requireOutsideRoutes(tables, node, "/node/facts");
   return {
     commit: (revision) => {
       tables.putToken({ ...token, usesLeft: token.usesLeft - 1, revision });
@@ -157,6 +159,7 @@ export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partn
   else if (facts.vtepAddress !== node.facts.vtepAddress) {
     requireUsableVtep(tables, { ...facts, site: siteOf(node) }, "/facts/vtepAddress", [node]);
   }
+  for (const [node, facts] of changes) requireOutsideRoutes(tables, { ...node, facts }, "/facts");
   if (sameFacts(facts, node.facts)) return { value: { id } };
   return {
     commit: (revision) => {
@@ -188,6 +191,7 @@ export const updateNode: Decide<"node.update"> = (tables, body) => {
   const isMoved = place.site !== site;
   requireOwnPublicAddresses(tables, body, "/publicAddresses", [node]);
   if (isMoved) requireMovable(tables, node, siteOf(place));
+  requireOutsideRoutes(tables, { ...kept, ...place }, isMoved ? "/site" : "/publicAddresses");
   const { labels = node.labels, role = node.role, claimedLabels = claimedBefore } = body;
   const labelled = { labels, ...claimsOf(claimedLabels) };
   requireStillAllowed(tables, node, labelled);
@@ -224,13 +228,14 @@ export const removeNode: Decide<"node.remove"> = (tables, body) => {
   return {
     commit: (revision) => {
       noteDeparture(tables, node, body);
+      const subnets = isInSubnet(tables, node) || tables.routes.ofNode(node.id).length > 0;
       const { others, endpoints } = dropMember(tables, node, revision);
       return {
         value: { id: node.id, endpoints },
         touched: {
           nodes: others,
           removedNodes: [node.id],
-          subnets: isInSubnet(tables, node),
+          subnets,
           ...(node.role === "manager" ? { managers: true } : {}),
         },
       };

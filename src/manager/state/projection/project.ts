@@ -14,6 +14,7 @@ import {
   projectRetained,
   usableBootKey,
 } from "./project_keys.ts";
+import { projectRoutes } from "./project_routes.ts";
 import { projectSites, projectTransit } from "./project_sites.ts";
 import { projectSubnets } from "./project_subnets.ts";
 
@@ -54,8 +55,9 @@ export function project(
     ? ids
     : [...ids, tables.transit.id].sort();
   const networks = ids.map((networkId) => projectNetwork(tables, networkId));
-  const near = networks.filter(({ isFar }) => !isFar);
-  const far = networks.filter(({ isFar }) => isFar);
+  const near = networks.filter(({ isFar, isRouted }) => !isFar && !isRouted);
+  const far = networks.filter(({ isFar, isRouted }) => isFar && !isRouted);
+  const routed = networks.filter(({ isRouted }) => isRouted);
   const retained = projectRetained(tables, nodeId).map((network) => makePiece([network]));
   const installed = keyedIds.flatMap((networkId) => source.installed(networkId) ?? []);
   const ingress = projectIngress(tables, node, serving);
@@ -79,6 +81,7 @@ export function project(
     },
     networks: namePieces(near),
     ...(far.length > 0 && { farNetworks: namePieces(far) }),
+    ...(routed.length > 0 && { routedNetworks: namePieces(routed) }),
     published: tables.nodeIndex(nodeId).endpoints.ordered()
       .filter(({ ports }) => ports.length > 0)
       .map(({ id, ports }): PublishedPorts => ({ endpointId: id, ports })),
@@ -115,18 +118,29 @@ function projectNetwork(tables: Tables, networkId: Id): NetworkPiece {
 /** A list with this network alone, as its members see it. */
 function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
-  const { id, name, vni, subnet, internal, keys, unguardedNodes } = network;
+  const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes } = network;
   const index = tables.networkIndex(networkId);
   const nodes = hostsOn(tables, networkId);
   const vteps = new Map(nodes.map(({ id, facts }) => [id, facts.vtepAddress]));
   const shown = index.endpoints.ordered().map((
-    { id, name, aliases, ip, mac, nodeId },
+    { id, name, aliases, ip, mac, nodeId, isHost },
   ): ProjectedEndpoint => {
     const vtepAddress = present(vteps.get(nodeId), "The node of an endpoint");
-    return { id, name, aliases, ip, mac, nodeId, vtepAddress, ports: [] };
+    return {
+      id,
+      name,
+      aliases,
+      ip,
+      mac,
+      nodeId,
+      vtepAddress,
+      ports: [],
+      ...(isHost && { isHost }),
+    };
   });
   const endpoints = cutList(shown, ({ id }) => id);
   const encryption = keys === null ? null : projectEncryption(tables, networkId, keys);
+  const routes = projectRoutes(tables, networkId);
   const seen = {
     id,
     name,
@@ -140,7 +154,10 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     internal,
     encryption: encryption?.value ?? null,
     endpoints: namePieces(endpoints),
+    ...(routes.length > 0 && { routes: namePieces(routes) }),
+    ...(kubernetes !== undefined && { kubernetes }),
   };
-  const piece = makePiece([seen], [...endpoints, ...encryption?.pieces ?? []]);
-  return { ...piece, isFar: areInSeveralSites(nodes) };
+  const piece = makePiece([seen], [...endpoints, ...routes, ...encryption?.pieces ?? []]);
+  const isRouted = routes.length > 0 || kubernetes !== undefined;
+  return { ...piece, isFar: areInSeveralSites(nodes), isRouted };
 }

@@ -1,14 +1,15 @@
 import { makePiece, namePieces, type Piece } from "../../../base/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
-import { formatIpv4Prefix, prefixSize } from "../networks/prefix_index.ts";
+import { isLan, siteOf } from "../../../protocol/mod.ts";
+import { formatIpv4Prefix, type Ipv4Prefix, prefixSize } from "../networks/prefix_index.ts";
 import { addressesInSubnets } from "../nodes/host_routes.ts";
+import { ipv4Prefix } from "../routes/route_table.ts";
 import type { Tables } from "../tables.ts";
 
 /** The subnets within one prefix of this length are one piece. */
 const PIECE_PREFIX_LENGTH = 16;
 
 /**
- * What the nodes of a site learn about the subnets of all networks. It is made once for all of them.
+ * What the nodes of a site learn about the subnets, routes and ranges of all networks. It is made once for all of them.
  *
  * Subnets from the pool are adjacent, so thousands of them merge into a few prefixes. If people have scattered them,
  * a new network still changes only one piece.
@@ -20,15 +21,29 @@ export function projectSubnets(tables: Tables, site: string): Piece {
 }
 
 function makeSubnets(tables: Tables, site: string): Piece {
-  const groups = Map.groupBy(
-    tables.subnets.merged(),
-    ({ start }) => Math.floor(start / prefixSize(PIECE_PREFIX_LENGTH)),
+  const subnets = cutPrefixes(tables.subnets.merged());
+  const lans = cutPrefixes(
+    tables.routes.all().filter(isLan).map(({ prefix }) => ipv4Prefix(prefix))
+      .sort((left, right) => left.start - right.start),
   );
-  const pieces = [...groups.values()].map((prefixes) => makePiece(prefixes.map(formatIpv4Prefix)));
+  const serviceRanges = tables.serviceRanges.all().map(formatIpv4Prefix);
   // The address of a far worker means nothing here. That of a far manager may be the way to the leader.
   const members = [...tables.nodes.values()]
     .filter((node) => siteOf(node) === site || node.role === "manager")
     .flatMap((node) => addressesInSubnets(node, tables.subnets));
   const membersInSubnets = [...new Set(members)].sort();
-  return makePiece([{ subnets: namePieces(pieces), membersInSubnets }], pieces);
+  return makePiece([{
+    subnets: namePieces(subnets),
+    membersInSubnets,
+    ...(lans.length > 0 && { lans: namePieces(lans) }),
+    ...(serviceRanges.length > 0 && { serviceRanges }),
+  }], [...subnets, ...lans]);
+}
+
+function cutPrefixes(ascending: readonly Ipv4Prefix[]): Piece[] {
+  const groups = Map.groupBy(
+    ascending,
+    ({ start }) => Math.floor(start / prefixSize(PIECE_PREFIX_LENGTH)),
+  );
+  return [...groups.values()].map((prefixes) => makePiece(prefixes.map(formatIpv4Prefix)));
 }

@@ -8,6 +8,7 @@ import { event } from "../events/event_list.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
 import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
+import { savedRoute } from "../routes/checks.ts";
 import { Tables } from "../tables.ts";
 import { endpoint, head, network, node, operator, request, token } from "./snapshot_checks.ts";
 import {
@@ -35,7 +36,8 @@ export function encodeSnapshot(state: ClusterState): Bytes {
  */
 export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const { tables, requests } = internalsOf(state);
-  const snapshot: Head & Lists = {
+  const routes = tables.routes.all();
+  const snapshot: Head & Omit<Lists, "routes"> = {
     v: tables.level,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
@@ -45,6 +47,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     nodes: [...tables.nodes.values()],
     networks: [...tables.networks.values()],
     endpoints: [...tables.endpoints.values()],
+    ...(routes.length > 0 && { routes }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
@@ -107,7 +110,8 @@ export class SnapshotDecoder {
     this.#reader.finish();
     decoding(() => {
       for (const key of Object.keys(LISTS)) {
-        assert(this.#members.delete(key), `it has the list ${key}`);
+        // A snapshot below `Level.routes` must not have that list, so an empty one is left out.
+        assert(this.#members.delete(key) || key === "routes", `it has the list ${key}`);
       }
       restoreHead(this.#internals.tables, head(Object.fromEntries(this.#members), ""));
     });
@@ -142,6 +146,7 @@ const LISTS = {
   nodes: list(node, ({ tables }, one) => tables.putNode(newIn(tables.nodes, one))),
   networks: list(network, ({ tables }, one) => tables.putNetwork(newIn(tables.networks, one))),
   endpoints: list(endpoint, ({ tables }, one) => tables.addEndpoint(one)),
+  routes: list(savedRoute, ({ tables }, one) => tables.putRoute(one)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
   operators: list(

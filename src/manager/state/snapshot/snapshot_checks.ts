@@ -15,6 +15,7 @@ import { array, type Check, flag, integer, nullable, object, text } from "../che
 import type { RoundRobinState } from "../networks/round_robin.ts";
 import { subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
+import { kubernetesRanges } from "../routes/checks.ts";
 import { settings } from "../settings.ts";
 import type { Cluster } from "../tables.ts";
 import {
@@ -85,7 +86,7 @@ export const network: Check<Network> = object({
   createdAtMs: time,
   revision,
   internal: flag,
-}, {});
+}, { kubernetes: kubernetesRanges, nextPodPrefix: integer(0, 65535) });
 
 export const endpoint: Check<Endpoint> = object({
   id,
@@ -98,7 +99,7 @@ export const endpoint: Check<Endpoint> = object({
   revision,
   aliases,
   ports,
-}, {});
+}, { isHost: flag, hasPods: flag });
 
 export const token: Check<Token> = object({
   id,

@@ -1,0 +1,14 @@
+import { cutList, type Id, type Piece } from "../../../base/mod.ts";
+import type { ProjectedRoute } from "../../../model/mod.ts";
+import { endpointOfRoute } from "../routes/routes.ts";
+import type { Tables } from "../tables.ts";
+
+/** The routes of a network as its members see them. A node that comes or goes changes one or two pieces. */
+export function projectRoutes(tables: Tables, networkId: Id): readonly Piece[] {
+  const shown = tables.routes.ofNetwork(networkId).map((route): ProjectedRoute => {
+    const { prefix, keepsSource, isPods } = route;
+    const endpointId = endpointOfRoute(tables, route)?.id ?? null;
+    return { prefix, endpointId, ...(keepsSource && { keepsSource }), ...(isPods && { isPods }) };
+  });
+  return cutList(shown, ({ prefix }) => tables.routes.get(prefix)?.nodeId ?? "");
+}

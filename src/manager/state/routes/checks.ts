@@ -1,0 +1,31 @@
+/** The checks of routes and of Kubernetes' ranges that need no state. */
+import type { KubernetesRanges, NetworkRoute } from "../../../model/mod.ts";
+import { type Check, flag, nullable, object } from "../check.ts";
+import { subnet } from "../networks/subnet.ts";
+import { rejectValue } from "../rejected.ts";
+import { endpointName, id } from "../validate.ts";
+
+/** The prefix of a route. */
+export const routePrefix: Check<string> = (value, at) => {
+  if (value === "0.0.0.0/0") {
+    rejectValue(
+      at,
+      "A default route would lead the hosts' own packets into the network: name the subnets",
+    );
+  }
+  return subnet(8, 32)(value, at);
+};
+
+const fields = { networkId: id, prefix: routePrefix, nodeId: id, via: nullable(endpointName) };
+
+/** A route that a person asks for. Only `apply` makes those of pods. */
+export const newRoute: Check<Omit<NetworkRoute, "isPods">> = object(fields, { keepsSource: flag });
+
+/** A route in a snapshot. */
+export const savedRoute: Check<NetworkRoute> = object(fields, { keepsSource: flag, isPods: flag });
+
+/** The ranges of a pod network. The smallest pod range has four prefixes of 13 pods each. */
+export const kubernetesRanges: Check<KubernetesRanges> = object({
+  podRange: subnet(8, 26),
+  serviceRange: subnet(8, 30),
+}, {});

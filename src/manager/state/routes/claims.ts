@@ -1,0 +1,177 @@
+/**
+ * Keeps subnets, routes, pod ranges and service ranges apart from each other, from the pool and from hosts' addresses.
+ * Each rule holds whichever of the two comes second.
+ *
+ * A host may have an address in a route only if that is a LAN, and the address is not public. Then it is the routing host,
+ * or one of its site in a cluster with several. With one site, a LAN that has further hosts is the underlay.
+ */
+import { Cidr, hostOf, present } from "../../../base/mod.ts";
+import type { Network, NetworkRoute, Node } from "../../../model/mod.ts";
+import { isLan, scopeOf, siteOf } from "../../../protocol/mod.ts";
+import { formatIpv4Prefix, type Ipv4Prefix } from "../networks/prefix_index.ts";
+import { addressesOf } from "../nodes/host_routes.ts";
+import { reject } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { ipv4Prefix } from "./route_table.ts";
+
+/** A member, or a host that is about to be one. */
+type Placed = Pick<Node, "id" | "facts" | "site" | "publicAddresses">;
+
+/** A prefix that a network has. */
+interface Claim {
+  readonly kind: "subnet" | "route" | "pod range" | "service range";
+  readonly prefix: string;
+  readonly network: Network;
+}
+
+/** An IPv4 address of a host. */
+interface HostAddress {
+  readonly address: string;
+  readonly isPublic: boolean;
+}
+
+/** Checks that no network has any part of a prefix. @throws {Rejected} naming the one that has */
+export function requireUnclaimed(tables: Tables, prefix: string, field: string): void {
+  const claim = claimOn(tables, ipv4Prefix(prefix));
+  if (claim !== null) rejectOverlap(prefix, claim, field);
+}
+
+/** Checks that a route or a range leaves the pool to future networks. @throws {Rejected} when it does not */
+export function requireOutsidePool(tables: Tables, prefix: string, field: string): void {
+  const { addressPool } = tables.requireCluster().settings;
+  if (!overlap(prefix, addressPool)) return;
+  reject(
+    "subnet-taken",
+    `${prefix} overlaps the pool ${addressPool}, from which networks get their subnets: ` +
+      "choose a different one, or change the setting address-pool",
+    { field },
+  );
+}
+
+/** The reverse of {@linkcode requireOutsidePool}. @throws {Rejected} naming the route or the range */
+export function requirePoolFree(tables: Tables, pool: string, field: string): void {
+  for (const id of [...tables.networks.keys()].sort()) {
+    const network = present(tables.networks.get(id), "The network");
+    const ranges = [network.kubernetes?.podRange ?? [], network.kubernetes?.serviceRange ?? []];
+    const taken = [...ranges.flat(), ...tables.routes.ofNetwork(id).map(({ prefix }) => prefix)]
+      .find((prefix) => overlap(prefix, pool));
+    if (taken !== undefined) rejectOverlap(pool, claimOf(network, taken), field);
+  }
+}
+
+/**
+ * Checks that no member has an address in a prefix, but for those that may stand in a LAN.
+ *
+ * @param router the host whose own interface routes the prefix; null: it is no LAN
+ * @throws {Rejected} naming the member
+ */
+export function requireNoHostsIn(
+  tables: Tables,
+  prefix: string,
+  router: Placed | null,
+  field: string,
+): void {
+  for (const node of [...tables.nodes.values()].sort((left, right) => left.index - right.index)) {
+    const own = hostAddressesOf(node).find((own) =>
+      overlap(`${own.address}/32`, prefix) && !mayStandIn(tables, router, node, own)
+    );
+    if (own === undefined) continue;
+    const rule = router === null || own.isPublic
+      ? "choose a prefix without it"
+      : `in a LAN that ${router.facts.hostname} routes, further hosts may stand only if they are of its site, and the cluster has several`;
+    reject(
+      "subnet-in-use-on-host",
+      `${prefix} contains the ${
+        own.isPublic ? "public " : ""
+      }address ${own.address} of the host ${node.facts.hostname}: ${rule}`,
+      { field, details: { node: node.id, route: `${own.address}/32` } },
+    );
+  }
+}
+
+/**
+ * The reverse of {@linkcode requireNoHostsIn}, for a host that joins, or has new addresses or a new site. Other hosts would
+ * send to its address outside the network. An address that it keeps in its site is not checked again.
+ *
+ * @throws {Rejected} naming the route or the range
+ */
+export function requireOutsideRoutes(tables: Tables, node: Placed, field: string): void {
+  const before = tables.nodes.get(node.id);
+  const isMoved = before !== undefined && siteOf(before) !== siteOf(node);
+  const kept = before === undefined || isMoved ? [] : hostAddressesOf(before);
+  for (const own of hostAddressesOf(node)) {
+    if (kept.some((old) => old.address === own.address && old.isPublic === own.isPublic)) continue;
+    const claim = claimOn(tables, ipv4Prefix(`${own.address}/32`));
+    if (claim === null || claim.kind === "subnet") continue;
+    const route = claim.kind === "route" ? tables.routes.get(claim.prefix) : undefined;
+    if (route !== undefined && mayStandIn(tables, routerOf(tables, route), node, own)) continue;
+    const remedy = route === undefined
+      ? ""
+      : `, or remove the route: agent route rm ${claim.network.name} ${claim.prefix}`;
+    reject(
+      "address-taken",
+      `The address ${own.address} of ${node.facts.hostname} is in ${wordsOf(claim)}. ` +
+        `Give the host a different address${remedy}`,
+      { field, details: { network: claim.network.id, route: claim.prefix } },
+    );
+  }
+  if (!isMoved) return;
+  for (const { prefix } of tables.routes.ofNode(node.id).filter(isLan)) {
+    requireNoHostsIn(tables, prefix, node, field);
+  }
+}
+
+/** The host that routes a LAN; null for any other route. */
+export function routerOf(tables: Tables, route: NetworkRoute): Node | null {
+  return isLan(route) ? present(tables.nodes.get(route.nodeId), "The node of a route") : null;
+}
+
+/** Whether two prefixes have an address in common. */
+export function overlap(left: string, right: string): boolean {
+  return Cidr.parse(left).overlaps(Cidr.parse(right));
+}
+
+function mayStandIn(
+  tables: Tables,
+  router: Placed | null,
+  node: Placed,
+  own: HostAddress,
+): boolean {
+  if (router === null || own.isPublic) return false;
+  return node.id === router.id || (tables.sites.areSeveral && siteOf(node) === siteOf(router));
+}
+
+function hostAddressesOf(node: Placed): HostAddress[] {
+  const named = (node.publicAddresses ?? []).map(hostOf);
+  return [...named, ...addressesOf(node)].filter((address) => /^[0-9.]+$/.test(address)).map((
+    address,
+  ) => ({ address, isPublic: named.includes(address) || scopeOf(address) === "public" }));
+}
+
+function claimOn(tables: Tables, prefix: Ipv4Prefix): Claim | null {
+  for (const index of [tables.subnets, tables.serviceRanges]) {
+    const found = index.overlap(prefix);
+    if (found === null) continue;
+    const network = tables.networks.get(present(index.holderOf(found), "The holder of a prefix"));
+    return claimOf(present(network, "The holder of a prefix"), formatIpv4Prefix(found));
+  }
+  return null;
+}
+
+function claimOf(network: Network, prefix: string): Claim {
+  const { subnet, kubernetes } = network;
+  if (prefix === subnet) return { kind: "subnet", prefix, network };
+  if (prefix === kubernetes?.podRange) return { kind: "pod range", prefix, network };
+  return { kind: prefix === kubernetes?.serviceRange ? "service range" : "route", prefix, network };
+}
+
+function wordsOf({ kind, prefix, network }: Claim): string {
+  return `${kind === "subnet" ? "" : `the ${kind} `}${prefix} of the network ${network.name}`;
+}
+
+function rejectOverlap(prefix: string, claim: Claim, field: string): never {
+  reject("subnet-taken", `${prefix} overlaps ${wordsOf(claim)}: choose a different one`, {
+    field,
+    details: { network: claim.network.id },
+  });
+}

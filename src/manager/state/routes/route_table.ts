@@ -1,0 +1,71 @@
+import { Cidr, type Id } from "../../../base/mod.ts";
+import type { NetworkRoute } from "../../../model/mod.ts";
+import { type Ipv4Prefix, toIpv4Prefix } from "../networks/prefix_index.ts";
+
+/** Numbers of an IPv4 prefix in canonical text. */
+export function ipv4Prefix(text: string): Ipv4Prefix {
+  return toIpv4Prefix(Cidr.parse(text));
+}
+
+/** The routes of all networks. No two overlap, so a prefix identifies its route. */
+export class RouteTable {
+  readonly #byPrefix = new Map<string, NetworkRoute>();
+  /** By network and by node, each by its lowest address. */
+  readonly #byNetwork = new Map<Id, Map<number, NetworkRoute>>();
+  readonly #byNode = new Map<Id, Map<number, NetworkRoute>>();
+
+  /** Oldest first. */
+  all(): NetworkRoute[] {
+    return [...this.#byPrefix.values()];
+  }
+
+  get(prefix: string): NetworkRoute | undefined {
+    return this.#byPrefix.get(prefix);
+  }
+
+  /** Whether a network has any. */
+  hasAny(networkId: Id): boolean {
+    return this.#byNetwork.has(networkId);
+  }
+
+  /** Whether a route of a network begins at this address. */
+  beginsAt(networkId: Id, start: number): boolean {
+    return this.#byNetwork.get(networkId)?.has(start) === true;
+  }
+
+  /** Ascending. */
+  ofNetwork(networkId: Id): NetworkRoute[] {
+    return ascending(this.#byNetwork.get(networkId));
+  }
+
+  /** Ascending. */
+  ofNode(nodeId: Id): NetworkRoute[] {
+    return ascending(this.#byNode.get(nodeId));
+  }
+
+  /** Adds a route, or replaces one that has the same prefix, network and node. */
+  put(route: NetworkRoute): void {
+    this.#byPrefix.set(route.prefix, route);
+    const { start } = ipv4Prefix(route.prefix);
+    for (const [groups, id] of this.#groupsOf(route)) {
+      groups.set(id, (groups.get(id) ?? new Map()).set(start, route));
+    }
+  }
+
+  delete(route: NetworkRoute): void {
+    this.#byPrefix.delete(route.prefix);
+    const { start } = ipv4Prefix(route.prefix);
+    for (const [groups, id] of this.#groupsOf(route)) {
+      groups.get(id)?.delete(start);
+      if (groups.get(id)?.size === 0) groups.delete(id);
+    }
+  }
+
+  #groupsOf({ networkId, nodeId }: NetworkRoute) {
+    return [[this.#byNetwork, networkId], [this.#byNode, nodeId]] as const;
+  }
+}
+
+function ascending(routes: ReadonlyMap<number, NetworkRoute> = new Map()): NetworkRoute[] {
+  return [...routes].sort(([left], [right]) => left - right).map(([, route]) => route);
+}

@@ -1,0 +1,116 @@
+import { present } from "../../../base/mod.ts";
+import type { Endpoint, Network, NetworkRoute } from "../../../model/mod.ts";
+import { MAX_ROUTES } from "../../../protocol/mod.ts";
+import type { Decide } from "../decision.ts";
+import { requireKnownOn, ROUTES } from "../levels.ts";
+import { requireAllowed } from "../networks/allowed.ts";
+import { requireFreeOnHosts } from "../networks/free_subnets.ts";
+import { hostsOn } from "../nodes/sites.ts";
+import { reject, rejectValue } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { requireNoHostsIn, requireOutsidePool, requireUnclaimed, routerOf } from "./claims.ts";
+
+export const addRoute: Decide<"route.add"> = (tables, { keepsSource = false, ...body }) => {
+  const route: NetworkRoute = { ...body, ...(keepsSource && { keepsSource }) };
+  const network = findNetwork(tables, route);
+  const node = requireAllowed(tables, network, route.nodeId, "/nodeId");
+  if (keepsSource && route.via !== null) {
+    rejectValue(
+      "/keepsSource",
+      `Only a host's interface changes source addresses. The workload ${route.via} gets them as they are`,
+    );
+  }
+  const before = tables.routes.get(route.prefix);
+  if (before?.networkId === network.id && before.isPods !== true) {
+    requireSameEndpoint(tables, network, before, route);
+    if ((before.keepsSource ?? false) === keepsSource) return { value: before };
+  } else {
+    requireUnclaimed(tables, route.prefix, "/prefix");
+    requireOutsidePool(tables, route.prefix, "/prefix");
+    requireNoHostsIn(tables, route.prefix, routerOf(tables, route), "/prefix");
+    // Hosts are expected to have routes of their own to a LAN.
+    if (route.via !== null) requireFreeOnHosts(tables, route.prefix, "/prefix");
+    requireRoom(tables, network);
+    requireKnownOn([...new Set([node, ...hostsOn(tables, network.id)])], network, ROUTES);
+  }
+  return {
+    commit: () => {
+      tables.putRoute(route);
+      return { value: route, touched: { subnets: true } };
+    },
+  };
+};
+
+export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
+  const network = findNetwork(tables, body);
+  const route = tables.routes.get(body.prefix);
+  if (route?.networkId !== network.id) {
+    reject("not-found", `The network ${network.name} has no route ${body.prefix}`, {
+      field: "/prefix",
+    });
+  }
+  if (route.isPods === true && endpointOfRoute(tables, route) !== undefined) {
+    const hostname = hostnameOf(tables, route);
+    reject(
+      "in-use",
+      `The pods of ${hostname} have ${route.prefix}: run \`agent kubernetes disable\` there, or remove the node`,
+      { details: { node: route.nodeId } },
+    );
+  }
+  return {
+    commit: () => {
+      tables.deleteRoute(route);
+      return { value: route, touched: { subnets: true } };
+    },
+  };
+};
+
+/** The endpoint to which a route leads; undefined: there is none now, so it is closed. */
+export function endpointOfRoute(tables: Tables, route: NetworkRoute): Endpoint | undefined {
+  const { names, hosts } = tables.networkIndex(route.networkId);
+  if (route.via !== null) {
+    return names.called(route.via).find(({ nodeId, isHost }) => nodeId === route.nodeId && !isHost);
+  }
+  const host = hosts.get(route.nodeId);
+  return route.isPods === true && host?.hasPods !== true ? undefined : host;
+}
+
+function findNetwork(tables: Tables, { networkId }: Pick<NetworkRoute, "networkId">): Network {
+  const network = tables.networks.get(networkId);
+  if (network === undefined) {
+    reject("not-found", `There is no network ${networkId}`, { field: "/networkId" });
+  }
+  return network;
+}
+
+function requireSameEndpoint(
+  tables: Tables,
+  network: Network,
+  before: NetworkRoute,
+  { nodeId, via, prefix }: NetworkRoute,
+): void {
+  if (before.nodeId === nodeId && before.via === via) return;
+  reject(
+    "subnet-taken",
+    `${prefix} leads to ${before.via ?? "the host's interface"} on ${
+      hostnameOf(tables, before)
+    } already. ` +
+      `To change that, remove it first: agent route rm ${network.name} ${prefix}`,
+    { field: "/prefix", details: { network: network.id } },
+  );
+}
+
+function requireRoom(tables: Tables, network: Network): void {
+  const chosen = tables.routes.all().filter(({ isPods }) => isPods !== true);
+  const remedy = "remove some, or replace adjacent ones by a shorter prefix";
+  if (chosen.filter(({ networkId }) => networkId === network.id).length >= MAX_ROUTES.network) {
+    reject("routes-exhausted", `A network has at most ${MAX_ROUTES.network} routes: ${remedy}`);
+  }
+  if (chosen.length >= MAX_ROUTES.cluster) {
+    reject("routes-exhausted", `A cluster has at most ${MAX_ROUTES.cluster} routes: ${remedy}`);
+  }
+}
+
+function hostnameOf(tables: Tables, { nodeId }: NetworkRoute): string {
+  return present(tables.nodes.get(nodeId), "The node of a route").facts.hostname;
+}

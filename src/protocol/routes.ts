@@ -1,0 +1,26 @@
+/** The rules of routes and pod ranges that managers and clients must agree on. */
+import { Cidr } from "../base/mod.ts";
+import type { KubernetesRanges, NetworkRoute } from "../model/mod.ts";
+
+/** Maximum number of routes, without those of pods. Each is in every workload of its network, and closed on every host. */
+export const MAX_ROUTES = { network: 256, cluster: 4096 } as const;
+
+/** kubeadm's default for Services, and flannel's for pods. */
+export const DEFAULT_KUBERNETES_RANGES: KubernetesRanges = {
+  podRange: "10.244.0.0/16",
+  serviceRange: "10.96.0.0/12",
+};
+
+/** Whether a route leads to a LAN behind a host. */
+export function isLan({ via, isPods }: Pick<NetworkRoute, "via" | "isPods">): boolean {
+  return via === null && isPods !== true;
+}
+
+/** The prefixes into which a pod range is cut: each is a /24, or a quarter of a range that is smaller than a /22. */
+export function podPrefixesOf(
+  podRange: string,
+): { readonly length: number; readonly count: number } {
+  const { prefixLength } = Cidr.parse(podRange);
+  const length = Math.max(24, prefixLength + 2);
+  return { length, count: 2 ** (length - prefixLength) };
+}
