@@ -21,6 +21,7 @@ import { Renewal } from "./identity/renewal.ts";
 import { OwnPlace } from "./identity/own_place.ts";
 import { Checker } from "./leader/checker.ts";
 import { witness } from "./leader/witness.ts";
+import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
 import { LeaderRequests } from "./leader/leader_requests.ts";
 import { NewestProjection } from "./leader/newest_projection.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
@@ -45,6 +46,7 @@ export class HostAgent {
   readonly #identity: IdentityStore;
   readonly #contact: ManagerContact;
   readonly #requests: LeaderRequests;
+  readonly #joinable: JoinableNetworks;
   readonly #attachments: Attachments;
   readonly #reporter: Reporter;
   readonly #checker: Checker;
@@ -66,6 +68,10 @@ export class HostAgent {
     this.#contact = new ManagerContact(this.#identity, options);
     const { link } = this.#contact;
     this.#requests = new LeaderRequests(link, clock, random, options.ownLeader);
+    this.#joinable = new JoinableNetworks(
+      (signal) => this.#requests.joinableNetworks(this.record.nodeId, signal),
+      () => this.connected ? this.#reporter.networksDigest : null,
+    );
     this.#projection = new NewestProjection(clock);
     this.#reporter = new Reporter({
       link,
@@ -73,6 +79,7 @@ export class HostAgent {
       clock,
       logger,
       report: () => this.#condition.report(),
+      isChanged: () => this.#condition.isChanged(),
       peerCounts: options.peerCounts,
       plainRates: options.plainRates,
       onTaken: (report, reply) => this.#condition.answered(report, reply),
@@ -233,9 +240,12 @@ export class HostAgent {
     await this.#requests.renameEndpoint(endpointId, names, signal);
   }
 
-  /** Asks the leader for the networks that this host may join. @throws {HostError} */
-  joinableNetworks(signal: AbortSignal): Promise<readonly JoinableNetwork[]> {
-    return this.#requests.joinableNetworks(this.record.nodeId, signal);
+  /** The networks that this host may join. @throws {HostError} */
+  joinableNetworks(
+    signal: AbortSignal,
+    age: ListAge = "announced",
+  ): Promise<readonly JoinableNetwork[]> {
+    return this.#joinable.list(age, signal);
   }
 
   /** All attachments, ordered by id. */
@@ -356,6 +366,7 @@ export class HostAgent {
           clock,
           logger,
         }),
+      onReportWanted: () => void this.#reporter.send(),
       onDials: (header) => this.#contact.dialOrders.take(header),
       onConnected: (link) => {
         if (link !== "up") return;

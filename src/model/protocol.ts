@@ -247,9 +247,25 @@ export interface ReportReply {
   readonly wantsRates?: boolean | undefined;
   /** The format level of the cluster: the node sends nothing newer. Absent: 2. */
   readonly level?: number | undefined;
+  /** The time until the next report, if nothing changes. Absent: 3 s, and the leader takes no {@linkcode UnchangedReport}. */
+  readonly nextReportMs?: number | undefined;
+  /** Digest of the list of networks that the node may join. Absent: the node has to ask for the list to see a change. */
+  readonly networksDigest?: string | undefined;
 }
 
-/** `POST /v1/self/report`: a node's report to the leader, every few seconds and at each change. */
+/** `POST /v1/self/unchanged`: stands for a report that differs from an earlier one only in these fields. */
+export interface UnchangedReport {
+  /** Version of the format. */
+  readonly v: 1;
+  /** Number of the last whole report that the leader has taken. */
+  readonly since: number;
+  /** Number of this report. */
+  readonly number: number;
+  /** The host's wall clock. */
+  readonly nowMs: number;
+}
+
+/** `POST /v1/self/report`: a node's report to the leader, at its pace and at each change. */
 export interface NodeReport {
   /** Version of the format. */
   readonly v: 1;
@@ -304,6 +320,14 @@ export interface NodeReport {
 export interface StreamHeader {
   /** The leader's wall clock. */
   readonly stateTimeMs: number;
+}
+
+/** Header of a heartbeat. */
+export interface HeartbeatHeader extends StreamHeader {
+  /** The time until the next one. Absent: 2 s. */
+  readonly nextMs?: number;
+  /** True: the node should report now. */
+  readonly wantsReport?: boolean;
 }
 
 /** Header of a frame that orders a check. */

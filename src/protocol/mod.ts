@@ -75,5 +75,15 @@ export {
 } from "./sites.ts";
 export { DEFAULT_KUBERNETES_RANGES, isLan, MAX_ROUTES, podPrefixesOf } from "./routes.ts";
 export { ingressPeersOf } from "./ingress.ts";
+export { joinableDigest, joinableOf } from "./joinable.ts";
+export {
+  type HostPace,
+  isMetered,
+  METERED_LABEL,
+  namedTimeMs,
+  paceOf,
+  QUICK_PACE,
+  streamTimes,
+} from "./pace.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { Header, NOT_LEADING, StreamFrame } from "./wire.ts";

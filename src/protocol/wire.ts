@@ -5,7 +5,7 @@
 export const StreamFrame = {
   /** Header {@linkcode ProjectionHeader}; body: a part of the bytes from `encodeNews`. */
   projection: 1,
-  /** Header {@linkcode StreamHeader}; no body. Every two seconds: silence means a dead link. */
+  /** Header {@linkcode HeartbeatHeader}; no body. At the node's pace: silence means a dead link. */
   heartbeat: 2,
   /** Header {@linkcode CheckHeader}; no body. Sent once: a node that misses it does not take part. */
   check: 3,

@@ -23,6 +23,8 @@ export interface DockerHost {
   hasWayOut(networkId: Id): boolean;
   /** Asks the leader. */
   joinableNetworks(): Promise<readonly JoinableNetwork[]>;
+  /** The same list, for which the leader is asked only when it has announced a change. */
+  announcedNetworks(): Promise<readonly JoinableNetwork[]>;
   /** Has the leader replace the names of an endpoint. */
   rename(endpointId: Id, names: EndpointNames): Promise<void>;
 }

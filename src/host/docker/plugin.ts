@@ -59,6 +59,8 @@ export class DockerPlugin {
   /** The Docker networks that the last comparison has set out to delete. */
   #unwanted: readonly string[] = [];
   #mayHaveStranded = true;
+  /** Whether the next comparison must ask the leader, because a change may not be announced yet. */
+  #mustAsk = false;
 
   /** Answers dockerd from now on, whether or not a leader is known. */
   constructor(options: DockerPluginOptions, chosen: readonly string[]) {
@@ -94,6 +96,7 @@ export class DockerPlugin {
 
   /** Compares Docker's networks with the cluster's now. Never rejects: the status has what went wrong. */
   synchronize(): Promise<void> {
+    this.#mustAsk = true;
     return this.#tasks.networks.want();
   }
 
@@ -129,7 +132,9 @@ export class DockerPlugin {
 
   async #keepNetworks(): Promise<readonly string[]> {
     const { host, logger } = this.#options;
-    this.#joinable = await host.joinableNetworks();
+    const asking = this.#mustAsk ? host.joinableNetworks() : host.announcedNetworks();
+    this.#mustAsk = false;
+    this.#joinable = await asking;
     const plan = planNetworks(this.chosen, this.#joinable, await engine.networks());
     if (this.#tasks.networks.isClosed) return [];
     this.#unwanted = plan.deletions.map(({ Id }) => Id);

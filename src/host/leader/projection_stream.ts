@@ -65,6 +65,8 @@ export interface ProjectionStreamOptions {
   readonly onProbe?: (order: ProbeOrder) => void;
   /** The leader asks which managers this host reaches. The header is not checked yet. */
   readonly onDials?: (header: Frame["header"]) => void;
+  /** The leader wants a report now. */
+  readonly onReportWanted?: () => void;
   /** The stream is up, or is down. */
   readonly onConnected: (link: "up" | "down") => void;
   /**
@@ -274,6 +276,7 @@ export class ProjectionStream {
     if (order !== null) this.#options.onCheck(order);
     const probe = frame.kind === StreamFrame.probe ? probeOrderOf(frame.header) : null;
     if (probe !== null) this.#options.onProbe?.(probe);
+    if (frame.header.wantsReport === true) this.#options.onReportWanted?.();
     if (frame.kind === StreamFrame.dial) this.#options.onDials?.(frame.header);
     if (frame.kind !== StreamFrame.projection) return null;
     const received = assembly.add(frame);

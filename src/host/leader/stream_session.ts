@@ -7,9 +7,7 @@ import {
   plainDuration,
 } from "../../base/mod.ts";
 import type { DialStream } from "../../lib/tls/mod.ts";
-
-/** How long a stream may be silent before it counts as dead: a little more than three heartbeats. */
-const SILENCE_MS = 7_000;
+import { namedTimeMs, QUICK_PACE, StreamFrame, streamTimes } from "../../protocol/mod.ts";
 
 /** Reads one stream from a leader until it ends. */
 export class StreamSession {
@@ -18,6 +16,8 @@ export class StreamSession {
   readonly #stream: DialStream;
   readonly #clock: Clock;
   #cancelWatchdog: Cancel = () => {};
+  /** The time between two heartbeats, as the leader has last named it. */
+  #heartbeatMs = QUICK_PACE.heartbeatMs;
   #reason: string | null = null;
 
   /** Begins to read. After `close`, `onFrame` is no longer called. */
@@ -45,16 +45,26 @@ export class StreamSession {
       for (const frame of decoder.push(chunk)) {
         // The stream still delivers chunks that arrived before it was closed.
         if (this.#reason !== null) return;
+        if (frame.kind === StreamFrame.heartbeat) this.#follow(frame.header);
         this.#watch();
         onFrame(frame);
       }
     }
   }
 
+  #follow({ nextMs, wantsReport }: Frame["header"]): void {
+    const heartbeatMs = namedTimeMs(nextMs, QUICK_PACE.heartbeatMs);
+    // A request for a report comes between two regular heartbeats.
+    if (wantsReport === true || heartbeatMs === this.#heartbeatMs) return;
+    this.#heartbeatMs = heartbeatMs;
+    this.#stream.probeAfter(streamTimes(heartbeatMs).probeAfterMs);
+  }
+
   #watch(): void {
+    const { deadAfterMs } = streamTimes(this.#heartbeatMs);
     this.#cancelWatchdog();
-    this.#cancelWatchdog = this.#clock.schedule(SILENCE_MS, () => {
-      this.close(`Nothing came from the leader for ${plainDuration(SILENCE_MS)}`);
+    this.#cancelWatchdog = this.#clock.schedule(deadAfterMs, () => {
+      this.close(`Nothing came from the leader for ${plainDuration(deadAfterMs)}`);
     });
   }
 }

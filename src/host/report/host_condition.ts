@@ -20,7 +20,7 @@ import type { OverlayStatus } from "../ports.ts";
 import type { Attachments } from "../workloads/attachments.ts";
 import type { FaultSources } from "./fault_sources.ts";
 import { PathNews } from "./path_news.ts";
-import { reportOf } from "./report.ts";
+import { outlineOf, reportOf, type ReportParts } from "./report.ts";
 import type { Reporter } from "./reporter.ts";
 
 /** Faults with which a host is not ready, even if its kernel has all of the projection. */
@@ -31,6 +31,9 @@ const NOT_READY: readonly FaultCode[] = [
   "reports-refused",
   "no-boot-key",
 ];
+
+/** Minimum step of the wall clock that is reported at once. The machine may have slept, or been set back to a snapshot. */
+const CLOCK_STEP_MS = 2_000;
 
 interface Parts {
   readonly contact: ManagerContact;
@@ -59,6 +62,8 @@ export class HostCondition {
   #peerFaults: readonly PeerFault[] = [];
   /** What the leader has last objected to. */
   #objection: string | null = null;
+  /** Of the last report that the leader has taken: its outline, and how far the wall clock was from the monotonic one. */
+  #told = { outline: "", clockOffsetMs: 0 };
 
   constructor(options: HostAgentOptions, parts: Parts) {
     this.#options = options;
@@ -95,7 +100,26 @@ export class HostCondition {
 
   /** The next report to the leader. */
   report(): NodeReport {
-    const { overlay: { status }, bootKeys, ipsec, pathRevision, facts, addresses, clock } = this
+    const paths = this.#parts.level() >= Level.sites ? this.#pathNews.next() : {};
+    return { ...this.#describe(this.#options.bootKeys), ...paths };
+  }
+
+  /** Whether the leader should get a report before one is due. */
+  isChanged(): boolean {
+    // This uses up no number. Only numbers without gaps show a machine that was set back to a snapshot.
+    const nextReport = () => ({ number: 0, bootKey: null });
+    const draft = this.#describe({ pair: this.#options.bootKeys.pair, nextReport });
+    return draft.gone.length > 0 || outlineOf(draft) !== this.#told.outline ||
+      Math.abs(this.#clockOffsetMs() - this.#told.clockOffsetMs) > CLOCK_STEP_MS ||
+      (this.#parts.level() >= Level.sites && this.#pathNews.isChanged());
+  }
+
+  #clockOffsetMs(): number {
+    return this.#options.clock.nowMs() - this.#options.clock.monotonicMs();
+  }
+
+  #describe(bootKeys: ReportParts["bootKeys"]): NodeReport {
+    const { overlay: { status }, ipsec, pathRevision, facts, addresses, clock } = this
       .#options;
     const { stream, attachments, renewal, faultSources, level } = this.#parts;
     const report = reportOf({
@@ -110,8 +134,7 @@ export class HostCondition {
       pathRevision: pathRevision(),
       facts: facts(),
     });
-    const paths = level() >= Level.sites ? this.#pathNews.next() : {};
-    return { ...report, ...paths, nowMs: clock.nowMs(), credentials: renewal.credentials };
+    return { ...report, nowMs: clock.nowMs(), credentials: renewal.credentials };
   }
 
   /** The answer to a report may make the boot key usable or useless: the data plane must know both. */
@@ -127,6 +150,7 @@ export class HostCondition {
     const key = bootKeys.answered(report.number, reply);
     if (report.number > reply.seenBefore) {
       this.#isHeard = true;
+      this.#told = { outline: outlineOf(report), clockOffsetMs: this.#clockOffsetMs() };
       this.#pathNews.taken(report);
       this.#objection = reply.objection ?? null;
       this.#options.addresses.answered(report.facts, reply);

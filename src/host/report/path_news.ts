@@ -32,6 +32,12 @@ export class PathNews {
     return isDue || outlineOf(paths) !== this.#told ? { paths } : {};
   }
 
+  /** Whether a pair has a different way than the leader knows, or has become busy or idle. */
+  isChanged(): boolean {
+    const { paths } = this.next();
+    return paths !== undefined && outlineOf(paths) !== this.#told;
+  }
+
   /** The leader has taken this report. */
   taken({ paths }: Pick<NodeReport, "paths">): void {
     if (paths === undefined) return;

@@ -55,6 +55,44 @@ export function reportOf(parts: ReportParts): NodeReport {
   };
 }
 
+/**
+ * The part of a report of which the leader hears each change at once. Counters and the figures in faults change all the
+ * time, so they wait for the next report.
+ */
+export function outlineOf(report: NodeReport): string {
+  const {
+    received,
+    applied,
+    attached,
+    epochs,
+    unguarded,
+    pathRevision,
+    facts,
+    credentials,
+    ipsec,
+  } = report;
+  const faults = report.hostFaults?.map(({ code, subject }) => [code, subject]);
+  const refusals = [
+    ipsec?.unreadable ?? null,
+    ipsec?.refused.map(({ name, networkName, isRecent }) => [name, networkName, isRecent]) ?? [],
+    ipsec?.networks.flatMap(({ networkId, faulty }) => faulty.length > 0 ? [networkId] : []) ?? [],
+  ];
+  return JSON.stringify(
+    [
+      received,
+      applied,
+      attached,
+      epochs,
+      unguarded,
+      pathRevision,
+      facts,
+      credentials,
+      faults,
+      refusals,
+    ],
+  );
+}
+
 /** Null until the data plane has checked its SAs with the present boot key. */
 function epochsOf(
   { encryption, bootKey }: OverlayStatus,

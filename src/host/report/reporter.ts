@@ -6,17 +6,26 @@ import {
   messageOf,
   RepeatingTask,
 } from "../../base/mod.ts";
-import type { CredentialsOrder, HostRate, NodeReport, ReportReply } from "../../model/mod.ts";
-import { Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import type {
+  CredentialsOrder,
+  HostRate,
+  NodeReport,
+  ReportReply,
+  UnchangedReport,
+} from "../../model/mod.ts";
+import { Level, namedTimeMs, QUICK_PACE, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
 import type { OwnLeader } from "../ports.ts";
 import { type PeerCounts, RateMeter } from "./rate_meter.ts";
 
-/** How often to report. The leader must notice a dead host within 10 s. */
-const INTERVAL_MS = 3_000;
+/** How often to look for a change that no event announces. */
+const LOOK_MS = QUICK_PACE.reportMs;
+/** After a failure, the next try comes in this share of the usual time. So a busy leader gets no flood of them. */
+const RETRY_SHARE = 1 / 4;
 const SOON_MS = 250;
 const DEADLINE_MS = 5_000;
-const PATH = "/v1/self/report";
+const WHOLE_PATH = "/v1/self/report";
+const UNCHANGED_PATH = "/v1/self/unchanged";
 /** Statuses that say that a report itself is at fault. So the next one will be refused, too. */
 const INVALID = [400, 413, 422];
 
@@ -29,6 +38,8 @@ export interface ReporterOptions {
   readonly logger: Logger;
   /** Makes a report of the present state. Each try needs a new one, because each has its own number. */
   readonly report: () => NodeReport;
+  /** Whether the leader should get a report before one is due. */
+  readonly isChanged: () => boolean;
   /** The newest reading; asked for only while the leader wants rates. */
   readonly peerCounts: () => PeerCounts;
   /** The same for plain networks. */
@@ -37,23 +48,42 @@ export interface ReporterOptions {
   readonly onTaken: (report: NodeReport, reply: ReportReply) => void;
 }
 
-/** Reports this node's status to the leader: every few seconds, and soon after each change. */
+/** Reports this node's status to the leader: at the pace that the leader names, and soon after each change. */
 export class Reporter {
   readonly #options: ReporterOptions;
   readonly #reports: RepeatingTask;
+  readonly #looks: RepeatingTask;
+  /** The time until the next report, as the leader has last named it. */
+  #nextMs = QUICK_PACE.reportMs;
+  /** The last whole report, if the leader has taken it and knows unchanged ones. */
+  #whole: { readonly number: number; readonly content: string } | null = null;
+  #networksDigest: string | null = null;
   /** HTTP status of the last answer. */
   #status = 200;
   #meter: RateMeter | null = null;
   #refusal: string | null = null;
   #level = UNNAMED_LEVEL;
   #knowsLevel = false;
+  /** Whether the next report is so far off that a change must not wait for it. */
+  #isLooking = false;
 
   /** Nothing is sent before the first {@linkcode Reporter.send}. */
   constructor(options: ReporterOptions) {
     this.#options = options;
     this.#reports = new RepeatingTask(options.clock, async () => {
-      await this.#post();
-      this.#reports.later(INTERVAL_MS);
+      this.#isLooking = false;
+      const isTaken = await this.#post();
+      const waitMs = isTaken ? this.#nextMs : Math.max(LOOK_MS, this.#nextMs * RETRY_SHARE);
+      this.#reports.later(waitMs);
+      this.#isLooking = isTaken && waitMs > LOOK_MS;
+      if (this.#isLooking) this.#looks.later(LOOK_MS);
+    });
+    this.#looks = new RepeatingTask(options.clock, () => {
+      if (!this.#isLooking) return;
+      this.#looks.later(LOOK_MS);
+      // A rate needs two readings that are close together.
+      this.#rates();
+      if (options.isChanged()) void this.send();
     });
   }
 
@@ -65,6 +95,11 @@ export class Reporter {
   /** Whether a leader has answered a report of this process. */
   get knowsLevel(): boolean {
     return this.#knowsLevel;
+  }
+
+  /** Digest of the networks that this host may join, from the last answer; null: it had none. */
+  get networksDigest(): string | null {
+    return this.#networksDigest;
   }
 
   /** Why the leader has found the last report invalid, and the remedy; or null. */
@@ -88,6 +123,7 @@ export class Reporter {
   /** Sends nothing more. */
   close(): void {
     this.#reports.close();
+    this.#looks.close();
   }
 
   /** At a different level a report has different fields, so the next one is sent soon. */
@@ -106,28 +142,11 @@ export class Reporter {
     };
   }
 
-  /** Never rejects: the next report replaces one that was lost. */
-  async #post(): Promise<void> {
-    const { link, ownLeader, logger, onTaken } = this.#options;
+  /** Resolves with whether the leader has answered. Never rejects: the next report replaces one that was lost. */
+  async #post(): Promise<boolean> {
+    const { logger, onTaken } = this.#options;
     try {
-      const tries: NodeReport[] = [];
-      const request = {
-        method: "POST",
-        headers: { "content-type": "application/json" },
-        body: () => {
-          const report = this.#options.report();
-          tries.push(report);
-          return encodeUtf8(JSON.stringify({ ...report, ...this.#rates() } satisfies NodeReport));
-        },
-      } as const;
-      const answer = await link.request({ ...request, path: PATH, deadlineMs: DEADLINE_MS })
-        .catch(async (error) => {
-          // A leader that has lost its address cannot reach itself by network, but must get this report of
-          // it.
-          if (ownLeader === null) throw error;
-          const own = new Request(`http://agent${PATH}`, { ...request, body: request.body() });
-          return await ownLeader.fetch(own) ?? Promise.reject(error);
-        });
+      const { answer, report, form } = await this.#deliver();
       const { status } = answer;
       const isNews = status !== this.#status;
       this.#status = status;
@@ -137,22 +156,96 @@ export class Reporter {
       if (reason !== null) this.#level = UNNAMED_LEVEL;
       if (status !== 200) {
         logger[isNews ? "warn" : "debug"]("The leader did not accept a report", { status, reason });
-        return;
+        return false;
       }
-      const taken = tries.at(-1);
-      if (!this.#reports.isClosed && taken !== undefined) {
-        const reply = replyOf(await answer.json());
-        this.#meter = reply.wantsRates ? this.#meter ?? new RateMeter() : null;
-        this.#setLevel(reply.level ?? UNNAMED_LEVEL);
-        onTaken(taken, reply);
+      if (this.#reports.isClosed) return true;
+      const reply = replyOf(await answer.json());
+      if (reply.nextReportMs === undefined) this.#whole = null;
+      else if (form === "whole") {
+        this.#whole = { number: report.number, content: contentOf(report) };
       }
+      this.#nextMs = namedTimeMs(reply.nextReportMs, QUICK_PACE.reportMs);
+      this.#networksDigest = reply.networksDigest ?? null;
+      this.#meter = reply.wantsRates ? this.#meter ?? new RateMeter() : null;
+      this.#setLevel(reply.level ?? UNNAMED_LEVEL);
+      onTaken(report, reply);
+      return true;
     } catch (error) {
       this.#refusal = null;
       logger.debug("No leader has accepted a report", {
         reason: messageOf(error),
       });
+      return false;
     }
   }
+
+  /** Sends a few bytes if the leader has the same report already, and the whole report if not. */
+  async #deliver(): Promise<Delivery> {
+    const whole = this.#whole;
+    const first = this.#make();
+    if (whole?.content !== contentOf(first) || first.paths !== undefined) {
+      return await this.#request("whole", first, (report) => report);
+    }
+    const delivery = await this.#request(
+      "unchanged",
+      first,
+      ({ number, nowMs = 0 }) => ({ v: 1, since: whole.number, number, nowMs }),
+    );
+    // A different manager leads now.
+    if (delivery.answer.status !== 404) return delivery;
+    this.#whole = null;
+    return await this.#deliver();
+  }
+
+  #make(): NodeReport {
+    return { ...this.#options.report(), ...this.#rates() };
+  }
+
+  async #request(
+    form: Delivery["form"],
+    first: NodeReport,
+    bodyOf: (report: NodeReport) => NodeReport | UnchangedReport,
+  ): Promise<Delivery> {
+    const { link, ownLeader } = this.#options;
+    const path = form === "whole" ? WHOLE_PATH : UNCHANGED_PATH;
+    let report = first;
+    let tries = 0;
+    const request = {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: () => {
+        if (tries++ > 0) {
+          const next = this.#make();
+          // An unchanged report stays what it is. A change since the first try is in the next report.
+          report = form === "whole"
+            ? next
+            : { ...first, number: next.number, nowMs: next.nowMs ?? 0 };
+        }
+        return encodeUtf8(JSON.stringify(bodyOf(report)));
+      },
+    } as const;
+    const answer = await link.request({ ...request, path, deadlineMs: DEADLINE_MS })
+      .catch(async (error) => {
+        // A leader that has lost its address cannot reach itself by network, but must get this report of it.
+        if (ownLeader === null) throw error;
+        const own = new Request(`http://agent${path}`, { ...request, body: request.body() });
+        return await ownLeader.fetch(own) ?? Promise.reject(error);
+      });
+    return { answer, report, form };
+  }
+}
+
+/** A report that was sent, and its answer. */
+interface Delivery {
+  readonly form: "whole" | "unchanged";
+  /** The report of the last try. */
+  readonly report: NodeReport;
+  readonly answer: { readonly status: number; json(): unknown };
+}
+
+/** All of a report that an unchanged one does not repeat. Without paths, the leader keeps the earlier ones. */
+function contentOf(report: NodeReport): string {
+  return JSON.stringify({ ...report, number: 0, nowMs: 0, paths: undefined });
 }
 
 function refusalOf(problem: unknown): string {
@@ -185,6 +278,8 @@ function replyOf(value: unknown): ReportReply {
     wantsRates,
     level: typeof reply?.level === "number" ? reply.level : undefined,
     credentials: credentialsOf(reply?.credentials),
+    nextReportMs: typeof reply?.nextReportMs === "number" ? reply.nextReportMs : undefined,
+    networksDigest: typeof reply?.networksDigest === "string" ? reply.networksDigest : undefined,
   };
 }
 

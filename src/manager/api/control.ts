@@ -31,8 +31,10 @@ import type {
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
+  UnchangedReport,
   WriteRequest,
 } from "../../model/mod.ts";
+import type { HostPace } from "../../protocol/mod.ts";
 import type { CaReply, PathsView, TrafficView } from "../../protocol/schema/mod.ts";
 import type { ClusterState } from "../state/mod.ts";
 
@@ -109,6 +111,8 @@ export interface LeaderControl {
    * resolves, these endpoints are deleted.
    */
   report(nodeId: Id, report: NodeReport): Promise<ReportReply>;
+  /** The same for a report that repeats an earlier one. Rejects with `not-found` if this leader does not have that one. */
+  reportUnchanged(nodeId: Id, report: UnchangedReport): Promise<ReportReply>;
   /**
    * The node stream: frames with projections. It ends when `signal` aborts (the client has disconnected), when a
    * newer stream of that node replaces it, or when this manager no longer leads.
@@ -124,6 +128,8 @@ export interface View {
   liveness(nodeId: Id): Liveness;
   /** For how long the leader has heard a node, or not. */
   contact(nodeId: Id): NodeContact;
+  /** How often the leader expects to hear a node. */
+  pace(nodeId: Id): HostPace;
   /** Reports of the nodes that hold an encrypted network's keys, ordered by node; none for other networks. */
   members(networkId: Id): readonly MemberReport[];
   /** The newest check of a network, running or finished; null when there was none since this leader was elected. */

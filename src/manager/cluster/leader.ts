@@ -32,9 +32,10 @@ import type {
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
+  UnchangedReport,
   WriteRequest,
 } from "../../model/mod.ts";
-import { faultIf, sameAddresses } from "../../protocol/mod.ts";
+import { faultIf, Level, sameAddresses } from "../../protocol/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
 import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
@@ -58,8 +59,10 @@ import { requireNoVote } from "./managers/role_changes.ts";
 import { Voters } from "./managers/voters.ts";
 import { Copies } from "./nodes/copies.ts";
 import { IncarnationCheck } from "./nodes/incarnation_check.ts";
+import { NetworkLists } from "./nodes/network_lists.ts";
 import { NodeReports } from "./nodes/node_reports.ts";
 import { NodeStreams } from "./nodes/node_streams.ts";
+import { Paces } from "./nodes/paces.ts";
 import { Presence } from "./nodes/presence.ts";
 import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
 import { AbsentEndpoints } from "./nodes/absent_endpoints.ts";
@@ -86,6 +89,8 @@ export class Leader implements LeaderControl {
   readonly #log: LeaderLog;
   readonly #incarnations: IncarnationCheck;
   readonly #copies: Copies;
+  readonly #paces: Paces;
+  readonly #networkLists: NetworkLists;
   readonly #presence: Presence;
   readonly #traffic: TrafficWatch;
   readonly #timekeeper: Timekeeper;
@@ -113,7 +118,10 @@ export class Leader implements LeaderControl {
     this.#voters = new Voters(options);
     const log = new LeaderLog({ ...options, voters: this.#voters });
     this.#log = log;
-    this.#presence = new Presence(clock, state().nodes.keys());
+    this.#paces = new Paces(clock, state);
+    const paceOf = (nodeId: Id) => this.#paces.of(nodeId);
+    this.#networkLists = new NetworkLists(state);
+    this.#presence = new Presence(clock, state().nodes.keys(), paceOf);
     this.#traffic = new TrafficWatch(clock);
     this.#timekeeper = new Timekeeper({
       ...options,
@@ -135,6 +143,7 @@ export class Leader implements LeaderControl {
     this.#streams = new NodeStreams({
       clock,
       state,
+      paceOf,
       stateTimeMs: () => log.stateTimeMs(),
       installed: () => this.#keys.installed,
       serving: () => this.#serving.ids,
@@ -146,6 +155,8 @@ export class Leader implements LeaderControl {
     this.#copies = new Copies({
       ...options,
       isConnected,
+      paceOf,
+      askForReport: (nodeId) => this.#streams.askForReport(nodeId),
       onReplaced: (nodeId) => this.#streams.drop(nodeId),
     });
     this.#keys = new EncryptionKeys(log, (nodeIds) => this.#streams.refresh(nodeIds), options);
@@ -219,6 +230,7 @@ export class Leader implements LeaderControl {
         };
       },
       contact: (nodeId) => this.#presence.contactOf(nodeId),
+      pace: (nodeId) => this.#paces.of(nodeId),
       members: (networkId) =>
         this.#keys.members(networkId).map((member) => ({
           ...member,
@@ -324,7 +336,19 @@ export class Leader implements LeaderControl {
     return this.#streams.open(nodeId, signal);
   }
 
-  async report(nodeId: Id, report: NodeReport): Promise<ReportReply> {
+  report(nodeId: Id, report: NodeReport): Promise<ReportReply> {
+    return this.#takeReport(nodeId, report, "whole");
+  }
+
+  async reportUnchanged(nodeId: Id, report: UnchangedReport): Promise<ReportReply> {
+    return await this.#takeReport(nodeId, this.#reports.expand(nodeId, report), "unchanged");
+  }
+
+  async #takeReport(
+    nodeId: Id,
+    report: NodeReport,
+    form: "whole" | "unchanged",
+  ): Promise<ReportReply> {
     // A deposed leader that has not noticed may not know an endpoint yet, and would call it deleted.
     if (report.gone.length > 0) await this.#log.read();
     const node = this.#member(nodeId);
@@ -336,17 +360,21 @@ export class Leader implements LeaderControl {
     // The report is late, or from a copy of the machine: it does not describe the node.
     if (report.number <= seenBefore) return reply;
     if (this.#presence.record(nodeId, report) === "changed") this.#schedule.changed(nodeId);
+    if (form === "whole") this.#reports.keep(nodeId, report);
+    const nextReportMs = this.#paces.name(node, report.facts);
     void this.#timekeeper.look();
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
     await this.#keys.take(nodeId, report);
-    this.#traffic.take(nodeId, report);
+    this.#traffic.take(nodeId, report, this.#paces.of(nodeId));
     const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
     const objection = this.#reports.refusalOf(nodeId) ?? this.#copies.faultOf(nodeId);
     const { facts } = this.#log.state.nodes.get(nodeId) ?? node;
     return {
       ...reply,
+      ...(level >= Level.scale &&
+        { nextReportMs, networksDigest: this.#networkLists.digestFor(node) }),
       ...(objection !== null && { objection }),
       ...(!sameAddresses(facts, report.facts) && { keepsOldAddresses: true }),
       ...(credentials && { credentials }),
@@ -368,6 +396,7 @@ export class Leader implements LeaderControl {
       for (const nodeId of changed.removedNodes) {
         this.#streams.drop(nodeId);
         this.#presence.forget(nodeId);
+        this.#paces.forget(nodeId);
         this.#reports.forget(nodeId);
         this.#copies.forget(nodeId);
         this.#renewals.forget(nodeId);

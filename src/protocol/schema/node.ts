@@ -16,6 +16,7 @@ import type {
   ReportedIpsec,
   ReportedRefusal,
   ReportReply,
+  UnchangedReport,
   UnguardedNetworks,
 } from "../../model/mod.ts";
 import {
@@ -427,4 +428,13 @@ export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   keepsOldAddresses: z.boolean().optional(),
   wantsRates: z.boolean().optional(),
   level: wholeNumber.optional(),
+  nextReportMs: wholeNumber.optional(),
+  networksDigest: digest.optional(),
+});
+
+export const unchangedReport: z.ZodType<UnchangedReport> = modelShape("UnchangedReport", {
+  v: z.literal(1),
+  since: wholeNumber,
+  number: wholeNumber,
+  nowMs: wholeNumber,
 });

@@ -41,7 +41,8 @@ export function streamAnswer(
   message.on("error", (cause) => finish(closedError(address, cause)));
   message.on("close", () => finish(closedError(address)));
   if (message.destroyed) finish(closedError(address));
-  return { ...head, chunks, close: () => finish(null) };
+  const probeAfter = (silenceMs: number) => void message.socket?.setKeepAlive(true, silenceMs);
+  return { ...head, chunks, probeAfter, close: () => finish(null) };
 }
 
 function readBody(

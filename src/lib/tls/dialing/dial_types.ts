@@ -105,6 +105,8 @@ export interface DialStream {
    * {@linkcode DialStream.close}, and throws {@linkcode TlsDialError} when the connection breaks.
    */
   readonly chunks: AsyncIterable<Bytes>;
+  /** Sets how long the connection may be silent before the kernel probes it; at first 3 s. */
+  probeAfter(silenceMs: number): void;
   /** Ends the connection. */
   close(): void;
 }

@@ -39,9 +39,9 @@ import {
 const DEFAULT_TIMEOUT_MS = 10_000;
 /**
  * How long an unused connection stays open. The listener waits longer, so that it does not end a connection
- * just when it is used again.
+ * just when it is used again. A host at the slowest pace reports before that.
  */
-const IDLE_TIMEOUT_MS = 30_000;
+const IDLE_TIMEOUT_MS = 45_000;
 
 /** Makes requests to managers of one cluster. */
 export class Dialer {

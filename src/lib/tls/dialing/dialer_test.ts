@@ -280,7 +280,7 @@ test("an unused connection ends", async () => {
   const ask = async () => (await dialer.request({ address: listener.address, ...GET_X })).text();
   const [first, second] = [await ask(), await ask()];
   assert.equal(first.slice(0, -1), second.slice(0, -1));
-  hand.pass(30_000);
+  hand.pass(45_000);
   assert.notEqual((await ask()).slice(0, -1), second.slice(0, -1));
   dialer.closeAll();
   await listener.close();

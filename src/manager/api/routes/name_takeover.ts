@@ -8,27 +8,27 @@ import { ApiProblem } from "../../../protocol/http/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
 
-/** How long a host is silent before its names can be taken. An agent restarts or is upgraded in a few seconds. */
-export const TAKEOVER_MS = 30_000;
-/**
- * How long a host has to report again after its own silence, before it takes a name. If the leader was cut off, all hosts
- * were silent, and the first to come back must not take the names of the others.
- */
-export const RETURN_MS = 10_000;
-
 type Claim = Pick<NewEndpoint, "id" | "networkId" | "nodeId" | "aliases"> & {
   readonly name?: string | null;
 };
 
-/** The part of a command that lets these claims take names. It is empty unless a silent host has one of them. */
+/**
+ * The part of a command that lets these claims take names. It is empty unless a silent host has one of them.
+ *
+ * If the leader was cut off, all hosts were silent, and the first to come back must not take the names of the others. So
+ * a host takes a name only when it has been back for so long that the holder would have reported, too.
+ */
 export function findSilentNodes(view: View, claims: readonly Claim[]): SilentNodes {
   if (view.state.level < Level.names) return {};
-  if (claims.some(({ nodeId }) => view.contact(nodeId).heardForMs < RETURN_MS)) return {};
+  const backForMs = Math.min(...claims.map(({ nodeId }) => view.contact(nodeId).heardForMs));
   const holders = claims.flatMap(({ name = null, aliases = [], ...claim }) =>
     view.state.nameHolders({ ...claim, name, aliases })
   );
   const silentNodes = [...new Set(holders.map(({ nodeId }) => nodeId))]
-    .filter((nodeId) => view.contact(nodeId).silentForMs >= TAKEOVER_MS);
+    .filter((nodeId) => {
+      const { patienceMs, silenceMs } = view.pace(nodeId);
+      return view.contact(nodeId).silentForMs >= patienceMs && backForMs >= silenceMs;
+    });
   return silentNodes.length === 0 ? {} : { silentNodes };
 }
 
@@ -53,7 +53,8 @@ function remedyForSilent(
   const { silentForMs } = view.contact(nodeId);
   const passes = code === "name-taken" && view.state.level >= Level.names &&
     !silentNodes.includes(nodeId);
-  const waitMs = silentForMs < TAKEOVER_MS ? TAKEOVER_MS - silentForMs : RETURN_MS;
+  const { patienceMs, silenceMs } = view.pace(nodeId);
+  const waitMs = silentForMs < patienceMs ? patienceMs - silentForMs : silenceMs;
   return `Its host has been silent for ${plainDuration(silentForMs)}. ` +
     (passes ? `Try again in ${plainDuration(waitMs)}, or run` : "If that host is gone, run") +
     ` \`agent endpoint rm ${id}\` on a manager`;

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import type { Id, JsonObject } from "../../../base/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { TestClient } from "../testing/client.ts";
-import { RETURN_MS, TAKEOVER_MS } from "./name_takeover.ts";
+
+const [TAKEOVER_MS, RETURN_MS] = [30_000, 10_000];
 
 /** The worker host3 has `old` on the network `shop`. The worker host2 asks. */
 async function setUp(old: JsonObject, level: number = Level.names) {

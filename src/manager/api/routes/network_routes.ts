@@ -6,7 +6,7 @@ import {
   checkBody,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { DEFAULT_KUBERNETES_RANGES } from "../../../protocol/mod.ts";
+import { DEFAULT_KUBERNETES_RANGES, joinableOf } from "../../../protocol/mod.ts";
 import type {
   AllowedNodesRequest,
   NetworkRequest,
@@ -125,10 +125,7 @@ const listJoinableNetworks = clusterRoute({
     assertOwn(call.context.principal, node.id, "list the networks");
     const networks = [...view.state.networks.values()]
       .filter(({ allowedNodes }) => isAllowed(allowedNodes, node));
-    const shown = ({ id, name, subnet, internal, keys }: Network) => (
-      { id, name, subnet, internal, encrypted: keys !== null }
-    );
-    return { body: pageOf(networks, call.query, shown) };
+    return { body: pageOf(networks, call.query, joinableOf) };
   },
 });
 

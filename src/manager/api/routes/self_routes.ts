@@ -9,6 +9,7 @@ import {
   nodeReport,
   probeReport,
   reportReply,
+  unchangedReport,
 } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
@@ -58,6 +59,24 @@ const report = clusterRoute({
   reply: reportReply,
   handle: async ({ context, body }) => ({
     body: await context.control.leader().report(nodeOf(context.principal).id, body),
+  }),
+});
+
+const unchanged = clusterRoute({
+  method: "POST",
+  path: "/v1/self/unchanged",
+  operationId: "reportUnchanged",
+  repeats: "by-content",
+  summary: "The calling node is as in its last report; 404 if the leader does not have that one",
+  access: "node",
+  status: 200,
+  audit: "never",
+  problems: ["not-found"],
+  body: unchangedReport,
+  query: noQuery,
+  reply: reportReply,
+  handle: async ({ context, body }) => ({
+    body: await context.control.leader().reportUnchanged(nodeOf(context.principal).id, body),
   }),
 });
 
@@ -140,6 +159,7 @@ const certify = clusterRoute({
 export const selfRoutes: readonly Route<ClusterContext>[] = [
   openStream,
   report,
+  unchanged,
   check,
   probe,
   dials,

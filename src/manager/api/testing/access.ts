@@ -56,6 +56,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /metrics": READ,
   "GET /v1/self/projection": "worker manager",
   "POST /v1/self/report": "worker manager",
+  "POST /v1/self/unchanged": "worker manager",
   "POST /v1/self/probe": "worker manager",
   "POST /v1/self/dials": "worker manager",
   "POST /v1/self/check": "worker manager",
@@ -135,6 +136,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
       pathRevision: 1,
       facts: { ...factsOf("host2", 2) },
     },
+    "POST /v1/self/unchanged": { v: 1, since: 1, number: 2, nowMs: 0 },
     "POST /v1/self/check": {
       v: 1,
       networkId: "wwwwwwwwwwwwwwwwwwwwwwwwwe",

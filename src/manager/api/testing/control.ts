@@ -37,7 +37,12 @@ import type {
   TokenWriteRequest,
   WriteRequest,
 } from "../../../model/mod.ts";
-import { DEFAULT_SETTINGS, reportedFaults } from "../../../protocol/mod.ts";
+import {
+  DEFAULT_SETTINGS,
+  type HostPace,
+  QUICK_PACE,
+  reportedFaults,
+} from "../../../protocol/mod.ts";
 import type { CaReply } from "../../../protocol/schema/mod.ts";
 import { ClusterState, valueOf, versionAt } from "../../state/mod.ts";
 import type { Control, LeaderControl, View } from "../control.ts";
@@ -60,6 +65,7 @@ export class TestControl implements Control, LeaderControl {
   readonly state: ClusterState = ClusterState.empty();
   readonly written: WriteRequest[] = [];
   readonly alive = new Map<Id, Liveness>();
+  readonly paces = new Map<Id, HostPace>();
   readonly contacts: Map<Id, NodeContact> = new Map();
   readonly memberReports = new Map<Id, readonly MemberReport[]>();
   /** Incarnations that callers have sent. */
@@ -179,6 +185,7 @@ export class TestControl implements Control, LeaderControl {
       paths: () => ({ items: [], total: 0 }),
       traffic: () => ({ items: [], plainNetworks: [] }),
       faultsOfNode: () => [],
+      pace: (nodeId) => this.paces.get(nodeId) ?? QUICK_PACE,
       contact: (nodeId) => this.contacts.get(nodeId) ?? { silentForMs: 0, heardForMs: Infinity },
     };
   }
@@ -301,6 +308,11 @@ export class TestControl implements Control, LeaderControl {
       unguarded: report.unguarded,
       attached: new Set(report.attached),
     });
+    return { v: 1, stateTimeMs: this.stateTimeMs(), seenBefore: 0, faults: [] };
+  }
+
+  async reportUnchanged(): Promise<ReportReply> {
+    await this.#lead();
     return { v: 1, stateTimeMs: this.stateTimeMs(), seenBefore: 0, faults: [] };
   }
 

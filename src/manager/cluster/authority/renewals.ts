@@ -21,6 +21,8 @@ export class Renewals {
   /** The nodes that have had their turn, with the monotonic time at which each first reported its new key. */
   readonly #renewedAtMs = new Map<Id, number | null>();
   #batch = { endMs: -Infinity, size: 0 };
+  /** Each report is compared with the digest. */
+  #roots: { readonly roots: readonly string[]; readonly digest: string } | null = null;
 
   constructor(log: LeaderLog, clock: Clock) {
     this.#log = log;
@@ -43,9 +45,10 @@ export class Renewals {
     }
     const renew = due.length > 0 && !hasRenewed && this.#takeTurn(node);
     const { roots } = this.#log.state.authority;
-    return renew || rootsDigest !== digestOfRoots(roots.map(decodeBase64url))
-      ? { roots, renew }
-      : null;
+    if (this.#roots?.roots !== roots) {
+      this.#roots = { roots, digest: digestOfRoots(roots.map(decodeBase64url)) };
+    }
+    return renew || rootsDigest !== this.#roots.digest ? { roots, renew } : null;
   }
 
   /** The node has renewed, or is no longer a member. */

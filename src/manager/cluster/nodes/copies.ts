@@ -1,11 +1,12 @@
 import { type Clock, hostOf, type Id, type Logger, plainDuration } from "../../../base/mod.ts";
 import type { MachineChange, Node } from "../../../model/mod.ts";
+import { type HostPace, QUICK_PACE } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { UnavailableError } from "../unavailable_error.ts";
 
-/** How long a machine may be silent before it is taken to be off: a node reports every three seconds. */
-const SILENCE_MS = 10_000;
+/** How long a machine that should report now may be silent before it is taken to be off. */
+const SILENCE_MS = QUICK_PACE.silenceMs;
 /** How long it may be silent if the caller has the node's own interface: that is very likely the same machine. */
 const MOVED_SILENCE_MS = 5_000;
 /** How long requests of an earlier boot may arrive after the first one of the next boot. */
@@ -26,6 +27,8 @@ interface Machine {
   change: MachineChange | null;
   readonly firstHeardMs: number;
   heardMs: number;
+  /** When it was first asked for a report since it was heard; null: it was not. */
+  askedMs: number | null;
   isCopy: boolean;
 }
 
@@ -43,6 +46,10 @@ export interface CopiesOptions {
   readonly logger: Logger;
   /** Whether the node has a stream to this leader. */
   readonly isConnected: (nodeId: Id) => boolean;
+  /** The pace of a node. */
+  readonly paceOf: (nodeId: Id) => HostPace;
+  /** Asks the machine that has the node's stream to report now. */
+  readonly askForReport: (nodeId: Id) => void;
   /** A different machine is the node from now on: the earlier one's connections have to end. */
   readonly onReplaced: (nodeId: Id) => void;
 }
@@ -60,6 +67,8 @@ export interface CopiesOptions {
  * Behind a NAT no machine is at home, and a copy may call from the same address as the node. Only boot ids and what the
  * machines say of themselves tell them apart. A host that roams counts as a different machine until its move is confirmed:
  * it may be a copy with the node's memory.
+ *
+ * At a slow pace silence proves little, so the node is asked for a report as soon as a different machine calls.
  *
  * A machine that calls itself `foreign` is never the node, whatever its boot id, and however long the node is off.
  */
@@ -95,7 +104,9 @@ export class Copies {
     const silenceMs = change === "moved" ? MOVED_SILENCE_MS : SILENCE_MS;
     const machines = this.#nodes.get(nodeId);
     // It may be a copy with the node's boot id, so it must not even count as heard.
-    if (change === "lost" && this.#isHeardElsewhere(machines, hostOf(peer))) throw tooSoon(node);
+    if (change === "lost" && this.#isHeardElsewhere(nodeId, machines, hostOf(peer))) {
+      throw tooSoon(node);
+    }
     if (moveId === null && change !== "lost" && machines?.current.bootId.startsWith(`${bootId} `)) {
       machines.current.bootId = bootId;
     }
@@ -132,12 +143,28 @@ export class Copies {
     this.#foreign.delete(nodeId);
   }
 
-  #isHeardElsewhere(machines: Machines | undefined, address: string): boolean {
+  #isHeardElsewhere(nodeId: Id, machines: Machines | undefined, address: string): boolean {
     const current = machines?.current;
     const isSame = current?.address === address && (current.isAtHome || current.change === "lost");
-    return !isSame &&
-      this.#options.clock.monotonicMs() - (current?.heardMs ?? this.#beganMs) <
-        MOVED_SILENCE_MS;
+    return !isSame && !this.#isOff(nodeId, current, MOVED_SILENCE_MS);
+  }
+
+  /**
+   * Whether the node's machine has been silent for `silenceMs` since it was asked for a report, or for as long beyond its
+   * pace. If not, it is asked now.
+   *
+   * @param current undefined: this leader has not heard it
+   */
+  #isOff(nodeId: Id, current: Machine | undefined, silenceMs: number): boolean {
+    const { clock, paceOf, askForReport } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const dueMs = (current?.heardMs ?? this.#beganMs) + paceOf(nodeId).reportMs -
+      QUICK_PACE.reportMs;
+    if (nowMs - Math.min(dueMs, current?.askedMs ?? Infinity) >= silenceMs) return true;
+    if (current === undefined) return false;
+    current.askedMs ??= nowMs;
+    askForReport(nodeId);
+    return false;
   }
 
   #refuseForeign(node: Node, address: string): RejectedError {
@@ -151,7 +178,10 @@ export class Copies {
 
   #describeForeign(node: Node, foreign: Pick<Machine, "address" | "heardMs">): string {
     const current = this.#nodes.get(node.id)?.current;
-    if (current !== undefined && foreign.heardMs - current.heardMs < SILENCE_MS) {
+    if (
+      current !== undefined &&
+      foreign.heardMs - current.heardMs < this.#options.paceOf(node.id).silenceMs
+    ) {
       return describe(node, current, foreign);
     }
     const { hostname } = node.facts;
@@ -176,15 +206,15 @@ export class Copies {
     const known = machines?.current.bootId === bootId
       ? machines.current
       : machines?.refused.get(bootId);
-    const news = { address, isAtHome, change, heardMs: nowMs };
+    const news = { address, isAtHome, change, heardMs: nowMs, askedMs: null };
     if (known !== undefined) return Object.assign(known, news);
     return { bootId, firstHeardMs: nowMs, isCopy: false, ...news };
   }
 
   /** A new leader has not heard any node yet. It knows the node's boot id and addresses from the state. */
-  #mayBegin({ bootKey }: Node, { bootId, isAtHome, heardMs }: Machine, silenceMs: number): boolean {
+  #mayBegin({ id, bootKey }: Node, { bootId, isAtHome }: Machine, silenceMs: number): boolean {
     return bootKey === null || bootKey.bootId === bootId || isAtHome ||
-      heardMs - this.#beganMs >= silenceMs;
+      this.#isOff(id, undefined, silenceMs);
   }
 
   /** @throws when the caller is refused */
@@ -197,7 +227,7 @@ export class Copies {
       !isConnected(node.id);
     const isSilent = caller.isCopy
       ? silentMs >= COPY_PATIENCE_MS
-      : silentMs >= silenceMs || isReboot;
+      : isReboot || this.#isOff(node.id, current, silenceMs);
     if (isSilent || (caller.isAtHome && !current.isAtHome)) {
       refused.delete(caller.bootId);
       machines.current = Object.assign(caller, { isCopy: false });

@@ -3,6 +3,7 @@ import type { Id } from "../../../base/mod.ts";
 import { HandClock } from "../../../base/testing/clock.ts";
 import type { MachineChange } from "../../../model/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
+import { QUICK_PACE } from "../../../protocol/mod.ts";
 import { commit, keepingLogger, type LogLine, TestPlane } from "../testing/plane.ts";
 import { UnavailableError } from "../unavailable_error.ts";
 import { Copies } from "./copies.ts";
@@ -22,6 +23,8 @@ class Scene implements AsyncDisposable {
   /** Whether the node has a stream. */
   connected = false;
   replaced = 0;
+  asked = 0;
+  pace = QUICK_PACE;
   readonly cluster: TestPlane;
   readonly id: Id;
   #copies: Copies;
@@ -50,6 +53,8 @@ class Scene implements AsyncDisposable {
   elect(): Copies {
     this.connected = false;
     this.#copies = new Copies({
+      paceOf: () => this.pace,
+      askForReport: () => this.asked++,
       state: () => this.cluster.plane.state,
       clock: this.clock,
       logger: keepingLogger(this.lines),

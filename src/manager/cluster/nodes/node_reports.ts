@@ -6,7 +6,13 @@ import {
   Pace,
   type Principal,
 } from "../../../base/mod.ts";
-import type { CommandBodies, Node, NodeFacts, NodeReport } from "../../../model/mod.ts";
+import type {
+  CommandBodies,
+  Node,
+  NodeFacts,
+  NodeReport,
+  UnchangedReport,
+} from "../../../model/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { WantedMoves } from "./wanted_moves.ts";
@@ -37,6 +43,10 @@ export class NodeReports {
   readonly #pace: Pace;
   readonly #moves: WantedMoves;
   readonly #refused = new Map<Id, RefusedFacts>();
+  /** The last whole report of each node. */
+  readonly #whole = new Map<Id, NodeReport>();
+  /** For reported facts, the facts in the state that were found equal. So an unchanged report costs no comparison. */
+  readonly #equalFacts = new WeakMap<NodeFacts, NodeFacts>();
 
   constructor(
     log: LeaderLog,
@@ -52,9 +62,9 @@ export class NodeReports {
   /** Resolves when all endpoints in `gone` are deleted, and changed facts are in the log or were refused. */
   async take(node: Node, report: NodeReport): Promise<void> {
     const principal: Principal = { kind: "node", id: node.id, role: node.role };
-    // The state keeps routes in this order. In a different one, each report would look like a change.
-    const hostRoutes = report.facts.hostRoutes.toSorted();
-    await this.#describe(node, { ...report.facts, hostRoutes }, principal);
+    if (this.#equalFacts.get(report.facts) !== node.facts) {
+      await this.#describe(node, report.facts, principal);
+    }
     const { endpoints } = this.#log.state;
     // A node deletes no endpoint but its own, whatever it reports.
     const gone = [...new Set(report.gone)].filter((id) => endpoints.get(id)?.nodeId === node.id);
@@ -64,6 +74,19 @@ export class NodeReports {
     }
   }
 
+  /** Keeps a whole report, to which later ones may refer. */
+  keep(nodeId: Id, report: NodeReport): void {
+    this.#whole.set(nodeId, report);
+  }
+
+  /** The report for which an unchanged one stands. @throws {RejectedError} `not-found` */
+  expand(nodeId: Id, { since, number, nowMs }: UnchangedReport): NodeReport {
+    const whole = this.#whole.get(nodeId);
+    if (whole?.number === since) return { ...whole, number, nowMs };
+    const message = `This leader does not have report ${since}: send a whole one`;
+    throw new RejectedError({ code: "not-found", message });
+  }
+
   /** Why the facts that the node reports are refused, for people; null: they are not. */
   refusalOf(nodeId: Id): string | null {
     return this.#refused.get(nodeId)?.message ?? null;
@@ -71,6 +94,12 @@ export class NodeReports {
 
   /** The node is no longer a member. */
   forget(nodeId: Id): void {
+    this.#whole.delete(nodeId);
+    this.#settle(nodeId);
+  }
+
+  /** The state has the node's facts. */
+  #settle(nodeId: Id): void {
     this.#refused.delete(nodeId);
     this.#moves.forget(nodeId);
   }
@@ -79,9 +108,14 @@ export class NodeReports {
    * Writes changed facts. A report repeats its facts every few seconds: refused ones must not fill the
    * log.
    */
-  async #describe(node: Node, facts: NodeFacts, principal: Principal): Promise<void> {
+  async #describe(node: Node, reported: NodeFacts, principal: Principal): Promise<void> {
+    // The state keeps routes in this order. In a different one, each report would look like a change.
+    const facts = { ...reported, hostRoutes: reported.hostRoutes.toSorted() };
     const digest = jsonDigest({ ...facts });
-    if (digest === jsonDigest({ ...node.facts })) return this.forget(node.id);
+    if (digest === jsonDigest({ ...node.facts })) {
+      this.#equalFacts.set(reported, node.facts);
+      return this.#settle(node.id);
+    }
     const refused = this.#refused.get(node.id);
     const nowMs = this.#clock.monotonicMs();
     const isHeld = refused?.holder === undefined ||
@@ -93,7 +127,7 @@ export class NodeReports {
     this.#pace.charge(node.id, CHANGE_MS);
     const body = { id: node.id, facts, ...(partners.length > 0 && { partners }) };
     let error = await this.#propose(body, principal);
-    if (error === null) return this.forget(node.id);
+    if (error === null) return this.#settle(node.id);
     // A refused name must not hold back a new address or MTU.
     const rest = { ...facts, hostname: node.facts.hostname };
     if (error.field === HOSTNAME && jsonDigest(rest) !== jsonDigest({ ...node.facts })) {

@@ -1,15 +1,15 @@
 import { type Bytes, type Cancel, encodeFrame, encodeNews, type Id } from "../../../base/mod.ts";
-import type { CheckOrder, DialOrder, ProbeOrder, ProjectionHeader } from "../../../model/mod.ts";
-import { StreamFrame } from "../../../protocol/mod.ts";
+import type {
+  CheckOrder,
+  DialOrder,
+  HeartbeatHeader,
+  ProbeOrder,
+  ProjectionHeader,
+} from "../../../model/mod.ts";
+import { type HostPace, QUICK_PACE, StreamFrame } from "../../../protocol/mod.ts";
 import { type PiecedProjection, project } from "../../state/mod.ts";
 import type { NodeStreamsOptions } from "./node_streams.ts";
 
-const HEARTBEAT_MS = 2_000;
-/**
- * How long a node may take to report that it has its projection. After that its stream is closed: the node
- * opens a new one, and until then nothing piles up for it.
- */
-const PATIENCE_MS = 30_000;
 /** Maximum size of a part: with its header it must fit into a frame. */
 const PART_BYTES = 512 * 1024;
 
@@ -137,6 +137,11 @@ export class NodeStream {
     );
   }
 
+  /** A quick node reports soon enough. */
+  askForReport(): void {
+    if (this.#pace() !== QUICK_PACE) this.#beat({ wantsReport: true });
+  }
+
   #sendOrders(): void {
     for (const [networkId, order] of this.#orders) {
       if (this.#closed || this.#isBehind()) return;
@@ -165,18 +170,29 @@ export class NodeStream {
     return (this.#controller?.desiredSize ?? 0) < 0;
   }
 
-  #scheduleDeadline(): Cancel {
-    return this.#options.clock.schedule(PATIENCE_MS, () => this.close());
+  #pace(): HostPace {
+    return this.#options.paceOf?.(this.#nodeId) ?? QUICK_PACE;
   }
 
-  #scheduleHeartbeat(): Cancel {
-    return this.#options.clock.schedule(HEARTBEAT_MS, () => {
-      this.#cancelHeartbeat = this.#scheduleHeartbeat();
-      if (this.#isBehind()) return;
-      const header = { stateTimeMs: this.#options.stateTimeMs() };
-      const frame = { kind: StreamFrame.heartbeat, header, body: new Uint8Array() };
-      this.#controller?.enqueue(encodeFrame(frame));
+  /** A node that does not report that it has its projection loses its stream. Until it opens a new one, nothing piles up for it. */
+  #scheduleDeadline(): Cancel {
+    return this.#options.clock.schedule(this.#pace().patienceMs, () => this.close());
+  }
+
+  /** Each heartbeat says when the next one comes. The node expects the first at the quick pace. */
+  #scheduleHeartbeat(delayMs: number = QUICK_PACE.heartbeatMs): Cancel {
+    return this.#options.clock.schedule(delayMs, () => {
+      const nextMs = this.#isBehind() ? delayMs : this.#pace().heartbeatMs;
+      this.#cancelHeartbeat = this.#scheduleHeartbeat(nextMs);
+      this.#beat(nextMs === QUICK_PACE.heartbeatMs ? {} : { nextMs });
     });
+  }
+
+  #beat(fields: Omit<HeartbeatHeader, "stateTimeMs">): void {
+    if (this.#closed || this.#isBehind()) return;
+    const header = { stateTimeMs: this.#options.stateTimeMs(), ...fields };
+    const frame = { kind: StreamFrame.heartbeat, header, body: new Uint8Array() };
+    this.#controller?.enqueue(encodeFrame(frame));
   }
 }
 

@@ -1,5 +1,6 @@
 import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
 import type { CheckOrder, DialOrder, ProbeOrder } from "../../../model/mod.ts";
+import type { HostPace } from "../../../protocol/mod.ts";
 import type { ClusterState, InstalledSource, PiecedProjection } from "../../state/mod.ts";
 import { isRootExposed, managerAddresses } from "./lookup.ts";
 import { type AboutManagers, NodeStream } from "./node_stream.ts";
@@ -23,6 +24,8 @@ export interface NodeStreamsOptions {
   readonly serving: () => ReadonlySet<Id>;
   /** The endpoints of a network whose hosts are silent; absent: there are none. */
   readonly absent?: (networkId: Id) => readonly Piece[];
+  /** The pace of a node; absent: all are quick. */
+  readonly paceOf?: (nodeId: Id) => HostPace;
   /** Called with each projection that is sent. */
   readonly onSent: (nodeId: Id, projection: PiecedProjection) => void;
 }
@@ -104,6 +107,11 @@ export class NodeStreams {
   /** Asks a node to probe a joining host. */
   orderProbe(nodeId: Id, order: ProbeOrder): void {
     for (const stream of this.#streams.get(nodeId) ?? []) stream.orderProbe(order);
+  }
+
+  /** Asks a node to report now. If its machine has rebooted, the answer of its kernel ends the stream. */
+  askForReport(nodeId: Id): void {
+    for (const stream of this.#streams.get(nodeId) ?? []) stream.askForReport();
   }
 
   /** Asks a node to dial managers. */

@@ -7,10 +7,7 @@ import type {
   NodeReport,
   PeerPath,
 } from "../../../model/mod.ts";
-import { clockSkew, reportedFaults } from "../../../protocol/mod.ts";
-
-/** How long a node may be silent and still count as alive: it reports every three seconds. */
-export const SILENCE_MS = 10_000;
+import { clockSkew, type HostPace, QUICK_PACE, reportedFaults } from "../../../protocol/mod.ts";
 
 interface Sighting {
   readonly report: NodeReport;
@@ -37,9 +34,15 @@ export class Presence {
   readonly #beganAtMonotonicMs: number;
   readonly #sightings = new Map<Id, Sighting>();
   readonly #expected: ReadonlySet<Id>;
+  readonly #paceOf: (nodeId: Id) => HostPace;
 
   /** @param members those at the election. The first report of a later one ends no silence. */
-  constructor(clock: Clock, members: Iterable<Id> = []) {
+  constructor(
+    clock: Clock,
+    members: Iterable<Id> = [],
+    paceOf: (nodeId: Id) => HostPace = () => QUICK_PACE,
+  ) {
+    this.#paceOf = paceOf;
     this.#expected = new Set(members);
     this.#clock = clock;
     this.#beganAtMonotonicMs = clock.monotonicMs();
@@ -78,7 +81,7 @@ export class Presence {
     // This leader's clock may have been set since.
     const { clockAheadMs = 0 } = clockSkew(sighting.seenAtMs + silentForMs, this.#clock.nowMs());
     return {
-      alive: connected && silentForMs < SILENCE_MS,
+      alive: connected && silentForMs < this.#paceOf(nodeId).silenceMs,
       ...this.skewOf(nodeId),
       lastSeenAtMs: sighting.seenAtMs - clockAheadMs,
       hostFaults: reportedFaults(sighting.report),
@@ -104,7 +107,7 @@ export class Presence {
   /** Whether this leader has waited in vain for a report of the node. */
   isSilent(nodeId: Id): boolean {
     const sinceMs = this.#sightings.get(nodeId)?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
-    return this.#clock.monotonicMs() - sinceMs >= SILENCE_MS;
+    return this.#clock.monotonicMs() - sinceMs >= this.#paceOf(nodeId).silenceMs;
   }
 
   /** For how long the node has reported, or not. */
@@ -114,14 +117,19 @@ export class Presence {
     const expectedAtMs = this.#expected.has(nodeId) ? this.#beganAtMonotonicMs : nowMs;
     const silentForMs = nowMs - (sighting?.seenAtMonotonicMs ?? expectedAtMs);
     const backAtMs = sighting?.backAtMonotonicMs ?? -Infinity;
-    return { silentForMs, heardForMs: silentForMs < SILENCE_MS ? nowMs - backAtMs : 0 };
+    return {
+      silentForMs,
+      heardForMs: silentForMs < this.#paceOf(nodeId).silenceMs ? nowMs - backAtMs : 0,
+    };
   }
 
   /** How the node's clock differs from this leader's, if it has reported recently. */
   skewOf(nodeId: Id): ClockSkew {
     const sighting = this.#sightings.get(nodeId);
     if (sighting?.report.nowMs === undefined) return {};
-    if (this.#clock.monotonicMs() - sighting.seenAtMonotonicMs >= SILENCE_MS) return {};
+    if (this.#clock.monotonicMs() - sighting.seenAtMonotonicMs >= this.#paceOf(nodeId).silenceMs) {
+      return {};
+    }
     return clockSkew(sighting.report.nowMs, sighting.seenAtMs);
   }
 

@@ -1,12 +1,11 @@
 import type { Clock, Id } from "../../../base/mod.ts";
 import type { NetworkRate, NodeReport, PairRate } from "../../../model/mod.ts";
+import { type HostPace, QUICK_PACE } from "../../../protocol/mod.ts";
 import type { TrafficView } from "../../../protocol/schema/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
 /** How long hosts report their rates after a client has asked for them. */
 const WATCH_MS = 30_000;
-/** How long the rates of a report count: a host reports every three seconds. */
-const FRESH_MS = 10_000;
 /** Maximum number of pairs in an answer, and of plain networks. */
 const MAX_RATES = 1_000;
 
@@ -16,7 +15,7 @@ type IsMember = (networkId: Id, nodeId: Id) => boolean;
 /** Who talks to whom. Hosts report it only while a client keeps asking, and nothing of it is in the log. */
 export class TrafficWatch {
   readonly #clock: Clock;
-  readonly #reported = new Map<Id, Rates & { readonly atMs: number }>();
+  readonly #reported = new Map<Id, Rates & { readonly staleAtMs: number }>();
   #askedAtMs = -Infinity;
 
   constructor(clock: Clock) {
@@ -28,18 +27,18 @@ export class TrafficWatch {
     return this.#clock.monotonicMs() - this.#askedAtMs < WATCH_MS;
   }
 
-  /** Takes the rates of a node's report. */
-  take(nodeId: Id, { peerRates, plainRates }: Rates): void {
-    const atMs = this.#clock.monotonicMs();
-    if (this.isWatched) this.#reported.set(nodeId, { atMs, peerRates, plainRates });
+  /** Takes the rates of a node's report. They count until the node is silent. */
+  take(nodeId: Id, { peerRates, plainRates }: Rates, pace: HostPace = QUICK_PACE): void {
+    const staleAtMs = this.#clock.monotonicMs() + pace.silenceMs;
+    if (this.isWatched) this.#reported.set(nodeId, { staleAtMs, peerRates, plainRates });
     else this.#reported.clear();
   }
 
   /** The highest rates first. A host is believed only about itself and a peer on one of its networks. */
   ask(state: Pick<ClusterState, "nodesOfNetwork">): Required<TrafficView> {
     this.#askedAtMs = this.#clock.monotonicMs();
-    for (const [reporter, { atMs }] of this.#reported) {
-      if (this.#askedAtMs - atMs >= FRESH_MS) this.#reported.delete(reporter);
+    for (const [reporter, { staleAtMs }] of this.#reported) {
+      if (this.#askedAtMs >= staleAtMs) this.#reported.delete(reporter);
     }
     const membersOf = new Map<Id, ReadonlySet<Id>>();
     const isMember: IsMember = (networkId, nodeId) => {

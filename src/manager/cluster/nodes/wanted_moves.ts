@@ -1,7 +1,6 @@
 import type { Clock, Id } from "../../../base/mod.ts";
 import type { Node, NodeFacts, NodeMove } from "../../../model/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
-import { SILENCE_MS } from "./presence.ts";
+import { QUICK_PACE, siteOf } from "../../../protocol/mod.ts";
 
 interface WantedMove {
   /** The VTEP address that the node gives up. */
@@ -34,7 +33,7 @@ export class WantedMoves {
     const heardMs = this.#clock.monotonicMs();
     const leaving = new Map<string, NodeMove>();
     for (const other of this.#wanted.values()) {
-      if (other.site === site && heardMs - other.heardMs < SILENCE_MS) {
+      if (other.site === site && heardMs - other.heardMs < QUICK_PACE.silenceMs) {
         leaving.set(other.from, other.move);
       }
     }

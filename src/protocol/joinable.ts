@@ -1,0 +1,13 @@
+import { jsonDigest } from "../base/mod.ts";
+import type { JoinableNetwork, Network } from "../model/mod.ts";
+
+/** A network as it is in the list of those that a node may join. */
+export function joinableOf({ id, name, subnet, internal, keys }: Network): JoinableNetwork {
+  return { id, name, subnet, internal, encrypted: keys !== null };
+}
+
+/** The digest of such a list, in any order. */
+export function joinableDigest(networks: readonly JoinableNetwork[]): string {
+  const ordered = networks.toSorted((one, other) => one.id < other.id ? -1 : 1);
+  return jsonDigest(ordered.map((network) => ({ ...network })));
+}

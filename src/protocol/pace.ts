@@ -1,0 +1,70 @@
+/**
+ * The pace: how often a host and its leader hear each other while nothing changes. A change is reported at once at any pace.
+ * Every time that depends on the pace follows from this file.
+ */
+import type { Node } from "../model/mod.ts";
+import { Level } from "./levels.ts";
+
+/** The times between a leader and one host. */
+export interface HostPace {
+  /** Maximum time between two reports. */
+  readonly reportMs: number;
+  /** Time between two heartbeats on the host's stream. */
+  readonly heartbeatMs: number;
+  /** How long the host may be unheard and still count as alive: three reports, and a second. */
+  readonly silenceMs: number;
+  /** How long it may be unheard before it loses its stream and its names. An agent restarts or is upgraded in a few seconds. */
+  readonly patienceMs: number;
+}
+
+/** The label of a worker on a metered link. */
+export const METERED_LABEL = { key: "agent.link", value: "metered" } as const;
+
+/** What each member adds to the time between two reports: the leader gets 50 a second. */
+const MEMBER_MS = 20;
+/** Maximum time between two reports in a large cluster. */
+const LARGE_MS = 30_000;
+/** Time between two reports on a metered link. The dialer keeps an idle connection for longer, so no report costs a handshake. */
+const METERED_MS = 40_000;
+
+/** The pace of small clusters, of managers, and of programs that know no other. */
+export const QUICK_PACE: HostPace = { ...paceEvery(3_000), heartbeatMs: 2_000 };
+
+const METERED_PACE = paceEvery(METERED_MS);
+
+/** Managers are always quick: the format level and the leader's clock depend on their reports. */
+export function paceOf(
+  node: Pick<Node, "role" | "labels"> & { readonly facts: Pick<Node["facts"], "featureLevel"> },
+  cluster: { readonly level: number; readonly members: number },
+): HostPace {
+  const knowsPace = Math.min(cluster.level, node.facts.featureLevel) >= Level.scale;
+  if (node.role === "manager" || !knowsPace) return QUICK_PACE;
+  if (isMetered(node)) return METERED_PACE;
+  const reportMs = Math.min(cluster.members * MEMBER_MS, LARGE_MS);
+  return reportMs <= QUICK_PACE.reportMs ? QUICK_PACE : paceEvery(reportMs);
+}
+
+/** Whether a node is a worker on a metered link. */
+export function isMetered({ role, labels }: Pick<Node, "role" | "labels">): boolean {
+  return role === "worker" && labels[METERED_LABEL.key] === METERED_LABEL.value;
+}
+
+/** What a host makes of the time between two heartbeats. */
+export function streamTimes(heartbeatMs: number): {
+  /** How long the stream may be silent before the kernel probes it. */
+  readonly probeAfterMs: number;
+  /** How long it may be silent before it counts as dead. */
+  readonly deadAfterMs: number;
+} {
+  return { probeAfterMs: 1.5 * heartbeatMs, deadAfterMs: 3.5 * heartbeatMs };
+}
+
+/** A time that a leader has named, within the limits of this program; `quickMs` if it has named none. */
+export function namedTimeMs(named: unknown, quickMs: number): number {
+  return typeof named === "number" ? Math.max(quickMs, Math.min(named, METERED_MS)) : quickMs;
+}
+
+function paceEvery(reportMs: number): HostPace {
+  const silenceMs = 3 * reportMs + 1_000;
+  return { reportMs, heartbeatMs: reportMs, silenceMs, patienceMs: silenceMs + 20_000 };
+}
