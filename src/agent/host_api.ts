@@ -21,6 +21,7 @@ export function hostApp(
     openLease: (id) => agent.openLease(id),
     attachments: () => agent.attachments(),
     detach: (id) => agent.detach(id),
+    interfaces: agent.interfaces,
     plan: () => agent.plan(),
     status,
     projection: () => agent.projection(),

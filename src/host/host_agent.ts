@@ -30,9 +30,10 @@ import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
 import { Reporter } from "./report/reporter.ts";
 import type { OpenLease } from "./workloads/attachment_lives.ts";
-import { type AttachmentRecord, AttachmentStore } from "./workloads/attachment_store.ts";
+import { type AttachmentRecord, AttachmentStore, isOfHost } from "./workloads/attachment_store.ts";
 import { Attachments } from "./workloads/attachments.ts";
 import { hasNames, possibleAliases } from "./workloads/aliases.ts";
+import { HostInterfaces } from "./workloads/host_interfaces.ts";
 import { viewAttachment } from "./workloads/host_views.ts";
 import { lostNameFaults } from "./workloads/lost_names.ts";
 
@@ -42,6 +43,8 @@ export class HostAgent {
   readonly record: NodeRecord;
   /** Its site, and whether it is alone there. */
   readonly place: OwnPlace;
+  /** The host's own interfaces on networks. */
+  readonly interfaces: HostInterfaces;
   readonly #options: HostAgentOptions;
   readonly #identity: IdentityStore;
   readonly #contact: ManagerContact;
@@ -93,6 +96,14 @@ export class HostAgent {
       onReported: () => this.#reporter.sendSoon(),
     });
     this.#attachments = this.#openAttachments();
+    this.interfaces = new HostInterfaces(options, {
+      attachments: this.#attachments,
+      projection: this.#projection,
+      reporter: this.#reporter,
+      isConnected: () => this.connected,
+      newId: () => this.newId(),
+      detach: (id) => this.detach(id),
+    });
     this.#renewal = new Renewal({
       link,
       ownLeader: options.ownLeader,
@@ -248,9 +259,11 @@ export class HostAgent {
     return this.#joinable.list(age, signal);
   }
 
-  /** All attachments, ordered by id. */
+  /** The attachments of all workloads, ordered by id. */
   attachments(): readonly Attachment[] {
-    return this.#attachments.list().map((record) => this.#view(record));
+    return this.#attachments.list().filter((record) => !isOfHost(record)).map((record) =>
+      this.#view(record)
+    );
   }
 
   /** Takes a workload off its networks, and tells the leader. */
@@ -307,6 +320,7 @@ export class HostAgent {
       clusterId,
       role: this.#role,
       site: this.place.site,
+      interfaces: this.interfaces.list(),
       ...this.#condition.status(),
     };
   }

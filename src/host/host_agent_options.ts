@@ -12,7 +12,15 @@ import type {
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
 import type { BootKeys } from "./keys/boot_keys.ts";
-import type { AddressState, HostDns, NodeFiles, Overlay, OwnLeader, Workloads } from "./ports.ts";
+import type {
+  AddressState,
+  HostDns,
+  HostNames,
+  NodeFiles,
+  Overlay,
+  OwnLeader,
+  Workloads,
+} from "./ports.ts";
 import type { PeerCounts } from "./report/rate_meter.ts";
 
 /** Ports and callbacks of {@linkcode HostAgent}. */
@@ -25,6 +33,8 @@ export interface HostAgentOptions {
   readonly requireResources?: (attachments: number) => void;
   /** Read for each view of an attachment; absent: the host has no search list and no options. */
   readonly hostDns?: () => HostDns;
+  /** Absent: nothing tells the host's resolver of its interfaces. */
+  readonly hostNames?: HostNames;
   /** Processes and namespaces. */
   readonly workloads: Workloads;
   /** The data plane. */

@@ -21,6 +21,7 @@
  */
 export type { OpenLease } from "./workloads/attachment_lives.ts";
 export { lostAttachmentsAdvice } from "./workloads/attachment_store.ts";
+export type { HostInterfaces } from "./workloads/host_interfaces.ts";
 export { BootId } from "./keys/boot_id.ts";
 export { BootKeys, type BootKeysOptions, type ReportedKey } from "./keys/boot_keys.ts";
 export { HostAgent } from "./host_agent.ts";

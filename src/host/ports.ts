@@ -5,6 +5,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   EncryptionStatus,
+  HostInterface,
   KnownFault,
   LocalEndpoint,
   MachineChange,
@@ -59,7 +60,7 @@ export type NamespaceKey = string;
 export interface LocatedWorkload {
   /** As the client named it. */
   readonly target: WorkloadTarget;
-  /** Its network namespace. For a handover it has only the boot. */
+  /** Its network namespace. For a handover it has only the boot, and for the host itself it is `host`. */
   readonly namespace: NamespaceKey;
 }
 
@@ -170,4 +171,12 @@ export interface HostDns {
   readonly search: readonly string[];
   /** `edns0`, `timeout:2`, … */
   readonly options: readonly string[];
+}
+
+/** Tells the host's resolver where the names of its networks are. */
+export interface HostNames {
+  /** Resolves when the resolver knows the present interfaces, as far as it can be told. Never rejects. */
+  update(): Promise<void>;
+  /** `ok`, or why the host's programs do not find the names of this network, and what to do. */
+  verdictOf(link: Pick<HostInterface, "interface" | "networkName" | "nameServer">): string;
 }

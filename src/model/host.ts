@@ -1,6 +1,7 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
 import type { ClockSkew, Incarnation, PublishedPort } from "./cluster.ts";
 import type { Fault } from "./fault.ts";
+import type { HostInterface } from "./host_interface.ts";
 import type { PeerFault } from "./pair_check.ts";
 import type { NodeAddresses, ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
 import type { HostTarget } from "./routes.ts";
@@ -273,6 +274,8 @@ export interface HostStatus extends ClockSkew {
   readonly ipsec: ReportedIpsec | null;
   /** Networks that are on this host although its kernel cannot guard them. */
   readonly unguarded: readonly UnguardedNetworks[];
+  /** The host's own interfaces on networks. Absent in the answer of an older agent. */
+  readonly interfaces?: readonly HostInterface[] | undefined;
   /** Absent unless `agent docker enable` was run on this host. */
   readonly docker?: DockerStatus | undefined;
   /** Why the disk keeps this manager from working as one, and what to do; absent when it does not. */

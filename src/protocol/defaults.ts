@@ -19,6 +19,9 @@ export const DURATIONS_MS = {
 /** Maximum number of published ports of one endpoint. The agent holds a socket for each. */
 export const MAX_PUBLISHED_PORTS = 256;
 
+/** Maximum number of ports or ranges that a host opens to one network. */
+export const MAX_OPEN_PORT_RANGES = 64;
+
 /** Settings of a new cluster. Those that came after level 2 are absent until a person sets them. */
 export const DEFAULT_SETTINGS: Settings = {
   certificateValidityMs: 90 * DAY_MS,

@@ -16,6 +16,7 @@ import { docker } from "./commands/host/docker.ts";
 import { doctor } from "./commands/host/doctor.ts";
 import { follow } from "./commands/host/follow.ts";
 import { install, uninstall } from "./commands/host/install.ts";
+import { host } from "./commands/host/interfaces.ts";
 import { leave } from "./commands/host/leave.ts";
 import { init, join } from "./commands/host/membership.ts";
 import { metrics } from "./commands/host/metrics.ts";
@@ -38,7 +39,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
-    ...[network, endpoint, exec, netns, attachment, docker, cni],
+    ...[network, endpoint, exec, netns, attachment, host, docker, cni],
     ...[node, token, settings, ca, plan, advertise, follow],
     ...[events, operator, login, logout, autolock, unlock],
     ...[install, uninstall],

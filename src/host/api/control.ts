@@ -6,6 +6,8 @@ import type {
   AttachRequest,
   DockerStatus,
   FollowOptions,
+  HostInterface,
+  HostInterfaceRequest,
   HostStatus,
   ManagerAddress,
   Projection,
@@ -35,6 +37,19 @@ export interface HostControl {
   attachments(): readonly Attachment[];
   /** Rejects with `not-found` when there is no such attachment. */
   detach(id: Id): Promise<void>;
+  /** This host's own interfaces. `network` is an id or a name. */
+  readonly interfaces: {
+    /** Ordered by the names of their networks. */
+    list(): readonly HostInterface[];
+    /** Makes or changes one, and resolves when it is in the kernel. */
+    attach(
+      network: string,
+      request: HostInterfaceRequest,
+      signal: AbortSignal,
+    ): Promise<HostInterface>;
+    /** Rejects with `not-found` when there is none, and with `in-use` while it has pods. */
+    detach(network: string): Promise<void>;
+  };
   /** This host's Docker. Both choices hold after a restart, too. */
   readonly docker: {
     /** Rejects with `not-found` when this host may not join one of these networks. None: all that it may join. */

@@ -16,6 +16,7 @@ import { attachmentRoutes } from "./attachment_routes.ts";
 import type { HostControl } from "./control.ts";
 import type { HostContext } from "./host_context.ts";
 import { hostRoutes } from "./host_routes.ts";
+import { interfaceRoutes } from "./interface_routes.ts";
 
 /** The API that a host serves on its unix socket. */
 export interface HostApp {
@@ -40,6 +41,7 @@ export function hostAppRoutes(
 ): readonly Route<HostContext>[] {
   const own: readonly Route<HostContext>[] = [
     ...attachmentRoutes,
+    ...interfaceRoutes,
     ...hostRoutes,
     metricsRoute("local-root", metrics),
   ];

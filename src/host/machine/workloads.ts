@@ -246,7 +246,7 @@ function refuseOwn(namespace: NetworkNamespace, target: WorkloadTarget): void {
     if (sameNamespace(own.identity, namespace.identity)) {
       throw new HostError(
         "invalid-value",
-        "This is the host's own network namespace: give the workload one of its own",
+        "This is the host's own network namespace: give the workload one of its own, or use `agent host attach`",
         { field },
       );
     }

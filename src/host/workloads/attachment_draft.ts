@@ -9,7 +9,8 @@ import type {
 } from "../../model/mod.ts";
 import { publishedAt } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
-import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
+import { type AttachedEndpoint, type AttachmentRecord, isOfHost } from "./attachment_store.ts";
+import { linkNameOf } from "./host_interface_rules.ts";
 
 /** An endpoint that the leader is asked to create. */
 export interface WantedEndpoint {
@@ -20,6 +21,8 @@ export interface WantedEndpoint {
   readonly publish?: readonly PublishRequest[];
   readonly ip?: string;
   readonly mac?: string;
+  readonly isHost?: true;
+  readonly hasPods?: true;
 }
 
 /** Facts that the choice of endpoints depends on. */
@@ -87,7 +90,7 @@ export function refuseAttached(
 
 /** The endpoints of a record that have to be created, and the index of each in the request's networks. */
 export function wantedEndpoints(
-  { endpoints, name }: AttachmentRecord,
+  { endpoints, name, workload: { target } }: AttachmentRecord,
   { networks, aliases, publish }: AttachmentRequest,
 ): { readonly wanted: readonly WantedEndpoint[]; readonly places: readonly number[] } {
   const wanted: WantedEndpoint[] = [];
@@ -104,9 +107,29 @@ export function wantedEndpoints(
       ...(publish === undefined || place > 0 ? {} : { publish }),
       ...(ip === undefined ? {} : { ip }),
       ...(mac === undefined ? {} : { mac }),
+      ...(target.kind === "host" && { isHost: true, ...(target.hasPods && { hasPods: true }) }),
     });
   });
   return { wanted, places };
+}
+
+/** Completes the record of a host's interface. Its link is named after its network, which a request may give by id. */
+export function withPlace(
+  record: AttachmentRecord,
+  projection: Projection | null,
+): AttachmentRecord {
+  const [own] = record.endpoints;
+  if (!isOfHost(record) || own === undefined) return record;
+  const network = projection?.networks.find(({ id }) => id === own.networkId);
+  const endpoint = network?.endpoints.find(({ id }) => id === own.endpointId);
+  if (network === undefined || endpoint === undefined) {
+    throw new HostError("unavailable", "The endpoint was deleted before it was attached");
+  }
+  return {
+    ...record,
+    endpoints: [{ ...own, interfaceName: linkNameOf(network) }],
+    place: { networkName: network.name, subnet: network.subnet, ip: endpoint.ip },
+  };
 }
 
 /**

@@ -48,7 +48,7 @@ export class AttachmentRecords {
     const targets = new Map<NamespaceKey, WorkloadTarget>();
     return this.all().filter(isPresent).flatMap(({ workload, endpoints, container }) => {
       const target = targets.get(workload.namespace) ?? workload.target;
-      if (target.kind !== "handover") targets.set(workload.namespace, target);
+      if (target.kind === "path" || target.kind === "pid") targets.set(workload.namespace, target);
       return endpoints.map(({ endpointId, networkId, interfaceName }) => ({
         endpointId,
         networkId: present(networkId, "the network of an endpoint that was made"),

@@ -13,6 +13,13 @@ import type { LocatedWorkload } from "../ports.ts";
 /** Version of the records. A later layout of the tables has to set SQLite's `user_version` above it. */
 const VERSION = 1;
 
+/**
+ * The host's own interfaces have a table of their own. Release a1c3dc2 does not read it, and so takes them out of the
+ * kernel. It is made with its first row, because the file must open on a full disk.
+ */
+const HOST_TABLE = "host_interface";
+const COLUMNS = "(id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT";
+
 /** One interface of an attachment. */
 export interface AttachedEndpoint {
   readonly endpointId: Id;
@@ -50,7 +57,14 @@ export interface AttachmentRecord {
   readonly aliases?: readonly string[] | undefined;
   readonly lease: boolean;
   readonly endpoints: readonly AttachedEndpoint[];
+  /** Where a host's own interface is, for the time without a projection. It has one from the phase `present` on. */
+  readonly place?: { readonly networkName: string; readonly subnet: string; readonly ip: string };
   readonly createdAtMs: number;
+}
+
+/** Whether the attachment is an interface of the host itself. */
+export function isOfHost({ workload }: AttachmentRecord): boolean {
+  return workload.target.kind === "host";
 }
 
 /** What a person can do when the file at this path is damaged or missing. */
@@ -87,15 +101,17 @@ export class AttachmentStore {
       this.#database.exec(`
         PRAGMA journal_mode = WAL;
         PRAGMA synchronous = FULL;
-        CREATE TABLE IF NOT EXISTS attachment (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT;
+        CREATE TABLE IF NOT EXISTS attachment ${COLUMNS};
       `);
     });
   }
 
-  /** All of them, oldest first. */
+  /** Those of workloads, then those of the host, each oldest first. */
   readAll(): AttachmentRecord[] {
     return this.#use(() => {
-      const rows = this.#database.prepare("SELECT record FROM attachment ORDER BY rowid").all();
+      const rows = this.#tables().flatMap((table) =>
+        this.#database.prepare(`SELECT record FROM ${table} ORDER BY rowid`).all()
+      );
       return rows.map((row) => {
         const record: unknown = JSON.parse(String(row.record));
         if (isObject(record)) requireFormat(this.#path, record.v, VERSION);
@@ -110,20 +126,35 @@ export class AttachmentStore {
 
   /** Adds or replaces; durable when it returns. */
   write(record: AttachmentRecord): void {
+    const table = isOfHost(record) ? HOST_TABLE : "attachment";
+    if (table === HOST_TABLE) {
+      this.#use(() => this.#database.exec(`CREATE TABLE IF NOT EXISTS ${table} ${COLUMNS}`));
+    }
     // A row keeps its number when it is updated, and so its place in the order.
-    const sql = "INSERT INTO attachment (id, record) VALUES (?, ?) " +
+    const sql = `INSERT INTO ${table} (id, record) VALUES (?, ?) ` +
       "ON CONFLICT (id) DO UPDATE SET record = excluded.record";
     this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(record)));
   }
 
   /** Does nothing if there is no such record. */
   remove(id: Id): void {
-    this.#use(() => this.#database.prepare("DELETE FROM attachment WHERE id = ?").run(id));
+    this.#use(() => {
+      for (const table of this.#tables()) {
+        this.#database.prepare(`DELETE FROM ${table} WHERE id = ?`).run(id);
+      }
+    });
   }
 
   /** Closes the file. */
   close(): void {
     this.#database.close();
+  }
+
+  #tables(): string[] {
+    const found = this.#database.prepare("SELECT 1 FROM sqlite_schema WHERE name = ?").get(
+      HOST_TABLE,
+    );
+    return found === undefined ? ["attachment"] : ["attachment", HOST_TABLE];
   }
 
   /** The messages of SQLite name no file. */

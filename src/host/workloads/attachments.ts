@@ -1,5 +1,5 @@
 import { assert, type Id, newId, shortageOf } from "../../base/mod.ts";
-import type { AttachmentRequest, HandoverClaim } from "../../model/mod.ts";
+import type { AttachmentRequest, HandoverClaim, HostTarget } from "../../model/mod.ts";
 import { unlessAborted } from "../abort.ts";
 import { HostError } from "../host_error.ts";
 import {
@@ -7,10 +7,11 @@ import {
   inClientTerms,
   refuseAttached,
   wantedEndpoints,
+  withPlace,
 } from "./attachment_draft.ts";
 import { AttachmentLives, type OpenLease } from "./attachment_lives.ts";
 import { AttachmentRecords, isGoing, withNetworks } from "./attachment_records.ts";
-import type { AttachmentRecord } from "./attachment_store.ts";
+import { type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
 import { OnceByRequest, type RequestKey } from "./once_by_request.ts";
 
@@ -72,7 +73,7 @@ export class Attachments {
   endpointsGone(endpointIds: ReadonlySet<Id>): void {
     for (const record of this.list()) {
       const isGone = record.endpoints.every(({ endpointId }) => endpointIds.has(endpointId));
-      if (isGone) this.#leave(record.id);
+      if (isGone && !isOfHost(record)) this.#leave(record.id);
     }
   }
 
@@ -91,7 +92,7 @@ export class Attachments {
     return this.#once.run(
       origin,
       () => this.#findRequest(origin),
-      () => this.#attachOrSayWhy(request, origin),
+      () => this.#orSayWhy(origin.signal, (signal) => this.#attach(request, { ...origin, signal })),
       reused,
     );
   }
@@ -121,8 +122,22 @@ export class Attachments {
     if (netns !== record.workload.target.path) this.#refresh();
   }
 
+  /**
+   * Gives a host's interface different open ports. The kernel has them when this resolves.
+   *
+   * @throws {HostError} after `kernel-refused` the record has the new ports, and the kernel is tried again
+   */
+  async retarget(id: Id, target: HostTarget, signal: AbortSignal): Promise<void> {
+    const record = this.#require(id);
+    this.#records.put({ ...record, workload: { ...record.workload, target } });
+    this.#refresh();
+    await this.#orSayWhy(signal, (either) => this.#awaitKernel(record, either));
+  }
+
   /** Whether the workload of an attachment is on several networks, and forwards packets between them. */
   joinsNetworks({ workload }: AttachmentRecord): boolean {
+    // The host's table keeps it from forwarding between them.
+    if (workload.target.kind === "host") return false;
     const endpoints = this.#records.ofWorkload(workload).flatMap(({ endpoints }) => endpoints);
     return endpoints.length > 1 && this.#options.workloads.forwards(workload);
   }
@@ -153,13 +168,13 @@ export class Attachments {
     this.#lives.resume(adopted);
   }
 
-  async #attachOrSayWhy(
-    request: AttachmentRequest,
-    origin: AttachOrigin,
-  ): Promise<AttachmentRecord> {
-    const signal = AbortSignal.any([origin.signal, this.#closing.signal]);
+  async #orSayWhy<Result>(
+    client: AbortSignal,
+    work: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    const signal = AbortSignal.any([client, this.#closing.signal]);
     try {
-      return await this.#attach(request, { ...origin, signal });
+      return await work(signal);
     } catch (error) {
       if (!signal.aborted || error instanceof HostError) throw error;
       const message = "The client has gone, or the agent stops: nothing was attached";
@@ -178,7 +193,7 @@ export class Attachments {
       const made = await this.#createEndpoints(record, request, signal);
       phase = "leaving";
       await this.#awaitProjection(made, signal);
-      const present: AttachmentRecord = { ...made, phase: "present" };
+      const present = withPlace({ ...made, phase: "present" }, this.#options.projection.value);
       this.#records.put(present);
       this.#lives.begin(present);
       this.#refresh();
@@ -207,7 +222,9 @@ export class Attachments {
 
   #newRecord(request: AttachmentRequest, origin: AttachOrigin): AttachmentRecord {
     const { workloads, projection, random, clock } = this.#options;
-    const workload = workloads.locate(request);
+    const workload = origin.host === undefined
+      ? workloads.locate(request)
+      : { target: origin.host, namespace: "host" };
     try {
       const earlier = this.#records.ofWorkload(workload);
       refuseAttached(request, earlier, projection.value);

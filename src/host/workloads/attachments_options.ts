@@ -1,4 +1,5 @@
 import type { Clock, Id, Random } from "../../base/mod.ts";
+import type { HostTarget } from "../../model/mod.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { Overlay, Workloads } from "../ports.ts";
 import type { WantedEndpoint } from "./attachment_draft.ts";
@@ -34,4 +35,6 @@ export interface AttachmentsOptions {
 export interface AttachOrigin extends RequestKey {
   readonly signal: AbortSignal;
   readonly ignoresReserved?: boolean;
+  /** Present when the workload is the host itself. */
+  readonly host?: HostTarget;
 }

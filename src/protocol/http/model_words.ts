@@ -4,10 +4,12 @@ import dialTrial from "../../model/dial_trial.ts" with { type: "text" };
 import event from "../../model/event.ts" with { type: "text" };
 import fault from "../../model/fault.ts" with { type: "text" };
 import host from "../../model/host.ts" with { type: "text" };
+import hostInterface from "../../model/host_interface.ts" with { type: "text" };
 import operator from "../../model/operator.ts" with { type: "text" };
 import pairCheck from "../../model/pair_check.ts" with { type: "text" };
 import projection from "../../model/projection.ts" with { type: "text" };
 import protocol from "../../model/protocol.ts" with { type: "text" };
+import routes from "../../model/routes.ts" with { type: "text" };
 import sites from "../../model/sites.ts" with { type: "text" };
 import traffic from "../../model/traffic.ts" with { type: "text" };
 
@@ -19,10 +21,12 @@ const SOURCE = [
   event,
   fault,
   host,
+  hostInterface,
   operator,
   pairCheck,
   projection,
   protocol,
+  routes,
   sites,
   traffic,
 ]

@@ -6,7 +6,7 @@ import { checkBody, checkQuery, MAX_BODY_BYTES, readJson } from "./input.ts";
 import type { ProblemCode } from "./problem.ts";
 
 /** Methods of the routes; HEAD and OPTIONS work for all of them. */
-export type Method = "GET" | "POST" | "PATCH" | "DELETE";
+export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 
 /** A request that has passed all checks that need no state. */
 export interface Call<Context, Body, Query> {

@@ -18,6 +18,7 @@ import {
   publishRequests,
 } from "./endpoint.ts";
 import { hostFaults } from "./fault.ts";
+import { hostInterface } from "./host_interface.ts";
 import { ipsecView, peerFaults, refusedSas, unguardedNetworks } from "./node.ts";
 import {
   addressText,
@@ -174,6 +175,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     paths: z.array(namedPath).optional(),
     ipsec: ipsecView.nullable(),
     unguarded: unguardedNetworks,
+    interfaces: z.array(hostInterface).optional(),
     docker: dockerStatus.optional(),
     managerFault: z.string().optional(),
     metricsFault: z.string().optional(),

@@ -33,7 +33,11 @@ export class ApiCaller {
     return this.json({ method: "GET", target });
   }
 
-  protected send<Reply>(method: "POST" | "PATCH", target: string, body?: unknown): Promise<Reply> {
+  protected send<Reply>(
+    method: "POST" | "PUT" | "PATCH",
+    target: string,
+    body?: unknown,
+  ): Promise<Reply> {
     return this.json({ method, target, body });
   }
 

@@ -6,6 +6,8 @@ import type {
   DockerStatus,
   EndpointNames,
   FollowOptions,
+  HostInterface,
+  HostInterfaceRequest,
   HostStatus,
   JoinableNetwork,
   ManagerAddress,
@@ -75,6 +77,21 @@ export class AgentClient extends ApiCaller {
     } catch (error) {
       if (!(error instanceof RefusedError && error.problem.code === "not-found")) throw error;
     }
+  }
+
+  /** `GET /v1/self/interfaces` */
+  async hostInterfaces(): Promise<readonly HostInterface[]> {
+    return (await this.get<{ readonly items: HostInterface[] }>("/v1/self/interfaces")).items;
+  }
+
+  /** `PUT /v1/self/interfaces/{network}` */
+  attachHost(network: string, body: HostInterfaceRequest): Promise<HostInterface> {
+    return this.send("PUT", `/v1/self/interfaces/${encodeURIComponent(network)}`, body);
+  }
+
+  /** `DELETE /v1/self/interfaces/{network}` */
+  detachHost(network: string): Promise<void> {
+    return this.delete(`/v1/self/interfaces/${encodeURIComponent(network)}`);
   }
 
   /** All pages of `GET /v1/nodes/{node}/networks`, for this node. */

@@ -15,7 +15,7 @@ export class HttpTextError extends CommandError {
 
 /** A request to the agent of this host. */
 export interface HttpRequest {
-  readonly method: "GET" | "POST" | "PATCH" | "DELETE";
+  readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   /** Path and query, escaped. */
   readonly target: string;
   /** Sent as JSON. */

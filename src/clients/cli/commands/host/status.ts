@@ -10,6 +10,7 @@ import { client } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { formatFacts, formatTable } from "../../table.ts";
 import { formatDocker } from "./docker.ts";
+import { formatInterfaces } from "./interfaces.ts";
 import { formatIpsec } from "./ipsec_text.ts";
 import { formatNotices } from "./notice_text.ts";
 import { formatPaths } from "./path_text.ts";
@@ -66,6 +67,7 @@ function formatStatus(view: HostStatus): string {
     ["Certificate until", view.certificateNotAfter],
     ["Agent version", view.agentVersion],
   ]) + formatPaths(view.paths) + formatIpsec(view.ipsec) +
+    (view.interfaces?.length ? `\n${formatInterfaces(view.interfaces)}` : "") +
     (view.docker === undefined ? "" : `\n${formatDocker({ ...view.docker, problems: [] })}`);
 }
 

@@ -1,0 +1,125 @@
+import type { HostInterface, OpenPorts } from "../../../../model/mod.ts";
+import { MAX_OPEN_PORT_RANGES } from "../../../../protocol/mod.ts";
+import { AgentClient } from "../../api/client.ts";
+import {
+  argument,
+  command,
+  group,
+  map,
+  option,
+  repeatedOption,
+  severalArguments,
+  type Value,
+} from "../../command.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, reference, text } from "../../options.ts";
+import { note, print } from "../../print.ts";
+import { removeEach } from "../../remove.ts";
+import { formatTable } from "../../table.ts";
+
+const FORM = "PORT[-PORT][/udp]";
+
+/** What people may write instead, and why it has no meaning here. */
+const OTHER_FORMS: readonly (readonly [RegExp, string])[] = [
+  [/,/, "give --open once for each port or range"],
+  [/:/, "no address and no second port: the host's own port is opened"],
+  [/\/(?!(tcp|udp)$)/i, "only tcp and udp can be opened"],
+];
+
+/** `5432`, `8000-8010`, `53/udp`. */
+export const openPorts: Value<OpenPorts> = {
+  metavar: FORM,
+  read: (text) => {
+    const [, from, to = from, protocol = "tcp"] =
+      /^([0-9]{1,5})(?:-([0-9]{1,5}))?(?:\/(tcp|udp))?$/i.exec(text) ?? [];
+    const [first, last] = [Number(from), Number(to)];
+    if (first >= 1 && first <= last && last <= 65_535) {
+      return { protocol: protocol.toLowerCase() === "udp" ? "udp" : "tcp", first, last };
+    }
+    const [, why = "ports are 1 to 65535, and a range begins with the lower one"] =
+      OTHER_FORMS.find(([form]) => form.test(text)) ?? [];
+    throw new SyntaxError(`"${text}" is not ${FORM}, such as 5432; ${why}`);
+  },
+};
+
+const attach = command("attach", {
+  brief: "Put this host itself on a network.",
+  description:
+    "Gives this host an interface, an address and a name on a network, also after a reboot. Every user of the host then reaches the network. The network reaches only the opened ports of the host. Each use replaces the earlier choice of ports.",
+  examples: ["agent host attach shop", "agent host attach shop --open 5432 --open 8125/udp"],
+  parameters: {
+    ...client,
+    network: argument(reference("NETWORK"), "Id or name."),
+    name: option("--name", text("NAME"), "The host's name on NETWORK; by default its hostname."),
+    ip: option("--ip", text("ADDRESS"), "Its address on NETWORK; by default a free one."),
+    open: map(
+      repeatedOption(
+        "--open",
+        openPorts,
+        "Ports of the host that NETWORK may use; can be given several times.",
+      ),
+      (all) => {
+        if (all.length <= MAX_OPEN_PORT_RANGES) return all;
+        throw new SyntaxError(
+          `at most ${MAX_OPEN_PORT_RANGES} can be given; join some into ranges such as 8000-8010`,
+        );
+      },
+    ),
+  },
+  run: async (ports, { runDir, format, network, name, ip, open }) => {
+    const made = await new AgentClient(runDir).attachHost(network, { name, ip, openPorts: open });
+    print(ports, format, made, () => formatInterfaces([made]));
+    if (format === "text" && made.names !== "ok") note(ports, made.names);
+    return EXIT_CODES.ok;
+  },
+});
+
+const detach = command("detach", {
+  brief: "Take this host itself off networks.",
+  examples: ["agent host detach shop"],
+  parameters: { ...client, networks: severalArguments(reference("NETWORK"), "Ids or names.") },
+  run: (ports, { runDir, format, networks }) => {
+    const agent = new AgentClient(runDir);
+    return removeEach(ports, format, networks, (network) => agent.detachHost(network));
+  },
+});
+
+const list = command("ls", {
+  brief: "List this host's own interfaces on networks.",
+  examples: ["agent host ls"],
+  parameters: client,
+  run: async (ports, { runDir, format }) => {
+    const items = await new AgentClient(runDir).hostInterfaces();
+    print(ports, format, { items }, () => formatInterfaces(items));
+    if (format === "json") return EXIT_CODES.ok;
+    for (const { names } of items) if (names !== "ok") note(ports, names);
+    return EXIT_CODES.ok;
+  },
+});
+
+/** `agent host …` */
+export const host = group("host", {
+  brief: "Let this host and the workloads of a network reach each other.",
+  examples: ["agent host attach shop --open 5432"],
+  commands: [attach, detach, list],
+});
+
+/** A table with a row for each interface. */
+export function formatInterfaces(interfaces: readonly HostInterface[]): string {
+  return formatTable(
+    ["NETWORK", "NAME", "ADDRESS", "INTERFACE", "STATE", "OPEN PORTS"],
+    interfaces.map((one) => [
+      one.networkName,
+      one.name ?? "-",
+      `${one.ip}/${one.prefixLength}`,
+      one.interface,
+      one.isUp ? "up" : "missing",
+      one.hasPods ? "all (Kubernetes)" : one.openPorts.map(formatOpenPorts).join(" ") || "none",
+    ]),
+  );
+}
+
+/** As `--open` takes it. */
+function formatOpenPorts({ protocol, first, last }: OpenPorts): string {
+  return `${first}${last === first ? "" : `-${last}`}${protocol === "udp" ? "/udp" : ""}`;
+}

@@ -1,0 +1,256 @@
+import { Cidr, findOrdered, type Id, present } from "../../base/mod.ts";
+import type { HostInterface, HostInterfaceRequest, HostTarget } from "../../model/mod.ts";
+import { Level, nameServerIn } from "../../protocol/mod.ts";
+import type { HostAgentOptions } from "../host_agent_options.ts";
+import { HostError } from "../host_error.ts";
+import type { NewestProjection } from "../leader/newest_projection.ts";
+import type { Reporter } from "../report/reporter.ts";
+import type { AttachmentRecord } from "./attachment_store.ts";
+import type { Attachments } from "./attachments.ts";
+import { joinRanges, nameOfHost } from "./host_interface_rules.ts";
+
+interface Parts {
+  readonly attachments: Attachments;
+  readonly projection: NewestProjection;
+  readonly reporter: Pick<Reporter, "level" | "knowsLevel" | "send">;
+  /** Whether the stream from the leader is up. */
+  readonly isConnected: () => boolean;
+  readonly newId: () => Id;
+  /** Ends an attachment, and tells the leader. */
+  readonly detach: (id: Id) => Promise<void>;
+}
+
+type Ports = Pick<HostAgentOptions, "overlay" | "workloads" | "facts" | "hostNames">;
+
+/** An interface, and the attachment that it is. */
+interface Found {
+  readonly record: AttachmentRecord;
+  readonly view: HostInterface;
+}
+
+/** This host's own interfaces on networks. Each is an attachment whose workload is the host. */
+export class HostInterfaces {
+  readonly #ports: Ports;
+  readonly #parts: Parts;
+  /** The end of the last change. Changes run one at a time, so that two equal requests make one interface. */
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(ports: Ports, parts: Parts) {
+    this.#ports = ports;
+    this.#parts = parts;
+  }
+
+  /** Ordered by the names of their networks. */
+  list(): HostInterface[] {
+    return this.#all().map(({ view }) => view)
+      .sort((left, right) => left.networkName < right.networkName ? -1 : 1);
+  }
+
+  /**
+   * Makes the interface on a network, or changes it. It is in the kernel when this resolves.
+   *
+   * @param network id or name
+   * @throws {HostError} with the reason
+   */
+  attach(
+    network: string,
+    request: HostInterfaceRequest,
+    signal: AbortSignal,
+  ): Promise<HostInterface> {
+    return this.#inTurn(async () => {
+      const earlier = this.#find(network);
+      if (earlier === undefined) await this.#create(network, request, signal);
+      else await this.#change(earlier, request, signal);
+      await this.#ports.hostNames?.update();
+      return this.#require(network).view;
+    });
+  }
+
+  /**
+   * Removes the interface on a network. It has left the kernel when this resolves.
+   *
+   * @param options `withPods`: the caller has removed the pods' bridge, which the interface's table guards
+   * @throws {HostError} `not-found`, `in-use` or `unavailable`
+   */
+  detach(network: string, options: { readonly withPods?: boolean } = {}): Promise<void> {
+    return this.#inTurn(async () => {
+      const { record, view } = this.#require(network);
+      if (view.hasPods && options.withPods !== true) {
+        const message = `This host is a node of Kubernetes on ${view.networkName}: ` +
+          "use `agent kubernetes disable`";
+        throw new HostError("in-use", message);
+      }
+      this.#requireProjection(view);
+      await this.#parts.detach(record.id);
+    });
+  }
+
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#turn.then(work);
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+
+  async #create(
+    network: string,
+    { ip, openPorts = [], hasPods, name = this.#ownName() }: HostInterfaceRequest,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#requireLevel();
+    const { attachments, newId } = this.#parts;
+    const host: HostTarget = { kind: "host", openPorts: joinRanges(openPorts), hasPods: !!hasPods };
+    const origin = { requestId: newId(), bodyHash: "", signal, ignoresReserved: true, host };
+    await attachments.attach({ networks: [{ network, ip }], name }, origin).catch((error) => {
+      throw error instanceof HostError ? inOwnTerms(error) : error;
+    });
+  }
+
+  async #change(found: Found, request: HostInterfaceRequest, signal: AbortSignal): Promise<void> {
+    const { record, view } = found;
+    for (const field of ["name", "ip"] as const) {
+      if ((request[field] ?? view[field]) === view[field]) continue;
+      throw new HostError(
+        "already-attached",
+        `This host is on ${view.networkName} already, as ${view.name ?? "-"} with ${view.ip}. ` +
+          `To change that, first run \`agent host detach ${view.networkName}\``,
+        { field: `/${field}` },
+      );
+    }
+    const openPorts = joinRanges(request.openPorts ?? view.openPorts);
+    if (request.hasPods && !view.hasPods) return await this.#addPods(found, openPorts, signal);
+    this.#requireProjection(view);
+    const target = { kind: "host", openPorts, hasPods: view.hasPods } as const;
+    await this.#parts.attachments.retarget(record.id, target, signal);
+  }
+
+  /** The leader hands out the pods' prefix with a new endpoint. So the endpoint is replaced, with its name and address. */
+  async #addPods(
+    { record, view }: Found,
+    openPorts: HostTarget["openPorts"],
+    signal: AbortSignal,
+  ): Promise<void> {
+    this.#requireProjection(view);
+    if (this.#network(view.networkId)?.kubernetes === undefined) {
+      const message = `${view.networkName} was not created with --kubernetes, so it has no pods`;
+      throw new HostError("invalid-value", message, { field: "/hasPods" });
+    }
+    // Without a leader, the old interface would go and no new one come.
+    if (!this.#parts.isConnected()) {
+      throw new HostError("unavailable", "This host reaches no leader: see `agent status`");
+    }
+    const same = { name: view.name ?? undefined, ip: view.ip, openPorts };
+    await this.#parts.detach(record.id);
+    try {
+      await this.#create(view.networkId, { ...same, hasPods: true }, signal);
+    } catch (error) {
+      const before = { ...same, openPorts: view.openPorts };
+      await this.#create(view.networkId, before, new AbortController().signal).catch((cause) => {
+        const message =
+          `The host's interface on ${view.networkName} was removed to give it pods, ` +
+          "and could not be made again. Repeat the command, with the ports that were open";
+        throw new HostError("unavailable", message, { cause });
+      });
+      throw error;
+    }
+  }
+
+  #ownName(): string {
+    const { hostname } = this.#ports.facts();
+    const name = nameOfHost(hostname);
+    if (name !== null) return name;
+    const message =
+      `The hostname "${hostname}" gives no name for a network: choose one with --name`;
+    throw new HostError("invalid-value", message, { field: "/name" });
+  }
+
+  /** An older leader does not know what a host's endpoint is. */
+  async #requireLevel(): Promise<void> {
+    const { reporter } = this.#parts;
+    if (!reporter.knowsLevel || reporter.level < Level.routes) await reporter.send();
+    if (!reporter.knowsLevel) {
+      throw new HostError(
+        "unavailable",
+        "No leader has answered this host yet: see `agent status`",
+      );
+    }
+    if (reporter.level >= Level.routes) return;
+    throw new HostError(
+      "upgrade-needed",
+      `A host's interface needs format level ${Level.routes}, and the cluster is at level ` +
+        `${reporter.level}. Upgrade all managers`,
+    );
+  }
+
+  /** Without a projection the agent leaves the kernel alone, so a port that it called closed would stay open. */
+  #requireProjection({ interface: link, isUp }: HostInterface): void {
+    if (this.#parts.projection.value !== null) return;
+    throw new HostError(
+      "unavailable",
+      "This agent has not heard from a leader since it started, so it changes nothing: see `agent status`" +
+        (isUp ? `. To close the interface until then: \`ip link set ${link} down\`` : ""),
+    );
+  }
+
+  #require(network: string): Found {
+    const found = this.#find(network);
+    if (found !== undefined) return found;
+    throw new HostError(
+      "not-found",
+      `This host has no interface on "${network}": see \`agent host ls\``,
+    );
+  }
+
+  #find(network: string): Found | undefined {
+    return this.#all().find(({ view }) => [view.networkId, view.networkName].includes(network));
+  }
+
+  #all(): Found[] {
+    return this.#parts.attachments.list().flatMap((record) => {
+      const { target } = record.workload;
+      return target.kind === "host" ? [{ record, view: this.#view(record, target) }] : [];
+    });
+  }
+
+  #network(networkId: Id) {
+    return this.#parts.projection.value?.networks.find(({ id }) => id === networkId);
+  }
+
+  #view(record: AttachmentRecord, { openPorts, hasPods }: HostTarget): HostInterface {
+    const { overlay, workloads, hostNames } = this.#ports;
+    const own = present(record.endpoints[0], "the endpoint of a host's interface");
+    const { endpointId, interfaceName } = own;
+    const networkId = present(own.networkId, "the network of an endpoint that was made");
+    const { networkName, subnet, ip } = present(record.place, "the place of a host's interface");
+    const network = this.#network(networkId);
+    const endpoint = network && findOrdered(network.endpoints, ({ id }) => id, endpointId);
+    const cidr = Cidr.parse(subnet);
+    const view = {
+      endpointId,
+      networkId,
+      networkName,
+      name: endpoint ? endpoint.name : record.name,
+      interface: interfaceName,
+      ip,
+      prefixLength: cidr.prefixLength,
+      openPorts,
+      hasPods,
+      // Until a leader is heard, the kernel has what the last process has left.
+      isUp: network === undefined
+        ? workloads.interfaceNames(record.workload).includes(interfaceName)
+        : overlay.status.attached.has(endpointId),
+      nameServer: nameServerIn(cidr).toString(),
+    };
+    return { ...view, names: hostNames?.verdictOf(view) ?? "ok" };
+  }
+}
+
+/** The request for an interface has its network in the path, and its address at the top. */
+function inOwnTerms({ code, message, field, details, cause }: HostError): HostError {
+  const own = field?.replace("/networks/0", "");
+  const advice = code === "name-taken" ? ". Choose a different one with --name" : "";
+  return new HostError(code, message + advice, {
+    ...(own !== undefined && own !== "/network" && { field: own }),
+    ...(details !== undefined && { details }),
+    cause,
+  });
+}
