@@ -100,7 +100,7 @@ export class HostAgent {
       attachments: this.#attachments,
       projection: this.#projection,
       reporter: this.#reporter,
-      isConnected: () => this.connected,
+      askForPods: (id, signal) => this.#requests.askForPods(id, signal),
       newId: () => this.newId(),
       detach: (id) => this.detach(id),
     });

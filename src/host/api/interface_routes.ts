@@ -24,6 +24,7 @@ const attachHost = hostRoute({
     "subnet-exhausted",
     "quota-exceeded",
     "already-attached",
+    "in-use",
     "kernel-refused",
   ],
   body: hostInterfaceRequest,

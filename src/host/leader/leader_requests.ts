@@ -170,6 +170,11 @@ export class LeaderRequests {
     await this.#write("PATCH", `/v1/endpoints/${id}`, names, signal);
   }
 
+  /** Gives this node's own interface a prefix for pods. @throws {HostError} */
+  async askForPods(id: Id, signal: AbortSignal): Promise<void> {
+    await this.#write("PATCH", `/v1/endpoints/${id}`, { hasPods: true }, signal);
+  }
+
   /** The networks on which a node may have endpoints. @throws {HostError} */
   async joinableNetworks(nodeId: Id, signal: AbortSignal): Promise<readonly JoinableNetwork[]> {
     const networks: JoinableNetwork[] = [];

@@ -1,14 +1,17 @@
 // Shared parts of the tests of attachments.
 import assert from "node:assert/strict";
 import { eventually } from "../../base/testing/clock.ts";
+import type { NodeFacts } from "../../model/mod.ts";
 import { NamedNamespace } from "../machine/testing/namespaces.ts";
 import { HostError } from "../mod.ts";
 import { type Interceptor, JoinableManager, type TestHost } from "./cluster.ts";
 
 export const sanitized = { sanitizeOps: true, sanitizeResources: true };
 
-export async function setUp(): Promise<{ manager: JoinableManager; host: TestHost }> {
-  const manager = await JoinableManager.start();
+export async function setUp(
+  facts: Partial<NodeFacts> = {},
+): Promise<{ manager: JoinableManager; host: TestHost }> {
+  const manager = await JoinableManager.start({ facts });
   // Wait until the projection with the boot key is acknowledged: then the leader sends the next one at once.
   const acknowledged = new Set<unknown>();
   manager.intercept = async (request, _principal, next) => {
@@ -17,7 +20,7 @@ export async function setUp(): Promise<{ manager: JoinableManager; host: TestHos
     acknowledged.add(received);
     return answer;
   };
-  const host = await manager.join("one");
+  const host = await manager.join("one", { facts });
   await manager.cluster.network("shop");
   await host.agent.ready;
   await eventually(() => {

@@ -193,7 +193,8 @@ function findReserved(
   const network = findNetwork(projection, wanted);
   const endpoint = network?.endpoints.find((candidate) =>
     candidate.nodeId === projection.node.id && candidate.name === name &&
-    !taken.has(candidate.id) && (wanted.ip === undefined || wanted.ip === candidate.ip) &&
+    !taken.has(candidate.id) && !candidate.isHost &&
+    (wanted.ip === undefined || wanted.ip === candidate.ip) &&
     (wanted.mac === undefined || wanted.mac.toLowerCase() === candidate.mac)
   );
   if (network === undefined || endpoint === undefined) return null;

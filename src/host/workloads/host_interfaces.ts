@@ -13,8 +13,8 @@ interface Parts {
   readonly attachments: Attachments;
   readonly projection: NewestProjection;
   readonly reporter: Pick<Reporter, "level" | "knowsLevel" | "send">;
-  /** Whether the stream from the leader is up. */
-  readonly isConnected: () => boolean;
+  /** Has the leader give an endpoint a prefix for pods. */
+  readonly askForPods: (endpointId: Id, signal: AbortSignal) => Promise<void>;
   readonly newId: () => Id;
   /** Ends an attachment, and tells the leader. */
   readonly detach: (id: Id) => Promise<void>;
@@ -117,41 +117,12 @@ export class HostInterfaces {
       );
     }
     const openPorts = joinRanges(request.openPorts ?? view.openPorts);
-    if (request.hasPods && !view.hasPods) return await this.#addPods(found, openPorts, signal);
     this.#requireProjection(view);
-    const target = { kind: "host", openPorts, hasPods: view.hasPods } as const;
+    const hasPods = request.hasPods ?? view.hasPods;
+    // Also when it has pods already: a manager may have removed their prefix.
+    if (request.hasPods) await this.#parts.askForPods(view.endpointId, signal);
+    const target = { kind: "host", openPorts, hasPods } as const;
     await this.#parts.attachments.retarget(record.id, target, signal);
-  }
-
-  /** The leader hands out the pods' prefix with a new endpoint. So the endpoint is replaced, with its name and address. */
-  async #addPods(
-    { record, view }: Found,
-    openPorts: HostTarget["openPorts"],
-    signal: AbortSignal,
-  ): Promise<void> {
-    this.#requireProjection(view);
-    if (this.#network(view.networkId)?.kubernetes === undefined) {
-      const message = `${view.networkName} was not created with --kubernetes, so it has no pods`;
-      throw new HostError("invalid-value", message, { field: "/hasPods" });
-    }
-    // Without a leader, the old interface would go and no new one come.
-    if (!this.#parts.isConnected()) {
-      throw new HostError("unavailable", "This host reaches no leader: see `agent status`");
-    }
-    const same = { name: view.name ?? undefined, ip: view.ip, openPorts };
-    await this.#parts.detach(record.id);
-    try {
-      await this.#create(view.networkId, { ...same, hasPods: true }, signal);
-    } catch (error) {
-      const before = { ...same, openPorts: view.openPorts };
-      await this.#create(view.networkId, before, new AbortController().signal).catch((cause) => {
-        const message =
-          `The host's interface on ${view.networkName} was removed to give it pods, ` +
-          "and could not be made again. Repeat the command, with the ports that were open";
-        throw new HostError("unavailable", message, { cause });
-      });
-      throw error;
-    }
   }
 
   #ownName(): string {

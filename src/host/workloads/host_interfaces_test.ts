@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import { eventually } from "../../base/testing/clock.ts";
 import type { HostInterfaceRequest } from "../../model/mod.ts";
+import { Level } from "../../protocol/mod.ts";
 import { NamedNamespace } from "../machine/testing/namespaces.ts";
 import { nothingIsLeft, refusal, sanitized, setUp } from "../testing/attachments.ts";
 
@@ -14,18 +15,14 @@ const DATABASE = [{ protocol: "tcp", first: 5432, last: 5432 }] as const;
 
 function test(name: string, body: (scene: Scene) => Promise<void>): void {
   Deno.test(name, sanitized, async () => {
-    const { manager, host } = await setUp();
+    const { manager, host } = await setUp({ featureLevel: Level.routes });
+    await using _ = manager;
     const { signal } = new AbortController();
-    try {
-      await body({
-        manager,
-        host,
-        attach: (network, request = {}) => host.agent.interfaces.attach(network, request, signal),
-      });
-    } finally {
-      await host.end();
-      await manager.end();
-    }
+    await body({
+      manager,
+      host,
+      attach: (network, request = {}) => host.agent.interfaces.attach(network, request, signal),
+    });
   });
 }
 
@@ -104,4 +101,11 @@ test("an interface gets pods with its address, and then only Kubernetes takes it
   await assert.rejects(host.agent.interfaces.detach("pods"), refusal("in-use"));
   await host.agent.interfaces.detach("pods", { withPods: true });
   await nothingIsLeft(scene);
+});
+
+Deno.test("a leader that knows no host's endpoint is not asked for one", sanitized, async () => {
+  const { manager, host } = await setUp();
+  await using _ = manager;
+  const attaching = host.agent.interfaces.attach("shop", {}, new AbortController().signal);
+  await assert.rejects(attaching, refusal("upgrade-needed"));
 });

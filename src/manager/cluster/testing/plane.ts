@@ -217,10 +217,10 @@ export class TestPlane implements AsyncDisposable {
     return { id, facts, key, certificate: decodeBase64url(certificate.certificate) };
   }
 
-  network(name: string): Promise<Network> {
+  network(name: string, more: Pick<Network, "kubernetes"> = {}): Promise<Network> {
     return commit(this.plane, this.manager, {
       kind: "network.create",
-      body: { id: this.plane.newId(), name, labels: {}, allowedNodes: "any" },
+      body: { id: this.plane.newId(), name, labels: {}, allowedNodes: "any", ...more },
     });
   }
 
