@@ -138,11 +138,14 @@ export class SimulatedOverlay implements Overlay {
     const self = this.#projection?.node.id;
     const since = holders.find(({ nodeId }) => nodeId === self)?.revision ?? Infinity;
     let oldest: number | null = null;
-    for (const holder of holders) {
-      if (holder.nodeId === self || holder.state === "left") continue;
-      const peer = this.#projection?.installed.find((one) => one.networkId === networkId)?.members
-        .find(({ nodeId, upTo }) => nodeId === holder.nodeId && upTo >= since);
-      const epoch = outboundEpoch(epochs.map(({ epoch }) => epoch), own, peer?.epochs ?? []);
+    const live = epochs.map(({ epoch }) => epoch);
+    const peers = this.#projection?.installed.find((one) => one.networkId === networkId)?.members;
+    const members = new Set(
+      holders.filter(({ state }) => state !== "left").map((one) => one.nodeId),
+    );
+    for (const peer of peers ?? []) {
+      if (peer.nodeId === self || peer.upTo < since || !members.has(peer.nodeId)) continue;
+      const epoch = outboundEpoch(live, own, peer.epochs);
       if (epoch !== null) oldest = Math.min(epoch, oldest ?? epoch);
     }
     return oldest;

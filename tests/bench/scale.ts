@@ -1,0 +1,220 @@
+// needs: root netns vxlan all-cpus
+/**
+ * What thousands of hosts cost their leader. The managers are real. The members are light: real host agents with real
+ * connections, but without a kernel. All members are on up to 100 small networks. The rows about one large network put the
+ * first 1,000 of them on it.
+ *
+ * Usage: scripts/bench scale [--members N] [--managers N] [--rows NAME,…] [--idle SECONDS]
+ *
+ * The rows: idle, docker, failover, endpoint, restart, burst, rotation, restart-encrypted. The environment variable
+ * `AGENT` can name the program of a release, which the managers then run.
+ *
+ * @module
+ */
+import { parseArgs } from "node:util";
+import type { NetworkView } from "../../src/protocol/schema/mod.ts";
+import { Cluster, withHosts } from "../lab/cluster/cluster.ts";
+import { voters } from "../lab/cluster/managers.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { Members, PATIENCE_MS } from "./scale/members.ts";
+import { forEach, places } from "./scale/places.ts";
+import { type Cost, Scene } from "./scale/scene.ts";
+
+const SMALL_NETWORKS = 100;
+/** Minimum number of hosts on a small network. */
+const SMALL_HOSTS = 10;
+/** Maximum number of hosts on a large network. */
+const LARGE_HOSTS = 1_000;
+/** Maximum number of hosts in a key rotation. It is compared with one among a quarter of them. */
+const ROTATION_HOSTS = 400;
+const BURST_WORKLOADS = 1_000;
+const SINGLE_ENDPOINTS = 3;
+/** How long the first checks of new pairs get, before an idle leader is measured. */
+const FIRST_CHECKS_MS = 10_000;
+
+const { values } = parseArgs({
+  options: {
+    members: { type: "string", default: "1000" },
+    managers: { type: "string", default: "3" },
+    idle: { type: "string", default: "20" },
+    rows: { type: "string" },
+  },
+});
+const count = countOf("members", values.members);
+const idleMs = countOf("idle", values.idle) * 1000;
+const large = Math.min(count, LARGE_HOSTS);
+/** The cost of the idle leader, once it is measured. */
+let idle: Cost | null = null;
+/** The number of endpoints that workloads have added to the network `shared`. */
+let added = 0;
+
+type Figures = Readonly<Record<string, number>>;
+
+/** In the order in which they run. */
+const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
+  async idle(scene) {
+    const { cpuMs, mb, seconds } = await idleCost(scene);
+    return {
+      idle_cpu_ms_per_s: cpuMs / seconds,
+      idle_mb_per_s: mb / seconds,
+      memory_mb: await scene.memoryMb(),
+    };
+  },
+
+  async docker(scene) {
+    // Each plugin needs the list once.
+    await scene.members.runDocker(3_000);
+    const { cpuMs, mb, seconds } = await scene.measure(() => scene.members.runDocker(idleMs));
+    return { docker_cpu_ms_per_s: cpuMs / seconds, docker_mb_per_s: mb / seconds };
+  },
+
+  async failover(scene) {
+    const loss = await scene.loseLeader();
+    return {
+      failover_write_s: loss.writeSeconds,
+      failover_back_s: loss.backSeconds,
+      failover_further_elections: loss.furtherElections,
+      failover_cpu_s: loss.cpuMs / 1000,
+      failover_mb: loss.mb,
+    };
+  },
+
+  async endpoint(scene) {
+    const rest = await idleCost(scene);
+    await scene.grow("shared", large);
+    const cost = await scene.measure(async () => {
+      for (const place of places(SINGLE_ENDPOINTS)) {
+        added += 1 - await scene.members.attach([{ place: place % large, network: "shared" }]);
+        await scene.members.informed("shared", large, large + added);
+        await scene.members.quiet();
+      }
+    });
+    const { cpuMs, mb } = above(rest, cost);
+    return { endpoint_cpu_s: cpuMs / 1000 / SINGLE_ENDPOINTS, endpoint_mb: mb / SINGLE_ENDPOINTS };
+  },
+
+  async restart(scene) {
+    await scene.grow("shared", large);
+    const { mb, cpuMs, backSeconds } = await scene.loseLeader();
+    return { restart_mb: mb, restart_cpu_s: cpuMs / 1000, restart_back_s: backSeconds };
+  },
+
+  async burst(scene) {
+    await scene.grow("shared", large);
+    const jobs = places(BURST_WORKLOADS).map((job) => ({ place: job % large, network: "shared" }));
+    let failed = 0;
+    const cost = await scene.measure(async () => failed = await scene.members.attach(jobs));
+    added += jobs.length - failed;
+    await scene.members.quiet();
+    return {
+      burst_failed: failed,
+      burst_s: cost.seconds,
+      burst_cpu_s: cost.cpuMs / 1000,
+      burst_mb: cost.mb,
+    };
+  },
+
+  async rotation(scene) {
+    const hosts = Math.min(count, ROTATION_HOSTS);
+    const few = await rotate(scene, Math.ceil(hosts / 4));
+    const many = await rotate(scene, hosts);
+    return {
+      rotation_hosts: hosts,
+      rotation_quarter_mb: few.mb,
+      rotation_mb: many.mb,
+      rotation_ratio: many.mb / few.mb,
+    };
+  },
+
+  async "restart-encrypted"(scene) {
+    await scene.grow("vault", large, { encrypted: true });
+    const { mb, cpuMs, backSeconds } = await scene.loseLeader();
+    return {
+      restart_encrypted_mb: mb,
+      restart_encrypted_cpu_s: cpuMs / 1000,
+      restart_encrypted_back_s: backSeconds,
+    };
+  },
+};
+
+function countOf(name: string, text: string): number {
+  if (/^[1-9][0-9]*$/.test(text)) return Number(text);
+  throw new RangeError(`--${name} ${text} is not a number above 0`);
+}
+
+async function idleCost(scene: Scene): Promise<Cost> {
+  if (idle === null) await pause(FIRST_CHECKS_MS);
+  return idle ??= await scene.measure(() => pause(idleMs));
+}
+
+/** A cost without what the idle leader spends in the same time. */
+function above(rest: Cost, { seconds, cpuMs, mb }: Cost): Cost {
+  const times = seconds / rest.seconds;
+  return { seconds, cpuMs: cpuMs - rest.cpuMs * times, mb: mb - rest.mb * times };
+}
+
+/** From the command until the old key has ended, and all hosts know that. */
+async function rotate(scene: Scene, hosts: number): Promise<Cost> {
+  const rest = await idleCost(scene);
+  await scene.grow("vault", hosts, { encrypted: true });
+  const { socket } = await scene.leader();
+  const hasOneKey = async () =>
+    (await socket.get<NetworkView>("/v1/networks/vault")).encryption?.epochs.length === 1;
+  const cost = await scene.measure(async () => {
+    await socket.post("/v1/networks/vault/rotate", undefined);
+    await waitFor("the old key to end", hasOneKey, PATIENCE_MS);
+    await scene.members.quiet();
+  });
+  return above(rest, cost);
+}
+
+/** Lets the members join, and attaches a workload of each to a small network. */
+async function populate(scene: Scene): Promise<Figures> {
+  const { members } = scene;
+  const leader = await scene.leader();
+  const { token } = await leader.createToken({ uses: count });
+  const joins = await scene.measure(() => members.join(`${leader.address}:7443`, token));
+  await forEach(places(SMALL_NETWORKS), 8, (number) => leader.createNetwork(`small${number}`));
+  const starts = await scene.measure(() => members.start());
+  const hosts = Math.max(SMALL_HOSTS, Math.ceil(count / SMALL_NETWORKS));
+  const jobs = places(count).map((place) => ({
+    place,
+    network: `small${Math.floor(place / hosts)}`,
+  }));
+  let failed = 0;
+  const attaches = await scene.measure(async () => failed = await members.attach(jobs, 200));
+  await members.quiet();
+  return {
+    join_s: joins.seconds,
+    join_cpu_ms: joins.cpuMs / count,
+    start_s: starts.seconds,
+    attach_s: attaches.seconds,
+    attach_failed: failed,
+  };
+}
+
+const chosen = values.rows?.split(",") ?? Object.keys(ROWS);
+const unknown = chosen.find((name) => !Object.hasOwn(ROWS, name));
+if (unknown !== undefined) {
+  throw new RangeError(`There is no row ${unknown}. There are: ${Object.keys(ROWS).join(", ")}`);
+}
+
+await withHosts(countOf("managers", values.managers), async (lab, managers) => {
+  await Cluster.form(managers, { managers: managers.length });
+  await voters(managers, managers.length);
+  const scene = new Scene(managers, await Members.open(lab, managers, count));
+  const result: Record<string, number> = { members: count, managers: managers.length };
+  const rows = Object.entries(ROWS).filter(([name]) => chosen.includes(name));
+  for (const [name, row] of [["set-up", populate] as const, ...rows]) {
+    try {
+      const figures = Object.entries(await row(scene))
+        .map(([key, value]) => [key, Number(value.toPrecision(3))] as const);
+      Object.assign(result, Object.fromEntries(figures));
+      const seconds = Math.round(performance.now() / 1000);
+      console.log(`${name}, after ${seconds} s: ${figures.map((one) => one.join(" ")).join(", ")}`);
+    } finally {
+      for (const words of (await scene.members.troubles()).slice(0, 4)) console.log(`  ${words}`);
+    }
+  }
+  console.log(JSON.stringify({ bench: "scale", kernel: Deno.osRelease(), ...result }));
+});

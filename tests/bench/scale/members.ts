@@ -1,0 +1,143 @@
+/** All light members, as the benchmark drives them. They share one host of the lab, in a few processes. */
+import { ClusterHost } from "../../lab/cluster/cluster.ts";
+import { Socket } from "../../lab/cluster/socket.ts";
+import { pause, waitFor } from "../../lab/cluster/wait.ts";
+import type { TestLab } from "../../lab/hosts.ts";
+import type { Census, Commands, Job } from "./members_process.ts";
+import { MEMBERS_PREFIX, places } from "./places.ts";
+
+/** Maximum number of members in one process. Each has up to five connections, and a process may have 20,000 files. */
+const PER_PROCESS = 2_500;
+const ADDRESS = "192.0.2.100";
+const JOINS_AT_ONCE = 16;
+const STARTS_AT_ONCE = 32;
+/** How long no kernel must have changed, before the cluster counts as quiet. */
+const QUIET_MS = 2_000;
+/** How long to wait for the members. */
+export const PATIENCE_MS = 300_000;
+
+export class Members {
+  readonly count: number;
+  readonly #host: ClusterHost;
+  readonly #sockets: readonly Socket[];
+
+  private constructor(count: number, host: ClusterHost, sockets: readonly Socket[]) {
+    this.count = count;
+    this.#host = host;
+    this.#sockets = sockets;
+  }
+
+  /** Starts the processes, which end with the lab. */
+  static async open(
+    lab: TestLab,
+    managers: readonly ClusterHost[],
+    count: number,
+  ): Promise<Members> {
+    const host = new ClusterHost(await lab.addHost("members", { address: `${ADDRESS}/24` }));
+    await host.sh(`ip route add local ${MEMBERS_PREFIX} dev lo`);
+    for (const one of managers) await one.sh(`ip route add ${MEMBERS_PREFIX} via ${ADDRESS}`);
+    const program = new URL("members_process.ts", import.meta.url).pathname;
+    const heap = "--v8-flags=--max-old-space-size=8192,--min-semi-space-size=64";
+    const sockets = places(Math.ceil(count / PER_PROCESS)).map((number) => {
+      const path = `/run/members${number}.sock`;
+      const flags = ["-A", "--no-check", "--quiet", "--unstable-no-legacy-abort", heap];
+      host.start([Deno.execPath(), "run", ...flags, program, path], { output: "inherit" });
+      return new Socket(() => host.lab.path(path));
+    });
+    const members = new Members(count, host, sockets);
+    await waitFor("the processes of the members", () => members.census());
+    return members;
+  }
+
+  /** Bytes that the members have received, with the headers of TCP, IP and Ethernet. */
+  async receivedBytes(): Promise<number> {
+    const [, bytes] = /eth0: *(\d+)/.exec(await this.#host.sh("cat /proc/net/dev")) ?? [];
+    return Number(bytes);
+  }
+
+  async join(address: string, token: string): Promise<void> {
+    await this.#ask("join", (isOwn) => ({
+      places: places(this.count).filter(isOwn),
+      address,
+      token,
+      atOnce: this.#share(JOINS_AT_ONCE),
+    }));
+  }
+
+  async start(): Promise<void> {
+    await this.#ask("start", () => ({ atOnce: this.#share(STARTS_AT_ONCE) }));
+  }
+
+  /** Resolves with the number of workloads that were not attached. */
+  async attach(jobs: readonly Job[], atOnce: number = jobs.length): Promise<number> {
+    return sum(
+      await this.#ask("attach", (isOwn) => ({
+        jobs: jobs.filter(({ place }) => isOwn(place)),
+        atOnce: this.#share(atOnce),
+      })),
+    );
+  }
+
+  async runDocker(forMs: number): Promise<void> {
+    await this.#ask("docker", () => ({ forMs }));
+  }
+
+  async census(asked: Parameters<Commands["census"]>[0] = {}): Promise<Census> {
+    const all = await this.#ask("census", () => asked);
+    return {
+      back: sum(all.map(({ back }) => back)),
+      informed: sum(all.map(({ informed }) => informed)),
+      changedAtMs: Math.max(...all.map(({ changedAtMs }) => changedAtMs)),
+    };
+  }
+
+  /** Waits until all members have a stream, and a report that was accepted since this time of `Date.now`. */
+  async allBack(sinceMs: number): Promise<void> {
+    const isWhole = async () => (await this.census({ sinceMs })).back === this.count;
+    await waitFor("all members to be back", isWhole, PATIENCE_MS);
+  }
+
+  /** Waits until so many hosts know so many endpoints of a network. */
+  async informed(network: string, hosts: number, endpoints: number): Promise<void> {
+    const knows = async () => (await this.census({ network, endpoints })).informed >= hosts;
+    await waitFor(`the endpoints of ${network}`, knows, PATIENCE_MS);
+  }
+
+  async quiet(): Promise<void> {
+    await pause(QUIET_MS / 2);
+    const isQuiet = async () => Date.now() - (await this.census()).changedAtMs > QUIET_MS;
+    await waitFor("the members to be quiet", isQuiet, PATIENCE_MS);
+  }
+
+  /** What went wrong since the last call, the most frequent first. */
+  async troubles(): Promise<readonly string[]> {
+    const all = (await this.#ask("troubles", () => undefined)).flat();
+    return [...Map.groupBy(all, ([words]) => words)]
+      .map(([words, same]) => ({ words, times: sum(same.map(([, times]) => times)) }))
+      .sort((one, other) => other.times - one.times)
+      .map(({ words, times }) => `${times} × ${words}`);
+  }
+
+  #share(total: number): number {
+    return Math.ceil(total / this.#sockets.length);
+  }
+
+  /** Sends a command to all processes. `isOwn` says whether the process has the member at a place. */
+  #ask<Name extends keyof Commands>(
+    name: Name,
+    bodyOf: (isOwn: (place: number) => boolean) => Parameters<Commands[Name]>[0],
+  ): Promise<Awaited<ReturnType<Commands[Name]>>[]> {
+    return Promise.all(
+      this.#sockets.map((socket, number, { length }) =>
+        socket.post<Awaited<ReturnType<Commands[Name]>>>(
+          `/${name}`,
+          bodyOf((place) => place % length === number) ?? {},
+        )
+      ),
+    );
+  }
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}

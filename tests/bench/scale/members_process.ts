@@ -1,0 +1,130 @@
+/**
+ * A process of light members: `members_process.ts SOCKET`. Each command is a POST to that unix socket.
+ *
+ * @module
+ */
+import { type Logger, messageOf } from "../../../src/base/mod.ts";
+import { pause } from "../../lab/cluster/wait.ts";
+import { dialFromOwnAddresses, IN_MEMORY, LightMember } from "./light_member.ts";
+import { forEach } from "./places.ts";
+
+/** How often the plugin for Docker asks its agent for the networks. */
+const DOCKER_MS = 3_000;
+
+/** A workload that a member attaches to a network. */
+export interface Job {
+  readonly place: number;
+  readonly network: string;
+}
+
+/** How the members of a process are. */
+export interface Census {
+  /** Members that have a stream, and whose report was accepted since the time that was asked for. */
+  readonly back: number;
+  /** Members that have at least the number of endpoints that was asked for, on that network. */
+  readonly informed: number;
+  /** When a kernel has last changed, by `Date.now`. */
+  readonly changedAtMs: number;
+}
+
+const members = new Map<number, LightMember>();
+/** The warnings and failures of all members, counted by their words. */
+const troubles = new Map<string, number>();
+let workloads = 0;
+
+function note(message: string, fields?: { readonly reason?: unknown; readonly status?: unknown }) {
+  const words = `${message}: ${fields?.reason ?? fields?.status ?? ""}`
+    .replaceAll(/[\d.:]{7,}/g, "…").slice(0, 200);
+  troubles.set(words, (troubles.get(words) ?? 0) + 1);
+}
+
+const logger: Logger = { error: note, warn: note, info() {}, debug() {}, with: () => logger };
+
+function agentAt(place: number) {
+  const agent = members.get(place)?.agent;
+  if (!agent) throw new Error(`The member ${place} does not run here`);
+  return agent;
+}
+
+const commands = {
+  /** Lets members join. Their agents do not run yet. */
+  async join(asked: { places: number[]; address: string; token: string; atOnce: number }) {
+    await forEach(asked.places, asked.atOnce, async (place) => {
+      const member = new LightMember(place);
+      await member.join(asked.address, asked.token);
+      members.set(place, member);
+    });
+  },
+
+  /** Starts the agents, and resolves when all are ready. */
+  async start({ atOnce }: { atOnce: number }) {
+    await forEach([...members.values()], atOnce, (member) => member.start(logger).ready);
+  },
+
+  /** Attaches workloads as `POST /v1/attachments` does. Resolves with the number of failures. */
+  async attach({ jobs, atOnce }: { jobs: Job[]; atOnce: number }) {
+    let failed = 0;
+    await forEach(jobs, atOnce, async ({ place, network }) => {
+      const agent = agentAt(place);
+      await agent.attach({
+        request: { netns: `/run/netns/w${workloads++}`, networks: [{ network }] },
+        requestId: agent.newId(),
+        origin: "drawn",
+        bodyHash: "",
+        signal: new AbortController().signal,
+      }).catch((error) => {
+        failed++;
+        note("A workload was not attached", { reason: messageOf(error) });
+      });
+    });
+    return failed;
+  },
+
+  /** For this long, each member asks for its networks as the plugin for Docker does. */
+  async docker({ forMs }: { forMs: number }) {
+    const endMs = Date.now() + forMs;
+    await Promise.all([...members.keys()].map(async (place) => {
+      for (
+        let waitMs = Math.random() * DOCKER_MS;
+        Date.now() + waitMs < endMs;
+        waitMs = DOCKER_MS
+      ) {
+        await pause(waitMs);
+        await agentAt(place).joinableNetworks(new AbortController().signal)
+          .catch((error) => note("Docker got no networks", { reason: messageOf(error) }));
+      }
+    }));
+  },
+
+  census({ sinceMs = 0, network = "", endpoints = 0 }): Census {
+    let [back, informed, changedAtMs] = [0, 0, 0];
+    for (const member of members.values()) {
+      if (member.agent?.connected && member.heardAtMs > sinceMs) back++;
+      const known = member.agent?.projection()?.networks.find(({ name }) => name === network);
+      if (known !== undefined && known.endpoints.length >= endpoints) informed++;
+      changedAtMs = Math.max(changedAtMs, member.changedAtMs);
+    }
+    return { back, informed, changedAtMs };
+  },
+
+  /** The troubles since the last call. */
+  troubles() {
+    const all = [...troubles];
+    troubles.clear();
+    return all;
+  },
+};
+
+export type Commands = typeof commands;
+
+if (import.meta.main) {
+  const [path = ""] = Deno.args;
+  dialFromOwnAddresses();
+  // The store of attachments sets the mode of its file, so there has to be one of this name.
+  Deno.chdir(Deno.makeTempDirSync({ dir: "/run" }));
+  Deno.writeTextFileSync(IN_MEMORY, "");
+  Deno.serve({ path, onListen() {} }, async (request) => {
+    const name = new URL(request.url).pathname.slice(1) as keyof Commands;
+    return Response.json(await commands[name](await request.json()) ?? null);
+  });
+}
