@@ -214,7 +214,7 @@ export async function startHost(
   const docker = new DockerSetting({ agent, files, resolvers, logger });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));
   agent.addFaults(() => resourceFaults(readResources(options)));
-  agent.addFaults(() => nameFaults(nameServer, podman));
+  agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
   agent.addFaults(() => farPaths.faults());
   agent.addFaults(() => publicCleartextFaults(agent.projection()));
   agent.addFaults(() => dockerFaults(docker.status()));

@@ -258,6 +258,16 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
         "Rename one of the two, or take the workload off one network.",
     }),
   },
+  "group-clash": {
+    notice: ({ host, subject, network, groups }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The name ${subject} on ${network} leads to several jobs of Nomad`,
+      text:
+        `A client of ${subject} reaches any of the groups ${groups}, on ${host} or elsewhere. ` +
+        "Let clients use these names, and give the groups different names or networks.",
+    }),
+  },
   "bridge-names": {
     notice: ({ host, subject, reason }) => ({
       subject: "workloads",

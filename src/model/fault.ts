@@ -54,6 +54,8 @@ export interface FaultArguments {
   "foreign-source": "network" | "ip" | "sandbox" | "port";
   /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */
   "name-clash": "name" | "network" | "hidden";
+  /** The alias that is the subject leads to the groups of several jobs of Nomad. `groups`: the aliases that tell them apart. */
+  "group-clash": "network" | "groups";
   /** The agent cannot answer in the Podman container that is the subject, which is on a bridge with names, too. */
   "bridge-names": "reason";
   /** The workload that is the subject no longer has the `name` with which it was attached to `network`. */

@@ -13,6 +13,10 @@ import { type Claims, cni, container } from "./plugin_calls.ts";
 const keysOf = async (host: ClusterHost) =>
   (await attachmentsOf(host)).map((one) => one.container).sort();
 
+const namesOf = async (host: ClusterHost) =>
+  (await attachmentsOf(host)).map(({ name, aliases }) => [...aliases, name].join(" ").trim())
+    .sort();
+
 export const CNI_CLAIMS: Claims = {
   async "VERSION must repeat the version of its input, and list the supported ones"({ host }) {
     assert.deepEqual(await cni(host, "VERSION", { cniVersion: "0.4.0" }, {}), {
@@ -90,6 +94,27 @@ export const CNI_CLAIMS: Claims = {
       port: 54,
     }]);
     assert.deepEqual(made?.aliases.toSorted(), ["cache", "db"]);
+  },
+  async "ADD sets the loopback up"({ host }) {
+    await cni(host, "ADD");
+    await host.sh("ip netns exec a ping -c 1 127.0.0.1");
+  },
+  async "ADD gives a pod its name if that is free, and always an alias with its namespace"(
+    { host },
+  ) {
+    for (const name of ["a", "b"]) {
+      const CNI_ARGS = `K8S_POD_NAMESPACE=${name};K8S_POD_NAME=web`;
+      await cni(host, "ADD", {}, { ...container(name), CNI_ARGS });
+    }
+    assert.deepEqual(await namesOf(host), ["a-web web", "b-web"]);
+  },
+  async "ADD refuses a container whose name is taken, but no group whose JOB-GROUP is"({ host }) {
+    const add = (name: string, CNI_ARGS: string) =>
+      cni(host, "ADD", {}, { ...container(name), CNI_ARGS });
+    await add("a", "K8S_POD_NAME=shop-web");
+    await assert.rejects(add("b", "K8S_POD_NAME=shop-web"), { code: 100, msg: /is called/ });
+    await add("b", "NOMAD_JOB_ID=shop;NOMAD_GROUP_NAME=web");
+    assert.deepEqual(await namesOf(host), ["shop-web", "web"]);
   },
   async "DEL must succeed repeatedly, without CNI_NETNS or prevResult, and when all is gone"(
     { host },

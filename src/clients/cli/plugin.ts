@@ -1,6 +1,6 @@
 import { AgentClient } from "./api/client.ts";
 import { HttpTextError } from "./api/http_text.ts";
-import { CommandError, NotRunningError } from "./errors.ts";
+import { CommandError, NotRunningError, RefusedError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
 import type { Ports } from "./ports.ts";
 
@@ -22,10 +22,14 @@ export async function pluginMain(
   }
   const { runPlugin } = await import("../cni/mod.ts");
   const input = args[0] === "info" ? "" : process.readText("-");
-  const host = { agent: new AgentClient(runDir), version, isTransient };
+  const host = { agent: new AgentClient(runDir), version, isTransient, isNameTaken };
   const { exitCode, output } = await runPlugin({ args, env: process.environment(), input }, host);
   if (output !== null) process.stdout.write(`${JSON.stringify(output)}\n`);
   return exitCode;
+}
+
+function isNameTaken(error: unknown): boolean {
+  return error instanceof RefusedError && error.problem.code === "name-taken";
 }
 
 function isTransient(error: unknown): boolean {

@@ -17,6 +17,7 @@ import {
 import { ERROR_CODES, PluginError } from "./errors.ts";
 import { Fields } from "./fields.ts";
 import type { PluginCall, PluginHost, PluginReply } from "./ports.ts";
+import { qualifiedAliases } from "./scheduler_names.ts";
 
 export const NEWEST_VERSION = "1.1.0";
 /** Their order as texts is their order in time. */
@@ -170,6 +171,9 @@ function parseWanted(call: CniCall): WantedInterface {
     mac: runtime.optionalText("mac") ?? args.get("MAC"),
     name: args.get("K8S_POD_NAME"),
     aliases: [...aliases, ...shared],
+    optionalAliases: qualifiedAliases(args),
+    // The same name can be in several namespaces.
+    isNameOptional: args.has("K8S_POD_NAMESPACE"),
     publish: runtime.objects("portMappings").map(parseMapping),
     waitSeconds: config.number("waitSeconds", DEFAULT_WAIT_SECONDS),
   };

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { containerNames, findJoinable, messageOf } from "../../base/mod.ts";
+import { containerNames, findJoinable, MAX_ALIASES, messageOf } from "../../base/mod.ts";
 import type {
   Attachment,
   AttachmentInterface,
@@ -34,6 +34,10 @@ export interface WantedInterface {
   readonly mac: string | undefined;
   readonly name: string | undefined;
   readonly aliases: readonly string[];
+  /** Valid aliases that it starts without, if there is no room or an endpoint has one of them as its name. */
+  readonly optionalAliases?: readonly string[];
+  /** Whether it starts without its name if that is taken. */
+  readonly isNameOptional?: boolean;
   readonly publish: readonly PublishRequest[];
   readonly waitSeconds: number;
 }
@@ -54,15 +58,36 @@ export function connect(
     if (stale !== undefined) await agent.detach(stale.id);
     const others = all.filter((one) => one !== stale && isHere(one));
     hasAsked = !others.some(({ container }) => container === wanted.key);
-    const { interfaces: [made], dns } = await agent.attach({
-      ...target,
-      ...planRequest(wanted, others),
-    });
+    const request = { ...target, ...planRequest(wanted, others) };
+    const { interfaces: [made], dns } = await attachWithFreeNames(host, request, wanted);
     if (made === undefined) {
       throw new PluginError("refused", "The new endpoint was deleted at once");
     }
     return { ...made, dns };
   });
+}
+
+/** Asks for all names first, and then for fewer of those that are optional. */
+async function attachWithFreeNames(
+  host: PluginHost,
+  request: AttachmentRequest,
+  { optionalAliases = [], isNameOptional = false }: WantedInterface,
+): Promise<Attachment> {
+  const { name, aliases = [] } = request;
+  const all = [...new Set([...aliases, ...optionalAliases])].slice(0, MAX_ALIASES);
+  const names = isNameOptional && name !== undefined ? [name, undefined] : [name];
+  let refusal: unknown;
+  for (const some of all.length > aliases.length ? [all, aliases] : [aliases]) {
+    for (const one of names) {
+      try {
+        return await host.agent.attach({ ...request, name: one, aliases: some });
+      } catch (error) {
+        if (!host.isNameTaken(error)) throw error;
+        refusal = error;
+      }
+    }
+  }
+  throw refusal;
 }
 
 /** The agent gets a process by its pid, because the path can later stand for a different process. */

@@ -45,4 +45,6 @@ export interface PluginHost {
   readonly version: string;
   /** Whether an error of `agent` can pass by itself: the agent or the leader is away, or busy. */
   isTransient(error: unknown): boolean;
+  /** Whether an error of `agent` says that a name or an alias belongs to a different endpoint. */
+  isNameTaken(error: unknown): boolean;
 }

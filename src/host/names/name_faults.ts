@@ -1,4 +1,5 @@
-import type { KnownFault } from "../../model/mod.ts";
+import type { KnownFault, Projection } from "../../model/mod.ts";
+import { groupClashes } from "./group_clashes.ts";
 import type { PodmanResolvers } from "./podman_resolvers.ts";
 import type { NameServer } from "./server/name_server.ts";
 
@@ -6,7 +7,11 @@ import type { NameServer } from "./server/name_server.ts";
 const MAX_CLASHES = 8;
 
 /** What is wrong with the names of this host's workloads. */
-export function nameFaults(server: NameServer, podman: PodmanResolvers): readonly KnownFault[] {
+export function nameFaults(
+  server: NameServer,
+  podman: PodmanResolvers,
+  projection: Projection | null,
+): readonly KnownFault[] {
   return [
     ...podman.problems().map(({ container, reason }): KnownFault => (
       { code: "bridge-names", subject: container, arguments: { reason } }
@@ -14,5 +19,6 @@ export function nameFaults(server: NameServer, podman: PodmanResolvers): readonl
     ...server.clashes().slice(0, MAX_CLASHES).map(({ workload, ...clash }): KnownFault => (
       { code: "name-clash", subject: workload, arguments: clash }
     )),
+    ...groupClashes(projection).slice(0, MAX_CLASHES),
   ];
 }

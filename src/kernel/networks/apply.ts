@@ -292,6 +292,7 @@ async function attach(
           mac: nameServer.mac,
           state: "permanent",
         }),
+        ...(operation.isContainer ? [setLink("lo", { up: true })] : []),
         ...routeRequests({ replaced: routes, deleted: [] }, index),
       ]));
       return true;

@@ -118,6 +118,8 @@ export interface AttachOperation {
   readonly prefixes?: readonly string[];
   /** Absent: none. */
   readonly routes?: readonly DesiredRoute[];
+  /** Then `lo` goes up, too. Some runtimes leave that to the network's plugin, as Nomad does. */
+  readonly isContainer?: true;
 }
 
 /** Whether the interface is made in the host's namespace, for a runtime that has not said where it goes. */

@@ -139,6 +139,7 @@ function planAttach(
     mtuBytes,
     nameServer,
     ...(routes && { routes }),
+    ...(endpoint.isContainer && { isContainer: true }),
   };
 }
 

@@ -25,6 +25,7 @@ export const publishRequests: z.ZodType<readonly PublishRequest[]> = listOf(
   ),
   0,
   MAX_PUBLISHED_PORTS,
+  `a workload can publish at most ${MAX_PUBLISHED_PORTS} ports, and a port for both TCP and UDP counts twice`,
 );
 
 export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(

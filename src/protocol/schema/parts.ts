@@ -19,13 +19,20 @@ const SHORT_LIST = 16;
 /**
  * A list of `min` … `max` items. A long one is read only up to its first fault: half a million faults fit into one
  * body, and to describe them would hold the leader's thread for seconds.
+ *
+ * @param tooLong the error for too many items, if people can meet that limit
  */
-export function listOf<Item>(item: z.ZodType<Item>, min: number, max: number): z.ZodType<Item[]> {
+export function listOf<Item>(
+  item: z.ZodType<Item>,
+  min: number,
+  max: number,
+  tooLong?: string,
+): z.ZodType<Item[]> {
   return z.preprocess((list) => {
     if (!Array.isArray(list) || list.length <= SHORT_LIST) return list;
     const fault = list.findIndex((one, at) => at === max || !item.safeParse(one).success);
     return fault < 0 ? list : list.slice(0, fault + 1);
-  }, z.array(item).min(min).max(max));
+  }, z.array(item).min(min).max(max, tooLong));
 }
 
 /** An object with at most `max` members. Only one too many is read, for the reason that {@linkcode listOf} gives. */
