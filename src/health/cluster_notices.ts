@@ -4,6 +4,7 @@ import type { NodeView } from "../protocol/schema/mod.ts";
 import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
+import { routeNotices } from "./route_notices.ts";
 import { siteNotices } from "./site_notices.ts";
 import { upgradeNotices } from "./upgrade_notices.ts";
 import * as say from "./wording.ts";
@@ -30,6 +31,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* siteNotices(observation);
   yield* abilityNotices(observation);
   yield* portNotices(nodes);
+  yield* routeNotices(observation);
   yield* keyNotices(observation);
   yield* authorityNotices(observation);
   yield* upgradeNotices(nodes);

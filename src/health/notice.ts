@@ -5,6 +5,7 @@ import type {
   ManagersView,
   NetworkView,
   NodeView,
+  RouteView,
 } from "../protocol/schema/mod.ts";
 
 /** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
@@ -25,6 +26,8 @@ export interface Observation {
   readonly nodes?: readonly NodeView[] | undefined;
   /** All networks. */
   readonly networks?: readonly NetworkView[] | undefined;
+  /** The routes of all networks. */
+  readonly routes?: readonly RouteView[] | undefined;
   /** Why the parts about the cluster could not be read, although the observer may read them. */
   readonly failure?: string | undefined;
 }

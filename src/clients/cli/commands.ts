@@ -28,6 +28,7 @@ import { endpoint } from "./commands/network/endpoint.ts";
 import { exec } from "./commands/network/exec.ts";
 import { netns } from "./commands/network/netns.ts";
 import { network } from "./commands/network/network.ts";
+import { route } from "./commands/network/route.ts";
 
 /** The whole program: the group of all commands. */
 export const commands: Command = group("agent", {
@@ -39,7 +40,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
-    ...[network, endpoint, exec, netns, attachment, host, docker, cni],
+    ...[network, endpoint, route, exec, netns, attachment, host, docker, cni],
     ...[node, token, settings, ca, plan, advertise, follow],
     ...[events, operator, login, logout, autolock, unlock],
     ...[install, uninstall],

@@ -52,7 +52,8 @@ export class Lookout {
 
   constructor(source: DashboardSource, clock: Clock) {
     const lengthOf = (list: readonly unknown[] = []) => list.length;
-    const sizeOf = ({ nodes, networks }: Observation) => lengthOf(nodes) + lengthOf(networks);
+    const sizeOf = ({ nodes, networks, routes }: Observation) =>
+      lengthOf(nodes) + lengthOf(networks) + lengthOf(routes);
     this.#clock = clock;
     this.#source = {
       observe: paced(clock, () => source.observe(), sizeOf),

@@ -1,6 +1,6 @@
 import { listed } from "../../health/mod.ts";
 import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
-import type { EndpointView } from "../../protocol/schema/mod.ts";
+import type { EndpointView, RouteView } from "../../protocol/schema/mod.ts";
 import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
 import type { EndpointRow, Excerpt, NetworkCard, Remark } from "./summary.ts";
 import { compareNames, counted, excerptOf, formatCount, pastTime, someLabels } from "./words.ts";
@@ -10,7 +10,11 @@ const MAX_NETWORKS = 9;
 /** Maximum number of endpoints on a card among others, and on the only card. */
 const MAX_ENDPOINTS = { among: 6, alone: 50 };
 
-type ShownEndpoint = Pick<EndpointView, "name" | "aliases" | "ip" | "ports" | "attachment">;
+interface ShownEndpoint
+  extends Pick<EndpointView, "name" | "aliases" | "ip" | "ports" | "attachment" | "isHost"> {
+  /** The routes that lead to it. */
+  readonly routes?: readonly RouteView[] | undefined;
+}
 
 /** Networks with a failed check first, then those with a missing key, then the largest. */
 export function networkCards(
@@ -23,7 +27,9 @@ export function networkCards(
     b.members.size - a.members.size
   );
   return excerptOf(ordered, MAX_NETWORKS, (network) => {
-    const { view: { name, subnet, encrypted, internal, labels }, colour, endpoints } = network;
+    const { view: { name, subnet, encrypted, internal, labels, kubernetes }, colour } = network;
+    const routesTo = Map.groupBy(network.routes, ({ endpointId }) => endpointId);
+    const endpoints = network.endpoints.map((one) => ({ ...one, routes: routesTo.get(one.id) }));
     return {
       name,
       colour,
@@ -31,10 +37,12 @@ export function networkCards(
         subnet,
         encrypted ? "encrypted" : "not encrypted",
         ...(internal ? ["internal"] : []),
+        ...(kubernetes === undefined ? [] : [`pods in ${kubernetes.podRange}`]),
         ...someLabels(labels),
       ],
       endpoints: endpointRows(endpoints, networks.length, ({ nodeId }) => hostnameOf(nodeId)),
       remarks: [
+        ...routeRemarks(routesTo.get(null) ?? []),
         ...keyRemarks(network, hostnameOf, nowMs),
         ...checkRemarks(network, hostnameOf, nowMs),
       ],
@@ -75,24 +83,36 @@ export function formatLoss({ small, full }: DirectionVerdict): string {
     : `packets lost (${small.outcome})`;
 }
 
-/** Those with a published port first. */
+/** Those with a published port first, then those with a route. */
 function endpointRows<Item extends ShownEndpoint>(
   endpoints: readonly Item[],
   cardCount: number,
   hostOf: (endpoint: Item) => string,
 ): Excerpt<EndpointRow> {
   const ordered = endpoints.toSorted((a, b) =>
-    b.ports.length - a.ports.length || compareNames(a.ip, b.ip)
+    b.ports.length - a.ports.length || (b.routes?.length ?? 0) - (a.routes?.length ?? 0) ||
+    compareNames(a.ip, b.ip)
   );
   return excerptOf(ordered, MAX_ENDPOINTS[cardCount === 1 ? "alone" : "among"], (endpoint) => {
-    const { name, ip, aliases, ports, attachment } = endpoint;
+    const { name, ip, aliases, ports, attachment, isHost, routes = [] } = endpoint;
     const notes = [
+      ...(isHost ? ["the host itself"] : []),
+      ...(routes.length === 0 ? [] : [`routes ${listed(routes.map(plainRoute))}`]),
       ...(aliases.length === 0 ? [] : [`also called ${listed(aliases)}`]),
       ...(ports.length === 0 ? [] : [`publishes ${listed(ports.map(plainPort))}`]),
-      ...(attachment === "attached" ? [] : ["no workload"]),
+      ...(attachment === "attached" ? [] : [isHost ? "no interface" : "no workload"]),
     ];
     return { name: name ?? "unnamed", ip, host: hostOf(endpoint), notes };
   });
+}
+
+function plainRoute({ prefix, kind }: RouteView): string {
+  return kind === "pods" ? `${prefix} to its pods` : prefix;
+}
+
+function* routeRemarks(closed: readonly RouteView[]): Iterable<Remark> {
+  const prefixes = closed.filter(({ kind }) => kind !== "pods").map(({ prefix }) => prefix);
+  if (prefixes.length > 0) yield { tone: "bad", text: `No endpoint routes ${listed(prefixes)}` };
 }
 
 function plainPort({ mode, protocol, hostAddress, hostPort, port }: PublishedPort): string {

@@ -4,6 +4,7 @@ import type {
   EndpointView,
   NetworkView,
   NodeView,
+  RouteView,
 } from "../../protocol/schema/mod.ts";
 import type { Sight } from "./lookout.ts";
 import { hasSites } from "./path_rows.ts";
@@ -40,6 +41,8 @@ export interface FoundNetwork {
   readonly members: ReadonlySet<Id>;
   /** Those that the search has found. */
   readonly endpoints: readonly EndpointView[];
+  /** All its routes. */
+  readonly routes: readonly RouteView[];
 }
 
 /** The part of a cluster that a search has found. */
@@ -53,7 +56,7 @@ export interface SearchResult {
 
 /** A host or a network that matches brings its endpoints. An endpoint brings its host and its network. */
 export function find(
-  { nodes = [], networks = [], details }: Sight,
+  { nodes = [], networks = [], routes = [], details }: Sight,
   matches: Matcher,
 ): SearchResult {
   const { endpoints = [], checks = [] } = details ?? {};
@@ -64,12 +67,17 @@ export function find(
     ),
     ...networks.filter(({ name, subnet, labels }) => matches(name, subnet, ...labelTexts(labels))),
   ].map(({ id }) => id));
+  const routers = new Set(
+    routes.filter(({ prefix }) => matches(prefix)).map(({ endpointId }) => endpointId),
+  );
   const isFound = (one: EndpointView) =>
-    matching.has(one.nodeId) || matching.has(one.networkId) || matches(...endpointTexts(one));
+    routers.has(one.id) || matching.has(one.nodeId) || matching.has(one.networkId) ||
+    matches(...endpointTexts(one));
   const found = new Set(matching);
   for (const { nodeId, networkId } of endpoints.filter(isFound)) found.add(nodeId).add(networkId);
 
   const endpointsOf = Map.groupBy(endpoints, ({ networkId }) => networkId);
+  const routesOf = Map.groupBy(routes, ({ networkId }) => networkId);
   const checkOf = new Map(checks.map((check) => [check.networkId, check]));
   const hostnames = new Map(nodes.map(({ id, hostname }) => [id, hostname]));
   const byAge = networks.toSorted((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt));
@@ -79,7 +87,14 @@ export function find(
       if (!found.has(view.id)) return [];
       const all = endpointsOf.get(view.id) ?? [];
       const members = new Set(all.map(({ nodeId }) => nodeId));
-      return { view, colour, check: checkOf.get(view.id), members, endpoints: all.filter(isFound) };
+      return {
+        view,
+        colour,
+        check: checkOf.get(view.id),
+        members,
+        endpoints: all.filter(isFound),
+        routes: routesOf.get(view.id) ?? [],
+      };
     }),
     // The lists are read at different moments, so a host may be missing.
     hostnameOf: (id) => hostnames.get(id) ?? id,

@@ -52,7 +52,7 @@ export interface EndpointRow {
   readonly name: string;
   readonly ip: string;
   readonly host: string;
-  /** Aliases, published ports, and whether it lacks a workload. */
+  /** Aliases, published ports, routes, and whether it lacks a workload. */
   readonly notes: readonly string[];
 }
 
@@ -63,7 +63,7 @@ export interface NetworkCard {
   /** Subnet, whether it is encrypted or internal, and some of its labels. */
   readonly traits: readonly string[];
   readonly endpoints: Excerpt<EndpointRow>;
-  /** About keys and checks. */
+  /** About routes, keys and checks. */
   readonly remarks: readonly Remark[];
 }
 

@@ -9,6 +9,7 @@ import { principalsOf, refusal } from "./testing/control.ts";
 async function setScene(whose: "own" | "other") {
   const client = new TestClient();
   const { workerId, otherWorkerId } = client.control;
+  client.control.upgradeAll();
   const subjects = await makeSubjects(async (path, body) => {
     const answer = await client.ask("POST", path, { body });
     assert.ok(answer.status < 300, answer.text);

@@ -24,6 +24,7 @@ import { networkCheckRoutes } from "./routes/network_check_routes.ts";
 import { networkRoutes } from "./routes/network_routes.ts";
 import { nodeRoutes } from "./routes/node_routes.ts";
 import { operatorRoutes } from "./routes/operator_routes.ts";
+import { routeRoutes } from "./routes/route_routes.ts";
 import { selfRoutes } from "./routes/self_routes.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
@@ -59,6 +60,7 @@ export function clusterAppRoutes(
     ...networkCheckRoutes,
     ...trafficRoutes,
     ...endpointRoutes,
+    ...routeRoutes,
     ...nodeRoutes,
     ...tokenRoutes,
     ...autolockRoutes,

@@ -353,6 +353,11 @@ export class ClusterState {
     return networkId === undefined ? routes.all() : routes.ofNetwork(networkId);
   }
 
+  /** Number of routes of a network. */
+  routeCount(networkId: Id): number {
+    return this.#tables.routes.countOf(networkId);
+  }
+
   /** The endpoint to which a route leads; undefined: it is closed, or its network is gone. */
   endpointOfRoute(route: NetworkRoute): Endpoint | undefined {
     if (!this.#tables.networks.has(route.networkId)) return undefined;

@@ -148,7 +148,7 @@ export interface Restriction extends Feature {
 /** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
 export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, {
   ...ROUTES,
-  isIn: ({ id }, { routes }) => routes.hasAny(id),
+  isIn: ({ id }, { routes }) => routes.countOf(id) > 0,
 }];
 
 /** Maximum number of hosts that a refusal names. */

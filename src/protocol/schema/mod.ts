@@ -24,3 +24,4 @@ export type * from "./node.ts";
 export type * from "./operator.ts";
 export type { Page } from "./parts.ts";
 export type { PathsView } from "./path.ts";
+export type { RouteRequest, RouteView } from "./route.ts";

@@ -175,6 +175,10 @@ export const networkView = named(
       "Null when it is not encrypted. State at the time of the answer; answers to a `POST` list no members.",
     ],
     kubernetes: [kubernetesRanges.optional(), "Absent: it is no pod network."],
+    routeCount: [
+      wholeNumber.optional(),
+      "Number of its routes. Absent: none, or this is no answer to a `GET`.",
+    ],
     createdAt: common.createdAt,
     revision: common.revision,
   }),

@@ -35,6 +35,8 @@ import type {
   PathsView,
   PlanView,
   RootRotationRequest,
+  RouteRequest,
+  RouteView,
   TokenCreated,
   TokenRequest,
   TokenView,
@@ -203,6 +205,25 @@ export class AgentClient extends ApiCaller {
   /** All pages of `GET /v1/endpoints`. */
   allEndpoints(): Promise<EndpointView[]> {
     return this.list("/v1/endpoints");
+  }
+
+  /** `POST /v1/networks/{network}/routes` */
+  addRoute(network: string, body: RouteRequest): Promise<RouteView> {
+    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/routes`, body);
+  }
+
+  /** All pages of `GET /v1/networks/{network}/routes`, or of `GET /v1/routes`. */
+  routes(network?: string): Promise<RouteView[]> {
+    return this.list(
+      network === undefined ? "/v1/routes" : `/v1/networks/${encodeURIComponent(network)}/routes`,
+    );
+  }
+
+  /** `DELETE /v1/networks/{network}/routes` */
+  async deleteRoute(network: string, prefix: string): Promise<void> {
+    await this.delete(
+      `/v1/networks/${encodeURIComponent(network)}/routes?prefix=${encodeURIComponent(prefix)}`,
+    );
   }
 
   /** All pages of `GET /v1/checks`. */

@@ -20,14 +20,22 @@ export async function observe(agent: AgentClient): Promise<Observation> {
     ? { nowMs: Date.now(), ...await observeManagers(agent) }
     : await observeHost(agent);
   if (near.managers === undefined) return near;
-  const far = await Promise.all([agent.cluster(), agent.nodes(), agent.networks()])
-    .then(([cluster, nodes, networks]) => ({ cluster, nodes, networks }), failureOf);
-  return { ...near, ...far };
+  return { ...near, ...await observeCluster(agent).catch(failureOf) };
 }
 
 /** What `agent doctor` sees through the socket in this directory. */
 export function observeSocket(runDir: string): Promise<Observation> {
   return observe(new AgentClient(runDir));
+}
+
+async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "nowMs">> {
+  const [cluster, nodes, networks] = await Promise.all([
+    agent.cluster(),
+    agent.nodes(),
+    agent.networks(),
+  ]);
+  const hasRoutes = networks.some(({ routeCount }) => routeCount !== undefined);
+  return { cluster, nodes, networks, ...(hasRoutes && { routes: await agent.routes() }) };
 }
 
 async function observeManagers(

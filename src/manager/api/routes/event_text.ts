@@ -14,6 +14,9 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["epochLimitMs", "limit for old keys"],
   ["rotationIntervalMs", "key rotation interval"],
   ["ip", "address"],
+  ["isHost", "host's interface"],
+  ["hasPods", "pods"],
+  ["isPods", "for pods"],
   ["level", "format level"],
 ]);
 
@@ -21,6 +24,8 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
 const UNSET: ReadonlyMap<string, string> = new Map([
   ["site", DEFAULT_SITE],
   ["relay", "default"],
+  ["keepsSource", "no"],
+  ["hasPods", "no"],
   ["siteMtuBytes", "default"],
 ]);
 
@@ -81,7 +86,9 @@ function formatValue(field: string, value: string | null): string {
 
 /** Events keep all values as text. */
 function isFlag(field: string, value: string | null): boolean {
-  return ["encrypted", "internal", "relay"].includes(field) && value !== null;
+  return ["encrypted", "internal", "relay", "isHost", "hasPods", "isPods", "keepsSource"].includes(
+    field,
+  ) && value !== null;
 }
 
 /** Labels and versions are free text. Quoted, they cannot pose as a further field or event. */

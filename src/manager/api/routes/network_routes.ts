@@ -102,8 +102,7 @@ const listNetworks = clusterRoute({
   reply: pageSchema(networkView),
   handle: async ({ context, query }) => {
     const view = await context.control.leader().read();
-    const shown = (network: Network) => viewOf(network, view.state, view.members(network.id));
-    return { body: pageOf(view.state.networks.values(), query, shown) };
+    return { body: pageOf(view.state.networks.values(), query, (one) => presentViewOf(one, view)) };
   },
 });
 
@@ -144,7 +143,7 @@ const getNetwork = clusterRoute({
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const network = found.must(found.network(call.param, IN_PATH).object);
-    return answerOf(network, view.state, view.members(network.id));
+    return { body: presentViewOf(network, view), revision: network.revision };
   },
 });
 
@@ -259,6 +258,14 @@ function answerOf(
   members: readonly MemberReport[],
 ): Answer<NetworkView> {
   return { body: viewOf(network, state, members), revision: network.revision };
+}
+
+function presentViewOf(network: Network, view: View): NetworkView {
+  const routeCount = view.state.routeCount(network.id);
+  return {
+    ...viewOf(network, view.state, view.members(network.id)),
+    ...(routeCount > 0 && { routeCount }),
+  };
 }
 
 function viewOf(

@@ -35,6 +35,10 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "PATCH /v1/endpoints/{endpoint}": "worker* manager operator",
   "GET /v1/nodes/{node}/networks": "worker* manager operator viewer",
   "GET /v1/endpoints": READ,
+  "POST /v1/networks/{network}/routes": WRITE,
+  "GET /v1/networks/{network}/routes": READ,
+  "DELETE /v1/networks/{network}/routes": WRITE,
+  "GET /v1/routes": READ,
   "GET /v1/traffic": READ,
   "GET /v1/paths": READ,
   "GET /v1/checks": READ,
@@ -82,6 +86,7 @@ export async function makeSubjects(
   await make("/v1/networks", { name: "empty" });
   await make("/v1/networks", { name: "bank", encrypted: true });
   await make("/v1/networks/bank/check", {});
+  await make("/v1/networks/bank/routes", { prefix: "192.168.7.0/24", node });
   const endpoint = await make("/v1/networks/shop/endpoints", { node });
   return { node, endpoint, token: await make("/v1/tokens", {}) };
 }
@@ -92,6 +97,10 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
   const path = pattern
     .replace("{network}/rotate", "bank/rotate")
     .replace("{network}/check", "bank/check")
+    .replace(
+      "{network}/routes",
+      `bank/routes${method === "DELETE" ? "?prefix=192.168.7.0/24" : ""}`,
+    )
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
     .replace("{operator}", "alice")
@@ -114,6 +123,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/networks": { name: "another" },
     "PATCH /v1/networks/{network}": { labels: { tier: "front" } },
     "POST /v1/networks/{network}/endpoints": { node },
+    "POST /v1/networks/{network}/routes": { prefix: "192.168.8.0/24", node },
     "POST /v1/endpoints": { endpoints: [{ network: "shop", node }] },
     "PATCH /v1/nodes/{node}": { labels: { rack: "a" } },
     "PATCH /v1/endpoints/{endpoint}": { name: "web" },

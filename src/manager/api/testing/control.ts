@@ -40,6 +40,7 @@ import type {
 import {
   DEFAULT_SETTINGS,
   type HostPace,
+  OWN_LEVEL,
   QUICK_PACE,
   reportedFaults,
 } from "../../../protocol/mod.ts";
@@ -115,6 +116,17 @@ export class TestControl implements Control, LeaderControl {
     const facts = { ...factsOf("host1", 1), featureLevel: level };
     this.#apply({ kind: "node.describe", body: { id: this.managerId, facts } });
     this.#apply({ kind: "cluster.raise", body: { level } });
+  }
+
+  /** Upgrades all hosts, and raises the cluster's format level. */
+  upgradeAll(): void {
+    for (const { id, facts } of [...this.state.nodes.values()]) {
+      this.#apply({
+        kind: "node.describe",
+        body: { id, facts: { ...facts, featureLevel: OWN_LEVEL } },
+      });
+    }
+    this.raiseTo(OWN_LEVEL);
   }
 
   newId(): Id {

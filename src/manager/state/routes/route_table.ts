@@ -23,9 +23,8 @@ export class RouteTable {
     return this.#byPrefix.get(prefix);
   }
 
-  /** Whether a network has any. */
-  hasAny(networkId: Id): boolean {
-    return this.#byNetwork.has(networkId);
+  countOf(networkId: Id): number {
+    return this.#byNetwork.get(networkId)?.size ?? 0;
   }
 
   /** Whether a route of a network begins at this address. */

@@ -37,6 +37,8 @@ export function endpointRow(endpoint: EndpointView, names: Names): readonly stri
     mac,
     names.get(nodeId) ?? nodeId,
     ports.map(formatPort).join(", ") || "-",
-    attachment,
+    endpoint.isHost
+      ? `${attachment} (${endpoint.hasPods ? "host with pods" : "host"})`
+      : attachment,
   ];
 }

@@ -59,12 +59,15 @@ export function requireSameAttachment(attachment: Attachment, request: Attachmen
   ]);
 }
 
-/** What can change later is compared only if it is given. `encrypted` and `internal` never change. */
+/** What can change later is compared only if it is given. `encrypted`, `internal` and `kubernetes` never change. */
 function networkComparisons(network: NetworkView, request: NetworkRequest): Comparison[] {
   const { allowedNodes = "any", unguardedNodes, labels = {} } = request;
   return [
     ["encrypted", network.encrypted, request.encrypted ?? false],
     ["internal", network.internal, request.internal ?? false],
+    ["kubernetes", network.kubernetes !== undefined, request.kubernetes !== undefined],
+    ["podRange", network.kubernetes?.podRange ?? null, request.kubernetes?.podRange],
+    ["serviceRange", network.kubernetes?.serviceRange ?? null, request.kubernetes?.serviceRange],
     ["subnet", network.subnet, request.subnet],
     ["mtuBytes", network.mtuBytes, request.mtuBytes],
     [

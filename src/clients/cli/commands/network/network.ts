@@ -1,3 +1,4 @@
+import { DEFAULT_KUBERNETES_RANGES } from "../../../../protocol/mod.ts";
 import type { AllowedNodesRequest, EndpointView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -22,6 +23,7 @@ import { check, formatNewestCheck, newestCheck } from "./network_check.ts";
 import { rotate } from "./network_rotate.ts";
 import { formatNetwork, formatWithoutWayOut } from "./network_text.ts";
 import { allowUnguarded, idsOf, update } from "./network_update.ts";
+import { formatRoutes } from "./route_text.ts";
 
 const create = command("create", {
   brief: "Make a network.",
@@ -31,6 +33,7 @@ const create = command("create", {
     "agent network create shop",
     "agent network create vault --encrypted --internal --rotation-interval 1h",
     "agent network create bank --subnet 10.64.7.0/24 --label tier=db --allow-node host2",
+    "agent network create pods --kubernetes --encrypted",
   ],
   parameters: {
     ...client,
@@ -62,6 +65,20 @@ const create = command("create", {
       duration,
       "How often an encrypted network gets a new key, 5s to 30d; by default as the cluster's setting says.",
     ),
+    kubernetes: flag(
+      "--kubernetes",
+      "Make it a pod network: each node that may attach can get a prefix for its pods.",
+    ),
+    podRange: option(
+      "--pod-range",
+      text("CIDR"),
+      `The addresses of all pods; ${DEFAULT_KUBERNETES_RANGES.podRange} by default.`,
+    ),
+    serviceRange: option(
+      "--service-range",
+      text("CIDR"),
+      `The addresses of Services, as the API server has them; ${DEFAULT_KUBERNETES_RANGES.serviceRange} by default.`,
+    ),
     ifNotExists: flag(
       "--if-not-exists",
       "It is no error if the network exists, unless it contradicts the other options.",
@@ -76,6 +93,13 @@ const create = command("create", {
         "--rotation-interval is for encrypted networks: add --encrypted",
       );
     }
+    const { kubernetes, podRange, serviceRange } = options;
+    if ((podRange ?? serviceRange) !== undefined && !kubernetes) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "--pod-range and --service-range are for pod networks: add --kubernetes",
+      );
+    }
     const agent = await clusterClient(ports, options.runDir);
     const request = {
       name,
@@ -85,6 +109,7 @@ const create = command("create", {
       internal,
       encrypted,
       rotationIntervalMs,
+      ...(kubernetes && { kubernetes: { podRange, serviceRange } }),
       allowedNodes: await allowed(agent, options.allowedNodes, options.allowedLabels),
       ...(options.unguardedNodes.length === 0
         ? {}
@@ -93,6 +118,7 @@ const create = command("create", {
     const network =
       await (options.ifNotExists ? ensureNetwork(agent, request) : agent.createNetwork(request));
     print(ports, format, network, () => formatNetwork(network, new Map()));
+    if (kubernetes) note(ports, `On each node of Kubernetes, run: agent kubernetes enable ${name}`);
     if (encrypted && !internal) {
       note(
         ports,
@@ -113,10 +139,10 @@ const ls = command("ls", {
     print(ports, format, { items: networks, next: null }, () =>
       formatTable(
         ["ID", "NAME", "SUBNET", "VNI", "MTU", "ENCRYPTED", "LABELS"],
-        networks.map(({ id, name, subnet, vni, mtuBytes, encrypted, labels }) => [
+        networks.map(({ id, name, subnet, vni, mtuBytes, encrypted, labels, kubernetes }) => [
           id,
           name,
-          subnet,
+          kubernetes === undefined ? subnet : `${subnet}, pods ${kubernetes.podRange}`,
           String(vni),
           String(mtuBytes ?? "-"),
           encrypted ? "yes" : "no",
@@ -128,33 +154,34 @@ const ls = command("ls", {
 });
 
 const inspect = command("inspect", {
-  brief: "Show a network and its endpoints.",
+  brief: "Show a network, its endpoints and its routes.",
   examples: ["agent network inspect shop"],
   parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
   run: async (ports, options) => {
     const agent = await clusterClient(ports, options.runDir);
     const network = await agent.network(options.network);
     const endpoints = await agent.endpoints(network.id);
+    const routes = network.routeCount === undefined ? [] : await agent.routes(network.id);
     const nodes = options.format === "json" ? [] : await agent.nodes();
     const names = namesOf([network], nodes);
     const check = options.format === "json" ? null : await newestCheck(agent, network.id);
     print(
       ports,
       options.format,
-      { ...network, endpoints },
+      { ...network, endpoints, ...(routes.length > 0 && { routes }) },
       () =>
         formatNetwork(network, names) + formatWithoutWayOut(network, endpoints, nodes) +
         formatNewestCheck(check, names) + "\n" + formatTable(
           ENDPOINT_HEADINGS,
           endpoints.map((endpoint: EndpointView) => endpointRow(endpoint, names)),
-        ),
+        ) + (routes.length === 0 ? "" : `\n${formatRoutes(routes, names)}`),
     );
     return EXIT_CODES.ok;
   },
 });
 
 const rm = command("rm", {
-  brief: "Delete networks that have no endpoints.",
+  brief: "Delete networks that have no endpoints, with their routes.",
   examples: ["agent network rm shop"],
   parameters: { ...client, networks: severalArguments(reference("NETWORK"), "Ids or names.") },
   run: async (ports, { runDir, format, networks }) => {

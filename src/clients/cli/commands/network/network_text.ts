@@ -18,11 +18,14 @@ export const AWAY_MEANS =
 /** A network as text. Hosts are shown by name if `names` has them. */
 export function formatNetwork(network: NetworkView, names: Names): string {
   const { id, name, subnet, vni, mtuBytes, encryption, allowedNodes, labels, createdAt } = network;
-  const { unguardedNodes, internal } = network;
+  const { unguardedNodes, internal, kubernetes } = network;
   const facts = formatFacts([
     ["Network", name],
     ["Id", id],
     ["Subnet", subnet],
+    ...(kubernetes === undefined
+      ? []
+      : [["Pod range", kubernetes.podRange], ["Service range", kubernetes.serviceRange]] as const),
     ["VNI", String(vni)],
     ["MTU", mtuBytes === null ? "what the hosts' network carries" : String(mtuBytes)],
     ["Way out", internal ? "no, it is internal" : "yes"],

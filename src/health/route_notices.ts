@@ -1,0 +1,93 @@
+/** Notices about routes and pod ranges, with their words. */
+import { Cidr, present } from "../base/mod.ts";
+import { Level, podPrefixesOf } from "../protocol/mod.ts";
+import type { NetworkView, NodeView, RouteView } from "../protocol/schema/mod.ts";
+import type { Notice, Observation } from "./notice.ts";
+import { listed } from "./wording.ts";
+
+/** Minimum share of a pod network's room for nodes that is in use when it needs a look. */
+const NEARLY_FULL = 0.9;
+
+/** One notice for each endpoint whose routes lead nowhere, and for each pod network that is nearly full. */
+export function* routeNotices(
+  { routes = [], networks = [], nodes = [] }: Observation,
+): Iterable<Notice> {
+  const nodeOf = new Map(nodes.map((node) => [node.id, node]));
+  const routesOf = Map.groupBy(routes, ({ networkId }) => networkId);
+  for (const network of networks) {
+    const all = routesOf.get(network.id) ?? [];
+    // The prefix of a node without pods is only kept for it, and a silent node has a notice of its own.
+    const chosen = all.filter(({ kind }) => kind !== "pods");
+    for (const some of Map.groupBy(chosen, ({ nodeId, via }) => `${nodeId} ${via}`).values()) {
+      const node = nodeOf.get(present(some[0], "A member of a group").nodeId);
+      if (node !== undefined) yield* endpointNotices(some, network, node);
+    }
+    yield* podRangeNotices(network, all.filter(({ kind }) => kind === "pods"));
+  }
+}
+
+function* endpointNotices(
+  routes: readonly RouteView[],
+  { name }: NetworkView,
+  { hostname, alive, featureLevel }: NodeView,
+): Iterable<Notice> {
+  const { via, state } = present(routes[0], "A member of a group");
+  const prefixes = listed(routes.map(({ prefix }) => prefix));
+  if (!alive && state !== "closed") {
+    return yield {
+      subject: "workloads",
+      tone: "warn",
+      title: `${name} reaches ${prefixes} through ${hostname}, which is silent`,
+      text:
+        "If the host runs, its packets go on. No other host takes a route over: to move it, remove it and add it again.",
+      command: `agent route ls ${name}`,
+    };
+  }
+  // An older host has a notice for the whole network.
+  if (state === "open" || featureLevel < Level.routes) return;
+  const title = `${name} does not reach ${prefixes}`;
+  const rest =
+    "Packets for these addresses are dropped until then. If the route is no longer needed, remove it with `agent route rm`.";
+  yield via === null
+    ? {
+      subject: "workloads",
+      tone: "bad",
+      title,
+      text:
+        `The route leads to ${hostname}, which has no interface on the network. Attach the host. ${rest}`,
+      command: `ssh ${hostname} agent host attach ${name}`,
+    }
+    : {
+      subject: "workloads",
+      tone: "bad",
+      title,
+      text:
+        `The route leads to the workload ${via} on ${hostname}. Start it there with that name. ${rest}`,
+      command: `agent route ls ${name}`,
+    };
+}
+
+/** Each node needs a prefix, and an address of the subnet. */
+function* podRangeNotices(
+  { name, subnet, kubernetes }: NetworkView,
+  routes: readonly RouteView[],
+): Iterable<Notice> {
+  if (kubernetes === undefined) return;
+  const { count } = podPrefixesOf(kubernetes.podRange);
+  // Three addresses of a subnet are never given out.
+  const addresses = Number(Cidr.parse(subnet).size) - 3;
+  const idle = routes.filter(({ state }) => state === "closed").length;
+  const isRangeFull = routes.length >= count * NEARLY_FULL;
+  if (!isRangeFull && routes.length - idle < addresses * NEARLY_FULL) return;
+  yield {
+    subject: "limits",
+    tone: "warn",
+    title: isRangeFull
+      ? `${routes.length} of ${count} prefixes of the pod range of ${name} are taken`
+      : `Nodes have ${routes.length - idle} of ${addresses} addresses of ${name}`,
+    text:
+      "When all are taken, no further node can have pods. Remove the nodes that are gone, or move to a larger network." +
+      (idle === 0 ? "" : ` \`agent route rm\` frees the prefixes that are closed (${idle}).`),
+    command: `agent route ls ${name}`,
+  };
+}

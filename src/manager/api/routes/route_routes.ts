@@ -1,0 +1,168 @@
+import type { NetworkRoute } from "../../../model/mod.ts";
+import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
+import { isLan } from "../../../protocol/mod.ts";
+import type { Page, RouteView } from "../../../protocol/schema/mod.ts";
+import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import {
+  routePage,
+  routePageQuery,
+  routeQuery,
+  routeRequest,
+  routeView,
+} from "../../../protocol/schema/route.ts";
+import { valueOf } from "../../state/mod.ts";
+import {
+  type ClusterContext,
+  clusterRoute,
+  type FieldNames,
+  Found,
+  submit,
+} from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { pageOf, type PageQuery } from "../page.ts";
+import { findRouteTarget } from "./route_target.ts";
+
+const IN_PATH = { in: "path", field: "network" } as const;
+
+const addRoute = clusterRoute({
+  method: "POST",
+  path: "/v1/networks/{network}/routes",
+  operationId: "addRoute",
+  summary: "Lead a prefix to an endpoint; it is no error if the route exists with that endpoint",
+  access: "operator",
+  status: 201,
+  problems: [
+    "not-found",
+    "node-not-allowed",
+    "subnet-taken",
+    "subnet-in-use-on-host",
+    "routes-exhausted",
+    "upgrade-needed",
+  ],
+  body: routeRequest,
+  query: noQuery,
+  reply: routeView,
+  handle: async (call) => {
+    const { prefix, via, keepsSource } = call.body;
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const network = found.must(found.network(call.param, IN_PATH).object);
+    const node = call.body.node === undefined
+      ? undefined
+      : found.must(found.node(call.body.node, { field: "/node" }).object);
+    const target = via === undefined
+      ? node && { nodeId: node.id, via: null }
+      : findRouteTarget(view.state, network, { prefix, via, node });
+    if (target === undefined) {
+      throw new ApiProblem("invalid-value", 'Name the endpoint in "via", or a host in "node"', {
+        field: "/via",
+      });
+    }
+    const value = await submit(call, {
+      kind: "route.add",
+      body: { networkId: network.id, prefix, ...target, ...(keepsSource && { keepsSource }) },
+    }, { fieldOf });
+    return { body: viewOf(view, valueOf("route.add", value)) };
+  },
+});
+
+const listRoutes = clusterRoute({
+  method: "GET",
+  path: "/v1/networks/{network}/routes",
+  operationId: "listRoutes",
+  summary: "Routes of a network, ordered by prefix",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: routePageQuery,
+  reply: routePage,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { id } = found.must(found.network(call.param, IN_PATH).object);
+    return { body: pageOfRoutes(view, view.state.routes(id), call.query) };
+  },
+});
+
+const listAllRoutes = clusterRoute({
+  method: "GET",
+  path: "/v1/routes",
+  operationId: "listAllRoutes",
+  summary: "Routes of all networks, ordered by prefix",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: routePageQuery,
+  reply: routePage,
+  handle: async ({ context, query }) => {
+    const view = await context.control.leader().read();
+    return { body: pageOfRoutes(view, view.state.routes(), query) };
+  },
+});
+
+const deleteRoute = clusterRoute({
+  method: "DELETE",
+  path: "/v1/networks/{network}/routes",
+  operationId: "deleteRoute",
+  summary: "Delete a route, or free the prefix of a node that has no pods any more",
+  access: "operator",
+  status: 204,
+  problems: ["not-found", "in-use", "upgrade-needed"],
+  body: nothing,
+  query: routeQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { id } = found.network(call.param, IN_PATH);
+    await submit(call, {
+      kind: "route.delete",
+      body: { networkId: id, prefix: call.query.prefix },
+    }, { found, fieldOf: () => null });
+    return { body: undefined };
+  },
+});
+
+/** `/v1/routes` and `/v1/networks/{network}/routes`. */
+export const routeRoutes: readonly Route<ClusterContext>[] = [
+  addRoute,
+  listRoutes,
+  listAllRoutes,
+  deleteRoute,
+];
+
+const fieldOf: FieldNames = (field) =>
+  field === "/networkId" ? null : field.replace("/nodeId", "/node");
+
+function pageOfRoutes(
+  view: View,
+  routes: readonly NetworkRoute[],
+  { limit, after }: PageQuery,
+): Page<RouteView> {
+  // With numbers of equal length, the order of the texts is that of the addresses.
+  const keyOf = (prefix: string) =>
+    prefix.replaceAll(/[0-9]+/g, (digits) => digits.padStart(3, "0"));
+  const { items, next } = pageOf(
+    routes.map((route) => ({ id: keyOf(route.prefix), route })),
+    { limit, after: after && keyOf(after) },
+    ({ route }) => viewOf(view, route),
+  );
+  return { items, next: next === null ? null : items.at(-1)?.prefix ?? null };
+}
+
+function viewOf(view: View, route: NetworkRoute): RouteView {
+  const { prefix, networkId, nodeId, via, keepsSource = false, isPods = false } = route;
+  const endpointId = view.state.endpointOfRoute(route)?.id ?? null;
+  const isAttached = endpointId !== null && view.liveness(nodeId).attached.has(endpointId);
+  return {
+    prefix,
+    networkId,
+    kind: isPods ? "pods" : isLan(route) ? "lan" : "workload",
+    nodeId,
+    via,
+    keepsSource,
+    endpointId,
+    state: endpointId === null ? "closed" : isAttached ? "open" : "unattached",
+  };
+}

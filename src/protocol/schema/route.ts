@@ -1,0 +1,64 @@
+import * as z from "zod";
+import { addressText, endpointName, id, inQuery, listLimit, reference } from "./parts.ts";
+import { named, shape } from "./shape.ts";
+
+const PREFIX = "The addresses behind the endpoint: `192.168.7.0/24`.";
+const KEEPS_SOURCE =
+  "Whether connections into a LAN keep their source address, and do not get the host's.";
+
+export const routeRequest = named(
+  "RouteRequest",
+  shape({
+    prefix: [addressText, PREFIX],
+    via: [
+      reference.optional(),
+      "Name, alias, address or id of an endpoint, or the name of a host. By default the own interface of `node`.",
+    ],
+    node: [
+      reference.optional(),
+      "Id or hostname of the endpoint's node. With it, the endpoint need not exist yet.",
+    ],
+    keepsSource: [z.boolean().optional(), `${KEEPS_SOURCE} False by default.`],
+  }),
+);
+export type RouteRequest = z.output<typeof routeRequest>;
+
+export const routeView = named(
+  "Route",
+  shape({
+    prefix: [addressText, `${PREFIX} No other route of the cluster overlaps it.`],
+    networkId: [id, "Network whose members get it."],
+    kind: [
+      z.enum(["workload", "lan", "pods"]),
+      "What it leads to: a workload, or through a host's own interface to a LAN or to the node's pods.",
+    ],
+    nodeId: [id, "Host of its endpoint."],
+    via: [
+      endpointName.nullable(),
+      "Name of its endpoint on that host; null: the host's own interface.",
+    ],
+    keepsSource: [z.boolean(), KEEPS_SOURCE],
+    endpointId: [id.nullable(), "Null while there is no such endpoint."],
+    state: [
+      z.enum(["open", "unattached", "closed"]),
+      "`closed`: it has no endpoint. `unattached`: its host has not reported an interface for the endpoint.",
+    ],
+  }),
+);
+export type RouteView = z.output<typeof routeView>;
+
+/** Routes have no ids, so their pages go by prefix. */
+export const routePageQuery = shape({
+  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the answer."],
+  after: [addressText.optional(), "Only routes with a higher prefix: `next` of the page before."],
+});
+
+export const routePage = shape({
+  items: [z.array(routeView), "At most `?limit` items, ordered by prefix."],
+  next: [
+    addressText.nullable(),
+    "Value of `?after` for the next page; null when this is the last one.",
+  ],
+});
+
+export const routeQuery = shape({ prefix: [addressText, "That of the route: `192.168.7.0/24`."] });
