@@ -34,13 +34,14 @@ export function buildDesired(
   managers: readonly string[] = [],
 ): Desired {
   const { node } = projection;
-  const networks = new Map(projection.networks.map((network) => [network.id, network]));
   const reachOf = reachIn(projection);
-  const routes = new Map(projection.networks.map((network) => [network, buildRoutes(network)]));
+  const networks = new Map(projection.networks.map((network) => [
+    network.id,
+    { network, routes: buildRoutes(network), nameServer: nameServerOf(network) },
+  ]));
   const endpoints = attachments.flatMap((attachment) => {
-    const network = networks.get(attachment.networkId);
-    if (network === undefined) return [];
-    return buildEndpoint(node.id, network, routes.get(network) ?? [], attachment) ?? [];
+    const shared = networks.get(attachment.networkId);
+    return shared === undefined ? [] : buildEndpoint(node.id, shared, attachment) ?? [];
   });
   const { encryptions, ...ipsec } = buildIpsec(projection, reachOf);
   const subnets = buildSubnets(projection, managers);
@@ -80,12 +81,18 @@ function buildSubnets(
   return { prefixes, memberAddresses };
 }
 
+/** What the endpoints of a network have in common. It is made once for all of them. */
+interface Shared {
+  readonly network: ProjectedNetwork;
+  readonly routes: readonly DesiredRoute[];
+  readonly nameServer: NameServerAddress;
+}
+
 /** Null: in the projection it is not an endpoint of this host. */
 function buildEndpoint(
   here: Id,
-  network: ProjectedNetwork,
-  allRoutes: readonly DesiredRoute[],
-  { endpointId, ...local }: LocalEndpoint,
+  { network, routes: allRoutes, nameServer }: Shared,
+  { endpointId, networkId, target, interfaceName, isContainer }: LocalEndpoint,
 ): DesiredEndpoint | null {
   const endpoint = findOrdered(network.endpoints, ({ id }) => id, endpointId);
   if (endpoint?.nodeId !== here) return null;
@@ -95,16 +102,19 @@ function buildEndpoint(
     ? allRoutes
     : allRoutes.filter(({ via }) => via !== endpoint.ip);
   return {
-    ...local,
-    ...(routes.length === 0 ? {} : { routes }),
-    ...(behind.length === 0 ? {} : { behind }),
-    ...(name === undefined ? {} : { name }),
     id: endpointId,
+    networkId,
+    target,
+    interfaceName,
     ip: endpoint.ip,
-    prefixLength: Cidr.parse(network.subnet).prefixLength,
+    prefixLength: nameServer.prefixLength,
     mac: endpoint.mac,
     mtuBytes: network.mtuBytes,
-    nameServer: nameServerOf(network),
+    nameServer,
+    ...(isContainer !== undefined && { isContainer }),
+    ...(routes.length > 0 && { routes }),
+    ...(behind.length > 0 && { behind }),
+    ...(name !== undefined && { name }),
   };
 }
 

@@ -1,4 +1,4 @@
-import { Cidr } from "../base/mod.ts";
+import { Cidr, findOrdered } from "../base/mod.ts";
 import type { IngressPort, ProjectedEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
 import { CARRIER_PORT } from "../protocol/mod.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
@@ -29,8 +29,8 @@ export function buildGateway(
     // A runtime that takes an interface over has its own way out and its own ports.
     if (endpoint.target.kind === "handover" || endpoint.target.kind === "host") continue;
     const network = byId.get(endpoint.networkId);
-    const projected = network?.endpoints.find(({ id }) => id === endpoint.id);
-    if (network === undefined || projected === undefined) continue;
+    const projected = network && findOrdered(network.endpoints, ({ id }) => id, endpoint.id);
+    if (network === undefined || !projected) continue;
     const key = formatTarget(endpoint.target);
     workloads.set(key, [...workloads.get(key) ?? [], { endpoint, projected, network }]);
   }

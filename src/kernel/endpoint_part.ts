@@ -57,15 +57,18 @@ export class EndpointPart implements KernelPart {
   /** In the order in which they were requested, across all networks: the first becomes `eth0`. */
   async apply(round: Round): Promise<void> {
     const { desired, names, problems, isOverAll } = round;
+    const { sandboxes, endpoints, slicer } = this.#options;
     const places = new Map(desired.networks.map(({ id, name }) => [id, sandboxName(name)]));
     for (const endpoint of desired.endpoints) {
       const name = places.get(endpoint.networkId);
       if (name === undefined || !names.has(name) || problems.has(endpoint.id)) continue;
       if (!round.isNewest()) return;
+      const live = sandboxes.get(name);
+      if (live !== null && endpoints.isSettled(endpoint, live.sandbox)) continue;
       await this.#attach(name, endpoint, round);
-      await this.#options.slicer.pause();
+      await slicer.pause();
     }
-    if (isOverAll) this.#options.endpoints.keepOnly(desired.endpoints);
+    if (isOverAll) endpoints.keepOnly(desired.endpoints);
   }
 
   status(desired: Desired): Pick<ReconcileResult, "attached" | "waiting" | "gone"> {

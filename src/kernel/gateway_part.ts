@@ -8,6 +8,8 @@ import type { ReconcileResult } from "./round/result.ts";
 /** The way out of workloads, and their published ports. */
 export class GatewayPart implements KernelPart {
   readonly #gateway: HostGateway;
+  /** The endpoints that had a problem in the last round. */
+  #failing: ReadonlySet<Id | null> = new Set();
 
   constructor(gateway: HostGateway) {
     this.#gateway = gateway;
@@ -43,7 +45,10 @@ export class GatewayPart implements KernelPart {
     const reasonsOf = (id: Id | null) =>
       found.filter(({ endpointId }) => endpointId === id).map(({ reason }) => reason);
     problems.set("gateway", "the gateway of this host", reasonsOf(null));
+    const before = this.#failing;
+    this.#failing = new Set(found.map(({ endpointId }) => endpointId));
     for (const { id: endpointId, networkId, ip } of endpoints) {
+      if (!this.#failing.has(endpointId) && !before.has(endpointId)) continue;
       const subject = { networkId, endpointId };
       const what = `the way between ${ip} and the outside`;
       problems.set(`gateway ${endpointId}`, what, reasonsOf(endpointId), subject);

@@ -57,7 +57,7 @@ export function senderOf({ mac, ip, behind }: DesiredEndpoint): Sender {
 
 /** Equal for equal senders. */
 export function formatSender({ mac, ip, prefixes = [] }: Sender): string {
-  return [mac, ip, ...prefixes].join(" ");
+  return prefixes.reduce((text, prefix) => `${text} ${prefix}`, `${mac} ${ip}`);
 }
 
 /** The family of the tables. */

@@ -9,12 +9,11 @@ import {
   dumpNftElements,
   dumpRoutes,
   type FdbEntry,
-  getLink,
+  findLinkAt,
   type InterfaceAddress,
   type Link,
   type MarkRule,
   type Neighbour,
-  NetlinkError,
   type NftKey,
   type NftSetId,
   type Request,
@@ -25,7 +24,7 @@ import { isLack } from "../access/mod.ts";
 import type { TunnelWay } from "./desired.ts";
 import type { FirewalldChange } from "./firewalld.ts";
 import type { ForeignChange } from "./firewalls.ts";
-import { isTunnel, MARK_TABLE, TUNNELS } from "./names.ts";
+import { isTunnel, LINK_INDEX, MARK_TABLE, TUNNELS } from "./names.ts";
 import type { EndedFlows } from "./step.ts";
 import { TABLE } from "./tables.ts";
 
@@ -71,7 +70,23 @@ export const NO_TUNNELS: FoundTunnels = { entries: [], routes: [], rules: [] };
  */
 export type Underlays = ReadonlyMap<TunnelWay, Pick<FoundPeer, "namespaceId">>;
 
-/** Everything that matters to the gateway on a host. */
+/** A workload that is known to be right. */
+export interface SettledWorkload {
+  /** Ifindex of its link in the gateway. */
+  readonly index: number;
+  /** Whether it has a default route that does not lead to the gateway. */
+  readonly hasOtherWayOut: boolean;
+}
+
+/** What need not be read. */
+export interface Settled {
+  /** By id. */
+  readonly workloads: ReadonlyMap<Id, SettledWorkload>;
+  /** Ifindexes of all other links that the gateway may have; null: they are not known. */
+  readonly otherLinks: readonly number[] | null;
+}
+
+/** Everything that matters to the gateway on a host, but what belongs to settled workloads. */
 export interface FoundGateway {
   /** Null when there is none. */
   readonly gateway: FoundNamespace | null;
@@ -80,6 +95,8 @@ export interface FoundGateway {
   readonly host: FoundPeer;
   /** By id; without those that are gone, or not there yet. */
   readonly workloads: ReadonlyMap<Id, FoundPeer>;
+  /** By id. Absent: none. */
+  readonly settled?: Settled["workloads"];
   /** What is to do to the tables of `tables.ts`. */
   readonly rules: { readonly gateway: readonly Request[]; readonly host: readonly Request[] };
   /** What is to do to the chains of other programs. */
@@ -104,7 +121,7 @@ export const NOTHING: FoundNamespace = {
 
 /** Reads the host's namespace, but not its routes and neighbours, which can be very many. */
 export function readHost(connection: Connection): FoundNamespace {
-  const links = new Map(connection.dump(dumpLinks()).map((link) => [link.index, link]));
+  const links = byIndex(connection.dump(dumpLinks()));
   return { ...NOTHING, links, addresses: connection.dump(dumpAddresses({ family: 4 })) };
 }
 
@@ -116,11 +133,30 @@ export function readWorkload(connection: Connection): FoundNamespace {
   return { ...readHost(connection), routes, marks };
 }
 
-/** Reads the gateway's own namespace. */
-export function readGateway(connection: Connection): FoundNamespace {
-  const neighbours = connection.dump(dumpNeighbours({ family: 4 }));
-  const routes = connection.dump(dumpRoutes({ family: 4, table: RT_TABLE_MAIN }));
-  return { ...readHost(connection), routes, neighbours };
+/** Reads the gateway's own namespace, without the links of settled workloads and their routes. */
+export function readGateway(connection: Connection, settled: Settled): FoundNamespace {
+  const { workloads, otherLinks } = settled;
+  const main = { family: 4, table: RT_TABLE_MAIN } as const;
+  const addresses = connection.dump(dumpAddresses({ family: 4 }));
+  if (otherLinks === null) {
+    const left = new Set([...workloads.values()].map(({ index }) => index));
+    const isOther = ({ index }: { readonly index: number }) => !left.has(index);
+    const links = byIndex(connection.dump(dumpLinks()).filter(isOther));
+    const neighbours = connection.dump(dumpNeighbours({ family: 4 }));
+    const routes = connection.dump(dumpRoutes(main)).filter((one) => one.nextHops.every(isOther));
+    return { ...NOTHING, links, addresses, routes, neighbours };
+  }
+  const links = otherLinks.flatMap((index) => findLinkAt(connection, index) ?? []);
+  const routes = [{ type: "unreachable" } as const, ...links.map(({ index }) => ({ index }))]
+    .flatMap((filter) => connection.dump(dumpRoutes({ ...main, ...filter })));
+  // The kernel goes through the neighbours of all namespaces for each dump, and only workloads' links have ours.
+  const neighbours = links.filter(({ index }) => index > LINK_INDEX)
+    .flatMap(({ index }) => connection.dump(dumpNeighbours({ family: 4, index })));
+  return { ...NOTHING, links: byIndex(links), addresses, routes, neighbours };
+}
+
+function byIndex(links: readonly Link[]): ReadonlyMap<number, Link> {
+  return new Map(links.map((link) => [link.index, link]));
 }
 
 /** Reads what belongs to the tunnels. Routing rules stay when their links are deleted. */
@@ -136,13 +172,8 @@ export function readTunnels(connection: Connection, { links }: FoundNamespace): 
 
 /** The port of the sealed tunnel; empty when there is no such device. */
 export function readSealedPorts(connection: Connection): readonly number[] {
-  try {
-    const { info } = connection.get(getLink(TUNNELS.sealed.index));
-    return info?.kind === "vxlan" ? [info.port] : [];
-  } catch (error) {
-    if (error instanceof NetlinkError && error.code === "ENODEV") return [];
-    throw error;
-  }
+  const info = findLinkAt(connection, TUNNELS.sealed.index)?.info;
+  return info?.kind === "vxlan" ? [info.port] : [];
 }
 
 /** The elements of a set of our table; null when there is no such set. */

@@ -10,8 +10,8 @@ import { HeldPorts } from "./held_ports.ts";
 import { look } from "./look.ts";
 import { Places } from "./places.ts";
 import { type GatewayPlan, planGateway, planRemoval } from "./plan.ts";
-import { SeenWorkloads } from "./seen_workloads.ts";
 import { HOST_SETTING_NAMES } from "./settings.ts";
+import { SettledWorkloads } from "./settled_workloads.ts";
 import { formatStep } from "./step.ts";
 import { probeGateway } from "./support.ts";
 
@@ -69,7 +69,7 @@ export class HostGateway {
   readonly #places: Places;
   readonly #ports: HeldPorts;
   readonly #firewalls: Firewalls;
-  readonly #seen = new SeenWorkloads();
+  readonly #settled = new SettledWorkloads();
   readonly #support: Ability;
   #stale = true;
   /** Why a port of every host is not published here; null: all are. */
@@ -91,7 +91,11 @@ export class HostGateway {
       () => this.#wantRound(),
     );
     this.#places = new Places(host, options, {
-      onLinks: (namespaceId) => this.#hearLinks(namespaceId),
+      onLinks: (place, datagram) => {
+        if (place === "gateway") this.#settled.hearOfGateway(datagram);
+        else if (place !== "host") this.#settled.hearOfWorkload(place.namespaceId);
+        this.#hearLinks();
+      },
       onRules: () => this.#wantRound(),
       onOverrun: () => {
         this.readAgain();
@@ -127,7 +131,7 @@ export class HostGateway {
 
   /** Has the next round read everything again. */
   readAgain(): void {
-    this.#seen.clear();
+    this.#settled.readAllAgain();
     this.#support.readAgain();
     this.#stale = true;
   }
@@ -213,8 +217,7 @@ export class HostGateway {
     this.#cancelEcho();
   }
 
-  #hearLinks(namespaceId: number | null): void {
-    if (namespaceId !== null) this.#seen.hear(namespaceId);
+  #hearLinks(): void {
     const { clock } = this.#options;
     const waitMs = this.#echoEndsAtMs - clock.monotonicMs();
     this.#cancelEcho();
@@ -295,18 +298,15 @@ export class HostGateway {
   ): Promise<Result> {
     const { host, slicer } = this.#options;
     const places = this.#places;
-    const seen = this.#seen;
+    const settledWorkloads = this.#settled;
     const underlays = this.#underlays(desired);
-    const options = { host, slicer, places, firewalls: this.#firewalls, seen, underlays };
+    const firewalls = this.#firewalls;
+    const options = { host, slicer, places, firewalls, settledWorkloads, underlays };
     try {
       const found = await look(desired, options);
-      if (!isNeeded(desired)) return await work(planRemoval(found));
-      const plan = planGateway(desired, found);
-      const unread = [...plan.workloads.keys()].filter((id) => !places.hasWorkload(id));
-      for (const id of unread) seen.forget(id);
-      for (const [id, peer] of found.workloads) if (!plan.workloads.has(id)) seen.keep(id, peer);
-      if (unread.length === 0) return await work(plan);
-      return await work(planGateway(desired, await look(desired, options)));
+      const plan = isNeeded(desired) ? planGateway(desired, found) : planRemoval(found);
+      settledWorkloads.end(found, plan);
+      return await work(plan);
     } finally {
       this.#places.closeWorkloads();
     }

@@ -15,17 +15,19 @@ import {
   type FoundNamespace,
   type FoundPeer,
   NO_TUNNELS,
+  NOTHING,
   readElements,
   readGateway,
   readHost,
   readTunnels,
   readWorkload,
+  type Settled,
 } from "./found.ts";
 import { isTunnel } from "./names.ts";
 import type { OpenPlace, Places } from "./places.ts";
 import { hasOtherWayOut } from "./plan_workload_routes.ts";
-import type { SeenWorkloads } from "./seen_workloads.ts";
 import { forwardingOf, GATEWAY_SETTING_NAMES, HOST_SETTING_NAMES } from "./settings.ts";
+import type { SettledWorkloads } from "./settled_workloads.ts";
 import { gatewayTable, hostTable, OPENED, TABLE } from "./tables.ts";
 import { findDefaultLink, findWaysOut, interfacesToOpen } from "./ways_out.ts";
 
@@ -35,14 +37,14 @@ export interface LookOptions {
   readonly places: Places;
   readonly firewalls: Firewalls;
   readonly slicer: Slicer;
-  readonly seen: SeenWorkloads;
+  readonly settledWorkloads: SettledWorkloads;
   /** The ways whose device may exist now, each with the namespace for its socket. */
   readonly underlays: ReadonlyMap<TunnelWay, Namespace>;
 }
 
 /** Reads everything that matters to the gateway. Namespaces of workloads that it reads stay open: see {@linkcode Places}. */
 export async function look(desired: DesiredGateway, options: LookOptions): Promise<FoundGateway> {
-  const { host, places, firewalls, slicer, seen, underlays } = options;
+  const { host, places, firewalls, slicer, settledWorkloads, underlays } = options;
   const { workloads, forwarded } = desired;
   const needed = isNeeded(desired);
   const ports = [...workloads.flatMap(({ ports }) => ports), ...forwarded];
@@ -54,13 +56,9 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
     namespaceId: idOf(namespace),
   });
   const peers = new Map<Id, FoundPeer>();
-  seen.begin();
+  const settled = settledWorkloads.begin(gateway, workloads);
   for (const { id, target } of workloads) {
-    const known = seen.get(id);
-    if (known !== null) {
-      peers.set(id, known);
-      continue;
-    }
+    if (settled.workloads.has(id)) continue;
     const place = places.openWorkload(id, target);
     if (place !== null) peers.set(id, asPeer(place, readWorkload(place.connection)));
     await slicer.pause();
@@ -74,15 +72,18 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
   );
   const aim = needed ? "open" : "close";
   const waysOut = findWaysOut(ofHost, findDefaultLink(places.host.connection));
-  const withOtherWayOut = [...peers].filter(([, peer]) => hasOtherWayOut(peer)).map(([id]) => id);
+  const withOtherWayOut = workloads.map(({ id }) => id).filter((id) =>
+    settled.workloads.get(id)?.hasOtherWayOut ?? hasOtherWayOut(peers.get(id) ?? NOTHING)
+  );
   const wantedOfHost = hostTable(ports, opened);
   const hostChanges = needed ? places.tablesAt("host").plan(wantedOfHost) : [];
   return {
-    ...readOwn(host, gateway, desired),
+    ...readOwn(host, gateway, desired, settled),
     // After the links: the kernel gives a namespace its id when it describes a link that leads there.
     underlays: new Map([...underlays].map(([way, one]) => [way, { namespaceId: idOf(one) }])),
     host: asPeer(places.host, ofHost),
     workloads: peers,
+    settled: settled.workloads,
     opened,
     ended: findEnded(desired, {
       gateway: gateway === null ? null : places.rulesAt("gateway"),
@@ -108,10 +109,11 @@ function readOwn(
   host: Host,
   place: OpenPlace | null,
   desired: DesiredGateway,
+  settled: Settled,
 ): Pick<FoundGateway, "gateway" | "tunnels"> {
   if (place === null) return { gateway: null, tunnels: NO_TUNNELS };
   const settings = host.readSysctls(place.namespace, GATEWAY_SETTING_NAMES);
-  const gateway = { ...readGateway(place.connection), settings };
+  const gateway = { ...readGateway(place.connection, settled), settings };
   // Only tunnels need a kernel with routing rules.
   const hasTunnel = desired.tunnels.length > 0 || gateway.links.keys().some(isTunnel);
   return { gateway, tunnels: hasTunnel ? readTunnels(place.connection, gateway) : NO_TUNNELS };

@@ -32,8 +32,8 @@ export interface OpenPlace {
 
 /** Hears what the kernel notifies of. */
 export interface PlaceListener {
-  /** Links, addresses or routes have changed, in a workload if there is an id. The agent's own changes count, too. */
-  onLinks(namespaceId: number | null): void;
+  /** Links, addresses or routes have changed. The agent's own changes count, too. */
+  onLinks(place: "gateway" | "host" | { readonly namespaceId: number }, datagram: Uint8Array): void;
   /** A different program has changed rules, or may have. */
   onRules(): void;
   /** So much has changed that notifications were lost. */
@@ -142,11 +142,6 @@ export class Places {
     return place;
   }
 
-  /** Whether a workload's namespace is open. */
-  hasWorkload(id: Id): boolean {
-    return this.#workloads.has(id);
-  }
-
   closeWorkloads(): void {
     for (const place of this.#workloads.values()) close(place);
     this.#workloads.clear();
@@ -178,8 +173,9 @@ export class Places {
       onDatagram: (datagram, namespaceId) => {
         // The host has an id here as soon as a link leads to it.
         hostId ??= place.connection.get(getNamespaceId({ fd: this.host.namespace.fd }));
-        if (namespaceId === null || namespaceId !== hostId) this.#listener.onLinks(namespaceId);
-        else if (concernsGateway(datagram)) this.#listener.onLinks(null);
+        if (namespaceId === null) this.#listener.onLinks("gateway", datagram);
+        else if (namespaceId !== hostId) this.#listener.onLinks({ namespaceId }, datagram);
+        else if (concernsGateway(datagram)) this.#listener.onLinks("host", datagram);
       },
       onOverrun: this.#listener.onOverrun,
     });

@@ -72,20 +72,26 @@ export interface GatewayPlan {
   readonly workloads: ReadonlyMap<Id, readonly Step[]>;
   /** Then those for each tunnel. One that fails does not hold back the others. */
   readonly tunnels: readonly (readonly Step[])[];
+  /** The workloads that are not settled, each with the ifindex of its link in the gateway. */
+  readonly ports: ReadonlyMap<GatewayWorkload, number>;
 }
 
 /** Compares the gateway with what it should be. If all is right, there are no steps. */
 export function planGateway(desired: DesiredGateway, found: FoundGateway): GatewayPlan {
   const gateway = found.gateway ?? NOTHING;
-  const ports = numberPorts(desired.workloads, gateway);
+  const ports = numberPorts(desired.workloads, found);
   const workloads = new Map<Id, readonly Step[]>();
+  const routesBy = Map.groupBy(gateway.routes, ({ nextHops }) => nextHops[0]?.index);
+  const neighboursOn = Map.groupBy(gateway.neighbours, ({ index }) => index);
   for (const [workload, index] of ports) {
     const peer = found.workloads.get(workload.id);
-    const steps = peer === undefined ? [] : planWorkload(workload, index, gateway, peer);
+    const [routes = [], neighbours = []] = [routesBy.get(index), neighboursOn.get(index)];
+    const atPort = { ...gateway, routes, neighbours };
+    const steps = peer === undefined ? [] : planWorkload(workload, index, atPort, peer);
     if (steps.length > 0) workloads.set(workload.id, steps);
   }
   const common = [...planUnprotected(found), ...planCommon(desired, found, ports)];
-  return { common, workloads, tunnels: planTunnels(desired.tunnels, found) };
+  return { common, workloads, tunnels: planTunnels(desired.tunnels, found), ports };
 }
 
 /** Ends the gateway: the host's part first, so that no interface forwards without the host's rules. */
@@ -99,17 +105,22 @@ export function planRemoval(found: FoundGateway): GatewayPlan {
     ...(link?.name === HOST_LINK ? [deletion("host", deleteLink(LINK_INDEX))] : []),
     ...(gateway === null ? [] : [{ kind: "remove-gateway" } as const]),
   ];
-  return { common, workloads: new Map(), tunnels: [] };
+  return { common, workloads: new Map(), tunnels: [], ports: new Map() };
 }
 
 /** Ifindexes of the gateway's ends of the workloads' links, also of those that are still to be made. */
 function numberPorts(
   workloads: readonly GatewayWorkload[],
-  { links }: FoundNamespace,
+  { gateway, settled = new Map() }: FoundGateway,
 ): ReadonlyMap<GatewayWorkload, number> {
+  const { links } = gateway ?? NOTHING;
   const byName = new Map([...links.values()].map(({ name, index }) => [name, index]));
   let last = Math.max(LINK_INDEX, ...links.keys());
-  return new Map(workloads.map((one) => [one, byName.get(gatewayPort(one.id)) ?? ++last]));
+  for (const { index } of settled.values()) last = Math.max(last, index);
+  return new Map(
+    workloads.filter(({ id }) => !settled.has(id))
+      .map((one) => [one, byName.get(gatewayPort(one.id)) ?? ++last]),
+  );
 }
 
 function planCommon(

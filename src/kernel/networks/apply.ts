@@ -14,7 +14,7 @@ import {
 import type { Host, Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
-import { endpointAlias, FAR_VXLAN, VXLAN } from "../names.ts";
+import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { routeRequests } from "./endpoint_routes.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import {
@@ -176,7 +176,7 @@ async function applyOne(
       live.readAgain();
       return await makeVxlan(context, live, operation);
     case "delete-link":
-      live.readAgain();
+      if (!maybePortName(operation.device.name)) live.readAgain();
       return await deleteOffThread(context, live, operation.device.index);
     case "set-setting":
       live.readAgain();
@@ -186,7 +186,7 @@ async function applyOne(
     case "delete-sender":
       return live.portTables.delete(operation.port);
     case "attach":
-      live.readLinksAgain();
+      live.readPortAgain(operation.port.index);
       await attach(context, live, operation);
       return record(live, {
         kind: "replace-bridge-entry",
@@ -240,6 +240,7 @@ async function deleteOffThread(
 ): Promise<void> {
   await slicer.offThread(async () => {
     const [error] = await live.connection.batchOffThread([deleteLink(index)]);
+    live.readPortAgain(index);
     if (error !== null && error !== undefined && error.code !== "ENODEV") throw error;
   });
 }

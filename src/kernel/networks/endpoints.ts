@@ -1,5 +1,5 @@
-import type { Id } from "../../base/mod.ts";
-import type { Connection } from "../../lib/netlink/mod.ts";
+import { type Id, isSameJson } from "../../base/mod.ts";
+import type { Connection, Link } from "../../lib/netlink/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
 import { portName } from "../names.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
@@ -8,17 +8,25 @@ import type { LiveSandbox } from "./live_sandbox.ts";
 import { EMPTY_SANDBOX, linkNamed, type Sandbox, type TargetState } from "./model.ts";
 import type { Device, Operation } from "./operation.ts";
 import { type EndpointPlan, planEndpoint } from "./plan_endpoint.ts";
+import { planBridgeEntry } from "./plan_entries.ts";
 import { WorkloadLooks } from "./workload.ts";
 
 /** State of an endpoint; "refused" is reported as a problem. */
 export type EndpointKind = EndpointPlan["kind"];
 
+/** With what a workload was last found right. */
+interface Verified {
+  readonly endpoint: DesiredEndpoint;
+  readonly port: Link;
+  /** Whether the port was right, too. */
+  readonly isPortRight: boolean;
+}
+
 interface EndpointState {
   readonly kind: EndpointKind;
   /** Whether it has been attached since this agent started. */
   readonly seen: "seen" | "unseen";
-  /** The {@linkcode signature} with which its workload was last found right. */
-  readonly verified: string | null;
+  readonly verified: Verified | null;
   /** How often its workload had to be read again. */
   readonly rereads: number;
 }
@@ -81,6 +89,15 @@ export class Endpoints {
     this.#states.set(id, { ...before, kind: "refused", verified: null });
   }
 
+  /** Whether an endpoint was right, and nothing of it has changed since. This costs a small part of a plan. */
+  isSettled(endpoint: DesiredEndpoint, sandbox: Sandbox): boolean {
+    const verified = this.#states.get(endpoint.id)?.verified;
+    if (!verified?.isPortRight) return false;
+    const { port } = verified;
+    return sandbox.links.get(port.index) === port && isSameJson(endpoint, verified.endpoint) &&
+      planBridgeEntry(endpoint.mac, sandbox, port).length === 0;
+  }
+
   /** Plans what to do for one endpoint, from the present state. */
   plan(endpoint: DesiredEndpoint, live: LiveSandbox | null, bridge: Device): EndpointPlan {
     const sandbox = live?.sandbox ?? EMPTY_SANDBOX;
@@ -100,6 +117,7 @@ export class Endpoints {
     const wasAttached = before.kind === "attached";
     if (endpoint.routes !== undefined) live.watchRoutes();
     const plan = this.plan(endpoint, live, bridge);
+    const planned = linkNamed(live.sandbox.links, portName(endpoint.id));
     if (plan.kind !== "attached") {
       this.#states.set(endpoint.id, { ...before, kind: plan.kind, verified: null });
       const failures = plan.kind === "refused" ? [plan.reason] : [];
@@ -112,11 +130,13 @@ export class Endpoints {
     // A failure may have left nothing of the endpoint: the next look shows it.
     const done = failures.length === 0;
     const { rereads } = this.#states.get(endpoint.id) ?? UNKNOWN;
-    const isCurrent = done && rereads === before.rereads;
+    const port = linkNamed(live.sandbox.links, portName(endpoint.id));
+    const isCurrent = done && rereads === before.rereads && port !== null;
+    const isPortRight = operations.length === 0 && port === planned;
     this.#states.set(endpoint.id, {
       kind: done ? "attached" : "refused",
       seen: done ? "seen" : before.seen,
-      verified: isCurrent ? signature(endpoint, live.sandbox) : null,
+      verified: isCurrent ? { endpoint, port, isPortRight } : null,
       rereads,
     });
     return { operations, failures, wasAttached };
@@ -128,17 +148,15 @@ export class Endpoints {
     sandbox: Sandbox,
     connection: Connection | null,
   ): TargetState {
-    const now = signature(endpoint, sandbox);
-    const verified = this.#states.get(endpoint.id)?.verified ?? null;
-    if (now !== null && now === verified) return { kind: "absent" };
-    return this.#looks.look(connection, endpoint.target);
+    const port = linkNamed(sandbox.links, portName(endpoint.id));
+    const verified = this.#states.get(endpoint.id)?.verified;
+    const isKnown = verified && port !== null && isSameVeth(port, verified.port) &&
+      isSameJson(endpoint, verified.endpoint);
+    return isKnown ? { kind: "absent" } : this.#looks.look(connection, endpoint.target);
   }
 }
 
-/** Changes when the desired endpoint or its port changes; null when it has no port. */
-function signature(endpoint: DesiredEndpoint, sandbox: Sandbox): string | null {
-  const port = linkNamed(sandbox.links, portName(endpoint.id));
-  if (port === null) return null;
-  const { index, linkIndex, linkNamespaceId } = port;
-  return JSON.stringify([endpoint, index, linkIndex, linkNamespaceId]);
+function isSameVeth(one: Link, other: Link): boolean {
+  return one.index === other.index && one.linkIndex === other.linkIndex &&
+    one.linkNamespaceId === other.linkNamespaceId;
 }

@@ -8,6 +8,7 @@ import {
   dumpLinks,
   dumpNeighbours,
   type FdbEntry,
+  findLinkAt,
   getNamespaceId,
   type InterfaceAddress,
   type Link,
@@ -26,7 +27,7 @@ import { BRIDGE, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { type Announced, encodeAnnouncement } from "./announcement.ts";
 import { isEndpointRoute } from "./endpoint_routes.ts";
 import { EntryTables } from "./entry_tables.ts";
-import { linkNamed, type Sandbox } from "./model.ts";
+import { indexLinks, linkNamed, type Sandbox } from "./model.ts";
 import { SETTING_NAMES } from "./plan.ts";
 
 /** Called when something has changed since it was last read. */
@@ -37,6 +38,9 @@ export interface SandboxListener {
   onPeerChange(portName: string): void;
 }
 
+/** Maximum number of links that are read one by one. For more, a dump of all is cheaper. */
+const MAX_SINGLE_LINKS = 24;
+
 /** Which parts of the sandbox have to be read again. */
 type Stale = "nothing" | "links" | "everything";
 
@@ -46,8 +50,8 @@ type TableNotification = Extract<Notification, { kind: "fdb" | "neighbour" }>;
  * A sandbox that is open: its netlink connection, and its state in the kernel, kept up to date by
  * notifications.
  *
- * Links are read again when any of them changes: there are few, and notifications about them come in parts.
- * Entries and neighbours are many, so each notification updates only one. Notifications that arrive during a
+ * A link is read again when it changes, because notifications about it come in parts. A link that is not read again stays
+ * the same object. A notification about an entry or a neighbour updates it. Notifications that arrive during a
  * dump are applied after it, because the dump may have read the object earlier. A notification that was
  * queued before the dump can make the tables wrong for a moment; later ones in the queue correct them.
  *
@@ -67,6 +71,8 @@ export class LiveSandbox {
   /** Kept open, because closing a packet socket waits until no processor uses it. */
   #frames: FrameSender | null = null;
   #stale: Stale = "everything";
+  /** Ifindexes of single links that have to be read again. */
+  readonly #staleLinks = new Set<number>();
   #tables = new EntryTables(null, null);
   #hostNamespaceId: number | null = null;
   #farNamespaceId: number | null = null;
@@ -144,6 +150,11 @@ export class LiveSandbox {
     if (this.#stale === "nothing") this.#stale = "links";
   }
 
+  /** The same for one port, which may be new or gone. */
+  readPortAgain(index: number): void {
+    if (this.#staleLinks.add(index).size > MAX_SINGLE_LINKS) this.readLinksAgain();
+  }
+
   /**
    * Reads again what may have changed.
    *
@@ -151,17 +162,20 @@ export class LiveSandbox {
    */
   async look(hostNamespace: Namespace, pause: () => Promise<void>): Promise<void> {
     const stale = this.#stale;
-    if (stale === "nothing") return;
+    const staleLinks = [...this.#staleLinks];
+    if (stale === "nothing" && staleLinks.length === 0) return;
     this.#stale = "nothing";
+    this.#staleLinks.clear();
     try {
-      await this.#lookAtLinks(pause);
+      if (stale === "nothing") this.#lookAtSingleLinks(staleLinks);
+      else await this.#lookAtLinks(pause);
       const vxlanIndex = linkNamed(this.#links, VXLAN)?.index ?? null;
       const farIndex = linkNamed(this.#links, FAR_VXLAN)?.index ?? null;
       const replaced = vxlanIndex !== this.#tables.vxlanIndex || farIndex !== this.#tables.farIndex;
       if (replaced || stale === "everything" && !await this.#areTablesAsDumped(pause)) {
         await this.#lookAtTables(new EntryTables(vxlanIndex, farIndex), pause);
       }
-      if (stale === "links") return;
+      if (stale !== "everything") return;
       // The id stays the same as long as both namespaces live, and both are held open.
       this.#hostNamespaceId ??= this.connection.get(getNamespaceId({ fd: hostNamespace.fd }));
       this.#settings = this.#host.readSysctls(this.namespace, SETTING_NAMES);
@@ -172,9 +186,15 @@ export class LiveSandbox {
     }
   }
 
+  #lookAtSingleLinks(indexes: readonly number[]): void {
+    const others = [...this.#links.values()].filter(({ index }) => !indexes.includes(index));
+    const read = indexes.flatMap((index) => findLinkAt(this.connection, index) ?? []);
+    this.#links = indexLinks([...others, ...read]);
+  }
+
   async #lookAtLinks(pause: () => Promise<void>): Promise<void> {
     const dumped = await this.connection.dumpInParts(dumpLinks(), pause);
-    this.#links = new Map(dumped.map((link) => [link.index, link]));
+    this.#links = indexLinks(dumped);
     this.#addresses = this.connection.dump(dumpAddresses({ family: 4 }));
     const far = linkNamed(this.#links, FAR_VXLAN) === null ? null : this.#far.open;
     this.#farNamespaceId = far && this.connection.get(getNamespaceId({ fd: far.namespace.fd }));
@@ -271,6 +291,9 @@ export class LiveSandbox {
     switch (notification.kind) {
       case "link":
       case "bridge-port":
+        if (!maybePortName(notification.link.name)) this.readLinksAgain();
+        else this.readPortAgain(notification.link.index);
+        return true;
       case "address":
         this.readLinksAgain();
         return true;

@@ -92,12 +92,24 @@ export function isOurs(link: Link, alias: string): boolean {
   return link.alias === alias || link.group === LINK_GROUP;
 }
 
+const BY_NAME = new WeakMap<ReadonlyMap<number, Link>, ReadonlyMap<string, Link>>();
+
+/** These links by ifindex, such that {@linkcode linkNamed} need not search them: a sandbox can have hundreds. */
+export function indexLinks(links: readonly Link[]): ReadonlyMap<number, Link> {
+  const byIndex = new Map<number, Link>();
+  const byName = new Map<string, Link>();
+  for (const link of links) {
+    byIndex.set(link.index, link);
+    byName.set(link.name, link);
+  }
+  BY_NAME.set(byIndex, byName);
+  return byIndex;
+}
+
 /** The link of this name, or null. */
 export function linkNamed(links: ReadonlyMap<number, Link>, name: string): Link | null {
-  for (const link of links.values()) {
-    if (link.name === name) return link;
-  }
-  return null;
+  const byName = BY_NAME.get(links);
+  return (byName ? byName.get(name) : links.values().find((link) => link.name === name)) ?? null;
 }
 
 /** Whether a link has this IPv4 address. */
@@ -118,8 +130,7 @@ export function freeIndex(links: ReadonlyMap<number, Link>): number {
 
 /** The sandbox after a link has been deleted: the entries that lead to it go too. */
 export function withoutLink(sandbox: Sandbox, index: number): Sandbox {
-  const links = new Map(sandbox.links);
-  links.delete(index);
+  const links = indexLinks([...sandbox.links.values()].filter((link) => link.index !== index));
   const deleted = sandbox.links.get(index);
   const isBridge = deleted?.info?.kind === "bridge";
   const isFar = deleted?.name === FAR_VXLAN;

@@ -17,6 +17,8 @@ import { addressFamily } from "./family.ts";
 import { decodeRoute, type Route } from "./route_message.ts";
 import { encodeRtmsg } from "./rtmsg.ts";
 
+const ROUTE_TYPES = { unicast: c.RTN_UNICAST, unreachable: c.RTN_UNREACHABLE } as const;
+
 /** A route. A unicast route needs `gateway`, `index` or both; an unreachable one has neither. */
 export interface NewRoute {
   /** A prefix of length 0 is the default route. */
@@ -67,6 +69,8 @@ export interface RouteFilter {
   readonly table?: number;
   /** Only routes by this link. */
   readonly index?: number;
+  /** Only routes of this type. */
+  readonly type?: keyof typeof ROUTE_TYPES;
 }
 
 /**
@@ -99,7 +103,7 @@ function makeRoute(verb: string, flags: number, route: NewRoute): Request {
     protocol: c.RTPROT_BOOT,
     // IPv6 has no scopes of routes.
     scope: isOnLink && route.destination.family === 4 ? c.RT_SCOPE_LINK : c.RT_SCOPE_UNIVERSE,
-    type: type === "unicast" ? c.RTN_UNICAST : c.RTN_UNREACHABLE,
+    type: ROUTE_TYPES[type],
     flags: onLink ? c.RTNH_F_ONLINK : 0,
   }));
   writeRoute(writer, route);
@@ -214,10 +218,11 @@ export function getRoute(lookup: RouteLookup): Query<Route> {
  * @throws {RangeError}
  */
 export function dumpRoutes(filter: RouteFilter = {}): Dump<Route> {
-  const { family, table, index } = filter;
-  const writer = new AttributeWriter(
-    encodeRtmsg({ family: family === undefined ? AF_UNSPEC : addressFamily(family) }),
-  );
+  const { family, table, index, type } = filter;
+  const writer = new AttributeWriter(encodeRtmsg({
+    family: family === undefined ? AF_UNSPEC : addressFamily(family),
+    type: type === undefined ? 0 : ROUTE_TYPES[type],
+  }));
   if (table !== undefined) writer.u32(c.RTA_TABLE, table);
   if (index !== undefined) {
     checkIfindex(index);
