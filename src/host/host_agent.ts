@@ -397,8 +397,7 @@ export class HostAgent {
 
   /** A view searches the projection, so only these few get one. */
   #joining(): readonly Attachment[] {
-    return this.#attachments.list().filter((record) => this.#attachments.joinsNetworks(record))
-      .map((record) => this.#view(record));
+    return this.#attachments.joining().map((record) => this.#view(record));
   }
 
   #view(record: AttachmentRecord): Attachment {

@@ -40,10 +40,11 @@ export class IpAddress {
    * @throws {TypeError} when `text` is not an address
    */
   static parse(text: string): IpAddress {
-    if (process.getBuiltinModule("node:net").isIP(text) === 0 || text.includes("%")) {
+    const quad = parseDottedQuad(text);
+    if (quad !== null) return new IpAddress(4, BigInt(quad));
+    if (!process.getBuiltinModule("node:net").isIPv6(text) || text.includes("%")) {
       throw new TypeError(`Cannot parse IP address: ${JSON.stringify(text)} is not one`);
     }
-    if (!text.includes(":")) return new IpAddress(4, BigInt(parseDottedQuad(text)));
     return IpAddress.fromBytes(new Uint8Array(ipaddr.parse(text).toByteArray()));
   }
 
@@ -97,10 +98,18 @@ export class IpAddress {
   }
 }
 
-/** Reads text that is known to be an IPv4 address. */
-function parseDottedQuad(text: string): number {
+const DOTTED_QUAD = /^(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})$/;
+
+/** Null: it is no IPv4 address. A host reads thousands of them for each plan. */
+function parseDottedQuad(text: string): number | null {
+  const parts = DOTTED_QUAD.exec(text);
+  if (parts === null) return null;
   let value = 0;
-  for (const part of text.split(".")) value = value * 256 + Number(part);
+  for (let place = 1; place <= 4; place++) {
+    const part = Number(parts[place]);
+    if (part > 255) return null;
+    value = value * 256 + part;
+  }
   return value;
 }
 

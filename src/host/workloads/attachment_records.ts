@@ -40,6 +40,19 @@ export class AttachmentRecords {
     return this.all().filter((one) => !isGoing(one) && isSameWorkload(one.workload, workload));
   }
 
+  /** Those that are attached, and may have more than one endpoint in their workload. Ordered by id. */
+  withSeveralEndpoints(): AttachmentRecord[] {
+    const counts = new Map<string, number>();
+    for (const { workload, endpoints } of this.#byId.values()) {
+      for (const key of keysOf(workload)) {
+        counts.set(key, (counts.get(key) ?? 0) + endpoints.length);
+      }
+    }
+    return this.present().filter(({ workload }) =>
+      keysOf(workload).some((key) => (counts.get(key) ?? 0) > 1)
+    );
+  }
+
   /**
    * The endpoints that belong into the kernel. The oldest come first, because a workload's way out has the address of
    * its first endpoint. All endpoints of a namespace have the same target, however their clients have named it.
@@ -128,6 +141,12 @@ function isPresent({ phase }: AttachmentRecord): boolean {
 /** Whether the attachment is being removed. Its workload is released by then. */
 export function isGoing({ phase }: AttachmentRecord): boolean {
   return phase === "leaving" || phase === "abandoned";
+}
+
+/** Two records of the same workload have one of these in common. */
+function keysOf({ namespace, target }: LocatedWorkload): string[] {
+  if (target.kind === "handover") return target.path === null ? [] : [target.path];
+  return target.kind === "path" ? [namespace, target.path] : [namespace];
 }
 
 /** The same path is the same workload, even if a different namespace is there now. */

@@ -59,7 +59,8 @@ export class Attachments {
     for (const id of this.#deleted) {
       if (projection.value !== null && !projection.has(id)) this.#deleted.delete(id);
     }
-    for (const record of this.list()) {
+    for (const record of this.#records.all()) {
+      if (record.phase !== "present") continue;
       const left = record.endpoints.filter(({ endpointId }) => projection.has(endpointId));
       if (left.length === record.endpoints.length) continue;
       // An endpoint was deleted at the leader.
@@ -71,6 +72,7 @@ export class Attachments {
 
   /** Removes attachments whose endpoints have all gone from the kernel with their workload. */
   endpointsGone(endpointIds: ReadonlySet<Id>): void {
+    if (endpointIds.size === 0) return;
     for (const record of this.list()) {
       const isGone = record.endpoints.every(({ endpointId }) => endpointIds.has(endpointId));
       if (isGone && !isOfHost(record)) this.#leave(record.id);
@@ -140,6 +142,11 @@ export class Attachments {
     if (workload.target.kind === "host") return false;
     const endpoints = this.#records.ofWorkload(workload).flatMap(({ endpoints }) => endpoints);
     return endpoints.length > 1 && this.#options.workloads.forwards(workload);
+  }
+
+  /** The attachments that {@linkcode joinsNetworks} holds for, ordered by id. */
+  joining(): AttachmentRecord[] {
+    return this.#records.withSeveralEndpoints().filter((record) => this.joinsNetworks(record));
   }
 
   /** Stops watching, and ends the leases; everything stays attached. */
@@ -215,7 +222,8 @@ export class Attachments {
   }
 
   #findRequest({ requestId, bodyHash }: RequestKey): AttachmentRecord | null {
-    const earlier = this.list().find((record) => record.requestId === requestId) ?? null;
+    const earlier = this.#records.all()
+      .find((record) => record.phase === "present" && record.requestId === requestId) ?? null;
     if (earlier !== null && earlier.bodyHash !== bodyHash) throw reused();
     return earlier;
   }

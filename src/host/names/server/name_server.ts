@@ -67,7 +67,8 @@ export class NameServer {
   readonly #searches: Searches;
   /** By the path of a container's namespace. */
   readonly #runtimes = new Map<string, RuntimeNames>();
-  #directory: Directory;
+  #names: readonly [ClusterNames, readonly LocalEndpoint[]] = [{ networks: [] }, []];
+  #madeDirectory: Directory | null = null;
 
   /** Answers nothing before the first {@linkcode NameServer.update}. */
   constructor(options: NameServerOptions) {
@@ -77,13 +78,18 @@ export class NameServer {
     this.#upstream = new Upstream(resolver, clock, random);
     this.#forwarder = new Forwarder(clock);
     this.#searches = new Searches(clock);
-    this.#directory = new Directory({ networks: [] }, [], this.former);
   }
 
   /** Replaces the names, and the workloads of this host that may ask for them. */
   update(names: ClusterNames, local: readonly LocalEndpoint[]): void {
     this.former.update(names.networks);
-    this.#directory = new Directory(names, local, this.former);
+    this.#names = [names, local];
+    this.#madeDirectory = null;
+  }
+
+  /** Made when it is needed: on a host that starts many workloads, most are replaced before a question comes. */
+  get #directory(): Directory {
+    return this.#madeDirectory ??= new Directory(...this.#names, this.former);
   }
 
   /** Answers a workload that has asked the name server of one of its networks. */
