@@ -369,7 +369,9 @@ export class HostAgent {
         this.#attachments.projectionChanged();
       },
       onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),
-      onReceived: () => void this.#reporter.send(),
+      // A change is reported once, when the kernel has it, unless that takes long.
+      onReceived: (news) =>
+        news === "changed" ? this.#reporter.sendSoon() : void this.#reporter.send(),
       check: (projection) => this.#contact.incarnation.check(projection),
       onManagers: (received) => this.#contact.take(received),
       onStateTime: (stateTimeMs) => this.#condition.setStateTime(stateTimeMs),
@@ -385,7 +387,8 @@ export class HostAgent {
       onConnected: (link) => {
         if (link !== "up") return;
         this.#condition.streamOpened();
-        void this.#reporter.send();
+        // Usually the stream's first projection is answered before that.
+        this.#reporter.sendSoon();
       },
       askMembership: () => this.#renewal.renew(),
       onRemoved: () => {

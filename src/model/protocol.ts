@@ -343,8 +343,8 @@ export interface ProjectionHeader extends StreamHeader {
   readonly part: number;
   /** How many parts there are. */
   readonly parts: number;
-  /** All managers. The node keeps them on disk. They are not part of the digest. */
-  readonly managers: readonly ManagerRecord[];
+  /** All managers. The node keeps them on disk. They are not part of the digest. Absent: as before on this stream. */
+  readonly managers?: readonly ManagerRecord[];
   /** Whether a former manager may have the key of a trusted root. The node keeps this with the managers. */
-  readonly isRootExposed: boolean;
+  readonly isRootExposed?: boolean;
 }

@@ -56,6 +56,7 @@ export {
   parsePublicAddress,
   parseSiteName,
 } from "./places.ts";
+export { type HolderReport, packInstalled } from "./installed.ts";
 export { type PublishedPorts, readProjection } from "./projection.ts";
 export {
   CARRIER_BYTES,
@@ -87,4 +88,4 @@ export {
   streamTimes,
 } from "./pace.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
-export { Header, NOT_LEADING, StreamFrame } from "./wire.ts";
+export { formatPiecesHeader, Header, NOT_LEADING, parsePiecesHeader, StreamFrame } from "./wire.ts";

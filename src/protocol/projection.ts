@@ -1,11 +1,13 @@
 import type { Id, PieceReader } from "../base/mod.ts";
 import type {
+  InstalledNetwork,
   ProjectedEndpoint,
   ProjectedNetwork,
   ProjectedTransit,
   Projection,
   PublishedPort,
 } from "../model/mod.ts";
+import { type PackedInstalled, unpackInstalled } from "./installed.ts";
 
 /** Ports of the receiver that lead to one of its endpoints. They are sent apart from what all members get. */
 export interface PublishedPorts {
@@ -16,7 +18,7 @@ export interface PublishedPorts {
 }
 
 /** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
-interface SentProjection extends Omit<Projection, "digest" | "transit"> {
+interface SentProjection extends Omit<Projection, "digest" | "transit" | "installed"> {
   /** At most one item. It is a piece of its own, so that a projection names it with one digest. */
   readonly addresses?: readonly Pick<
     Projection,
@@ -31,11 +33,13 @@ interface SentProjection extends Omit<Projection, "digest" | "transit"> {
   readonly farNetworks?: readonly ProjectedNetwork[];
   /** The networks with routes, and pod networks. For the same reason, they are in a field of their own. */
   readonly routedNetworks?: readonly ProjectedNetwork[];
+  /** Packed, if the receiver has named its pieces and the leader knows what that means. */
+  readonly installed?: readonly (InstalledNetwork | PackedInstalled)[];
   readonly published: readonly PublishedPorts[];
 }
 
 /**
- * Reads what `encodeNews` has made; null: it has a different version. Nothing else is
+ * Reads the news of a projection; null: it has a different version. Nothing else is
  * checked, because it comes from a manager of this cluster.
  *
  * @param digest of the projection, which is sent beside it
@@ -63,14 +67,18 @@ export function readProjection(
     const ports = portsOf.get(endpoint.id);
     return ports === undefined ? endpoint : { ...endpoint, ports };
   };
+  const all = [...networks, ...farNetworks, ...routedNetworks].sort((one, other) =>
+    one.id < other.id ? -1 : 1
+  );
+  const keyed = new Map([...all, ...content.transits ?? []].map((one) => [one.id, one.encryption]));
   return {
     ...rest,
+    installed: (content.installed ?? []).map((one) =>
+      "members" in one ? one : unpackInstalled(one, keyed.get(one.networkId)?.holders ?? [])
+    ),
     ...addresses?.[0],
     ...(transit !== undefined && { transit }),
-    networks: [...networks, ...farNetworks, ...routedNetworks].sort((one, other) =>
-      one.id < other.id ? -1 : 1
-    )
-      .map((one) => ({ ...one, endpoints: one.endpoints.map(withPorts) })),
+    networks: all.map((one) => ({ ...one, endpoints: one.endpoints.map(withPorts) })),
     digest,
   };
 }

@@ -3,7 +3,7 @@
  * a time: the next is sent after a report that names its digest as received.
  */
 export const StreamFrame = {
-  /** Header {@linkcode ProjectionHeader}; body: a part of the bytes from `encodeNews`. */
+  /** Header {@linkcode ProjectionHeader}; body: a part of the news for a `PieceReader`. */
   projection: 1,
   /** Header {@linkcode HeartbeatHeader}; no body. At the node's pace: silence means a dead link. */
   heartbeat: 2,
@@ -40,6 +40,11 @@ export const Header = {
   machine: "agent-machine",
   /** In all requests of a host that roams, until the cluster has its new address: names this move. */
   move: "agent-move",
+  /**
+   * In the request for a stream: `1;` and the names of the pieces that the node has. It also says that the node reads edits
+   * and packed reports, and keeps the managers of an earlier frame. An older leader ignores it, and sends everything.
+   */
+  pieces: "agent-pieces",
 } as const;
 
 /**
@@ -47,3 +52,15 @@ export const Header = {
  * the leader does not know whether the request was done. A leader recognizes a request that was done already.
  */
 export const NOT_LEADING: readonly number[] = [421, 503];
+
+const PIECES_FORMAT = "1;";
+
+/** The value of the header `pieces`. */
+export function formatPiecesHeader(names: string): string {
+  return PIECES_FORMAT + names;
+}
+
+/** The names in the header `pieces`; null: there is none, or it has a different format. */
+export function parsePiecesHeader(value: string | null): string | null {
+  return value?.startsWith(PIECES_FORMAT) ? value.slice(PIECES_FORMAT.length) : null;
+}

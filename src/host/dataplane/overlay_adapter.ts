@@ -40,6 +40,8 @@ export class ReconciledOverlay implements Overlay {
   readonly #managers: (() => readonly string[]) | undefined;
   readonly #origins = new WeakMap<Desired, Origin>();
   #status = NOTHING;
+  /** The result that the status was made from. Each status causes a report. */
+  #taken: ReconcileResult | null = null;
 
   /** Creates the reconciler. Calls `onStatus` with each new status. */
   constructor(
@@ -109,6 +111,8 @@ export class ReconciledOverlay implements Overlay {
   }
 
   #take(result: ReconcileResult): void {
+    if (result === this.#taken) return;
+    this.#taken = result;
     const { desired, problems, attached, gone, encryption, unguarded } = result;
     if (desired !== null) this.#names?.closeUnused();
     const origin = desired === null ? undefined : this.#origins.get(desired);

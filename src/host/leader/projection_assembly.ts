@@ -1,6 +1,6 @@
 import { concatBytes, type Frame, PieceReader } from "../../base/mod.ts";
 import type { ManagerRecord, Projection } from "../../model/mod.ts";
-import { isManagerList, readProjection } from "../../protocol/mod.ts";
+import { formatPiecesHeader, Header, isManagerList, readProjection } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 
 /** A projection that was received over a stream. */
@@ -16,9 +16,21 @@ export interface ReceivedProjection {
 
 /** Assembles the projections of one stream from their parts. */
 export class ProjectionAssembly {
-  readonly #reader = new PieceReader();
+  #reader: PieceReader;
+  /** The last header that had the managers. */
+  #about: Frame["header"] = {};
   #parts: Uint8Array[] = [];
   #digest: unknown = null;
+
+  /** Begins with the pieces of an earlier stream. */
+  constructor(earlier?: ProjectionAssembly) {
+    this.#reader = earlier === undefined ? new PieceReader() : earlier.#reader.fork();
+  }
+
+  /** For the request that opens the stream: they tell the leader what it need not send. */
+  requestHeaders(): Record<string, string> {
+    return { [Header.pieces]: formatPiecesHeader(this.#reader.names()) };
+  }
 
   /**
    * Takes the next part; returns the projection when it is complete, otherwise null.
@@ -26,7 +38,9 @@ export class ProjectionAssembly {
    * @throws {NodeError} when the parts are out of order, or the projection cannot be read
    */
   add(frame: Frame): ReceivedProjection | null {
-    const { digest, part, parts, revision, managers } = frame.header;
+    const { digest, part, parts, revision } = frame.header;
+    if (frame.header.managers !== undefined) this.#about = frame.header;
+    const { managers, isRootExposed } = this.#about;
     if (part === 0) this.#parts = [];
     if (part !== this.#parts.length || (part !== 0 && digest !== this.#digest)) {
       throw new NodeError("unavailable", "The leader sent the parts of a projection out of order");
@@ -36,15 +50,17 @@ export class ProjectionAssembly {
     if (this.#parts.length !== parts) return null;
     const body = concatBytes(...this.#parts);
     this.#parts = [];
-    const projection = typeof digest === "string"
-      ? readProjection(this.#reader, body, digest)
-      : null;
+    // After a failure the next stream begins without pieces, in case they were the cause.
+    const reader = this.#reader;
+    this.#reader = new PieceReader();
+    const projection = typeof digest === "string" ? readProjection(reader, body, digest) : null;
     if (projection === null || typeof revision !== "number" || !isManagerList(managers)) {
       throw new NodeError(
         "unavailable",
         "The leader sent a projection that this agent cannot read: upgrade the older of the two",
       );
     }
-    return { projection, revision, managers, isRootExposed: frame.header.isRootExposed === true };
+    this.#reader = reader;
+    return { projection, revision, managers, isRootExposed: isRootExposed === true };
   }
 }

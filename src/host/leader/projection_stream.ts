@@ -47,8 +47,8 @@ export interface ProjectionStreamOptions {
   readonly logger: Logger;
   /** The projection has changed. */
   readonly onProjection: (projection: Projection) => void;
-  /** A projection has arrived, changed or not: the leader waits for a report of that. */
-  readonly onReceived: () => void;
+  /** A projection has arrived, and the leader waits for a report of that. `changed`: it follows a different one. */
+  readonly onReceived: (news: "first" | "same" | "changed") => void;
   /**
    * The leader has sent a projection over a stream with the newest certificate, so it agrees with the
    * certificate's role.
@@ -92,6 +92,8 @@ export class ProjectionStream {
   #certificates = 0;
   #newest: (ReceivedProjection & { readonly address: string }) | null = null;
   #received: string | null = null;
+  /** That of the stream on which a projection came last. The next stream begins with its pieces. */
+  #assembly = new ProjectionAssembly();
   #failure: Error | null = null;
   #replacementDueAtMs = Infinity;
   /** Resolves when a stream with the newest certificate has been opened; null: none is being opened. */
@@ -204,15 +206,16 @@ export class ProjectionStream {
     const { link, clock, logger, onConnected } = this.#options;
     const { signal } = this.#closing;
     const certificates = this.#certificates;
+    const assembly = new ProjectionAssembly(this.#assembly);
     const { stream, address } = await link.openStream({
       method: "GET",
       path: "/v1/self/projection",
+      headers: assembly.requestHeaders(),
       deadlineMs: OPEN_DEADLINE_MS,
       signal,
     });
     if (stream.status !== 200) throw await refusalOf(stream, clock);
     if (signal.aborted) return stream.close();
-    const assembly = new ProjectionAssembly();
     const session = new StreamSession(stream, clock, (frame) => {
       this.#endBefore(session);
       const projection = this.#takeFrom(address, frame, assembly);
@@ -279,12 +282,15 @@ export class ProjectionStream {
     if (frame.header.wantsReport === true) this.#options.onReportWanted?.();
     if (frame.kind === StreamFrame.dial) this.#options.onDials?.(frame.header);
     if (frame.kind !== StreamFrame.projection) return null;
+    this.#assembly = assembly;
     const received = assembly.add(frame);
     if (received === null) return null;
     this.#options.check(received.projection);
     this.#received = received.projection.digest;
+    const before = this.#newest?.projection.digest;
     this.#apply(address, received);
-    this.#options.onReceived();
+    const isSame = this.#newest?.projection.digest === before;
+    this.#options.onReceived(before === undefined ? "first" : isSame ? "same" : "changed");
     return received.projection;
   }
 

@@ -116,8 +116,14 @@ export interface LeaderControl {
   /**
    * The node stream: frames with projections. It ends when `signal` aborts (the client has disconnected), when a
    * newer stream of that node replaces it, or when this manager no longer leads.
+   *
+   * @param pieces the names of the pieces that the node has; null or absent: it is of a release that names none
    */
-  openStream(nodeId: Id, signal: AbortSignal): Promise<ReadableStream<Uint8Array>>;
+  openStream(
+    nodeId: Id,
+    signal: AbortSignal,
+    pieces?: string | null,
+  ): Promise<ReadableStream<Uint8Array>>;
 }
 
 /** The state at one moment. Use it before the next `await`: afterwards it may have changed. */

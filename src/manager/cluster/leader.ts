@@ -145,7 +145,7 @@ export class Leader implements LeaderControl {
       state,
       paceOf,
       stateTimeMs: () => log.stateTimeMs(),
-      installed: () => this.#keys.installed,
+      installed: (form) => this.#keys.installed(form),
       serving: () => this.#serving.ids,
       absent: (networkId) => this.#absent.on(networkId),
       onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
@@ -327,13 +327,17 @@ export class Leader implements LeaderControl {
     this.#checks.take(nodeId, report);
   }
 
-  async openStream(nodeId: Id, signal: AbortSignal): Promise<ReadableStream<Bytes>> {
+  async openStream(
+    nodeId: Id,
+    signal: AbortSignal,
+    pieces: string | null = null,
+  ): Promise<ReadableStream<Bytes>> {
     // The host whose join has made the second site needs them in its first projection.
     await this.#keys.transitOpened();
     await this.#log.read();
     this.#member(nodeId);
     this.#checks.connected(nodeId);
-    return this.#streams.open(nodeId, signal);
+    return this.#streams.open(nodeId, signal, pieces);
   }
 
   report(nodeId: Id, report: NodeReport): Promise<ReportReply> {

@@ -36,6 +36,7 @@ export type { UnservedPorts } from "./networks/unserved_ports.ts";
 export { ingressEndpoints } from "./projection/project_ingress.ts";
 export {
   cutInstalled,
+  type InstalledForm,
   type InstalledSource,
   NOTHING_INSTALLED,
 } from "./projection/project_keys.ts";

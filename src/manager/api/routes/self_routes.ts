@@ -1,6 +1,7 @@
 import { assert, type Id, type Principal } from "../../../base/mod.ts";
 import type { NodePrincipal } from "../../../model/mod.ts";
 import type { Route } from "../../../protocol/http/mod.ts";
+import { Header, parsePiecesHeader } from "../../../protocol/mod.ts";
 import { checkReport } from "../../../protocol/schema/check.ts";
 import {
   certifyReply,
@@ -35,6 +36,7 @@ const openStream = clusterRoute({
     const stream = await context.control.leader().openStream(
       nodeOf(context.principal).id,
       request.signal,
+      parsePiecesHeader(request.headers.get(Header.pieces)),
     );
     return new Response(stream, {
       headers: { "content-type": STREAM_TYPE, "cache-control": "no-store" },

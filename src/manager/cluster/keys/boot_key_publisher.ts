@@ -2,7 +2,7 @@ import { type Clock, type Id, type Logger, Pace } from "../../../base/mod.ts";
 import type { NodeReport } from "../../../model/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
-import type { EpochChanges, EpochReports } from "./epoch_reports.ts";
+import { type EpochChanges, type EpochReports, UNCHANGED } from "./epoch_reports.ts";
 
 /** Minimum time before a refused key is proposed again: it is in every report. */
 const ASK_AGAIN_MS = 60_000;
@@ -15,8 +15,6 @@ interface RefusedKey {
   readonly publicKey: string;
   readonly askAgainAtMs: number;
 }
-
-const NO_CHANGES: EpochChanges = { receiving: [], any: [] };
 
 /**
  * Takes what a report says about keys. The boot key comes first: what a node reports about its SAs counts
@@ -48,7 +46,7 @@ export class BootKeyPublisher {
     if (!this.#isCommitted(nodeId, report.bootKey)) {
       await this.#publish(nodeId, report, report.bootKey);
       // The key was refused, or the node was removed in the meantime.
-      if (!this.#isCommitted(nodeId, report.bootKey)) return NO_CHANGES;
+      if (!this.#isCommitted(nodeId, report.bootKey)) return UNCHANGED;
     }
     return this.#epochs.record(nodeId, report);
   }

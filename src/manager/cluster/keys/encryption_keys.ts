@@ -13,7 +13,7 @@ import type {
   Outcome,
   RotateRequest,
 } from "../../../model/mod.ts";
-import type { Applied, InstalledSource } from "../../state/mod.ts";
+import type { Applied, InstalledForm, InstalledSource } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { BootKeyPublisher } from "./boot_key_publisher.ts";
 import { EpochReports } from "./epoch_reports.ts";
@@ -41,11 +41,16 @@ export class EncryptionKeys {
     this.#log = log;
     this.#epochs = new EpochReports(() => log.state);
     this.#bootKeys = new BootKeyPublisher(log, this.#epochs, ports);
-    this.#refresher = new ProjectionRefresher(
-      ports.clock,
-      (networkIds) =>
-        refresh(new Set([...networkIds].flatMap((id) => attachedHolders(log.state.keysOf(id))))),
-    );
+    this.#refresher = new ProjectionRefresher(ports.clock, {
+      holders: (networkId) => log.state.keysOf(networkId)?.holders.length ?? 0,
+      isAgreed: (networkId) => this.#epochs.isAgreed(networkId),
+      refresh: (networkIds) => {
+        this.#epochs.show(networkIds);
+        return refresh(
+          new Set([...networkIds].flatMap((id) => attachedHolders(log.state.keysOf(id)))),
+        );
+      },
+    });
     this.#rotation = new KeyRotation(log, this.#epochs, this.#freed, ports);
     this.#rotation.begin();
     this.#transit = new TransitKeeper(log, () => this.#rotation.newSecret(), ports);
@@ -57,8 +62,8 @@ export class EncryptionKeys {
   }
 
   /** Installed epochs, for projections. */
-  get installed(): InstalledSource {
-    return this.#epochs;
+  installed(form: InstalledForm): InstalledSource {
+    return { installed: (networkId) => this.#epochs.installed(networkId, form) };
   }
 
   /** A projection is sent. */
@@ -77,8 +82,9 @@ export class EncryptionKeys {
 
   /** Takes a report whose number {@linkcode EncryptionKeys.see} has recorded. */
   async take(nodeId: Id, report: NodeReport): Promise<void> {
-    const { receiving, any } = await this.#bootKeys.take(nodeId, report);
-    this.#refresher.add(receiving);
+    const { gained, lost, any } = await this.#bootKeys.take(nodeId, report);
+    this.#refresher.gained(gained);
+    this.#refresher.lost(lost);
     if (any.length > 0) this.#rotation.checkSoon();
   }
 

@@ -1,19 +1,20 @@
-import { equalNumbers, type Id, type Piece } from "../../../base/mod.ts";
-import type {
-  InstalledEpochs,
-  MemberEpochs,
-  NodeReport,
-  ReportedEpochs,
-} from "../../../model/mod.ts";
-import { type ClusterState, cutInstalled, type InstalledSource } from "../../state/mod.ts";
+import { equalNumbers, type Id, makePiece, type Piece } from "../../../base/mod.ts";
+import type { MemberEpochs, NetworkKeys, NodeReport, ReportedEpochs } from "../../../model/mod.ts";
+import { type HolderReport, packInstalled } from "../../../protocol/mod.ts";
+import { type ClusterState, cutInstalled, type InstalledForm } from "../../state/mod.ts";
 
 /** What one report has changed. */
 export interface EpochChanges {
-  /** Networks on which peers may have to send with a different epoch now. */
-  readonly receiving: readonly Id[];
+  /** Networks on which the node can receive more than before. */
+  readonly gained: readonly Id[];
+  /** Networks on which it may no longer receive something that peers send. */
+  readonly lost: readonly Id[];
   /** Networks for which anything in the report has changed. */
   readonly any: readonly Id[];
 }
+
+/** For a report that says nothing new, or does not count. */
+export const UNCHANGED: EpochChanges = { gained: [], lost: [], any: [] };
 
 interface NodeEpochs {
   /** Number of the report. */
@@ -24,27 +25,26 @@ interface NodeEpochs {
   readonly networks: ReadonlyMap<Id, ReportedEpochs>;
 }
 
-/** All reports about a network, with the revision and the report count at which they were put together. */
-interface Installed {
+/** The reports about a network that projections show. */
+interface Shown {
+  /** Of the state whose holders, boot keys and live epochs they fit. */
   readonly revision: number;
-  readonly reports: number;
-  /** Null: no holder has reported. */
-  readonly pieces: Piece | null;
+  readonly byHolder: readonly HolderReport[];
+  /** Each is made when the first projection needs it. */
+  readonly pieces: Partial<Record<InstalledForm, Piece>>;
 }
 
 /**
  * What nodes have reported about their SAs. It belongs to one leadership: a new leader knows nothing
  * until nodes report to it. A node that has not reported counts as unknown, not as a node without SAs.
  */
-export class EpochReports implements InstalledSource {
+export class EpochReports {
   readonly #state: () => ClusterState;
   readonly #seen = new Map<Id, number>();
   readonly #nodes = new Map<Id, NodeEpochs>();
-  readonly #installed = new Map<Id, Installed>();
+  readonly #shown = new Map<Id, Shown>();
   /** Boot keys that two machines have, until both have made a new one. */
   readonly #shared = new Map<Id, string>();
-  /** Grows with each report that changes what peers see, and with each that is forgotten. */
-  #reports = 0;
 
   constructor(state: () => ClusterState) {
     this.#state = state;
@@ -81,50 +81,70 @@ export class EpochReports implements InstalledSource {
     if (epochs === null) return sameKey ? UNCHANGED : this.forget(nodeId);
     const networks = new Map(epochs.map((report) => [report.networkId, report]));
     this.#nodes.set(nodeId, { number, publicKey, incarnation, networks });
-    const changes = changesOf(before?.networks ?? new Map(), networks);
-    // Most reports only acknowledge a projection: then peers see the same as before.
-    if (!sameKey || changes.receiving.length > 0) this.#reports++;
-    // What was reported with a different key did not count, so peers have to learn of all of it.
-    return sameKey
-      ? changes
-      : { ...changes, receiving: [...new Set([...changes.receiving, ...networks.keys()])] };
+    // What was reported with a different key has not counted since the new one was committed.
+    return this.#changesOf(sameKey ? before.networks : new Map(), networks);
   }
 
   /** The node has no boot key: its earlier report no longer counts. */
   forget(nodeId: Id): EpochChanges {
     const before = this.#nodes.get(nodeId);
-    this.#reports++;
     this.#nodes.delete(nodeId);
-    return before === undefined ? UNCHANGED : changesOf(before.networks, new Map());
+    return before === undefined ? UNCHANGED : this.#changesOf(before.networks, new Map());
   }
 
   /** The node is no longer a member. */
   remove(nodeId: Id): void {
-    this.#reports++;
     this.#nodes.delete(nodeId);
     this.#seen.delete(nodeId);
     this.#shared.delete(nodeId);
   }
 
-  /** Put together only once for each change, because the projections of all members need it. */
-  installed(networkId: Id): Piece | null {
+  /**
+   * What projections show of a network; null: no holder has reported. It is put together once for all members. What a
+   * member has gained may be missing until {@linkcode EpochReports.show}. What it has lost is never there.
+   */
+  installed(networkId: Id, form: InstalledForm): Piece | null {
     const { revision } = this.#state();
-    const before = this.#installed.get(networkId);
-    if (before?.revision === revision && before.reports === this.#reports) return before.pieces;
     const keys = this.#state().keysOf(networkId);
     if (keys === null) {
-      this.#installed.delete(networkId);
+      this.#shown.delete(networkId);
       return null;
     }
-    const live = new Set(keys.epochs.map(({ epoch }) => epoch));
-    const all: InstalledEpochs[] = [];
-    for (const { nodeId, leftAtEpoch } of keys.holders) {
-      const reported = leftAtEpoch === null ? this.#reported(nodeId, networkId) : null;
-      if (reported !== null) all.push(shownOf(reported, nodeId, live));
+    let shown = this.#shown.get(networkId);
+    if (shown?.revision !== revision) {
+      const byHolder = keys.holders.map(({ nodeId, leftAtEpoch }) =>
+        leftAtEpoch === null ? shownOf(this.#reported(nodeId, networkId), keys) : null
+      );
+      shown = { revision, byHolder: byHolder.some(Boolean) ? byHolder : [], pieces: {} };
+      this.#shown.set(networkId, shown);
     }
-    const pieces = all.length === 0 ? null : cutInstalled(networkId, all);
-    this.#installed.set(networkId, { revision, reports: this.#reports, pieces });
-    return pieces;
+    const { byHolder, pieces } = shown;
+    if (byHolder.length === 0) return null;
+    if (form === "packed") return pieces.packed ??= makePiece([packInstalled(networkId, byHolder)]);
+    return pieces.listed ??= cutInstalled(
+      networkId,
+      keys.holders.flatMap(({ nodeId }, place) =>
+        byHolder[place] ? { nodeId, ...byHolder[place] } : []
+      ),
+    );
+  }
+
+  /** Projections show the newest reports about these networks from now on. */
+  show(networkIds: Iterable<Id>): void {
+    for (const networkId of networkIds) this.#shown.delete(networkId);
+  }
+
+  /** Whether all nodes on the network have reported the newest epoch, with SAs from the same holders. */
+  isAgreed(networkId: Id): boolean {
+    const keys = this.#state().keysOf(networkId);
+    const newest = keys?.epochs[0]?.epoch ?? 0;
+    let upTo: number | undefined;
+    return (keys?.holders ?? []).every(({ nodeId, leftAtEpoch }) => {
+      if (leftAtEpoch !== null) return true;
+      const report = this.#reported(nodeId, networkId);
+      upTo ??= report?.upTo;
+      return report !== null && report.upTo === upTo && report.installed.includes(newest);
+    });
   }
 
   /** All nodes that may have SAs of the network, with their reports, as the rules for epochs need them. */
@@ -164,27 +184,40 @@ export class EpochReports implements InstalledSource {
     }
     return node.networks.get(networkId) ?? null;
   }
+
+  #changesOf(
+    before: ReadonlyMap<Id, ReportedEpochs>,
+    after: ReadonlyMap<Id, ReportedEpochs>,
+  ): EpochChanges {
+    const changes: Record<keyof EpochChanges, Id[]> = { gained: [], lost: [], any: [] };
+    for (const networkId of new Set([...before.keys(), ...after.keys()])) {
+      const [old = null, now = null] = [before.get(networkId), after.get(networkId)];
+      if (old !== null && now !== null && isSame(old, now)) continue;
+      changes.any.push(networkId);
+      const keys = this.#state().keysOf(networkId);
+      if (keys === null) continue;
+      const [shown, next] = [shownOf(old, keys), shownOf(now, keys)];
+      if (!covers(next, shown)) changes.lost.push(networkId);
+      else if (!covers(shown, next)) changes.gained.push(networkId);
+    }
+    this.show(changes.lost);
+    return changes;
+  }
 }
 
-const UNCHANGED: EpochChanges = { receiving: [], any: [] };
+function isSame(old: ReportedEpochs, now: ReportedEpochs): boolean {
+  return old.upTo === now.upTo && equalNumbers(old.installed, now.installed) &&
+    JSON.stringify(old.except) === JSON.stringify(now.except) &&
+    old.oldestSending === now.oldestSending && old.wantsAfter === now.wantsAfter;
+}
 
-function changesOf(
-  before: ReadonlyMap<Id, ReportedEpochs>,
-  after: ReadonlyMap<Id, ReportedEpochs>,
-): EpochChanges {
-  const receiving: Id[] = [];
-  const any: Id[] = [];
-  for (const networkId of new Set([...before.keys(), ...after.keys()])) {
-    const [old, now] = [before.get(networkId), after.get(networkId)];
-    const receives = old !== undefined && now !== undefined && old.upTo === now.upTo &&
-      equalNumbers(old.installed, now.installed) &&
-      JSON.stringify(old.except) === JSON.stringify(now.except);
-    if (!receives) receiving.push(networkId);
-    const same = receives && old.oldestSending === now.oldestSending &&
-      old.wantsAfter === now.wantsAfter;
-    if (!same) any.push(networkId);
-  }
-  return { receiving, any };
+/** Whether a node with the report `one` receives all that peers would send to it after the report `other`. */
+function covers(one: HolderReport, other: HolderReport): boolean {
+  if (one === null || other === null) return other === null;
+  return one.upTo >= other.upTo && other.epochs.every((epoch) => one.epochs.includes(epoch)) &&
+    (one.except ?? []).every(({ nodeId, epoch }) =>
+      other.except?.some((known) => known.nodeId === nodeId && known.epoch === epoch)
+    );
 }
 
 /** A member has not installed an epoch while its kernel refuses one of the SAs. */
@@ -195,11 +228,9 @@ function withWholeEpochs(report: ReportedEpochs | null): ReportedEpochs | null {
 }
 
 /** Only live epochs: peers need not know when the SAs of a retired one are gone. */
-function shownOf(
-  { installed, upTo, except }: ReportedEpochs,
-  nodeId: Id,
-  live: ReadonlySet<number>,
-): InstalledEpochs {
-  const epochs = installed.filter((epoch) => live.has(epoch)).sort((left, right) => left - right);
-  return { nodeId, epochs, upTo, ...(except && { except }) };
+function shownOf(report: ReportedEpochs | null, keys: NetworkKeys): HolderReport {
+  if (report === null) return null;
+  const { installed, upTo, except } = report;
+  const epochs = keys.epochs.map(({ epoch }) => epoch).filter((epoch) => installed.includes(epoch));
+  return { epochs: epochs.reverse(), upTo, ...(except && { except }) };
 }

@@ -57,7 +57,7 @@ Deno.test(
     await stranger.report([reported(id, [1])]);
     await one.report([reported(id, [1])]);
     await two.report([reported(id, [1, 5, 6])]);
-    clock.pass(20);
+    clock.pass(0);
     const follower = await Follower.open(cluster, one);
     await follower.next();
     const both = [[one.id, [1]], [two.id, [1]]].sort();
@@ -122,30 +122,76 @@ Deno.test(
   },
 );
 
-Deno.test("the longer a refresh of all members takes, the rarer it is", async () => {
+function refresherOf(holders: number, costMs = 0) {
   const clock = new HandClock();
   const refreshed: string[] = [];
-  const refresher = new ProjectionRefresher(clock, (ids) => {
-    refreshed.push([...ids].join());
-    // A refresh takes 100 ms.
-    clock.pass(100);
-    return Promise.resolve();
+  const agreed = new Set<string>();
+  const refresher = new ProjectionRefresher(clock, {
+    holders: () => holders,
+    isAgreed: (id) => agreed.has(id),
+    refresh: (ids) => {
+      refreshed.push([...ids].join());
+      clock.pass(costMs);
+      return Promise.resolve();
+    },
   });
-  refresher.add(["a"]);
-  refresher.add(["b", "a"]);
+  const pass = async (ms: number) => {
+    clock.pass(ms);
+    await new Promise((resolve) => setTimeout(resolve, 0));
+  };
+  return { clock, refreshed, agreed, refresher, pass };
+}
+
+Deno.test("the longer a refresh of all members takes, the rarer it is", async () => {
+  const { clock, refreshed, refresher } = refresherOf(2, 100);
+  refresher.lost(["a"]);
+  refresher.lost(["b", "a"]);
   clock.pass(20);
   assert.deepEqual(refreshed, ["a,b"]);
   // The next refresh is not scheduled before this one is done.
-  refresher.add(["c"]);
+  refresher.lost(["c"]);
   assert.equal(clock.timers, 0);
   await eventually(() => clock.timers === 1);
   clock.pass(399);
   assert.deepEqual(refreshed, ["a,b"]);
   clock.pass(1);
   assert.deepEqual(refreshed, ["a,b", "c"]);
-  refresher.add(["d"]);
+  refresher.gained(["d"]);
   await eventually(() => clock.timers === 1);
   refresher.close();
-  refresher.add(["e"]);
+  refresher.gained(["e"]);
   assert.equal(clock.timers, 0);
+});
+
+Deno.test("a small network learns of reports at once when the last one is there", async () => {
+  const { refreshed, agreed, refresher, pass } = refresherOf(3);
+  refresher.gained(["a"]);
+  await pass(1);
+  assert.deepEqual(refreshed, []);
+  agreed.add("a");
+  refresher.gained(["a"]);
+  await pass(0);
+  assert.deepEqual(refreshed, ["a"]);
+});
+
+Deno.test("a large network waits for reports while they come, but not with a loss", async () => {
+  const { refreshed, refresher, pass } = refresherOf(2_000);
+  for (let times = 0; times < 19; times++) {
+    refresher.gained(["a"]);
+    await pass(500);
+  }
+  assert.deepEqual(refreshed, []);
+  await pass(500);
+  assert.deepEqual(refreshed, ["a"]);
+  // One member never reports.
+  refresher.gained(["b"]);
+  await pass(999);
+  assert.deepEqual(refreshed, ["a"]);
+  await pass(1);
+  assert.deepEqual(refreshed, ["a", "b"]);
+  refresher.gained(["c"]);
+  refresher.lost(["c"]);
+  refresher.gained(["c"]);
+  await pass(20);
+  assert.deepEqual(refreshed, ["a", "b", "c"]);
 });

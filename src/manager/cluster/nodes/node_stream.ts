@@ -1,4 +1,12 @@
-import { type Bytes, type Cancel, encodeFrame, encodeNews, type Id } from "../../../base/mod.ts";
+import {
+  type Bytes,
+  type Cancel,
+  encodeEdits,
+  encodeFrame,
+  encodeMissing,
+  encodeNews,
+  type Id,
+} from "../../../base/mod.ts";
 import type {
   CheckOrder,
   DialOrder,
@@ -14,7 +22,7 @@ import type { NodeStreamsOptions } from "./node_streams.ts";
 const PART_BYTES = 512 * 1024;
 
 /** What is sent with each projection, and is not part of its digest. */
-export type AboutManagers = Pick<ProjectionHeader, "managers" | "isRootExposed">;
+export type AboutManagers = Required<Pick<ProjectionHeader, "managers" | "isRootExposed">>;
 
 /**
  * One stream to a node, with a window of one: the next projection is sent when the node has acknowledged
@@ -27,6 +35,10 @@ export class NodeStream {
   readonly readable: ReadableStream<Bytes>;
   readonly #nodeId: Id;
   readonly #options: NodeStreamsOptions;
+  /** Whether the node has named its pieces: then it reads the shorter formats. */
+  readonly #readsEdits: boolean;
+  /** Until the first projection is sent. */
+  #pieces: string;
   readonly #about: () => AboutManagers;
   readonly #onSent: (projection: PiecedProjection) => void;
   readonly #onClose: () => void;
@@ -46,7 +58,8 @@ export class NodeStream {
   constructor(
     nodeId: Id,
     options: NodeStreamsOptions,
-    { about, onSent, onClose }: {
+    { pieces, about, onSent, onClose }: {
+      readonly pieces: string | null;
       /** Returns the same object until it changes. */
       readonly about: () => AboutManagers;
       readonly onSent: (projection: PiecedProjection) => void;
@@ -55,6 +68,8 @@ export class NodeStream {
   ) {
     this.#nodeId = nodeId;
     this.#options = options;
+    this.#readsEdits = pieces !== null;
+    this.#pieces = pieces ?? "";
     this.#about = about;
     this.#onSent = onSent;
     this.#onClose = onClose;
@@ -82,11 +97,13 @@ export class NodeStream {
     this.#isDue = false;
     const state = this.#options.state();
     const { installed, serving, absent } = this.#options;
-    const projection = project(state, this.#nodeId, installed(), serving(), absent);
+    const reports = installed(this.#readsEdits ? "packed" : "listed");
+    const projection = project(state, this.#nodeId, reports, serving(), absent);
     if (projection === null) return this.close();
     const about = this.#about();
     const before = this.#sent;
-    if (projection.digest === before?.digest && about === this.#sentAbout) return;
+    const hasAbout = about === this.#sentAbout;
+    if (projection.digest === before?.digest && hasAbout) return;
     // Set these before a frame is enqueued: a read may call this function again.
     this.#sent = projection;
     this.#sentAbout = about;
@@ -96,11 +113,18 @@ export class NodeStream {
       revision: state.revision,
       stateTimeMs: this.#options.stateTimeMs(),
       digest: projection.digest,
-      ...about,
+      ...(!(hasAbout && this.#readsEdits) && about),
     };
-    for (const frame of projectionFrames(encodeNews(projection, before), header)) {
+    for (const frame of projectionFrames(this.#encode(projection, before), header)) {
       this.#controller?.enqueue(frame);
     }
+  }
+
+  #encode(projection: PiecedProjection, before: PiecedProjection | null): Bytes {
+    if (before !== null) return (this.#readsEdits ? encodeEdits : encodeNews)(projection, before);
+    const names = this.#pieces;
+    this.#pieces = "";
+    return encodeMissing(projection, names);
   }
 
   /** The node has reported, and has the projection that was sent here, or a later one. */
@@ -204,7 +228,12 @@ function projectionFrames(
   return Array.from({ length: parts }, (_, part) =>
     encodeFrame({
       kind: StreamFrame.projection,
-      header: { ...header, part, parts, managers: managers.map((one) => ({ ...one })) },
+      header: {
+        ...header,
+        part,
+        parts,
+        ...(managers && { managers: managers.map((one) => ({ ...one })) }),
+      },
       body: news.subarray(part * PART_BYTES, (part + 1) * PART_BYTES),
     }));
 }

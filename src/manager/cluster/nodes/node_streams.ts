@@ -1,7 +1,12 @@
 import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
 import type { CheckOrder, DialOrder, ProbeOrder } from "../../../model/mod.ts";
 import type { HostPace } from "../../../protocol/mod.ts";
-import type { ClusterState, InstalledSource, PiecedProjection } from "../../state/mod.ts";
+import type {
+  ClusterState,
+  InstalledForm,
+  InstalledSource,
+  PiecedProjection,
+} from "../../state/mod.ts";
 import { isRootExposed, managerAddresses } from "./lookup.ts";
 import { type AboutManagers, NodeStream } from "./node_stream.ts";
 
@@ -19,7 +24,7 @@ export interface NodeStreamsOptions {
   /** The time that the next entry would carry. */
   readonly stateTimeMs: () => number;
   /** What nodes have reported about their SAs. */
-  readonly installed: () => InstalledSource;
+  readonly installed: (form: InstalledForm) => InstalledSource;
   /** The endpoints that get new connections to ports of every host. */
   readonly serving: () => ReadonlySet<Id>;
   /** The endpoints of a network whose hosts are silent; absent: there are none. */
@@ -57,9 +62,12 @@ export class NodeStreams {
   /**
    * Opens a stream to a member. It may have two for a while: the new one starts before the old
    * one is closed, so that a renewed certificate leaves no gap.
+   *
+   * @param pieces the names of the pieces that the node has; null: it is of a release that names none
    */
-  open(nodeId: Id, signal: AbortSignal): ReadableStream<Bytes> {
+  open(nodeId: Id, signal: AbortSignal, pieces: string | null = null): ReadableStream<Bytes> {
     const stream: NodeStream = new NodeStream(nodeId, this.#options, {
+      pieces,
       about: () => this.#aboutManagers(),
       onSent: (projection) => this.#noteSend(nodeId, stream, projection),
       onClose: () => this.#forget(nodeId, stream),

@@ -200,7 +200,8 @@ Deno.test("the stream of a removed or disconnected node ends", sanitized, async 
 Deno.test("a projection longer than a frame comes in parts", sanitized, async () => {
   const { cluster, member, network, acknowledge } = await setUp();
   await using _ = cluster;
-  const stream = await TestReader.open(cluster, member.id);
+  // Edits would be shorter than a frame.
+  const stream = await TestReader.open(cluster, member.id, "older");
   await acknowledge((await stream.projection()).digest);
   const name = (index: number) => `${"n".repeat(50)}-${index}`;
   // The first projection is small. All changes before its acknowledgement make one large projection.

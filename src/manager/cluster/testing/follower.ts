@@ -6,21 +6,25 @@ import { TestReader } from "./reader.ts";
 /** A node that reads and acknowledges. */
 export class Follower {
   readonly member: KeyMember;
-  readonly #stream: TestReader;
+  readonly stream: TestReader;
   newest: Projection | null = null;
 
   private constructor(member: KeyMember, stream: TestReader) {
     this.member = member;
-    this.#stream = stream;
+    this.stream = stream;
   }
 
-  static async open(cluster: TestPlane, member: KeyMember): Promise<Follower> {
-    return new Follower(member, await TestReader.open(cluster, member.id));
+  static async open(
+    cluster: TestPlane,
+    member: KeyMember,
+    earlier?: TestReader | "older",
+  ): Promise<Follower> {
+    return new Follower(member, await TestReader.open(cluster, member.id, earlier));
   }
 
   /** The next projection; the report that acknowledges it says nothing new of SAs. */
   async next(): Promise<Projection> {
-    const projection = await this.#stream.projection();
+    const projection = await this.stream.projection();
     this.newest = projection;
     await this.member.report(null, { received: projection.digest });
     return projection;
@@ -35,7 +39,7 @@ export class Follower {
   }
 
   isQuiet(): Promise<boolean> {
-    return this.#stream.isQuiet();
+    return this.stream.isQuiet();
   }
 
   installed(): unknown {

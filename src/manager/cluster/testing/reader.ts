@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import {
   concatBytes,
+  encodeFrame,
   encodeNews,
   type Frame,
   FrameDecoder,
@@ -23,20 +24,38 @@ export function wholeOf(projection: PiecedProjection): Projection {
 /** Reads a stream as a node does, when the test wants it. */
 export class TestReader {
   readonly frames: Frame[] = [];
+  /** The size of each projection that was read, with its frames. */
+  readonly sizes: number[] = [];
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   readonly #decoder = new FrameDecoder();
   readonly #client: AbortController;
-  readonly #pieces = new PieceReader();
+  readonly #pieces: PieceReader;
   #pending: Promise<ReadableStreamReadResult<Uint8Array>> | null = null;
 
-  private constructor(stream: ReadableStream<Uint8Array>, client: AbortController) {
+  private constructor(
+    stream: ReadableStream<Uint8Array>,
+    client: AbortController,
+    pieces: PieceReader,
+  ) {
+    this.#pieces = pieces;
     this.#reader = stream.getReader();
     this.#client = client;
   }
 
-  static async open(cluster: TestPlane, id: Id): Promise<TestReader> {
+  /** @param earlier a stream whose pieces the node has; `older`: it is of a release that names none */
+  static async open(
+    cluster: TestPlane,
+    id: Id,
+    earlier?: TestReader | "older",
+  ): Promise<TestReader> {
     const client = new AbortController();
-    return new TestReader(await cluster.plane.leader().openStream(id, client.signal), client);
+    const pieces = earlier instanceof TestReader ? earlier.#pieces.fork() : new PieceReader();
+    const names = earlier === "older" ? null : pieces.names();
+    return new TestReader(
+      await cluster.plane.leader().openStream(id, client.signal, names),
+      client,
+      pieces,
+    );
   }
 
   /** The next frame; null at the end. */
@@ -58,12 +77,15 @@ export class TestReader {
   /** The next projection, put together from its parts. Other frames before it are skipped. */
   async projection(): Promise<Projection> {
     const parts: Uint8Array[] = [];
+    let size = 0;
     for (;;) {
       const frame = await this.next();
       assert(frame !== null, "the stream has ended");
       if (frame.kind !== StreamFrame.projection) continue;
       parts.push(frame.body);
+      size += encodeFrame(frame).length;
       if (Number(frame.header.part) + 1 !== frame.header.parts) continue;
+      this.sizes.push(size);
       const digest = String(frame.header.digest);
       const projection = readProjection(this.#pieces, concatBytes(...parts), digest);
       assert(projection !== null, "it is of this version");

@@ -15,11 +15,14 @@ import type { Tables } from "../tables.ts";
 /** What only the leader knows: the epochs that nodes have reported. */
 export interface InstalledSource {
   /**
-   * Reports of the nodes that have an endpoint on the network, by {@linkcode cutInstalled}. A node that has not
+   * Reports of the nodes that have an endpoint on the network, in one {@linkcode InstalledForm}. A node that has not
    * reported to this leader is left out: what it can receive is unknown, which is not the same as nothing.
    */
   installed(networkId: Id): Piece | null;
 }
+
+/** How reports are sent: with an item for each member, which hosts of all releases read, or by `packInstalled`. */
+export type InstalledForm = "listed" | "packed";
 
 /** A source without reports. */
 export const NOTHING_INSTALLED: InstalledSource = { installed: () => null };
