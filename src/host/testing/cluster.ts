@@ -9,7 +9,7 @@ import { principalOf, standingOf } from "../../manager/access/standing.ts";
 import { createClusterApp } from "../../manager/api/mod.ts";
 import { managerAddresses } from "../../manager/cluster/mod.ts";
 import { commit, factsOf, keepingLogger, TestPlane } from "../../manager/cluster/testing/plane.ts";
-import type { Settings } from "../../model/mod.ts";
+import type { NodeFacts, Settings } from "../../model/mod.ts";
 import { StateFiles } from "../files/mod.ts";
 import { IdentityStore, joinCluster, type NodeRecord } from "../mod.ts";
 import { type HostOptions, TestHost } from "./host.ts";
