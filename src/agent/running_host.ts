@@ -25,6 +25,7 @@ import {
   PodmanResolvers,
   readResolverSettings,
   ResolvConfWatch,
+  Resolved,
 } from "../host/names/mod.ts";
 import { HostPaths } from "../host/paths/mod.ts";
 import {
@@ -173,10 +174,12 @@ export async function startHost(
     alarms: () => [overlay.stats.repairs, ipsec.guardDrops],
   });
   const resolvConf = new ResolvConfWatch(options.runDir, systemClock, logger);
+  const resolved = new Resolved(() => agent.interfaces.list());
   const agent: HostAgent = new HostAgent({
     files,
     attachmentsPath: pathsOf(options).attachments,
     hostDns: readResolverSettings,
+    hostNames: resolved,
     requireResources: requireSpareDescriptors,
     workloads,
     overlay,
@@ -215,6 +218,7 @@ export async function startHost(
   agent.addFaults(() => faultIf("store-unusable", manager.fault));
   agent.addFaults(() => resourceFaults(readResources(options)));
   agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
+  agent.addFaults(() => resolved.faults());
   agent.addFaults(() => farPaths.faults());
   agent.addFaults(() => publicCleartextFaults(agent.projection()));
   agent.addFaults(() => dockerFaults(docker.status()));
@@ -247,6 +251,7 @@ export async function startHost(
       paths.close();
       farPaths.close();
       resolvConf.close();
+      resolved.close();
       podman.close();
       await overlay.close();
       clearInterval(trimming);

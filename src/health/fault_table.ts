@@ -278,6 +278,16 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       }`,
     }),
   },
+  "host-names": {
+    notice: ({ host, subject, reason }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The programs of ${host} do not find the names behind its interface ${subject}`,
+      text: `${
+        sentence(reason)
+      } The agent tries again. See \`journalctl -u systemd-resolved\` there.`,
+    }),
+  },
   "name-lost": {
     notice: ({ host, subject, name, network }) => ({
       subject: "workloads",

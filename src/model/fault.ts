@@ -58,6 +58,8 @@ export interface FaultArguments {
   "group-clash": "network" | "groups";
   /** The agent cannot answer in the Podman container that is the subject, which is on a bridge with names, too. */
   "bridge-names": "reason";
+  /** systemd-resolved refuses the settings of the host's interface that is the subject. */
+  "host-names": "reason";
   /** The workload that is the subject no longer has the `name` with which it was attached to `network`. */
   "name-lost": "name" | "network";
   /** The host reaches the leader, but no relay answers its datagrams at the addresses `tried`. */

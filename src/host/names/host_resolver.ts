@@ -5,6 +5,11 @@ import { DNS_PORT } from "./dns_stream.ts";
 import type { HostResolver } from "./server/name_server.ts";
 import { parseResolvConf, type ResolverSettings } from "./server/resolver_settings.ts";
 
+/** The run directory of systemd-resolved. */
+export const RESOLVED_DIRECTORY = "/run/systemd/resolve";
+/** The addresses at which it listens. */
+export const RESOLVED_STUBS: readonly string[] = ["127.0.0.53", "127.0.0.54"];
+
 /** Kept for one turn of the event loop, which can have hundreds of questions. */
 let settings: ResolverSettings | null = null;
 
@@ -21,11 +26,24 @@ export function readResolverSettings(): ResolverSettings {
   return settings = parseResolvConf(text, Deno.hostname());
 }
 
+/** resolved lists the servers of its default route in a file of the same format (systemd-resolved.service(8)). */
+function readUplinkServers(): readonly string[] {
+  try {
+    const text = Deno.readTextFileSync(`${RESOLVED_DIRECTORY}/resolv.conf`);
+    // Without such a line, the parser gives the C library's default.
+    if (!/^nameserver /m.test(text)) return [];
+    return parseResolvConf(text, "").servers.filter((one) => !RESOLVED_STUBS.includes(one));
+  } catch {
+    return [];
+  }
+}
+
 /** The name servers of the host's `resolv.conf`, asked from the host's own network. `watcher` reports datagrams. */
 export function hostResolver(watcher: Watcher): HostResolver {
   return {
     servers: () => readResolverSettings().servers,
     searchDomains: () => readResolverSettings().search,
+    uplinkServers: readUplinkServers,
     ask: (question) => {
       const { server, transport } = question;
       if (transport === "tcp") return askByTcp(connect({ host: server, port: DNS_PORT }), question);

@@ -14,6 +14,7 @@
  *
  * Contract:
  * - a workload learns only names of its own networks;
+ * - the host itself gets only names that end in one of its networks, and none of its questions goes back to its resolver;
  * - a damaged message gets no answer.
  *
  * ```ts
@@ -50,4 +51,5 @@ export { LastingNames } from "./lasting_names.ts";
 export { nameFaults } from "./name_faults.ts";
 export { MachineNameService } from "./name_service.ts";
 export { PodmanResolvers } from "./podman_resolvers.ts";
+export { Resolved } from "./resolved.ts";
 export { ResolvConfWatch } from "./resolv_conf_watch.ts";

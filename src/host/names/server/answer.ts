@@ -101,7 +101,7 @@ function answerReverse(
 }
 
 /** `2.0.64.10.in-addr.arpa` asks for the name of 10.64.0.2 (RFC 1035 section 3.5). */
-function parseReverseName(name: string): string | null {
+export function parseReverseName(name: string): string | null {
   if (!name.endsWith(".in-addr.arpa")) return null;
   const numbers = name.split(".").slice(0, -2).toReversed();
   const isByte = (text: string) => /^(0|[1-9][0-9]{0,2})$/.test(text) && Number(text) < 256;

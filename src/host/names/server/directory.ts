@@ -5,9 +5,13 @@ import type {
   ProjectedNetwork,
   Projection,
 } from "../../../model/mod.ts";
+import { nameServerIn } from "../../../protocol/mod.ts";
 import { TYPE_A } from "./constants.ts";
 import type { FormerNames } from "./former_names.ts";
 import type { AnswerRecord } from "./message.ts";
+
+/** The key of the host among its workloads. No path and no id looks like it. */
+const HOST = "host";
 
 /** What names need of an endpoint. */
 export type NamedEndpoint = Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip" | "nodeId">;
@@ -43,6 +47,8 @@ export class Directory {
   /** By network and address. */
   readonly #clients = new Map<Id, Map<string, NameClient>>();
   readonly #byWorkload = new Map<string, NameClient>();
+  /** By network. */
+  readonly #hostAddresses = new Map<Id, string>();
 
   /** `local` has the endpoints of this host, which tell its workloads apart. The oldest come first. */
   constructor(names: ClusterNames, local: readonly LocalEndpoint[], former: FormerNames) {
@@ -65,6 +71,16 @@ export class Directory {
   /** All workloads of this host. Those in a namespace with a path have that as their key. */
   get clients(): ReadonlyMap<string, NameClient> {
     return this.#byWorkload;
+  }
+
+  /** The host itself, if it has an interface on a network. */
+  get host(): NameClient | null {
+    return this.#byWorkload.get(HOST) ?? null;
+  }
+
+  /** The address of the host on the first network of this workload that has it; null: none has. */
+  hostAddressFor({ networks }: NameClient): string | null {
+    return networks.map(({ id }) => this.#hostAddresses.get(id)).find(Boolean) ?? null;
   }
 
   /** The workload in the namespace at this path. */
@@ -94,14 +110,20 @@ export class Directory {
     for (const { network, endpoint } of found) {
       const clients = this.#clients.get(network.id) ?? new Map();
       this.#clients.set(network.id, clients.set(endpoint.ip, client));
+      if (first.target.kind === "host") this.#hostAddresses.set(network.id, endpoint.ip);
     }
   }
 }
 
 /** Equal for the endpoints of one workload. An interface that went to an unknown place is taken to be alone there. */
 function workloadOf({ endpointId, target }: LocalEndpoint): string {
-  if (target.kind === "host") return target.kind;
+  if (target.kind === "host") return HOST;
   return target.kind === "pid" ? JSON.stringify(target) : target.path ?? endpointId;
+}
+
+/** The record that says this IPv4 address. */
+export function addressRecord(ip: string): AnswerRecord {
+  return { type: TYPE_A, data: IpAddress.parse(ip).toBytes() };
 }
 
 /** The names of one network. */
@@ -133,6 +155,11 @@ export class NamedNetwork {
     this.#absent = absent;
   }
 
+  /** The address at which the agent answers. */
+  get nameServer(): string {
+    return nameServerIn(this.#subnet).toString();
+  }
+
   /** The endpoints of each name and alias. */
   get holders(): ReadonlyMap<string, readonly NamedEndpoint[]> {
     return this.#holders ??= this.#indexNames();
@@ -146,10 +173,7 @@ export class NamedNetwork {
     if (holders === undefined) return [];
     const living = holders.filter(({ id }) => !this.#absent.has(id));
     // The workloads of a silent host may well run: its agent can be stopped, or cut off from the managers only.
-    const records = (living.length > 0 ? living : holders).map(({ ip }) => ({
-      type: TYPE_A,
-      data: IpAddress.parse(ip).toBytes(),
-    }));
+    const records = (living.length > 0 ? living : holders).map(({ ip }) => addressRecord(ip));
     this.#addresses.set(name, records);
     return records;
   }

@@ -2,10 +2,11 @@ import type { Bytes, Clock, Id, Random } from "../../../base/mod.ts";
 import type { LocalEndpoint } from "../../../model/mod.ts";
 import { answerQuestion, type NameAnswer } from "./answer.ts";
 import { type Clash, findClashes } from "./clashes.ts";
-import { BADVERS, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
-import { type ClusterNames, Directory, type NameClient } from "./directory.ts";
+import { BADVERS, CLASS_IN, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
+import { addressRecord, type ClusterNames, Directory, type NameClient } from "./directory.ts";
 import { FormerNames } from "./former_names.ts";
 import { Forwarder, QUERY_BYTES } from "./forwarder.ts";
+import { sortHostQuestion } from "./host_questions.ts";
 import {
   type DnsQuery,
   type DnsTransport,
@@ -21,6 +22,9 @@ import { type Resolver, Upstream } from "./upstream.ts";
 
 /** Maximum number of a container's queries that wait for news from its runtime. Further ones are answered without. */
 const AWAITING_RUNTIME = 256;
+
+/** What Podman and Docker call the host of a container. */
+const HOST_NAMES = ["host.containers.internal", "host.docker.internal"];
 
 /** Where a message comes from. */
 export interface QuerySource {
@@ -45,6 +49,8 @@ export interface ContainerServer extends Disposable {
 export interface HostResolver extends Resolver {
   /** The host's search list, in lower case. */
   searchDomains(): readonly string[];
+  /** The servers that the host's systemd-resolved asks; none without it. No question to them comes back here. */
+  uplinkServers(): readonly string[];
 }
 
 /** What a {@linkcode NameServer} works with. */
@@ -63,6 +69,8 @@ export class NameServer {
   readonly former: FormerNames;
   readonly #options: NameServerOptions;
   readonly #upstream: Upstream;
+  /** For questions that the host's own resolver would send here. */
+  readonly #uplink: Upstream;
   readonly #forwarder: Forwarder;
   readonly #searches: Searches;
   /** By the path of a container's namespace. */
@@ -76,6 +84,11 @@ export class NameServer {
     this.#options = options;
     this.former = new FormerNames(clock);
     this.#upstream = new Upstream(resolver, clock, random);
+    const uplink: Resolver = {
+      servers: () => this.#uplinkServers(),
+      ask: (question) => resolver.ask(question),
+    };
+    this.#uplink = new Upstream(uplink, clock, random);
     this.#forwarder = new Forwarder(clock);
     this.#searches = new Searches(clock);
   }
@@ -99,6 +112,7 @@ export class NameServer {
     const query = readQuery(message);
     if (query === null) return refuseOpcode(message);
     if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
+    if (client === this.#directory.host) return this.#answerHost(query, transport, client);
     const answer = this.#find(query, client);
     if (answer === null) return this.#askHost(query, transport, client);
     return this.#write(query, transport, client, answer);
@@ -118,7 +132,10 @@ export class NameServer {
       const query = readQuery(message);
       if (query === null) return refuseOpcode(message);
       if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
-      const passOn = () => this.#forwarder.forward(upstream, query, transport, path);
+      const passOn = () =>
+        this.#isOfHostsNetwork(query) && !runtimeHas(runtime, query.name)
+          ? writeAnswer(query, transport, NXDOMAIN, [])
+          : this.#forwarder.forward(upstream, query, transport, path);
       const client = this.#directory.findAt(path);
       if (client === null) return passOn();
       const isInDomain = runtime.domain !== undefined && query.name.endsWith(`.${runtime.domain}`);
@@ -144,15 +161,51 @@ export class NameServer {
 
   /** The names that stand for different workloads on two networks of a workload of this host. */
   clashes(): readonly Clash[] {
-    return [...this.#directory.clients].flatMap(([path, client]) =>
+    // The host names the network in each question.
+    const workloads = [...this.#directory.clients].filter(([, one]) =>
+      one !== this.#directory.host
+    );
+    return workloads.flatMap(([path, client]) =>
       findClashes(client, this.#runtimes.get(path)?.neighbours() ?? [])
     );
   }
 
   #find(query: DnsQuery, client: NameClient): NameAnswer | null {
     const { resolver, random } = this.#options;
-    return answerQuestion(query, client.networks, random) ??
+    return this.#findHost(query, client) ?? answerQuestion(query, client.networks, random) ??
       this.#searches.continued(client.id, query, resolver.searchDomains());
+  }
+
+  #findHost({ name, type, recordClass }: DnsQuery, client: NameClient): NameAnswer | null {
+    const ip = HOST_NAMES.includes(name) ? this.#directory.hostAddressFor(client) : null;
+    if (ip === null) return null;
+    const isWanted = recordClass === CLASS_IN && type === TYPE_A;
+    return { code: NOERROR, records: isWanted ? [addressRecord(ip)] : [], name };
+  }
+
+  /** Never asks the host's own resolver, which may be who asks. After `REFUSED`, a client tries its next server. */
+  #answerHost(query: DnsQuery, transport: DnsTransport, host: NameClient): DnsReply {
+    const sort = sortHostQuestion(query.name, host.networks);
+    if (sort === "public" && this.#uplinkServers().length > 0) {
+      return this.#forwarder.forward(this.#uplink, query, transport, host.id);
+    }
+    const answer = sort === "cluster"
+      ? answerQuestion(query, host.networks, this.#options.random)
+      : null;
+    if (answer === null) return writeFailure(query, REFUSED);
+    return writeAnswer(query, transport, answer.code, answer.records);
+  }
+
+  /** Whether the host's resolver would answer from a network of the host. A workload that asks is not on that one. */
+  #isOfHostsNetwork({ name }: DnsQuery): boolean {
+    const { host } = this.#directory;
+    return host !== null && sortHostQuestion(name, host.networks) === "cluster";
+  }
+
+  /** Without our own, which a person may have put into `resolv.conf`. */
+  #uplinkServers(): readonly string[] {
+    const own = this.#directory.host?.networks.map(({ nameServer }) => nameServer) ?? [];
+    return this.#options.resolver.uplinkServers().filter((server) => !own.includes(server));
   }
 
   #write(query: DnsQuery, transport: DnsTransport, client: NameClient, answer: NameAnswer): Bytes {
@@ -163,6 +216,9 @@ export class NameServer {
   async #askHost(query: DnsQuery, transport: DnsTransport, client: NameClient): Promise<Bytes> {
     // The host's resolver would carry data out of these networks in the names that it is asked for.
     const hasWayOut = client.networks.some(({ internal }) => !internal);
+    if (hasWayOut && this.#isOfHostsNetwork(query)) {
+      return writeAnswer(query, transport, NXDOMAIN, []);
+    }
     const reply = hasWayOut
       ? await this.#forwarder.forward(this.#upstream, query, transport, client.id)
       : writeFailure(query, REFUSED);

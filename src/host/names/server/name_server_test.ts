@@ -39,6 +39,7 @@ function start({ code = 0, isContainer = false } = {}) {
     resolver: {
       servers: () => ["127.0.0.53"],
       searchDomains: () => ["corp.test"],
+      uplinkServers: () => [],
       ask: ({ query }) => {
         forwarded.push(query);
         const reply = query.slice();

@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { HandClock } from "../../../base/testing/clock.ts";
+import type { LocalEndpoint, ProjectedNetwork } from "../../../model/mod.ts";
+import {
+  describeReply,
+  endpointOf,
+  idOf,
+  localOf,
+  makeQuery,
+  networkOf,
+  projectionOf,
+  type TYPES,
+} from "../testing/messages.ts";
+import { NameServer } from "./name_server.ts";
+
+const [HOST, WEB, TELLER] = ["10.64.1.9", "10.64.1.2", "10.64.2.2"];
+const [STUB, UPLINK] = ["127.0.0.53", "192.0.2.53"];
+const ownEndpoints = [endpointOf(1, 9, "host1"), endpointOf(1, 4, "db", ["deb.debian.org"])];
+const SHOP = networkOf(1, "shop", [endpointOf(1, 2, "web"), ...ownEndpoints.toReversed()]);
+const BANK = networkOf(2, "bank", [endpointOf(2, 2, "teller")]);
+const LOG = networkOf(3, "log", [endpointOf(3, 2, "db"), endpointOf(3, 9, "host1")], true);
+
+function hostOn(network: number): LocalEndpoint {
+  return { ...localOf("", network, 9), target: { kind: "host", openPorts: [], hasPods: false } };
+}
+
+/** A host on `shop` and `log`, with a workload on `shop` and one on `bank`. */
+function start(uplinks: readonly string[] = [UPLINK]) {
+  let asked: string | null = null;
+  const server = new NameServer({
+    clock: new HandClock(),
+    random: { bytes: (length) => new Uint8Array(length), below: () => 0 },
+    resolver: {
+      servers: () => [STUB],
+      uplinkServers: () => uplinks,
+      searchDomains: () => [],
+      ask: ({ server, query }) => {
+        asked = server;
+        const reply = query.slice();
+        reply.set([0x81, 0x80], 2);
+        return Promise.resolve(reply);
+      },
+    },
+  });
+  const local = [hostOn(1), hostOn(3), localOf("web", 1, 2), localOf("teller", 2, 2)];
+  const update = (shop: ProjectedNetwork) => server.update(projectionOf(shop, BANK, LOG), local);
+  update(SHOP);
+  /** The reply, or the server to which the question went. */
+  const ask = async (ip: string, name: string, type: keyof typeof TYPES = "A") => {
+    asked = null;
+    const source = { networkId: idOf(Number(ip.split(".")[2])), ip, transport: "udp" } as const;
+    const reply = describeReply(await server.answer(makeQuery(name, type), source));
+    return asked ?? reply;
+  };
+  return { ask, update, server };
+}
+
+Deno.test("a host gets the names of its networks, and loses no other name", async () => {
+  const { ask, server } = start();
+  for (
+    const [name, wanted] of [
+      ["web.shop", `NOERROR A ${WEB}`],
+      ["web.shop.agent.internal", `NOERROR A ${WEB}`],
+      ["db.log", "NOERROR A 10.64.3.2"],
+      ["nobody.shop.agent.internal", "NXDOMAIN SOA"],
+      ["teller.bank.agent.internal", "NXDOMAIN SOA"],
+      ["example.shop", UPLINK],
+      ["www.example.shop", UPLINK],
+      ["shop", UPLINK],
+      ["deb.debian.org", "REFUSED"],
+      ["web", "REFUSED"],
+    ]
+  ) assert.equal(await ask(HOST, name), wanted, name);
+  assert.equal(await ask(HOST, "2.1.64.10.in-addr.arpa", "PTR"), "NOERROR PTR web.shop");
+  assert.deepEqual(server.clashes(), []);
+});
+
+Deno.test("the name of a workload that has ended is not asked outside for the host", async () => {
+  const { ask, update } = start();
+  update({ ...SHOP, endpoints: ownEndpoints.toReversed() });
+  assert.equal(await ask(HOST, "web.shop"), "NXDOMAIN SOA");
+});
+
+Deno.test("no question of the host goes to a server that would ask the agent again", async () => {
+  for (const uplinks of [[], ["10.64.1.1"], ["10.64.3.1"]]) {
+    assert.equal(await start(uplinks).ask(HOST, "example.shop"), "REFUSED");
+  }
+});
+
+Deno.test("a workload learns no name of a different network through the host's resolver", async () => {
+  const { ask } = start();
+  assert.equal(await ask(TELLER, "web.shop"), "NXDOMAIN SOA");
+  assert.equal(await ask(TELLER, "2.1.64.10.in-addr.arpa", "PTR"), "NXDOMAIN SOA");
+  assert.equal(await ask(TELLER, "example.shop"), STUB);
+});
+
+Deno.test("host.containers.internal is the host's address on the workload's own network", async () => {
+  const { ask } = start();
+  assert.equal(await ask(WEB, "host.containers.internal"), `NOERROR A ${HOST}`);
+  assert.equal(await ask(WEB, "host.docker.internal"), `NOERROR A ${HOST}`);
+  assert.equal(await ask(WEB, "host.containers.internal", "AAAA"), "NOERROR SOA");
+  assert.equal(await ask(TELLER, "host.containers.internal"), STUB);
+});
