@@ -65,13 +65,13 @@ export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.t
 export {
   closeSubnets,
   deadInterface,
-  type HostInterface,
   hostInterfaces,
   hostRoutes,
   missingAddresses,
   type SourceAddress,
   sourceAddressFor,
   type SourceChoice,
+  type UnderlayInterface,
   underlayMtu,
   uplinkAddress,
 } from "./route.ts";

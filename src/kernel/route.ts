@@ -39,7 +39,7 @@ export interface SourceChoice {
 }
 
 /** A network interface of the host. */
-export interface HostInterface {
+export interface UnderlayInterface {
   /** `eth0`. */
   readonly name: string;
   /** Its hardware address; tunnels have none. */
@@ -184,7 +184,7 @@ export function deadInterface(host: Host, wanted: readonly string[]): string | n
 }
 
 /** The interfaces of the host. */
-export function hostInterfaces(host: Host): readonly HostInterface[] {
+export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
   return inHost(host, (connection, links) => {
     const usable = connection.dump(dumpAddresses()).filter((
       { address, scope, tentative, temporary },

@@ -6,7 +6,7 @@ import {
   parseSocketAddress,
   socketAddress,
 } from "../../base/mod.ts";
-import type { HostInterface } from "../../kernel/mod.ts";
+import type { UnderlayInterface } from "../../kernel/mod.ts";
 import type { NodeAddresses } from "../../model/mod.ts";
 import type { KnownInterface, NodeRecord } from "../mod.ts";
 
@@ -31,7 +31,7 @@ export function ipsOf({ controlAddress, vtepAddress }: NodeAddresses): readonly 
  */
 export function interfacesOf(
   known: KnownAddresses,
-  present: readonly HostInterface[],
+  present: readonly UnderlayInterface[],
   earlier: ReadonlySet<string>,
 ): readonly KnownInterface[] {
   return ipsOf(known).flatMap((ip) =>
@@ -58,7 +58,7 @@ export function interfacesOf(
  */
 export function findMove(
   known: KnownAddresses,
-  present: readonly HostInterface[],
+  present: readonly UnderlayInterface[],
 ): NodeAddresses | "foreign" | "lost" {
   const has = (ip: string) =>
     present.some(({ addresses }) => addresses.some(({ address }) => address === ip));
@@ -82,7 +82,7 @@ export function findMove(
   return { controlAddress: socketAddress(control, port).address, vtepAddress };
 }
 
-function successors(before: KnownInterface, { addresses }: HostInterface): readonly string[] {
+function successors(before: KnownInterface, { addresses }: UnderlayInterface): readonly string[] {
   const { family } = IpAddress.parse(before.address);
   const bits = addressBits(family);
   return addresses.filter(({ address, prefixLength }) =>

@@ -1,5 +1,5 @@
 import { hostOf, IpAddress } from "../../base/mod.ts";
-import type { HostInterface } from "../../kernel/mod.ts";
+import type { UnderlayInterface } from "../../kernel/mod.ts";
 import type { MachineChange, NodeAddresses } from "../../model/mod.ts";
 import { sameAddresses } from "../../protocol/mod.ts";
 import type { IdentityStore } from "../mod.ts";
@@ -14,7 +14,7 @@ export interface OwnAddressesOptions {
   readonly identity: Pick<IdentityStore, "readRecord" | "writeRecord">;
   /** Which of these addresses the machine lacks. It is asked often, and much cheaper than `interfaces`. */
   readonly missing: (ips: readonly string[]) => readonly string[];
-  readonly interfaces: () => readonly HostInterface[];
+  readonly interfaces: () => readonly UnderlayInterface[];
   /** The source address of IPv4 packets to the outside; null: there is no route. */
   readonly uplink: () => string | null;
 }
@@ -183,6 +183,6 @@ export class OwnAddresses {
   }
 }
 
-function addressesOf(interfaces: readonly HostInterface[]): readonly string[] {
+function addressesOf(interfaces: readonly UnderlayInterface[]): readonly string[] {
   return interfaces.flatMap(({ addresses }) => addresses).map(({ address }) => address);
 }

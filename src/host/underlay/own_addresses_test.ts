@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { HostInterface } from "../../kernel/mod.ts";
+import type { UnderlayInterface } from "../../kernel/mod.ts";
 import type { NodeRecord } from "../mod.ts";
 import { OwnAddresses } from "./own_addresses.ts";
 
@@ -41,7 +41,7 @@ class Machine {
   }
 }
 
-function parseInterface(text: string): HostInterface {
+function parseInterface(text: string): UnderlayInterface {
   const [name = "", mac = "", ...prefixes] = text.split(" ");
   const addresses = prefixes.map((prefix) => prefix.split("/"))
     .map(([address = "", length]) => ({ address, prefixLength: Number(length) }));

@@ -9,7 +9,7 @@ import {
   type SocketAddress,
   socketAddress,
 } from "../../base/mod.ts";
-import type { HostInterface } from "../../kernel/mod.ts";
+import type { UnderlayInterface } from "../../kernel/mod.ts";
 import { leadsHere, lookUp, type Whither } from "../../lib/probe/mod.ts";
 import { isPublicCandidate, parsePublicAddress } from "../../protocol/mod.ts";
 import { AddressError } from "./addresses.ts";
@@ -19,7 +19,7 @@ export interface PublicCheck {
   /** Where it listens if it is a manager. */
   readonly controlAddress: string;
   /** Its interfaces. */
-  readonly interfaces: readonly HostInterface[];
+  readonly interfaces: readonly UnderlayInterface[];
   /** Time. */
   readonly clock: Clock;
   /** Randomness. */

@@ -1,5 +1,5 @@
 import { hostOf, parseSocketAddress, socketAddress } from "../../base/mod.ts";
-import type { HostInterface } from "../../kernel/mod.ts";
+import type { UnderlayInterface } from "../../kernel/mod.ts";
 import type { NodeAddresses } from "../../model/mod.ts";
 import type { KnownInterface } from "../mod.ts";
 
@@ -44,7 +44,7 @@ export class Roaming {
     current: NodeAddresses,
     found: Whereabouts,
     uplink: string | null,
-    interfaces: () => readonly HostInterface[],
+    interfaces: () => readonly UnderlayInterface[],
   ): Whereabouts {
     const own = current.vtepAddress;
     // A person has chosen two addresses.
@@ -60,7 +60,7 @@ export class Roaming {
   }
 
   /** This machine is the node. Its address was on the interfaces `left` before. */
-  confirm(present: readonly HostInterface[], left: readonly Hardware[]): void {
+  confirm(present: readonly UnderlayInterface[], left: readonly Hardware[]): void {
     this.#seen = present;
     const others = this.#earlier.filter((one) => !left.some((other) => isSame(one, other)));
     this.#earlier = [...left.map(({ name, mac }) => ({ name, mac })), ...others]
@@ -74,7 +74,7 @@ export class Roaming {
   }
 
   /** A copy has the same names, so an interface without a MAC address proves nothing. */
-  #knows(address: string, present: readonly HostInterface[]): boolean {
+  #knows(address: string, present: readonly UnderlayInterface[]): boolean {
     const holder = present.find(({ addresses }) =>
       addresses.some((one) => one.address === address)
     );
