@@ -8,10 +8,11 @@ import { listed } from "./wording.ts";
 /** Minimum share of a pod network's room for nodes that is in use when it needs a look. */
 const NEARLY_FULL = 0.9;
 
-/** One notice for each endpoint whose routes lead nowhere, and for each pod network that is nearly full. */
+/** One notice for each host that is too old for routes, each endpoint whose routes lead nowhere, and each full pod network. */
 export function* routeNotices(
   { routes = [], networks = [], nodes = [] }: Observation,
 ): Iterable<Notice> {
+  yield* nodes.flatMap(withheldNotices);
   const nodeOf = new Map(nodes.map((node) => [node.id, node]));
   const routesOf = Map.groupBy(routes, ({ networkId }) => networkId);
   for (const network of networks) {
@@ -24,6 +25,16 @@ export function* routeNotices(
     }
     yield* podRangeNotices(network, all.filter(({ kind }) => kind === "pods"));
   }
+}
+
+function withheldNotices({ hostname, withheldNetworks }: NodeView): Notice[] {
+  return withheldNetworks === undefined ? [] : [{
+    subject: "versions",
+    tone: "bad",
+    title: `${hostname} does not get ${listed(withheldNetworks)}`,
+    text:
+      `Its agent knows no routes, and would send their packets in the clear. So its workloads are cut off there. Upgrade ${hostname}.`,
+  }];
 }
 
 function* endpointNotices(

@@ -42,7 +42,7 @@ import {
   retireTransitEpochs,
   rotateTransit,
 } from "./keys/transit.ts";
-import { featureAbove, raiseLevel } from "./levels.ts";
+import { featureAbove, raiseLevel, withheldNetworks } from "./levels.ts";
 import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
 import { createEndpoints, deleteEndpoints, renameEndpoint } from "./networks/endpoints.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
@@ -243,6 +243,11 @@ export class ClusterState {
   /** The ports of every host at which a node does not answer, because it or the hosts behind them cannot encrypt. */
   unservedPortsOf(node: Node): readonly UnservedPorts[] {
     return unservedPortsOf(this.#tables, node);
+  }
+
+  /** The networks that a node has endpoints on and does not get, because its program is too old for their routes. */
+  withheldNetworksOf(node: Node): readonly Network[] {
+    return this.#tables.nodes.has(node.id) ? withheldNetworks(this.#tables, node) : [];
   }
 
   /** The ids of the members of each site. */

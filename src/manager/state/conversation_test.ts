@@ -186,6 +186,12 @@ export class StateConversation {
                   : { rotationIntervalMs: Number(options.every) * 1000 }),
               },
             }),
+            ...(options.pods !== undefined && {
+              kubernetes: {
+                podRange: options.pods,
+                serviceRange: options.services ?? "10.96.0.0/12",
+              },
+            }),
             ...(options.subnet === undefined ? {} : { subnet: options.subnet }),
             ...(options.mtu === undefined ? {} : { mtuBytes: Number(options.mtu) }),
           },
@@ -252,6 +258,22 @@ export class StateConversation {
       }
       case "delete":
         return { kind: "network.delete", body: { id, ...ifRevision } };
+      case "route": {
+        const [via = "", node = ""] = (words[2] ?? "").split("@");
+        const target = { nodeId: this.id(node), via: via || null };
+        const keeps = options.keep !== undefined && { keepsSource: options.keep === "yes" };
+        return {
+          kind: "route.add",
+          body: { networkId: id, prefix: words[1] ?? "", ...target, ...keeps },
+        };
+      }
+      case "unroute":
+        return { kind: "route.delete", body: { networkId: id, prefix: words[1] ?? "" } };
+      case "pods":
+        return {
+          kind: "endpoint.rename",
+          body: { id, name, aliases: [], hasPods: words[1] === "on" },
+        };
       case "endpoint":
         return {
           kind: "endpoints.create",
@@ -335,6 +357,7 @@ export class StateConversation {
 
   #endpointField(key: string, value: string): unknown {
     if (key === "id") return this.id(value);
+    if (key === "isHost" || key === "hasPods") return value === "yes";
     if (key === "aliases") return value.split(",");
     return key === "ports" ? value.split(",").map(portOf) : value;
   }

@@ -226,6 +226,14 @@ export function enforces(tables: Tables, { facts }: Node, network: Network): boo
   );
 }
 
+/** The networks of a node that it does not enforce. Only a host that has gone back to an older program has any. */
+export function withheldNetworks(tables: Tables, node: Node): Network[] {
+  return [...tables.nodeIndex(node.id).networks.keys()].flatMap((id) =>
+    tables.networks.get(id) ?? []
+  )
+    .filter((network) => !enforces(tables, node, network));
+}
+
 /** Checks that these nodes enforce every restriction of a network. @throws {Rejected} naming those that do not */
 export function requireEnforced(tables: Tables, nodes: readonly Node[], network: Network): void {
   const [newest] = tables.restrictions.filter((one) => one.isIn(network, tables))

@@ -229,6 +229,10 @@ export const nodeView = named(
       })).exactOptional(),
       "Ports of every host at which it does not answer, because their connections would pass in the clear. Absent: none.",
     ],
+    withheldNetworks: [
+      z.array(z.string()).exactOptional(),
+      "Names of networks that it has endpoints on and does not get, because its agent knows no routes. Absent: none.",
+    ],
     certificates: [z.array(certificateView), "Its certificates, newest first."],
     joinedAt: [timestamp, "When it joined, by the leader's clock."],
     revision: common.revision,

@@ -24,7 +24,6 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
 const UNSET: ReadonlyMap<string, string> = new Map([
   ["site", DEFAULT_SITE],
   ["relay", "default"],
-  ["keepsSource", "no"],
   ["hasPods", "no"],
   ["siteMtuBytes", "default"],
 ]);
@@ -86,7 +85,7 @@ function formatValue(field: string, value: string | null): string {
 
 /** Events keep all values as text. */
 function isFlag(field: string, value: string | null): boolean {
-  return ["encrypted", "internal", "relay", "isHost", "hasPods", "isPods", "keepsSource"].includes(
+  return ["encrypted", "internal", "relay", "isHost", "hasPods", "isPods"].includes(
     field,
   ) && value !== null;
 }

@@ -232,6 +232,7 @@ function viewOf(node: Node, view: View): NodeView {
   const { id, index, role, labels, facts, certificates, joinedAtMs, revision } = node;
   const { alive, lastSeenAtMs, hostFaults, ipsec, unguarded, clockAheadMs } = view.liveness(id);
   const unservedPorts = view.state.unservedPortsOf(node);
+  const withheldNetworks = view.state.withheldNetworksOf(node).map(({ name }) => name).sort();
   return {
     id,
     index,
@@ -249,6 +250,7 @@ function viewOf(node: Node, view: View): NodeView {
     encryption: facts.encryption,
     gateway: facts.gateway,
     ...(unservedPorts.length > 0 && { unservedPorts }),
+    ...(withheldNetworks.length > 0 && { withheldNetworks }),
     agentVersion: facts.agentVersion,
     featureLevel: facts.featureLevel,
     certificates: certificates.map(({ serial, notAfterMs }) => ({

@@ -1,5 +1,6 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
+import { isLan } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 
 /** What events may show of an object. Fields are picked one by one, so that no secret gets in. */
@@ -188,7 +189,7 @@ function showRoute(tables: Tables, { prefix }: { readonly prefix: string }): Sho
     network: tables.networks.get(route.networkId)?.name,
     node: hostnames(tables, [route.nodeId]),
     via: route.via,
-    keepsSource: route.keepsSource,
+    source: isLan(route) ? (route.keepsSource ? "kept" : "translated") : null,
     isPods: route.isPods,
   };
   return { kind: "route", id: route.networkId, name: prefix, fields };

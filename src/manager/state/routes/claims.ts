@@ -8,11 +8,14 @@
 import { Cidr, hostOf, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute, Node } from "../../../model/mod.ts";
 import { isLan, scopeOf, siteOf } from "../../../protocol/mod.ts";
+import { isInside } from "../networks/ipam.ts";
 import { formatIpv4Prefix, type Ipv4Prefix } from "../networks/prefix_index.ts";
 import { addressesOf } from "../nodes/host_routes.ts";
 import { reject } from "../rejected.ts";
-import type { Tables } from "../tables.ts";
+import { ipv4Number, type Tables } from "../tables.ts";
 import { ipv4Prefix } from "./route_table.ts";
+
+const EVERYWHERE: Ipv4Prefix = { start: 0, length: 0 };
 
 /** A member, or a host that is about to be one. */
 type Placed = Pick<Node, "id" | "facts" | "site" | "publicAddresses">;
@@ -71,22 +74,25 @@ export function requireNoHostsIn(
   router: Placed | null,
   field: string,
 ): void {
-  for (const node of [...tables.nodes.values()].sort((left, right) => left.index - right.index)) {
-    const own = hostAddressesOf(node).find((own) =>
-      overlap(`${own.address}/32`, prefix) && !mayStandIn(tables, router, node, own)
-    );
-    if (own === undefined) continue;
-    const rule = router === null || own.isPublic
-      ? "choose a prefix without it"
-      : `in a LAN that ${router.facts.hostname} routes, further hosts may stand only if they are of its site, and the cluster has several`;
-    reject(
-      "subnet-in-use-on-host",
-      `${prefix} contains the ${
-        own.isPublic ? "public " : ""
-      }address ${own.address} of the host ${node.facts.hostname}: ${rule}`,
-      { field, details: { node: node.id, route: `${own.address}/32` } },
-    );
-  }
+  const range = ipv4Prefix(prefix);
+  const [first] = [...tables.nodes.values()].flatMap((node) =>
+    addressesIn(node, range).filter((own) => !mayStandIn(tables, router, node, own)).map((own) => ({
+      node,
+      own,
+    }))
+  ).sort((left, right) => left.node.index - right.node.index);
+  if (first === undefined) return;
+  const { node, own } = first;
+  const rule = router === null || own.isPublic
+    ? "choose a prefix without it"
+    : `in a LAN that ${router.facts.hostname} routes, further hosts may stand only if they are of its site, and the cluster has several`;
+  reject(
+    "subnet-in-use-on-host",
+    `${prefix} contains the ${
+      own.isPublic ? "public " : ""
+    }address ${own.address} of the host ${node.facts.hostname}: ${rule}`,
+    { field, details: { node: node.id, route: `${own.address}/32` } },
+  );
 }
 
 /**
@@ -98,8 +104,8 @@ export function requireNoHostsIn(
 export function requireOutsideRoutes(tables: Tables, node: Placed, field: string): void {
   const before = tables.nodes.get(node.id);
   const isMoved = before !== undefined && siteOf(before) !== siteOf(node);
-  const kept = before === undefined || isMoved ? [] : hostAddressesOf(before);
-  for (const own of hostAddressesOf(node)) {
+  const kept = before === undefined || isMoved ? [] : addressesIn(before, EVERYWHERE);
+  for (const own of addressesIn(node, EVERYWHERE)) {
     if (kept.some((old) => old.address === own.address && old.isPublic === own.isPublic)) continue;
     const claim = claimOn(tables, ipv4Prefix(`${own.address}/32`));
     if (claim === null || claim.kind === "subnet") continue;
@@ -141,11 +147,14 @@ function mayStandIn(
   return node.id === router.id || (tables.sites.areSeveral && siteOf(node) === siteOf(router));
 }
 
-function hostAddressesOf(node: Placed): HostAddress[] {
+function addressesIn(node: Placed, range: Ipv4Prefix): HostAddress[] {
   const named = (node.publicAddresses ?? []).map(hostOf);
-  return [...named, ...addressesOf(node)].filter((address) => /^[0-9.]+$/.test(address)).map((
-    address,
-  ) => ({ address, isPublic: named.includes(address) || scopeOf(address) === "public" }));
+  return [...named, ...addressesOf(node)]
+    .filter((address) => /^[0-9.]+$/.test(address) && isInside(range, ipv4Number(address)))
+    .map((address) => ({
+      address,
+      isPublic: named.includes(address) || scopeOf(address) === "public",
+    }));
 }
 
 function claimOn(tables: Tables, prefix: Ipv4Prefix): Claim | null {
