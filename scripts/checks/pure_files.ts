@@ -12,6 +12,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/host\/metrics\//,
   /(^|\/)src\/kernel\/networks\/plan/,
   /(^|\/)src\/kernel\/gateway\/plan/,
+  /(^|\/)src\/kernel\/host_links\/plan/,
   /(^|\/)src\/kernel\/ipsec\/plan/,
   /(^|\/)src\/kernel\/ipsec\/guard\/plan/,
   /(^|\/)src\/kernel\/ipsec\/round\.ts$/,

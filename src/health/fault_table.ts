@@ -187,6 +187,26 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}ip route show table all root ${subject}`,
     }),
   },
+  "lan-unreachable": {
+    notice: ({ host, subject, ssh }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} routes ${subject}, but has no route to it`,
+      text: "A default route does not count, so the prefix stays closed. " +
+        "Bring up the interface on that LAN, or add a route by the router that leads there.",
+      command: `${ssh}ip route add ${subject} via ROUTER`,
+    }),
+  },
+  "no-bridge-netfilter": {
+    notice: ({ host, ssh }) => ({
+      subject: "kernel",
+      tone: "bad",
+      title: `Pods of ${host} miss Services on their own node`,
+      text:
+        "kube-proxy needs the module br_netfilter. Load it, and name it in /etc/modules-load.d.",
+      command: `${ssh}modprobe br_netfilter`,
+    }),
+  },
   "firewall-drops": {
     notice: ({ host, reason }) => ({
       subject: "ports",

@@ -11,6 +11,7 @@ import {
 import { buildGateway } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
+import { buildHostLinks, forwards, guardedNames } from "./host_links/desired.ts";
 import type {
   Desired,
   DesiredEndpoint,
@@ -45,6 +46,8 @@ export function buildDesired(
   });
   const { encryptions, ...ipsec } = buildIpsec(projection, reachOf);
   const subnets = buildSubnets(projection, managers);
+  const hostLinks = buildHostLinks(projection, endpoints);
+  const routedLinks = guardedNames(hostLinks.filter(forwards));
   return {
     ...ipsec,
     networks: projection.networks.map((network) => ({
@@ -53,7 +56,11 @@ export function buildDesired(
       ...buildRemotes(projection, network, reachOf),
     })),
     endpoints,
-    gateway: buildGateway(projection, endpoints),
+    ...(hostLinks.length === 0 ? {} : { hostLinks }),
+    gateway: {
+      ...buildGateway(projection, endpoints),
+      ...(routedLinks.length === 0 ? {} : { routedLinks }),
+    },
     subnets: ipsec.far === undefined ? subnets : withFarPrefix(subnets),
   };
 }
@@ -69,10 +76,12 @@ function withFarPrefix(subnets: DesiredSubnets): DesiredSubnets {
  * open, too: a host that had closed the way to its leader would never learn better.
  */
 function buildSubnets(
-  { subnets, membersInSubnets = [], networks }: Projection,
+  { subnets, membersInSubnets = [], lans, networks }: Projection,
   managers: readonly string[],
 ): DesiredSubnets {
-  if (subnets !== undefined) return { prefixes: subnets, memberAddresses: membersInSubnets };
+  if (subnets !== undefined) {
+    return { prefixes: subnets, memberAddresses: membersInSubnets, ...(lans && { lans }) };
+  }
   const prefixes = networks.map(({ subnet }) => subnet);
   const isInside = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
   const peers = networks.flatMap(({ endpoints }) => endpoints.map((one) => one.vtepAddress));

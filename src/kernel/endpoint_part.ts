@@ -21,7 +21,7 @@ export interface EndpointPartOptions {
   readonly slicer: Slicer;
   readonly endpoints: Endpoints;
   /** The host's filters. */
-  readonly tables: readonly HostTable[];
+  readonly tables: readonly Pick<HostTable, "refusal">[];
   /** Has the next round look at a sandbox. */
   readonly expect: (name: string) => void;
 }
@@ -96,7 +96,9 @@ export class EndpointPart implements KernelPart {
     const { id, networkId, ip } = endpoint;
     const what = `endpoint ${ip} of network ${network.name}`;
     let failures: readonly string[] = tables.flatMap((one) => one.refusal(endpoint, network) ?? []);
-    if (failures.length > 0 && linkNamed(live.sandbox.links, portName(id)) === null) {
+    // A workload keeps an interface that it has. The host's own is deleted, and must not be made again.
+    const isHost = endpoint.target.kind === "host";
+    if (failures.length > 0 && (isHost || linkNamed(live.sandbox.links, portName(id)) === null)) {
       endpoints.noteUnusable(endpoint, live);
       return problems.set(id, what, failures, { networkId, endpointId: id });
     }

@@ -10,6 +10,8 @@ import { HostGateway } from "./gateway/mod.ts";
 import { FarMembersPart } from "./far_members_part.ts";
 import { FarPart } from "./far_part.ts";
 import { GatewayPart } from "./gateway_part.ts";
+import { HostGuardPart } from "./host_links/guard_part.ts";
+import { HostLinkPart } from "./host_links/link_part.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { IpsecPart } from "./ipsec_part.ts";
 import { NamePart, type NameService } from "./name_part.ts";
@@ -80,6 +82,8 @@ export class HostKernel {
     const tracking = new TrackingPart({ ...ofHost, support });
     const tables = [tracking.table, new HostTable(CONTAINER_FILTER, { ...ofHost, support })];
     const subnets = new SubnetPart({ ...ofHost, connection, support });
+    const ofLinks = { ...ofHost, connection, clock, support, subnets };
+    const hostGuard = new HostGuardPart(ofLinks);
     const gateway: HostGateway = new HostGateway({
       ...ofHost,
       connection,
@@ -93,6 +97,7 @@ export class HostKernel {
       support,
       subnets,
       subnets.table,
+      hostGuard,
       tracking,
       ...tables,
       ipsec,
@@ -100,7 +105,16 @@ export class HostKernel {
       new FarMembersPart(farSide, { ...ofHost, support }),
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
-      new EndpointPart({ host, sandboxes, applier, slicer, endpoints, tables, expect }),
+      new EndpointPart({
+        host,
+        sandboxes,
+        applier,
+        slicer,
+        endpoints,
+        tables: [...tables, hostGuard],
+        expect,
+      }),
+      new HostLinkPart(hostGuard, ofLinks),
       new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
       new GatewayPart(gateway),
     ];

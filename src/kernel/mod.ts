@@ -55,11 +55,12 @@ export type {
   NotificationListener,
   ProcessName,
 } from "./access/mod.ts";
+export { HOST_LINK_PREFIX } from "./access/mod.ts";
 export type { NameService } from "./name_part.ts";
 export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
 export { pathDigest } from "./check/path_digest.ts";
-export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";
+export { endpointOfAlias, POD_BRIDGE, SANDBOX_PREFIX, sandboxName } from "./names.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 export {

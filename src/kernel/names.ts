@@ -73,3 +73,6 @@ export function portName(endpointId: Id): string {
 export function maybePortName(name: string): boolean {
   return /^ep[a-z2-7]{13}$/.test(name);
 }
+
+/** Name of the host's bridge for the pods of Kubernetes. The CNI plugin `bridge` makes it. */
+export const POD_BRIDGE = "cni0";

@@ -13,7 +13,7 @@ import {
   RT_TABLE_MAIN,
 } from "../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../protocol/mod.ts";
-import type { Host } from "./access/mod.ts";
+import { type Host, isHostLink } from "./access/mod.ts";
 import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
 import {
   dumpRoutesInSubnets,
@@ -22,7 +22,7 @@ import {
   planSubnetGuard,
 } from "./filters/subnet_guard.ts";
 import type { DesiredSubnets } from "./round/desired.ts";
-import { endpointOfAlias } from "./names.ts";
+import { endpointOfAlias, POD_BRIDGE } from "./names.ts";
 
 /** The address that a host would send from. */
 export type SourceAddress =
@@ -128,7 +128,7 @@ export function closeSubnets(host: Host, subnets: DesiredSubnets): void {
     const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
     const routes = connection.dump(dumpRoutesInSubnets(isInSubnets));
     if (routes.some(isGuardRoute)) return;
-    const { closed } = planSubnetGuard(subnets, routes);
+    const { closed } = planSubnetGuard(subnets, routes, connection.dump(dumpLinks()));
     const failure = connection.batch(closed.map((prefix) => addRoute(guardRoute(prefix))))
       .find((error) => error !== null);
     if (failure !== undefined) throw failure;
@@ -159,7 +159,9 @@ export function underlayMtu(host: Host, vtepAddress: string, peers: readonly str
     }
     if (mtus.length > 0) return Math.min(...mtus);
     // A VTEP address on the loopback link, and no peer yet: any link may be the way.
-    const others = [...links.values()].filter(({ up, loopback }) => up && !loopback);
+    const others = [...links.values()].filter((link) =>
+      link.up && !link.loopback && !leadsInside(link)
+    );
     return Math.min(65_535, ...others.map(({ mtuBytes }) => mtuBytes));
   });
 }
@@ -183,7 +185,7 @@ export function deadInterface(host: Host, wanted: readonly string[]): string | n
   });
 }
 
-/** The interfaces of the host. */
+/** The interfaces of the host, without those that lead to networks and pods. */
 export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
   return inHost(host, (connection, links) => {
     const usable = connection.dump(dumpAddresses()).filter((
@@ -192,7 +194,9 @@ export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
       scope === SCOPE_UNIVERSE && !tentative && !temporary && !`${address}`.startsWith("169.254.")
     );
     const byLink = Map.groupBy(usable, ({ index }) => index);
-    return [...links.values()].map(({ index, name, address: mac }) => ({
+    return [...links.values()].filter((link) => !leadsInside(link)).map((
+      { index, name, address: mac },
+    ) => ({
       name,
       mac,
       addresses: (byLink.get(index) ?? []).map(({ address, prefixLength }) => (
@@ -200,6 +204,11 @@ export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
       )),
     }));
   });
+}
+
+/** Such a link is never the underlay, and its address is not one of the node. */
+function leadsInside(link: Link): boolean {
+  return isHostLink(link) || link.name === POD_BRIDGE;
 }
 
 function inHost<T>(
@@ -281,7 +290,7 @@ function globalAddresses(
   return connection.dump(dumpAddresses()).flatMap(({ index, address, scope, temporary }) => {
     const link = links.get(index);
     const usable = scope === SCOPE_UNIVERSE && !temporary && link?.up === true && !link.loopback &&
-      endpointOfAlias(link.alias) === null;
+      endpointOfAlias(link.alias) === null && !leadsInside(link);
     return usable ? [{ address: `${address}`, interfaceName: link.name }] : [];
   });
 }

@@ -4,6 +4,7 @@ import {
   type Connection,
   decodeNotifications,
   deleteRoute,
+  dumpLinks,
   type NftTable,
   type Notification,
   type Request,
@@ -21,9 +22,12 @@ import {
   leadsSomewhere,
   planSubnetGuard,
   SUBNET_TABLE,
+  type SubnetGuard,
   subnetTable,
 } from "./filters/subnet_guard.ts";
-import type { DesiredSubnets } from "./round/desired.ts";
+import { planPassing } from "./host_links/plan_ways.ts";
+import { isEndpointRoute } from "./networks/endpoint_routes.ts";
+import type { DesiredSubnets, HostLink } from "./round/desired.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
 
 /** What a {@linkcode SubnetPart} works with. */
@@ -51,7 +55,7 @@ export class SubnetPart implements KernelPart {
   #readFor: string | null = null;
   #isRepair = false;
   #isInSubnets: (prefix: Cidr) => boolean = () => false;
-  #overlaps: readonly Cidr[] = [];
+  #guard: SubnetGuard | null = null;
   #wantedTable: NftTable | null = null;
   #wanted: Prefixes = new Map();
   #installed: Prefixes = new Map();
@@ -64,6 +68,11 @@ export class SubnetPart implements KernelPart {
     );
   }
 
+  /** What the last reading has found; null: it has failed. */
+  get guard(): SubnetGuard | null {
+    return this.#guard;
+  }
+
   get hasWork(): boolean {
     return this.#isStale;
   }
@@ -72,8 +81,11 @@ export class SubnetPart implements KernelPart {
     this.#isStale = true;
   }
 
-  async look({ desired: { subnets }, problems }: Round): Promise<void> {
-    const text = JSON.stringify(subnets);
+  async look({ desired: { subnets, hostLinks = [] }, problems }: Round): Promise<void> {
+    const text = JSON.stringify([
+      subnets,
+      hostLinks.map(({ name, lans, pods }) => [name, lans, pods]),
+    ]);
     this.#isRepair = text === this.#readFor;
     if (this.#isRepair && !this.#isStale) return;
     // Reset before the routes are read, so that no later change is missed.
@@ -81,9 +93,10 @@ export class SubnetPart implements KernelPart {
     this.#readFor = null;
     const failures: string[] = [];
     try {
-      await this.#read(subnets);
+      await this.#read(subnets, hostLinks);
       this.#readFor = text;
     } catch (error) {
+      this.#guard = null;
       failures.push(messageOf(error));
     }
     problems.set(PROBLEM, TITLE, failures);
@@ -112,7 +125,7 @@ export class SubnetPart implements KernelPart {
   }
 
   faults(): readonly KnownFault[] {
-    return this.#overlaps.map((prefix) => ({
+    return (this.#guard?.overlaps ?? []).map((prefix) => ({
       code: "route-overlaps",
       subject: `${prefix}`,
       arguments: {},
@@ -124,18 +137,27 @@ export class SubnetPart implements KernelPart {
     this.#cancelWatch = null;
   }
 
-  async #read(subnets: DesiredSubnets): Promise<void> {
+  async #read(subnets: DesiredSubnets, hostLinks: readonly HostLink[]): Promise<void> {
     const { connection, slicer } = this.#options;
     this.#cancelWatch ??= this.#watch();
     const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
     this.#isInSubnets = isInSubnets;
     const asked = dumpRoutesInSubnets(isInSubnets);
     const routes = await connection.dumpInParts(asked, () => slicer.pause());
-    const { closed, overlaps } = planSubnetGuard(subnets, routes);
-    this.#overlaps = overlaps;
+    const links = routes.every(isGuardRoute) ? [] : connection.dump(dumpLinks());
+    const pods = hostLinks.flatMap((link) => link.pods ?? []);
+    const guard = this.#guard = planSubnetGuard(
+      subnets,
+      routes,
+      links,
+      pods.map(({ prefix }) => prefix),
+    );
+    const { closed } = guard;
+    // A range of Services gets no route: the host looks for one before kube-proxy translates.
+    const services = pods.map(({ serviceRange }) => Cidr.parse(serviceRange));
     this.#wanted = byText(closed);
     this.#installed = byText(routes.filter(isGuardRoute).map(({ destination }) => destination));
-    this.#wantedTable = subnetTable(closed);
+    this.#wantedTable = subnetTable([...closed, ...services], planPassing(hostLinks, guard));
     this.table.readAgain();
   }
 
@@ -187,8 +209,9 @@ export class SubnetPart implements KernelPart {
 
   #isNews(notification: Notification): boolean {
     // The kernel does not notify of routes that it deletes with their link or their address.
-    if (notification.kind !== "route") return this.#overlaps.length > 0;
+    if (notification.kind !== "route") return (this.#guard?.open.length ?? 0) > 0;
     const { route, change } = notification;
+    if (isEndpointRoute(route)) return false;
     if (!isGuardRoute(route)) return leadsSomewhere(route) && this.#isInSubnets(route.destination);
     return this.#wanted.has(`${route.destination}`) !== (change === "set");
   }

@@ -46,6 +46,10 @@ export interface FaultArguments {
   "firewall-drops": "reason";
   /** The host's route to the prefix that is the subject overlaps a network, so the host leaves these addresses open. */
   "route-overlaps": never;
+  /** The host is the router of the LAN that is the subject, and has no route of its own to it. */
+  "lan-unreachable": never;
+  /** The host has pods, and its kernel has not loaded `br_netfilter`. */
+  "no-bridge-netfilter": never;
   /** The plain network that is the subject runs from this host's public address to the public address `peer`, in one site. */
   "public-cleartext": "peer";
   /** The workload that is the subject forwards packets between its networks. */

@@ -35,7 +35,7 @@ const DOCKER_WAY_OUT = "docker_gwbridge";
 /** Before the chains with which the gateway counts what other programs drop. */
 const PRIORITY = -220;
 
-const { iifname, ipDaddr, ipSaddr, l4proto, thDport } = packetField;
+const { iifname, ipDaddr, ipSaddr, l4proto, oifname, thDport } = packetField;
 const FROM_DOCKER = { field: iifname, is: DOCKER_WAY_OUT };
 const REJECT = { reject: "admin-prohibited" } as const;
 
@@ -56,6 +56,10 @@ function containerTable({ networks, endpoints, gateway }: Desired): NftTable | n
     );
   const overlay = prefixSet("overlay", gateway.overlayPrefixes.map((one) => Cidr.parse(one)));
   const rules: readonly NftRule[] = [
+    // The table of the host's links has decided on these.
+    ...(gateway.routedLinks ?? []).flatMap((
+      is,
+    ): NftRule[] => [[{ field: iifname, is }, "accept"], [{ field: oifname, is }, "accept"]]),
     ...subnets.flatMap((
       subnet,
     ): NftRule[] => [[{ field: ipSaddr, is: subnet }, "drop"], [

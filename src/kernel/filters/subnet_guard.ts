@@ -18,7 +18,7 @@
  *
  * The route gives a program its error at once, and outlasts `nft flush ruleset`. The table stops what goes round the
  * main routing table, such as routing rules of a VPN and sockets that are bound to a device. An interface on a network
- * needs only an `accept` beside that of `lo`: its own route has a lower metric.
+ * has an `accept` beside that of `lo`, and its own routes have a lower metric: see `host_links`.
  *
  * Two kinds of addresses stay open, because closing them could cut the host off from its cluster: those of members, and
  * those to which the host has a route of its own. Managers give no new network such addresses.
@@ -28,7 +28,9 @@ import {
   type Dump,
   dumpRoutes,
   filterDump,
+  type Link,
   type NewRoute,
+  type NftRule,
   type NftTable,
   packetField,
   prefixSet,
@@ -36,6 +38,8 @@ import {
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../../protocol/mod.ts";
+import { isHostLink } from "../access/mod.ts";
+import { POD_BRIDGE } from "../names.ts";
 import type { DesiredSubnets } from "../round/desired.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
 
@@ -52,8 +56,18 @@ const LAST = 0x7ffffffe;
 export interface SubnetGuard {
   /** Disjoint. */
   readonly closed: readonly Cidr[];
-  /** Routes of the host that keep a part of the subnets open. */
+  /** The rest of the subnets lies in these: addresses of members, and what the host has a route to. */
+  readonly open: readonly Cidr[];
+  /** Routes of the host that keep a part of the subnets open, other than a LAN. */
   readonly overlaps: readonly Cidr[];
+  /** The host's routes into the subnets that leave by an interface. */
+  readonly own: readonly OwnRoute[];
+}
+
+/** A route that is not the agent's. */
+export interface OwnRoute {
+  readonly prefix: Cidr;
+  readonly interfaceName: string;
 }
 
 /** Asks for the routes that the guard depends on, and for its own. It keeps no others: a router has a million. */
@@ -64,17 +78,47 @@ export function dumpRoutesInSubnets(isInSubnets: (prefix: Cidr) => boolean): Dum
   );
 }
 
-/** What to close on a host with these routes. Pure. */
+/**
+ * What to close on a host with these routes. Pure.
+ *
+ * @param links the host's, read after the routes
+ * @param pods the prefixes of this host's pods
+ */
 export function planSubnetGuard(
-  { prefixes, memberAddresses }: DesiredSubnets,
+  { prefixes, memberAddresses, lans = [] }: DesiredSubnets,
   routes: readonly Route[],
+  links: readonly Link[],
+  pods: readonly string[] = [],
 ): SubnetGuard {
-  const subnets = prefixes.map((prefix) => Cidr.parse(prefix));
-  const own = routes.filter(leadsSomewhere).map(({ destination }) => destination)
-    .filter(prefixFinder(subnets));
-  const overlaps = mergePrefixes(own, Infinity);
-  const members = memberAddresses.map((address) => Cidr.parse(`${address}/32`));
-  return { closed: subtractPrefixes(subnets, [...overlaps, ...members]), overlaps };
+  const parse = (prefix: string) => Cidr.parse(prefix);
+  const subnets = prefixes.map(parse);
+  const [isInSubnets, isOfPods] = [prefixFinder(subnets), prefixFinder(pods.map(parse))];
+  const byIndex = new Map(links.map((link) => [link.index, link]));
+  // The routes of a link that is gone have gone with it.
+  const isOurs = ({ destination, nextHops }: Route) =>
+    nextHops.some(({ index }) => {
+      const link = byIndex.get(index);
+      return link === undefined || isHostLink(link) ||
+        link.name === POD_BRIDGE && isOfPods(destination);
+    });
+  const foreign = routes.filter((route) =>
+    leadsSomewhere(route) && isInSubnets(route.destination) && !isOurs(route)
+  );
+  const routed = foreign.map(({ destination }) => destination);
+  const open = [
+    ...mergePrefixes(routed, Infinity),
+    ...memberAddresses.map((ip) => parse(`${ip}/32`)),
+  ];
+  const isInNetworks = prefixFinder(subtractPrefixes(subnets, lans.map(parse)));
+  return {
+    closed: subtractPrefixes(subnets, open),
+    open,
+    overlaps: mergePrefixes(routed.filter(isInNetworks), Infinity),
+    own: foreign.filter(({ type }) => type === "unicast").flatMap(({ destination, nextHops }) =>
+      nextHops.flatMap(({ index }) => byIndex.get(index) ?? [])
+        .map(({ name }) => ({ prefix: destination, interfaceName: name }))
+    ),
+  };
 }
 
 /** Whether a route names addresses that are in use outside the networks. */
@@ -92,8 +136,15 @@ export function isGuardRoute({ type, metric, table }: Route): boolean {
   return type === "unreachable" && metric === METRIC && table === RT_TABLE_MAIN;
 }
 
-/** The table that closes these prefixes; null when there are none. Pure. */
-export function subnetTable(closed: readonly Cidr[]): NftTable | null {
+/**
+ * The table that closes these prefixes; null when there are none. Pure.
+ *
+ * @param passing the packets that may leave all the same
+ */
+export function subnetTable(
+  closed: readonly Cidr[],
+  passing: readonly NftRule[] = [],
+): NftTable | null {
   if (closed.length === 0) return null;
   const { ipDaddr, ipSaddr, oifname } = packetField;
   const set = prefixSet("closed", closed);
@@ -106,6 +157,7 @@ export function subnetTable(closed: readonly Cidr[]): NftTable | null {
       priority: LAST,
       rules: [
         [{ field: oifname, is: "lo" }, "accept"],
+        ...passing.map((rule): NftRule => [...rule, "accept"]),
         [{ fields: [ipDaddr], in: set.name }, "drop"],
         [{ fields: [ipSaddr], in: set.name }, "drop"],
       ],

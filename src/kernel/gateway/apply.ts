@@ -11,6 +11,7 @@ import type { Host } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import type { Firewalls } from "./firewalls.ts";
 import { isEnded } from "./flows.ts";
+import { HOST_LINK } from "./names.ts";
 import type { Places } from "./places.ts";
 import { IP_FORWARD } from "./settings.ts";
 import { type EndedFlows, formatStep, type Step } from "./step.ts";
@@ -85,7 +86,7 @@ async function applyStep(
     case "foreign-rules":
       return await firewalls.change(places.rulesAt("host"), step);
     case "firewalld":
-      return firewalls.firewalld.start(step.change);
+      return firewalls.firewalldFor(HOST_LINK).start(step.change);
     case "end-flows":
       return await endFlows(places.rulesAt(step.place), step.flows, slicer);
   }

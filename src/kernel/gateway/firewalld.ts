@@ -5,7 +5,6 @@
 import type { Clock } from "../../base/mod.ts";
 import { type Connection, dumpRulesWith, hasNftTable } from "../../lib/netlink/mod.ts";
 import type { Host } from "../access/mod.ts";
-import { HOST_LINK } from "./names.ts";
 
 /** The table of firewalld. It exists while firewalld runs. */
 export const FIREWALLD = { family: "inet", name: "firewalld" } as const;
@@ -13,11 +12,15 @@ export const FIREWALLD = { family: "inet", name: "firewalld" } as const;
 /** What firewalld can be asked for. */
 export type FirewalldChange = "trust" | "forget";
 
-/** The arguments of `firewall-cmd`. */
-export const FIREWALLD_CHANGES: Readonly<Record<FirewalldChange, readonly string[]>> = {
-  trust: ["--zone=trusted", `--add-interface=${HOST_LINK}`],
-  forget: ["--zone=trusted", `--remove-interface=${HOST_LINK}`],
-};
+/** The command for a change, without the program's name. */
+function argumentsOf(change: FirewalldChange, link: string): readonly string[] {
+  return ["--zone=trusted", `--${change === "trust" ? "add" : "remove"}-interface=${link}`];
+}
+
+/** The same as a person would type it. */
+export function formatFirewalldChange(change: FirewalldChange, link: string): string {
+  return `firewall-cmd ${argumentsOf(change, link).join(" ")}`;
+}
 
 /** The chain for forwarded packets that come from the zone `trusted`. */
 const TRUSTED = "filter_FWD_trusted";
@@ -25,11 +28,12 @@ const TRUSTED = "filter_FWD_trusted";
 /** How long firewalld is left alone after it has refused. */
 const PAUSE_MS = 60_000;
 
-/** The firewalld of a host. */
+/** The firewalld of a host, as far as it concerns one link of the agent. */
 export class Firewalld {
   readonly #host: Pick<Host, "runFirewallCmd">;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #onDone: () => void;
+  readonly #link: string;
   #isBusy = false;
   #refusedAtMs = -Infinity;
 
@@ -37,8 +41,10 @@ export class Firewalld {
   constructor(
     host: Pick<Host, "runFirewallCmd">,
     clock: Pick<Clock, "monotonicMs">,
+    link: string,
     onDone: () => void,
   ) {
+    this.#link = link;
     this.#host = host;
     this.#clock = clock;
     this.#onDone = onDone;
@@ -55,14 +61,14 @@ export class Firewalld {
     if (!hasNftTable(connection, FIREWALLD)) return null;
     const has = (...names: readonly string[]) =>
       connection.dump(dumpRulesWith(FIREWALLD, names)).length > 0;
-    if (aim === "open") return has(HOST_LINK) ? null : "trust";
-    return has(HOST_LINK, TRUSTED) ? "forget" : null;
+    if (aim === "open") return has(this.#link) ? null : "trust";
+    return has(this.#link, TRUSTED) ? "forget" : null;
   }
 
   /** Begins to ask. The answer may take seconds, so nothing waits for it. */
   start(change: FirewalldChange): void {
     this.#isBusy = true;
-    void this.#host.runFirewallCmd(...FIREWALLD_CHANGES[change]).then((isDone) => {
+    void this.#host.runFirewallCmd(...argumentsOf(change, this.#link)).then((isDone) => {
       this.#isBusy = false;
       if (isDone) this.#onDone();
       else this.#refusedAtMs = this.#clock.monotonicMs();

@@ -1,6 +1,6 @@
 /**
  * Chains of other programs that drop what the host forwards: those of Docker, ufw or an administrator. A packet that our
- * own table accepts still has to pass them. So a chain that drops by default gets rules that accept the gateway's packets.
+ * own table accepts still has to pass them. So a chain that drops by default gets rules that accept the packets of the agent's links.
  */
 import type { Clock } from "../../base/mod.ts";
 import {
@@ -14,12 +14,13 @@ import {
   insertForwardRule,
   type InstalledForwardRule,
   NetlinkError,
+  type NftTableId,
   type Request,
 } from "../../lib/netlink/mod.ts";
 import type { Host } from "../access/mod.ts";
 import { FIREWALLD, Firewalld } from "./firewalld.ts";
 import { HOST_LINK } from "./names.ts";
-import { COUNTERS, TABLE } from "./tables.ts";
+import { type CounterPair, COUNTERS, TABLE } from "./tables.ts";
 
 /** Begins the names of all tables that the agent has in the host's namespace. */
 const OWN_TABLES = "agent_";
@@ -33,8 +34,50 @@ export interface ForeignChange {
 
 /** A chain of a different program. */
 interface ForeignChain extends ForwardChain {
-  /** Those of its rules that accept the gateway's packets. */
+  readonly wish: FirewallWish;
+  /** Those of its rules that accept the agent's packets. */
   readonly accepting: readonly InstalledForwardRule[];
+}
+
+/** What the chains at one hook should accept. */
+export interface FirewallWish {
+  readonly hook: "input" | "forward";
+  /** Where in a chain new rules go. */
+  readonly place: "first" | "last";
+  /** All rules that may be there from the agent. */
+  readonly known: readonly ForwardRule[];
+  /** Those of them that a chain needs if it drops by default. */
+  readonly wanted: readonly ForwardRule[];
+}
+
+/** The connections that are watched. */
+export interface WatchedConnections {
+  /** The agent's table that counts them. */
+  readonly table: NftTableId;
+  readonly counters: readonly CounterPair[];
+  /** The alarm. `culprits` names the chains that may have dropped them. */
+  describe(culprits: string, among: { readonly isFirewalld: boolean }): string;
+}
+
+const OF_GATEWAY: WatchedConnections = {
+  table: TABLE,
+  counters: [COUNTERS],
+  describe(culprits, { isFirewalld }) {
+    const remedy = isFirewalld
+      ? `run: firewall-cmd --permanent --zone=trusted --add-interface=${HOST_LINK} && firewall-cmd --reload`
+      : `let ${culprits} accept what comes from ${HOST_LINK} and what goes there`;
+    return `this host's firewall drops connections between workloads and the outside: ${remedy}`;
+  },
+};
+
+/**
+ * Our own table decides what may go to the gateway. From there, only the ways to other hosts are opened.
+ *
+ * @param aim `open`: the gateway's packets should pass; `close`: there is no gateway
+ */
+export function gatewayWish(waysOut: readonly string[], aim: "open" | "close"): FirewallWish {
+  const known = [{ to: HOST_LINK }, ...waysOut.map((name) => ({ from: HOST_LINK, to: name }))];
+  return { hook: "forward", place: "first", known, wanted: aim === "open" ? known : [] };
 }
 
 /** How long dropped connections are remembered after the last one. */
@@ -42,9 +85,11 @@ const REMEMBERED_MS = 60_000;
 
 /** The firewalls of other programs on a host. */
 export class Firewalls {
-  readonly firewalld: Firewalld;
+  /** By the name of the link. */
+  readonly #firewalld = new Map<string, Firewalld>();
+  readonly #watched: WatchedConnections;
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #host: Pick<Host, "readHostNetFile">;
+  readonly #host: Pick<Host, "readHostNetFile" | "runFirewallCmd">;
   /** Tables that only their owner may change. */
   readonly #closedTables = new Set<string>();
   /** Number of dropped connections at the last reading. */
@@ -57,42 +102,47 @@ export class Firewalls {
   constructor(
     clock: Pick<Clock, "monotonicMs">,
     host: Pick<Host, "readHostNetFile" | "runFirewallCmd">,
+    watched: WatchedConnections = OF_GATEWAY,
   ) {
     this.#clock = clock;
     this.#host = host;
-    this.firewalld = new Firewalld(host, clock, () => this.#isMended = true);
+    this.#watched = watched;
+  }
+
+  /** firewalld, for questions about this link. */
+  firewalldFor(link: string): Firewalld {
+    const firewalld = this.#firewalld.get(link) ??
+      new Firewalld(this.#host, this.#clock, link, () => this.#isMended = true);
+    this.#firewalld.set(link, firewalld);
+    return firewalld;
   }
 
   /** Says whose rules have dropped connections within the last minute, and what to do; null: there were none. */
   get alarm(): string | null {
-    return this.#areDropsRecent && !this.firewalld.isBusy ? this.#alarm : null;
+    const isBusy = this.#firewalld.values().some((one) => one.isBusy);
+    return this.#areDropsRecent && !isBusy ? this.#alarm : null;
   }
 
-  /**
-   * Reads the chains, and finds what to change in them.
-   *
-   * @param waysOut interfaces that lead to other hosts
-   * @param aim `open`: the gateway's packets should pass; `close`: there is no gateway
-   */
-  look(
-    connection: Connection,
-    waysOut: readonly string[],
-    aim: "open" | "close",
-  ): readonly ForeignChange[] {
-    // Our own table decides what may go to the gateway. From there, only the ways to other hosts are opened.
-    const rules = [{ to: HOST_LINK }, ...waysOut.map((name) => ({ from: HOST_LINK, to: name }))];
-    const chains = connection.dump(dumpForwardChains())
-      .filter(({ table }) => !table.name.startsWith(OWN_TABLES))
-      .map((chain) => ({ ...chain, accepting: connection.dump(dumpForwardRules(chain, rules)) }));
+  /** Reads the chains, and finds what to change in them. */
+  look(connection: Connection, wishes: readonly FirewallWish[]): readonly ForeignChange[] {
+    const chains = wishes.flatMap((wish) =>
+      connection.dump(dumpForwardChains(wish.hook))
+        .filter(({ table }) => !table.name.startsWith(OWN_TABLES))
+        .map((chain) => (
+          { ...chain, wish, accepting: connection.dump(dumpForwardRules(chain, wish.known)) }
+        ))
+    );
     const changes = chains
       // While firewalld reloads, it has one more table.
       .filter(({ table: { name } }) =>
         !name.startsWith(FIREWALLD.name) && !this.#closedTables.has(name)
       )
-      .map((chain) => planChain(chain, aim === "open" && chain.drops ? rules : []))
+      .map(planChain)
       .filter(({ requests }) => requests.length > 0);
     const isLegacy = /^filter$/m.test(this.#host.readHostNetFile("ip_tables_names") ?? "");
-    this.#alarm = changes.length === 0 ? describeDrops(chains, isLegacy) : null;
+    this.#alarm = changes.length === 0
+      ? describeDrops(this.#watched, chains, isLegacy ? wishes : [])
+      : null;
     return changes;
   }
 
@@ -111,12 +161,13 @@ export class Firewalls {
 
   /** Reads the counters of our table. @returns whether connections were dropped since then @throws {NetlinkError} */
   count(connection: Connection): boolean {
-    const read = (chain: string) =>
-      connection.dump(dumpNftCounters(TABLE, chain)).flat()
+    const { table, counters } = this.#watched;
+    const read = (when: keyof CounterPair) =>
+      counters.flatMap((pair) => connection.dump(dumpNftCounters(table, pair[when])).flat())
         .reduce((sum, { packets }) => sum + packets, 0n);
     // In this order, a packet that comes in between counts as passed.
-    const arrived = read(COUNTERS.before);
-    const dropped = arrived - read(COUNTERS.after);
+    const arrived = read("before");
+    const dropped = arrived - read("after");
     const isNew = dropped > this.#dropped;
     // A table that was made again counts from zero.
     this.#dropped = dropped;
@@ -131,28 +182,37 @@ export class Firewalls {
   }
 }
 
-function planChain(chain: ForeignChain, wanted: readonly ForwardRule[]): ForeignChange {
+function planChain(chain: ForeignChain): ForeignChange {
+  const wanted = chain.drops ? chain.wish.wanted : [];
   const isIn = (rules: readonly ForwardRule[], { from, to }: ForwardRule) =>
     rules.some((rule) => rule.from === from && rule.to === to);
   const requests = [
     ...chain.accepting.filter((rule) => !isIn(wanted, rule))
       .map((rule) => deleteForwardRule(chain, rule)),
     ...wanted.filter((rule) => !isIn(chain.accepting, rule))
-      .map((rule) => insertForwardRule(chain, rule)),
+      .map((rule) => insertForwardRule(chain, rule, chain.wish.place)),
   ];
   return { table: chain.table.name, requests };
 }
 
-/** Says which chains may have dropped connections, and what to do. Those with our rules have not. */
-function describeDrops(chains: readonly ForeignChain[], isLegacy: boolean): string {
-  const others = chains.filter(({ accepting }) => accepting.length === 0);
-  const names = others.map(({ table, name }) =>
-    `chain ${name} of table ${table.family} ${table.name}`
+/**
+ * Says which chains may have dropped connections, and what to do. Those that begin with our rules have not.
+ *
+ * @param ofLegacy the wishes that iptables-legacy may stand against
+ */
+function describeDrops(
+  watched: WatchedConnections,
+  chains: readonly ForeignChain[],
+  ofLegacy: readonly FirewallWish[],
+): string {
+  const others = chains.filter(({ accepting, wish }) =>
+    accepting.length === 0 || wish.place === "last"
   );
-  if (isLegacy) names.push("chain FORWARD of iptables-legacy");
-  const found = names.length > 0 ? names.join(" or ") : "the rules of a different program";
-  const remedy = others.some(({ table }) => table.name === FIREWALLD.name)
-    ? `run: firewall-cmd --permanent --zone=trusted --add-interface=${HOST_LINK} && firewall-cmd --reload`
-    : `let ${found} accept what comes from ${HOST_LINK} and what goes there`;
-  return `this host's firewall drops connections between workloads and the outside: ${remedy}`;
+  const names = [
+    ...others.map(({ table, name }) => `chain ${name} of table ${table.family} ${table.name}`),
+    ...ofLegacy.map(({ hook }) => `chain ${hook.toUpperCase()} of iptables-legacy`),
+  ];
+  const culprits = names.length > 0 ? names.join(" or ") : "the rules of a different program";
+  const isFirewalld = others.some(({ table }) => table.name === FIREWALLD.name);
+  return watched.describe(culprits, { isFirewalld });
 }

@@ -16,6 +16,7 @@ import {
   type Neighbour,
   type NftKey,
   type NftSetId,
+  type NftTableId,
   type Request,
   type Route,
   RT_TABLE_MAIN,
@@ -107,6 +108,8 @@ export interface FoundGateway {
   readonly ended: { readonly gateway: readonly EndedFlows[]; readonly host: readonly EndedFlows[] };
   /** Names of the host's interfaces that forward packets only for the gateway, or will. */
   readonly opened: readonly string[];
+  /** Those that also forward for the host's links on networks. Absent: none. */
+  readonly shared?: readonly string[];
 }
 
 /** A namespace that does not exist yet. */
@@ -177,11 +180,24 @@ export function readSealedPorts(connection: Connection): readonly number[] {
 }
 
 /** The elements of a set of our table; null when there is no such set. */
-export function readElements(connection: Connection, set: NftSetId): readonly NftKey[] | null {
+export function readElements(
+  connection: Connection,
+  set: NftSetId,
+  table: NftTableId = TABLE,
+): readonly NftKey[] | null {
   try {
-    return connection.dump(dumpNftElements(TABLE, set)).flat().map(({ key }) => key);
+    return connection.dump(dumpNftElements(table, set)).flat().map(({ key }) => key);
   } catch (error) {
     if (isLack(error)) return null;
     throw error;
   }
+}
+
+/** The names in a set of interfaces; null when there is no such set. */
+export function readNames(
+  connection: Connection,
+  table: NftTableId,
+  set: NftSetId,
+): readonly string[] | null {
+  return readElements(connection, set, table)?.map(([name]) => `${name}`) ?? null;
 }

@@ -8,7 +8,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { Host, KeptTables, Namespace } from "../access/mod.ts";
 import { type DesiredGateway, isNeeded, type TunnelWay } from "./desired.ts";
-import type { Firewalls } from "./firewalls.ts";
+import { type Firewalls, gatewayWish } from "./firewalls.ts";
 import { findEnded } from "./flows.ts";
 import {
   type FoundGateway,
@@ -16,19 +16,19 @@ import {
   type FoundPeer,
   NO_TUNNELS,
   NOTHING,
-  readElements,
   readGateway,
   readHost,
+  readNames,
   readTunnels,
   readWorkload,
   type Settled,
 } from "./found.ts";
-import { isTunnel } from "./names.ts";
+import { HOST_LINK, isTunnel } from "./names.ts";
 import type { OpenPlace, Places } from "./places.ts";
 import { hasOtherWayOut } from "./plan_workload_routes.ts";
 import { forwardingOf, GATEWAY_SETTING_NAMES, HOST_SETTING_NAMES } from "./settings.ts";
 import type { SettledWorkloads } from "./settled_workloads.ts";
-import { gatewayTable, hostTable, OPENED, TABLE } from "./tables.ts";
+import { gatewayTable, HOST_LINK_TABLE, hostTable, OPENED, TABLE } from "./tables.ts";
 import { findDefaultLink, findWaysOut, interfacesToOpen } from "./ways_out.ts";
 
 /** What {@linkcode look} works with. */
@@ -65,17 +65,15 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
   }
   const ofHost = readHostWithSettings(host, places.host);
   const rules = places.rulesAt("host");
-  const known = readElements(rules, OPENED);
-  const opened = interfacesToOpen(
-    ofHost,
-    known === null ? null : new Set(known.map(([name]) => `${name}`)),
-  );
+  const known = readNames(rules, TABLE, OPENED);
+  const shared = readNames(rules, HOST_LINK_TABLE, OPENED) ?? [];
+  const opened = interfacesToOpen(ofHost, known && new Set(known), shared);
   const aim = needed ? "open" : "close";
   const waysOut = findWaysOut(ofHost, findDefaultLink(places.host.connection));
   const withOtherWayOut = workloads.map(({ id }) => id).filter((id) =>
     settled.workloads.get(id)?.hasOtherWayOut ?? hasOtherWayOut(peers.get(id) ?? NOTHING)
   );
-  const wantedOfHost = hostTable(ports, opened);
+  const wantedOfHost = hostTable(ports, opened, desired.routedLinks);
   const hostChanges = needed ? places.tablesAt("host").plan(wantedOfHost) : [];
   return {
     ...readOwn(host, gateway, desired, settled),
@@ -85,6 +83,7 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
     workloads: peers,
     settled: settled.workloads,
     opened,
+    shared,
     ended: findEnded(desired, {
       gateway: gateway === null ? null : places.rulesAt("gateway"),
       wasHostDamaged: hostChanges.length > 0 && findNftDifference(rules, wantedOfHost) !== null,
@@ -99,8 +98,8 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
         host: hostChanges,
       }
       : { gateway: [], host: places.tablesAt("host").planDeletion(TABLE) },
-    firewalld: firewalls.firewalld.look(rules, aim),
-    foreignRules: firewalls.look(rules, waysOut, aim),
+    firewalld: firewalls.firewalldFor(HOST_LINK).look(rules, aim),
+    foreignRules: firewalls.look(rules, [gatewayWish(waysOut, aim)]),
   };
 }
 

@@ -36,7 +36,14 @@ export type {
   TunnelWay,
   WorkloadPort,
 } from "./desired.ts";
-export { GATEWAY, TUNNEL_VNI } from "./names.ts";
+export { FIREWALLD, formatFirewalldChange } from "./firewalld.ts";
+export { Firewalls, type FirewallWish } from "./firewalls.ts";
+export { readHost, readNames } from "./found.ts";
+export { GATEWAY, HOST_LINK, LINK_LOCAL, TUNNEL_VNI } from "./names.ts";
+export { PROTOCOLS } from "./port_maps.ts";
+export { forwardingOf, IP_FORWARD, type Setting } from "./settings.ts";
+export { countingChains, HOST_LINK_TABLE, OPENED, TABLE as GATEWAY_TABLE } from "./tables.ts";
+export { findDefaultLink, findWaysOut, interfacesToOpen } from "./ways_out.ts";
 export {
   type GatewayProblem,
   type GatewayReport,

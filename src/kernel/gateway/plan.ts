@@ -96,7 +96,8 @@ export function planGateway(desired: DesiredGateway, found: FoundGateway): Gatew
 
 /** Ends the gateway: the host's part first, so that no interface forwards without the host's rules. */
 export function planRemoval(found: FoundGateway): GatewayPlan {
-  const { gateway, host, opened } = found;
+  const { gateway, host, shared = [] } = found;
+  const opened = found.opened.filter((name) => !shared.includes(name));
   const link = host.links.get(LINK_INDEX);
   const common: readonly Step[] = [
     ...planUnprotected(found),

@@ -1,7 +1,7 @@
 import type { Id, IpAddress } from "../../base/mod.ts";
 import type { NewLink, Request } from "../../lib/netlink/mod.ts";
-import { FIREWALLD_CHANGES, type FirewalldChange } from "./firewalld.ts";
-import { GATEWAY } from "./names.ts";
+import { type FirewalldChange, formatFirewalldChange } from "./firewalld.ts";
+import { GATEWAY, HOST_LINK } from "./names.ts";
 
 /** Where something is changed: in the gateway's namespace, in the host's, or in that of a workload. */
 export type StepPlace = "gateway" | "host" | Id;
@@ -83,7 +83,7 @@ export function formatStep(step: Step): readonly string[] {
     case "foreign-rules":
       return step.requests.map((request) => `host: ${request.describe()}`);
     case "firewalld":
-      return [`host: firewall-cmd ${FIREWALLD_CHANGES[step.change].join(" ")}`];
+      return [`host: ${formatFirewalldChange(step.change, HOST_LINK)}`];
     case "end-flows": {
       if ("ports" in step.flows) {
         return [`${formatPlace(step.place)}: end UDP flows that began without a rule`];

@@ -91,10 +91,13 @@ import { tunnelRules } from "./rules/tunnel_rules.ts";
 /** Both tables have this name, each in its namespace. */
 export const TABLE = { family: "ip", name: "agent_gateway" } as const;
 
+/** The table of the host's own interfaces on networks. It has a set {@linkcode OPENED}, too. */
+export const HOST_LINK_TABLE = { family: "ip", name: "agent_host" } as const;
+
 /** The chains that count new connections between workloads and the outside. */
 export const COUNTERS = { before: "before_others", after: "after_others" } as const;
 
-/** Names of the interfaces that forward packets only because of the gateway. */
+/** Names of the interfaces that forward packets only because of the agent. */
 export const OPENED: NftSetId = { name: "opened", key: ["ifname"] };
 
 /** `NF_IP_PRI_NAT_DST`, `NF_IP_PRI_FILTER`, `NF_IP_PRI_NAT_SRC`. */
@@ -202,7 +205,11 @@ export function gatewayTable(
 }
 
 /** The table in the host's namespace. `opened`: names of interfaces that forward only for the gateway. */
-export function hostTable(ports: readonly HostPort[], opened: readonly string[]): NftTable {
+export function hostTable(
+  ports: readonly HostPort[],
+  opened: readonly string[],
+  routedLinks: readonly string[] = [],
+): NftTable {
   const fromGateway = { field: iifname, is: HOST_LINK };
   const toGateway = { field: oifname, is: HOST_LINK };
   const dnat = { dnat: { address: UPLINK_ADDRESS } };
@@ -278,11 +285,13 @@ export function hostTable(ports: readonly HostPort[], opened: readonly string[])
           // A gateway whose rules were flushed translates nothing.
           [fromGateway, { field: ipSaddr, isNot: UPLINK_ADDRESS }, "drop"],
           [fromGateway, "accept"],
+          ...routedLinks.flatMap((
+            is,
+          ): NftRule[] => [[{ field: iifname, is }, "accept"], [{ field: oifname, is }, "accept"]]),
           [{ fields: [iifname], in: OPENED.name }, "drop"],
         ],
       },
-      countingChain(COUNTERS.before, BEFORE_OTHERS),
-      countingChain(COUNTERS.after, -BEFORE_OTHERS),
+      ...countingChains("forward", COUNTERS, [[fromGateway], [toGateway]]),
     ],
   };
 }
@@ -290,12 +299,22 @@ export function hostTable(ports: readonly HostPort[], opened: readonly string[])
 /** Before this priority and after its opposite, other programs have no filters. */
 const BEFORE_OTHERS = -200;
 
-function countingChain(name: string, priority: number): NftChain {
+/** Names of two chains that count the same connections, before and after other programs' filters. */
+export interface CounterPair {
+  readonly before: string;
+  readonly after: string;
+}
+
+/** The chains that count new connections which have one of these matches. */
+export function countingChains(
+  hook: "input" | "forward",
+  { before, after }: CounterPair,
+  matches: readonly NftRule[],
+): readonly NftChain[] {
   const isNew = { field: packetField.ctState, hasAnyOf: conntrackState.new };
-  const rules = [iifname, oifname].map((field): NftRule => [
-    { field, is: HOST_LINK },
-    isNew,
-    "counter",
-  ]);
-  return { name, hook: "forward", priority, rules };
+  const rules = matches.map((match): NftRule => [...match, isNew, "counter"]);
+  return [
+    { name: before, hook, priority: BEFORE_OTHERS, rules },
+    { name: after, hook, priority: -BEFORE_OTHERS, rules },
+  ];
 }

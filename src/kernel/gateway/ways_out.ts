@@ -1,5 +1,6 @@
 import { IpAddress } from "../../base/mod.ts";
 import { type Connection, getRoute, type Link, NetlinkError } from "../../lib/netlink/mod.ts";
+import { isHostLink } from "../access/mod.ts";
 import type { FoundNamespace } from "./found.ts";
 import { HOST_LINK, LINK_INDEX } from "./names.ts";
 import { forwardingOf, IP_FORWARD } from "./settings.ts";
@@ -33,24 +34,27 @@ export function findWaysOut(host: FoundNamespace, defaultLink: number | null): r
  *
  * @param known those that the kernel's rules name; null when there are no such rules: then all that forward do it for
  *   the gateway, if there is one
+ * @param shared those that forward only for the host's links on networks
  */
 export function interfacesToOpen(
   host: FoundNamespace,
   known: ReadonlySet<string> | null,
+  shared: readonly string[] = [],
 ): readonly string[] {
   const { links, settings } = host;
   if (settings.get(IP_FORWARD) === "1") return [];
   const hasGateway = links.get(LINK_INDEX)?.name === HOST_LINK;
   return usableLinks(host).map(({ name }) => name).filter((name) => {
     const isOurs = known === null ? hasGateway : known.has(name);
-    return isOurs || settings.get(forwardingOf(name)) === "0";
+    return isOurs || shared.includes(name) || settings.get(forwardingOf(name)) === "0";
   });
 }
 
-/** Links that are up and have an address which is valid beyond the link (scope 0). */
+/** Links that are up and have an address which is valid beyond the link (scope 0). Those on networks lead to no host. */
 function usableLinks({ links, addresses }: FoundNamespace): readonly Link[] {
   const usable = new Set(addresses.filter(({ scope }) => scope === 0).map(({ index }) => index));
-  return [...links.values()].filter(({ index, up, loopback }) =>
-    up && !loopback && index !== LINK_INDEX && usable.has(index)
+  return [...links.values()].filter((link) =>
+    link.up && !link.loopback && link.index !== LINK_INDEX && usable.has(link.index) &&
+    !isHostLink(link)
   );
 }

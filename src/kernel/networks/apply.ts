@@ -14,6 +14,7 @@ import {
 import type { Host, Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
+import { quietSettings } from "../host_links/plan_settings.ts";
 import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { routeRequests } from "./endpoint_routes.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
@@ -281,6 +282,13 @@ async function attach(
     if (isUnclaimed(target)) return makePort(context.hostNamespace);
     const done = inTarget(host, target, (inside, namespace) => {
       makePort(namespace);
+      if (target.kind === "host") {
+        const settings = quietSettings(interfaceName);
+        const known = host.readSysctls(namespace, settings.map(([name]) => name));
+        for (const [name, value] of settings) {
+          if (known.has(name)) host.writeSysctl(namespace, name, value);
+        }
+      }
       const { index } = inside.get(getLink(interfaceName));
       const address = IpAddress.parse(ip);
       throwIfRefused(inside.batch([

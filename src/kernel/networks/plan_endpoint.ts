@@ -60,7 +60,9 @@ export function planEndpoint(
   }
   const { workload } = target;
   const inside = port === null ? null : peerOf(port, workload);
-  if (port !== null && inside !== null) {
+  // The host's rules know its link by name, so one that was renamed is made again.
+  const isRenamed = endpoint.target.kind === "host" && inside?.name !== endpoint.interfaceName;
+  if (port !== null && inside !== null && !isRenamed) {
     return attached([
       ...planPort(endpoint, sandbox, port, bridge),
       ...planInterface(endpoint, workload, inside),
@@ -138,7 +140,7 @@ function planAttach(
     prefixLength,
     mtuBytes,
     nameServer,
-    ...(routes && { routes }),
+    ...(routes && endpoint.target.kind !== "host" && { routes }),
     ...(endpoint.isContainer && { isContainer: true }),
   };
 }
@@ -208,6 +210,8 @@ function planRoutes(
   workload: WorkloadNamespace,
   inside: Link,
 ): Operation[] {
+  // The host's depend on its other routes: see `host_links`.
+  if (target.kind === "host") return [];
   const changes = planRouteChanges(routes, workload.routes ?? [], inside.index);
   return changes === null
     ? []

@@ -1,5 +1,5 @@
 import type { Id, MacText } from "../../base/mod.ts";
-import type { ProjectedRoute, WorkloadTarget } from "../../model/mod.ts";
+import type { OpenPorts, ProjectedRoute, WorkloadTarget } from "../../model/mod.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
 
@@ -21,6 +21,8 @@ export interface Desired extends DesiredIpsec {
   readonly endpoints: readonly DesiredEndpoint[];
   /** For those of the endpoints that have a way out or published ports. */
   readonly gateway: DesiredGateway;
+  /** Those of the endpoints that are the host's own. Absent: none. */
+  readonly hostLinks?: readonly HostLink[];
   /** No packet with one of their addresses leaves the host. */
   readonly subnets: DesiredSubnets;
   /** The transit keys with the hosts of this site. Absent: no port of every host needs them. */
@@ -58,6 +60,8 @@ export interface DesiredSubnets {
   readonly prefixes: readonly string[];
   /** Underlay addresses of members that lie in them. */
   readonly memberAddresses: readonly string[];
+  /** Those of them that are LANs behind hosts. It is no fault if a host has a route of its own to one. Absent: none. */
+  readonly lans?: readonly string[];
 }
 
 /** A network on which this host has an endpoint. */
@@ -125,4 +129,39 @@ export interface DesiredRoute {
   readonly prefix: string;
   /** Address of the endpoint behind which it lies. */
   readonly via: string;
+}
+
+/** The host's own interface on a network. */
+export interface HostLink {
+  readonly endpointId: Id;
+  readonly networkId: Id;
+  /** Its name in the host's namespace. */
+  readonly name: string;
+  /** The host's address in the network. */
+  readonly ip: string;
+  readonly openPorts: readonly OpenPorts[];
+  /** The network's subnet, routes and pod range. */
+  readonly prefixes: readonly string[];
+  /** The routes by this link. */
+  readonly routes: readonly DesiredRoute[];
+  /** The prefixes that this host routes for the network. */
+  readonly lans: readonly HostLan[];
+  /** Null: the host is no node of Kubernetes on this network. */
+  readonly pods: HostPods | null;
+}
+
+/** A LAN behind this host. */
+export interface HostLan {
+  readonly prefix: string;
+  /** False: connections from the network get the host's address on the LAN. */
+  readonly keepsSource: boolean;
+}
+
+/** The pods on this host's bridge. */
+export interface HostPods {
+  /** This node's part of the pod range. */
+  readonly prefix: string;
+  readonly serviceRange: string;
+  /** Whether they may begin connections to the outside. */
+  readonly hasWayOut: boolean;
 }

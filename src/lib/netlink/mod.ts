@@ -143,6 +143,7 @@ export {
 } from "./nft/element.ts";
 export { dumpNftCounters, type NftCounter } from "./nft/counter.ts";
 export {
+  conntrackDirection,
   conntrackState,
   conntrackStatus,
   type NftField,

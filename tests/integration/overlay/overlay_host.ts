@@ -22,7 +22,9 @@ export class TestHost extends MachineHost {
   readonly #prefix: string;
 
   constructor(hostPath: string, prefix: string, watcher: Watcher) {
-    super(watcher, { open: openTarget });
+    super(watcher, {
+      open: (target) => target.kind === "host" ? openNamespace(hostPath) : openTarget(target),
+    });
     this.#hostPath = hostPath;
     this.#prefix = prefix;
   }
@@ -69,7 +71,7 @@ export class TestHost extends MachineHost {
   }
 }
 
-function openTarget(target: WorkloadTarget): NetworkNamespace | null {
+function openTarget(target: Exclude<WorkloadTarget, { kind: "host" }>): NetworkNamespace | null {
   if (target.kind === "handover") return null;
   if (target.kind === "path") return absentAsNull(() => openNamespace(target.path));
   if (!isRunning(target)) return null;

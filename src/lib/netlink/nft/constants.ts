@@ -116,6 +116,8 @@ export const NFTA_CMP_DATA = 3;
 export const NFT_CMP_EQ = 0;
 export const NFT_CMP_NEQ = 1;
 export const NFT_CMP_LT = 2;
+export const NFT_CMP_LTE = 3;
+export const NFT_CMP_GTE = 5;
 
 export const NFTA_BITWISE_SREG = 1;
 export const NFTA_BITWISE_DREG = 2;

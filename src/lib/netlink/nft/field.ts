@@ -23,7 +23,7 @@ export type NftField =
       readonly key: "IIF" | "IIFNAME" | "L4PROTO" | "MARK" | "NFPROTO" | "OIFNAME" | "SECPATH";
     }
     /** What conntrack knows about the packet's connection (`NFT_CT_…`). */
-    | { readonly from: "ct"; readonly key: "MARK" | "STATE" | "STATUS" }
+    | { readonly from: "ct"; readonly key: "DIRECTION" | "MARK" | "STATE" | "STATUS" }
     /** Metadata of the packet's route (`NFT_RT_…`). */
     | { readonly from: "rt"; readonly key: "XFRM" }
     /** What the routing tables say about the packet's destination (`NFT_FIB_RESULT_…`). */
@@ -51,7 +51,7 @@ const META_KEYS = {
   L4PROTO: 16,
   SECPATH: 25,
 } as const;
-const CT_KEYS = { STATE: 0, STATUS: 2, MARK: 3 } as const;
+const CT_KEYS = { STATE: 0, DIRECTION: 1, STATUS: 2, MARK: 3 } as const;
 const RT_KEYS = { XFRM: 4 } as const;
 
 /** Fields, named as `nft` writes them: `etherSaddr` is `ether saddr`. */
@@ -68,6 +68,8 @@ export const packetField = {
   ctMark: { type: "mark", from: "ct", key: "MARK" },
   /** One of the bits of {@linkcode conntrackState}. */
   ctState: { type: "ct_state", from: "ct", key: "STATE" },
+  /** One of {@linkcode conntrackDirection}. A packet without a connection has none, and the rule ends for it. */
+  ctDirection: { type: "ct_dir", from: "ct", key: "DIRECTION" },
   /** Bits of {@linkcode conntrackStatus}. */
   ctStatus: { type: "ct_status", from: "ct", key: "STATUS" },
   /** Type of the route to the packet's destination (`RTN_…`): `RTN_LOCAL` when it is an address of this host. */
@@ -117,6 +119,9 @@ export const conntrackState = {
   new: 8,
   untracked: 64,
 } as const;
+
+/** Values of `ctDirection` (`IP_CT_DIR_…`): whether the packet goes the way of the connection's first one. */
+export const conntrackDirection = { original: 0, reply: 1 } as const;
 
 /** Bits of `ctStatus` (`IPS_SRC_NAT`, `IPS_DST_NAT`): which addresses of the connection are translated. */
 export const conntrackStatus = { snat: 16, dnat: 32 } as const;

@@ -1,7 +1,7 @@
 import { encodeUtf8 } from "../../../base/mod.ts";
 import { AttributeReader } from "../attribute_reader.ts";
 import { AttributeWriter } from "../attribute_writer.ts";
-import { NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
+import { NLM_F_ACK, NLM_F_APPEND, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
 import { DecodeError } from "../errors.ts";
 import type { Dump, Request } from "../request.ts";
 import * as c from "./constants.ts";
@@ -17,7 +17,7 @@ import {
 } from "./nfgenmsg.ts";
 import { writeRule } from "./rule.ts";
 
-/** A chain, of any program, that filters the packets which the host forwards. */
+/** A chain, of any program, that filters the packets which the host forwards, or those which it receives. */
 export interface ForwardChain {
   /** Its table. */
   readonly table: NftTableId;
@@ -43,8 +43,8 @@ export interface InstalledForwardRule extends ForwardRule {
   readonly handle: bigint;
 }
 
-/** Asks for the chains of all tables that filter forwarded packets. */
-export function dumpForwardChains(): Dump<ForwardChain> {
+/** Asks for the chains of all tables that filter packets at a hook. */
+export function dumpForwardChains(at: keyof typeof HOOKS = "forward"): Dump<ForwardChain> {
   return {
     answer: "many",
     describe: () => "dump chains",
@@ -69,8 +69,8 @@ export function dumpForwardChains(): Dump<ForwardChain> {
           }
         }
       }
-      const isForward = chain.type === "filter" && chain.hook === NF_INET_FORWARD;
-      if (!isForward || family !== "ip" && family !== "inet") return null;
+      const isAsked = chain.type === "filter" && chain.hook === HOOKS[at];
+      if (!isAsked || family !== "ip" && family !== "inet") return null;
       const { name, priority, policy } = chain;
       const table = { family, name: chain.table };
       return { table, name, priority, drops: policy === c.NF_DROP };
@@ -79,18 +79,21 @@ export function dumpForwardChains(): Dump<ForwardChain> {
 }
 
 /** `enum nf_inet_hooks`. */
-const NF_INET_FORWARD = 2;
+const HOOKS = { input: 1, forward: 2 } as const;
 
 /**
- * Inserts a rule before all others of a chain, in the form in which `iptables -I FORWARD -i FROM -o TO -j ACCEPT` makes
+ * Inserts a rule before or after all others of a chain, in the form in which `iptables -I FORWARD -i FROM -o TO -j ACCEPT` makes
  * it. With rules in other forms, `iptables` can no longer list its own table.
  */
-export function insertForwardRule({ table, name }: ForwardChain, rule: ForwardRule): Request {
+export function insertForwardRule(
+  { table, name }: ForwardChain,
+  rule: ForwardRule,
+  place: "first" | "last" = "first",
+): Request {
   return {
     describe: () => `insert ${describeRule(rule)} into chain ${name} of ${describeTable(table)}`,
     type: c.NFT_MSG_NEWRULE,
-    // Without NLM_F_APPEND, the rule becomes the first one.
-    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE,
+    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | (place === "last" ? NLM_F_APPEND : 0),
     payload: new AttributeWriter(encodeNfgenmsg(table.family))
       .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, name)
       .raw(encodeExpressions(rule)).finish(),

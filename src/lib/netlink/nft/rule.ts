@@ -23,6 +23,8 @@ export type NftStatement =
   | { readonly field: NftField; readonly isNot: NftValue | Cidr }
   /** The field has a smaller value. */
   | { readonly field: NftField; readonly below: NftValue }
+  /** The field has one of these values, or one between them. Only for fields in network byte order. */
+  | { readonly field: NftField; readonly within: readonly [NftValue, NftValue] }
   /** The field has at least one of these bits. */
   | { readonly field: NftField; readonly hasAnyOf: number }
   /** The fields, side by side, are an element of this set. */
@@ -98,6 +100,10 @@ function writeMatch(
   if ("hasAnyOf" in statement) {
     writeMask(writer, encodeValue(field.type, statement.hasAnyOf));
     writeComparison(writer, c.NFT_CMP_NEQ, encodeValue(field.type, 0));
+  } else if ("within" in statement) {
+    const [first, last] = statement.within;
+    writeComparison(writer, c.NFT_CMP_GTE, encodeValue(field.type, first));
+    writeComparison(writer, c.NFT_CMP_LTE, encodeValue(field.type, last));
   } else if ("below" in statement) {
     writeComparison(writer, c.NFT_CMP_LT, encodeValue(field.type, statement.below));
   } else {

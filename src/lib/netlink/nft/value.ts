@@ -6,6 +6,7 @@ import { DecodeError } from "../errors.ts";
 /** Type of a value, by the names that `nft` has for types. */
 export type NftType =
   | "boolean"
+  | "ct_dir"
   | "ct_state"
   | "ct_status"
   | "ether_addr"
@@ -35,6 +36,7 @@ export type NftKey = readonly NftValue[];
 /** `id` is the number that `nft` has for the type. The kernel stores it for `nft list` but does not use it. */
 const TYPES: Readonly<Record<NftType, { readonly id: number; readonly bytes: number }>> = {
   boolean: { id: 39, bytes: 1 },
+  ct_dir: { id: 27, bytes: 1 },
   ct_state: { id: 26, bytes: 4 },
   ct_status: { id: 28, bytes: 4 },
   ether_addr: { id: 9, bytes: 6 },

@@ -1,0 +1,60 @@
+import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { POD_BRIDGE } from "../names.ts";
+import type { DesiredEndpoint, HostLink, HostPods } from "../round/desired.ts";
+
+/** Whether packets pass through the host to or from this link. */
+export function forwards({ lans, pods }: HostLink): boolean {
+  return lans.length > 0 || pods !== null;
+}
+
+/** Names of the links, and of the pods' bridge. */
+export function guardedNames(links: readonly HostLink[]): readonly string[] {
+  return links.flatMap(({ name, pods }) => pods === null ? [name] : [name, POD_BRIDGE]);
+}
+
+/** The links of those endpoints that are the host's own. Pure. */
+export function buildHostLinks(
+  { networks }: Projection,
+  endpoints: readonly DesiredEndpoint[],
+): readonly HostLink[] {
+  return endpoints.flatMap((endpoint): HostLink[] => {
+    const { id, networkId, target, interfaceName, ip, routes = [], behind = [] } = endpoint;
+    if (target.kind !== "host" || interfaceName === null) return [];
+    const network = networks.find((one) => one.id === networkId);
+    if (network === undefined) return [];
+    const pods = target.hasPods ? buildPods(endpoint, network) : null;
+    // The host looks for a route before kube-proxy translates. What is not translated ends at the name server.
+    const toServices = pods === null
+      ? []
+      : [{ prefix: pods.serviceRange, via: endpoint.nameServer.ip }];
+    return [{
+      endpointId: id,
+      networkId,
+      name: interfaceName,
+      ip,
+      openPorts: target.openPorts,
+      prefixes: prefixesOf(network),
+      routes: [...routes, ...toServices],
+      lans: behind.filter(({ isPods }) => !isPods)
+        .map(({ prefix, keepsSource = false }) => ({ prefix, keepsSource })),
+      pods,
+    }];
+  });
+}
+
+function buildPods(
+  { behind = [] }: DesiredEndpoint,
+  { kubernetes, internal }: ProjectedNetwork,
+): HostPods | null {
+  const prefix = behind.find(({ isPods }) => isPods)?.prefix;
+  if (prefix === undefined || kubernetes === undefined) return null;
+  return { prefix, serviceRange: kubernetes.serviceRange, hasWayOut: !internal };
+}
+
+function prefixesOf({ subnet, routes = [], kubernetes }: ProjectedNetwork): readonly string[] {
+  return [
+    subnet,
+    ...routes.filter(({ isPods }) => !isPods).map(({ prefix }) => prefix),
+    ...(kubernetes === undefined ? [] : [kubernetes.podRange]),
+  ];
+}

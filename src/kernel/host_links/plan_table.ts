@@ -1,0 +1,205 @@
+/**
+ * The guard of the host's own interfaces. For a link without LANs and pods, `nft` shows:
+ *
+ * ```
+ * table ip agent_host {
+ *   set fenced { type ipv4_addr; flags interval }    # the subnets and routes of the links' networks
+ *   chain arriving { type filter hook prerouting priority raw
+ *     iifname "ag-shop" accept                       # port security has checked the source
+ *     iifname "lo" accept
+ *     ip saddr @fenced drop
+ *     ip daddr @fenced drop }
+ *   chain input { type filter hook input priority -210
+ *     iifname "ag-shop" jump from_ag-shop }
+ *   chain from_ag-shop {
+ *     ct direction reply accept
+ *     ct state related accept
+ *     ip daddr != 10.64.0.2 reject                   # the kernel takes any address of the host on any link
+ *     udp dport @vxlan drop
+ *     icmp type echo-request accept
+ *     tcp dport 5432 accept
+ *     reject }
+ *   chain forward { type filter hook forward priority -230
+ *     iifname "ag-shop" reject
+ *     oifname "ag-shop" reject }
+ * }
+ * ```
+ *
+ * `plan_forwarding.ts` adds to it. What leaves the host is checked by `filters/subnet_guard.ts`.
+ */
+import { Cidr, IpAddress } from "../../base/mod.ts";
+import {
+  conntrackDirection,
+  conntrackState,
+  type NftChain,
+  type NftRule,
+  type NftSet,
+  type NftSetId,
+  type NftTable,
+  packetField,
+  prefixSet,
+} from "../../lib/netlink/mod.ts";
+import type { OpenPorts } from "../../model/mod.ts";
+import type { SubnetGuard } from "../filters/subnet_guard.ts";
+import { countingChains, HOST_LINK_TABLE, LINK_LOCAL, OPENED, PROTOCOLS } from "../gateway/mod.ts";
+import { POD_BRIDGE } from "../names.ts";
+import type { HostLink } from "../round/desired.ts";
+import { guardedNames } from "./desired.ts";
+import { planForwarding } from "./plan_forwarding.ts";
+import { planFence, planLanWays } from "./plan_ways.ts";
+import { from, REFUSE, to, TO_VXLAN, VXLAN_PORTS } from "./statements.ts";
+
+/** What the table depends on. */
+export interface HostLinkFacts {
+  /** Not empty. */
+  readonly links: readonly HostLink[];
+  readonly guard: SubnetGuard;
+  /** UDP ports at which hosts trust a packet for its source address. */
+  readonly vxlanPorts: readonly number[];
+  /** Interfaces that forward only for the agent. */
+  readonly opened: readonly string[];
+}
+
+/** The interfaces that the table guards. No rule uses the set: it tells a later agent what to take out of other firewalls. */
+export const GUARDED: NftSetId = { name: "guarded", key: ["ifname"] };
+
+/** The chains that count new connections before and after other programs' filters. */
+export const COUNTERS = {
+  input: { before: "input_before_others", after: "input_after_others" },
+  forward: { before: "forward_before_others", after: "forward_after_others" },
+} as const;
+
+/** `raw` is before conntrack, so a forged packet touches no connection. The others are before all that count. */
+const PRIORITY = { raw: -300, input: -210, forward: -230, afterSrcnat: 101 } as const;
+
+const FENCED = "fenced";
+const IPPROTO_ICMP = 1;
+const ICMP_ECHO = 8;
+const LOOPBACK = Cidr.parse("127.0.0.0/8");
+
+const { ctDirection, ctState, icmpType, ipDaddr, ipSaddr, l4proto, thDport } = packetField;
+
+/** By direction and not by state: a port that is closed again ends its connections. */
+const ANSWERS: readonly NftRule[] = [
+  [{ field: ctDirection, is: conntrackDirection.reply }, "accept"],
+  [{ field: ctState, hasAnyOf: conntrackState.related }, "accept"],
+];
+
+/** The table for these links. Pure. */
+export function planHostTable(facts: HostLinkFacts): NftTable {
+  const { links, guard, vxlanPorts, opened } = facts;
+  const { forward, translations, chains } = planForwarding(links, guard.own);
+  const plainSet = (set: NftSetId, values: readonly (string | number)[]): NftSet => (
+    { ...set, counting: false, elements: values.map((value) => [value]) }
+  );
+  const postrouting: NftChain = {
+    name: "postrouting",
+    type: "nat",
+    hook: "postrouting",
+    priority: PRIORITY.afterSrcnat,
+    rules: translations,
+  };
+  return {
+    ...HOST_LINK_TABLE,
+    sets: [
+      prefixSet(FENCED, planFence(links, guard)),
+      plainSet(VXLAN_PORTS, vxlanPorts),
+      plainSet(GUARDED, guardedNames(links)),
+      plainSet(OPENED, opened),
+    ],
+    chains: [
+      { name: "arriving", hook: "prerouting", priority: PRIORITY.raw, rules: arriving(facts) },
+      ...inputChains(links),
+      { name: "forward", hook: "forward", priority: PRIORITY.forward, rules: forward },
+      ...chains,
+      // A host that only has links needs no kernel with NAT.
+      ...(translations.length === 0 ? [] : [postrouting]),
+      ...counters(links),
+    ],
+  };
+}
+
+function arriving({ links, guard }: HostLinkFacts): readonly NftRule[] {
+  const ofPods = links.flatMap(({ pods }): NftRule[] =>
+    pods === null ? [] : [
+      [from(POD_BRIDGE), { field: ipSaddr, is: Cidr.parse(pods.prefix) }, "accept"],
+      [from(POD_BRIDGE), "drop"],
+    ]
+  );
+  // A LAN reaches what lies on the network, but not the host's own address there, and no Service.
+  const ofLans = links.flatMap((link) =>
+    planLanWays(link, guard.own).flatMap(({ prefix, interfaceName }) =>
+      link.prefixes.map((inside): NftRule => [
+        from(interfaceName),
+        { field: ipSaddr, is: prefix },
+        { field: ipDaddr, is: Cidr.parse(inside) },
+        { field: ipDaddr, isNot: IpAddress.parse(link.ip) },
+        "accept",
+      ])
+    )
+  );
+  return [
+    ...links.map(({ name }): NftRule => [from(name), "accept"]),
+    ...ofPods,
+    [from("lo"), "accept"],
+    ...ofLans,
+    [{ fields: [ipSaddr], in: FENCED }, "drop"],
+    [{ fields: [ipDaddr], in: FENCED }, "drop"],
+  ];
+}
+
+function inputChains(links: readonly HostLink[]): readonly NftChain[] {
+  const chainOf = (name: string) => `from_${name}`;
+  const rules = guardedNames(links).map((name): NftRule => [from(name), { jump: chainOf(name) }]);
+  return [
+    { name: "input", hook: "input", priority: PRIORITY.input, rules },
+    ...links.flatMap((link): NftChain[] => [
+      { name: chainOf(link.name), rules: fromLink(link) },
+      ...(link.pods === null ? [] : [{ name: chainOf(POD_BRIDGE), rules: fromPods(link, links) }]),
+    ]),
+  ];
+}
+
+function fromLink({ ip, openPorts }: HostLink): readonly NftRule[] {
+  return [
+    ...ANSWERS,
+    [{ field: ipDaddr, isNot: IpAddress.parse(ip) }, REFUSE],
+    [...TO_VXLAN, "drop"],
+    [{ field: l4proto, is: IPPROTO_ICMP }, { field: icmpType, is: ICMP_ECHO }, "accept"],
+    ...openPorts.map((ports): NftRule => [...toPorts(ports), "accept"]),
+    [{ reject: "port-unreachable" }],
+  ];
+}
+
+/** Kubernetes expects pods to reach every port of their node. */
+function fromPods(own: HostLink, links: readonly HostLink[]): readonly NftRule[] {
+  const others = links.filter((link) => link !== own).map(({ ip }) => IpAddress.parse(ip));
+  return [
+    ...ANSWERS,
+    [...TO_VXLAN, "drop"],
+    // kube-proxy may set `route_localnet`.
+    ...[LINK_LOCAL, LOOPBACK, ...others].map((is): NftRule => [{ field: ipDaddr, is }, REFUSE]),
+  ];
+}
+
+function toPorts({ protocol, first, last }: OpenPorts): NftRule {
+  return [
+    { field: l4proto, is: PROTOCOLS[protocol] },
+    first === last ? { field: thDport, is: first } : { field: thDport, within: [first, last] },
+  ];
+}
+
+/** Pods are not counted: kube-proxy and network policies drop their connections on purpose. */
+function counters(links: readonly HostLink[]): readonly NftChain[] {
+  const input = links.flatMap(({ name, openPorts }) => openPorts.length > 0 ? [[from(name)]] : []);
+  const forward = links.flatMap(({ name, lans }) =>
+    lans.map(({ prefix }) => Cidr.parse(prefix)).flatMap((lan): NftRule[] => [
+      [from(name), { field: ipDaddr, is: lan }],
+      [to(name), { field: ipSaddr, is: lan }],
+    ])
+  );
+  return [
+    ...(input.length === 0 ? [] : countingChains("input", COUNTERS.input, input)),
+    ...(forward.length === 0 ? [] : countingChains("forward", COUNTERS.forward, forward)),
+  ];
+}

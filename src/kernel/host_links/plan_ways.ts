@@ -1,0 +1,59 @@
+/** How the host's links fit among the host's own routes. Pure. */
+import { Cidr } from "../../base/mod.ts";
+import { type NftRule, packetField } from "../../lib/netlink/mod.ts";
+import { prefixFinder, subtractPrefixes } from "../filters/prefixes.ts";
+import type { OwnRoute, SubnetGuard } from "../filters/subnet_guard.ts";
+import type { DesiredRoute, HostLink } from "../round/desired.ts";
+import { guardedNames } from "./desired.ts";
+import { from, to } from "./statements.ts";
+
+/** A part of a LAN, and the interface that leads there. */
+export interface LanWay extends OwnRoute {
+  readonly keepsSource: boolean;
+}
+
+/** The ways to the LANs behind a link. Only a route of the host's own counts: a default route leads to no LAN. */
+export function planLanWays({ lans }: HostLink, own: readonly OwnRoute[]): readonly LanWay[] {
+  const ways = lans.flatMap(({ prefix: text, keepsSource }) => {
+    const lan = Cidr.parse(text);
+    return own.filter(({ prefix }) => prefix.overlaps(lan)).map(({ prefix, interfaceName }) => (
+      { prefix: prefix.prefixLength > lan.prefixLength ? prefix : lan, interfaceName, keepsSource }
+    ));
+  });
+  return [...new Map(ways.map((way) => [`${way.prefix} ${way.interfaceName}`, way])).values()];
+}
+
+/** The routes by a link. A host that stands on a routed LAN keeps its own way there, and that to members. */
+export function planLinkRoutes(
+  { routes }: HostLink,
+  { open }: SubnetGuard,
+): readonly DesiredRoute[] {
+  const isOpen = prefixFinder(open);
+  return routes.flatMap((route) => {
+    const prefix = Cidr.parse(route.prefix);
+    if (!isOpen(prefix)) return [route];
+    return subtractPrefixes([prefix], open).map((part) => ({ ...route, prefix: `${part}` }));
+  });
+}
+
+/** The addresses that no other interface of the host may carry in. */
+export function planFence(links: readonly HostLink[], { open }: SubnetGuard): readonly Cidr[] {
+  const parse = (prefix: string) => Cidr.parse(prefix);
+  return [
+    ...subtractPrefixes(links.flatMap(({ prefixes }) => prefixes).map(parse), open),
+    ...links.flatMap(({ ip, pods }) =>
+      pods === null ? [`${ip}/32`] : [`${ip}/32`, pods.prefix, pods.serviceRange]
+    ).map(parse),
+  ];
+}
+
+/** The packets with closed addresses that may leave the host: to a network, to its pods, and from either to a LAN. */
+export function planPassing(links: readonly HostLink[], { own }: SubnetGuard): readonly NftRule[] {
+  const toPrefix = (is: Cidr) => ({ field: packetField.ipDaddr, is });
+  return links.flatMap((link): NftRule[] => [
+    ...guardedNames([link]).map((name) => [to(name)]),
+    ...planLanWays(link, own).flatMap(({ prefix, interfaceName }) =>
+      guardedNames([link]).map((name) => [to(interfaceName), toPrefix(prefix), from(name)])
+    ),
+  ]);
+}
