@@ -111,7 +111,7 @@ export class HostGuardPart implements KernelPart {
       return Promise.resolve();
     }
     // The host's own routes have changed, and ours follow.
-    this.#isRepair &&= JSON.stringify(this.#completed?.guard) === JSON.stringify(guard);
+    this.#isRepair &&= `${this.#completed?.guard?.open}` === `${guard?.open}`;
     this.#completed = null;
     this.#readFor = { text, guard };
     try {

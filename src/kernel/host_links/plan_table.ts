@@ -14,7 +14,7 @@
  *   chain from_ag-shop {
  *     ct direction reply accept
  *     ct state related accept
- *     ip daddr != 10.64.0.2 reject                   # the kernel takes any address of the host on any link
+ *     ip daddr != 10.64.0.2 drop                     # the kernel takes any address of the host on any link
  *     udp dport @vxlan drop
  *     icmp type echo-request accept
  *     tcp dport 5432 accept
@@ -163,7 +163,8 @@ function inputChains(links: readonly HostLink[]): readonly NftChain[] {
 function fromLink({ ip, openPorts }: HostLink): readonly NftRule[] {
   return [
     ...ANSWERS,
-    [{ field: ipDaddr, isNot: IpAddress.parse(ip) }, REFUSE],
+    // A rejection would come from that address, and port security would report it.
+    [{ field: ipDaddr, isNot: IpAddress.parse(ip) }, "drop"],
     [...TO_VXLAN, "drop"],
     [{ field: l4proto, is: IPPROTO_ICMP }, { field: icmpType, is: ICMP_ECHO }, "accept"],
     ...openPorts.map((ports): NftRule => [...toPorts(ports), "accept"]),

@@ -13,8 +13,10 @@ import {
 } from "../../../src/lib/esp/mod.ts";
 import { createLogger, systemClock, Watcher } from "../../../src/lib/sys/mod.ts";
 import type {
+  KubernetesRanges,
   LocalEndpoint,
   ProjectedEncryption,
+  ProjectedRoute,
   Projection,
   PublishedPort,
   WorkloadTarget,
@@ -34,6 +36,9 @@ export interface LabNetwork {
   /** By default it has no way out. */
   readonly internal?: boolean;
   readonly endpoints: readonly LabEndpoint[];
+  /** `via` is the number of an endpoint. One behind a host that is not for pods is a LAN. */
+  readonly routes?: readonly (Omit<ProjectedRoute, "endpointId"> & { readonly via: number })[];
+  readonly kubernetes?: KubernetesRanges;
 }
 
 /** The encryption of a network. The slot decides the port. */
@@ -233,8 +238,17 @@ export class Lab {
           : slotPort(network.encryption.slot, FIRST_PORT),
         encryption: this.#encryption(network),
         endpoints,
+        ...(network.kubernetes && { kubernetes: network.kubernetes }),
+        ...(network.routes && {
+          routes: network.routes.map(({ via, ...route }) => (
+            { ...route, endpointId: id(`${network.name} ${via}`) }
+          )),
+        }),
       };
     });
+    const lans = networks.flatMap(({ routes = [] }) => routes).filter(({ isPods }) => !isPods)
+      .map(({ prefix }) => prefix);
+    const ranges = networks.flatMap(({ kubernetes }) => kubernetes ?? []);
     const here = projected.filter(({ endpoints }) =>
       endpoints.some(({ nodeId }) => nodeId === nodeOf(host))
     );
@@ -263,7 +277,13 @@ export class Lab {
       incarnation: id("incarnation"),
       generation: 0,
       addressPool: "10.64.0.0/11",
-      subnets: projected.map(({ subnet }) => subnet),
+      subnets: [
+        ...projected.map(({ subnet }) => subnet),
+        ...ranges.map(({ podRange }) => podRange),
+        ...lans,
+      ],
+      ...(lans.length > 0 && { lans }),
+      ...(ranges.length > 0 && { serviceRanges: ranges.map(({ serviceRange }) => serviceRange) }),
       plainVxlanPort: 19_999,
       node: {
         id: nodeOf(host),
