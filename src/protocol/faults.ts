@@ -24,7 +24,9 @@ const MAX_DESCRIPTOR_SHARE = 0.8;
 
 /** The codes whose only argument is a reason. */
 export type ReasonCode = {
-  [Code in FaultCode]: FaultArguments[Code] extends "reason" ? Code : never;
+  [Code in FaultCode]: [FaultArguments[Code], "reason"] extends ["reason", FaultArguments[Code]]
+    ? Code
+    : never;
 }[
   FaultCode
 ];
