@@ -98,6 +98,7 @@ export class HostKernel {
       subnets,
       subnets.table,
       hostGuard,
+      hostGuard.arpTable,
       tracking,
       ...tables,
       ipsec,

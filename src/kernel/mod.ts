@@ -61,6 +61,7 @@ export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pa
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
 export { pathDigest } from "./check/path_digest.ts";
 export { endpointOfAlias, POD_BRIDGE, SANDBOX_PREFIX, sandboxName } from "./names.ts";
+export { deleteUnguardedLinks } from "./host_links/unguarded.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 export {

@@ -7,7 +7,12 @@ import {
   RepeatingTask,
   requireFormat,
 } from "../../base/mod.ts";
-import { closeSubnets, type DesiredSubnets, type Host } from "../../kernel/mod.ts";
+import {
+  closeSubnets,
+  deleteUnguardedLinks,
+  type DesiredSubnets,
+  type Host,
+} from "../../kernel/mod.ts";
 import { SUBNETS_FILE } from "../files/mod.ts";
 import type { NodeFiles } from "../mod.ts";
 
@@ -37,10 +42,14 @@ export class LastingSubnets {
     this.#writes = new RepeatingTask(ports.clock, () => this.#write());
   }
 
-  /** Closes the subnets that the last process knew. The IP addresses of `managers` stay open, for they may have moved. */
+  /**
+   * Closes the subnets that the last process knew, and the host's links if they have lost their guard. The IP addresses
+   * of `managers` stay open, for they may have moved.
+   */
   resume(managers: readonly string[]): void {
     const { host, files, logger } = this.#ports;
     try {
+      deleteUnguardedLinks(host);
       const bytes = files.read(SUBNETS_FILE);
       if (bytes === null) return;
       this.#wanted = this.#written = decodeUtf8(bytes);

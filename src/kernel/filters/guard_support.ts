@@ -2,6 +2,7 @@ import { present, type Slicer } from "../../base/mod.ts";
 import type { NftTable } from "../../lib/netlink/mod.ts";
 import type { UnguardedNetworks } from "../../model/mod.ts";
 import { Ability, findTableLack, type Host, type Namespace } from "../access/mod.ts";
+import { planArpTable } from "../host_links/plan_arp.ts";
 import { guardTable } from "../ipsec/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart } from "../round/kernel_part.ts";
@@ -10,7 +11,7 @@ import { vxlanTable } from "./vxlan_filter.ts";
 
 /** One of the nftables tables that guard networks. */
 interface GuardKind {
-  readonly name: "senders" | "members" | "untracked" | "cleartext";
+  readonly name: "senders" | "members" | "untracked" | "cleartext" | "arp";
   /** Which networks it guards. */
   readonly guards: (network: Pick<DesiredNetwork, "encryption">) => boolean;
   /** What can happen without it. */
@@ -53,6 +54,12 @@ const GUARDS: readonly GuardKind[] = [
     risk:
       "packets could leave in the clear when a different program changes the host's IPsec policies",
     table: guardTable([PLAIN.port]),
+  },
+  {
+    name: "arp",
+    guards: () => false,
+    risk: "the host answers ARP for its addresses on networks at its other interfaces",
+    table: planArpTable([{ name: "lo", ip: PLAIN.vtepAddress }]),
   },
 ];
 

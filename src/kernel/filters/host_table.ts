@@ -8,8 +8,6 @@ import type { GuardSupport } from "./guard_support.ts";
 /** A filter in the host's namespace, or in `agent_far`. */
 export interface HostFilter {
   readonly table: NftTableId;
-  /** Tables of other programs whose changes cause a round, too. */
-  readonly alsoWatched?: readonly NftTableId[];
   /** The namespace, for messages. Absent: `host`. */
   readonly place?: string;
   /** Names it in messages. */
@@ -47,8 +45,7 @@ export class HostTable implements KernelPart {
   constructor(filter: HostFilter, options: HostTableOptions) {
     this.#filter = filter;
     this.#options = options;
-    const watched = [filter.table, ...filter.alsoWatched ?? []];
-    this.#tables = new KeptTables(options.host, options.namespace, watched, options.onNews);
+    this.#tables = new KeptTables(options.host, options.namespace, [filter.table], options.onNews);
   }
 
   /** Whether the table may have been changed. */

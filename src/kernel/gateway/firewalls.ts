@@ -162,12 +162,14 @@ export class Firewalls {
   /** Reads the counters of our table. @returns whether connections were dropped since then @throws {NetlinkError} */
   count(connection: Connection): boolean {
     const { table, counters } = this.#watched;
-    const read = (when: keyof CounterPair) =>
-      counters.flatMap((pair) => connection.dump(dumpNftCounters(table, pair[when])).flat())
+    const read = (chain: string) =>
+      connection.dump(dumpNftCounters(table, chain)).flat()
         .reduce((sum, { packets }) => sum + packets, 0n);
-    // In this order, a packet that comes in between counts as passed.
-    const arrived = read("before");
-    const dropped = arrived - read("after");
+    const dropped = counters.reduce((sum, { before, after, isAllOrNothing }) => {
+      // In this order, a packet that comes in between counts as passed.
+      const [arrived, passed] = [read(before), read(after)];
+      return isAllOrNothing && passed > 0n ? sum : sum + arrived - passed;
+    }, 0n);
     const isNew = dropped > this.#dropped;
     // A table that was made again counts from zero.
     this.#dropped = dropped;

@@ -303,6 +303,8 @@ const BEFORE_OTHERS = -200;
 export interface CounterPair {
   readonly before: string;
   readonly after: string;
+  /** Whether a loss counts only as long as no connection at all has passed. */
+  readonly isAllOrNothing?: boolean;
 }
 
 /** The chains that count new connections which have one of these matches. */

@@ -32,6 +32,7 @@ export function buildHostLinks(
       networkId,
       name: interfaceName,
       ip,
+      subnet: network.subnet,
       openPorts: target.openPorts,
       prefixes: prefixesOf(network),
       routes: [...routes, ...toServices],

@@ -44,7 +44,7 @@ export interface FoundHost {
 }
 
 /** What a reading is for. */
-export interface HostQuestion {
+export interface HostReading {
   readonly links: readonly HostLink[];
   /** Null when there are no links. */
   readonly guard: SubnetGuard | null;
@@ -62,7 +62,7 @@ export interface HostQuestion {
 export function readFoundHost(
   { host, namespace, connection }: OpenHost,
   rules: () => Connection,
-  { links, guard, openedBefore }: HostQuestion,
+  { links, guard, openedBefore }: HostReading,
 ): FoundHost | null {
   const read = (set: NftSetId, table: NftTableId = HOST_LINK_TABLE) => {
     try {

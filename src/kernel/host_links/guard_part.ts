@@ -2,11 +2,12 @@ import { messageOf } from "../../base/mod.ts";
 import { type Connection, deleteLink, type Link, type NftTable } from "../../lib/netlink/mod.ts";
 import { HostTable, type HostTableOptions } from "../filters/host_table.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
-import { FIREWALLD, forwardingOf, HOST_LINK_TABLE } from "../gateway/mod.ts";
+import { forwardingOf, HOST_LINK_TABLE } from "../gateway/mod.ts";
 import { isHostLink } from "../access/mod.ts";
 import type { DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart, Round } from "../round/kernel_part.ts";
 import { type FoundHost, readFoundHost } from "./found.ts";
+import { ARP_TABLE, planArpTable } from "./plan_arp.ts";
 import { planHostTable } from "./plan_table.ts";
 import { HostWatch } from "./watch.ts";
 
@@ -32,6 +33,8 @@ const PROBLEM = "host links";
 
 /** Keeps the table of the host's links right, and takes away each link that it does not guard. It comes before the links. */
 export class HostGuardPart implements KernelPart {
+  /** The part that keeps the table of `plan_arp.ts`. */
+  readonly arpTable: HostTable;
   readonly #options: HostLinkOptions;
   readonly #table: HostTable;
   readonly #watch: HostWatch;
@@ -53,8 +56,13 @@ export class HostGuardPart implements KernelPart {
       title: TITLE,
       build: () => this.#wantedTable,
       guards: ({ target }) => target.kind === "host",
-      // After a reload, firewalld has forgotten the links.
-      alsoWatched: [FIREWALLD],
+    }, options);
+    this.arpTable = new HostTable({
+      table: ARP_TABLE,
+      title: "the filter of ARP for the host's interfaces",
+      build: ({ hostLinks }) =>
+        hostLinks === undefined || options.support.lacks("arp") ? null : planArpTable(hostLinks),
+      guards: () => false,
     }, options);
   }
 
@@ -66,11 +74,6 @@ export class HostGuardPart implements KernelPart {
   /** Whether the same was desired before, so that changes are repairs. */
   get isRepair(): boolean {
     return this.#isRepair;
-  }
-
-  /** For the rules of the host. @throws when the kernel has no netfilter */
-  get rules(): Connection {
-    return this.#table.connection;
   }
 
   get hasWork(): boolean {
@@ -118,7 +121,7 @@ export class HostGuardPart implements KernelPart {
       this.#watch.begin(links.length === 0 ? "rest" : "watch");
       if (links.length > 0 && guard === null) throw new Error("the host's routes cannot be read");
       const question = { links, guard, openedBefore: this.#opened };
-      this.#found = readFoundHost(this.#options, () => this.rules, question);
+      this.#found = readFoundHost(this.#options, () => this.#table.connection, question);
       const opened = this.#opened = this.#found?.opened ?? [];
       this.#wantedTable = guard && planHostTable({ links, guard, vxlanPorts, opened });
       this.#failure = null;

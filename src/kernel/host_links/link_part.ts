@@ -1,8 +1,8 @@
 import { type Clock, messageOf } from "../../base/mod.ts";
 import {
+  addRoute,
   dumpLinks,
   dumpRoutes,
-  filterDump,
   type Link,
   NetlinkError,
   throwIfRefused,
@@ -11,13 +11,14 @@ import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
 import {
+  FIREWALLD,
   Firewalls,
   formatFirewalldChange,
   forwardingOf,
   HOST_LINK_TABLE,
   type Setting,
 } from "../gateway/mod.ts";
-import { isHostLink } from "../access/mod.ts";
+import { isHostLink, KeptTables } from "../access/mod.ts";
 import {
   formatRouteChanges,
   isEndpointRoute,
@@ -32,13 +33,19 @@ import type { HostGuardPart, HostLinkOptions } from "./guard_part.ts";
 import { firewalldRemedy, planWishes } from "./plan_firewalls.ts";
 import { BRIDGE_NETFILTER, planLinkSettings } from "./plan_settings.ts";
 import { COUNTERS } from "./plan_table.ts";
-import { planLanWays, planLinkRoutes } from "./plan_ways.ts";
+import { planLanWays, planLinkRoutes, planSubnetRoute } from "./plan_ways.ts";
 
 /** One change that is due. */
 interface Change {
   readonly line: string;
   readonly apply: () => void | Promise<void>;
 }
+
+/** The tables of firewalld, of iptables with ufw and Docker, and of `/etc/nftables.conf`. Others wait for a full check. */
+const FIREWALL_TABLES = [FIREWALLD, { family: "ip", name: "filter" }, {
+  family: "inet",
+  name: "filter",
+}] as const;
 
 /** Key of the problem that concerns no single link. */
 const PROBLEM = "host links' firewalls";
@@ -48,6 +55,8 @@ export class HostLinkPart implements KernelPart {
   readonly #options: HostLinkOptions;
   readonly #guard: HostGuardPart;
   readonly #firewalls: Firewalls;
+  /** Looked at once a second and not at each change: kube-proxy changes them all the time. */
+  readonly #foreign: KeptTables;
   #links: readonly HostLink[] = [];
   #faults: readonly KnownFault[] = [];
   /** The alarm that the last round has reported. */
@@ -58,6 +67,7 @@ export class HostLinkPart implements KernelPart {
   constructor(guard: HostGuardPart, options: HostLinkOptions & { readonly clock: Clock }) {
     this.#options = options;
     this.#guard = guard;
+    this.#foreign = new KeptTables(options.host, options.namespace, FIREWALL_TABLES, () => {});
     this.#firewalls = new Firewalls(options.clock, options.host, {
       table: HOST_LINK_TABLE,
       counters: Object.values(COUNTERS),
@@ -73,10 +83,12 @@ export class HostLinkPart implements KernelPart {
 
   /** No notification tells of a firewall that drops connections. */
   poll(): readonly string[] {
-    if (this.#links.length === 0) return [];
+    if (!this.#guard.isStanding) return [];
     try {
-      const hasDropped = this.#firewalls.count(this.#guard.rules);
-      if (hasDropped || this.#firewalls.alarm !== this.#alarm) this.#guard.readAgain();
+      const hasDropped = this.#firewalls.count(this.#foreign.connection);
+      if (hasDropped || this.#foreign.isStale || this.#firewalls.alarm !== this.#alarm) {
+        this.#guard.readAgain();
+      }
     } catch (error) {
       // The table was just deleted, and a notification is about to say so.
       if (!(error instanceof NetlinkError)) throw error;
@@ -98,12 +110,12 @@ export class HostLinkPart implements KernelPart {
     const links = this.#links = round.desired.hostLinks ?? [];
     if (links.length === 0) [this.#faults, this.#alarm] = [[], null];
     if (found === null) return;
-    // Links may have been made since the host was read.
-    const present = this.#options.connection.dump(dumpLinks());
     const done: boolean[] = [];
     for (const link of links) {
       const { endpointId, networkId, name } = link;
-      const failures = await this.#do(round, () => this.#planLink(link, present, found));
+      // It may have been made since the host was read.
+      const present = () => this.#options.connection.dump(dumpLinks());
+      const failures = await this.#do(round, () => this.#planLink(link, present(), found));
       const subject = { networkId, endpointId };
       round.problems.set(`host link ${endpointId}`, `the interface ${name}`, failures, subject);
       done.push(failures.length === 0);
@@ -113,11 +125,16 @@ export class HostLinkPart implements KernelPart {
     if (failures.length === 0) this.#former = guardedNames(links);
     if (failures.length === 0 && done.every(Boolean)) this.#guard.noteCompleted();
     this.#faults = this.#findFaults(links, this.#options.subnets.guard);
-    this.#alarm = this.#firewalls.alarm;
+    this.#alarm = links.length === 0 ? null : this.#firewalls.alarm;
+    if (links.length === 0) this.#foreign.close();
   }
 
   faults(): readonly KnownFault[] {
     return [...this.#faults, ...faultIf("firewall-drops", this.#alarm)];
+  }
+
+  close(): void {
+    this.#foreign.close();
   }
 
   /** @returns why a change has failed, and none after it was made */
@@ -140,13 +157,22 @@ export class HostLinkPart implements KernelPart {
     const { connection, subnets: { guard } } = this.#options;
     const index = present.find((one) => isHostLink(one) && one.up && one.name === link.name)?.index;
     if (index === undefined || guard === null) return [];
-    const routes = connection.dump(filterDump(dumpRoutes({ family: 4, index }), isEndpointRoute));
-    const changes = planRouteChanges(planLinkRoutes(link, guard), routes, index);
+    const routes = connection.dump(dumpRoutes({ family: 4, index }));
+    const changes = planRouteChanges(
+      planLinkRoutes(link, guard),
+      routes.filter(isEndpointRoute),
+      index,
+    );
+    const toSubnet = planSubnetRoute(link, routes, index);
     return [
       ...this.#planSettings([
         ...planLinkSettings(link),
         ...opened.map((name): Setting => [forwardingOf(name), "1"]),
       ]),
+      ...(toSubnet === null ? [] : [{
+        line: `route add ${link.subnet} dev ${link.name}`,
+        apply: () => throwIfRefused(connection.batch([addRoute(toSubnet)])),
+      }]),
       ...(changes === null ? [] : [{
         line: `${formatRouteChanges(changes)} dev ${link.name}`,
         apply: () => throwIfRefused(connection.batch(routeRequests(changes, index))),
@@ -171,7 +197,8 @@ export class HostLinkPart implements KernelPart {
     const names = guardedNames(links);
     const former = this.#former = [...new Set([...this.#former, ...guarded, ...names])];
     if (former.length === 0) return [];
-    const { rules } = this.#guard;
+    const rules = this.#foreign.connection;
+    this.#foreign.markRead();
     return [
       ...this.#firewalls.look(rules, planWishes(links, former, waysOut)).map((change) => ({
         line: change.requests.map((request) => request.describe()).join(", "),

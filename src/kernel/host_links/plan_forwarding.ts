@@ -34,7 +34,7 @@ import { POD_BRIDGE } from "../names.ts";
 import type { HostLink, HostPods } from "../round/desired.ts";
 import { forwards } from "./desired.ts";
 import { type LanWay, planLanWays } from "./plan_ways.ts";
-import { from, REFUSE, to, TO_VXLAN } from "./statements.ts";
+import { from, FROM_VXLAN, REFUSE, to, TO_VXLAN } from "./statements.ts";
 
 /** The rules for forwarded packets. */
 export interface Forwarding {
@@ -103,6 +103,8 @@ function outOf({ name, link, ways }: Side, sides: readonly Side[]): readonly Nft
   const common: readonly NftRule[] = [
     ...others.map((other): NftRule => [to(other.name), REFUSE]),
     [...TO_VXLAN, "drop"],
+    // NAT keeps a source port, and what peers send to that port would count as an answer.
+    [...FROM_VXLAN, "drop"],
     // The kernel does not translate such a packet: it would leave with the sender's address.
     [{ field: ctState, hasAnyOf: conntrackState.invalid }, "drop"],
     ...ways.map((way): NftRule => [...toLan(way), "accept"]),

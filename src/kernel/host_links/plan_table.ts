@@ -18,6 +18,7 @@
  *     udp dport @vxlan drop
  *     icmp type echo-request accept
  *     tcp dport 5432 accept
+ *     ct state invalid drop
  *     reject }
  *   chain forward { type filter hook forward priority -230
  *     iifname "ag-shop" reject
@@ -67,6 +68,8 @@ export const GUARDED: NftSetId = { name: "guarded", key: ["ifname"] };
 export const COUNTERS = {
   input: { before: "input_before_others", after: "input_after_others" },
   forward: { before: "forward_before_others", after: "forward_after_others" },
+  // Network policies drop connections on purpose.
+  pods: { before: "pods_before_others", after: "pods_after_others", isAllOrNothing: true },
 } as const;
 
 /** `raw` is before conntrack, so a forged packet touches no connection. The others are before all that count. */
@@ -168,6 +171,8 @@ function fromLink({ ip, openPorts }: HostLink): readonly NftRule[] {
     [...TO_VXLAN, "drop"],
     [{ field: l4proto, is: IPPROTO_ICMP }, { field: icmpType, is: ICMP_ECHO }, "accept"],
     ...openPorts.map((ports): NftRule => [...toPorts(ports), "accept"]),
+    // A late segment of one of the host's own connections is no reason to end that.
+    [{ field: ctState, hasAnyOf: conntrackState.invalid }, "drop"],
     [{ reject: "port-unreachable" }],
   ];
 }
@@ -190,7 +195,6 @@ function toPorts({ protocol, first, last }: OpenPorts): NftRule {
   ];
 }
 
-/** Pods are not counted: kube-proxy and network policies drop their connections on purpose. */
 function counters(links: readonly HostLink[]): readonly NftChain[] {
   const input = links.flatMap(({ name, openPorts }) => openPorts.length > 0 ? [[from(name)]] : []);
   const forward = links.flatMap(({ name, lans }) =>
@@ -199,7 +203,11 @@ function counters(links: readonly HostLink[]): readonly NftChain[] {
       [to(name), { field: ipSaddr, is: lan }],
     ])
   );
+  const pods = links.flatMap((link): NftRule[] =>
+    link.pods === null ? [] : [[to(link.name), from(POD_BRIDGE)], [to(POD_BRIDGE), from(link.name)]]
+  );
   return [
+    ...(pods.length === 0 ? [] : countingChains("forward", COUNTERS.pods, pods)),
     ...(input.length === 0 ? [] : countingChains("input", COUNTERS.input, input)),
     ...(forward.length === 0 ? [] : countingChains("forward", COUNTERS.forward, forward)),
   ];

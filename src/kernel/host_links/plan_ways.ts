@@ -1,6 +1,6 @@
 /** How the host's links fit among the host's own routes. Pure. */
-import { Cidr } from "../../base/mod.ts";
-import { type NftRule, packetField } from "../../lib/netlink/mod.ts";
+import { Cidr, IpAddress } from "../../base/mod.ts";
+import { type NewRoute, type NftRule, packetField, type Route } from "../../lib/netlink/mod.ts";
 import { prefixFinder, subtractPrefixes } from "../filters/prefixes.ts";
 import type { OwnRoute, SubnetGuard } from "../filters/subnet_guard.ts";
 import type { DesiredRoute, HostLink } from "../round/desired.ts";
@@ -34,6 +34,22 @@ export function planLinkRoutes(
     if (!isOpen(prefix)) return [route];
     return subtractPrefixes([prefix], open).map((part) => ({ ...route, prefix: `${part}` }));
   });
+}
+
+/**
+ * The kernel makes the route to the subnet with the address, and not again when it is deleted.
+ *
+ * @param found the routes by the link
+ * @returns null when it is there, or when the address is not
+ */
+export function planSubnetRoute(
+  { ip, subnet }: HostLink,
+  found: readonly Route[],
+  index: number,
+): NewRoute | null {
+  const has = (prefix: string) => found.some(({ destination }) => `${destination}` === prefix);
+  if (has(subnet) || !has(`${ip}/32`)) return null;
+  return { destination: Cidr.parse(subnet), index, preferredSource: IpAddress.parse(ip) };
 }
 
 /** The addresses that no other interface of the host may carry in. */

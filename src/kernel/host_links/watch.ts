@@ -2,6 +2,7 @@ import type { Cancel } from "../../base/mod.ts";
 import {
   decodeNotifications,
   type Notification,
+  RT_SCOPE_LINK,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
   RTNLGRP_LINK,
@@ -88,6 +89,7 @@ function hasNews(datagram: Uint8Array): boolean {
 function isNews(notification: Notification): boolean {
   if (notification.kind === "link") return isHostLink(notification.link);
   if (notification.kind !== "route") return notification.kind === "address";
-  const { route } = notification;
+  const { route, change } = notification;
+  if (change === "removed" && route.scope === RT_SCOPE_LINK) return true;
   return isEndpointRoute(route) || route.destination.prefixLength === 0;
 }

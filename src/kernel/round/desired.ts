@@ -139,6 +139,8 @@ export interface HostLink {
   readonly name: string;
   /** The host's address in the network. */
   readonly ip: string;
+  /** The network's. */
+  readonly subnet: string;
   readonly openPorts: readonly OpenPorts[];
   /** The network's subnet, routes and pod range. */
   readonly prefixes: readonly string[];

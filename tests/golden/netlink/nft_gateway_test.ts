@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../../src/base/mod.ts";
-import { addNftElements, Connection, conntrackState, conntrackStatus, deleteNftElements, dumpNftElements, type NftTable, packetField, replaceNftTable, type Request, RTN_LOCAL } from "../../../src/lib/netlink/mod.ts";
+import { addNftElements, Connection, conntrackDirection, conntrackState, conntrackStatus, deleteNftElements, dumpNftElements, type NftTable, packetField, replaceNftTable, type Request, RTN_LOCAL } from "../../../src/lib/netlink/mod.ts";
 import { batch, conversation, outline, recorded } from "./nft_outline.ts";
 import { ReplayTransport } from "./replay.ts";
 
@@ -107,6 +107,34 @@ const steer: NftTable = {
   }],
 };
 
+const ranges: NftTable = {
+  family: "ip",
+  name: "ranges",
+  sets: [],
+  chains: [{
+    name: "ports",
+    rules: [
+      [{ field: packetField.ctDirection, is: conntrackDirection.reply }, "accept"],
+      [{ field: l4proto, is: TCP }, { field: thDport, within: [8000, 8010] }, "accept"],
+    ],
+  }],
+};
+const quiet: NftTable = {
+  family: "arp",
+  name: "quiet",
+  sets: [],
+  chains: [{
+    name: "in",
+    hook: "input",
+    priority: 0,
+    rules: [[
+      { field: packetField.arpDaddrIp, is: IpAddress.parse("10.64.0.2") },
+      { field: iifname, isNot: "ag-shop" },
+      "drop",
+    ]],
+  }],
+};
+
 const dns = [UDP, 5300, IpAddress.parse("10.64.0.3"), 53] as const;
 
 const REQUESTS: readonly (readonly [string, readonly Request[]])[] = [
@@ -114,6 +142,8 @@ const REQUESTS: readonly (readonly [string, readonly Request[]])[] = [
   ["nft table ip gateway", replaceNftTable(gateway).slice(2)],
   ["nft table inet marks", replaceNftTable(marks).slice(2)],
   ["nft table ip steer", replaceNftTable(steer).slice(2)],
+  ["nft table ip ranges", replaceNftTable(ranges).slice(2)],
+  ["nft table arp quiet", replaceNftTable(quiet).slice(2)],
   ["nft add element ip gateway", addNftElements(gateway, published, [dns])],
   ["nft delete element ip gateway", deleteNftElements(gateway, published, [dns])],
 ];

@@ -238,6 +238,10 @@ record flows $CT_DELETE conntrack -D -f ipv6 -p udp --orig-port-dst 5300
 record nftables $BATCH_BEGIN nft 'table netdev port { chain ingress { type filter hook ingress device eth1 priority 0; policy accept; @nh,96,32 0x0a400001 accept; drop; }; }'
 record nftables $BATCH_BEGIN nft 'table inet members { set members { typeof ip saddr . @th,96,24; elements = { 192.0.2.2 . 4096 }; }; }'
 
+# --- nf_tables at the host's own interface
+record nftables $BATCH_BEGIN nft 'table ip ranges { chain ports { ct direction reply accept; meta l4proto tcp th dport 8000-8010 accept; }; }'
+record nftables $BATCH_BEGIN nft 'table arp quiet { chain in { type filter hook input priority 0; policy accept; arp daddr ip 10.64.0.2 iifname != "ag-shop" drop; }; }'
+
 # --- routing by marks
 record nftables $BATCH_BEGIN nft 'table ip steer { map peers { type ipv4_addr : mark; elements = { 192.0.2.2 : 0xc0000202 } }; chain steer { ct mark set ip daddr map @peers; meta l4proto tcp tcp option maxseg size set 1410; }; }'
 record mark_rules $NEWFIBRULE ip rule add priority 1 fwmark 0/0xffffffff lookup main

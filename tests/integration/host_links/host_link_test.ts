@@ -1,7 +1,7 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import { Cidr } from "../../../src/base/mod.ts";
-import { hostInterfaces, hostRoutes } from "../../../src/kernel/mod.ts";
+import { deleteUnguardedLinks, hostInterfaces, hostRoutes } from "../../../src/kernel/mod.ts";
 import type { OpenPorts } from "../../../src/model/mod.ts";
 import { type LabNetwork, until } from "../overlay/overlay_lab.ts";
 import { CLOSED, ofHost, type Scene, sceneTest } from "./scene.ts";
@@ -62,6 +62,8 @@ sceneTest(
     );
     assert.equal(await ignored(), before);
 
+    await scene.sh(3, `ip route add ${IN_SHOP} dev under0; ping -c 1 -W 0.3 ${IN_SHOP} || true`);
+    assert.doesNotMatch(await scene.sh(3, `ip neighbour show ${IN_SHOP}`), /lladdr/);
     assert.equal(await scene.sh(1, "ip -6 address show dev ag-shop"), "");
     assert.deepEqual(hostInterfaces(lab.testHost(1)).map(({ name }) => name), ["lo", "under0"]);
     assert.deepEqual(hostRoutes(lab.testHost(1), Cidr.parse("10.64.0.0/11")), []);
@@ -94,15 +96,22 @@ sceneTest(
       await scene.sh(1, damage);
       await until(damage, async () => await sorted().catch(() => "") === right);
     }
+    await scene.sh(1, "ip route delete 10.64.0.0/24 dev ag-shop");
     assert.equal(await scene.ask("far", IN_SHOP, 5432), FAR);
+    await scene.sh(1, "ip link delete ag-shop");
+    await until("the link is back", async () => await sorted().catch(() => "") === right);
 
     await lab.reconciler(1).close();
+    deleteUnguardedLinks(lab.testHost(1));
+    assert.equal(await sorted(), right);
     await scene.sh(1, "nft flush ruleset; echo 1 >/proc/sys/net/ipv4/ip_forward");
     await scene.sh("teller", `ip route add default via ${IN_BANK}`);
     assert.equal(await scene.knock("teller", FAR), CLOSED);
     await scene.sh(1, "ip link set ag-shop down; echo 0 >/proc/sys/net/ipv4/ip_forward");
     assert.deepEqual(await scene.leaving(() => scene.send(1, `${FAR}/9`)), []);
 
+    deleteUnguardedLinks(lab.testHost(1));
+    assert.doesNotMatch(await scene.sh(1, "ip link"), /ag-/);
     lab.start(1);
     await lab.apply([1], BOTH);
     assert.equal(await scene.ask("far", IN_SHOP, 5431), CLOSED);

@@ -236,3 +236,32 @@ sceneTest(
     assert.equal(await scene.state(1), bare);
   },
 );
+
+sceneTest("a firewall that comes later is opened for pods, or named", async (scene, lab) => {
+  await startPods(scene);
+  await scene.sh(1, "iptables-nft -A FORWARD -j REJECT");
+  await until("the fault", async () => {
+    assert.equal(await scene.knock("pod1", POD2), CLOSED);
+    return /FORWARD of table ip filter accept what comes from ag-pods and cni0/
+      .test(JSON.stringify(lab.reconciler(1).result.faults));
+  });
+  await scene.sh(1, "iptables-nft -F FORWARD; iptables-nft -P FORWARD DROP");
+  assert.equal(await scene.ask("pod1", POD2), POD1);
+  assert.equal(await scene.ask("pod2", POD1), POD2);
+  assert.equal(await scene.ask("pod1", OUTSIDE), "192.0.2.1");
+  assert.equal(await scene.ask(3, "192.0.2.1", 30080), "10.64.0.101");
+  assert.doesNotMatch(await scene.sh(1, "iptables-nft-save"), /incompatible/);
+});
+
+sceneTest("a saved ruleset with the tables of a host's links loads again", async (scene, lab) => {
+  await startPods(scene);
+  await scene.add("near");
+  await scene.plug("printer", 1, "lan0", PRINTER, ROUTER);
+  await scene.sh(1, `ip address add ${ROUTER}/24 dev lan0`);
+  await lab.apply([1], [pods(), BANK, shop()]);
+  const before = await scene.state(1);
+  await lab.reconciler(1).close();
+  await scene.sh(1, "{ echo flush ruleset; nft list ruleset; } | nft -f -");
+  assert.equal(await scene.state(1), before);
+  assert.equal(await scene.ask("pod1", SERVICE), POD1);
+});

@@ -101,6 +101,8 @@ export const packetField = {
   arpSaddrEther: { type: "ether_addr", from: "network", offset: 8 },
   /** The sender's IPv4 address, as an ARP packet claims it. */
   arpSaddrIp: { type: "ipv4_addr", from: "network", offset: 14 },
+  /** The IPv4 address that an ARP packet asks for. */
+  arpDaddrIp: { type: "ipv4_addr", from: "network", offset: 24 },
   /** Source port of UDP, TCP and SCTP. */
   thSport: { type: "inet_service", from: "transport", offset: 0 },
   /** Destination port of UDP, TCP and SCTP. */

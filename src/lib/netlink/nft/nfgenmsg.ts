@@ -6,7 +6,7 @@ import * as c from "./constants.ts";
  * Packets that a table sees: `inet` those of IPv4 and IPv6, `bridge` the frames that a bridge forwards, `netdev` the
  * frames of single interfaces.
  */
-export type NftFamily = "bridge" | "inet" | "ip" | "ip6" | "netdev";
+export type NftFamily = "arp" | "bridge" | "inet" | "ip" | "ip6" | "netdev";
 
 /** Identifies a table. */
 export interface NftTableId {
@@ -28,6 +28,7 @@ export interface NftTableId {
 export const NFGENMSG_BYTES = 4;
 
 const FAMILIES: Readonly<Record<NftFamily, number>> = {
+  arp: c.NFPROTO_ARP,
   inet: c.NFPROTO_INET,
   ip: c.NFPROTO_IPV4,
   bridge: c.NFPROTO_BRIDGE,
@@ -43,7 +44,7 @@ export function encodeNfgenmsg(family: NftFamily): Uint8Array {
 /** The family of a message; null for an unknown family. @throws {DecodeError} */
 export function decodeFamily({ payload }: Message): NftFamily | null {
   const family = headView(payload, NFGENMSG_BYTES, "nfgenmsg").getUint8(0);
-  const known: readonly NftFamily[] = ["inet", "ip", "bridge", "ip6", "netdev"];
+  const known: readonly NftFamily[] = ["inet", "ip", "bridge", "ip6", "netdev", "arp"];
   return known.find((name) => FAMILIES[name] === family) ?? null;
 }
 

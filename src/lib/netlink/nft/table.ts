@@ -23,6 +23,9 @@ const HOOKS: Readonly<Record<NftHook, number>> = {
   postrouting: 4,
 };
 
+/** `NF_ARP_IN`, `NF_ARP_OUT`. */
+const ARP_HOOKS: Readonly<Partial<Record<NftHook, number>>> = { input: 0, output: 1 };
+
 /** A list of rules. */
 export type NftChain = NftBaseChain | NftRegularChain;
 
@@ -123,7 +126,10 @@ function createChain(table: NftTableId, chain: NftChain): Request {
     const { hook, device, priority, type = "filter", policy = "accept" } = chain;
     writer.string(c.NFTA_CHAIN_TYPE, type).u32be(c.NFTA_CHAIN_POLICY, VERDICTS[policy]);
     writer.flaggedNest(c.NFTA_CHAIN_HOOK, () => {
-      writer.u32be(c.NFTA_HOOK_HOOKNUM, HOOKS[hook]).u32be(c.NFTA_HOOK_PRIORITY, priority);
+      writer.u32be(c.NFTA_HOOK_HOOKNUM, hookNumber(table, hook)).u32be(
+        c.NFTA_HOOK_PRIORITY,
+        priority,
+      );
       if (device !== undefined) writer.string(c.NFTA_HOOK_DEV, device);
     });
   }
@@ -133,6 +139,14 @@ function createChain(table: NftTableId, chain: NftChain): Request {
     flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE,
     payload: writer.finish(),
   };
+}
+
+function hookNumber({ family }: NftTableId, hook: NftHook): number {
+  const number = (family === "arp" ? ARP_HOOKS : HOOKS)[hook];
+  if (number === undefined) {
+    throw new RangeError(`Cannot encode chain: ${family} has no hook ${hook}`);
+  }
+  return number;
 }
 
 function appendRule(table: NftTableId, { name }: NftChain, rule: NftRule): Request {
