@@ -24,6 +24,7 @@ interface Scene {
 const GET = "timeout 5 wget -qO-";
 /** A server on the manager's host, outside of all networks. */
 const OUTSIDE = "192.0.2.1:8000";
+const HOST_NAME_SETTING = "/etc/containers/containers.conf.d/agent.conf";
 
 const run = (host: ClusterHost, options: string, script: string) =>
   host.sh(`podman run --rm ${options} busybox sh -ec '${script}; true'`);
@@ -34,6 +35,21 @@ const CLAIMS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   async "a container reaches names and aliases on other hosts, and the outside"({ two }) {
     const said = await run(two, "--network shop", `${GET} web; ${GET} my_www; ${GET} ${OUTSIDE}`);
     assert.equal(said, "web\nweb\noutside\n");
+  },
+  async "host.containers.internal leads to the opened ports of an attached host"({ one }) {
+    await one.sh("busybox httpd -p 5432 -h /run/www");
+    const attached = await one.must("host", "attach", "bank", "--open", "5432", "--json");
+    const script = `${GET} host.containers.internal:5432 || echo no`;
+    // Podman's own entry in /etc/hosts is the host's underlay address.
+    assert.equal(await run(one, "--network bank", script), "no\n");
+    assert.equal(await run(one, "--network bank --no-hosts", script), "outside\n");
+    const entry = `--add-host host.containers.internal:${JSON.parse(attached).ip}`;
+    assert.equal(await run(one, `--network bank ${entry}`, script), "outside\n");
+    await one.sh(`mkdir -p /etc/containers/containers.conf.d
+      printf '[containers]\\nhost_containers_internal_ip = "none"\\n' >${HOST_NAME_SETTING}`);
+    assert.equal(await run(one, "--network bank", script), "outside\n");
+    await one.sh(`rm ${HOST_NAME_SETTING}`);
+    await one.must("host", "detach", "bank");
   },
   async "an internal network has no way out, and no way to a different network"({ two }) {
     const script = `${GET} vault; for to in ${OUTSIDE} 10.64.0.2; do ${GET} $to || echo no; done`;
