@@ -55,7 +55,6 @@ export type {
   NotificationListener,
   ProcessName,
 } from "./access/mod.ts";
-export { HOST_LINK_PREFIX } from "./access/mod.ts";
 export type { NameService } from "./name_part.ts";
 export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";

@@ -19,6 +19,9 @@ export const DURATIONS_MS = {
 /** Maximum number of published ports of one endpoint. The agent holds a socket for each. */
 export const MAX_PUBLISHED_PORTS = 256;
 
+/** Begins the names of the host's own interfaces on networks. */
+export const HOST_LINK_PREFIX = "ag-";
+
 /** Maximum number of ports or ranges that a host opens to one network. */
 export const MAX_OPEN_PORT_RANGES = 64;
 

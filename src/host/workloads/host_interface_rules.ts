@@ -1,8 +1,8 @@
 /** How a host's own interface is named, and which ports it has. Pure. */
 import { type Id, isEndpointName } from "../../base/mod.ts";
 import type { OpenPorts } from "../../model/mod.ts";
+import { HOST_LINK_PREFIX } from "../../protocol/mod.ts";
 
-const LINK_PREFIX = "ag-";
 /** Maximum length of the name of a link: IFNAMSIZ − 1. */
 const MAX_LINK_NAME = 15;
 /** How many characters of a network's id tell long names apart. */
@@ -10,7 +10,7 @@ const ID_CHARACTERS = 4;
 
 /** `ag-shop`. A long name is cut, and gets the beginning of the id after an underscore, which no network's name has. */
 export function linkNameOf({ id, name }: { readonly id: Id; readonly name: string }): string {
-  const whole = `${LINK_PREFIX}${name}`;
+  const whole = `${HOST_LINK_PREFIX}${name}`;
   if (whole.length <= MAX_LINK_NAME) return whole;
   return `${whole.slice(0, MAX_LINK_NAME - ID_CHARACTERS - 1)}_${id.slice(0, ID_CHARACTERS)}`;
 }

@@ -1,7 +1,5 @@
 import type { Link } from "../../lib/netlink/mod.ts";
-
-/** Begins the names of the host's own interfaces on networks. */
-export const HOST_LINK_PREFIX = "ag-";
+import { HOST_LINK_PREFIX } from "../../protocol/mod.ts";
 
 /** Whether a link of the host is its own interface on a network. It has an endpoint's alias before it goes up. */
 export function isHostLink({ name, alias }: Pick<Link, "name" | "alias">): boolean {

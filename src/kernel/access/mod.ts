@@ -36,4 +36,4 @@ export type {
 } from "./host.ts";
 export { KeptTables, type TableSelector } from "./kept_tables.ts";
 export { createOwned, deleteOwnLinks, hasName, LINK_GROUP, readMark } from "./owned_namespace.ts";
-export { HOST_LINK_PREFIX, isHostLink } from "./host_link.ts";
+export { isHostLink } from "./host_link.ts";
