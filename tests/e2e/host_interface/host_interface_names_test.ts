@@ -14,7 +14,7 @@ async function installResolved(host: ClusterHost): Promise<void> {
   await addPrograms(host, await unpackedTree("--resolved"));
   await host.sh(`set -e
     systemd-sysusers systemd-resolve.conf
-    mkdir -p /run/dbus && dbus-daemon --system --fork`);
+    mkdir -p /run/systemd /run/dbus && dbus-daemon --system --fork`);
 }
 
 async function startResolved(host: ClusterHost, ...settings: string[]): Promise<TestProcess> {
