@@ -10,7 +10,7 @@ import { AGENT_VERSION } from "./version.ts";
 
 /** The API on the socket of a running host. */
 export function hostApp(
-  { agent, docker, addressWatch, status }: RunningHost,
+  { agent, docker, kubernetes, addressWatch, status }: RunningHost,
   manager: ManagerRole,
   logger: Logger,
   metrics: () => Promise<string>,
@@ -28,6 +28,7 @@ export function hostApp(
     follow: (address, options) => followAt(agent, manager, address, options).catch(refuseAddress),
     advertise: (choice) => addressWatch.advertise(choice).catch(refuseAddress),
     docker,
+    kubernetes,
     forward: async (request) => {
       const answer = await agent.forward(request).catch((cause) => {
         // On the only manager, this is why no leader answers.

@@ -9,6 +9,7 @@ import {
 } from "../host/dataplane/mod.ts";
 import { DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
+import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import {
   MachineHost,
   MachineWorkloads,
@@ -76,6 +77,7 @@ export function openMachine(files: LockableFiles) {
 export interface RunningHost {
   readonly agent: HostAgent;
   readonly docker: DockerSetting;
+  readonly kubernetes: KubernetesNode;
   readonly addressWatch: AddressWatch;
   /** Status with the present counters. */
   status(): Promise<HostStatus>;
@@ -136,6 +138,7 @@ export async function startHost(
       farPaths.update();
       agent.overlayChanged(status);
       podman.changed();
+      kubernetes.changed();
     },
   );
   const trimming = setInterval(returnFreeMemory, TRIM_MS);
@@ -201,6 +204,7 @@ export async function startHost(
     onRemoved: () => {
       logger.error("This node was removed from the cluster: its networks are taken down");
       farPaths.close();
+      kubernetes.remove();
       overlay.removeAll().then(([problem]) => {
         bootKeys.remove();
         if (problem !== undefined) throw new Error(problem.message);
@@ -215,6 +219,8 @@ export async function startHost(
   const announcements = new Announcements({ addresses, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
+  const { runDir } = options;
+  const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));
   agent.addFaults(() => resourceFaults(readResources(options)));
   agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
@@ -222,9 +228,11 @@ export async function startHost(
   agent.addFaults(() => farPaths.faults());
   agent.addFaults(() => publicCleartextFaults(agent.projection()));
   agent.addFaults(() => dockerFaults(docker.status()));
+  agent.addFaults(() => kubernetes.faults());
   return {
     agent,
     docker,
+    kubernetes,
     addressWatch,
     status: async () => {
       const { summary, peers } = await ipsec.count(agent.projection());
@@ -253,6 +261,7 @@ export async function startHost(
       resolvConf.close();
       resolved.close();
       podman.close();
+      kubernetes.close();
       await overlay.close();
       clearInterval(trimming);
       await watcher.close();

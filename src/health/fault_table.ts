@@ -327,6 +327,22 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       text: sentence(reason),
     }),
   },
+  "pods-broken": {
+    notice: ({ host, reason }) => ({
+      subject: "workloads",
+      tone: "bad",
+      title: `The pod network does not work on ${host}`,
+      text: sentence(reason),
+    }),
+  },
+  "pods-at-risk": {
+    notice: ({ host, reason }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The pod network needs a look on ${host}`,
+      text: sentence(reason),
+    }),
+  },
 
   // Keys
 

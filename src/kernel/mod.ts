@@ -61,6 +61,7 @@ export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pai
 export { pathDigest } from "./check/path_digest.ts";
 export { endpointOfAlias, POD_BRIDGE, SANDBOX_PREFIX, sandboxName } from "./names.ts";
 export { deleteUnguardedLinks } from "./host_links/unguarded.ts";
+export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 export {

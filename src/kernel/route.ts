@@ -221,7 +221,8 @@ function inHost<T>(
   });
 }
 
-function connected<T>(host: Host, action: (connection: Connection) => T): T {
+/** Runs an action with a connection to the host's namespace. */
+export function connected<T>(host: Host, action: (connection: Connection) => T): T {
   const namespace = host.openHostNamespace();
   try {
     const connection = new Connection(host.openTransport(namespace));

@@ -74,6 +74,10 @@ export interface FaultArguments {
   "no-path": never;
   /** Docker does not have all that it should. */
   "docker": "reason";
+  /** Pods of Kubernetes do not start on this host, or lack a part of their network. */
+  "pods-broken": "reason";
+  /** Something on this host may give pods a different network than the agent's, or a worse one. */
+  "pods-at-risk": "reason";
   /** The disk keeps this manager from working as one. */
   "store-unusable": "reason";
   /** The state directory has little room. */

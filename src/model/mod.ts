@@ -35,6 +35,7 @@ export type * from "./event.ts";
 export type * from "./fault.ts";
 export type * from "./host.ts";
 export type * from "./host_interface.ts";
+export type * from "./kubernetes.ts";
 export type * from "./leader.ts";
 export type * from "./operator.ts";
 export type * from "./pair_check.ts";

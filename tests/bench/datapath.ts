@@ -8,9 +8,10 @@
  * @module
  */
 import { parseArgs } from "node:util";
-import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { type ClusterHost, withCluster, withHosts } from "../lab/cluster/cluster.ts";
 import { differences } from "./kernel_settings.ts";
 import {
+  type Measurement,
   packetRate,
   type Path,
   roundTrips,
@@ -19,6 +20,7 @@ import {
 } from "./load/traffic.ts";
 import { report, runPair, runPairs, type Titles } from "./pairs.ts";
 import { HAND_MADE_WORKLOAD, handMadeAddress, setUpByHand } from "./peers/hand_made.ts";
+import { makePodPaths } from "./peers/hand_made_pods.ts";
 
 const titles: Titles = {
   tcp1: ["TCP, 1 stream, Gbit/s", 2],
@@ -26,6 +28,11 @@ const titles: Titles = {
   pps: ["packets of 64 bytes, 1000/s", 1],
   p50_latency: ["round trip, p50, µs", 2],
   p99_latency: ["round trip, p99, µs", 2],
+};
+
+const podTitles: Titles = {
+  pod_tcp1: ["pod to pod, TCP, Gbit/s", 2],
+  pod_pps: ["pod to pod, packets, 1000/s", 1],
 };
 
 const NETWORK = "bench";
@@ -80,10 +87,20 @@ async function showDifferences(one: ClusterHost): Promise<void> {
   for (const line of lines) console.log(`  ${line}`);
 }
 
+function ofPods(measurement: Measurement): Measurement {
+  return {
+    run: async (path) =>
+      Object.fromEntries(
+        Object.entries(await measurement.run(path)).map(([name, value]) => [`pod_${name}`, value]),
+      ),
+  };
+}
+
 const { pairs, seconds, pings } = parse(Deno.args);
+const kernel = Deno.osRelease();
+const ratios: Record<string, number> = {};
 await withCluster(2, async (cluster) => {
   const paths = await makePaths(cluster.host(1), cluster.host(2));
-  const kernel = Deno.osRelease();
   console.log(`kernel ${kernel}; ${pairs} pairs, the order swapped from pair to pair`);
   await showDifferences(cluster.host(1));
   for (const path of paths) await startReceivers(path);
@@ -96,6 +113,14 @@ await withCluster(2, async (cluster) => {
   // What is slow the first time (caches, a route, a TCP metric) is no part of the comparison.
   await runPair(paths, [tcpThroughput(1, 1), packetRate(1), roundTrips(pings)]);
   const measured = await runPairs(paths, measurements, { pairs, titles });
-  const ratios = report(measured, titles);
-  console.log(JSON.stringify({ bench: "datapath", kernel, pairs, ...ratios }));
+  Object.assign(ratios, report(measured, titles));
 });
+await withHosts(4, async (_lab, hosts) => {
+  const paths = await makePodPaths(hosts);
+  for (const path of paths) await startReceivers(path);
+  const measurements = [tcpThroughput(1, seconds), packetRate(seconds)].map(ofPods);
+  await runPair(paths, measurements);
+  const measured = await runPairs(paths, measurements, { pairs, titles: podTitles });
+  Object.assign(ratios, report(measured, podTitles));
+});
+console.log(JSON.stringify({ bench: "datapath", kernel, pairs, ...ratios }));

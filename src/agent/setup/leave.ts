@@ -3,11 +3,18 @@ import type { Say } from "../../clients/cli/mod.ts";
 import { CniFiles } from "../../clients/cni/mod.ts";
 import { disableDocker } from "../../host/docker/mod.ts";
 import { pathsOf, removeIfEmpty, removeUnlessMounted, StateFiles } from "../../host/files/mod.ts";
+import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { Service, systemd } from "../../host/service/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
-import { clearKernel, forgetMembership, LifecycleError, removeLeftGateway } from "./lifecycle.ts";
+import {
+  clearKernel,
+  forgetMembership,
+  LifecycleError,
+  removeLeftGateway,
+  withHost,
+} from "./lifecycle.ts";
 
 const STOP_DEADLINE_MS = 15_000;
 const LOOK_AGAIN_MS = 20;
@@ -31,7 +38,9 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
   const lock = await stopAgent(directories);
   try {
     say("Removing its networks from this host");
-    for (const problem of await disableDocker(new StateFiles(directories.stateDir))) say(problem);
+    const files = new StateFiles(directories.stateDir);
+    for (const problem of await disableDocker(files)) say(problem);
+    await withHost((host) => removePodNetwork({ host, files, runDir: directories.runDir }));
     await clearKernel();
     new CniFiles(directories).removeAll();
     forgetMembership(directories);

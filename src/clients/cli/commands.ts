@@ -17,6 +17,7 @@ import { doctor } from "./commands/host/doctor.ts";
 import { follow } from "./commands/host/follow.ts";
 import { install, uninstall } from "./commands/host/install.ts";
 import { host } from "./commands/host/interfaces.ts";
+import { kubernetes } from "./commands/host/kubernetes.ts";
 import { leave } from "./commands/host/leave.ts";
 import { init, join } from "./commands/host/membership.ts";
 import { metrics } from "./commands/host/metrics.ts";
@@ -40,7 +41,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
-    ...[network, endpoint, route, exec, netns, attachment, host, docker, cni],
+    ...[network, endpoint, route, exec, netns, attachment, host, docker, cni, kubernetes],
     ...[node, token, settings, ca, plan, advertise, follow],
     ...[events, operator, login, logout, autolock, unlock],
     ...[install, uninstall],

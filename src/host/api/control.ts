@@ -9,6 +9,8 @@ import type {
   HostInterface,
   HostInterfaceRequest,
   HostStatus,
+  KubernetesRequest,
+  KubernetesStatus,
   ManagerAddress,
   Projection,
 } from "../../model/mod.ts";
@@ -56,6 +58,15 @@ export interface HostControl {
     enable(networks: readonly string[]): Promise<DockerStatus>;
     /** Rejects with `in-use` while containers are on the networks. */
     disable(): Promise<DockerStatus>;
+  };
+  /** This host as a node of Kubernetes. Both choices hold after a restart, too. */
+  readonly kubernetes: {
+    /** What the host has now. */
+    status(): KubernetesStatus;
+    /** Rejects with `in-use` while the pods are on a different network. */
+    enable(request: KubernetesRequest, signal: AbortSignal): Promise<KubernetesStatus>;
+    /** Rejects with `in-use` while pods run, unless it is forced. */
+    disable(options: { readonly force: boolean }): Promise<KubernetesStatus>;
   };
   /** What the reconciler would change in the kernel now. */
   plan(): Promise<PlanView>;

@@ -17,6 +17,7 @@ import type { HostControl } from "./control.ts";
 import type { HostContext } from "./host_context.ts";
 import { hostRoutes } from "./host_routes.ts";
 import { interfaceRoutes } from "./interface_routes.ts";
+import { kubernetesRoutes } from "./kubernetes_routes.ts";
 
 /** The API that a host serves on its unix socket. */
 export interface HostApp {
@@ -42,6 +43,7 @@ export function hostAppRoutes(
   const own: readonly Route<HostContext>[] = [
     ...attachmentRoutes,
     ...interfaceRoutes,
+    ...kubernetesRoutes,
     ...hostRoutes,
     metricsRoute("local-root", metrics),
   ];

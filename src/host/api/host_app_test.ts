@@ -44,6 +44,11 @@ class TestHost implements HostControl {
     enable: (networks: readonly string[]) => Promise.resolve({ networks, problems: [] }),
     disable: () => Promise.resolve({ networks: [], problems: [] }),
   };
+  readonly kubernetes = {
+    status: () => ({ network: null, prefix: null, configuration: null, problems: [] }),
+    enable: () => Promise.resolve(this.kubernetes.status()),
+    disable: () => Promise.resolve(this.kubernetes.status()),
+  };
   newest: Projection | null = null;
   refusal: Error | null = null;
 

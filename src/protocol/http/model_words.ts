@@ -5,6 +5,7 @@ import event from "../../model/event.ts" with { type: "text" };
 import fault from "../../model/fault.ts" with { type: "text" };
 import host from "../../model/host.ts" with { type: "text" };
 import hostInterface from "../../model/host_interface.ts" with { type: "text" };
+import kubernetes from "../../model/kubernetes.ts" with { type: "text" };
 import operator from "../../model/operator.ts" with { type: "text" };
 import pairCheck from "../../model/pair_check.ts" with { type: "text" };
 import projection from "../../model/projection.ts" with { type: "text" };
@@ -22,6 +23,7 @@ const SOURCE = [
   fault,
   host,
   hostInterface,
+  kubernetes,
   operator,
   pairCheck,
   projection,

@@ -10,6 +10,8 @@ import type {
   HostInterfaceRequest,
   HostStatus,
   JoinableNetwork,
+  KubernetesRequest,
+  KubernetesStatus,
   ManagerAddress,
   Settings,
 } from "../../../model/mod.ts";
@@ -134,6 +136,22 @@ export class AgentClient extends ApiCaller {
   /** `DELETE /v1/self/docker` */
   disableDocker(): Promise<DockerStatus> {
     return this.json({ method: "DELETE", target: "/v1/self/docker" });
+  }
+
+  /** `GET /v1/self/kubernetes` */
+  kubernetes(): Promise<KubernetesStatus> {
+    return this.json({ method: "GET", target: "/v1/self/kubernetes" });
+  }
+
+  /** `POST /v1/self/kubernetes` */
+  enableKubernetes(request: KubernetesRequest): Promise<KubernetesStatus> {
+    return this.send("POST", "/v1/self/kubernetes", request);
+  }
+
+  /** `DELETE /v1/self/kubernetes` */
+  disableKubernetes({ force }: { readonly force: boolean }): Promise<KubernetesStatus> {
+    const target = `/v1/self/kubernetes${force ? "?force=true" : ""}`;
+    return this.json({ method: "DELETE", target });
   }
 
   /** `POST /v1/cluster/backup` */

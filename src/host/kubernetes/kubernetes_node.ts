@@ -1,0 +1,289 @@
+import { type Clock, type Logger, messageOf, pause, RepeatingTask } from "../../base/mod.ts";
+import { type Host, readPodBridge, setPodBridgeMtu } from "../../kernel/mod.ts";
+import type {
+  HostInterface,
+  KnownFault,
+  KubernetesRequest,
+  KubernetesStatus,
+} from "../../model/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
+import { isThere } from "../files/mod.ts";
+import { type HostAgent, HostError, type Overlay } from "../mod.ts";
+import { nodeFaults, type NodeSight, strayNodeFaults } from "./node_faults.ts";
+import {
+  configure,
+  isConfigured,
+  isOwnBridge,
+  linkOf,
+  PLUGINS,
+  type PodPlaces,
+  type PodSetting,
+  readSetting,
+  removePodNetwork,
+  removePods,
+  unlink,
+  writeSetting,
+} from "./pod_files.ts";
+import { clusterDns, firstConfiguration, hasKubelet, runtimeDirectories } from "./runtime.ts";
+
+/** How long a configuration that someone has removed stays away. */
+const CHECK_MS = 10_000;
+/** How long `enable` waits for the node's prefix. */
+const PREFIX_WAIT_MS = 10_000;
+
+/** What a {@linkcode KubernetesNode} works with. */
+export interface KubernetesNodeOptions extends PodPlaces {
+  /** Has the host's interfaces and the projection. */
+  readonly agent: Pick<HostAgent, "interfaces" | "projection">;
+  /** Says what the kernel has. */
+  readonly overlay: Pick<Overlay, "status">;
+  /** For the regular check. */
+  readonly clock: Clock;
+  /** Gets each change of the configuration. */
+  readonly logger: Logger;
+}
+
+/** What the cluster wants of this node's pods, or why they cannot have a network now. */
+type Wanted =
+  | { readonly pods: NonNullable<NodeSight["pods"]>; readonly obstacle: string | null }
+  | { readonly pods: null; readonly obstacle: string };
+
+const NO_PREFIX = "The cluster has no prefix for this node's pods: " +
+  "repeat `agent kubernetes enable`";
+
+/** Whether this host is a node of Kubernetes. Keeps the pods' CNI configuration right while it is. */
+export class KubernetesNode {
+  readonly #options: KubernetesNodeOptions;
+  readonly #checks: RepeatingTask;
+  /** The end of the last command. Commands run one at a time, and no check runs meanwhile. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #commands = 0;
+  /** Why the last check has failed. */
+  #failure: string | null = null;
+  /** What the last check has seen as wanted, as JSON; null: Kubernetes is not enabled. */
+  #checked: string | null = null;
+
+  /** Goes on with the setting in the state directory. */
+  constructor(options: KubernetesNodeOptions) {
+    this.#options = options;
+    this.#checks = new RepeatingTask(options.clock, () => this.#check());
+    this.#checks.later(0);
+  }
+
+  /** The projection or the kernel has changed. Cheap if that does not concern the pods. */
+  changed(): void {
+    if (this.#checked === null || this.#checked === JSON.stringify(this.#wanted())) return;
+    void this.#checks.want();
+  }
+
+  /** Gives the pods this network. @throws {HostError} `in-use`, or why the host cannot be attached */
+  enable(request: KubernetesRequest, signal: AbortSignal): Promise<KubernetesStatus> {
+    return this.#command(async () => {
+      const { agent: { interfaces }, files, clock } = this.#options;
+      const own = this.#interface();
+      if (own !== undefined && own.networkName !== request.network) {
+        const message = `This host's pods are on ${own.networkName}: ` +
+          "run `agent kubernetes disable` first";
+        throw new HostError("in-use", message, { field: "/network" });
+      }
+      const earlier = readSetting(files);
+      const setting = { ...chooseDirectories(request), prefix: earlier?.prefix ?? null };
+      await interfaces.attach(request.network, { hasPods: true }, signal);
+      if (earlier !== null && linkOf(earlier) !== linkOf(setting)) unlink(earlier);
+      writeSetting(files, setting);
+      // The prefix of an interface that was there before comes with a later projection.
+      const endMs = clock.monotonicMs() + PREFIX_WAIT_MS;
+      while (this.#wanted().pods === null && clock.monotonicMs() < endMs) await pause(clock, 20);
+    });
+  }
+
+  /** Takes the pod network off this host. @throws {HostError} `in-use` while pods run, `unavailable` */
+  disable({ force }: { readonly force: boolean }): Promise<KubernetesStatus> {
+    return this.#command(async () => {
+      const { agent, files, host } = this.#options;
+      const [own, setting, bridge] = [this.#interface(), readSetting(files), readPodBridge(host)];
+      const isOwn = setting !== null && bridge !== null && isOwnBridge(bridge.prefixes, setting);
+      if (isOwn && bridge.podMtus.length > 0 && !force) {
+        const message =
+          `This node still has pods (${bridge.podMtus.length}): drain it, or cut them ` +
+          "off with `agent kubernetes disable --force`";
+        throw new HostError("in-use", message);
+      }
+      if (own !== undefined && agent.projection() === null) {
+        throw new HostError(
+          "unavailable",
+          "This host has not heard from a leader since it started",
+        );
+      }
+      removePodNetwork(this.#options);
+      if (own !== undefined) await agent.interfaces.detach(own.networkId, { withPods: true });
+    });
+  }
+
+  /** What the host has now. */
+  status(): KubernetesStatus {
+    const own = this.#interface();
+    const setting = readSetting(this.#options.files);
+    const hasFile = setting !== null && isConfigured(this.#options, setting);
+    return {
+      network: own?.networkName ?? null,
+      prefix: this.#wanted().pods?.prefix ?? null,
+      configuration: hasFile ? linkOf(setting) : null,
+      problems: setting === null
+        ? []
+        : this.faults().flatMap(({ arguments: all }) => "reason" in all ? [all.reason] : []),
+    };
+  }
+
+  /** Looks at the node. On a host without kubelet that is one system call. */
+  faults(): KnownFault[] {
+    if (this.#commands > 0) return [];
+    if (this.#failure !== null) return faultIf("pods-broken", this.#failure);
+    const setting = this.#checked === null ? null : readSetting(this.#options.files);
+    if (setting !== null) return nodeFaults(this.#look(setting));
+    if (!hasKubelet()) return [];
+    const { config } = runtimeDirectories();
+    const hasPodNetwork = (this.#options.agent.projection()?.serviceRanges ?? []).length > 0;
+    return isThere(config)
+      ? strayNodeFaults(config, firstConfiguration(config), { hasPodNetwork })
+      : [];
+  }
+
+  /** The node was removed from the cluster: stops, and cuts the pods off. Call it before the guard goes. */
+  remove(): void {
+    this.close();
+    try {
+      removePodNetwork(this.#options);
+    } catch (error) {
+      this.#options.logger.error("The pod network was not removed", { reason: messageOf(error) });
+    }
+  }
+
+  /** Stops; the pods keep their network. */
+  close(): void {
+    this.#checks.close();
+  }
+
+  #command(work: () => Promise<void>): Promise<KubernetesStatus> {
+    const result = this.#turn.then(async () => {
+      this.#commands++;
+      try {
+        await work();
+      } finally {
+        this.#commands--;
+        await this.#checks.want();
+      }
+      return this.status();
+    });
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+
+  #interface(): HostInterface | undefined {
+    return this.#options.agent.interfaces.list().find(({ hasPods }) => hasPods);
+  }
+
+  #wanted(): Wanted {
+    const { agent, overlay: { status } } = this.#options;
+    const own = this.#interface();
+    const network = agent.projection()?.networks.find(({ id }) => id === own?.networkId);
+    if (own === undefined || network?.kubernetes === undefined) {
+      return {
+        pods: null,
+        obstacle: "No pod starts until a leader has sent this host its network",
+      };
+    }
+    const { endpointId } = own;
+    const route = network.routes?.find((one) => one.isPods && one.endpointId === endpointId);
+    const failure = status.problems.get(endpointId) ?? status.problems.get(network.id);
+    const obstacle = own.isUp && failure === undefined
+      ? null
+      : `No pod starts until the kernel has ${own.interface}${failure ? `: ${failure}` : ""}`;
+    if (route === undefined) return { pods: null, obstacle: obstacle ?? NO_PREFIX };
+    const { mtuBytes, kubernetes: { serviceRange } } = network;
+    return { pods: { prefix: route.prefix, mtuBytes, serviceRange }, obstacle };
+  }
+
+  #check(): void {
+    if (this.#commands > 0) return;
+    try {
+      this.#keep();
+      this.#failure = null;
+    } catch (error) {
+      this.#failure = `The pods' CNI configuration cannot be kept right: ${messageOf(error)}`;
+    }
+    if (this.#checked !== null || this.#failure !== null) this.#checks.later(CHECK_MS);
+  }
+
+  /** An obstacle leaves a configuration of this boot in place: the kernel keeps its guard, and pods may come and go. */
+  #keep(): void {
+    const options = this.#options;
+    const { files, host, logger } = options;
+    if (this.#interface() === undefined) removePodNetwork(options);
+    let setting = readSetting(files);
+    const { pods, obstacle } = this.#wanted();
+    this.#checked = setting && JSON.stringify({ pods, obstacle });
+    if (setting === null) return;
+    if (obstacle === NO_PREFIX) unlink(setting);
+    if (pods === null || obstacle !== null) return;
+    const { prefix, mtuBytes } = pods;
+    if (setting.prefix !== prefix) {
+      if (setting.prefix !== null) {
+        logger.warn("This node has a new prefix: delete its pods, so that they start again");
+        removePods(options, setting);
+      }
+      setting = { ...setting, prefix };
+      writeSetting(files, setting);
+    }
+    if (configure(options, setting, pods)) {
+      logger.info("The pods have a new CNI configuration", { prefix, mtuBytes });
+    }
+    // A bridge that is wider than a pod would drop what the host should have refused as too large.
+    const bridge = readPodBridge(host);
+    if (bridge === null || bridge.mtuBytes === mtuBytes) return;
+    const fits = bridge.podMtus.every((podMtu) => podMtu >= mtuBytes);
+    if (fits && isOwnBridge(bridge.prefixes, setting)) setPodBridgeMtu(host, mtuBytes);
+  }
+
+  #look(setting: PodSetting): NodeSight {
+    const { host } = this.#options;
+    const { pods, obstacle } = this.#wanted();
+    const { configDirectory, pluginDirectory } = setting;
+    const pluginDirectories = pluginDirectory ? [pluginDirectory] : runtimeDirectories().plugins;
+    return {
+      pods,
+      obstacle: isConfigured(this.#options, setting) ? null : obstacle,
+      configDirectory,
+      first: firstConfiguration(configDirectory),
+      pluginDirectories,
+      missingPlugins: PLUGINS.filter((name) =>
+        !pluginDirectories.some((directory) => isThere(`${directory}/${name}`))
+      ),
+      bridge: readPodBridge(host),
+      forwards: forwards(host),
+      clusterDns: clusterDns(),
+    };
+  }
+}
+
+/** @throws {HostError} `invalid-value` if the configuration cannot go there */
+function chooseDirectories(request: KubernetesRequest): Omit<PodSetting, "prefix"> {
+  const { configDirectory = runtimeDirectories().config, pluginDirectory = null } = request;
+  try {
+    firstConfiguration(configDirectory);
+  } catch (cause) {
+    const message = `${configDirectory} cannot hold the CNI configuration: ${messageOf(cause)}`;
+    throw new HostError("invalid-value", message, { field: "/configDirectory", cause });
+  }
+  return { configDirectory: configDirectory.replace(/(?<=.)\/+$/, ""), pluginDirectory };
+}
+
+function forwards(host: Host): boolean {
+  const name = "net/ipv4/ip_forward";
+  const namespace = host.openHostNamespace();
+  try {
+    return host.readSysctls(namespace, [name]).get(name) !== "0";
+  } finally {
+    namespace.close();
+  }
+}

@@ -1,0 +1,23 @@
+/**
+ * This host as a node of Kubernetes. Pods are on a bridge of the host, which the standard CNI plugins `bridge`,
+ * `host-local` and `portmap` serve. The host's interface on the pod network routes the node's prefix.
+ *
+ * Contract:
+ * - The runtime gets a CNI configuration only after the kernel has the interface with its guard and routes, in this boot.
+ * - The configuration and the bridge go before the guard does.
+ * - A bridge with the address of a different prefix is left alone, and is a fault.
+ * - Nothing here talks to Kubernetes.
+ *
+ * ```ts
+ * import type { KubernetesNode } from "./mod.ts";
+ *
+ * async function example(node: KubernetesNode) {
+ *   const { prefix, problems } = await node.enable({ network: "pods" });
+ *   return problems.length === 0 ? prefix : null; // "10.244.1.0/24"
+ * }
+ * ```
+ *
+ * @module
+ */
+export { KubernetesNode, type KubernetesNodeOptions } from "./kubernetes_node.ts";
+export { removePodNetwork } from "./pod_files.ts";

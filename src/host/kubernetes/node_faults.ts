@@ -1,0 +1,110 @@
+/**
+ * What can be wrong with the pod network of a node, in words.
+ *
+ * @module
+ */
+import { Cidr, IpAddress } from "../../base/mod.ts";
+import { POD_BRIDGE, type PodBridge } from "../../kernel/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
+import { CONFIGURATION, type PodAddressing } from "./pod_files.ts";
+
+/** Where a cache for names on each node usually listens. It is no Service. */
+const LINK_LOCAL = Cidr.parse("169.254.0.0/16");
+
+/** What was seen on a node that has the pod network. */
+export interface NodeSight {
+  /** Null while no leader has told this process. */
+  readonly pods: (PodAddressing & { readonly serviceRange: string }) | null;
+  /** Why the runtime does not have the configuration that it should; null: it has. */
+  readonly obstacle: string | null;
+  readonly configDirectory: string;
+  /** The name of the first configuration there. */
+  readonly first: string | null;
+  readonly pluginDirectories: readonly string[];
+  readonly missingPlugins: readonly string[];
+  readonly bridge: PodBridge | null;
+  /** Whether `net.ipv4.ip_forward` is set. */
+  readonly forwards: boolean;
+  readonly clusterDns: string | null;
+}
+
+/** The faults of a node that has the pod network. */
+export function nodeFaults(sight: NodeSight): KnownFault[] {
+  return [
+    ...[sight.obstacle, lackOfPlugins(sight), foreignBridge(sight), noForwarding(sight)]
+      .flatMap((reason) => faultIf("pods-broken", reason)),
+    ...[overtaken(sight), oldMtus(sight), wrongServiceRange(sight)]
+      .flatMap((reason) => faultIf("pods-at-risk", reason)),
+  ];
+}
+
+/**
+ * The faults of a host with kubelet where Kubernetes is not enabled.
+ *
+ * @param first the name of the configuration that the runtime takes
+ */
+export function strayNodeFaults(
+  directory: string,
+  first: string | null,
+  cluster: { readonly hasPodNetwork: boolean },
+): KnownFault[] {
+  if (first === null && cluster.hasPodNetwork) {
+    const reason = `This host has kubelet, and ${directory} has no network for its pods: ` +
+      "run `agent kubernetes enable NETWORK`";
+    return faultIf("pods-at-risk", reason);
+  }
+  const [, network] = /^agent-(.+)\.conflist$/.exec(first ?? "") ?? [];
+  if (network === undefined) return [];
+  const reason =
+    `kubelet's pods get the network of ${directory}/${first}, where probes, Services ` +
+    `and names fail. Run \`agent cni network ${network} --remove\`, then ` +
+    "`agent kubernetes enable NETWORK` with a network that was made with --kubernetes";
+  return faultIf("pods-broken", reason);
+}
+
+function lackOfPlugins({ missingPlugins, pluginDirectories }: NodeSight): string | null {
+  if (missingPlugins.length === 0) return null;
+  return `CNI plugins are missing in ${pluginDirectories.join(", ")}: ${
+    missingPlugins.join(", ")
+  }. ` +
+    "Install the package kubernetes-cni or containernetworking-plugins. If the runtime looks " +
+    "elsewhere, repeat `agent kubernetes enable` with --plugin-directory";
+}
+
+function foreignBridge({ bridge, pods }: NodeSight): string | null {
+  const foreign = bridge?.prefixes.find((prefix) => prefix !== pods?.prefix);
+  if (pods === null || foreign === undefined) return null;
+  return `${POD_BRIDGE} has an address of ${foreign}, and this node's prefix is ${pods.prefix}, so ` +
+    `no pod starts. An earlier pod network has left it: drain the node, then run \`ip link delete ${POD_BRIDGE}\``;
+}
+
+/** The plugin `bridge` switches it on with each pod. */
+function noForwarding({ forwards, bridge }: NodeSight): string | null {
+  if (forwards || bridge === null) return null;
+  return "Forwarding is switched off, so pods have no way out and NodePorts fail: " +
+    "run `sysctl -w net.ipv4.ip_forward=1`, and keep that in /etc/sysctl.d";
+}
+
+/** No more than a risk, because Multus comes first on purpose and passes pods on. */
+function overtaken({ first, configDirectory }: NodeSight): string | null {
+  if (first === null || first >= CONFIGURATION) return null;
+  return `${configDirectory}/${first} comes before ${CONFIGURATION}, so new pods get that network: ` +
+    "remove it, unless it passes pods on to the agent's";
+}
+
+function oldMtus({ bridge, pods }: NodeSight): string | null {
+  const count = bridge?.podMtus.filter((mtu) => mtu !== pods?.mtuBytes).length ?? 0;
+  if (pods === null || count === 0) return null;
+  return `The network's MTU is ${pods.mtuBytes} now, and ${count} of this node's pods started with a ` +
+    "different one: delete them, so that they start again";
+}
+
+function wrongServiceRange({ clusterDns, pods }: NodeSight): string | null {
+  if (pods === null || clusterDns === null) return null;
+  const address = IpAddress.parse(clusterDns);
+  if (Cidr.parse(pods.serviceRange).contains(address) || LINK_LOCAL.contains(address)) return null;
+  return `kubelet's name server ${clusterDns} is outside the network's service range ` +
+    `${pods.serviceRange}. Services out there are open to workloads of other networks: ` +
+    "make the network with the --service-range that Kubernetes has";
+}

@@ -1,0 +1,21 @@
+/** Makes this host a node of Kubernetes on a network. */
+export interface KubernetesRequest {
+  /** Name of a network that was made for Kubernetes. */
+  readonly network: string;
+  /** Where the runtime reads CNI configurations; by default what containerd's settings name, or `/etc/cni/net.d`. */
+  readonly configDirectory?: string | undefined;
+  /** Where the runtime finds CNI plugins; by default what containerd's settings name, or `/opt/cni/bin`. */
+  readonly pluginDirectory?: string | undefined;
+}
+
+/** What this host has for the pods of Kubernetes. */
+export interface KubernetesStatus {
+  /** Name of the pod network; null: there is none on this host. */
+  readonly network: string | null;
+  /** This node's part of the pod range; null while the host does not know it. */
+  readonly prefix: string | null;
+  /** Path of the CNI configuration; null while the runtime has none from the agent. */
+  readonly configuration: string | null;
+  /** What is missing, each with its remedy. */
+  readonly problems: readonly string[];
+}

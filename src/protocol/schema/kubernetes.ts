@@ -1,0 +1,32 @@
+/** Shapes of a host that is a node of Kubernetes. */
+import * as z from "zod";
+import type { KubernetesRequest, KubernetesStatus } from "../../model/mod.ts";
+import { name } from "./parts.ts";
+import { modelShape, named, shape } from "./shape.ts";
+
+const directory = z.string().max(1024).regex(/^\/\P{Cc}*$/u, {
+  error: "A directory is an absolute path",
+});
+
+export const kubernetesRequest: z.ZodType<KubernetesRequest> = named(
+  "KubernetesRequest",
+  modelShape("KubernetesRequest", {
+    network: name,
+    configDirectory: directory.optional(),
+    pluginDirectory: directory.optional(),
+  }),
+);
+
+export const kubernetesStatus: z.ZodType<KubernetesStatus> = named(
+  "KubernetesStatus",
+  modelShape("KubernetesStatus", {
+    network: name.nullable(),
+    prefix: z.string().nullable(),
+    configuration: z.string().nullable(),
+    problems: z.array(z.string()),
+  }),
+);
+
+export const disableQuery = shape({
+  force: [z.enum(["true", "false"]).optional(), "`true`: running pods lose their interfaces."],
+});

@@ -1,0 +1,137 @@
+// needs: root vxlan nft
+/** `agent kubernetes` without Kubernetes. The suite `orchestrators` has the real programs. */
+import assert from "node:assert/strict";
+import type { KubernetesStatus } from "../../src/model/mod.ts";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { doctorFinds, isWell } from "../lab/sites/doctor.ts";
+import { addPod } from "./pods.ts";
+import { withRuntimeCluster } from "./runtimes.ts";
+
+const CONFIGURATION = "/etc/cni/net.d/10-agent.conflist";
+
+const statusOf = (host: ClusterHost) => host.socket.get<KubernetesStatus>("/v1/self/kubernetes");
+const remains = (host: ClusterHost) =>
+  host.sh(`ls -A /etc/cni/net.d; ls -A /run/agent /var/lib/agent 2>&- | grep kubernetes
+    ls /sys/class/net | grep -E '^(cni|veth|ag-)'; true`);
+
+async function refuses(host: ClusterHost, words: RegExp, ...args: string[]): Promise<void> {
+  const { status, stdout, stderr } = await host.agent(...args);
+  assert.notEqual(status, 0);
+  assert.match(stdout + stderr, words);
+}
+
+/** Breaks something, sees it named, mends it, and sees the problem go. */
+async function isNamed(host: ClusterHost, words: RegExp, breaks: string, mends: string) {
+  await host.sh(breaks);
+  assert.match((await statusOf(host)).problems.join("\n"), words);
+  await doctorFinds(host, words);
+  await host.sh(mends);
+  assert.deepEqual((await statusOf(host)).problems, []);
+}
+
+Deno.test("a node's pod network, from enable to leave", (t) =>
+  withRuntimeCluster(2, async (cluster) => {
+    const [one, two] = [cluster.host(1), cluster.host(2)];
+    await one.must("network", "create", "pods", "--kubernetes");
+    await one.createNetwork("shop");
+    // The machine may be a node itself. Debian's containerd looks for plugins in /usr/lib/cni.
+    for (const host of [one, two]) await host.sh("rm -f /var/lib/kubelet; mkdir -p /etc/cni/net.d");
+
+    await t.step("a request that cannot be met changes nothing", async () => {
+      await refuses(one, /nowhere/, "kubernetes", "enable", "nowhere");
+      await refuses(one, /--kubernetes/, "kubernetes", "enable", "shop");
+      const enable = ["kubernetes", "enable", "pods", "--config-directory"];
+      await refuses(one, /absolute path/, ...enable, "net.d");
+      await refuses(one, /cannot hold the CNI configuration/, ...enable, "/etc/passwd");
+      assert.equal(await remains(one), "");
+    });
+
+    await t.step("the doctor names a host with kubelet and no fit network", async () => {
+      await two.sh("mkdir /var/lib/kubelet");
+      await doctorFinds(two, /has kubelet.*agent kubernetes enable/);
+      await two.sh("echo {} >/etc/cni/net.d/agent-shop.conflist");
+      await doctorFinds(two, /Services and names fail.*agent cni network shop --remove/);
+      await two.sh("rm /etc/cni/net.d/agent-shop.conflist");
+    });
+
+    await t.step("a bridge of an earlier pod network is named, and left alone", async () => {
+      await two.sh("ip link add cni0 type bridge && ip address add 172.29.0.1/24 dev cni0");
+      await refuses(
+        two,
+        /cni0 has an address of 172\.29\.0\.0\/24/,
+        "kubernetes",
+        "enable",
+        "pods",
+      );
+      await two.must("kubernetes", "disable");
+      assert.equal(await remains(two), "cni0\n");
+      await two.sh("ip link delete cni0");
+    });
+
+    await t.step("one command on each node connects their pods, and may be repeated", async () => {
+      await two.must("host", "attach", "pods");
+      for (const host of [one, two]) await host.must("kubernetes", "enable", "pods");
+      await addPod(one, "a", CONFIGURATION);
+      const { ip } = await addPod(two, "b", CONFIGURATION);
+      const before = await statusOf(one);
+      await one.must("kubernetes", "enable", "pods");
+      assert.deepEqual(await statusOf(one), before);
+      await waitFor("an answer", () => one.sh(`ip netns exec a ping -c 1 -W 1 ${ip}`));
+      await refuses(one, /are on pods/, "kubernetes", "enable", "shop");
+      await waitFor("all to be well", () => isWell(one));
+    });
+
+    await t.step("the doctor names what a node lacks", async () => {
+      const loopback = "/usr/lib/cni/loopback";
+      const [hide, show] = [`mv ${loopback} /run/`, `mv /run/loopback ${loopback}`];
+      await isNamed(two, /missing in \/usr\/lib\/cni: loopback\./, hide, show);
+      const other = "/etc/cni/net.d/05-other.conf";
+      await isNamed(two, /05-other.conf comes before/, `echo {} >${other}`, `rm ${other}`);
+      const forward = "sysctl -qw net.ipv4.ip_forward";
+      await isNamed(two, /Forwarding is switched off/, `${forward}=0`, `${forward}=1`);
+      const dns = (ip: string) => `printf 'clusterDNS:\\n- ${ip}\\n' >/var/lib/kubelet/config.yaml`;
+      await isNamed(
+        two,
+        /outside the network's service range/,
+        dns("10.43.0.10"),
+        dns("10.96.0.10"),
+      );
+    });
+
+    await t.step("new pods get a new MTU, and old ones are named", async () => {
+      await one.must("network", "update", "pods", "--mtu", "1300");
+      await waitFor("the new MTU", () => two.sh(`grep -q '"mtu": 1300' ${CONFIGURATION}`));
+      await addPod(two, "c", CONFIGURATION);
+      assert.match(await two.sh("ip -n c link show eth0"), /mtu 1300/);
+      assert.match(await two.sh("ip link show cni0"), /mtu 1300/);
+      assert.match(`${(await statusOf(two)).problems}`, /1 of this node's pods started with/);
+    });
+
+    await t.step("a configuration that was removed is back after a restart, or moved", async () => {
+      await two.sh(`rm ${CONFIGURATION}`);
+      await two.killAgent();
+      await two.restartAgent();
+      await waitFor("the configuration", () => two.sh(`test -f ${CONFIGURATION}`));
+      await two.agent("kubernetes", "enable", "pods", "--config-directory", "/run/k3s/net.d");
+      assert.equal(await two.sh("ls /etc/cni/net.d"), "");
+      await addPod(two, "d", "/run/k3s/net.d/10-agent.conflist");
+    });
+
+    await t.step(
+      "disable spares running pods unless it is forced, and leaves nothing",
+      async () => {
+        await refuses(one, /still has pods \(1\)/, "kubernetes", "disable");
+        await refuses(one, /agent kubernetes disable/, "host", "detach", "pods");
+        await one.must("kubernetes", "disable", "--force");
+        assert.equal(await remains(one), "");
+        await one.must("kubernetes", "disable");
+      },
+    );
+
+    await t.step("a host that leaves while its agent is dead keeps nothing", async () => {
+      await two.killAgent();
+      await two.must("leave", "--force");
+      assert.equal(await remains(two) + await two.sh("ls -A /run/k3s/net.d"), "");
+    });
+  }));

@@ -1,0 +1,23 @@
+/** Pods without Kubernetes: namespaces that the standard plugin `bridge` has set up, as a runtime has it do. */
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
+import { unpackedTree } from "../lab/cluster/programs.ts";
+import type { PathEnd } from "../lab/traffic/udp_pair.ts";
+
+/** The directory with Debian's CNI plugins. */
+export async function standardPlugins(): Promise<string> {
+  return `${await unpackedTree("--host-programs")}/usr/lib/cni`;
+}
+
+/** Makes the namespace `name`, and gives it to the first plugin of the configuration at `path`. */
+export async function addPod(host: ClusterHost, name: string, path: string): Promise<PathEnd> {
+  const { plugins: [first], ...list } = JSON.parse(await host.lab.exec("cat", path));
+  const directory = await standardPlugins();
+  const { ips: [{ address }] } = JSON.parse(
+    await host.sh(`set -e
+    ip netns add ${name}
+    ip -n ${name} link set lo up
+    export CNI_COMMAND=ADD CNI_CONTAINERID=${name} CNI_NETNS=/run/netns/${name} CNI_IFNAME=eth0
+    echo '${JSON.stringify({ ...list, ...first })}' | CNI_PATH=${directory} ${directory}/bridge`),
+  );
+  return { netns: host.lab.path(`/run/netns/${name}`), ip: address.replace(/\/.*/, "") };
+}
