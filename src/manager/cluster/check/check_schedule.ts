@@ -2,7 +2,14 @@ import { type Clock, type Id, RepeatingTask } from "../../../base/mod.ts";
 import type { CheckCause, DirectionVerdict, PeerPath } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
-import { areFar, type FarScope, type NodePair, pairKey } from "./check_scope.ts";
+import {
+  areFar,
+  type FarScope,
+  isMeteredMember,
+  type NodePair,
+  pairKey,
+  SAMPLE_PEERS,
+} from "./check_scope.ts";
 
 const TICK_MS = 1_000;
 /** How long all members must be up to date before new hosts are checked. */
@@ -18,8 +25,8 @@ const TURN_EVERY_TICKS = 20;
 /** How often pairs between sites are checked while they have traffic. A pair that only a check has woken is idle by then. */
 const BUSY_EVERY_TICKS = 120;
 /**
- * Maximum number of pairs in one turn: all pairs of 26 hosts. With 1,000 hosts, a turn checks one host, and all
- * hosts take six hours.
+ * Maximum number of pairs in one turn: all pairs of 26 hosts. On a network of 1,000 hosts, a turn checks 11 hosts, and all
+ * hosts take half an hour.
  */
 const PAIRS_PER_TURN = 340;
 /**
@@ -39,7 +46,7 @@ export interface ScheduledChecks {
   };
   /** Whether a check of this network runs, or waits. */
   isBusy(networkId: Id): boolean;
-  /** Begins a check of these hosts with all others of their site, and of some pairs between sites. */
+  /** Begins a check of these hosts with the others of their site or a sample of them, and of some pairs between sites. */
   start(networkId: Id, cause: CheckCause, nodeIds: readonly Id[], far: FarScope): unknown;
   /** Forgets what no longer concerns a network and its hosts. */
   prune(): void;
@@ -76,7 +83,7 @@ interface Waiting {
  * - a pair that is new on a network, or of which one host has a different VTEP address or site;
  * - all pairs of a host on which a route, an IPsec policy or the agent itself has changed;
  * - pairs with a fault;
- * - all others in turn. Between sites only pairs with traffic take turns, because a check would keep the others from resting.
+ * - all others in turn, but for hosts on metered links. Between sites only pairs with traffic take turns, because a check would keep the others from resting.
  *
  * Pairs that shared a network before this began are new only between sites: no turn would find their faults again.
  */
@@ -84,6 +91,8 @@ export class CheckSchedule {
   readonly #options: CheckScheduleOptions;
   /** For the hosts on each network: all that makes their pairs new when it changes. */
   readonly #known = new Map<Id, Map<Id, string>>();
+  /** The revision of the state at which all of that was known. */
+  #knownAt: number | null = null;
   readonly #waiting = new Map<Id, Waiting>();
   /** Hosts on which something has changed, and the tick at which each was last checked for that. */
   readonly #changed = new Set<Id>();
@@ -138,7 +147,9 @@ export class CheckSchedule {
 
   #findNew(): void {
     const { state, isConnected } = this.#options;
-    const { networks, nodes } = state();
+    const { networks, nodes, revision } = state();
+    if (revision === this.#knownAt) return;
+    this.#knownAt = revision;
     for (const id of [...this.#known.keys(), ...this.#waiting.keys()]) {
       if (networks.has(id)) continue;
       this.#known.delete(id);
@@ -153,7 +164,10 @@ export class CheckSchedule {
         members.map((node) => [node.id, `${node.facts.vtepAddress} ${siteOf(node)} ${mtu}`]),
       );
       const isHeard = [...now.keys()].some(isConnected);
-      if (hasFarPairs && !isHeard) continue;
+      if (hasFarPairs && !isHeard) {
+        this.#knownAt = null;
+        continue;
+      }
       this.#known.set(id, now);
       if (!isHeard || (this.#ticks === 0 && !hasFarPairs)) continue;
       for (const [nodeId, place] of now) {
@@ -182,11 +196,13 @@ export class CheckSchedule {
       const peers = pathsOf(one).filter(({ nodeId, isIdle }) =>
         !isIdle && one < nodeId && isBusy(nodeId, one)
       );
-      if (peers.length === 0) continue;
+      if (peers.length === 0 || isMeteredMember(state(), one)) continue;
       for (const id of state().networksOfNode(one)) {
         const members = this.#known.get(id);
         for (const { nodeId } of peers) {
-          if (members?.has(nodeId)) this.#wantPair(id, [one, nodeId], "turn");
+          if (members?.has(nodeId) && !isMeteredMember(state(), nodeId)) {
+            this.#wantPair(id, [one, nodeId], "turn");
+          }
         }
       }
     }
@@ -204,8 +220,9 @@ export class CheckSchedule {
       const next = this.#turns.shift();
       if (next === undefined) return;
       const [id, nodeId] = next;
+      if (isMeteredMember(state(), nodeId)) continue;
       this.#want(id, nodeId, "turn");
-      pairs += state().nodesOfNetwork(id).length / 2;
+      pairs += Math.min(state().nodesOfNetwork(id).length / 2, SAMPLE_PEERS);
     }
   }
 
@@ -249,7 +266,9 @@ export class CheckSchedule {
       waiting.nodeIds.delete(nodeId);
       if (!members.includes(nodeId)) continue;
       chosen.push(nodeId);
-      this.#allowance -= Math.max(0, members.length - chosen.length);
+      this.#allowance -= members.length > SAMPLE_PEERS + 1
+        ? SAMPLE_PEERS
+        : members.length - chosen.length;
     }
     const pairs: NodePair[] = [];
     for (const [key, pair] of waiting.farPairs) {

@@ -1,6 +1,6 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CheckOrder } from "../../../model/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
+import { isMetered, siteOf } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
 /** Two hosts, in any order. */
@@ -22,9 +22,27 @@ export function areFar({ nodes }: Pick<ClusterState, "nodes">, one: Id, other: I
   return siteOf(nodes.get(one) ?? {}) !== siteOf(nodes.get(other) ?? {});
 }
 
+/** Whether a member is on a metered link. It takes no turns. */
+export function isMeteredMember({ nodes }: Pick<ClusterState, "nodes">, nodeId: Id): boolean {
+  const node = nodes.get(nodeId);
+  return node !== undefined && isMetered(node);
+}
+
 /** The same text for both orders of a pair. */
 export function pairKey([one, other]: NodePair): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`;
+}
+
+/** Maximum number of peers with which one host is checked unasked: in its site, and again in other sites. */
+export const SAMPLE_PEERS = 32;
+
+/** What decides the sample of a check in a large network. */
+export interface Sampling {
+  /** Where the sample begins among the hosts, 0 … 1. It differs from check to check, so that in time each pair has its turn. */
+  readonly start: number;
+  /** Directions with a fault. They are in the sample whatever their number, so that a mended fault disappears. */
+  readonly faults: readonly { readonly from: Id; readonly to: Id }[];
+  readonly isConnected: (nodeId: Id) => boolean;
 }
 
 /** The pairs of one check. They stay as they are if a host changes its site meanwhile. */
@@ -37,15 +55,29 @@ export class CheckScope {
   readonly #nodeIds: ReadonlySet<Id> | null;
   readonly #farIds: ReadonlySet<Id>;
   readonly #farPairs: ReadonlySet<string>;
+  /** The peers of each participant, if the check does not try all pairs of its hosts. */
+  readonly #sample: ReadonlyMap<Id, ReadonlySet<Id>> | null = null;
 
   /** @param nodeIds within a site, only pairs with one of these; null: all pairs of the network */
-  constructor(state: ClusterState, networkId: Id, nodeIds: readonly Id[] | null, far: FarScope) {
+  constructor(
+    state: ClusterState,
+    networkId: Id,
+    nodeIds: readonly Id[] | null,
+    far: FarScope,
+    sampling: Sampling,
+  ) {
     const members = state.nodesOfNetwork(networkId);
     this.#sites = new Map(members.map((id) => [id, siteOf(state.nodes.get(id) ?? {})]));
     this.#isOneSite = new Set(this.#sites.values()).size < 2;
     this.#nodeIds = nodeIds === null ? null : new Set(nodeIds);
     this.#farIds = new Set(far.nodeIds);
     this.#farPairs = new Set(far.pairs.map(pairKey));
+    const metered = new Set(members.filter((id) => isMeteredMember(state, id)));
+    if (nodeIds !== null && (members.length > SAMPLE_PEERS + 1 || metered.size > 0)) {
+      this.#sample = this.#draw(members, metered, nodeIds, far, sampling);
+      this.participants = [...this.#sample.keys()];
+      return;
+    }
     const named = nodeIds === null ? members : [...nodeIds, ...far.nodeIds, ...far.pairs.flat()];
     const ends = new Set(named);
     this.participants = this.#isOneSite
@@ -64,17 +96,55 @@ export class CheckScope {
   has(one: Id, other: Id): boolean {
     if (one === other || !this.#sites.has(one) || !this.#sites.has(other)) return false;
     if (this.#nodeIds === null) return true;
+    if (this.#sample !== null) return this.#sample.get(one)?.has(other) === true;
     if (!this.isFar(one, other)) return this.#nodeIds.has(one) || this.#nodeIds.has(other);
     return this.#farIds.has(one) || this.#farIds.has(other) ||
       (this.#farPairs.size > 0 && this.#farPairs.has(pairKey([one, other])));
   }
 
-  /** What one host's order says about other sites. */
-  farPartOf(nodeId: Id): Pick<CheckOrder, "farPeers"> {
-    if (this.#isOneSite) return {};
+  /** What one host's order says beyond the common one. A host that its order does not name probes the named hosts. */
+  partOf(nodeId: Id): Partial<Pick<CheckOrder, "nodeIds" | "farPeers">> {
+    const peers = this.#sample?.get(nodeId);
+    const near = peers && { nodeIds: [...peers].filter((id) => !this.isFar(nodeId, id)) };
+    if (this.#isOneSite) return { ...near };
     const farPeers = this.participants.filter((id) =>
       this.isFar(nodeId, id) && this.has(nodeId, id)
     );
-    return farPeers.length === 0 ? {} : { farPeers };
+    return { ...near, ...(farPeers.length > 0 && { farPeers }) };
+  }
+
+  /** All hosts of one check take their peers from the same place on, so that few hosts get an order. */
+  #draw(
+    members: readonly Id[],
+    metered: ReadonlySet<Id>,
+    nodeIds: readonly Id[],
+    far: FarScope,
+    { start, faults, isConnected }: Sampling,
+  ) {
+    const sample = new Map<Id, Set<Id>>();
+    const pair = (one: Id, other: Id) => {
+      if (one === other || !this.#sites.has(one) || !this.#sites.has(other)) return;
+      sample.set(one, (sample.get(one) ?? new Set<Id>()).add(other));
+      sample.set(other, (sample.get(other) ?? new Set<Id>()).add(one));
+    };
+    const first = Math.floor(start * members.length);
+    const candidates = [...members.slice(first), ...members.slice(0, first)].filter(isConnected);
+    const fill = (one: Id, isFar: boolean, count: number) => {
+      // A host on a metered link is probed only by one that is new or has changed.
+      const isNews = this.#farIds.has(one);
+      const peers = candidates.values().filter((id) =>
+        id !== one && this.isFar(one, id) === isFar && (isNews || !metered.has(id))
+      );
+      for (const other of peers.take(Math.max(0, count))) pair(one, other);
+    };
+    const faultsFrom = Map.groupBy(faults, ({ from }) => from);
+    for (const one of nodeIds) {
+      const faulty = (faultsFrom.get(one) ?? []).filter(({ to }) => !this.isFar(one, to));
+      for (const { to } of faulty) pair(one, to);
+      fill(one, false, SAMPLE_PEERS - faulty.length);
+    }
+    if (!this.#isOneSite) { for (const one of far.nodeIds) fill(one, true, SAMPLE_PEERS); }
+    for (const [one, other] of far.pairs) pair(one, other);
+    return sample;
   }
 }

@@ -10,6 +10,8 @@ import { Faults } from "./faults.ts";
 import { ownSiteProposer } from "./own_site.ts";
 import { reportedPaths } from "./reported_paths.ts";
 
+const SAMPLING = { start: 0, faults: [], isConnected: () => true };
+
 const DIRECT = { way: "direct", relayId: null, roundTripMs: 1 } as const;
 
 /** Hosts on the network `shop`. A host's site is its name without the number, and the first one is the manager. */
@@ -18,11 +20,16 @@ function stateOf(...names: readonly string[]) {
     id,
     index: at + 1,
     role: at === 0 ? "manager" : "worker",
+    labels: {},
     site: id.replace(/\d/, ""),
     facts: { hostname: id, vtepAddress: "192.168.1.2", encryption: "ok", featureLevel: 5 },
   }]));
+  let revision = 0;
   const fields = {
     nodes,
+    get revision() {
+      return revision++;
+    },
     level: 5,
     settings: { siteMtuBytes: 1400 },
     networks: new Map([["shop", { name: "shop" }]]),
@@ -50,10 +57,10 @@ function setUp() {
       isBusy: () => false,
       prune: () => faults.prune(),
       start: (id, _, nodeIds, far) => {
-        const scope = new CheckScope(state, id, nodeIds, far);
+        const scope = new CheckScope(state, id, nodeIds, far, SAMPLING);
         for (const one of scope.participants) {
-          for (const other of scope.farPartOf(one).farPeers ?? []) {
-            assert(scope.farPartOf(other).farPeers?.includes(one), "both ends get the order");
+          for (const other of scope.partOf(one).farPeers ?? []) {
+            assert(scope.partOf(other).farPeers?.includes(one), "both ends get the order");
             tried.add([one, other].sort().join(" "));
           }
         }
@@ -99,7 +106,7 @@ Deno.test("far pairs are checked again after a change of a host, or of the setti
 
 Deno.test("a host that is alone in its site gets no order for a turn", () => {
   const state = stateOf("cloud1", "cloud2", "home1");
-  const scope = new CheckScope(state, "shop", ["cloud1", "home1"], NO_FAR_PAIRS);
+  const scope = new CheckScope(state, "shop", ["cloud1", "home1"], NO_FAR_PAIRS, SAMPLING);
   assert.deepEqual(scope.participants, ["cloud1", "cloud2"]);
 });
 

@@ -16,6 +16,7 @@ import type {
 } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
+import { GOLDEN_RATIO } from "../nodes/paces.ts";
 import { CheckScope, type FarScope, NO_FAR_PAIRS } from "./check_scope.ts";
 import { diagnoseFar, farSurroundings } from "./diagnose_far.ts";
 import { type CheckedEnd, type CheckedNetwork, diagnose } from "./diagnose_pair.ts";
@@ -73,6 +74,7 @@ export class NetworkChecks {
   readonly #newest = new Map<Id, NetworkCheck>();
   /** Lets one check of a network run at a time: two would disturb each other on the hosts. */
   readonly #turns = new Map<Id, Promise<void>>();
+  #collected = 0;
   #closed = false;
 
   constructor(options: NetworkChecksOptions) {
@@ -93,7 +95,7 @@ export class NetworkChecks {
   /**
    * Begins a check, or joins one of all pairs that has not finished.
    *
-   * @param nodeIds within a site, only pairs with one of these; null: all pairs of the network
+   * @param nodeIds within a site, only pairs with one of these, in a large network a sample; null: all pairs of the network
    */
   start(
     networkId: Id,
@@ -169,9 +171,13 @@ export class NetworkChecks {
 
   /** Sends the order, and waits for the reports. */
   async #collect(order: CheckOrder, far: FarScope): Promise<Running> {
-    const { clock, state } = this.#options;
+    const { clock, state, isConnected } = this.#options;
     const { networkId } = order;
-    const scope = new CheckScope(state(), networkId, order.nodeIds, far);
+    const scope = new CheckScope(state(), networkId, order.nodeIds, far, {
+      start: this.#collected++ * GOLDEN_RATIO % 1,
+      faults: this.faults.of(networkId),
+      isConnected,
+    });
     const { participants } = scope;
     const { promise, resolve: done } = Promise.withResolvers<void>();
     const reports = new Map<Id, ReceivedReport>();
@@ -180,7 +186,7 @@ export class NetworkChecks {
     else {
       this.#running.set(networkId, running);
       for (const id of participants) {
-        this.#options.order([id], { ...order, ...scope.farPartOf(id) });
+        this.#options.order([id], { ...order, ...scope.partOf(id) });
       }
     }
     const cancel = clock.schedule(REPORTS_WITHIN_MS, done);

@@ -4,7 +4,7 @@ import { type HostPace, paceOf, QUICK_PACE, sameAddresses } from "../../../proto
 import type { ClusterState } from "../../state/mod.ts";
 
 /** The fractions of its multiples are spread evenly, however many there are. */
-const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+export const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
 /** The pace that this leader has named to each node. A node is judged by that, even if the cluster has changed since. */
 export class Paces {
