@@ -11,6 +11,7 @@ import { DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import {
+  LimitWatch,
   MachineHost,
   MachineWorkloads,
   readResources,
@@ -222,6 +223,8 @@ export async function startHost(
   const { runDir } = options;
   const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));
+  const limits = new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() });
+  agent.addFaults(() => limits.faults());
   agent.addFaults(() => resourceFaults(readResources(options)));
   agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
   agent.addFaults(() => resolved.faults());

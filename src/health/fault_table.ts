@@ -404,6 +404,37 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
         `${ssh}sysctl net.ipv4.neigh.default.gc_thresh2=32768 net.ipv4.neigh.default.gc_thresh3=65536`,
     }),
   },
+  "arp-table-filling": {
+    notice: (values) => ({
+      ...FAULT_TABLE["arp-table-full"].notice(values),
+      tone: "warn",
+      title: `The ARP table of ${values.host} is filling up`,
+      text:
+        "Within the last 5 minutes, the kernel had to evict neighbours. When the table is full, it drops the " +
+        "packets to further ones. Raise the limit, and keep the setting in /etc/sysctl.d.",
+    }),
+  },
+  "connection-table-filling": {
+    notice: ({ host, share, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The connection table of ${host} is ${share} full`,
+      text:
+        "When it is full, the kernel drops new connections to published ports and to the outside. Raise the " +
+        "limit, for instance as below, and keep the setting in /etc/sysctl.d.",
+      command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
+    }),
+  },
+  "leader-busy": {
+    notice: ({ host, share }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The leader ${host} has used ${share} of its thread for 5 minutes`,
+      text:
+        "When the thread is full, workloads start slowly, and the leader may lose an election. Further managers " +
+        "do not help. Upgrade all hosts, spread the workloads over smaller networks, or give the managers a faster CPU.",
+    }),
+  },
   "few-descriptors": {
     notice: ({ host, share, ssh }) => ({
       subject: "limits",

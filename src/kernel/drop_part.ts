@@ -23,6 +23,8 @@ export interface DropPartOptions {
 export class DropPart implements KernelPart {
   readonly #options: DropPartOptions;
   readonly #tableFulls = new RisingCount();
+  /** The kernel begins to evict by force at `gc_thresh2`. Its count of entries would not do: it includes the permanent ones. */
+  readonly #evictions = new RisingCount();
   /** Index of the first endpoint that the next poll reads. */
   #turn = 0;
   #faults: readonly KnownFault[] = [];
@@ -68,10 +70,17 @@ export class DropPart implements KernelPart {
   #findFullTable(nowMs: number): KnownFault[] {
     // The table is one for all namespaces. Only the machine's first namespace has this file.
     const text = this.#options.host.readHostNetFile("stat/arp_cache");
-    if (text !== null) this.#tableFulls.note(readTableFulls(text), nowMs);
-    return this.#tableFulls.hasRisen(nowMs)
-      ? [{ code: "arp-table-full", subject: null, arguments: {} }]
-      : [];
+    if (text !== null) {
+      this.#tableFulls.note(sumOf("table_fulls", text), nowMs);
+      this.#evictions.note(sumOf("forced_gc_runs", text), nowMs);
+    }
+    const isFull = this.#tableFulls.hasRisen(nowMs);
+    if (!isFull && !this.#evictions.hasRisen(nowMs)) return [];
+    return [{
+      code: isFull ? "arp-table-full" : "arp-table-filling",
+      subject: null,
+      arguments: {},
+    }];
   }
 }
 
@@ -80,9 +89,9 @@ function foreignSource({ id, ip, name }: DesiredEndpoint, network: string): Know
   return { code: "foreign-source", subject: name ?? ip, arguments: values };
 }
 
-/** How often the kernel had no room for a neighbour. After the titles, each processor has a line of hexadecimal figures. */
-function readTableFulls(text: string): bigint {
+/** A counter of the ARP table. After the titles, each processor has a line of hexadecimal figures. */
+function sumOf(title: string, text: string): bigint {
   const [titles = [], ...lines] = text.trim().split("\n").map((line) => line.trim().split(/\s+/));
-  const column = titles.indexOf("table_fulls");
+  const column = titles.indexOf(title);
   return lines.reduce((sum, figures) => sum + BigInt(`0x${figures[column] ?? 0}`), 0n);
 }

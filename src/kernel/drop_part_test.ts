@@ -6,10 +6,10 @@ import type { Desired } from "./round/desired.ts";
 import { REMEMBERED_MS } from "./round/rising_count.ts";
 
 /** `/proc/net/stat/arp_cache` of a machine with two processors, with this last figure. */
-function arpCache(tableFulls: string): string {
+function arpCache(tableFulls: string, forcedRuns = "00000000"): string {
   return `entries  allocs   destroys hash_grows lookups  hits     res_failed rcv_probes_mcast rcv_probes_ucast periodic_gc_runs forced_gc_runs unresolved_discards table_fulls
 00000016 0000069e 00004c8f 00000004   0000496a 00000131 00000000   00000000         00000000         00000000         00000000       00000000            00000002
-00000016 0000475f 00000158 00000008   00006a4b 000003e1 00000003   00000000         00000000         000000a7         00000000       00000006            ${tableFulls}
+00000016 0000475f 00000158 00000008   00006a4b 000003e1 00000003   00000000         00000000         000000a7         ${forcedRuns}       00000006            ${tableFulls}
 `;
 }
 
@@ -42,6 +42,21 @@ Deno.test("a full ARP table is a fault for some minutes, unless it was before th
   assert.deepEqual(poll(), [false, "arp-table-full"]);
   clock.pass(1);
   assert.deepEqual(poll(), [true]);
+});
+
+Deno.test("an ARP table from which the kernel has to evict is named before it is full", () => {
+  let text = arpCache("00000009", "0000005e");
+  const host = { readHostNetFile: () => text };
+  const part = new DropPart({ host, clock: new HandClock(), tablesOf: () => undefined });
+  const poll = () => {
+    part.poll(withEndpoints(0));
+    return part.faults().map(({ code }) => code);
+  };
+  assert.deepEqual(poll(), []);
+  text = arpCache("00000009", "0000005f");
+  assert.deepEqual(poll(), ["arp-table-filling"]);
+  text = arpCache("0000000a", "00000060");
+  assert.deepEqual(poll(), ["arp-table-full"]);
 });
 
 Deno.test("many ports take turns, and each that drops is named", () => {

@@ -88,6 +88,12 @@ export interface FaultArguments {
   "few-descriptors": "share";
   /** The kernel has lately had no room for an ARP entry. */
   "arp-table-full": never;
+  /** The kernel has lately had to make room for ARP entries. */
+  "arp-table-filling": never;
+  /** The kernel tracks nearly as many connections as it may. */
+  "connection-table-filling": "share";
+  /** The leader's thread has been nearly full for minutes. */
+  "leader-busy": "share";
   /** Nothing listens at the address of `agent run --metrics`. */
   "no-metrics": "reason";
   /** A part of the agent could not look for its faults. */

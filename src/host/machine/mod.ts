@@ -14,5 +14,6 @@
  */
 export { MachineHost, own } from "./host.ts";
 export { hasLeftGateway } from "./left_gateway.ts";
+export { LimitWatch } from "./limit_watch.ts";
 export { MachineWorkloads } from "./workloads.ts";
 export { readResources, requireRoom, requireSpareDescriptors } from "./resources.ts";
