@@ -1,4 +1,4 @@
-import { type Id, quote } from "../../base/mod.ts";
+import { hostOf, type Id, quote } from "../../base/mod.ts";
 import type {
   Authority,
   Autolock,
@@ -19,6 +19,7 @@ import type {
   Transit,
   WaitingNumber,
 } from "../../model/mod.ts";
+import { refusalOfVtep } from "./nodes/underlay.ts";
 import { type Applied, changeSetOf, NOTHING_CHANGED } from "./applied.ts";
 import {
   askForRenewal,
@@ -305,6 +306,28 @@ export class ClusterState {
   /** Whether a member has this control or VTEP address, in canonical text and without a port. */
   isMemberAddress(address: string): boolean {
     return this.#tables.memberAddresses.has(address);
+  }
+
+  /** The same for the control address of a manager. */
+  isManagerAddress(address: string): boolean {
+    return this.#tables.managers.values().some(({ facts }) =>
+      hostOf(facts.controlAddress) === address
+    );
+  }
+
+  /** The nodes that are managers, ordered by their indexes. */
+  managers(): readonly Node[] {
+    return [...this.#tables.managers.values()].sort((one, other) => one.index - other.index);
+  }
+
+  /** The ids of the members of each site. */
+  get siteMembers(): ReadonlyMap<string, ReadonlySet<Id>> {
+    return this.#tables.sites.members;
+  }
+
+  /** Why a new member of a site cannot have this VTEP address; null when it can. */
+  refusalOfVtep(vtepAddress: string, site: string): string | null {
+    return refusalOfVtep(vtepAddress, this.#tables.sites.vtepSamples(site, []));
   }
 
   /** The network of that name. */

@@ -48,7 +48,6 @@ export {
   SnapshotDecoder,
 } from "./snapshot/snapshot.ts";
 export { lackForSites } from "./nodes/site_index.ts";
-export { refusalOfVtep } from "./nodes/underlay.ts";
 export {
   applyPatch,
   encodeContents,

@@ -4,6 +4,7 @@ import { checkBody } from "./bodies.ts";
 import { type ClusterState, internalsOf } from "./cluster_state.ts";
 import { encodeEntry, versionAt } from "./entry.ts";
 import { featureAbove, levelSetBy, refusalOfFeature } from "./levels.ts";
+import { requireWithinSizes } from "./nodes/sizes.ts";
 import { Rejected } from "./rejected.ts";
 
 /** The fields of an entry beside its command and its version. */
@@ -22,6 +23,7 @@ export function propose(state: ClusterState, command: Command, envelope: EntryEn
   try {
     // The body as the other managers will read it.
     const body = checkBody(command.kind, JSON.parse(decodeUtf8(entry)).body);
+    requireWithinSizes(internalsOf(state).tables, command);
     const feature = featureAbove(level, { kind: command.kind, body });
     return feature === undefined
       ? { entry }
@@ -40,7 +42,7 @@ export function dueLevel(
   state: ClusterState,
   heard: (managerId: string) => number | undefined,
 ): number | null {
-  const levels = [...state.nodes.values()].filter(({ role }) => role === "manager")
+  const levels = state.managers()
     .map(({ id, facts }) => Math.min(facts.featureLevel, heard(id) ?? 0));
   const level = Math.min(...levels);
   return levels.length > 0 && level > state.level ? level : null;

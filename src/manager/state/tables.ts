@@ -24,7 +24,7 @@ import { PortIndex } from "./networks/port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./networks/prefix_index.ts";
 import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
-import { addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
+import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
 import { ipv4Prefix, RouteTable } from "./routes/route_table.ts";
 
@@ -138,7 +138,8 @@ export class Tables {
   readonly hostPrefixes: PrefixIndex = new PrefixIndex();
   /** Published ports of all hosts. */
   readonly ports: PortIndex = new PortIndex();
-  managerCount = 0;
+  /** The nodes that are managers. */
+  readonly managers: Map<Id, Node> = new Map();
   /** Networks with endpoints on several nodes. */
   readonly sharedNetworks: Set<Id> = new Set();
   /** Number of endpoints that have an alias. */
@@ -214,12 +215,15 @@ export class Tables {
     this.nodeByName.set(node.facts.hostname.toLowerCase(), node);
     for (const { spkiHash } of node.certificates) this.nodeBySpki.set(spkiHash, node);
     for (const address of addressesOf(node)) count(this.memberAddresses, address, 1);
-    if (node.role === "manager") this.managerCount++;
+    if (node.role === "manager") this.managers.set(node.id, node);
     if (this.sites.replace(old, node)) this.commonChanges++;
     const isSame = old?.facts === node.facts && old.site === node.site && old.role === node.role;
     if (!isSame || old.bootKey !== node.bootKey) this.#projectAnew(node.id);
     if (isSame) return;
-    this.projectedSubnets.clear();
+    // To make them anew takes a look at every node.
+    if ([old ?? node, node].some((one) => addressesInSubnets(one, this.subnets).length > 0)) {
+      this.projectedSubnets.clear();
+    }
     this.ports.projected = null;
     if (old?.facts === node.facts) return;
     if (old !== undefined) this.#freeHostPrefixes(old);
@@ -388,7 +392,7 @@ export class Tables {
     this.nodeByName.delete(node.facts.hostname.toLowerCase());
     for (const { spkiHash } of node.certificates) this.nodeBySpki.delete(spkiHash);
     for (const address of addressesOf(node)) count(this.memberAddresses, address, -1);
-    if (node.role === "manager") this.managerCount--;
+    this.managers.delete(node.id);
   }
 }
 

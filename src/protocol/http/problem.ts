@@ -74,7 +74,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "pool-exhausted": { status: 409, title: "The address pool is exhausted" },
   "subnet-exhausted": { status: 409, title: "The subnet is exhausted" },
   "routes-exhausted": { status: 409, title: "There are too many routes" },
-  "quota-exceeded": { status: 409, title: "The worker has all that it may have" },
+  "quota-exceeded": { status: 409, title: "A quota or a limit of size is reached" },
   "indexes-exhausted": { status: 409, title: "The node indexes are exhausted" },
   "vnis-exhausted": { status: 409, title: "The VNIs are exhausted" },
   "in-use": { status: 409, title: "In use" },

@@ -1,7 +1,7 @@
 import { type Clock, closestTo } from "../../../base/mod.ts";
 import type { JoinRequest, Node } from "../../../model/mod.ts";
 import { ownSiteName, siteOf, UNTRIED } from "../../../protocol/mod.ts";
-import { type ClusterState, refusalOfVtep } from "../../state/mod.ts";
+import type { ClusterState } from "../../state/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { UnavailableError } from "../unavailable_error.ts";
 import { type Joiner, requireNearLeader, requireNearMembers } from "./site_probe.ts";
@@ -40,18 +40,21 @@ export class Placement {
     admit: (site: string) => Promise<Result>,
   ): Promise<Result> {
     const { state, witnesses, clock } = this.#options;
-    const sites = Map.groupBy(state().nodes.values(), siteOf);
+    const sites = state().siteMembers;
     const { facts, newSite = false } = request;
     const site = request.site ??
       (newSite ? ownSiteName(facts.hostname, [...sites.keys(), ...this.#founding]) : siteOf(self));
-    const members = sites.get(site) ?? [];
+    const members = sites.get(site);
     // `apply` checks this again. The probe would only say that the address does not answer.
-    const refusal = refusalOfVtep(`${joiner.vtep}`, members.map(({ facts }) => facts.vtepAddress));
+    const refusal = state().refusalOfVtep(`${joiner.vtep}`, site);
     if (refusal !== null) throw refuse("/facts/vtepAddress", refusal);
-    if (members.length > 0) {
+    if (members !== undefined) {
       if (newSite) throw refuse("/site", `The site ${site} exists already: join it with --site`);
       if (site === siteOf(self)) await requireNearLeader(joiner, self, clock);
-      else await requireNearMembers(joiner, site, members, witnesses);
+      else {
+        const nodes = [...members].flatMap((id) => state().nodes.get(id) ?? []);
+        await requireNearMembers(joiner, site, nodes, witnesses);
+      }
       return await admit(site);
     }
     if (!newSite) requireNoTypo(site, [...sites.keys()]);

@@ -4,8 +4,7 @@ import type { ClusterState } from "../../state/mod.ts";
 
 /** Where the managers of the cluster listen, and their keys. */
 export function managerAddresses(state: ClusterState): ManagerRecord[] {
-  return [...state.nodes.values()]
-    .filter((node) => node.role === "manager")
+  return state.managers()
     .map((node) => ({
       id: node.id,
       address: node.facts.controlAddress,

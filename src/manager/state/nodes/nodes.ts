@@ -283,7 +283,7 @@ export function findNode(tables: Tables, id: Id): Node {
 }
 
 function requireOtherManager(tables: Tables, node: Node): void {
-  if (node.role !== "manager" || tables.managerCount > 1) return;
+  if (node.role !== "manager" || tables.managers.size > 1) return;
   reject("last-manager", `${node.facts.hostname} is the only manager, and a cluster needs one`);
 }
 

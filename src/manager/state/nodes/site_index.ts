@@ -10,9 +10,14 @@ export interface ListedSites {
   readonly nearOnly: ReadonlyMap<string, readonly Id[]>;
 }
 
+/** All that decides whether two VTEP addresses can be in one site. */
+const VTEP_KINDS = ["ipv4", "ipv4-loopback", "ipv6", "ipv6-loopback"];
+
 /** Which members are in which site. A site exists while it has a member. */
 export class SiteIndex {
   readonly #members = new Map<string, Set<Id>>();
+  /** The VTEP addresses of the members, by their kind and site. */
+  readonly #vteps = new Map<string, Map<Id, string>>();
   /** Null when it may have changed since it was made. */
   projected: ListedSites | null = null;
 
@@ -30,6 +35,14 @@ export class SiteIndex {
     return this.areSeveral && this.#members.get(siteOf(node))?.size === 1;
   }
 
+  /** One VTEP address of each kind that the members of a site have, but for those in `except`. */
+  vtepSamples(site: string, except: readonly Node[]): string[] {
+    return VTEP_KINDS.flatMap((kind) =>
+      this.#vteps.get(`${kind} ${site}`)?.entries()
+        .find(([id]) => !except.some((node) => node.id === id))?.[1] ?? []
+    );
+  }
+
   /** A node has come, changed or gone. Returns whether the projections of all members show that. */
   replace(before: Node | undefined, after: Node | undefined): boolean {
     const wereSeveral = this.areSeveral;
@@ -37,10 +50,15 @@ export class SiteIndex {
       const members = this.#members.get(siteOf(before));
       members?.delete(before.id);
       if (members?.size === 0) this.#members.delete(siteOf(before));
+      const vteps = this.#vteps.get(vtepKeyOf(before));
+      vteps?.delete(before.id);
+      if (vteps?.size === 0) this.#vteps.delete(vtepKeyOf(before));
     }
     if (after !== undefined) {
       const site = siteOf(after);
       this.#members.set(site, (this.#members.get(site) ?? new Set<Id>()).add(after.id));
+      const vteps = this.#vteps.get(vtepKeyOf(after)) ?? new Map<Id, string>();
+      this.#vteps.set(vtepKeyOf(after), vteps.set(after.id, after.facts.vtepAddress));
     }
     if (!(wereSeveral || this.areSeveral) || shownOf(before) === shownOf(after)) return false;
     this.projected = null;
@@ -75,6 +93,13 @@ export function siteHostOf(node: Node): Omit<SiteHost, "bootKey"> {
     publicHosts: [...new Set(hosts)].filter((host) => !host.includes(":")),
     isRelay: isRelay(node),
   };
+}
+
+function vtepKeyOf(node: Node): string {
+  const { vtepAddress } = node.facts;
+  const family = vtepAddress.includes(":") ? "ipv6" : "ipv4";
+  const isLoopback = vtepAddress === "::1" || vtepAddress.startsWith("127.");
+  return `${family}${isLoopback ? "-loopback" : ""} ${siteOf(node)}`;
 }
 
 function shownOf(node: Node | undefined): string {

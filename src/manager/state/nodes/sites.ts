@@ -34,6 +34,7 @@ export function placeOf(
  */
 export function requireUsableSite(tables: Tables, node: Placed, field: string): void {
   const site = siteOf(node);
+  if (tables.sites.members.get(site)?.size === tables.nodes.size) return;
   const others = [...tables.nodes.values()].filter(({ id }) => id !== node.id);
   const near = others.filter((other) => siteOf(other) === site);
   if (near.length === others.length) return;

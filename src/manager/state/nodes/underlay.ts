@@ -26,13 +26,13 @@ export function requireUsableVtep(
   field: string,
   except: readonly Node[],
 ): void {
-  const others = [...tables.nodes.values()].filter((node) =>
-    siteOf(node) === site && !except.includes(node)
-  );
-  const refusal = refusalOfVtep(vtepAddress, others.map(({ facts }) => facts.vtepAddress));
+  const refusal = refusalOfVtep(vtepAddress, tables.sites.vtepSamples(site, except));
   if (refusal !== null) rejectValue(field, refusal);
+  if (!tables.memberAddresses.has(vtepAddress)) return;
   // Two members at one address would get each other's packets, and their SAs would conflict.
-  const holder = others.find(({ facts }) => facts.vtepAddress === vtepAddress);
+  const holder = tables.nodes.values().find((node) =>
+    node.facts.vtepAddress === vtepAddress && siteOf(node) === site && !except.includes(node)
+  );
   if (holder === undefined) return;
   const { hostname } = holder.facts;
   reject(

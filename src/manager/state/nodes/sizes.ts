@@ -1,0 +1,39 @@
+/**
+ * The sizes beyond which a leader takes nothing more. They are checked before a command goes into the log, and never when it is
+ * applied. So a cluster keeps all that it has, and managers of different versions agree on each entry.
+ */
+import type { Command } from "../../../model/mod.ts";
+import { reject } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+
+/** Maximum number of workers. Managers do not count: a lost one must always be replaceable. */
+export const MAX_WORKERS = 10_000;
+/** Maximum number of hosts on one network. The leader tells each of them of every change there. */
+export const MAX_NETWORK_HOSTS = 3_000;
+
+/** @throws {Rejected} `quota-exceeded` when the command would add a worker or a host beyond these limits */
+export function requireWithinSizes(tables: Tables, { kind, body }: Command): void {
+  if (kind === "node.join") {
+    const { role, certificate } = body.node;
+    const isNew = role === "worker" && !tables.nodeBySpki.has(certificate.spkiHash);
+    if (!isNew || tables.nodes.size - tables.managers.size < MAX_WORKERS) return;
+    reject(
+      "quota-exceeded",
+      `The cluster has ${MAX_WORKERS} workers, and a leader carries no more. Remove hosts that are gone ` +
+        "(agent node rm), or found a second cluster",
+    );
+  }
+  if (kind !== "endpoints.create") return;
+  for (const [networkId, added] of Map.groupBy(body.endpoints, ({ networkId }) => networkId)) {
+    const network = tables.networks.get(networkId);
+    if (network === undefined) continue;
+    const { nodes } = tables.networkIndex(networkId);
+    const newHosts = new Set(added.map(({ nodeId }) => nodeId).filter((id) => !nodes.has(id)));
+    if (newHosts.size === 0 || nodes.size + newHosts.size <= MAX_NETWORK_HOSTS) continue;
+    reject(
+      "quota-exceeded",
+      `The network ${network.name} may be on at most ${MAX_NETWORK_HOSTS} hosts. Use a host that is on it ` +
+        "already, or a further network",
+    );
+  }
+}
