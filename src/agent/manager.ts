@@ -286,6 +286,8 @@ export class Manager implements OwnLeader {
       clock: systemClock,
       logger,
       isMemberAddress: (address) => this.#plane.state.isMemberAddress(address),
+      isManagerAddress: (address) => this.#plane.state.isManagerAddress(address),
+      memberCount: () => this.#plane.state.nodes.size,
       authorize: (peer) => this.#authorize(peer),
       handle: (request, peer) =>
         app.fetch(request, {

@@ -221,6 +221,7 @@ export class HostAgent {
 
   /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
   async attach(request: AttachRequest): Promise<Attachment> {
+    this.#contact.link.returns.hurry();
     let asked = request.request;
     if (asked.container !== undefined && asked.aliases?.some((alias) => alias.includes("."))) {
       asked = { ...asked, aliases: await possibleAliases(asked.aliases, this.#reporter) };
@@ -346,6 +347,7 @@ export class HostAgent {
       clock,
       random,
       createEndpoints: (wanted, signal) => this.#requests.createEndpoints(wanted, signal),
+      isConnected: () => this.#stream.connected,
       onChange: () => void this.#reporter.send(),
       tellLeader: () => this.#reporter.send(),
     });

@@ -251,6 +251,8 @@ export interface ReportReply {
   readonly nextReportMs?: number | undefined;
   /** Digest of the list of networks that the node may join. Absent: the node has to ask for the list to see a change. */
   readonly networksDigest?: string | undefined;
+  /** A node that loses its stream comes back after a random part of this time. Absent: at once. */
+  readonly spreadMs?: number | undefined;
 }
 
 /** `POST /v1/self/unchanged`: stands for a report that differs from an earlier one only in these fields. */

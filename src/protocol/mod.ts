@@ -86,6 +86,7 @@ export {
   namedTimeMs,
   paceOf,
   QUICK_PACE,
+  spreadMsOf,
   streamTimes,
 } from "./pace.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";

@@ -22,6 +22,8 @@ export const METERED_LABEL = { key: "agent.link", value: "metered" } as const;
 
 /** What each member adds to the time between two reports: the leader gets 50 a second. */
 const MEMBER_MS = 20;
+/** What each further member adds to the time in which all come back to a new leader. */
+const RETURN_MS = 8;
 /** Maximum time between two reports in a large cluster. */
 const LARGE_MS = 30_000;
 /** Time between two reports on a metered link. The dialer keeps an idle connection for longer, so no report costs a handshake. */
@@ -47,6 +49,16 @@ export function paceOf(
 /** Whether a node is a worker on a metered link. */
 export function isMetered({ role, labels }: Pick<Node, "role" | "labels">): boolean {
   return role === "worker" && labels[METERED_LABEL.key] === METERED_LABEL.value;
+}
+
+/**
+ * The time over which the hosts come back to a new leader. A host at the quick pace cannot wait: it would count as silent. Others
+ * wait for less than two reports.
+ */
+export function spreadMsOf(pace: HostPace, members: number): number {
+  if (pace === QUICK_PACE) return 0;
+  const neededMs = (members - QUICK_PACE.reportMs / MEMBER_MS) * RETURN_MS;
+  return Math.max(0, Math.min(neededMs, 1.5 * pace.reportMs));
 }
 
 /** What a host makes of the time between two heartbeats. */

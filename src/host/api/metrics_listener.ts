@@ -50,7 +50,7 @@ export function listenForScrapes(
     const [status, type, text] = isScrape ? await (shared ??= scrape()) : NOT_FOUND;
     response.writeHead(status, { "content-type": type, connection: "close" }).end(text);
   });
-  const places = new FairPlaces(MAX_CONNECTIONS);
+  const places = new FairPlaces(() => MAX_CONNECTIONS);
   server.on("connection", (socket) => places.take(socket, socket.remoteAddress ?? ""));
   const listening = new RepeatingTask(systemClock, () => void server.listen(port, host, BACKLOG));
   let fault: string | undefined;

@@ -54,6 +54,8 @@ export interface LeaderCheckOptions {
   readonly clock: Clock;
   /** Sent with each request: they tell a leader of an earlier incarnation that it is outdated. */
   readonly headers: () => Readonly<Record<string, string>>;
+  /** Further time that a manager gets for an answer. */
+  readonly slackMs: () => number;
 }
 
 /**
@@ -143,10 +145,11 @@ export class LeaderCheck {
   }
 
   async #askOnce(address: string, claimant: Claimant): Promise<Reply> {
-    const { dialer, keys, headers } = this.#options;
+    const { dialer, keys, headers, slackMs } = this.#options;
     try {
       const answer = await dialer.request({
         ...READINESS,
+        timeoutMs: READINESS.timeoutMs + slackMs(),
         address,
         headers: headers(),
         // A node with an expired certificate is recognized by its key, which only a full handshake proves.

@@ -20,6 +20,7 @@ import { LeaderChoice } from "./leader_choice.ts";
 import { LeaderWatch } from "./leader_watch.ts";
 import { ManagerList, type ManagerListOptions } from "./manager_list.ts";
 import { noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
+import { ReturnPace } from "./return_pace.ts";
 import { SearchPace } from "./search_pace.ts";
 
 const FIRST_PAUSE_MS = 50;
@@ -59,6 +60,8 @@ export type LeaderRequest = Omit<DialRequest, "address" | "timeoutMs" | "body"> 
    * leads; 1 s by default. Shorter where a person waits.
    */
   readonly longestPauseMs?: number;
+  /** Further time for each try and for all of them, because the leader is known to be slow. */
+  readonly slackMs?: number;
   /** Asked before each try. True ends the search as if it had found no leader. */
   readonly isNeedless?: () => boolean;
 };
@@ -83,6 +86,8 @@ export interface LeaderStream {
 export class LeaderLink {
   /** All addresses of each manager, for the dialer. */
   readonly routes: ManagerRoutes;
+  /** When this host comes back after it has lost its stream. */
+  readonly returns: ReturnPace;
   readonly #options: LeaderLinkOptions;
   readonly #closing = new AbortController();
   readonly #managers: ManagerList;
@@ -90,17 +95,19 @@ export class LeaderLink {
   readonly #pace: SearchPace;
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
-  /** The stream that was opened last. */
-  #stream: DialStream | null = null;
+  /** The stream that was opened last, until it is closed. */
+  #stream: LeaderStream | null = null;
 
   /** Begins without a known leader. */
   constructor(options: LeaderLinkOptions) {
     this.#options = options;
     this.#pace = new SearchPace(options.clock);
+    this.returns = new ReturnPace(options.clock, options.random);
     this.#managers = new ManagerList(options);
     this.routes = new ManagerRoutes(() => this.#managers.all, options.givenAddress);
     const { dialer, keys, clock, onConfirmed = () => {} } = options;
-    const ports = { dialer, keys, clock, headers: () => this.#headers() };
+    const slackMs = () => this.returns.slackMs;
+    const ports = { dialer, keys, clock, slackMs, headers: () => this.#headers() };
     this.#watch = new LeaderWatch({
       ...ports,
       othersThan: (address) => this.#managers.othersThan(address),
@@ -113,7 +120,7 @@ export class LeaderLink {
       onConfirmed,
       onDisputed: () => {
         this.forgetLeader();
-        this.#stream?.close();
+        this.#stream?.stream.close();
       },
     });
   }
@@ -126,6 +133,11 @@ export class LeaderLink {
   /** Whether a second manager has confirmed the leader. Also true if this node knows only one. */
   get isConfirmed(): boolean {
     return this.#choice.isConfirmed;
+  }
+
+  /** Whether a stream is open. Then a leader that does not answer is slow, and not gone. */
+  get hasStream(): boolean {
+    return this.#stream !== null;
   }
 
   /** Adds an address at which there may be an unknown manager: it is asked, too, if no leader is found. */
@@ -188,19 +200,28 @@ export class LeaderLink {
       const { status, headers, peer } = stream;
       if (NOT_LEADING.includes(status)) stream.close();
       return { stream, address: dialled.address, status, headers, peer };
-    }, ({ stream }) => stream.close());
-    this.#stream = found.stream;
-    return found;
+    }, ({ stream }) => stream.close()).finally(() => this.returns.searched());
+    if (found.status !== 200) return found;
+    const close = () => {
+      found.stream.close();
+      if (this.#stream !== opened) return;
+      this.#stream = null;
+      this.returns.streamEnded();
+    };
+    const opened = { address: found.address, stream: { ...found.stream, close } };
+    return this.#stream = opened;
   }
 
   /** Aborts the requests that are under way. */
   close(): void {
     this.#closing.abort(new NodeError("unavailable", "The agent is stopping"));
+    this.returns.hurry();
     this.#options.keys.close();
   }
 
   async #seek<Found extends Answer>(
-    { deadlineMs, tryMs, body, longestPauseMs = LONGEST_PAUSE_MS, ...request }: LeaderRequest,
+    { deadlineMs, tryMs, body, longestPauseMs: askedPauseMs, slackMs = 0, ...request }:
+      LeaderRequest,
     among: "trusted" | "all",
     ask: (request: DialRequest) => Promise<Found>,
     discard: (found: Found) => void = () => {},
@@ -208,7 +229,14 @@ export class LeaderLink {
     const { clock, random, keys, dialer } = this.#options;
     const closing = this.#closing.signal;
     const signal = request.signal ? AbortSignal.any([request.signal, closing]) : closing;
-    const endMs = clock.monotonicMs() + deadlineMs;
+    const returned = this.returns.turnOf(among === "all" ? "stream" : "request");
+    if (returned !== null) await returned;
+    const { spreadMs } = this.returns;
+    // The more hosts there are, the less each may ask of the managers.
+    const longestPauseMs = Math.max(askedPauseMs ?? LONGEST_PAUSE_MS, spreadMs / 40);
+    const patienceMs = longestPauseMs + spreadMs / 4;
+    slackMs += this.returns.slackMs;
+    const endMs = clock.monotonicMs() + deadlineMs + slackMs;
     let pauseMs = FIRST_PAUSE_MS;
     let isRedirected = false;
     /** Why a claim to lead was not accepted: the most useful error if no leader is found. */
@@ -226,13 +254,13 @@ export class LeaderLink {
       let failure: Error;
       try {
         // A second try would cost a busy leader a handshake, and the same work again.
-        const longestMs = this.#watch.isBusy(address) ? leftMs : TRY_TIMEOUT_MS;
+        const longestMs = this.#watch.isBusy(address) ? leftMs : TRY_TIMEOUT_MS + slackMs;
         const timeoutMs = tryMs ?? Math.max(SHORTEST_TRY_MS, Math.min(leftMs, longestMs));
         const sent = typeof body === "function" ? body() : body;
         const whole = sent === undefined ? request : { ...request, body: sent };
         const headers = { ...request.headers, ...this.#headers() };
         const dialled = { ...whole, headers, address, signal, timeoutMs };
-        const answer = await this.#watch.during(dialled, longestPauseMs, ask);
+        const answer = await this.#watch.during(dialled, patienceMs, ask);
         keys.hear(answer);
         // A connection shows the key of its handshake for ever. The manager may have retired that key since.
         if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) {
@@ -270,7 +298,8 @@ export class LeaderLink {
         if (NOT_LEADING.includes(answer.status)) this.#leader = null;
       } catch (error) {
         if (!(error instanceof TlsDialError)) throw error;
-        const isBusy = error.code === "timeout" && this.#watch.isBusy(address);
+        const isThere = this.#watch.isBusy(address) || this.#stream?.address === address;
+        const isBusy = error.code === "timeout" && isThere;
         if (this.#leader === address && !isBusy) this.#leader = null;
         else if (this.#leader !== null) pauseMs = FIRST_PAUSE_MS;
         failure = error;
@@ -288,7 +317,7 @@ export class LeaderLink {
     if (!await this.#choice.accepts(claimant)) return false;
     this.#leader = claimant.address;
     // The stream of a leader that has died without a word would stay open for seconds.
-    if (this.#stream?.peer.id !== claimant.id) this.#stream?.close();
+    if (this.#stream?.stream.peer.id !== claimant.id) this.#stream?.stream.close();
     return true;
   }
 

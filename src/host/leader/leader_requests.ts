@@ -10,7 +10,7 @@ import {
   pause,
   type Random,
 } from "../../base/mod.ts";
-import type { DialResponse } from "../../lib/tls/mod.ts";
+import { type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
 import type { EndpointNames, JoinableNetwork } from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
@@ -27,6 +27,10 @@ const BACKUP_LIMITS = { maxResponseBytes: 256 * 1024 * 1024, tryMs: 120_000 };
 const BACKUP_PART_BYTES = 256 * 1024;
 /** How long to look for a leader: longer than an election, shorter than a client's patience. */
 export const DEADLINE_MS = 10_000;
+/** How long to wait for a leader that is there, but overloaded. */
+export const OVERLOAD_DEADLINE_MS = 60_000;
+/** Maximum pause after a leader has said that it is busy. */
+const BUSY_PAUSE_MS = 1_000;
 /** Maximum pause between two tries. An election takes about 1 s, and a client should not wait much longer. */
 const LONGEST_PAUSE_MS = 200;
 /** All other headers of a client concern only its own connection. */
@@ -47,10 +51,13 @@ const ANSWERED_HEADERS = [
   "cache-control",
 ];
 
+type SentRequest = Omit<LeaderRequest, "deadlineMs"> & { readonly signal: AbortSignal };
+
 /** Sends requests of this host's root to the leader. */
 export class LeaderRequests {
   readonly #link: LeaderLink;
   readonly #clock: Clock;
+  readonly #random: Random;
   readonly #marks: RequestMarks;
   readonly #ownLeader: OwnLeader | null;
   readonly #removed = new AbortController();
@@ -59,6 +66,7 @@ export class LeaderRequests {
   constructor(link: LeaderLink, clock: Clock, random: Random, ownLeader: OwnLeader | null) {
     this.#link = link;
     this.#clock = clock;
+    this.#random = random;
     this.#ownLeader = ownLeader;
     this.#marks = new RequestMarks(clock, random);
   }
@@ -205,26 +213,10 @@ export class LeaderRequests {
   }
 
   async #send(
-    request: Omit<LeaderRequest, "deadlineMs"> & { readonly signal: AbortSignal },
+    request: SentRequest,
   ): Promise<DialResponse> {
     try {
-      const longestPauseMs = LONGEST_PAUSE_MS;
-      const endMs = this.#clock.monotonicMs() + DEADLINE_MS;
-      for (
-        let deadlineMs = DEADLINE_MS;
-        deadlineMs > 0;
-        deadlineMs = endMs - this.#clock.monotonicMs()
-      ) {
-        const answer = await this.#link.request({ ...request, deadlineMs, longestPauseMs });
-        // Such a refusal concerns only the certificate, as after a change of role, a restore or a removal. It would
-        // tell the client that nothing was done, but an earlier try may have been.
-        const { status, headers } = answer;
-        if (!headers.has("www-authenticate") && !(status === 403 && headers.has("retry-after"))) {
-          return answer;
-        }
-        await pause(this.#clock, longestPauseMs, request.signal);
-      }
-      throw new NodeError("unavailable", "This host is waiting for a new certificate");
+      return await this.#outlastOverload(request);
     } catch (cause) {
       if (request.signal.aborted) {
         throw new HostError("unavailable", "The client disconnected before there was an answer", {
@@ -235,6 +227,53 @@ export class LeaderRequests {
       throw new HostError("unavailable", `${cause.message}. Try again`, { cause });
     }
   }
+
+  /** Asks again while the leader is there but busy or slow. A try that is given up wastes its work, so each gets more time. */
+  async #outlastOverload(request: SentRequest): Promise<DialResponse> {
+    const beganMs = this.#clock.monotonicMs();
+    const leftMs = () => beganMs + OVERLOAD_DEADLINE_MS - this.#clock.monotonicMs();
+    for (let slackMs = 0;;) {
+      this.#link.returns.hurry();
+      try {
+        const answer = await this.#outlastRenewal({ ...request, slackMs });
+        if (!isBusy(answer) || leftMs() <= 0) return answer;
+        await pause(this.#clock, this.#random.below(BUSY_PAUSE_MS), request.signal);
+      } catch (error) {
+        const isSlow = error instanceof NodeError && this.#link.hasStream && isTimeout(error.cause);
+        if (!isSlow || leftMs() <= DEADLINE_MS) throw error;
+        slackMs = Math.min(2 * slackMs + DEADLINE_MS, leftMs() - DEADLINE_MS);
+      }
+    }
+  }
+
+  async #outlastRenewal(request: SentRequest): Promise<DialResponse> {
+    const longestPauseMs = LONGEST_PAUSE_MS;
+    const endMs = this.#clock.monotonicMs() + DEADLINE_MS;
+    for (
+      let deadlineMs = DEADLINE_MS;
+      deadlineMs > 0;
+      deadlineMs = endMs - this.#clock.monotonicMs()
+    ) {
+      const answer = await this.#link.request({ ...request, deadlineMs, longestPauseMs });
+      // Such a refusal concerns only the certificate, as after a change of role, a restore or a removal. It would
+      // tell the client that nothing was done, but an earlier try may have been.
+      const { status, headers } = answer;
+      if (!headers.has("www-authenticate") && !(status === 403 && headers.has("retry-after"))) {
+        return answer;
+      }
+      await pause(this.#clock, longestPauseMs, request.signal);
+    }
+    throw new NodeError("unavailable", "This host is waiting for a new certificate");
+  }
+}
+
+/** The code `too-many-requests` has the same status, but a quota does not pass in a minute. */
+function isBusy(answer: DialResponse): boolean {
+  return answer.status === 429 && answer.text().includes('"code":"busy"');
+}
+
+function isTimeout(error: unknown): boolean {
+  return error instanceof TlsDialError && error.code === "timeout";
 }
 
 function resultOf(answer: DialResponse): JsonObject {

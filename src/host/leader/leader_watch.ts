@@ -45,7 +45,7 @@ export class LeaderWatch {
 
   /**
    * Sends a request. After `patienceMs` without any answer, it asks the other managers whether they lead, twice
-   * in each `patienceMs`.
+   * in each `patienceMs`, and less often the longer it has waited.
    *
    * @throws {TlsDialError} `closed` when one of them does; otherwise what `ask` throws
    */
@@ -60,8 +60,9 @@ export class LeaderWatch {
       if (!this.isBusy(request.address, patienceMs)) {
         for (const other of othersThan(request.address)) void this.#probe(other);
       }
-      cancel = clock.schedule(patienceMs / 2, look);
+      cancel = clock.schedule(Math.max(patienceMs / 2, (clock.monotonicMs() - beganMs) / 8), look);
     };
+    const beganMs = clock.monotonicMs();
     let cancel = clock.schedule(patienceMs, look);
     this.#waiting.set(replaced, request.address);
     try {
@@ -73,11 +74,17 @@ export class LeaderWatch {
   }
 
   async #probe(address: string): Promise<void> {
-    const { dialer, clock, headers, adopt } = this.#options;
+    const { dialer, clock, headers, adopt, slackMs } = this.#options;
     if (clock.monotonicMs() < (this.#nextAtMs.get(address) ?? 0)) return;
     this.#nextAtMs.set(address, Infinity);
     try {
-      const { status, peer } = await dialer.request({ ...READINESS, address, headers: headers() });
+      const timeoutMs = READINESS.timeoutMs + slackMs();
+      const { status, peer } = await dialer.request({
+        ...READINESS,
+        timeoutMs,
+        address,
+        headers: headers(),
+      });
       if (status !== 200 || !await adopt({ ...peer, address, refuses: false })) return;
       for (const [request, silent] of this.#waiting) {
         if (silent === address) continue;

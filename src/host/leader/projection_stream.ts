@@ -133,6 +133,7 @@ export class ProjectionStream {
 
   /** Ends the stream; the next one is opened with this machine's new boot id or address. */
   reopen(): void {
+    this.#options.link.returns.hurry();
     this.#failure = null;
     for (const session of this.#sessions) {
       session.close("This machine has a new boot id or address");

@@ -166,6 +166,7 @@ export class Reporter {
       }
       this.#nextMs = namedTimeMs(reply.nextReportMs, QUICK_PACE.reportMs);
       this.#networksDigest = reply.networksDigest ?? null;
+      this.#options.link.returns.spreadMs = reply.spreadMs ?? 0;
       this.#meter = reply.wantsRates ? this.#meter ?? new RateMeter() : null;
       this.#setLevel(reply.level ?? UNNAMED_LEVEL);
       onTaken(report, reply);
@@ -279,6 +280,7 @@ function replyOf(value: unknown): ReportReply {
     level: typeof reply?.level === "number" ? reply.level : undefined,
     credentials: credentialsOf(reply?.credentials),
     nextReportMs: typeof reply?.nextReportMs === "number" ? reply.nextReportMs : undefined,
+    spreadMs: typeof reply?.spreadMs === "number" ? reply.spreadMs : undefined,
     networksDigest: typeof reply?.networksDigest === "string" ? reply.networksDigest : undefined,
   };
 }

@@ -2,6 +2,7 @@ import { assert, type Id, newId, shortageOf } from "../../base/mod.ts";
 import type { AttachmentRequest, HandoverClaim, HostTarget } from "../../model/mod.ts";
 import { unlessAborted } from "../abort.ts";
 import { HostError } from "../host_error.ts";
+import { OVERLOAD_DEADLINE_MS } from "../leader/leader_requests.ts";
 import {
   draftEndpoints,
   inClientTerms,
@@ -15,7 +16,7 @@ import { type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
 import { OnceByRequest, type RequestKey } from "./once_by_request.ts";
 
-/** How long to wait until a new endpoint is in a projection. */
+/** How long to wait until a new endpoint is in a projection, unless the leader is only slow. */
 const PROJECTION_DEADLINE_MS = 10_000;
 /** The workloads of this host that are attached to networks. */
 export class Attachments {
@@ -290,8 +291,11 @@ export class Attachments {
 
   async #awaitProjection(record: AttachmentRecord, signal: AbortSignal): Promise<void> {
     const ids = record.endpoints.map(({ endpointId }) => endpointId);
-    const deadlineMs = PROJECTION_DEADLINE_MS;
-    if (await this.#options.projection.including(ids, { deadlineMs, signal })) return;
+    const { projection, isConnected } = this.#options;
+    for (let leftMs = OVERLOAD_DEADLINE_MS; leftMs > 0; leftMs -= PROJECTION_DEADLINE_MS) {
+      if (await projection.including(ids, { deadlineMs: PROJECTION_DEADLINE_MS, signal })) return;
+      if (!isConnected?.()) break;
+    }
     throw new HostError(
       "unavailable",
       "The endpoints were made, but the leader has not told this host of them in time; they are " +

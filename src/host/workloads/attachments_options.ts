@@ -25,6 +25,8 @@ export interface AttachmentsOptions {
     wanted: readonly WantedEndpoint[],
     signal: AbortSignal,
   ) => Promise<readonly Id[]>;
+  /** Whether the stream from the leader is up. Then a late projection is waited for; absent: it is not. */
+  readonly isConnected?: () => boolean;
   /** Something has changed that the leader should know. */
   readonly onChange: () => void;
   /** Sends a report now; resolves when it was accepted or has failed. */

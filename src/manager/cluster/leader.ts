@@ -35,7 +35,7 @@ import type {
   UnchangedReport,
   WriteRequest,
 } from "../../model/mod.ts";
-import { faultIf, Level, sameAddresses } from "../../protocol/mod.ts";
+import { faultIf, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
 import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
@@ -366,6 +366,7 @@ export class Leader implements LeaderControl {
     if (this.#presence.record(nodeId, report) === "changed") this.#schedule.changed(nodeId);
     if (form === "whole") this.#reports.keep(nodeId, report);
     const nextReportMs = this.#paces.name(node, report.facts);
+    const spreadMs = spreadMsOf(this.#paces.of(nodeId), this.#log.state.nodes.size);
     void this.#timekeeper.look();
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);
@@ -379,6 +380,7 @@ export class Leader implements LeaderControl {
       ...reply,
       ...(level >= Level.scale &&
         { nextReportMs, networksDigest: this.#networkLists.digestFor(node) }),
+      ...(spreadMs > 0 && { spreadMs }),
       ...(objection !== null && { objection }),
       ...(!sameAddresses(facts, report.facts) && { keepsOldAddresses: true }),
       ...(credentials && { credentials }),

@@ -48,6 +48,8 @@ export interface RouteFacts {
   readonly repeats?: "by-content";
   /** Whether requests are logged with their caller; by default all except `GET`. */
   readonly audit?: "never";
+  /** Its requests have places of their own, so they never wait behind those of other routes. Its path has no parameter. */
+  readonly isPrompt?: true;
   /** Media type of an answer that is a stream, or is not JSON. Such a route refuses HEAD. */
   readonly streamType?: string;
   readonly bodyLimitBytes?: number;

@@ -1,6 +1,5 @@
 import { type Context as HonoContext, Hono } from "hono";
 import { type LogFields, type Logger, type RefusalLog, shortageOf } from "../../base/mod.ts";
-import { InFlightLimit } from "./limit.ts";
 import {
   ApiProblem,
   isPortError,
@@ -9,6 +8,7 @@ import {
   problemResponse,
   PROBLEMS,
 } from "./problem.ts";
+import { RequestPlaces } from "./request_places.ts";
 import type { Route, RouteFacts, RouteInput } from "./route.ts";
 
 /** Options of both apps. */
@@ -21,13 +21,13 @@ export interface AppOptions {
   readonly agentVersion: string;
   /** The answer of `GET /metrics`; by default it is empty. */
   readonly metrics?: (() => Promise<string>) | undefined;
-  /** Maximum number of requests in flight, by default 256; further ones get 429. */
+  /** Maximum number of requests that one caller has at work, by default 256. Four times as many may wait; further ones get 429. */
   readonly maxInFlight?: number;
 }
 
 /** Counters of an app since its start. */
 export interface AppCounters {
-  /** Requests in flight, without open streams and leases. */
+  /** Requests that are at work or wait, without open streams and leases. */
   readonly inFlight: number;
   /** Requests that were answered 429 because there were too many. */
   readonly busy: number;
@@ -57,7 +57,9 @@ const MAX_LOGGED_TARGET = 64;
 export class RouteApp<Context extends object> {
   readonly #spec: AppSpec<Context>;
   readonly #options: AppOptions;
-  readonly #limit: InFlightLimit;
+  readonly #places: RequestPlaces;
+  /** The places of the routes that never wait behind others, and their paths. */
+  readonly #prompt: { readonly places: RequestPlaces; readonly paths: ReadonlySet<string> };
   readonly #hono: Hono<{ Bindings: { context: Context } }>;
   #denied = 0;
   #failed = 0;
@@ -65,15 +67,20 @@ export class RouteApp<Context extends object> {
   constructor(spec: AppSpec<Context>, options: AppOptions) {
     this.#spec = spec;
     this.#options = options;
-    this.#limit = new InFlightLimit(options.maxInFlight ?? DEFAULT_MAX_IN_FLIGHT);
+    const { maxInFlight = DEFAULT_MAX_IN_FLIGHT } = options;
+    this.#places = new RequestPlaces(maxInFlight);
+    this.#prompt = {
+      places: new RequestPlaces(maxInFlight),
+      paths: new Set(spec.routes.filter(({ isPrompt }) => isPrompt).map(({ path }) => path)),
+    };
     this.#hono = this.#assemble();
   }
 
   /** Current values. */
   get counters(): AppCounters {
     return {
-      inFlight: this.#limit.count,
-      busy: this.#limit.refused,
+      inFlight: this.#places.count + this.#prompt.places.count,
+      busy: this.#places.refused + this.#prompt.places.refused,
       denied: this.#denied,
       failed: this.#failed,
     };
@@ -88,14 +95,19 @@ export class RouteApp<Context extends object> {
       this.#logDenial({ ...this.#spec.callerOf(context), route, reason: refusal.message });
       return problemResponse(refusal);
     }
-    if (!this.#limit.enter()) {
-      const detail = "Too many requests are in flight: try again in a second";
-      return problemResponse(new ApiProblem("busy", detail));
-    }
+    const places = this.#prompt.paths.has(pathOf(request)) ? this.#prompt.places : this.#places;
+    const { principal } = this.#spec.callerOf(context);
+    const turn = places.enter(principal);
+    if (turn === false) return busy();
     try {
+      if (turn !== true) {
+        await turn;
+        // Its client has given up, and may have sent it again.
+        if (request.signal.aborted) return busy();
+      }
       return await this.#hono.fetch(request, { context });
     } finally {
-      this.#limit.leave();
+      places.leave(principal);
     }
   }
 
@@ -187,6 +199,16 @@ export class RouteApp<Context extends object> {
         "agent's log has the details",
     );
   }
+}
+
+function busy(): Response {
+  const detail = "Too many requests of this caller are in flight: try again in a second";
+  return problemResponse(new ApiProblem("busy", detail));
+}
+
+/** The path of a request, without the cost of a `URL`. */
+function pathOf({ url }: Request): string {
+  return /^[^/]*\/\/[^/]*([^?]*)/.exec(url)?.[1] ?? "";
 }
 
 function operationOf(route: RouteFacts): string {

@@ -434,6 +434,7 @@ export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   level: wholeNumber.optional(),
   nextReportMs: wholeNumber.optional(),
   networksDigest: digest.optional(),
+  spreadMs: wholeNumber.optional(),
 });
 
 export const unchangedReport: z.ZodType<UnchangedReport> = modelShape("UnchangedReport", {

@@ -19,9 +19,10 @@ import {
 } from "../../../src/host/mod.ts";
 import { SimulatedOverlay } from "../../../src/host/testing/overlay.ts";
 import { networkToCheck } from "../../../src/host/underlay/pair_checks.ts";
-import { systemClock as clock, systemRandom as random } from "../../../src/lib/sys/mod.ts";
+import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
 import type { CheckOrder, CheckReport, NodeFacts, Projection } from "../../../src/model/mod.ts";
 import { OWN_LEVEL } from "../../../src/protocol/mod.ts";
+import { ownClock as clock } from "./own_time.ts";
 import { underlayAddressOf } from "./places.ts";
 
 /** How long the simulated kernel takes for a projection. So the arrival and the result are two events, as on a real host. */
@@ -31,6 +32,13 @@ const PROBES_MS = 50;
 /** The name under which SQLite keeps a database in memory. */
 export const IN_MEMORY = ":memory:";
 
+/** What the runtime has when it opens the socket of a TLS connection. */
+interface DialOptions {
+  readonly key?: string;
+  readonly secureContext?: { readonly context: { readonly key?: string } };
+  localAddress?: string | undefined;
+}
+
 const joiner = new AsyncLocalStorage<string>();
 const addressByKey = new Map<string, string>();
 
@@ -39,8 +47,9 @@ export function dialFromOwnAddresses(): void {
   const { connect } = Socket.prototype;
   Object.assign(Socket.prototype, {
     connect(this: Socket, ...args: unknown[]) {
-      const [options] = args.flat() as [{ key?: string; localAddress?: string | undefined }];
-      options.localAddress = addressByKey.get(options.key ?? "") ?? joiner.getStore();
+      const [options] = args.flat() as [DialOptions];
+      const key = options.secureContext?.context.key ?? options.key;
+      options.localAddress = addressByKey.get(key ?? "") ?? joiner.getStore();
       return Reflect.apply(connect, this, args);
     },
   });

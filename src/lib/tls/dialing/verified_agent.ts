@@ -1,7 +1,13 @@
 import { Agent } from "node:https";
 import type { Duplex } from "node:stream";
 import type { ClientRequest } from "node:http";
-import { connect, type ConnectionOptions, TLSSocket } from "node:tls";
+import {
+  connect,
+  type ConnectionOptions,
+  createSecureContext,
+  type SecureContext,
+  TLSSocket,
+} from "node:tls";
 import {
   type Bytes,
   type Cancel,
@@ -184,10 +190,8 @@ export class VerifiedAgent extends Agent {
     return {
       host,
       port,
-      minVersion: "TLSv1.3",
       servername: managerServerName(trust.clusterId),
-      ca: trust.roots.map((root) => certificateToPem(root)),
-      ...(identity !== null && { key: identity.privateKeyPem, cert: identity.certificatePem }),
+      secureContext: contextOf(trust, identity),
       // The runtime cannot ignore the dates alone.
       rejectUnauthorized: outdated === null,
       checkServerIdentity: (_name, certificate) => {
@@ -206,6 +210,21 @@ export class VerifiedAgent extends Agent {
     }
     return { ...outdated, notAfterMs: nowMs + OUTDATED_FOR_MS };
   }
+}
+
+/** The last context of each set of roots. To make one takes a third of the time of a handshake. */
+const contexts = new WeakMap<Trust, { identity: TlsIdentity | null; context: SecureContext }>();
+
+function contextOf(trust: Trust, identity: TlsIdentity | null): SecureContext {
+  const known = contexts.get(trust);
+  if (known?.identity === identity) return known.context;
+  const context = createSecureContext({
+    minVersion: "TLSv1.3",
+    ca: trust.roots.map((root) => certificateToPem(root)),
+    ...(identity !== null && { key: identity.privateKeyPem, cert: identity.certificatePem }),
+  });
+  contexts.set(trust, { identity, context });
+  return context;
 }
 
 /** The server's identity, or why it must not be asked. */

@@ -1,9 +1,11 @@
 /**
  * Keeps strangers from crowding others out. A connection passes three stages, and each has its own places:
  *
- * 1. It waits for its first byte, then for the turn of its source. Until then it costs no work of TLS.
+ * 1. It waits for its first byte, for the turn of its source, and for the thread. Until then it costs no work of TLS.
  * 2. It shakes hands.
  * 3. If it is not a member's, it makes its one request.
+ *
+ * The first two stages have a further place for each member of the cluster, because all members may come at once.
  *
  * Places and turns are shared fairly among sources. A source is an IPv4 address or an IPv6 /64, because one host can
  * use all addresses of a /64. The address of a member is a source of its own: strangers may be on its link.
@@ -18,6 +20,7 @@ import {
   socketAddress,
 } from "../../../base/mod.ts";
 import { FairPlaces } from "./fair_places.ts";
+import { HandshakeTurns } from "./handshake_turns.ts";
 import type { ListenerLimits } from "./limits.ts";
 
 /** How long a source waits for each handshake beyond a burst. One takes about 2 ms with its request. */
@@ -33,6 +36,10 @@ export interface ConnectionQuotaOptions {
   readonly clock: Clock;
   /** Whether a member has this IPv6 address, in canonical text. */
   readonly isMemberAddress: (address: string) => boolean;
+  /** Whether a manager has this address. Its handshakes never wait behind those of others: an election may need them. */
+  readonly isManagerAddress: (address: string) => boolean;
+  /** The number of members of the cluster. */
+  readonly memberCount: () => number;
 }
 
 /** The places and turns of one listener. */
@@ -43,6 +50,7 @@ export class ConnectionQuota {
   readonly #strangers: FairPlaces;
   readonly #handshakePace: Pace;
   readonly #bodyPace: Pace;
+  readonly #turns = new HandshakeTurns();
   /** The TCP sockets under TLS sockets that shake hands, by the address and port of the other end. */
   readonly #underneath = new Map<string, Socket>();
 
@@ -50,11 +58,11 @@ export class ConnectionQuota {
   readonly #queued = new Map<string, Set<() => void>>();
 
   constructor(options: ConnectionQuotaOptions) {
-    const { limits, clock } = options;
+    const { limits, clock, memberCount } = options;
     this.#options = options;
-    this.#waiting = new FairPlaces(limits.waiting);
-    this.#handshakes = new FairPlaces(limits.handshakes);
-    this.#strangers = new FairPlaces(limits.strangers);
+    this.#waiting = new FairPlaces(() => limits.waiting + memberCount());
+    this.#handshakes = new FairPlaces(() => limits.handshakes + memberCount());
+    this.#strangers = new FairPlaces(() => limits.strangers);
     this.#handshakePace = new Pace(clock, (limits.handshakeBurst - 1) * HANDSHAKE_MS);
     this.#bodyPace = new Pace(clock, (BODY_BURST - 1) * FULL_BODY_MS);
   }
@@ -66,10 +74,18 @@ export class ConnectionQuota {
     let cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
     socket.on("error", () => {}).once("close", () => cancel());
     this.#waiting.take(socket, source);
-    const begin = () => {
-      if (socket.destroyed) return;
+    const shakeHands = () => {
+      cancel();
+      if (socket.destroyed) return false;
       this.#handshakeStarts(socket, source);
       startTls();
+      return true;
+    };
+    const begin = () => {
+      if (this.#options.isManagerAddress(source)) return void shakeHands();
+      cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
+      socket.once("close", () => this.#turns.remove(shakeHands));
+      this.#turns.add(shakeHands);
     };
     socket.once("readable", () => {
       cancel();

@@ -115,3 +115,31 @@ Deno.test("members behind one router do not wait for the turns of strangers", as
   await Promise.all(clients.map((client) => assertAnswered(client)));
   await listener.close();
 });
+
+Deno.test("all members may come at once: none loses its place to another", async () => {
+  const listener = await listen(cluster, manager.identity, {
+    limits: { ...PATIENT, waiting: 2, handshakes: 2 },
+    memberCount: () => 40,
+  });
+  const clients = Array.from(
+    { length: 40 },
+    (_, number) => new RawClient(listener, worker.identity, `127.0.1.${number + 1}`),
+  );
+  await Promise.all(clients.map((client) => assertAnswered(client)));
+  await listener.close();
+});
+
+Deno.test("new roots end all connections of the old one, and verify only some of them in one turn", async () => {
+  let asked = 0;
+  const listener = await listen(cluster, manager.identity, {
+    limits: { ...PATIENT, connectionsPerMember: 100 },
+    authorize: () => (asked++, "member"),
+  });
+  const clients = Array.from({ length: 70 }, () => new RawClient(listener, worker.identity));
+  await eventually(() => asked === 70);
+  listener.recheck();
+  assert.equal(asked, 70 + 64);
+  listener.setTrust((await TestCluster.create()).trust);
+  await eventually(() => clients.every(({ socket }) => socket.destroyed));
+  await listener.close();
+});

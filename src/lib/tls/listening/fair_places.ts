@@ -2,19 +2,19 @@ import type { Socket } from "node:net";
 
 /** A limited number of places for connections. When they run out, the source that has most of them loses its oldest. */
 export class FairPlaces {
-  readonly #limit: number;
+  readonly #limit: () => number;
   /** The connections of each source, oldest first. */
   readonly #bySource = new Map<string, Set<Socket>>();
   readonly #sources = new Map<Socket, string>();
 
-  /** `limit` is the number of places. */
-  constructor(limit: number) {
+  /** `limit` gives the present number of places. */
+  constructor(limit: () => number) {
     this.#limit = limit;
   }
 
   /** Whether a place is free, or a different source would still have as many as this one after losing a place. */
   isDueTo(source: string): boolean {
-    return this.#sources.size < this.#limit ||
+    return this.#sources.size < this.#limit() ||
       this.#largest().size > (this.#bySource.get(source)?.size ?? 0) + 1;
   }
 
@@ -23,7 +23,7 @@ export class FairPlaces {
     this.#sources.set(socket, source);
     this.#bySource.set(source, (this.#bySource.get(source) ?? new Set<Socket>()).add(socket));
     socket.once("close", () => this.leave(socket));
-    if (this.#sources.size <= this.#limit) return;
+    if (this.#sources.size <= this.#limit()) return;
     const [oldest = socket] = this.#largest();
     this.leave(oldest);
     oldest.destroy();

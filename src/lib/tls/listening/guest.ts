@@ -49,6 +49,27 @@ export function idOf({ identity, outdated }: PeerInfo): Id | undefined {
   return (identity ?? outdated)?.id;
 }
 
+/** The open connections of each member. */
+export class GuestsById {
+  readonly #guests = new Map<Id | undefined, readonly Guest[]>();
+
+  of(id: Id | undefined): readonly Guest[] {
+    return this.#guests.get(id) ?? [];
+  }
+
+  /** Keeps a connection until its socket closes, if its certificate names a member. */
+  add(guest: Guest): void {
+    const id = idOf(guest.peer);
+    if (id === undefined) return;
+    this.#guests.set(id, [...this.of(id), guest]);
+    guest.socket.once("close", () => {
+      const others = this.of(id).filter((other) => other !== guest);
+      if (others.length === 0) this.#guests.delete(id);
+      else this.#guests.set(id, others);
+    });
+  }
+}
+
 /** Verifies the evidence, without `socket.authorized`. */
 export function assess(evidence: Evidence, verifier: PeerVerifier, nowMs: number): Assessment {
   const { address, certificate } = evidence;

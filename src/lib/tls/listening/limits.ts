@@ -1,12 +1,12 @@
 /** Limits on the listener's clients. A cluster runs with the defaults. */
 export interface ListenerLimits {
-  /** Maximum number of connections that have not begun their TLS handshake. */
+  /** Maximum number of connections that have not begun their TLS handshake, beside one for each member. */
   readonly waiting: number;
-  /** Maximum number of connections with an unfinished TLS handshake. */
+  /** Maximum number of connections with an unfinished TLS handshake, beside one for each member. */
   readonly handshakes: number;
   /** Maximum number of handshakes that strangers of one source begin at once. After that they get ten a second. */
   readonly handshakeBurst: number;
-  /** How long the first byte may take. The wait for a turn and the TLS handshake may each take as long. */
+  /** How long the first byte may take. Each wait for a turn and the TLS handshake may each take as long. */
   readonly handshakeTimeoutMs: number;
   /** Maximum number of connections of strangers, recovering and refused peers. */
   readonly strangers: number;
@@ -29,7 +29,7 @@ export interface ListenerLimits {
 }
 
 /**
- * Strangers hold at most 448 descriptors in all. Dialers end idle connections before `idleTimeoutMs`, so that the
+ * Strangers hold at most 448 descriptors, and two for each member. Dialers end idle connections before `idleTimeoutMs`, so that the
  * server never ends one just when it is used again.
  */
 export const DEFAULT_LIMITS: ListenerLimits = {

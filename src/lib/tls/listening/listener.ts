@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
+import { setImmediate } from "node:timers";
 import { TLSSocket } from "node:tls";
 import {
   type Clock,
@@ -16,7 +17,7 @@ import type { PeerInfo, Standing, TlsIdentity } from "../peer.ts";
 import { ConnectionQuota } from "./connection_quota.ts";
 import { ConnectionTable } from "./connection_table.ts";
 import { createExchange } from "./exchange.ts";
-import { assess, evidenceOf, type Guest, idOf, standingOf } from "./guest.ts";
+import { assess, evidenceOf, type Guest, GuestsById, idOf, standingOf } from "./guest.ts";
 import { DEFAULT_LIMITS, type ListenerLimits } from "./limits.ts";
 import { answerUpgrade, type Upgrade } from "./upgrade.ts";
 
@@ -38,6 +39,10 @@ export interface ListenerOptions {
   readonly limits?: Partial<ListenerLimits>;
   /** Whether a member has this IPv6 address; by default none has. Called on every connection, so it must be cheap. */
   readonly isMemberAddress?: (address: string) => boolean;
+  /** Whether a manager has this address; by default none has. As cheap. */
+  readonly isManagerAddress?: (address: string) => boolean;
+  /** The number of members of the cluster; by default 0. */
+  readonly memberCount?: () => number;
   /**
    * Decides the standing of a peer, by its certificate and the state: neither alone is enough. Called on
    * every connection, before every request and by {@linkcode Listener.recheck}, so it must be cheap.
@@ -60,6 +65,10 @@ const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
 /** Maximum number of connections that the kernel keeps while the thread is busy. It drops further ones, of members too. */
 const BACKLOG = 4096;
 const MAX_HEADER_BYTES = 16 * 1024;
+/** Maximum number of connections that are verified again in one turn of the event loop. Each takes up to 1 ms. */
+const RECHECKS_PER_TURN = 64;
+/** Maximum number of verified certificates that are remembered: more than a cluster has members. */
+const KNOWN_CERTIFICATES = 16_384;
 
 /** The cluster's TCP port. */
 export class Listener {
@@ -68,6 +77,9 @@ export class Listener {
   readonly #server: Server;
   readonly #quota: ConnectionQuota;
   readonly #guests: ConnectionTable<Guest>;
+  readonly #byId = new GuestsById();
+  /** The connections that a recheck has yet to verify. */
+  readonly #unchecked = new Set<Guest>();
   readonly #refusals: RefusalLog;
   readonly #verifier: PeerVerifier;
   readonly #exchange: ReturnType<typeof createExchange>;
@@ -76,9 +88,14 @@ export class Listener {
   private constructor(options: ListenerOptions) {
     this.#options = options;
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
-    this.#verifier = new PeerVerifier(options.trust);
-    const { clock, isMemberAddress = () => false } = options;
-    this.#quota = new ConnectionQuota({ limits: this.#limits, clock, isMemberAddress });
+    this.#verifier = new PeerVerifier(options.trust, { capacity: KNOWN_CERTIFICATES });
+    this.#quota = new ConnectionQuota({
+      limits: this.#limits,
+      clock: options.clock,
+      isMemberAddress: options.isMemberAddress ?? (() => false),
+      isManagerAddress: options.isManagerAddress ?? (() => false),
+      memberCount: options.memberCount ?? (() => 0),
+    });
     this.#guests = new ConnectionTable(options.clock);
     this.#refusals = new RefusalLog(options.clock, options.logger);
     this.#exchange = createExchange({
@@ -165,19 +182,32 @@ export class Listener {
 
   /** Ends the open connections of a removed node at once. */
   closePeer(nodeId: Id): void {
-    for (const guest of this.#guests.values()) {
-      if (idOf(guest.peer) === nodeId) this.#end(guest, "it has been removed");
-    }
+    for (const guest of this.#byId.of(nodeId)) this.#end(guest, "it has been removed");
   }
 
-  /** Verifies every open connection again, and ends those that have lost their standing. */
+  /**
+   * Verifies every open connection again, and ends those that have lost their standing. Thousands take seconds, so other work
+   * runs in between. No connection gets a request served before it is verified.
+   */
   recheck(): void {
-    const nowMs = this.#options.clock.nowMs();
-    for (const guest of this.#guests.values()) {
-      const { peer } = assess(guest.evidence, this.#verifier, nowMs);
-      const isSame = peer.identity?.id === guest.peer.identity?.id;
-      if (!isSame || !this.#keepsStanding(guest)) this.#end(guest, "it has lost its standing");
+    const isUnderWay = this.#unchecked.size > 0;
+    for (const guest of this.#guests.values()) this.#unchecked.add(guest);
+    if (!isUnderWay) this.#recheckSome();
+  }
+
+  #recheckSome(): void {
+    for (const guest of this.#unchecked.values().take(RECHECKS_PER_TURN)) {
+      if (this.#isStillProved(guest) && this.#keepsStanding(guest)) continue;
+      this.#end(guest, "it has lost its standing");
     }
+    if (this.#unchecked.size > 0) setImmediate(() => this.#recheckSome());
+  }
+
+  /** Whether its certificate names the same member as at its handshake. It is verified only if a recheck waits for that. */
+  #isStillProved(guest: Guest): boolean {
+    if (!this.#unchecked.delete(guest)) return true;
+    const { peer } = assess(guest.evidence, this.#verifier, this.#options.clock.nowMs());
+    return peer.identity?.id === guest.peer.identity?.id;
   }
 
   /** Accepts no more connections, gives open requests `graceMs` to finish, and ends the rest. */
@@ -227,6 +257,7 @@ export class Listener {
     const refusal = this.#refusalOf(guest, reason);
     if (refusal !== null) return this.#end(guest, refusal);
     this.#guests.add(guest);
+    this.#byId.add(guest);
     if (standing === "member" || standing === "outdated") return this.#quota.noteMember(socket);
     const cancel = clock.schedule(this.#limits.strangerLifetimeMs, () => socket.destroy());
     socket.once("close", cancel);
@@ -238,9 +269,7 @@ export class Listener {
     if (this.#closed !== null) return "the agent is stopping";
     if (standing === "member" || standing === "outdated") {
       // A former manager can forge this id, and must not use up the member's connections.
-      const open = this.#guests.values().filter((other) =>
-        other.standing !== "refused" && idOf(other.peer) === idOf(peer)
-      );
+      const open = this.#byId.of(idOf(peer)).filter((other) => other.standing !== "refused");
       return open.length < this.#limits.connectionsPerMember ? null : "it has too many connections";
     }
     // A removed node gets an answer (403), also after a root rotation. Any other refusal ends the connection.
@@ -295,7 +324,9 @@ export class Listener {
   #refusalOfRequest(guest: Guest): string | null {
     const isMember = guest.standing === "member";
     if (guest.notAfterMs <= this.#options.clock.nowMs()) return "its certificate has run out";
-    if (!this.#keepsStanding(guest)) return "it has lost its standing";
+    if (!this.#isStillProved(guest) || !this.#keepsStanding(guest)) {
+      return "it has lost its standing";
+    }
     if (guest.requestsUnderWay >= (isMember ? this.#limits.requestsPerConnection : 1)) {
       return "it has too many requests under way";
     }

@@ -105,6 +105,7 @@ const join = clusterRoute({
     "token-used-up",
     "token-dead",
     "node-exists",
+    "quota-exceeded",
     "csr-rejected",
     "address-unreachable",
     "managers-apart",
@@ -126,6 +127,7 @@ const join = clusterRoute({
 const getHealth = clusterRoute({
   method: "GET",
   path: "/healthz",
+  isPrompt: true,
   operationId: "getHealth",
   summary: "This manager's process answers",
   access: "anyone",
@@ -140,6 +142,7 @@ const getHealth = clusterRoute({
 const getReadiness = clusterRoute({
   method: "GET",
   path: "/readyz",
+  isPrompt: true,
   operationId: "getReadiness",
   summary: "This manager leads and can read the state; the others answer 421",
   access: "known",

@@ -23,6 +23,7 @@ const STREAM_TYPE = "application/vnd.agent.frames";
 const openStream = clusterRoute({
   method: "GET",
   path: "/v1/self/projection",
+  isPrompt: true,
   operationId: "openProjectionStream",
   summary: "The stream of what the calling node should have",
   access: "node",
@@ -47,6 +48,7 @@ const openStream = clusterRoute({
 const report = clusterRoute({
   method: "POST",
   path: "/v1/self/report",
+  isPrompt: true,
   operationId: "report",
   repeats: "by-content",
   summary: "What the calling node has applied, and its status",
@@ -67,6 +69,7 @@ const report = clusterRoute({
 const unchanged = clusterRoute({
   method: "POST",
   path: "/v1/self/unchanged",
+  isPrompt: true,
   operationId: "reportUnchanged",
   repeats: "by-content",
   summary: "The calling node is as in its last report; 404 if the leader does not have that one",
@@ -85,6 +88,7 @@ const unchanged = clusterRoute({
 const check = clusterRoute({
   method: "POST",
   path: "/v1/self/check",
+  isPrompt: true,
   operationId: "reportCheck",
   repeats: "by-content",
   summary: "What the calling node has found in a check that the leader ordered",
@@ -105,6 +109,7 @@ const check = clusterRoute({
 const probe = clusterRoute({
   method: "POST",
   path: "/v1/self/probe",
+  isPrompt: true,
   operationId: "reportProbe",
   repeats: "by-content",
   summary: "Whether the calling node reaches a host that wants to join its site",
@@ -124,6 +129,7 @@ const probe = clusterRoute({
 const dials = clusterRoute({
   method: "POST",
   path: "/v1/self/dials",
+  isPrompt: true,
   operationId: "reportDials",
   repeats: "by-content",
   summary: "Which managers, present or future, the calling node reaches",
