@@ -253,8 +253,9 @@ function refuseOwn(namespace: NetworkNamespace, target: WorkloadTarget): void {
   } finally {
     own.close();
   }
-  for (const name of listNamedNamespaces()) {
-    if (!name.startsWith(SANDBOX_PREFIX) && name !== GATEWAY && name !== FAR_NAMESPACE) continue;
+  const isOwn = (name: string) =>
+    name.startsWith(SANDBOX_PREFIX) || name === GATEWAY || name === FAR_NAMESPACE;
+  for (const name of listNamedNamespaces(isOwn)) {
     const sandbox = nullIfAbsent(() => openNamespace(namedNamespacePath(name)));
     if (sandbox === null) continue;
     const isSandbox = sameNamespace(sandbox.identity, namespace.identity);

@@ -55,9 +55,15 @@ export function senderOf({ mac, ip, behind }: DesiredEndpoint): Sender {
   return { mac, ip, ...(behind && { prefixes: behind.map(({ prefix }) => prefix) }) };
 }
 
-/** Equal for equal senders. */
+/** A sender for people. */
 export function formatSender({ mac, ip, prefixes = [] }: Sender): string {
-  return prefixes.reduce((text, prefix) => `${text} ${prefix}`, `${mac} ${ip}`);
+  return [mac, ip, ...prefixes].join(" ");
+}
+
+/** Whether two senders have the same addresses. */
+export function isSameSender(one: Sender, other: Sender): boolean {
+  return one.mac === other.mac && one.ip === other.ip &&
+    (one.prefixes?.join() ?? "") === (other.prefixes?.join() ?? "");
 }
 
 /** The family of the tables. */

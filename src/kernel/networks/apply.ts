@@ -187,7 +187,7 @@ async function applyOne(
     case "delete-sender":
       return live.portTables.delete(operation.port);
     case "attach":
-      live.readPortAgain(operation.port.index);
+      live.readLinkAgain(operation.port.index);
       await attach(context, live, operation);
       return record(live, {
         kind: "replace-bridge-entry",
@@ -241,7 +241,7 @@ async function deleteOffThread(
 ): Promise<void> {
   await slicer.offThread(async () => {
     const [error] = await live.connection.batchOffThread([deleteLink(index)]);
-    live.readPortAgain(index);
+    live.readLinkAgain(index);
     if (error !== null && error !== undefined && error.code !== "ENODEV") throw error;
   });
 }

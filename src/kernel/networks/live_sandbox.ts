@@ -150,8 +150,8 @@ export class LiveSandbox {
     if (this.#stale === "nothing") this.#stale = "links";
   }
 
-  /** The same for one port, which may be new or gone. */
-  readPortAgain(index: number): void {
+  /** The same for one link, which may be new or gone. */
+  readLinkAgain(index: number): void {
     if (this.#staleLinks.add(index).size > MAX_SINGLE_LINKS) this.readLinksAgain();
   }
 
@@ -291,8 +291,9 @@ export class LiveSandbox {
     switch (notification.kind) {
       case "link":
       case "bridge-port":
-        if (!maybePortName(notification.link.name)) this.readLinksAgain();
-        else this.readPortAgain(notification.link.index);
+        // Only with all links is the namespace of this one's socket read.
+        if (notification.link.name === FAR_VXLAN) this.readLinksAgain();
+        else this.readLinkAgain(notification.link.index);
         return true;
       case "address":
         this.readLinksAgain();

@@ -2,7 +2,7 @@ import { IpAddress } from "../../base/mod.ts";
 import type { Link, VxlanInfo } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/guard_support.ts";
-import { formatSender, senderOf } from "../filters/port_security.ts";
+import { isSameSender, senderOf } from "../filters/port_security.ts";
 import {
   BRIDGE,
   endpointOfAlias,
@@ -26,7 +26,7 @@ import {
   withoutLink,
 } from "./model.ts";
 import type { Device, DeviceChanges, Operation } from "./operation.ts";
-import { planEntries } from "./plan_entries.ts";
+import { type EndpointsByPort, planEntries } from "./plan_entries.ts";
 
 /**
  * What to do in a sandbox, in the order of the fields. Each step has to be acknowledged before the
@@ -160,7 +160,8 @@ class Planner {
   }
 
   plan(endpoints: readonly DesiredEndpoint[]): SandboxPlan {
-    this.#removeStalePorts(endpoints);
+    const byPort = new Map(endpoints.map((endpoint) => [portName(endpoint.id), endpoint]));
+    this.#removeStalePorts(byPort);
     for (const name of [BRIDGE, VXLAN, FAR_VXLAN]) {
       const link = linkNamed(this.#sandbox.links, name);
       if (link !== null && !isOurs(link, this.#alias)) {
@@ -170,8 +171,8 @@ class Planner {
     const bridge = this.#planBridge();
     const vxlan = this.#planNear(bridge);
     const far = this.#planFar(bridge);
-    this.#planSenders(endpoints);
-    const entries = planEntries(this.#network, endpoints, this.#sandbox, vxlan, far);
+    this.#planSenders(byPort);
+    const entries = planEntries(this.#network, byPort, this.#sandbox, vxlan, far);
     return {
       refusal: null,
       bridge: deviceOf(bridge),
@@ -181,30 +182,27 @@ class Planner {
     };
   }
 
-  #removeStalePorts(endpoints: readonly DesiredEndpoint[]): void {
-    const wanted = new Set(endpoints.map(({ id }) => portName(id)));
+  #removeStalePorts(byPort: EndpointsByPort): void {
     for (const link of [...this.#sandbox.links.values()]) {
+      if (byPort.has(link.name)) continue;
       const ours = endpointOfAlias(link.alias) !== null ||
         (link.group === LINK_GROUP && maybePortName(link.name));
-      if (ours && !wanted.has(link.name)) this.#delete(link);
+      if (ours) this.#delete(link);
     }
   }
 
   /** Only of ports that exist. A new port gets its table when it is made. */
-  #planSenders(endpoints: readonly DesiredEndpoint[]): void {
+  #planSenders(byPort: EndpointsByPort): void {
     if (this.#support.lacks("senders")) return;
     const { links, senders } = this.#sandbox;
-    for (const endpoint of endpoints) {
-      const port = linkNamed(links, portName(endpoint.id));
-      if (port === null) continue;
-      const found = senders.get(port.name);
+    for (const [name, endpoint] of byPort) {
+      const found = senders.get(name);
       const sender = senderOf(endpoint);
-      if (found && formatSender(found) === formatSender(sender)) continue;
-      this.#devices.push({ kind: "set-sender", device: deviceOf(port), sender });
+      const port = found && isSameSender(found, sender) ? null : linkNamed(links, name);
+      if (port !== null) this.#devices.push({ kind: "set-sender", device: deviceOf(port), sender });
     }
-    const wanted = new Set(endpoints.map(({ id }) => portName(id)));
     for (const port of senders.keys()) {
-      if (maybePortName(port) && !wanted.has(port)) {
+      if (!byPort.has(port) && maybePortName(port)) {
         this.#devices.push({ kind: "delete-sender", port });
       }
     }

@@ -1,8 +1,11 @@
 import type { MacText } from "../../base/mod.ts";
-import { endpointOfAlias, networkAlias, portName } from "../names.ts";
+import { endpointOfAlias, networkAlias } from "../names.ts";
 import type { DesiredEndpoint, DesiredNetwork, RemoteEndpoint } from "../round/desired.ts";
 import { isOurs, type Sandbox, type VxlanEntry } from "./model.ts";
 import type { Device, Operation } from "./operation.ts";
+
+/** The endpoints of this host on one network, by the names of their ports. */
+export type EndpointsByPort = ReadonlyMap<string, DesiredEndpoint>;
 
 /** Changes of forwarding entries and neighbours. */
 export interface EntryPlan {
@@ -29,7 +32,7 @@ interface Side {
  */
 export function planEntries(
   network: DesiredNetwork,
-  endpoints: readonly DesiredEndpoint[],
+  endpoints: EndpointsByPort,
   sandbox: Sandbox,
   vxlan: Device,
   far: Device | null = null,
@@ -47,13 +50,13 @@ export function planEntries(
     }
   }
   const removals: Operation[] = [];
-  const ports = ourPorts(network, sandbox);
-  const locals = new Map(endpoints.map(({ mac, id }) => [mac, portName(id)]));
+  const alias = networkAlias(network.id);
   for (const [mac, { port, state }] of sandbox.bridgeEntries) {
     if (state === "permanent" || remotes.has(mac)) continue;
-    const name = ports.get(port);
-    if (name === undefined || locals.get(mac) === name) continue;
-    removals.push({ kind: "delete-bridge-entry", mac, device: { index: port, name } });
+    const link = sandbox.links.get(port);
+    if (link === undefined || endpoints.get(link.name)?.mac === mac) continue;
+    if (!isOurs(link, alias) && endpointOfAlias(link.alias) === null) continue;
+    removals.push({ kind: "delete-bridge-entry", mac, device: { index: port, name: link.name } });
   }
   for (const { device, remotes: ofSide, found } of sides) {
     const wanted = far === null ? remotes : new Set(ofSide.map(({ mac }) => mac));
@@ -65,18 +68,6 @@ export function planEntries(
     if (!wantedNeighbours.has(ip)) removals.push({ kind: "delete-neighbour", ip, device: vxlan });
   }
   return { removals, additions: sides.flatMap((side) => planRemotes(side, sandbox, vxlan)) };
-}
-
-/** Names of the links that entries of ours may lead to, by ifindex. */
-function ourPorts({ id }: DesiredNetwork, { links }: Sandbox): ReadonlyMap<number, string> {
-  const alias = networkAlias(id);
-  const ports = new Map<number, string>();
-  for (const link of links.values()) {
-    if (isOurs(link, alias) || endpointOfAlias(link.alias) !== null) {
-      ports.set(link.index, link.name);
-    }
-  }
-  return ports;
 }
 
 function planRemotes(

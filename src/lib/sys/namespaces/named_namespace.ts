@@ -111,14 +111,14 @@ export function identifyNamedNamespace(name: string): NamespaceIdentity | null {
   }
 }
 
-/** The names of all named namespaces, sorted, without leftover files. */
-export function listNamedNamespaces(): string[] {
+/** The names of the named namespaces, sorted, without leftover files. Each wanted name costs a system call. */
+export function listNamedNamespaces(isWanted: (name: string) => boolean = () => true): string[] {
   // All namespaces, and only they, are on one file system.
   const { dev } = Deno.statSync("/proc/self/ns/net");
   const names: string[] = [];
   try {
     for (const { name } of Deno.readDirSync(DIRECTORY)) {
-      if (identifyNamedNamespace(name)?.device === dev) names.push(name);
+      if (isWanted(name) && identifyNamedNamespace(name)?.device === dev) names.push(name);
     }
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
