@@ -48,7 +48,11 @@ overlayTest("one more workload reads no more of the kernel on a full host", 1, a
   const many = await bytesForOneMore(54);
   assert.ok(few > 0 && many < 1.5 * few, `${few} bytes among a few, ${many} among many`);
 
-  // These workloads are no longer read, so only a notification can tell of their damage.
+  // A workload that was found right is not read again, so only a notification can tell of its damage.
+  async function settle(): Promise<void> {
+    await until("all is right", async () => (await lab.reconciler(1).plan()).length === 0);
+    await lab.apply([1], [network(60)]);
+  }
   const gateway = `${lab.prefix}-1-agent_gateway`;
   const route = `ip -n ${gateway} route show 10.64.0.3/32`;
   const right = await run(route);
@@ -63,6 +67,7 @@ overlayTest("one more workload reads no more of the kernel on a full host", 1, a
       `ip -n ${lab.sandbox(1, "shop")} link delete ep${id("shop 3").slice(0, 13)}`,
     ]
   ) {
+    await settle();
     const { repairs } = lab.reconciler(1).stats;
     await run(damage);
     await until(`${damage} is repaired`, async () => {
@@ -70,5 +75,5 @@ overlayTest("one more workload reads no more of the kernel on a full host", 1, a
       return isRepaired && (await attempt(route)).output === right;
     });
   }
-  await until("all is right", async () => (await lab.reconciler(1).plan()).length === 0);
+  await settle();
 });
