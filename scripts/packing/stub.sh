@@ -174,8 +174,8 @@ agent_unpack() {
   if [ "$_agent_command" = run ]; then
     # The cache of V8 code would save the agent 0.1 s once, and cost it 3 MB for months.
     set -- --no-code-cache "$@"
-    # With a large state, a manager's garbage collector would go through all of it after each 8 MB. This costs 2 MB.
-    [ ! -d "${_agent_runtime%/runtime/*}/store" ] || _agent_memory=$_agent_memory,--heap-growing-percent=50
+    # With those options, the leader of a large cluster would spend a third of its time on collecting garbage.
+    [ ! -d "${_agent_runtime%/runtime/*}/store" ] || _agent_memory=--max-semi-space-size=16,--heap-growing-percent=50
   fi
   set -- "$_agent_runtime/agent" run --allow-all --v8-flags="$_agent_memory" --unstable-no-legacy-abort --quiet --no-prompt --no-config --no-lock --no-remote --no-npm \
     --cached-only "$@"

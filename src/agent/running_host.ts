@@ -1,4 +1,4 @@
-import type { Logger } from "../base/mod.ts";
+import { type Logger, RepeatingTask } from "../base/mod.ts";
 import { IpsecCounters, PlainRates } from "../host/counters/mod.ts";
 import {
   EncryptionFile,
@@ -142,7 +142,11 @@ export async function startHost(
       kubernetes.changed();
     },
   );
-  const trimming = setInterval(returnFreeMemory, TRIM_MS);
+  const trimming: RepeatingTask = new RepeatingTask(systemClock, () => {
+    returnFreeMemory();
+    trimming.onBeat(TRIM_MS);
+  });
+  trimming.onBeat(TRIM_MS);
   const description = new HostDescription({
     host,
     addresses: () => addresses.current,
@@ -266,7 +270,7 @@ export async function startHost(
       podman.close();
       kubernetes.close();
       await overlay.close();
-      clearInterval(trimming);
+      trimming.close();
       await watcher.close();
     },
   };

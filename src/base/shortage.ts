@@ -1,6 +1,7 @@
 /** Errors that say what the host lacks. They are no defects, and the same work succeeds when the cause is gone. */
 import { messageOf } from "./assert.ts";
 import type { Cancel, Clock } from "./ports.ts";
+import { untilBeatMs } from "./timing/beat.ts";
 
 /** The words of libc, the runtime and SQLite, with what helps. Only the words are common to all three. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
@@ -75,14 +76,14 @@ export function keepServing(
  * socket and its queue. No public function does that.
  */
 export function keepAccepting(
-  clock: Pick<Clock, "schedule">,
+  clock: Pick<Clock, "schedule" | "monotonicMs">,
   server: object,
   backlog: number,
 ): Cancel {
   const wake = () => {
     Reflect.get(server, "_handle")?.listen(backlog);
-    cancel = clock.schedule(ACCEPT_AGAIN_MS, wake);
+    cancel = clock.schedule(untilBeatMs(clock, ACCEPT_AGAIN_MS), wake);
   };
-  let cancel = clock.schedule(ACCEPT_AGAIN_MS, wake);
+  let cancel = clock.schedule(untilBeatMs(clock, ACCEPT_AGAIN_MS), wake);
   return () => cancel();
 }

@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, type Logger, shortageOf } from "../base/mod.ts";
+import { type Cancel, type Clock, type Logger, shortageOf, untilBeatMs } from "../base/mod.ts";
 import type { Fault } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
@@ -247,8 +247,9 @@ export class Reconciler {
   }
 
   #tickLater(): void {
-    const dueMs = this.#clock.monotonicMs() + TICK_MS;
-    this.#cancelTick = this.#clock.schedule(TICK_MS, () => {
+    const delayMs = untilBeatMs(this.#clock, TICK_MS);
+    const dueMs = this.#clock.monotonicMs() + delayMs;
+    this.#cancelTick = this.#clock.schedule(delayMs, () => {
       this.#stats.eventLoopDelayMs = Math.max(0, this.#clock.monotonicMs() - dueMs);
       try {
         this.#tick();

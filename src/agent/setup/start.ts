@@ -1,3 +1,5 @@
+import { existsSync } from "node:fs";
+import { pathsOf } from "../../host/files/mod.ts";
 import type { BeginOptions, Membership, Say } from "../../clients/cli/mod.ts";
 import { BackgroundAgent, Service, systemd } from "../../host/service/mod.ts";
 import type { Directories } from "../../model/mod.ts";
@@ -9,12 +11,14 @@ export type StartOptions = Directories & Pick<BeginOptions, "start" | "service">
 export class AgentStart {
   readonly #options: StartOptions;
   readonly #service: Service;
-  readonly #process: BackgroundAgent | null;
+  readonly #wasManager: boolean;
+  #process: BackgroundAgent | null;
 
   /** Loads the agent in the background. It changes nothing before {@linkcode AgentStart.begin}. */
   constructor(options: StartOptions) {
     this.#options = options;
     this.#service = new Service(systemd, options);
+    this.#wasManager = this.#isManager();
     const asService = options.service === "if-available" && this.#service.isPossible();
     this.#process = options.start === "background" && !asService
       ? BackgroundAgent.load(options)
@@ -35,8 +39,17 @@ export class AgentStart {
       return "as-service";
     }
     say("Starting the agent");
+    // A manager's runtime gets different options for its memory, which cannot change once it runs.
+    if (this.#isManager() && !this.#wasManager) {
+      await this.#process.dismiss();
+      this.#process = BackgroundAgent.load(this.#options);
+    }
     await this.#process.begin();
     return "as-process";
+  }
+
+  #isManager(): boolean {
+    return existsSync(pathsOf(this.#options).store);
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from "../ports.ts";
 import { shortageOf } from "../shortage.ts";
+import { untilBeatMs } from "./beat.ts";
 
 /** How long work waits that has failed for lack of room or of descriptors. */
 const SHORTAGE_MS = 1_000;
@@ -49,6 +50,11 @@ export class RepeatingTask {
     this.#cancel();
     this.#dueAtMs = atMs;
     this.#cancel = this.#clock.schedule(delayMs, () => void this.want());
+  }
+
+  /** Like `later`, for a look that an idle agent repeats for ever: see {@linkcode untilBeatMs}. */
+  onBeat(periodMs: number): void {
+    this.later(untilBeatMs(this.#clock, periodMs));
   }
 
   /** Ends the repetition; the run that is under way ends as usual. */

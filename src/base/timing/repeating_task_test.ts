@@ -91,3 +91,14 @@ Deno.test("when closed during a run, that run ends as usual and no other begins"
   task.later(10);
   assert.deepEqual([runs, clock.timers, task.isClosed], [[0], 0, true]);
 });
+
+Deno.test("tasks on the beat run together, whenever they began, and not twice for an early timer", () => {
+  const clock = new HandClock();
+  const runs: number[] = [];
+  for (const afterMs of [300, 400, 299]) {
+    clock.pass(afterMs);
+    new RepeatingTask(clock, () => void runs.push(clock.monotonicMs())).onBeat(1_000);
+  }
+  clock.pass(5_000);
+  assert.deepEqual(runs, [1_000, 1_000, 2_000]);
+});

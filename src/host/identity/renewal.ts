@@ -164,7 +164,8 @@ export class Renewal {
     const leftMs = this.#isDue
       ? this.#retryAtMs - clock.monotonicMs()
       : this.#renewAtMs - this.#nowMs;
-    this.#looks.later(Math.min(leftMs, LOOK_INTERVAL_MS));
+    if (leftMs < LOOK_INTERVAL_MS) this.#looks.later(leftMs);
+    this.#looks.onBeat(LOOK_INTERVAL_MS);
   }
 
   /**

@@ -73,7 +73,7 @@ export class PodmanResolvers {
   #look(): void {
     if (this.#isOutdated && existsSync(NETAVARK_DIRECTORY)) this.#listContainers();
     if (this.#containers.size === 0) return;
-    this.#looks.later(LOOK_MS);
+    this.#looks.onBeat(LOOK_MS);
     let bridges: readonly PodmanBridge[];
     try {
       bridges = readBridges();

@@ -18,7 +18,7 @@ export class ResolvConfWatch {
     this.#logger = logger;
     this.#looks = new RepeatingTask(clock, () => {
       this.#look();
-      this.#looks.later(LOOK_MS);
+      this.#looks.onBeat(LOOK_MS);
     });
     this.#looks.later(0);
   }

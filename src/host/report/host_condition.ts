@@ -62,8 +62,10 @@ export class HostCondition {
   #peerFaults: readonly PeerFault[] = [];
   /** What the leader has last objected to. */
   #objection: string | null = null;
-  /** Of the last report that the leader has taken: its outline, and how far the wall clock was from the monotonic one. */
-  #told = { outline: "", clockOffsetMs: 0 };
+  /** Outline of the last report that the leader has taken. */
+  #toldOutline = "";
+  /** How far the wall clock was from the monotonic one at the last report. */
+  #reportedOffsetMs = 0;
 
   constructor(options: HostAgentOptions, parts: Parts) {
     this.#options = options;
@@ -100,6 +102,7 @@ export class HostCondition {
 
   /** The next report to the leader. */
   report(): NodeReport {
+    this.#reportedOffsetMs = this.#clockOffsetMs();
     const paths = this.#parts.level() >= Level.sites ? this.#pathNews.next() : {};
     return { ...this.#describe(this.#options.bootKeys), ...paths };
   }
@@ -109,8 +112,8 @@ export class HostCondition {
     // This uses up no number. Only numbers without gaps show a machine that was set back to a snapshot.
     const nextReport = () => ({ number: 0, bootKey: null });
     const draft = this.#describe({ pair: this.#options.bootKeys.pair, nextReport });
-    return draft.gone.length > 0 || outlineOf(draft) !== this.#told.outline ||
-      Math.abs(this.#clockOffsetMs() - this.#told.clockOffsetMs) > CLOCK_STEP_MS ||
+    return draft.gone.length > 0 || outlineOf(draft) !== this.#toldOutline ||
+      Math.abs(this.#clockOffsetMs() - this.#reportedOffsetMs) > CLOCK_STEP_MS ||
       (this.#parts.level() >= Level.sites && this.#pathNews.isChanged());
   }
 
@@ -150,7 +153,7 @@ export class HostCondition {
     const key = bootKeys.answered(report.number, reply);
     if (report.number > reply.seenBefore) {
       this.#isHeard = true;
-      this.#told = { outline: outlineOf(report), clockOffsetMs: this.#clockOffsetMs() };
+      this.#toldOutline = outlineOf(report);
       this.#pathNews.taken(report);
       this.#objection = reply.objection ?? null;
       this.#options.addresses.answered(report.facts, reply);

@@ -74,13 +74,14 @@ export class Reporter {
       this.#isLooking = false;
       const isTaken = await this.#post();
       const waitMs = isTaken ? this.#nextMs : Math.max(LOOK_MS, this.#nextMs * RETRY_SHARE);
-      this.#reports.later(waitMs);
+      if (waitMs === LOOK_MS) this.#reports.onBeat(waitMs);
+      else this.#reports.later(waitMs);
       this.#isLooking = isTaken && waitMs > LOOK_MS;
-      if (this.#isLooking) this.#looks.later(LOOK_MS);
+      if (this.#isLooking) this.#looks.onBeat(LOOK_MS);
     });
     this.#looks = new RepeatingTask(options.clock, () => {
       if (!this.#isLooking) return;
-      this.#looks.later(LOOK_MS);
+      this.#looks.onBeat(LOOK_MS);
       // A rate needs two readings that are close together.
       this.#rates();
       if (options.isChanged()) void this.send();

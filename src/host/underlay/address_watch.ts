@@ -71,9 +71,9 @@ export class AddressWatch implements AddressState {
     this.#options = options;
     this.#looks = new RepeatingTask(options.clock, async () => {
       await this.#look().catch((error) => this.#warn(error));
-      this.#looks.later(LOOK_MS);
+      this.#looks.onBeat(LOOK_MS);
     });
-    this.#looks.later(LOOK_MS);
+    this.#looks.onBeat(LOOK_MS);
   }
 
   get change(): MachineChange | null {

@@ -58,9 +58,9 @@ export class Announcements {
       if (options.agent.connected) this.#stopListening();
       else this.#listener ??= this.#listen();
       this.#announce().catch((error) => this.#note(error));
-      this.#turns.later(INTERVAL_MS);
+      this.#turns.onBeat(INTERVAL_MS);
     });
-    this.#turns.later(INTERVAL_MS);
+    this.#turns.onBeat(INTERVAL_MS);
   }
 
   /** Stops sending and listening. */

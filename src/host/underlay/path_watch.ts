@@ -31,9 +31,9 @@ export class PathWatch {
     this.#revision = options.clock.nowMs();
     this.#looks = new RepeatingTask(options.clock, async () => {
       await this.#look();
-      this.#looks.later(LOOK_MS);
+      this.#looks.onBeat(LOOK_MS);
     });
-    this.#looks.later(LOOK_MS);
+    this.#looks.onBeat(LOOK_MS);
   }
 
   /** A different number after each change. */

@@ -1,12 +1,17 @@
 import { type Id, type Logger, messageOf } from "../../base/mod.ts";
-import type { ClockSkew } from "../../model/mod.ts";
+import type { ClockSkew, Moment } from "../../model/mod.ts";
 import { clockSkew } from "../../protocol/mod.ts";
-import type { Applied } from "../state/mod.ts";
+import { type Applied, operatorRemainingMs } from "../state/mod.ts";
 import type { Store } from "../store/mod.ts";
 import type { LeaderLog } from "./leader_log.ts";
 
 /** How often an idle leader writes the time. The next leader loses at most this much steady time. */
 const TICK_MS = 60_000;
+/**
+ * The same for a lone manager, which is often a small device with flash memory: each write costs its disk about 60 KB. It
+ * loses steady time only when it restarts. Whatever goes by that time then ends later, never earlier.
+ */
+export const LONE_TICK_MS = 600_000;
 /** Minimum step of the wall clock that is written at once. */
 const STEP_MS = 5_000;
 /** Minimum time between two tries to hand over, because writes wait during a try. */
@@ -31,12 +36,15 @@ export interface TimekeeperOptions {
  */
 export class Timekeeper {
   readonly #options: TimekeeperOptions;
+  /** Steady time of the election. */
+  readonly #beganMs: number;
   #isBusy = false;
   /** Steady time before which it does not try to hand over; null while it is not outvoted. */
   #nextHandoverMs: number | null = null;
 
   constructor(options: TimekeeperOptions) {
     this.#options = options;
+    this.#beganMs = options.log.now().steadyMs;
   }
 
   /** Does what is due. Call it after each report: the leader's own host sends one every few seconds. Never rejects. */
@@ -59,8 +67,23 @@ export class Timekeeper {
     const { log } = this.#options;
     const [last, now] = [log.state.now, log.now()];
     const idleMs = now.steadyMs - last.steadyMs;
-    if (idleMs < TICK_MS && Math.abs(now.timeMs - last.timeMs - idleMs) < STEP_MS) return;
+    const hasStepped = Math.abs(now.timeMs - last.timeMs - idleMs) >= STEP_MS;
+    if (!hasStepped && (idleMs < TICK_MS || this.#mayWait(last, now))) return;
     await log.commit("leader", { kind: "time.tick", body: {} });
+  }
+
+  /** Whether this is a lone manager, for which the next write is not due yet. */
+  #mayWait(last: Moment, now: Moment): boolean {
+    const { log, store } = this.#options;
+    // A manager that restarts again and again must still get ahead in steady time.
+    if (last.steadyMs - this.#beganMs < TICK_MS) return false;
+    if (now.steadyMs - last.steadyMs >= LONE_TICK_MS || store.status().voters.length > 1) {
+      return false;
+    }
+    // An operator loses its rights by the time in the state.
+    return !log.state.operators.values().some((operator) =>
+      operatorRemainingMs(operator, last) > 0 && operatorRemainingMs(operator, now) <= 0
+    );
   }
 
   async #handOver(): Promise<void> {

@@ -49,3 +49,38 @@ Deno.test("a leader hands over only when most managers agree on a different time
   await eventually(() => !plane.leads);
   assert(performance.now() - sinceMs > 3_000, "each manager has had time for a second report");
 });
+
+/** Lets a manager report once a minute, and returns the minutes in which it has written. */
+async function minutesWithWrites(cluster: TestPlane, clock: HandClock, minutes: number) {
+  const { id, facts } = present(
+    cluster.plane.state.nodes.get(cluster.founded.nodeId),
+    "The manager",
+  );
+  const found: number[] = [];
+  for (let minute = 1; minute <= minutes; minute++) {
+    clock.pass(60_000);
+    await cluster.plane.leader().report(id, reportOf(facts));
+    await cluster.plane.leader().read();
+    await new Promise((resolve) => setTimeout(resolve, 0));
+    await cluster.plane.leader().read();
+    if (cluster.plane.state.timeMs === clock.nowMs()) found.push(minute);
+  }
+  return found;
+}
+
+Deno.test("a lone manager writes the time a minute after its start, and then every ten", async () => {
+  const clock = new HandClock();
+  await using cluster = await TestPlane.found({ clock });
+  assert.deepEqual(await minutesWithWrites(cluster, clock, 25), [1, 11, 21]);
+  await cluster.restart();
+  assert.deepEqual(await minutesWithWrites(cluster, clock, 5), [1]);
+});
+
+Deno.test("a lone manager writes the time within a minute after an operator's rights end", async () => {
+  const clock = new HandClock();
+  await using cluster = await TestPlane.found({ clock });
+  const id = cluster.plane.newId();
+  const operator = { id, name: "ada", role: "viewer", lifetimeMs: 230_000 } as const;
+  await cluster.plane.leader().operators.create(cluster.origin(), operator);
+  assert.deepEqual(await minutesWithWrites(cluster, clock, 15), [1, 4, 14]);
+});

@@ -12,6 +12,12 @@ import { Proposals } from "./proposals.ts";
 import { Readers } from "./readers.ts";
 import { LOCAL_TIMING, type Timing } from "./timing.ts";
 
+/**
+ * How long a leader without other members goes on ticking after its last entry, in election timeouts. By then a tick changes
+ * nothing: the core has noted that a learner needs the whole log.
+ */
+const REST_AFTER_TIMEOUTS = 2;
+
 /** Options of {@linkcode Driver}. */
 export interface DriverOptions<Result> extends CompactionOptions {
   readonly memberId: MemberId;
@@ -56,6 +62,10 @@ export class Driver<Result> {
   #isScheduled = false;
   #isOver = false;
   #cancelTick: Cancel = () => {};
+  /** Ticks for which this member has led alone, without a new entry or a message. */
+  #quietTicks = 0;
+  /** Whether it has stopped its ticks. */
+  #isResting = false;
 
   /** @throws {DataLostError} when the disk has lost data that was promised */
   constructor(options: DriverOptions<Result>) {
@@ -106,6 +116,7 @@ export class Driver<Result> {
     while (!this.#handleAll());
     // From here on nothing throws.
     this.#courier?.listen((message) => {
+      this.#wake();
       const complaint = this.#guarded(() => this.raft.step(message));
       this.schedule();
       return complaint?.reason ?? null;
@@ -208,8 +219,20 @@ export class Driver<Result> {
       this.#guarded(() => this.raft.tick(Math.floor(lateMs / tickMs)));
       if (this.#isOver) return;
       this.schedule();
-      this.#planTick(network, lateMs);
+      const { role, peers } = this.raft.status();
+      this.#quietTicks = role === "leader" && peers.length === 0 ? this.#quietTicks + 1 : 0;
+      this.#isResting = this.#quietTicks > REST_AFTER_TIMEOUTS * this.#timing.electionTicks;
+      if (!this.#isResting) this.#planTick(network, lateMs);
     });
+  }
+
+  /** A new member begins with an entry, so a manager that rests has its ticks back before it needs them. */
+  #wake(): void {
+    const { network } = this.#options;
+    this.#quietTicks = 0;
+    if (!this.#isResting || network === null) return;
+    this.#isResting = false;
+    this.#planTick(network);
   }
 
   /** Ends this member if `act` throws: an invariant is broken. The caller never sees the error. */
@@ -257,6 +280,7 @@ export class Driver<Result> {
         }
       }
       this.#unsaved = null;
+      if (ready.entries.length > 0) this.#wake();
       disk.save(ready);
       this.#courier?.send(ready.messages);
       this.#apply(ready);

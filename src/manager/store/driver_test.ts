@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { encodeUtf8, type Frame, newId } from "../../base/mod.ts";
+import { HandClock } from "../../base/testing/clock.ts";
 import type { Message, Raft } from "../../lib/raft/mod.ts";
 import { Floor } from "./disk/floor.ts";
 import { Leading } from "./leading.ts";
@@ -307,3 +308,38 @@ Deno.test("a late tick does not delay the next, and the length of a tick can cha
     await store.close();
   });
 });
+
+Deno.test(
+  "a lone manager stops its ticks, and has them again for a new member",
+  sanitized,
+  () =>
+    withDirectory(async (parent) => {
+      const [directory, wire, hand] = [`${parent}/store`, new Wire(), new HandClock()];
+      createStore({ directory, incarnation: newId(random), random, founder: "a" });
+      const store = openStore<number>({
+        directory,
+        machine: new Recorder(),
+        memberId: "a",
+        random,
+        clock: hand,
+        transport: wire,
+        logger: keepingLogger([]),
+        onFailure: (error) => {
+          throw error;
+        },
+      });
+      try {
+        assert.equal(hand.timers, 1);
+        hand.pass(2_000);
+        assert.equal(hand.timers, 0);
+        await store.addLearner("b");
+        hand.pass(10_000);
+        await store.read();
+        const sent = wire.sent.length;
+        hand.pass(100);
+        await eventually(() => wire.sent.length > sent);
+      } finally {
+        await store.close();
+      }
+    }),
+);

@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import type { Cancel, Clock } from "../../../base/mod.ts";
+import { type Cancel, type Clock, untilBeatMs } from "../../../base/mod.ts";
 
 /** An open connection, in either direction. */
 export interface OpenConnection {
@@ -71,7 +71,7 @@ export class ConnectionTable<T extends OpenConnection> {
 
   #plan(notAfterMs: number): void {
     const nowMs = this.#clock.nowMs();
-    const atMs = Math.min(notAfterMs, nowMs + MAX_SWEEP_INTERVAL_MS);
+    const atMs = Math.min(notAfterMs, nowMs + untilBeatMs(this.#clock, MAX_SWEEP_INTERVAL_MS));
     if (atMs >= this.#sweepAtMs) return;
     this.#cancelSweep();
     this.#sweepAtMs = atMs;

@@ -60,8 +60,8 @@ export interface ListenerOptions {
   readonly upgrade?: Upgrade;
 }
 
-/** How often the runtime checks for requests that take too long. */
-const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
+/** How often the time limits of requests are checked, as a share of the shortest. Each check wakes an idle manager. */
+const TIMEOUT_CHECK_SHARE = 0.5;
 /** Maximum number of connections that the kernel keeps while the thread is busy. It drops further ones, of members too. */
 const BACKLOG = 4096;
 const MAX_HEADER_BYTES = 16 * 1024;
@@ -113,7 +113,7 @@ export class Listener {
       headersTimeout: this.#limits.headersTimeoutMs,
       requestTimeout: this.#limits.requestTimeoutMs,
       keepAliveTimeout: this.#limits.idleTimeoutMs,
-      connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
+      connectionsCheckingInterval: Math.ceil(this.#limits.headersTimeoutMs * TIMEOUT_CHECK_SHARE),
       maxHeaderSize: MAX_HEADER_BYTES,
     });
     // The server's own handler would begin TLS at once.
@@ -288,6 +288,8 @@ export class Listener {
     const isMember = guest.standing === "member";
     guest.requestsUnderWay++;
     guest.requestsServed++;
+    // No member reads the date, and the runtime would wake once more to forget it.
+    outgoing.sendDate = !isMember;
     if (!isMember || this.#closed !== null) outgoing.shouldKeepAlive = false;
     outgoing.once("close", () => {
       guest.requestsUnderWay--;

@@ -99,3 +99,16 @@ Deno.test("a worker cannot call a host silent", async () => {
   assert.equal(refusal.field, "/silentNodes");
   assert.equal(old(), "db [] 10.64.0.2");
 });
+
+Deno.test("a slow host keeps its names until it is silent by its own pace", async () => {
+  const { client: { control }, silence, create } = await setUp({ name: "db" });
+  const pace = { reportMs: 40_000, heartbeatMs: 40_000, silenceMs: 121_000, patienceMs: 141_000 };
+  control.paces.set(control.otherWorkerId, pace);
+  silence(140_000);
+  assert.match((await create({ name: "db" })).detail, /Try again in 1 second/);
+  silence(141_000);
+  control.contacts.set(control.workerId, { silentForMs: 0, heardForMs: 120_000 });
+  assert.equal((await create({ name: "db" })).code, "name-taken");
+  control.contacts.set(control.workerId, { silentForMs: 0, heardForMs: 121_000 });
+  assert.equal((await create({ name: "db" })).name, "db");
+});

@@ -115,7 +115,7 @@ export class CheckSchedule {
   /** Looks each second, as long as two hosts share a network. */
   begin(): void {
     if (this.#ticks === 0) this.#look();
-    if (this.#options.state().hasSharedNetworks) this.#looks.later(TICK_MS);
+    if (this.#options.state().hasSharedNetworks) this.#looks.onBeat(TICK_MS);
   }
 
   /** A route, an IPsec policy or the agent itself has changed on a host. */

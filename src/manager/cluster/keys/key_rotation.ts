@@ -72,7 +72,7 @@ export class KeyRotation {
 
   /** Schedules the next check of all networks, if there is anything to check. */
   begin(): void {
-    if (this.#isNeeded()) this.#checks.later(TICK_MS);
+    if (this.#isNeeded()) this.#checks.onBeat(TICK_MS);
   }
 
   /** Something has changed: checks all networks soon. */

@@ -1,4 +1,11 @@
-import { type Cancel, type Clock, cutList, type Id, type Piece } from "../../../base/mod.ts";
+import {
+  type Cancel,
+  type Clock,
+  cutList,
+  type Id,
+  type Piece,
+  untilBeatMs,
+} from "../../../base/mod.ts";
 import type { Endpoint } from "../../../model/mod.ts";
 import { type ClusterState, endpointsOn, hasAliases } from "../../state/mod.ts";
 import type { Presence } from "./presence.ts";
@@ -37,7 +44,7 @@ export class AbsentEndpoints {
   begin(): void {
     const { clock, state } = this.#options;
     if (this.#cancel !== null || !hasAliases(state())) return;
-    this.#cancel = clock.schedule(LOOK_MS, () => this.#look());
+    this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.#look());
   }
 
   /** Those of one network, as a list for its members' projections. */

@@ -232,3 +232,24 @@ Deno.test("a host that roams is the node after five seconds, and is never taken 
   assert.equal(scene.ask("original", ROUTER), "taken", "only its router has a new address");
   assert.deepEqual([scene.replaced, scene.fault, scene.lines], [1, null, []]);
 });
+
+const SLOW = { reportMs: 40_000, heartbeatMs: 40_000, silenceMs: 121_000, patienceMs: 141_000 };
+
+Deno.test("a copy does not take the place of a slow host between two of its reports", async () => {
+  await using scene = await Scene.set();
+  scene.pace = SLOW;
+  scene.ask("original", HOME);
+  scene.clock.pass(35_000);
+  assert.equal(scene.ask("copy", HOME), "wait");
+  assert.equal(scene.asked, 1);
+  assert.deepEqual(scene.pass(9_000, ["original", HOME], ["copy", HOME]), ["taken", "copied"]);
+});
+
+Deno.test("a slow host that has moved waits no longer than a quick one", async () => {
+  await using scene = await Scene.set();
+  scene.pace = SLOW;
+  scene.ask("original", HOME);
+  assert.equal(scene.ask("original", AWAY, "moved", "move"), "wait");
+  assert.deepEqual(scene.pass(4_999, ["original", AWAY, "moved", "move"]), ["wait"]);
+  assert.deepEqual(scene.pass(1, ["original", AWAY, "moved", "move"]), ["taken"]);
+});

@@ -6,6 +6,7 @@ import {
   encodeMissing,
   encodeNews,
   type Id,
+  untilBeatMs,
 } from "../../../base/mod.ts";
 import type {
   CheckOrder,
@@ -205,7 +206,10 @@ export class NodeStream {
 
   /** Each heartbeat says when the next one comes. The node expects the first at the quick pace. */
   #scheduleHeartbeat(delayMs: number = QUICK_PACE.heartbeatMs): Cancel {
-    return this.#options.clock.schedule(delayMs, () => {
+    const { clock } = this.#options;
+    // The few heartbeats of a small cluster share a wake-up. Those of a large one stay spread.
+    const isQuick = delayMs === QUICK_PACE.heartbeatMs;
+    return clock.schedule(isQuick ? untilBeatMs(clock, delayMs) : delayMs, () => {
       const nextMs = this.#isBehind() ? delayMs : this.#pace().heartbeatMs;
       this.#cancelHeartbeat = this.#scheduleHeartbeat(nextMs);
       this.#beat(nextMs === QUICK_PACE.heartbeatMs ? {} : { nextMs });

@@ -1,4 +1,4 @@
-import type { Cancel, Clock, Id } from "../../../base/mod.ts";
+import { type Cancel, type Clock, type Id, untilBeatMs } from "../../../base/mod.ts";
 import type { Endpoint } from "../../../model/mod.ts";
 import type { Presence } from "./presence.ts";
 
@@ -32,7 +32,7 @@ export class ServingEndpoints {
   begin(): void {
     const { clock, endpoints } = this.#options;
     if (this.#cancel !== null || endpoints().length === 0) return;
-    this.#cancel = clock.schedule(LOOK_MS, () => this.#look());
+    this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.#look());
   }
 
   /** The same object until it changes. */

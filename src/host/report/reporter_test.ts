@@ -1,0 +1,89 @@
+import assert from "node:assert/strict";
+import { decodeUtf8 } from "../../base/mod.ts";
+import { HandClock } from "../../base/testing/clock.ts";
+import { keepingLogger } from "../../base/testing/logger.ts";
+import type { NodeReport } from "../../model/mod.ts";
+import type { LeaderLink } from "../leader/leader_link.ts";
+import { Reporter } from "./reporter.ts";
+
+/** A reporter whose leader the test plays. `sent` has the second and the form of each report. */
+async function setUp(nextReportMs: number | undefined) {
+  const clock = new HandClock();
+  const scene = {
+    sent: [] as string[],
+    attached: [] as string[],
+    isChanged: false,
+    statusOf: (_form: string) => 200,
+    nextReportMs,
+    async pass(seconds: number) {
+      scene.sent = [];
+      for (let second = 0; second < seconds; second++) {
+        clock.pass(1_000);
+        await new Promise((resolve) => setTimeout(resolve, 0));
+      }
+      return scene.sent;
+    },
+  };
+  let number = 0;
+  const request = ({ path, body }: { path: string; body: () => Uint8Array }) => {
+    const form = path.endsWith("unchanged") ? "unchanged" : "whole";
+    assert.equal(JSON.parse(decodeUtf8(body())).number, number);
+    scene.sent.push(`${clock.monotonicMs() / 1000} ${form}`);
+    const { nextReportMs } = scene;
+    const reply = { stateTimeMs: 0, seenBefore: 0, faults: [], nextReportMs };
+    return Promise.resolve({ status: scene.statusOf(form), json: () => reply });
+  };
+  const reporter = new Reporter({
+    link: { request, returns: {} } as unknown as LeaderLink,
+    ownLeader: null,
+    clock,
+    logger: keepingLogger([]),
+    report: () =>
+      ({
+        number: ++number,
+        nowMs: clock.nowMs(),
+        attached: scene.attached,
+      }) as unknown as NodeReport,
+    isChanged: () => scene.isChanged,
+    peerCounts: () => ({ atMs: 0, peers: [] }),
+    plainRates: () => [],
+    onTaken: () => scene.isChanged = false,
+  });
+  await reporter.send();
+  return scene;
+}
+
+Deno.test("an idle host sends unchanged reports, at the pace that the leader names", async () => {
+  const scene = await setUp(20_000);
+  assert.deepEqual(await scene.pass(41), ["20 unchanged", "40 unchanged"]);
+  scene.attached = ["web"];
+  assert.deepEqual(await scene.pass(40), ["60 whole", "80 unchanged"]);
+});
+
+Deno.test("a change that no event announces is reported within 3 s at any pace", async () => {
+  const scene = await setUp(40_000);
+  await scene.pass(10);
+  Object.assign(scene, { attached: ["web"], isChanged: true });
+  assert.deepEqual(await scene.pass(30), ["12 whole"]);
+});
+
+Deno.test("an older leader gets whole reports every 3 s, also after a newer one", async () => {
+  const scene = await setUp(20_000);
+  scene.nextReportMs = undefined;
+  scene.statusOf = (form) => form === "unchanged" ? 404 : 200;
+  assert.deepEqual(await scene.pass(27), [
+    "20 unchanged",
+    "20 whole",
+    "21 whole",
+    "24 whole",
+    "27 whole",
+  ]);
+});
+
+Deno.test("a failed report is repeated several times before the host is silent, but in no flood", async () => {
+  const scene = await setUp(20_000);
+  scene.statusOf = () => 429;
+  await scene.pass(20);
+  scene.isChanged = true;
+  assert.deepEqual(await scene.pass(11), ["25 unchanged", "30 unchanged"]);
+});
