@@ -109,7 +109,11 @@ async function tell(link: Link, index: string): Promise<Told> {
   // Taken first, so that a start of resolved from now on is noticed.
   const start = identify(SOCKET);
   const outcome = await configure(link, index).catch((error) => ({ refusal: messageOf(error) }));
-  return { stamp: stampOf(index, start), atMs: systemClock.monotonicMs(), outcome };
+  const stamp = stampOf(index, start);
+  // The stamp does not show a loss that came just before it.
+  const isLost = (outcome === "all-names" || outcome === "long-names") &&
+    await resolvectl("dns", index).then((said) => !said.includes(link.nameServer), () => true);
+  return { stamp: isLost ? "" : stamp, atMs: systemClock.monotonicMs(), outcome };
 }
 
 async function configure(

@@ -18,7 +18,14 @@ async function installResolved(host: ClusterHost): Promise<void> {
 }
 
 async function startResolved(host: ClusterHost, ...settings: string[]): Promise<TestProcess> {
-  const lines = ["[Resolve]", "FallbackDNS=", "LLMNR=no", "MulticastDNS=no", ...settings];
+  const lines = [
+    "[Resolve]",
+    "FallbackDNS=",
+    "Cache=yes",
+    "LLMNR=no",
+    "MulticastDNS=no",
+    ...settings,
+  ];
   await host.sh(`printf '%s\\n' ${lines.join(" ")} >/etc/systemd/resolved.conf
     echo nameserver 127.0.0.53 >/etc/resolv.conf`);
   const resolved = host.start(["/usr/lib/systemd/systemd-resolved"], { output: "null" });
@@ -44,7 +51,7 @@ Deno.test(
     withScene({ prepare: installResolved }, async ({ one, outside, near, far }) => {
       await outside.sh(
         `dnsmasq --conf-file=/dev/null --no-resolv --no-hosts --user=root --pid-file= \
-        --address=/#/${PUBLIC} --log-queries --log-facility=/run/questions`,
+        --address=/#/${PUBLIC} --local-ttl=3600 --log-queries --log-facility=/run/questions`,
       );
       const finds = (name: string) =>
         waitFor(name, async () => await lookUp(one, name) === far.ip, 20_000);
@@ -88,6 +95,14 @@ Deno.test(
           const teller = await one.addWorkload("teller", ["bank"]);
           assert.equal(await dig(teller, "@10.64.1.1 example.shop"), PUBLIC);
           assert.equal(await dig(teller, "@10.64.1.1 far.shop"), "");
+        },
+      );
+      await t.step(
+        "a workload is found at once, also if its name was a public one before",
+        async () => {
+          assert.equal(await lookUp(one, "late.shop"), PUBLIC);
+          const late = await one.addWorkload("late", ["shop"], { name: "late" });
+          assert.equal(await lookUp(one, "late.shop"), late.ip);
         },
       );
       await t.step("the settings come back when they or the link were lost", async () => {

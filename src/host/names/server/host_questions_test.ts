@@ -11,6 +11,7 @@ import {
   projectionOf,
   type TYPES,
 } from "../testing/messages.ts";
+import { readQuery, withoutTtls } from "./message.ts";
 import { NameServer } from "./name_server.ts";
 
 const [HOST, WEB, TELLER] = ["10.64.1.9", "10.64.1.2", "10.64.2.2"];
@@ -100,4 +101,21 @@ Deno.test("host.containers.internal is the host's address on the workload's own 
   assert.equal(await ask(WEB, "host.docker.internal"), `NOERROR A ${HOST}`);
   assert.equal(await ask(WEB, "host.containers.internal", "AAAA"), "NOERROR SOA");
   assert.equal(await ask(TELLER, "host.containers.internal"), STUB);
+});
+
+Deno.test("a public reply loses the TTL of each record, and nothing else, however short it is", () => {
+  const question = makeQuery("example.shop", "A");
+  const query = readQuery(question);
+  assert(query !== null);
+  const reply = (ttl: number) =>
+    Uint8Array.of(
+      ...question.subarray(0, query.questionEnd),
+      ...[0xc0, 12, 0, 5, 0, 1, 0, 0, ttl, ttl, 0, 4, 1, 97, 0xc0, 12],
+      ...[1, 97, 0xc0, 12, 0, 1, 0, 1, 0, 0, 0, ttl, 0, 4, 203, 0, 113, 5],
+      ...[4, 115, 104, 111, 112, 0, 0, 2, 0, 1, ttl, 0, 0, 0, 0, 2, 0xc0, 12],
+      ...[0, 0, 41, 4, 208, 0, 0, 0x80, 0, 0, 0],
+    );
+  for (let length = 0; length <= reply(9).length; length++) {
+    assert.deepEqual(withoutTtls(reply(9).slice(0, length), query), reply(0).slice(0, length));
+  }
 });

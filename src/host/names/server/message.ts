@@ -126,6 +126,20 @@ export function hasRecords(reply: Bytes): boolean {
   return get16(reply, 6) > 0 || (get16(reply, 2) & FLAG_TRUNCATED) !== 0;
 }
 
+/** A copy of a different server's reply to this query that nobody may keep. A damaged one stays damaged. */
+export function withoutTtls(reply: Bytes, { questionEnd }: DnsQuery): Bytes {
+  const copy = reply.slice();
+  for (let at = questionEnd; at < copy.length;) {
+    // A name ends with the root, or with a pointer of two bytes.
+    for (let length; (length = copy[at] ?? 0) > 0 && length < 0xc0;) at += 1 + length;
+    at += copy[at] ? 2 : 1;
+    // In an OPT record these bytes are flags.
+    if (get16(copy, at) !== TYPE_OPT) copy.fill(0, at + 4, at + 8);
+    at += 10 + get16(copy, at + 8);
+  }
+  return copy;
+}
+
 /**
  * Answers a query from our own data. Without records, the answer has an SOA record, which says for how long
  * others may remember that there are none (RFC 2308). If the records do not fit a datagram, the answer has those

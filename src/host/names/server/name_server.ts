@@ -13,6 +13,7 @@ import {
   readQuery,
   refuseOpcode,
   responseCodeOf,
+  withoutTtls,
   writeAnswer,
   writeFailure,
 } from "./message.ts";
@@ -187,7 +188,9 @@ export class NameServer {
   #answerHost(query: DnsQuery, transport: DnsTransport, host: NameClient): DnsReply {
     const sort = sortHostQuestion(query.name, host.networks);
     if (sort === "public" && this.#uplinkServers().length > 0) {
-      return this.#forwarder.forward(this.#uplink, query, transport, host.id);
+      // A workload may get the name in the next second.
+      return this.#forwarder.forward(this.#uplink, query, transport, host.id)
+        .then((reply) => withoutTtls(reply, query));
     }
     const answer = sort === "cluster"
       ? answerQuestion(query, host.networks, this.#options.random)
