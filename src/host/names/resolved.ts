@@ -101,7 +101,7 @@ export class Resolved implements HostNames {
       told.set(link.interface, holds ? before : await tell(link, index));
     }
     this.#told = told;
-    if (links.length > 0) this.#looks.later(LOOK_MS);
+    if (links.length > 0) this.#looks.onBeat(LOOK_MS);
   }
 }
 
