@@ -60,8 +60,8 @@ export type LeaderRequest = Omit<DialRequest, "address" | "timeoutMs" | "body"> 
    * leads; 1 s by default. Shorter where a person waits.
    */
   readonly longestPauseMs?: number;
-  /** Further time for each try and for all of them, because the leader is known to be slow. */
-  readonly slackMs?: number;
+  /** Replaces `deadlineMs` while the leader's stream is open: such a leader is slow, and not gone. */
+  readonly slowDeadlineMs?: number;
   /** Asked before each try. True ends the search as if it had found no leader. */
   readonly isNeedless?: () => boolean;
 };
@@ -133,11 +133,6 @@ export class LeaderLink {
   /** Whether a second manager has confirmed the leader. Also true if this node knows only one. */
   get isConfirmed(): boolean {
     return this.#choice.isConfirmed;
-  }
-
-  /** Whether a stream is open. Then a leader that does not answer is slow, and not gone. */
-  get hasStream(): boolean {
-    return this.#stream !== null;
   }
 
   /** Adds an address at which there may be an unknown manager: it is asked, too, if no leader is found. */
@@ -220,7 +215,7 @@ export class LeaderLink {
   }
 
   async #seek<Found extends Answer>(
-    { deadlineMs, tryMs, body, longestPauseMs: askedPauseMs, slackMs = 0, ...request }:
+    { deadlineMs, tryMs, body, longestPauseMs: askedPauseMs, slowDeadlineMs = 0, ...request }:
       LeaderRequest,
     among: "trusted" | "all",
     ask: (request: DialRequest) => Promise<Found>,
@@ -231,12 +226,13 @@ export class LeaderLink {
     const signal = request.signal ? AbortSignal.any([request.signal, closing]) : closing;
     const returned = this.returns.turnOf(among === "all" ? "stream" : "request");
     if (returned !== null) await returned;
-    const { spreadMs } = this.returns;
+    const { spreadMs, slackMs } = this.returns;
     // The more hosts there are, the less each may ask of the managers.
     const longestPauseMs = Math.max(askedPauseMs ?? LONGEST_PAUSE_MS, spreadMs / 40);
     const patienceMs = longestPauseMs + spreadMs / 4;
-    slackMs += this.returns.slackMs;
-    const endMs = clock.monotonicMs() + deadlineMs + slackMs;
+    const slowEndMs = clock.monotonicMs() + slowDeadlineMs;
+    let endMs = clock.monotonicMs() + deadlineMs + slackMs;
+    let longestTryMs = TRY_TIMEOUT_MS + slackMs;
     let pauseMs = FIRST_PAUSE_MS;
     let isRedirected = false;
     /** Why a claim to lead was not accepted: the most useful error if no leader is found. */
@@ -254,7 +250,7 @@ export class LeaderLink {
       let failure: Error;
       try {
         // A second try would cost a busy leader a handshake, and the same work again.
-        const longestMs = this.#watch.isBusy(address) ? leftMs : TRY_TIMEOUT_MS + slackMs;
+        const longestMs = this.#watch.isBusy(address) ? leftMs : longestTryMs;
         const timeoutMs = tryMs ?? Math.max(SHORTEST_TRY_MS, Math.min(leftMs, longestMs));
         const sent = typeof body === "function" ? body() : body;
         const whole = sent === undefined ? request : { ...request, body: sent };
@@ -298,8 +294,13 @@ export class LeaderLink {
         if (NOT_LEADING.includes(answer.status)) this.#leader = null;
       } catch (error) {
         if (!(error instanceof TlsDialError)) throw error;
-        const isThere = this.#watch.isBusy(address) || this.#stream?.address === address;
-        const isBusy = error.code === "timeout" && isThere;
+        const isSlow = error.code === "timeout" && this.#stream?.address === address;
+        if (isSlow && slowDeadlineMs > 0) {
+          // A try that is given up has wasted the leader's work, so the next one gets more time.
+          longestTryMs *= 2;
+          endMs = Math.max(endMs, Math.min(slowEndMs, clock.monotonicMs() + longestTryMs));
+        }
+        const isBusy = isSlow || (error.code === "timeout" && this.#watch.isBusy(address));
         if (this.#leader === address && !isBusy) this.#leader = null;
         else if (this.#leader !== null) pauseMs = FIRST_PAUSE_MS;
         failure = error;

@@ -488,3 +488,35 @@ Deno.test(
     assert.deepEqual([await answer.text(), test.asked], ["own", [0]]);
   },
 );
+
+for (const hasStream of [true, false]) {
+  Deno.test(
+    hasStream
+      ? "a request outlasts a leader that takes half a minute, as long as its stream is open"
+      : "without a stream, a request to such a leader fails",
+    sanitized,
+    async () => {
+      await using test = await setUp(1);
+      test.answer(
+        0,
+        () => new Response(new ReadableStream({ start: (body) => body.enqueue(Uint8Array.of(0)) })),
+      );
+      const { stream } = await test.link.openStream({
+        method: "GET",
+        path: "/",
+        deadlineMs: 1_000,
+      });
+      if (!hasStream) stream.close();
+      const slow = Promise.withResolvers<void>();
+      test.answer(0, () => slow.promise.then(() => new Response("late")));
+      test.clock.schedule(30_000, slow.resolve);
+      const requests = new LeaderRequests(test.link, test.clock, testRandom, null);
+      const outcome = requests.forward(new Request("http://agent/"))
+        .then((answer) => answer.text(), (error) => error.code);
+      assert.equal(await during(test.clock, outcome), hasStream ? "late" : "unavailable");
+      assert(test.asked.length <= 1 + 4, `each try gets more time: ${test.asked.length}`);
+      slow.resolve();
+      stream.close();
+    },
+  );
+}

@@ -10,7 +10,7 @@ import {
   pause,
   type Random,
 } from "../../base/mod.ts";
-import { type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
+import type { DialResponse } from "../../lib/tls/mod.ts";
 import type { EndpointNames, JoinableNetwork } from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
@@ -228,21 +228,15 @@ export class LeaderRequests {
     }
   }
 
-  /** Asks again while the leader is there but busy or slow. A try that is given up wastes its work, so each gets more time. */
+  /** Asks again while the leader says that it is busy. */
   async #outlastOverload(request: SentRequest): Promise<DialResponse> {
-    const beganMs = this.#clock.monotonicMs();
-    const leftMs = () => beganMs + OVERLOAD_DEADLINE_MS - this.#clock.monotonicMs();
-    for (let slackMs = 0;;) {
+    const endMs = this.#clock.monotonicMs() + OVERLOAD_DEADLINE_MS;
+    for (;;) {
       this.#link.returns.hurry();
-      try {
-        const answer = await this.#outlastRenewal({ ...request, slackMs });
-        if (!isBusy(answer) || leftMs() <= 0) return answer;
-        await pause(this.#clock, this.#random.below(BUSY_PAUSE_MS), request.signal);
-      } catch (error) {
-        const isSlow = error instanceof NodeError && this.#link.hasStream && isTimeout(error.cause);
-        if (!isSlow || leftMs() <= DEADLINE_MS) throw error;
-        slackMs = Math.min(2 * slackMs + DEADLINE_MS, leftMs() - DEADLINE_MS);
-      }
+      const slowDeadlineMs = endMs - this.#clock.monotonicMs();
+      const answer = await this.#outlastRenewal({ ...request, slowDeadlineMs });
+      if (!isBusy(answer) || this.#clock.monotonicMs() >= endMs) return answer;
+      await pause(this.#clock, this.#random.below(BUSY_PAUSE_MS), request.signal);
     }
   }
 
@@ -270,10 +264,6 @@ export class LeaderRequests {
 /** The code `too-many-requests` has the same status, but a quota does not pass in a minute. */
 function isBusy(answer: DialResponse): boolean {
   return answer.status === 429 && answer.text().includes('"code":"busy"');
-}
-
-function isTimeout(error: unknown): boolean {
-  return error instanceof TlsDialError && error.code === "timeout";
 }
 
 function resultOf(answer: DialResponse): JsonObject {

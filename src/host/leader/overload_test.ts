@@ -1,10 +1,16 @@
 // needs: root
 import assert from "node:assert/strict";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { crank, eventually, HandClock } from "../../base/testing/clock.ts";
 import { testRandom } from "../../manager/cluster/testing/plane.ts";
 import { ApiProblem, problemResponse } from "../../protocol/http/mod.ts";
 import { paceOf, QUICK_PACE, spreadMsOf } from "../../protocol/mod.ts";
 import { type Interceptor, JoinableManager } from "../testing/cluster.ts";
+import type { Workloads } from "../ports.ts";
+import { SimulatedOverlay } from "../testing/overlay.ts";
+import { AttachmentStore } from "../workloads/attachment_store.ts";
+import { Attachments } from "../workloads/attachments.ts";
+import { NewestProjection } from "./newest_projection.ts";
 import { ReturnPace } from "./return_pace.ts";
 
 function createNetwork(): Request {
@@ -79,4 +85,39 @@ Deno.test("a host does not wait in a small cluster, or when something on it need
   // The request may have found the new leader, which ends the old stream.
   host.streamEnded();
   assert.equal(host.turnOf("stream"), null);
+});
+
+Deno.test("a workload waits a minute for its projection while the stream is up, and otherwise 10 s", async () => {
+  for (const [isConnected, seconds] of [[true, 60], [false, 10]] as const) {
+    const clock = new HandClock();
+    const directory = Deno.makeTempDirSync();
+    const target = { kind: "path", path: "/run/netns/a" } as const;
+    const workloads = {
+      locate: () => ({ target, namespace: "a" }),
+      interfaceNames: () => [],
+      release() {},
+    };
+    const attachments = new Attachments({
+      store: new AttachmentStore(`${directory}/attachments.db`),
+      projection: new NewestProjection(clock),
+      workloads: workloads as unknown as Workloads,
+      overlay: new SimulatedOverlay({ pair: null }, () => true),
+      clock,
+      random: testRandom,
+      requireResources: () => {},
+      createEndpoints: () => Promise.resolve(["shop"]),
+      isConnected: () => isConnected,
+      onChange: () => {},
+      tellLeader: () => Promise.resolve(),
+    });
+    const beganMs = clock.monotonicMs();
+    let failedAtMs: number | null = null;
+    const origin = { requestId: "r", bodyHash: "", signal: new AbortController().signal };
+    attachments.attach({ netns: target.path, networks: [{ network: "shop" }] }, origin)
+      .catch(() => failedAtMs = clock.monotonicMs());
+    for (await nextTurn(); failedAtMs === null; await nextTurn()) clock.pass(1_000);
+    assert.equal(failedAtMs - beganMs, seconds * 1_000);
+    attachments.close();
+    Deno.removeSync(directory, { recursive: true });
+  }
 });
