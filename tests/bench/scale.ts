@@ -36,7 +36,7 @@ const { values } = parseArgs({
   options: {
     members: { type: "string", default: "1000" },
     managers: { type: "string", default: "3" },
-    idle: { type: "string", default: "20" },
+    idle: { type: "string", default: "30" },
     rows: { type: "string" },
   },
 });
@@ -174,6 +174,7 @@ async function populate(scene: Scene): Promise<Figures> {
   const leader = await scene.leader();
   const { token } = await leader.createToken({ uses: count });
   const joins = await scene.measure(() => members.join(`${leader.address}:7443`, token));
+  console.log(`${count} members have joined`);
   await forEach(places(SMALL_NETWORKS), 8, (number) => leader.createNetwork(`small${number}`));
   const starts = await scene.measure(() => members.start());
   const hosts = Math.max(SMALL_HOSTS, Math.ceil(count / SMALL_NETWORKS));
@@ -201,6 +202,12 @@ if (unknown !== undefined) {
 
 await withHosts(countOf("managers", values.managers), async (lab, managers) => {
   await Cluster.form(managers, { managers: managers.length });
+  // Only an agent that starts with a store gets a manager's settings of the garbage collector.
+  for (const host of managers) {
+    await voters(managers, managers.length);
+    await host.killAgent("TERM");
+    await host.restartAgent();
+  }
   await voters(managers, managers.length);
   const scene = new Scene(managers, await Members.open(lab, managers, count));
   const result: Record<string, number> = { members: count, managers: managers.length };

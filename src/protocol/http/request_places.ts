@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers";
 
 /** Maximum number of requests that begin in one turn of the event loop. Raft's heartbeats are sent between turns. */
-const PER_TURN = 64;
+const PER_TURN = 32;
 /** For each request that a caller may have at work, so many more may wait. */
 const WAITING_PER_PLACE = 4;
 

@@ -6,6 +6,7 @@
 import { type Logger, messageOf } from "../../../src/base/mod.ts";
 import { pause } from "../../lab/cluster/wait.ts";
 import { dialFromOwnAddresses, IN_MEMORY, LightMember } from "./light_member.ts";
+import { ownClock } from "./own_time.ts";
 import { forEach } from "./places.ts";
 
 /** How often the plugin for Docker asks its agent for the networks. */
@@ -66,6 +67,7 @@ const commands = {
     let failed = 0;
     await forEach(jobs, atOnce, async ({ place, network }) => {
       const agent = agentAt(place);
+      await new Promise<void>((resolve) => ownClock.schedule(0, resolve));
       await agent.attach({
         request: { netns: `/run/netns/w${workloads++}`, networks: [{ network }] },
         requestId: agent.newId(),

@@ -1,23 +1,41 @@
+import { setImmediate } from "node:timers";
 import type { Clock } from "../../../src/base/mod.ts";
 import { systemClock } from "../../../src/lib/sys/mod.ts";
 
-/** How often the process looks whether it was held up. */
-const LOOK_MS = 100;
+/** Maximum number of timers in one turn of the event loop. After a thousand, no connection would be served for seconds. */
+const PER_TURN = 16;
+/** How far the process may be behind before its clock stands still. */
+const BEHIND_MS = 200;
 
+/** The timers that are due, oldest first, each with the time at which it became due. */
+const due = new Map<() => void, number>();
 let lostMs = 0;
-let lookedAtMs = systemClock.monotonicMs();
+let readAtMs = systemClock.monotonicMs();
+let turnAtMs = readAtMs;
+let isScheduled = false;
 
 function ownMs(): number {
   const nowMs = systemClock.monotonicMs();
-  lostMs += Math.max(0, nowMs - lookedAtMs - 2 * LOOK_MS);
-  lookedAtMs = Math.max(lookedAtMs, nowMs - 2 * LOOK_MS);
+  const [oldestMs = nowMs] = due.values();
+  const behindFromMs = Math.min(oldestMs, turnAtMs) + BEHIND_MS;
+  lostMs += Math.max(0, nowMs - Math.max(readAtMs, behindFromMs));
+  readAtMs = nowMs;
   return nowMs - lostMs;
+}
+
+function runSome(): void {
+  for (const timer of due.keys().take(PER_TURN)) {
+    due.delete(timer);
+    timer();
+  }
+  isScheduled = due.size > 0;
+  if (isScheduled) setImmediate(runSome);
 }
 
 Deno.unrefTimer(setInterval(() => {
   ownMs();
-  lookedAtMs = systemClock.monotonicMs();
-}, LOOK_MS));
+  turnAtMs = readAtMs;
+}, BEHIND_MS / 2));
 
 /**
  * The clock of the light members. It stands still while their process is behind with its work. A real host has a CPU to itself,
@@ -28,12 +46,20 @@ export const ownClock: Clock = {
   monotonicMs: ownMs,
   schedule(delayMs, callback) {
     const dueMs = ownMs() + delayMs;
-    const look = () => {
+    const timer = () => {
       const leftMs = dueMs - ownMs();
-      if (leftMs < LOOK_MS) callback();
-      else cancel = systemClock.schedule(leftMs, look);
+      if (leftMs < BEHIND_MS) callback();
+      else cancel = systemClock.schedule(leftMs, enqueue);
     };
-    let cancel = systemClock.schedule(delayMs, look);
-    return () => cancel();
+    const enqueue = () => {
+      due.set(timer, systemClock.monotonicMs());
+      if (!isScheduled) setImmediate(runSome);
+      isScheduled = true;
+    };
+    let cancel = systemClock.schedule(delayMs, enqueue);
+    return () => {
+      cancel();
+      due.delete(timer);
+    };
   },
 };
