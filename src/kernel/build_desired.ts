@@ -8,7 +8,7 @@ import {
   reachIn,
   type ReachOf,
 } from "../protocol/mod.ts";
-import { buildGateway } from "./build_gateway.ts";
+import { buildGateway, lansOf } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
 import { buildHostLinks, forwards, guardedNames } from "./host_links/desired.ts";
@@ -54,6 +54,7 @@ export function buildDesired(
       ...buildNetwork(node, network),
       encryption: encryptions.get(network.id) ?? null,
       ...buildRemotes(projection, network, reachOf),
+      ...lansOf(projection, network),
     })),
     endpoints,
     ...(hostLinks.length === 0 ? {} : { hostLinks }),

@@ -5,7 +5,7 @@ import { buildTunnels, type Targets } from "./build_tunnels.ts";
 import { mergePrefixes, subtractPrefixes } from "./filters/prefixes.ts";
 import type { DesiredGateway, ForwardedPort, GatewayWorkload } from "./gateway/mod.ts";
 import { formatTarget } from "./networks/operation.ts";
-import type { DesiredEndpoint } from "./round/desired.ts";
+import type { DesiredEndpoint, DesiredNetwork } from "./round/desired.ts";
 
 /** An endpoint of this host with what the cluster knows of it. */
 interface Joined {
@@ -63,19 +63,29 @@ function buildRefused(projection: Projection): readonly string[] {
   return mergePrefixes([...closed, ...parse(serviceRanges)], Infinity).map(String);
 }
 
+/** Those of a network's routes that lead to a LAN behind a host. */
+export function lansOf(
+  { lans }: Projection,
+  { routes }: ProjectedNetwork,
+): Pick<DesiredNetwork, "lans"> {
+  if (lans === undefined || routes === undefined) return {};
+  const all = new Set(lans);
+  const own = routes.map(({ prefix }) => prefix).filter((prefix) => all.has(prefix));
+  return own.length === 0 ? {} : { lans: own };
+}
+
 function buildLans(
-  { lans, networks }: Projection,
+  projection: Projection,
   joined: readonly (readonly Joined[])[],
   own: readonly GatewayWorkload[],
 ): Pick<DesiredGateway, "lans"> {
-  if (lans === undefined) return {};
-  const [allLans, ownIds] = [new Set(lans), new Set(own.map(({ id }) => id))];
-  const routed = networks.flatMap(({ id, vni, routes = [] }) => {
-    const prefixes = routes.map(({ prefix }) => prefix).filter((prefix) => allLans.has(prefix));
-    if (prefixes.length === 0) return [];
-    const workloads = joined.filter((all) => all.some(({ network }) => network.id === id))
-      .flatMap(([first]) => first?.endpoint.id ?? []).filter((one) => ownIds.has(one));
-    return workloads.length === 0 ? [] : [{ vni, prefixes, workloads }];
+  const routed = projection.networks.flatMap((network) => {
+    const { lans: prefixes } = lansOf(projection, network);
+    if (prefixes === undefined) return [];
+    const ownIds = new Set(own.map(({ id }) => id));
+    const workloads = joined.filter((all) => all.some((one) => one.network === network))
+      .flatMap(([first]) => first?.endpoint.id ?? []).filter((id) => ownIds.has(id));
+    return workloads.length === 0 ? [] : [{ vni: network.vni, prefixes, workloads }];
   });
   return routed.length === 0 ? {} : { lans: routed };
 }

@@ -20,9 +20,26 @@
  * ```
  *
  * Unlike `subnet_guard.ts`, it also closes what the host has a route to: a container means its peer by such an address.
+ *
+ * While a container of Docker is on a network with routes to LANs, the table also has:
+ *
+ * ```
+ * set lans { type ipv4_addr; flags interval }
+ * chain forward {
+ *   iifname "docker_gwbridge" ip daddr @lans ct state new reject }    # only the network's router leads there
+ * chain postrouting { type nat hook postrouting priority srcnat
+ *   oifname "docker_gwbridge" ip saddr @lans masquerade }             # or the container would answer by that router
+ * ```
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import { type NftRule, type NftTable, packetField, prefixSet } from "../../lib/netlink/mod.ts";
+import {
+  conntrackState,
+  type NftChain,
+  type NftRule,
+  type NftTable,
+  packetField,
+  prefixSet,
+} from "../../lib/netlink/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { Desired } from "../round/desired.ts";
 import type { HostFilter } from "./host_table.ts";
@@ -35,7 +52,10 @@ const DOCKER_WAY_OUT = "docker_gwbridge";
 /** Before the chains with which the gateway counts what other programs drop. */
 const PRIORITY = -220;
 
-const { iifname, ipDaddr, ipSaddr, l4proto, oifname, thDport } = packetField;
+/** `NF_IP_PRI_NAT_SRC`. */
+const SRCNAT = 100;
+
+const { ctState, iifname, ipDaddr, ipSaddr, l4proto, oifname, thDport } = packetField;
 const FROM_DOCKER = { field: iifname, is: DOCKER_WAY_OUT };
 const REJECT = { reject: "admin-prohibited" } as const;
 
@@ -47,7 +67,8 @@ export const CONTAINER_FILTER: HostFilter = {
   guards: ({ isContainer }) => isContainer === true,
 };
 
-function containerTable({ networks, endpoints, gateway }: Desired): NftTable | null {
+function containerTable(desired: Desired): NftTable | null {
+  const { networks, endpoints, gateway } = desired;
   const used = new Set(endpoints.filter((one) => one.isContainer).map((one) => one.networkId));
   if (used.size === 0) return null;
   const subnets = networks.filter(({ id }) => used.has(id))
@@ -55,6 +76,7 @@ function containerTable({ networks, endpoints, gateway }: Desired): NftTable | n
       Cidr.containing(IpAddress.parse(ip), prefixLength)
     );
   const overlay = prefixSet("overlay", gateway.overlayPrefixes.map((one) => Cidr.parse(one)));
+  const lans = lanParts(desired);
   const rules: readonly NftRule[] = [
     // The table of the host's links has decided on these.
     ...(gateway.routedLinks ?? []).flatMap((
@@ -67,6 +89,7 @@ function containerTable({ networks, endpoints, gateway }: Desired): NftTable | n
       REJECT,
     ]]),
     [FROM_DOCKER, { fields: [ipDaddr], in: overlay.name }, REJECT],
+    ...lans.forward,
   ];
   const vxlan = gateway.vxlanPorts.map((port): NftRule => [
     FROM_DOCKER,
@@ -76,10 +99,39 @@ function containerTable({ networks, endpoints, gateway }: Desired): NftTable | n
   ]);
   return {
     ...TABLE,
-    sets: [overlay],
+    sets: [overlay, ...lans.sets],
     chains: [
       { name: "forward", hook: "forward", priority: PRIORITY, rules },
       { name: "prerouting", hook: "prerouting", priority: PRIORITY, rules: vxlan },
+      ...lans.chains,
     ],
+  };
+}
+
+function lanParts(
+  { networks, endpoints }: Desired,
+): Pick<NftTable, "sets" | "chains"> & { forward: readonly NftRule[] } {
+  const ofDocker = new Set(
+    endpoints.filter(({ target }) => target.kind === "handover").map(({ networkId }) => networkId),
+  );
+  const prefixes = networks.filter(({ id }) => ofDocker.has(id)).flatMap(({ lans = [] }) => lans);
+  if (prefixes.length === 0) return { sets: [], chains: [], forward: [] };
+  const lans = prefixSet("lans", prefixes.map((prefix) => Cidr.parse(prefix)));
+  const isNew = { field: ctState, hasAnyOf: conntrackState.new };
+  const postrouting: NftChain = {
+    name: "postrouting",
+    type: "nat",
+    hook: "postrouting",
+    priority: SRCNAT,
+    rules: [[
+      { field: oifname, is: DOCKER_WAY_OUT },
+      { fields: [ipSaddr], in: lans.name },
+      "masquerade",
+    ]],
+  };
+  return {
+    sets: [lans],
+    chains: [postrouting],
+    forward: [[FROM_DOCKER, { fields: [ipDaddr], in: lans.name }, isNew, REJECT]],
   };
 }

@@ -78,6 +78,8 @@ export interface DesiredNetwork extends IpsecNetwork {
   readonly remotes: readonly RemoteEndpoint[];
   /** Absent: it has no endpoint in a different site. */
   readonly far?: FarDevice;
+  /** The prefixes of its routes that lead to a LAN behind a host. Absent: none. */
+  readonly lans?: readonly string[];
 }
 
 /**

@@ -241,3 +241,33 @@ Deno.test("under an older leader, a manager whose address is in a subnet stays o
   const { subnets } = buildDesired(PROJECTION, [], ["10.64.3.77", "198.51.100.1", "2001:db8::1"]);
   assert.deepEqual(subnets.memberAddresses, ["10.64.3.77"]);
 });
+
+Deno.test("the gateway refuses routed prefixes and service ranges, and LANs only to their network", () => {
+  const routes = [
+    { prefix: "172.30.0.0/24", endpointId: null },
+    { prefix: "192.168.6.0/24", endpointId: id(34) },
+    { prefix: "192.168.7.0/24", endpointId: id(33) },
+  ];
+  const { gateway, endpoints: [plain, router, stranger] } = buildDesired(
+    {
+      ...PROJECTION,
+      networks: [{ ...network(3, "shop"), routes }, network(4, "bank")],
+      subnets: ["172.30.0.0/24", "192.168.6.0/23"],
+      lans: ["192.168.7.0/24"],
+      serviceRanges: ["10.96.0.0/12"],
+    },
+    [attachment(3, 2), attachment(3, 4), attachment(4, 2)].map((one) => (
+      { ...one, target: { kind: "path", path: `/run/netns/${one.endpointId}` } }
+    )),
+  );
+  const toLan = { prefix: "192.168.7.0/24", via: "10.64.3.3" };
+  assert.deepEqual(plain?.routes, [{ prefix: "192.168.6.0/24", via: "10.64.3.4" }, toLan]);
+  assert.deepEqual([router?.routes, router?.behind], [[toLan], [routes[1]]]);
+  assert.deepEqual([plain?.behind, stranger?.routes], [undefined, undefined]);
+  assert.deepEqual(gateway.overlayPrefixes, ["10.96.0.0/12", "172.30.0.0/24", "192.168.6.0/24"]);
+  assert.deepEqual(gateway.lans, [{
+    vni: 4099,
+    prefixes: [toLan.prefix],
+    workloads: [id(32), id(34)],
+  }]);
+});
