@@ -48,7 +48,7 @@ export interface HostReading {
   readonly links: readonly HostLink[];
   /** Null when there are no links. */
   readonly guard: SubnetGuard | null;
-  /** {@linkcode FoundHost.opened} of the last reading; null: there was none. */
+  /** {@linkcode FoundHost.opened} of the last reading; null: there was none, or nothing is left of former links. */
   readonly openedBefore: readonly string[] | null;
 }
 
@@ -74,7 +74,7 @@ export function readFoundHost(
     }
   };
   const guarded = read(GUARDED);
-  if (links.length === 0 && guarded === null && !openedBefore?.length) return null;
+  if (links.length === 0 && guarded === null && openedBefore === null) return null;
   const plain = readHost(connection);
   const present = [...plain.links.values()];
   const forwarding = [IP_FORWARD, ...present.map(({ name }) => forwardingOf(name))];

@@ -122,7 +122,8 @@ export class HostGuardPart implements KernelPart {
       if (links.length > 0 && guard === null) throw new Error("the host's routes cannot be read");
       const question = { links, guard, openedBefore: this.#opened };
       this.#found = readFoundHost(this.#options, () => this.#table.connection, question);
-      const opened = this.#opened = this.#found?.opened ?? [];
+      this.#opened = this.#found?.opened ?? null;
+      const opened = this.#opened ?? [];
       this.#wantedTable = guard && planHostTable({ links, guard, vxlanPorts, opened });
       this.#failure = null;
       if (this.#found === null) this.noteCompleted();
@@ -170,6 +171,11 @@ export class HostGuardPart implements KernelPart {
     if (this.#failure !== null) return;
     this.#completed = this.#readFor;
     this.#watch.keepSettings(this.#found?.settingNames ?? []);
+  }
+
+  /** Nothing is left of former links, also not in other programs' firewalls. */
+  noteCleared(): void {
+    this.#opened = null;
   }
 
   endRound(): void {

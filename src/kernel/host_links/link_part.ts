@@ -83,6 +83,7 @@ export class HostLinkPart implements KernelPart {
 
   /** No notification tells of a firewall that drops connections. */
   poll(): readonly string[] {
+    if (this.#former.length > guardedNames(this.#links).length) this.#guard.readAgain();
     if (!this.#guard.isStanding) return [];
     try {
       const hasDropped = this.#firewalls.count(this.#foreign.connection);
@@ -122,7 +123,14 @@ export class HostLinkPart implements KernelPart {
     }
     const failures = await this.#do(round, () => this.#planFirewalls(links, found));
     round.problems.set(PROBLEM, "the host's firewall for its interfaces on networks", failures);
-    if (failures.length === 0) this.#former = guardedNames(links);
+    if (failures.length === 0) {
+      // What firewalld is still asked about has to be looked at again.
+      const names = guardedNames(links);
+      this.#former = this.#former.filter((name) =>
+        names.includes(name) || this.#firewalls.firewalldFor(name).isBusy
+      );
+      if (links.length + this.#former.length === 0) this.#guard.noteCleared();
+    }
     if (failures.length === 0 && done.every(Boolean)) this.#guard.noteCompleted();
     this.#faults = this.#findFaults(links, this.#options.subnets.guard);
     this.#alarm = links.length === 0 ? null : this.#firewalls.alarm;

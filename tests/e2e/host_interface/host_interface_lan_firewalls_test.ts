@@ -9,10 +9,16 @@ import { answers, attachHost, greeting, withScene } from "./scene.ts";
 
 /** Makes a machine at `PREFIX.50`, whose router is the host at `PREFIX.1`. */
 async function addLan(lab: TestLab, host: ClusterHost, name: string, prefix: string) {
-  await lab.underlay.exec("sh", "-ec", `ip link add ${name} up type bridge forward_delay 0
-    ip link add to-${name} master ${name} up type veth peer name lan0 netns ${host.lab.netns}`);
+  await lab.underlay.exec(
+    "sh",
+    "-ec",
+    `ip link add ${name} up type bridge forward_delay 0
+    ip link add to-${name} master ${name} up type veth peer name lan0 netns ${host.lab.netns}`,
+  );
   await host.sh(`ip address add ${prefix}.1/24 dev lan0 && ip link set lan0 up`);
-  const machine = new ClusterHost(await lab.addHost(name, { address: `${prefix}.50/24`, bridge: name, routes: [] }));
+  const machine = new ClusterHost(
+    await lab.addHost(name, { address: `${prefix}.50/24`, bridge: name, routes: [] }),
+  );
   await machine.sh(`ip route replace default via ${prefix}.1`);
   await serve(machine);
   await attachHost(host, "shop");
@@ -39,8 +45,8 @@ Deno.test(
 
       const command = await waitFor("the command", async () => {
         assert.equal(await greeting(scales, near.ip), null);
-        const { faults } = await two.socket.get("/v1/self");
-        const drops = faults.find(({ code }: { code: string }) => code === "firewall-drops");
+        const { hostFaults } = await two.socket.get("/v1/self");
+        const drops = hostFaults.find(({ code }: { code: string }) => code === "firewall-drops");
         return drops?.arguments.reason.match(/run: (.*)/)?.[1];
       });
       console.log((await two.agent("doctor")).stdout);

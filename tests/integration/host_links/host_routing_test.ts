@@ -203,6 +203,23 @@ sceneTest(
       await scene.send("pod1", `${OUTSIDE}/9`);
     });
     assert.deepEqual(leaving, [`192.0.2.1 > ${OUTSIDE}:9`]);
+
+    // The node's own VXLAN port gets nothing, either.
+    await scene.sh(
+      1,
+      `nft "table ip seen { chain late { type filter hook input priority -205; iifname cni0 udp dport { 9, 19999 } counter; }; }"`,
+    );
+    await scene.send("pod1", "10.244.1.1/19999", "10.244.1.1/9");
+    assert.match(await scene.sh(1, "nft list table ip seen"), /packets 1 /);
+
+    await scene.lab.reconciler(1).close();
+    await scene.sh(1, "nft flush ruleset");
+    assert.deepEqual(
+      await scene.leaving(() =>
+        Promise.all([scene.send("pod1", ...unknown), scene.send(1, ...unknown)]).then()
+      ),
+      [],
+    );
   },
 );
 
@@ -232,6 +249,18 @@ sceneTest(
         .test(JSON.stringify(lab.reconciler(1).result.faults));
     });
     await scene.sh(1, "nft delete table ip strict");
+    // Each newer state ends a round early, also the one that has deleted the table.
+    const { endpoints: [, ...others] } = shop();
+    await lab.apply([1], [{ ...shop(), routes: [] }]);
+    const detached = lab.desired(1, [{ name: "shop", endpoints: others }]);
+    const hurry = setInterval(() => lab.reconciler(1).setDesired(detached), 1);
+    await until(
+      "the table is gone",
+      async () => !/agent_host/.test(await scene.sh(1, "nft list tables")),
+    )
+      .finally(() => clearInterval(hurry));
+    await lab.reconciler(1).settled();
+    assert.doesNotMatch(await scene.state(1), /ag-shop/);
     assert.deepEqual(await lab.reconciler(1).removeAll(), []);
     assert.equal(await scene.state(1), bare);
   },
