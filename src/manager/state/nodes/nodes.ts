@@ -374,8 +374,10 @@ function removeFromLists(tables: Tables, nodeId: Id, revision: number): void {
 
 /** Nodes whose projection a change of these facts may change. */
 function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id> {
-  // Its level decides which networks a node gets.
-  const nodes = new Set<Id>(facts.featureLevel === node.facts.featureLevel ? [] : [node.id]);
+  // Its level decides which networks a node gets, and its encryption which ports of every host.
+  const isAsAble = facts.featureLevel === node.facts.featureLevel &&
+    facts.encryption === node.facts.encryption;
+  const nodes = new Set<Id>(isAsAble ? [] : [node.id]);
   const moved = facts.vtepAddress !== node.facts.vtepAddress;
   if (!moved && facts.underlayMtuBytes === node.facts.underlayMtuBytes) return nodes;
   nodes.add(node.id);
