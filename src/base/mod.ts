@@ -37,6 +37,7 @@ export * from "./timing/repeating_task.ts";
 export * from "./secret.ts";
 export * from "./shortage.ts";
 export * from "./timing/slicer.ts";
+export * from "./timing/turn_budget.ts";
 export * from "./addresses/socket_address.ts";
 export * from "./text/visible.ts";
 export { quote, truncate } from "./text/truncate.ts";

@@ -1,4 +1,4 @@
-import { setImmediate } from "node:timers";
+import { TurnBudget } from "../../base/mod.ts";
 
 /** Maximum number of requests that begin in one turn of the event loop. Raft's heartbeats are sent between turns. */
 const PER_TURN = 32;
@@ -21,10 +21,10 @@ export class RequestPlaces {
   readonly #callers = new Map<string, Caller>();
   /** Callers with requests that wait, in the order of their turns. */
   readonly #line = new Set<Caller>();
+  readonly #budget = new TurnBudget(PER_TURN, () => this.#admit());
   #working = 0;
   #waiting = 0;
   #refused = 0;
-  #begunInTurn = 0;
 
   /** `perCaller` is the number of requests that one caller may have at work. */
   constructor(perCaller: number) {
@@ -72,17 +72,13 @@ export class RequestPlaces {
   }
 
   #hasRoom(): boolean {
-    return this.#working < 2 * this.#perCaller && this.#begunInTurn < PER_TURN;
+    return this.#working < 2 * this.#perCaller && this.#budget.hasRoom;
   }
 
   #begin(caller: Caller): void {
     caller.working++;
     this.#working++;
-    if (this.#begunInTurn++ > 0) return;
-    setImmediate(() => {
-      this.#begunInTurn = 0;
-      this.#admit();
-    });
+    this.#budget.spend();
   }
 
   /** A caller that has had its turn goes to the end of the line, where the loop meets it again. */

@@ -1,5 +1,4 @@
-import { setImmediate } from "node:timers";
-import type { Clock } from "../../../src/base/mod.ts";
+import { type Clock, TurnBudget } from "../../../src/base/mod.ts";
 import { systemClock } from "../../../src/lib/sys/mod.ts";
 
 /** Maximum number of timers in one turn of the event loop. After a thousand, no connection would be served for seconds. */
@@ -12,7 +11,7 @@ const due = new Map<() => void, number>();
 let lostMs = 0;
 let readAtMs = systemClock.monotonicMs();
 let turnAtMs = readAtMs;
-let isScheduled = false;
+const budget = new TurnBudget(PER_TURN, runSome);
 
 function ownMs(): number {
   const nowMs = systemClock.monotonicMs();
@@ -24,12 +23,12 @@ function ownMs(): number {
 }
 
 function runSome(): void {
-  for (const timer of due.keys().take(PER_TURN)) {
+  for (const timer of due.keys()) {
+    if (!budget.hasRoom) return;
+    budget.spend();
     due.delete(timer);
     timer();
   }
-  isScheduled = due.size > 0;
-  if (isScheduled) setImmediate(runSome);
 }
 
 Deno.unrefTimer(setInterval(() => {
@@ -53,10 +52,9 @@ export const ownClock: Clock = {
     };
     const enqueue = () => {
       due.set(timer, systemClock.monotonicMs());
-      if (!isScheduled) setImmediate(runSome);
-      isScheduled = true;
+      runSome();
     };
-    let cancel = systemClock.schedule(delayMs, enqueue);
+    let cancel = systemClock.schedule(Math.max(1, delayMs), enqueue);
     return () => {
       cancel();
       due.delete(timer);

@@ -1,4 +1,4 @@
-import { setImmediate } from "node:timers";
+import { TurnBudget } from "../../../base/mod.ts";
 
 /** Maximum number of handshakes that begin in one turn of the event loop. Each takes the thread about 2 ms in all. */
 const PER_TURN = 8;
@@ -10,7 +10,7 @@ const PER_TURN = 8;
 export class HandshakeTurns {
   /** Oldest first. Each says whether it has begun a handshake: its connection may have ended meanwhile. */
   readonly #waiting: (() => boolean)[] = [];
-  #begunInTurn = 0;
+  readonly #budget = new TurnBudget(PER_TURN, () => this.#admit());
 
   /** Calls `begin` now, or in a later turn. */
   add(begin: () => boolean): void {
@@ -25,12 +25,8 @@ export class HandshakeTurns {
   }
 
   #admit(): void {
-    while (this.#begunInTurn < PER_TURN && this.#waiting.length > 0) {
-      if (this.#waiting.pop()?.() !== true || this.#begunInTurn++ > 0) continue;
-      setImmediate(() => {
-        this.#begunInTurn = 0;
-        this.#admit();
-      });
+    while (this.#budget.hasRoom && this.#waiting.length > 0) {
+      if (this.#waiting.pop()?.() === true) this.#budget.spend();
     }
   }
 }

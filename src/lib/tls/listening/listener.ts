@@ -1,7 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
-import { setImmediate } from "node:timers";
 import { TLSSocket } from "node:tls";
 import {
   type Clock,
@@ -10,6 +9,7 @@ import {
   type Logger,
   RefusalLog,
   socketAddress,
+  TurnBudget,
 } from "../../../base/mod.ts";
 import { PeerVerifier, type Trust } from "../../ca/mod.ts";
 import { OUTDATED_FOR_MS } from "../outdated.ts";
@@ -80,6 +80,7 @@ export class Listener {
   readonly #byId = new GuestsById();
   /** The connections that a recheck has yet to verify. */
   readonly #unchecked = new Set<Guest>();
+  readonly #rechecks = new TurnBudget(RECHECKS_PER_TURN, () => this.#recheckSome());
   readonly #refusals: RefusalLog;
   readonly #verifier: PeerVerifier;
   readonly #exchange: ReturnType<typeof createExchange>;
@@ -190,17 +191,17 @@ export class Listener {
    * runs in between. No connection gets a request served before it is verified.
    */
   recheck(): void {
-    const isUnderWay = this.#unchecked.size > 0;
     for (const guest of this.#guests.values()) this.#unchecked.add(guest);
-    if (!isUnderWay) this.#recheckSome();
+    this.#recheckSome();
   }
 
   #recheckSome(): void {
-    for (const guest of this.#unchecked.values().take(RECHECKS_PER_TURN)) {
+    for (const guest of this.#unchecked) {
+      if (!this.#rechecks.hasRoom) return;
+      this.#rechecks.spend();
       if (this.#isStillProved(guest) && this.#keepsStanding(guest)) continue;
       this.#end(guest, "it has lost its standing");
     }
-    if (this.#unchecked.size > 0) setImmediate(() => this.#recheckSome());
   }
 
   /** Whether its certificate names the same member as at its handshake. It is verified only if a recheck waits for that. */
