@@ -129,6 +129,27 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       },
     );
 
+    await t.step("pods of an internal network have no way out", async () => {
+      const ranges = ["--kubernetes", "--pod-range", "10.245.0.0/16"];
+      await one.must("network", "create", "inner", "--internal", ...ranges);
+      await one.must("kubernetes", "enable", "inner");
+      await addPod(one, "e", CONFIGURATION);
+      await one.sh("ip netns exec e ping -c 1 10.245.0.1");
+      await assert.rejects(one.sh(`ip netns exec e ping -c 1 -W 1 ${two.address}`));
+      await two.sh(`ip netns exec b ping -c 1 ${one.address}`);
+    });
+
+    await t.step("the bridge and the leases of a former prefix go", async () => {
+      const { prefix } = await statusOf(one);
+      // As on a node whose cluster was restored from a backup, and has given it a new prefix.
+      await one.killAgent();
+      await one.sh(`sed -i 's|${prefix}|10.245.9.0/24|' /var/lib/agent/kubernetes.json
+        ip -4 address flush cni0 && ip address add 10.245.9.1/24 dev cni0`);
+      await one.restartAgent();
+      await waitFor("the bridge to go", () => one.sh("! ip link show cni0"));
+      assert.equal((await addPod(one, "f", CONFIGURATION)).ip, "10.245.0.2");
+    });
+
     await t.step("a host that leaves while its agent is dead keeps nothing", async () => {
       await two.killAgent();
       await two.must("leave", "--force");

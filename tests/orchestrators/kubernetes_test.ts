@@ -20,6 +20,8 @@ Deno.test("Kubernetes with the agent as its only pod network", (t) =>
     const check = async (points: readonly Point[], prefix = "") => {
       for (const [title, run] of points) await t.step(prefix + title, async () => void await run());
     };
+    // As Docker leaves a host.
+    await lab.cluster.host(2).sh("iptables -P FORWARD DROP");
     const scene = await startKubernetes(lab);
     const { one, two, plane } = scene;
     await one.createNetwork("shop");
@@ -53,8 +55,8 @@ Deno.test("Kubernetes with the agent as its only pod network", (t) =>
         "after a reboot no pod starts before the guard, and then all return",
         () => rebootNode(scene),
       ],
-      ["a node that is removed keeps nothing of the pod network", () => removeNode(scene)],
       ["all this has put no packet of a pod on the wire bare", nothingWasBare],
+      ["a node that is removed keeps nothing of the pod network", () => removeNode(scene)],
     ]);
   }));
 

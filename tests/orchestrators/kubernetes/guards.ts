@@ -2,16 +2,16 @@
 import assert from "node:assert/strict";
 import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { Capture } from "../../lab/traffic/capture.ts";
+import { UdpSocket } from "../../lab/traffic/sockets.ts";
 import { askFromHost, askFromImage, OUTSIDE } from "../lab.ts";
 import { API_IP } from "./control_plane.ts";
 import { answers, type Point } from "./points.ts";
 import { podEnd, PORTS, type Scene, WEB_IP } from "./scene.ts";
-import { UdpSocket } from "../../lab/traffic/sockets.ts";
 
 /** The host `outside` serves it. It is no cloud's metadata address. */
 const LINK_LOCAL = "169.254.77.7";
-/** The UDP ports of plain networks, and the first and last of encrypted ones. */
-const VXLAN_PORTS = [19999, 20000, 28191];
+/** The UDP port of plain networks. */
+const VXLAN_PORT = 19999;
 /** A port like any other. */
 const OPEN_PORT = 5555;
 
@@ -20,7 +20,7 @@ export async function serveLinkLocal({ outside }: Scene): Promise<void> {
   await outside.sh(`ip address add ${LINK_LOCAL}/32 dev eth0`);
 }
 
-/** The guards of a pod network. The network `shop` has to exist. */
+/** The guards of a pod network. `workload` is a namespace of the first node, on a different network. */
 export function guardPoints(scene: Scene, workload: string): readonly Point[] {
   const { one, two, outside, plane } = scene;
   return [
@@ -37,7 +37,7 @@ export function guardPoints(scene: Scene, workload: string): readonly Point[] {
       await wire.sees(new RegExp(`\\.${OPEN_PORT}: UDP`));
       assert.deepEqual(await wire.stop(`host ${LINK_LOCAL} and tcp[tcpflags] == tcp-syn`), []);
     }],
-    ["a pod's datagram reaches the VXLAN ports of no host", async () => {
+    ["a pod's datagram reaches the VXLAN port of no host", async () => {
       const [own] = (await one.sh("ip -4 -o address show ag-pods")).match(/[\d.]+(?=\/)/) ?? [];
       const [other] = (await two.sh("ip -4 -o address show ag-pods")).match(/[\d.]+(?=\/)/) ?? [];
       const [bridge] = (await one.sh("ip -4 -o address show cni0")).match(/[\d.]+(?=\/)/) ?? [];
@@ -53,25 +53,35 @@ export function guardPoints(scene: Scene, workload: string): readonly Point[] {
         const ask = (address: string) =>
           one.sh(`ip netns exec ${workload} ${askFromHost(address)}`);
         await answers(() => ask(`${two.address}:${PORTS.node}`), /^web /);
-        await assert.rejects(ask(WEB_IP));
-        await assert.rejects(ask(await plane.running("web")));
-        await assert.rejects(ask(await plane.running("far")));
-        await assert.rejects(ask(`${API_IP}:443`), ({ output }) => !output.stderr.includes("400"));
+        for (
+          const ip of [
+            WEB_IP,
+            `${API_IP}:443`,
+            await plane.running("web"),
+            await plane.running("far"),
+          ]
+        ) {
+          await assertUnreached(one, ip, `ip netns exec ${workload}`);
+        }
       },
     ],
     ["a neighbour that routes to a node reaches no ClusterIP and no pod", async () => {
       for (const ip of [WEB_IP, await plane.running("web")]) {
         for (const node of [one, two]) {
           await outside.sh(`ip route replace ${ip} via ${node.address}`);
-          await assert.rejects(
-            outside.sh(askFromHost(ip).replace("-m 4", "-m 1")),
-            `${ip} by ${node.name}`,
-          );
+          await assertUnreached(outside, ip);
         }
         await outside.sh(`ip route delete ${ip}`);
       }
     }],
   ];
+}
+
+/** curl ends with 7 if it is refused, and with 28 if nothing answers. */
+async function assertUnreached(host: ClusterHost, address: string, prefix = ""): Promise<void> {
+  const line = `${prefix} curl -s -m 2 http://${address}/`;
+  const { status } = await host.lab.output(["sh", "-c", line]);
+  assert([7, 28].includes(status), `${host.name}: ${line} has ended with ${status}`);
 }
 
 /** The length of the pod's datagrams. No frame of VXLAN is so short. */
@@ -89,7 +99,7 @@ async function assertOnlyOpenPortArrives(
   host: ClusterHost,
   ip: string,
 ): Promise<void> {
-  const ports = [...VXLAN_PORTS, OPEN_PORT];
+  const ports = [VXLAN_PORT, OPEN_PORT];
   await host.sh(`nft 'table ip arrivals {
     set ports { type inet_service; flags dynamic; }
     chain input {

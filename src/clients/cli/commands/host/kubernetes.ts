@@ -45,7 +45,7 @@ const status = command("status", {
 const disable = command("disable", {
   brief: "Take the pod network off this host.",
   description:
-    "Removes the CNI configuration, the bridge cni0 and the host's interface on the network. The node's prefix becomes free.",
+    "Removes the CNI configuration, the bridge cni0 and the host's interface on the network. The node keeps its prefix until `agent route rm`.",
   examples: ["agent kubernetes disable", "agent kubernetes disable --force"],
   parameters: {
     ...client,
