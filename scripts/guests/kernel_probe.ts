@@ -7,9 +7,18 @@
 
 /**
  * Features that a `// needs:` line may name, beside `root` and `real-hosts`. `clock`: a clock that tests may
- * set, which is never this machine's.
+ * set, which is never this machine's. `bridge-nf`: the module `br_netfilter`, which a test loads only in the guest.
  */
-export const features = ["netns", "vxlan", "esp", "flower", "netem", "nft", "clock"] as const;
+export const features = [
+  "netns",
+  "vxlan",
+  "esp",
+  "flower",
+  "netem",
+  "nft",
+  "clock",
+  "bridge-nf",
+] as const;
 export type Feature = (typeof features)[number];
 
 const key = "0x" + "ab".repeat(36);
@@ -34,6 +43,7 @@ const attempts: Readonly<Record<Feature, string>> = {
       chain in { type filter hook prerouting priority -400; udp dport @ports meta ipsec missing drop; }
     }'`,
   clock: 'test "$AGENT_LAB" = guest',
+  "bridge-nf": "test -d /proc/sys/net/bridge",
 };
 
 /** The features that this kernel lacks, in the given order. For a plain user, all of them. */

@@ -9,8 +9,8 @@ import { availableCpus, Child, onInterrupt } from "../runner/child.ts";
 import { Guest } from "./guest.ts";
 import { type Feature, features, missingFeatures, parseNeeds } from "./kernel_probe.ts";
 
-/** All features but a clock that may be set: only the guest has one, so it must be requested. */
-const usual = features.filter((feature) => feature !== "clock").join(" ");
+/** All features but two that must be requested: only the guest has a clock that may be set, and only pods need `bridge-nf`. */
+const usual = features.filter((feature) => !["clock", "bridge-nf"].includes(feature)).join(" ");
 
 const usage = `Usage: scripts/lab [OPTIONS] -- CMD [ARG...]
 

@@ -1,11 +1,11 @@
-// needs: root vxlan nft
+// needs: root vxlan nft bridge-nf
 /** `agent kubernetes` without Kubernetes. The suite `orchestrators` has the real programs. */
 import assert from "node:assert/strict";
 import type { KubernetesStatus } from "../../src/model/mod.ts";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { doctorFinds, isWell } from "../lab/sites/doctor.ts";
-import { addPod } from "./pods.ts";
+import { addPod, loadBridgeNetfilter } from "./pods.ts";
 import { withRuntimeCluster } from "./runtimes.ts";
 
 const CONFIGURATION = "/etc/cni/net.d/10-agent.conflist";
@@ -35,6 +35,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
     const [one, two] = [cluster.host(1), cluster.host(2)];
     await one.must("network", "create", "pods", "--kubernetes");
     await one.createNetwork("shop");
+    await loadBridgeNetfilter(one);
     // The machine may be a node itself. Debian's containerd looks for plugins in /usr/lib/cni.
     for (const host of [one, two]) await host.sh("rm -f /var/lib/kubelet; mkdir -p /etc/cni/net.d");
 
@@ -148,6 +149,19 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await one.restartAgent();
       await waitFor("the bridge to go", () => one.sh("! ip link show cni0"));
       assert.equal((await addPod(one, "f", CONFIGURATION)).ip, "10.245.0.2");
+    });
+
+    await t.step("a damaged setting is named, and the pods keep their network", async () => {
+      await one.sh("echo '{' >/var/lib/agent/kubernetes.json");
+      await refuses(
+        one,
+        /kubernetes.json in the state directory is damaged/,
+        "kubernetes",
+        "status",
+      );
+      await one.sh("rm /var/lib/agent/kubernetes.json");
+      await one.must("kubernetes", "enable", "inner");
+      await one.sh("ip netns exec f ping -c 1 10.245.0.1");
     });
 
     await t.step("a host that leaves while its agent is dead keeps nothing", async () => {

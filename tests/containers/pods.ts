@@ -8,6 +8,11 @@ export async function standardPlugins(): Promise<string> {
   return `${await unpackedTree("--host-programs")}/usr/lib/cni`;
 }
 
+/** The guest has the module, and does not load it. The machine's kernel is left as it is: see `bridge-nf` in `// needs:`. */
+export async function loadBridgeNetfilter(host: ClusterHost): Promise<void> {
+  if (Deno.env.get("AGENT_LAB") === "guest") await host.sh("modprobe br_netfilter");
+}
+
 /** Makes the namespace `name`, and gives it to the first plugin of the configuration at `path`. */
 export async function addPod(host: ClusterHost, name: string, path: string): Promise<PathEnd> {
   const { plugins: [first], ...list } = JSON.parse(await host.lab.exec("cat", path));

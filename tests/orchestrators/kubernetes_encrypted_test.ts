@@ -1,4 +1,4 @@
-// needs: root esp nft all-cpus
+// needs: root esp nft bridge-nf all-cpus
 import assert from "node:assert/strict";
 import { Capture } from "../lab/traffic/capture.ts";
 import { KubeProxy } from "./kubernetes/node.ts";

@@ -1,4 +1,4 @@
-// needs: root vxlan nft all-cpus
+// needs: root vxlan nft bridge-nf all-cpus
 import assert from "node:assert/strict";
 import { STATE_DIR } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";

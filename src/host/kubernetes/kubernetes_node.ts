@@ -9,7 +9,7 @@ import type {
 import { faultIf } from "../../protocol/mod.ts";
 import { isThere } from "../files/mod.ts";
 import { type HostAgent, HostError, type Overlay } from "../mod.ts";
-import { nodeFaults, type NodeSight, strayNodeFaults } from "./node_faults.ts";
+import { nodeFaults, type NodeSight, problemsOf, strayNodeFaults } from "./node_faults.ts";
 import {
   configure,
   isConfigured,
@@ -123,15 +123,14 @@ export class KubernetesNode {
   /** What the host has now. */
   status(): KubernetesStatus {
     const own = this.#interface();
-    const setting = readSetting(this.#options.files);
+    const { files, overlay } = this.#options;
+    const setting = readSetting(files);
     const hasFile = setting !== null && isConfigured(this.#options, setting);
     return {
       network: own?.networkName ?? null,
       prefix: this.#wanted().pods?.prefix ?? null,
       configuration: hasFile ? linkOf(setting) : null,
-      problems: setting === null
-        ? []
-        : this.faults().flatMap(({ arguments: all }) => "reason" in all ? [all.reason] : []),
+      problems: setting === null ? [] : problemsOf([...this.faults(), ...overlay.status.faults]),
     };
   }
 
@@ -212,7 +211,7 @@ export class KubernetesNode {
     } catch (error) {
       this.#failure = `The pods' CNI configuration cannot be kept right: ${messageOf(error)}`;
     }
-    if (this.#checked !== null || this.#failure !== null) this.#checks.later(CHECK_MS);
+    if (this.#checked !== null || this.#failure !== null) this.#checks.onBeat(CHECK_MS);
   }
 
   /** An obstacle leaves a configuration of this boot in place: the kernel keeps its guard, and pods may come and go. */

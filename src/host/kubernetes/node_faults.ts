@@ -63,6 +63,17 @@ export function strayNodeFaults(
   return faultIf("pods-broken", reason);
 }
 
+/** Those of a host's faults that concern its pods, one sentence each. */
+export function problemsOf(faults: readonly KnownFault[]): string[] {
+  return faults.flatMap((fault) => {
+    if (fault.code === "pods-broken" || fault.code === "pods-at-risk") {
+      return fault.arguments.reason;
+    }
+    if (fault.code !== "no-bridge-netfilter") return [];
+    return "kube-proxy needs the module br_netfilter: load it, and name it in /etc/modules-load.d";
+  });
+}
+
 function lackOfPlugins({ missingPlugins, pluginDirectories }: NodeSight): string | null {
   if (missingPlugins.length === 0) return null;
   return `CNI plugins are missing in ${pluginDirectories.join(", ")}: ${

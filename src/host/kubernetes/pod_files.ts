@@ -6,10 +6,10 @@
  *
  * @module
  */
-import { decodeUtf8, encodeUtf8, requireFormat } from "../../base/mod.ts";
+import { decodeUtf8, encodeUtf8, FormatError, requireFormat } from "../../base/mod.ts";
 import { deletePodBridge, type Host, POD_BRIDGE, readPodBridge } from "../../kernel/mod.ts";
 import { isThere, readIfThere, removeIfThere } from "../files/mod.ts";
-import type { NodeFiles } from "../mod.ts";
+import { HostError, type NodeFiles } from "../mod.ts";
 
 /** The link's name. It sorts before those of flannel, Calico and Podman, and after that of Multus. */
 export const CONFIGURATION = "10-agent.conflist";
@@ -42,13 +42,23 @@ export interface PodPlaces {
   readonly runDir: string;
 }
 
-/** Null: Kubernetes is not enabled. @throws {FormatError} for the file of a later release */
+/** Null: Kubernetes is not enabled. @throws {HostError} for a damaged file, and for that of a later release */
 export function readSetting(files: NodeFiles): PodSetting | null {
   const bytes = files.read(SETTING_FILE);
   if (bytes === null) return null;
-  const { v, ...setting }: PodSetting & { v: unknown } = JSON.parse(decodeUtf8(bytes));
-  requireFormat(`The file ${SETTING_FILE} in the state directory`, v, 1);
-  return setting;
+  const what = `The file ${SETTING_FILE} in the state directory`;
+  try {
+    const saved: Partial<PodSetting> & { readonly v?: unknown } = JSON.parse(decodeUtf8(bytes));
+    const { v, configDirectory, pluginDirectory = null, prefix = null } = saved;
+    requireFormat(what, v, 1);
+    if (typeof configDirectory !== "string") throw new TypeError("it names no directory");
+    return { configDirectory, pluginDirectory, prefix };
+  } catch (cause) {
+    const message = cause instanceof FormatError
+      ? cause.message
+      : `${what} is damaged: remove it, then repeat \`agent kubernetes enable\``;
+    throw new HostError("unavailable", message, { cause });
+  }
 }
 
 /** Durable when it returns. */

@@ -17,13 +17,12 @@ export async function makePodPaths(hosts: readonly ClusterHost[]): Promise<reado
   const [one, two, three, four] = hosts;
   await Cluster.form([one, two]);
   await one.must("network", "create", "pods", "--kubernetes");
-  const directories = [
-    "--config-directory",
-    DIRECTORY,
-    "--plugin-directory",
-    await standardPlugins(),
-  ];
-  for (const node of [one, two]) await node.must("kubernetes", "enable", "pods", ...directories);
+  const request = {
+    network: "pods",
+    configDirectory: DIRECTORY,
+    pluginDirectory: await standardPlugins(),
+  };
+  for (const node of [one, two]) await node.socket.post("/v1/self/kubernetes", request);
   await addPod(one, POD, CONFIGURATION);
   const ours = await addPod(two, POD, CONFIGURATION);
 

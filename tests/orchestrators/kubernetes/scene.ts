@@ -1,4 +1,5 @@
 /** Kubernetes on two hosts, set up as docs/kubernetes.md says, with the pods and Services that the tests ask. */
+import { loadBridgeNetfilter } from "../../containers/pods.ts";
 import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import type { TestLab } from "../../lab/hosts.ts";
 import type { PathEnd } from "../../lab/traffic/udp_pair.ts";
@@ -31,7 +32,7 @@ export async function startKubernetes(
   const plane = await ControlPlane.start(one, [one, two]);
   for (const node of [one, two]) {
     await installPlugins(node);
-    await node.sh("test -d /proc/sys/net/bridge || modprobe br_netfilter");
+    await loadBridgeNetfilter(node);
     await startKubelet(node);
   }
   // The runtime is up already, so it has to notice the configuration.
