@@ -53,7 +53,7 @@ async function receive(id: Id, reader: ReadableStreamDefaultReader<Uint8Array>):
 
 const readers = new Map<Id, ReadableStreamDefaultReader<Uint8Array>>();
 for (const id of crowd.state.nodes.keys()) {
-  const reader = streams.open(id, new AbortController().signal).getReader();
+  const reader = streams.open(id, new AbortController().signal, "").getReader();
   await receive(id, reader);
   readers.set(id, reader);
 }
@@ -65,7 +65,7 @@ for (let run = 1; run <= RUNS; run++) {
   const ms = performance.now() - beganMs;
   let mb = 0;
   for (const [id, reader] of readers) mb += await receive(id, reader) / 1e6;
-  console.log(`endpoint ${run}: ${ms.toFixed(0)} ms, ${mb.toFixed(1)} MB`);
+  console.log(`endpoint ${run}: ${ms.toFixed(0)} ms, ${mb.toFixed(2)} MB`);
   runs.push({ ms, mb });
 }
 streams.closeAll();
@@ -73,5 +73,5 @@ console.log(JSON.stringify({
   bench: "fan_out",
   members: readers.size,
   one_endpoint_ms: Math.round(median(runs.map(({ ms }) => ms))),
-  one_endpoint_mb: Math.round(median(runs.map(({ mb }) => mb))),
+  one_endpoint_mb: Number(median(runs.map(({ mb }) => mb)).toFixed(2)),
 }));
