@@ -45,7 +45,8 @@ function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): It
     yield* packetNotices(node);
   } else {
     const silentMs = lastSeenAt === null ? null : nowMs - Date.parse(lastSeenAt);
-    if (silentMs !== null && silentMs < RECONNECT_MS) yield say.justSilent(hostname);
+    const reconnectMs = RECONNECT_MS + (node.reportIntervalMs ?? 0);
+    if (silentMs !== null && silentMs < reconnectMs) yield say.justSilent(hostname);
     else yield say.silentHost(hostname, silentMs === null ? null : plainDuration(silentMs));
   }
   if (certificate === undefined || cluster === undefined) return;

@@ -241,6 +241,10 @@ export const nodeView = named(
       z.number().exactOptional(),
       "How far its clock is ahead of the leader's. Absent: they agree to within 30 s, or have no contact.",
     ],
+    reportIntervalMs: [
+      z.number().exactOptional(),
+      "Maximum time between two of its reports, in a large cluster or on a metered link. Absent: 3 s.",
+    ],
     lastSeenAt: [
       timestamp.nullable(),
       "Time of its last report; null when it was not seen since the leader was elected.",

@@ -6,7 +6,7 @@ import {
   checkBody,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { isRelay, lastErrorOf, siteOf } from "../../../protocol/mod.ts";
+import { isRelay, lastErrorOf, QUICK_PACE, siteOf } from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
 import type { ManagerView, NodePatch, NodeView } from "../../../protocol/schema/mod.ts";
@@ -231,6 +231,7 @@ function answerOf(node: Node, view: View): Answer<NodeView> {
 function viewOf(node: Node, view: View): NodeView {
   const { id, index, role, labels, facts, certificates, joinedAtMs, revision } = node;
   const { alive, lastSeenAtMs, hostFaults, ipsec, unguarded, clockAheadMs } = view.liveness(id);
+  const { reportMs } = view.pace(id);
   const unservedPorts = view.state.unservedPortsOf(node);
   const withheldNetworks = view.state.withheldNetworksOf(node).map(({ name }) => name).sort();
   return {
@@ -261,6 +262,7 @@ function viewOf(node: Node, view: View): NodeView {
     revision,
     alive,
     ...(clockAheadMs !== undefined && { clockAheadMs }),
+    ...(reportMs > QUICK_PACE.reportMs && { reportIntervalMs: reportMs }),
     lastSeenAt: lastSeenAtMs === null ? null : formatTime(lastSeenAtMs),
     lastError: lastErrorOf(hostFaults),
     hostFaults,

@@ -1,3 +1,4 @@
+import { plainDuration } from "../../../../base/mod.ts";
 import { lackingNotices, nodeFaultNotices, upgradeNotices } from "../../../../health/mod.ts";
 import { siteOf } from "../../../../protocol/mod.ts";
 import type { NodeView } from "../../../../protocol/schema/mod.ts";
@@ -213,6 +214,9 @@ function formatNode(node: NodeView): string {
     ["Id", node.id],
     ["Role", node.role],
     ["Alive", node.alive ? "yes" : `no, last seen ${node.lastSeenAt ?? "before the leader began"}`],
+    ...(node.reportIntervalMs === undefined
+      ? []
+      : [["Reports every", plainDuration(node.reportIntervalMs)] as const]),
     ["Last error", node.lastError ?? "-"],
     ["Control address", node.controlAddress],
     ["Overlay address", node.vtepAddress],
