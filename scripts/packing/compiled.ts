@@ -15,7 +15,7 @@ const FLAGS = [
   "--no-code-cache",
   // The same options as in scripts/packing/stub.sh.
   "--unstable-no-legacy-abort",
-  "--v8-flags=--max-semi-space-size=1,--optimize-for-size",
+  "--v8-flags=--max-semi-space-size=1,--optimize-for-size,--heap-growing-percent=50",
 ];
 
 /** How long `deno compile` may take, with the download of its runtime. */

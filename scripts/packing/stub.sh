@@ -169,12 +169,13 @@ agent_unpack() {
   DENO_DISABLE_NODE_SHIM=1
   export AGENT_EXECUTABLE DENO_DIR DENO_NO_UPDATE_CHECK DENO_DISABLE_NODE_SHIM
   # Without these options, half the resident memory of a busy agent is garbage that is not collected yet.
-  _agent_memory=--max-semi-space-size=1,--optimize-for-size
+  # The last one keeps the collector from going through a large heap after each 8 MB. It costs 2 MB.
+  _agent_memory=--max-semi-space-size=1,--optimize-for-size,--heap-growing-percent=50
   set -- "$_agent_runtime/program/main.js" "$@"
   if [ "$_agent_command" = run ]; then
     # The cache of V8 code would save the agent 0.1 s once, and cost it 3 MB for months.
     set -- --no-code-cache "$@"
-    # With those options, the leader of a large cluster would spend a third of its time on collecting garbage.
+    # With a young space of 1 MB, the leader of a large cluster would spend a third of its time on collecting garbage.
     [ ! -d "${_agent_runtime%/runtime/*}/store" ] || _agent_memory=--max-semi-space-size=16,--heap-growing-percent=50
   fi
   set -- "$_agent_runtime/agent" run --allow-all --v8-flags="$_agent_memory" --unstable-no-legacy-abort --quiet --no-prompt --no-config --no-lock --no-remote --no-npm \

@@ -100,8 +100,9 @@ await withHosts(3, async (_lab, hosts) => {
   for (const host of hosts) await host.addWorkload(`on-${host.name}`, ["shop"]);
   await sleep(settleS);
 
-  const writtenBefore = await written();
+  // In this order, because the first look at the agent's lock file writes its time of access.
   const before = hosts.map(read);
+  const writtenBefore = await written();
   await sleep(seconds);
   const [ofManager, worker, metered] = hosts.map((host, at) => costOf(before[at], read(host)));
   const idleBytes = await written() - writtenBefore;
