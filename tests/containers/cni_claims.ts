@@ -146,6 +146,13 @@ export const CNI_CLAIMS: Claims = {
       msg: /no interface eth0/,
     });
   },
+  async "CHECK waits for an agent that restarts"({ host }) {
+    const prevResult = await cni(host, "ADD");
+    await host.killAgent();
+    const patient = cni(host, "CHECK", { prevResult });
+    await assert.rejects(cni(host, "CHECK", { prevResult, waitSeconds: 1 }), { code: 11 });
+    await Promise.all([patient, host.restartAgent()]);
+  },
   async "GC removes the attachments of its configuration that are not listed, and no others"(
     { host },
   ) {

@@ -12,6 +12,7 @@ import {
   disconnect,
   findNetwork,
   parsePort,
+  retry,
   type WantedInterface,
 } from "./container.ts";
 import { ERROR_CODES, PluginError } from "./errors.ts";
@@ -91,6 +92,7 @@ const prefixOf = (config: Fields) => `cni/${config.text("name")}/`;
 const keyOf = ({ config, env }: CniCall) =>
   `${prefixOf(config)}${env.CNI_CONTAINERID}/${env.CNI_IFNAME}`;
 const networkOf = (config: Fields) => config.optionalText("network") ?? config.text("name");
+const waitSecondsOf = (config: Fields) => config.number("waitSeconds", DEFAULT_WAIT_SECONDS);
 
 async function add(call: CniCall): Promise<object> {
   const { cniVersion, config, env, host } = call;
@@ -175,7 +177,7 @@ function parseWanted(call: CniCall): WantedInterface {
     // The same name can be in several namespaces.
     isNameOptional: args.has("K8S_POD_NAMESPACE"),
     publish: runtime.objects("portMappings").map(parseMapping),
-    waitSeconds: config.number("waitSeconds", DEFAULT_WAIT_SECONDS),
+    waitSeconds: waitSecondsOf(config),
   };
 }
 
@@ -203,9 +205,9 @@ async function check(call: CniCall): Promise<void> {
   if (!config.has("prevResult")) {
     throw new PluginError("invalid-configuration", "CHECK needs prevResult");
   }
-  const attachment = (await host.agent.attachments()).find(({ container }) =>
-    container === keyOf(call)
-  );
+  // Nomad checks when it starts, which may be before the agent does. It ends an allocation whose check fails.
+  const all = await retry(host, waitSecondsOf(config), () => host.agent.attachments());
+  const attachment = all.find(({ container }) => container === keyOf(call));
   const [found] = attachment?.interfaces ?? [];
   if (found === undefined || found.interface === null) {
     throw new PluginError(

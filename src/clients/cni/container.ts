@@ -174,7 +174,7 @@ export async function findNetwork(agent: PluginAgent, network: string): Promise<
 }
 
 /** Repeats an attempt after transient errors. No attempt begins after `waitSeconds`. */
-async function retry<T>(
+export async function retry<T>(
   host: PluginHost,
   waitSeconds: number,
   attempt: () => Promise<T>,
