@@ -72,6 +72,13 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
       new Writer(worker, "worker", { pauseMs: 250 }),
     ];
 
+    const ROUTE = "route add shop 172.20.0.0/16 --via app";
+    const assertRefused = async (host: ClusterHost, line: string, why: RegExp) => {
+      const { status, stderr } = await host.agent(...line.split(" "));
+      assert.match(stderr, why);
+      assert.equal(status, 1);
+    };
+
     let round = 0;
     const works = async () => {
       await cluster.must(two, "network", "create", `round${++round}`, "--label", "a=b");
@@ -113,6 +120,19 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
       await spare.must("leave");
     });
 
+    await step("routes and pod networks are refused while a manager is old", async () => {
+      const lines = [ROUTE, "network create pods --kubernetes", "host attach shop"];
+      for (const line of lines) await assertRefused(two, line, /upgrade (the|all) managers/i);
+      await cluster.lead(two);
+      for (const line of lines) {
+        await assertRefused(
+          two,
+          line,
+          /needs format level 6, .* Upgrade (host1, host3|all managers)/,
+        );
+      }
+    });
+
     await step("an old manager has all that a new leader has written", async () => {
       await cluster.lead(two);
       await works();
@@ -151,6 +171,14 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
       assert.match(joined.stderr, /Upgrade host5/);
     });
 
+    await step("an old worker is on no network that has routes", async () => {
+      await assertRefused(one, ROUTE, /A route of shop needs format level 6 .* Upgrade host4/);
+      await cluster.must(one, "network", "create", "blue");
+      await cluster.must(one, "route", "add", "blue", "172.21.0.0/16", "--node", "host1");
+      const { stderr } = await worker.lab.output([old, "exec", "blue", "--", "true"]);
+      assert.match(stderr, /A route of blue needs format level 6 .* Upgrade host4/);
+    });
+
     await step("nothing is lost, and no kernel has to change", async () => {
       await cluster.install(worker, AGENT);
       await works();
@@ -160,7 +188,33 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
       for (const host of cluster.hosts) {
         await waitFor("an empty plan", async () => (await host.plan()).length === 0);
       }
-      await assertNothingLost(cluster.managers, writers);
     });
+
+    await step(
+      "a worker that goes back loses the network with routes, and doctor says so",
+      async () => {
+        const job = await worker.addWorkload("job", ["shop"], { name: "job" });
+        await cluster.must(one, ...ROUTE.split(" "));
+        await cluster.restart(worker, old);
+        await waitFor(
+          "the notice",
+          async () => /host4 does not get shop/.test((await one.agent("doctor")).stdout),
+        );
+        await waitFor(
+          "the workload to have no route",
+          async () => (await job.sh("ip route")).trim() === "",
+        );
+        await cluster.install(worker, AGENT);
+        await waitFor(
+          "the route",
+          async () => /172\.20\.0\.0\/16 via/.test(await job.sh("ip route")),
+        );
+      },
+    );
+
+    await step(
+      "every manager has all writes on its disk",
+      () => assertNothingLost(cluster.managers, writers),
+    );
   });
 });

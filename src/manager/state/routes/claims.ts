@@ -85,7 +85,9 @@ export function requireNoHostsIn(
   const { node, own } = first;
   const rule = router === null || own.isPublic
     ? "choose a prefix without it"
-    : `in a LAN that ${router.facts.hostname} routes, further hosts may stand only if they are of its site, and the cluster has several`;
+    : tables.sites.areSeveral
+    ? `only hosts of its own site may stand in a LAN that ${router.facts.hostname} routes`
+    : "with one site, a LAN with further hosts is the underlay, which workloads reach by their way out";
   reject(
     "subnet-in-use-on-host",
     `${prefix} contains the ${

@@ -106,7 +106,7 @@ Deno.test("a host routes the LAN on which it stands, unless its address there is
   assertRefused(
     talk,
     "route shop 192.0.2.0/24 @host1",
-    /of the host host.: in a LAN that host1 routes/,
+    /of the host host.: with one site/,
   );
   assertDone(talk, "describe host3 level=6 vtep=100.1.1.3");
   assertRefused(talk, "route shop 100.1.1.0/24 @host3", /the public address 100\.1\.1\.3/);
