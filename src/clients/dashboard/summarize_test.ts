@@ -161,3 +161,23 @@ Deno.test("summary: a host's row has its worst fault, without its name", () => {
   const { hosts } = summarize({ ...crowd(2, 1), nodes: [node(2, { hostFaults })] }, "");
   assert.deepEqual(hosts?.items[0]?.state, { tone: "bad", text: "The network shop is incomplete" });
 });
+
+Deno.test("summary: a route is shown at its endpoint, and a search for its prefix finds that", () => {
+  const route = {
+    networkId: "net2",
+    nodeId: "id3",
+    kind: "workload",
+    via: "api2",
+    keepsSource: false,
+  } as const;
+  const routes = [
+    { ...route, prefix: "172.20.0.0/16", endpointId: "api2", state: "open" },
+    { ...route, prefix: "172.21.0.0/16", via: "gone", endpointId: null, state: "closed" },
+  ] as const;
+  const [card, ...others] = summarize({ ...crowd(5, 5), routes }, "172.20.").networks?.items ?? [];
+  assert.deepEqual(others, []);
+  assert.deepEqual(card?.endpoints.items.map(({ name, notes }) => [name, notes]), [["api2", [
+    "routes 172.20.0.0/16",
+  ]]]);
+  assert.deepEqual(card?.remarks[0], { tone: "bad", text: "No endpoint routes 172.21.0.0/16" });
+});
