@@ -7,7 +7,7 @@ import {
   callerOf,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { publishedAt } from "../../../protocol/mod.ts";
+import { Level, publishedAt } from "../../../protocol/mod.ts";
 import {
   endpointPatch,
   endpointRequest,
@@ -80,7 +80,7 @@ const createEndpoint = clusterRoute({
         ...silent,
       },
     }, { found, fieldOf: fieldOfOne }).catch((error) =>
-      rethrowWithRemedy(found.view, silent, error)
+      rethrowWithRemedy(found.view, silent, knownToCaller(call, found.view, error))
     );
     const [created] = valueOf("endpoints.create", value).endpoints.map(newViewOf);
     if (created === undefined) throw new TypeError("The state made no endpoint");
@@ -116,7 +116,7 @@ const createEndpoints = clusterRoute({
       kind: "endpoints.create",
       body: { endpoints, byWorker: callerOf(call.context.principal) === "worker", ...silent },
     }, { found, fieldOf: fieldOfSeveral }).catch((error) =>
-      rethrowWithRemedy(found.view, silent, error)
+      rethrowWithRemedy(found.view, silent, knownToCaller(call, found.view, error))
     );
     return { body: { endpoints: valueOf("endpoints.create", value).endpoints.map(newViewOf) } };
   },
@@ -303,6 +303,18 @@ function withCaller(
   const { context: { principal }, mark } = call;
   if (principal.kind !== "node" || asked.every(({ node }) => node !== undefined)) return call;
   return { ...call, mark: { ...mark, bodyHash: jsonDigest([mark.bodyHash, principal.id]) } };
+}
+
+/** The agent of a1c3dc2 does not know the code `upgrade-needed`. It would report a defect in place of the message. */
+function knownToCaller(
+  { context: { principal } }: Pick<ClusterCall<unknown, unknown>, "context">,
+  { state }: View,
+  error: unknown,
+): unknown {
+  if (!(error instanceof ApiProblem && error.code === "upgrade-needed")) return error;
+  const caller = principal.kind === "node" ? state.nodes.get(principal.id) : undefined;
+  const isOld = caller !== undefined && caller.facts.featureLevel < Level.faults;
+  return isOld ? new ApiProblem("node-not-allowed", error.message, error) : error;
 }
 
 function portOf({ mode, protocol, hostAddress, hostPort, port }: PublishRequest): PublishedPort {
