@@ -202,12 +202,6 @@ if (unknown !== undefined) {
 
 await withHosts(countOf("managers", values.managers), async (lab, managers) => {
   await Cluster.form(managers, { managers: managers.length });
-  // Only an agent that starts with a store gets a manager's settings of the garbage collector.
-  for (const host of managers) {
-    await voters(managers, managers.length);
-    await host.killAgent("TERM");
-    await host.restartAgent();
-  }
   await voters(managers, managers.length);
   const scene = new Scene(managers, await Members.open(lab, managers, count));
   const result: Record<string, number> = { members: count, managers: managers.length };
