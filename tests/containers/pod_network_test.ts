@@ -35,7 +35,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
     const [one, two] = [cluster.host(1), cluster.host(2)];
     await one.must("network", "create", "pods", "--kubernetes");
     await one.createNetwork("shop");
-    await loadBridgeNetfilter(one);
+    loadBridgeNetfilter();
     // The machine may be a node itself. Debian's containerd looks for plugins in /usr/lib/cni.
     for (const host of [one, two]) await host.sh("rm -f /var/lib/kubelet; mkdir -p /etc/cni/net.d");
 

@@ -1,4 +1,5 @@
 /** Pods without Kubernetes: namespaces that the standard plugin `bridge` has set up, as a runtime has it do. */
+import { execFileSync } from "node:child_process";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { unpackedTree } from "../lab/cluster/programs.ts";
 import type { PathEnd } from "../lab/traffic/udp_pair.ts";
@@ -9,8 +10,8 @@ export async function standardPlugins(): Promise<string> {
 }
 
 /** The guest has the module, and does not load it. The machine's kernel is left as it is: see `bridge-nf` in `// needs:`. */
-export async function loadBridgeNetfilter(host: ClusterHost): Promise<void> {
-  if (Deno.env.get("AGENT_LAB") === "guest") await host.sh("modprobe br_netfilter");
+export function loadBridgeNetfilter(): void {
+  if (Deno.env.get("AGENT_LAB") === "guest") execFileSync("modprobe", ["br_netfilter"]);
 }
 
 /** Makes the namespace `name`, and gives it to the first plugin of the configuration at `path`. */

@@ -29,10 +29,10 @@ export async function startKubernetes(
 ): Promise<Scene> {
   const [one, two] = [cluster.host(1), cluster.host(2)];
   await one.must("network", "create", "pods", "--kubernetes", ...networkFlags);
+  loadBridgeNetfilter();
   const plane = await ControlPlane.start(one, [one, two]);
   for (const node of [one, two]) {
     await installPlugins(node);
-    await loadBridgeNetfilter(node);
     await startKubelet(node);
   }
   // The runtime is up already, so it has to notice the configuration.
