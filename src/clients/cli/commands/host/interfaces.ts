@@ -114,7 +114,7 @@ export function formatInterfaces(interfaces: readonly HostInterface[]): string {
       `${one.ip}/${one.prefixLength}`,
       one.interface,
       one.isUp ? "up" : "missing",
-      one.hasPods ? "all (Kubernetes)" : one.openPorts.map(formatOpenPorts).join(" ") || "none",
+      one.openPorts.map(formatOpenPorts).join(" ") || "none",
     ]),
   );
 }
