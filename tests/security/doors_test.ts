@@ -74,10 +74,12 @@ function mayEnter({ rights }: Caller, allowed: string, session: typeof SESSIONS[
 
 function verdictOf({ text }: Answer): "admitted" | "refused" | "unclear" {
   // A handler has seen the request: see `requestText`. The requests for certificates have no good token or CSR.
+  // An unchanged report names one that the leader does not have.
   if (
-    /^HTTP\/1\.1 (101|20.) |ahead of the cluster|"(token-unknown|csr-rejected)"|"\/secret"/.test(
-      text,
-    )
+    /^HTTP\/1\.1 (101|20.) |ahead of the cluster|"(token-unknown|csr-rejected)"|"\/secret"|send a whole one/
+      .test(
+        text,
+      )
   ) return "admitted";
   return text === "" || /^HTTP\/1\.1 40[13] /.test(text) ? "refused" : "unclear";
 }
