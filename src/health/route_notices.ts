@@ -33,7 +33,7 @@ function withheldNotices({ hostname, withheldNetworks }: NodeView): Notice[] {
     tone: "bad",
     title: `${hostname} does not get ${listed(withheldNetworks)}`,
     text:
-      `Its agent knows no routes, and would send their packets in the clear. So its workloads are cut off there. Upgrade ${hostname}.`,
+      `Its agent knows no routes, and would send their packets in the clear. So its workloads are cut off there. Upgrade ${hostname}, and start them again.`,
   }];
 }
 

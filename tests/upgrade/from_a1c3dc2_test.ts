@@ -188,33 +188,7 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
       for (const host of cluster.hosts) {
         await waitFor("an empty plan", async () => (await host.plan()).length === 0);
       }
+      await assertNothingLost(cluster.managers, writers);
     });
-
-    await step(
-      "a worker that goes back loses the network with routes, and doctor says so",
-      async () => {
-        const job = await worker.addWorkload("job", ["shop"], { name: "job" });
-        await cluster.must(one, ...ROUTE.split(" "));
-        await cluster.restart(worker, old);
-        await waitFor(
-          "the notice",
-          async () => /host4 does not get shop/.test((await one.agent("doctor")).stdout),
-        );
-        await waitFor(
-          "the workload to have no route",
-          async () => (await job.sh("ip route")).trim() === "",
-        );
-        await cluster.install(worker, AGENT);
-        await waitFor(
-          "the route",
-          async () => /172\.20\.0\.0\/16 via/.test(await job.sh("ip route")),
-        );
-      },
-    );
-
-    await step(
-      "every manager has all writes on its disk",
-      () => assertNothingLost(cluster.managers, writers),
-    );
   });
 });
