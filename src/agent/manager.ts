@@ -31,13 +31,12 @@ import { ClusterMachine, ControlPlane, openMigrated } from "../manager/cluster/m
 import type { Applied, ClusterState } from "../manager/state/mod.ts";
 import {
   DataLostError,
-  LOCAL_TIMING,
   NotUnderstoodError,
   openStore,
   type Store,
   type StoreFailedError,
   type StoreOptions,
-  WIDE_AREA_TIMING,
+  timingFor,
 } from "../manager/store/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import type { AppCounters, AppOptions } from "../protocol/http/mod.ts";
@@ -340,5 +339,5 @@ function portOf({ controlAddress }: NodeRecord): number {
 /** Raft's tick. A manager without a state uses the local timing. */
 function tickMsOf(state: ClusterState): number {
   const isFar = state.exists && state.settings.managerTiming === "wide-area";
-  return (isFar ? WIDE_AREA_TIMING : LOCAL_TIMING).tickMs;
+  return timingFor({ isFar, members: state.nodes.size }).tickMs;
 }

@@ -58,4 +58,4 @@ export type { LogDatabase } from "./disk/database.ts";
 export * from "./port.ts";
 export { type Salvaged, type SalvageOptions, salvageStore } from "./disk/salvage.ts";
 export { Sealer, UnsealError } from "./disk/seal.ts";
-export { LOCAL_TIMING, type Timing, WIDE_AREA_TIMING } from "./timing.ts";
+export { LOCAL_TIMING, type Timing, timingFor, WIDE_AREA_TIMING } from "./timing.ts";

@@ -17,3 +17,15 @@ export const LOCAL_TIMING: Timing = { tickMs: 20, heartbeatTicks: 5, electionTic
  * tick differs from {@linkcode LOCAL_TIMING}, so that a running cluster can switch.
  */
 export const WIDE_AREA_TIMING: Timing = { ...LOCAL_TIMING, tickMs: 160 };
+
+/** Maximum number of members with which managers on one network use {@linkcode LOCAL_TIMING}. */
+const LOCAL_MEMBERS = 400;
+
+/**
+ * The timing of a cluster. A large one elects after 1.2 to 1.8 s: its leader has longer pauses, and a needless election costs
+ * every host a new stream.
+ */
+export function timingFor(cluster: { readonly isFar: boolean; readonly members: number }): Timing {
+  if (cluster.isFar) return WIDE_AREA_TIMING;
+  return cluster.members > LOCAL_MEMBERS ? { ...LOCAL_TIMING, tickMs: 40 } : LOCAL_TIMING;
+}
