@@ -4,7 +4,7 @@
  * @module
  */
 import type { Measurement, Path } from "./load/traffic.ts";
-import { type Pair, ratioSpread, type Spread, spread } from "./statistics.ts";
+import { medianInterval, type Pair, ratioSpread, type Spread, spread } from "./statistics.ts";
 
 /** What is printed of each figure, and how many decimals of it. */
 export type Titles = Readonly<Record<string, readonly [title: string, digits: number]>>;
@@ -72,7 +72,8 @@ export function report(
   const result: Record<string, number> = {};
   console.log(`\nmedian (min–max) of ${pairs.length} pairs`);
   console.log(
-    "".padEnd(30) + "ours".padEnd(26) + "by hand".padEnd(26) + "ours ÷ by hand, pairwise",
+    "".padEnd(30) + "ours".padEnd(26) + "by hand".padEnd(26) +
+      "ours ÷ by hand, pairwise".padEnd(26) + "its median, 95 %",
   );
   for (const [name, [title, digits]] of Object.entries(titles)) {
     const all = pairs.flatMap((pair) => pair[name] ?? []);
@@ -81,7 +82,9 @@ export function report(
     const [ours, byHand] = [all.map((pair) => pair.ours), all.map((pair) => pair.byHand)].map(
       (values) => show(spread(values), digits).padEnd(26),
     );
-    console.log(`${title.padEnd(30)}${ours}${byHand}${show(ratio, 3)}`);
+    const sure = medianInterval(all.map((pair) => pair.ours / pair.byHand))
+      ?.map((end) => end.toFixed(3)).join("–");
+    console.log(`${title.padEnd(30)}${ours}${byHand}${show(ratio, 3).padEnd(26)}${sure ?? ""}`);
   }
   return result;
 }

@@ -75,3 +75,20 @@ export function spread(values: readonly number[]): Spread {
 export function ratioSpread(pairs: readonly Pair[]): Spread {
   return spread(pairs.map(({ ours, byHand }) => ours / byHand));
 }
+
+/**
+ * Where the true median lies with a confidence of 95 % or more, whatever the distribution: the interval of the sign test.
+ * Fewer than six values have none.
+ */
+export function medianInterval(values: readonly number[]): readonly [number, number] | null {
+  const sorted = values.toSorted((left, right) => left - right);
+  let outside = 0;
+  // The chance that exactly `outside` values, and that at most so many, lie below the true median.
+  let exactly = 0.5 ** sorted.length;
+  for (let atMost = exactly; atMost <= 0.025; atMost += exactly) {
+    outside++;
+    exactly *= (sorted.length - outside + 1) / outside;
+  }
+  const [low, high] = [sorted[outside - 1], sorted[sorted.length - outside]];
+  return low === undefined || high === undefined ? null : [low, high];
+}

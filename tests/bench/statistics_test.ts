@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { groupedPercentile, median, percentile, ratioSpread, spread } from "./statistics.ts";
+import {
+  groupedPercentile,
+  median,
+  medianInterval,
+  percentile,
+  ratioSpread,
+  spread,
+} from "./statistics.ts";
 
 Deno.test("a median is the middle value, or lies between the two middle ones", () => {
   assert.equal(median([3]), 3);
@@ -48,4 +55,10 @@ Deno.test("a ratio is taken within each pair", () => {
   ];
   assert.deepEqual(ratioSpread(pairs), { median: 0.9, min: 0.8, max: 1.2 });
   assert.deepEqual(spread([5, 1, 2]), { median: 2, min: 1, max: 5 });
+});
+
+Deno.test("the interval of a median has the ranks of the sign test's tables", () => {
+  const ranks = (count: number) =>
+    medianInterval(Array.from({ length: count }, (_, at) => count - at));
+  assert.deepEqual([5, 6, 15, 30, 100].map(ranks), [null, [1, 6], [4, 12], [10, 21], [40, 61]]);
 });
