@@ -20,19 +20,19 @@ export interface HostPace {
 /** The label of a worker on a metered link. */
 export const METERED_LABEL = { key: "agent.link", value: "metered" } as const;
 
-/** What each member adds to the time between two reports: the leader gets 50 a second. */
-const MEMBER_MS = 20;
+/** Maximum number of members at the quick pace. The leader then gets 50 reports a second. */
+const QUICK_MEMBERS = 150;
+/** What each further member adds to the time between two reports. */
+const MEMBER_MS = 30;
 /** What each further member adds to the time in which all come back to a new leader. */
 const RETURN_MS = 8;
-/** Maximum time between two reports in a large cluster. */
-const LARGE_MS = 30_000;
-/** Time between two reports on a metered link. The dialer keeps an idle connection for longer, so no report costs a handshake. */
-const METERED_MS = 40_000;
+/** Maximum time between two reports. The dialer keeps an idle connection for longer, so no report costs a handshake. */
+const SLOWEST_MS = 40_000;
 
 /** The pace of small clusters, of managers, and of programs that know no other. */
 export const QUICK_PACE: HostPace = { ...paceEvery(3_000), heartbeatMs: 2_000 };
 
-const METERED_PACE = paceEvery(METERED_MS);
+const METERED_PACE = paceEvery(SLOWEST_MS);
 
 /** Managers are always quick: the format level and the leader's clock depend on their reports. */
 export function paceOf(
@@ -42,8 +42,9 @@ export function paceOf(
   const knowsPace = Math.min(cluster.level, node.facts.featureLevel) >= Level.scale;
   if (node.role === "manager" || !knowsPace) return QUICK_PACE;
   if (isMetered(node)) return METERED_PACE;
-  const reportMs = Math.min(cluster.members * MEMBER_MS, LARGE_MS);
-  return reportMs <= QUICK_PACE.reportMs ? QUICK_PACE : paceEvery(reportMs);
+  const further = cluster.members - QUICK_MEMBERS;
+  if (further <= 0) return QUICK_PACE;
+  return paceEvery(Math.min(QUICK_PACE.reportMs + further * MEMBER_MS, SLOWEST_MS));
 }
 
 /** Whether a node is a worker on a metered link. */
@@ -57,7 +58,7 @@ export function isMetered({ role, labels }: Pick<Node, "role" | "labels">): bool
  */
 export function spreadMsOf(pace: HostPace, members: number): number {
   if (pace === QUICK_PACE) return 0;
-  const neededMs = (members - QUICK_PACE.reportMs / MEMBER_MS) * RETURN_MS;
+  const neededMs = (members - QUICK_MEMBERS) * RETURN_MS;
   return Math.max(0, Math.min(neededMs, 1.5 * pace.reportMs));
 }
 
@@ -73,7 +74,7 @@ export function streamTimes(heartbeatMs: number): {
 
 /** A time that a leader has named, within the limits of this program; `quickMs` if it has named none. */
 export function namedTimeMs(named: unknown, quickMs: number): number {
-  return typeof named === "number" ? Math.max(quickMs, Math.min(named, METERED_MS)) : quickMs;
+  return typeof named === "number" ? Math.max(quickMs, Math.min(named, SLOWEST_MS)) : quickMs;
 }
 
 function paceEvery(reportMs: number): HostPace {

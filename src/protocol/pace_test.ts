@@ -18,7 +18,7 @@ Deno.test("a small cluster has the times of the releases before", () => {
 
 Deno.test("the time between reports grows with the cluster, up to a limit", () => {
   const times = [200, 1_000, 5_000, 50_000].map((n) => paceOf(worker, clusterOf(n)).reportMs);
-  assert.deepEqual(times, [4_000, 20_000, 30_000, 30_000]);
+  assert.deepEqual(times, [4_500, 28_500, 40_000, 40_000]);
   assert.equal(paceOf(metered, clusterOf(2)).reportMs, 40_000);
 });
 

@@ -49,7 +49,7 @@ Deno.test("the larger a cluster, the longer its hosts take to come back, but nev
     assert(spreadMsOf(pace, members) + pace.reportMs < pace.silenceMs);
     return spreadMsOf(pace, members);
   });
-  assert.deepEqual(spreads, [0, 0, 6_800, 38_800, 45_000]);
+  assert.deepEqual(spreads, [0, 0, 6_800, 38_800, 60_000]);
   assert.equal(spreadMsOf(QUICK_PACE, 5_000), 0, "a manager, or an older agent");
 });
 

@@ -98,8 +98,8 @@ Deno.test("hosts that report together are spread over the period", () => {
   const nodes = new Map(all.map((node) => [node.id, node]));
   const paces = new Paces(new HandClock(), () => ({ nodes, level: Level.scale }));
   const bySecond = Map.groupBy(all, (node) => Math.ceil(paces.name(node, facts) / 1000));
-  assert.equal(bySecond.size, 20);
-  for (const { length } of bySecond.values()) assert(length < 55, `${length} in one second`);
+  assert.equal(bySecond.size, 29);
+  for (const { length } of bySecond.values()) assert(length < 40, `${length} in one second`);
 });
 
 Deno.test("an unchanged report stands for the whole one that it names, and for no other", async () => {
