@@ -70,7 +70,7 @@ export interface RouteFilter {
   /** Only routes by this link. */
   readonly index?: number;
   /** Only routes of this type. */
-  readonly type?: keyof typeof ROUTE_TYPES;
+  readonly type?: "unicast" | "unreachable";
 }
 
 /**
