@@ -49,7 +49,6 @@ Deno.test(
         const drops = hostFaults.find(({ code }: { code: string }) => code === "firewall-drops");
         return drops?.arguments.reason.match(/run: (.*)/)?.[1];
       });
-      console.log((await two.agent("doctor")).stdout);
       await two.sh(command);
       await answers(scales, near.ip, 80, "near sees 192.168.8.50");
     }),

@@ -53,14 +53,12 @@ sceneTest(
       Array(6).fill(CLOSED),
     );
     // A datagram needs no way back.
-    const ignored = () => scene.sh(1, 'nstat -asz UdpNoPorts | grep -o " [0-9]* " | head -1');
-    const before = await ignored();
     await scene.send(3, `${IN_SHOP}/9`);
     assert.deepEqual(
       await scene.leaving(() => scene.send("far", "192.0.2.3/9", `${IN_SHOP}/9`)),
       [],
     );
-    assert.equal(await ignored(), before);
+    assert.equal(await scene.strays(1), 0);
 
     await scene.sh(3, `ip route add ${IN_SHOP} dev under0; ping -c 1 -W 0.3 ${IN_SHOP} || true`);
     assert.doesNotMatch(await scene.sh(3, `ip neighbour show ${IN_SHOP}`), /lladdr/);

@@ -192,6 +192,10 @@ sceneTest(
       ]),
       Array(8).fill(CLOSED),
     );
+    // A datagram needs no way back. Only the last one may arrive.
+    for (const place of ["docker", "teller", 3, "pod1"]) await scene.send(place, `${SERVICE}/9`);
+    assert.equal(await scene.ask("pod1", SERVICE), POD1);
+    assert.equal(await scene.strays("pod2"), 1);
     const unknown = ["10.96.7.7/9", "10.244.9.9/9"];
     const leaving = await scene.leaving(async () => {
       await scene.send("pod1", "169.254.7.7/9", `${OUTSIDE}/19999`, ...unknown, `${OUTSIDE}/9`);

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { encodeUtf8 } from "../../../src/base/mod.ts";
 import { inNamespace, openNamespace } from "../../../src/lib/sys/mod.ts";
 import type { OpenPorts } from "../../../src/model/mod.ts";
@@ -100,6 +101,14 @@ export class Scene {
     });
     return [...text.matchAll(/IP (\S+)\.\d+ > (\S+)\.(9|19999): /g)]
       .map(([, from, to, port]) => `${from} > ${to}:${port}`);
+  }
+
+  /** How many datagrams have arrived at ports where nothing listens. */
+  async strays(place: number | string): Promise<number> {
+    return Number(
+      (await this.sh(place, "nstat -asz UdpNoPorts")).match(/UdpNoPorts +(\d+)/)?.[1] ??
+        assert.fail("no counter"),
+    );
   }
 
   /** All that the agent may change in a host. */
