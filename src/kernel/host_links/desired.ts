@@ -49,7 +49,7 @@ function buildPods(
 ): HostPods | null {
   const prefix = behind.find(({ isPods }) => isPods)?.prefix;
   if (prefix === undefined || kubernetes === undefined) return null;
-  return { prefix, serviceRange: kubernetes.serviceRange, hasWayOut: !internal };
+  return { prefix, ...kubernetes, hasWayOut: !internal };
 }
 
 function prefixesOf({ subnet, routes = [], kubernetes }: ProjectedNetwork): readonly string[] {

@@ -44,7 +44,7 @@ import type { OpenPorts } from "../../model/mod.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
 import { countingChains, HOST_LINK_TABLE, LINK_LOCAL, OPENED, PROTOCOLS } from "../gateway/mod.ts";
 import { POD_BRIDGE } from "../names.ts";
-import type { HostLink } from "../round/desired.ts";
+import type { HostLink, HostPods } from "../round/desired.ts";
 import { guardedNames } from "./desired.ts";
 import { planForwarding } from "./plan_forwarding.ts";
 import { planFence, planLanWays } from "./plan_ways.ts";
@@ -72,8 +72,14 @@ export const COUNTERS = {
   pods: { before: "pods_before_others", after: "pods_after_others", isAllOrNothing: true },
 } as const;
 
-/** `raw` is before conntrack, so a forged packet touches no connection. The others are before all that count. */
-const PRIORITY = { raw: -300, input: -210, forward: -230, afterSrcnat: 101 } as const;
+/** `raw` is before conntrack, so a forged packet touches no connection. `input` and `forward` are before all that count. */
+const PRIORITY = {
+  raw: -300,
+  input: -210,
+  forward: -230,
+  beforeNat: -150,
+  afterSrcnat: 101,
+} as const;
 
 const FENCED = "fenced";
 const IPPROTO_ICMP = 1;
@@ -203,12 +209,41 @@ function counters(links: readonly HostLink[]): readonly NftChain[] {
       [to(name), { field: ipSaddr, is: lan }],
     ])
   );
-  const pods = links.flatMap((link): NftRule[] =>
-    link.pods === null ? [] : [[to(link.name), from(POD_BRIDGE)], [to(POD_BRIDGE), from(link.name)]]
-  );
   return [
-    ...(pods.length === 0 ? [] : countingChains("forward", COUNTERS.pods, pods)),
+    ...links.flatMap(({ name, pods }) => pods === null ? [] : podCounters(name, pods)),
     ...(input.length === 0 ? [] : countingChains("input", COUNTERS.input, input)),
     ...(forward.length === 0 ? [] : countingChains("forward", COUNTERS.forward, forward)),
+  ];
+}
+
+/** Counts connections between pods of different nodes. Chains of type `nat` cost later packets nothing. */
+function podCounters(name: string, { prefix, podRange }: HostPods): readonly NftChain[] {
+  const own = Cidr.parse(prefix);
+  const chain = (
+    hook: "prerouting" | "postrouting",
+    name: string,
+    matches: readonly NftRule[],
+  ): NftChain => (
+    {
+      name,
+      type: "nat",
+      hook,
+      priority: PRIORITY.beforeNat,
+      rules: matches.map((match) => [...match, "counter"]),
+    }
+  );
+  return [
+    chain("prerouting", COUNTERS.pods.before, [
+      // The first address is the bridge's.
+      [from(name), { field: ipDaddr, is: own }, { field: ipDaddr, isNot: own.at(1n) }],
+      [from(POD_BRIDGE), { field: ipDaddr, is: Cidr.parse(podRange) }, {
+        field: ipDaddr,
+        isNot: own,
+      }],
+    ]),
+    chain("postrouting", COUNTERS.pods.after, [[from(name), to(POD_BRIDGE)], [
+      from(POD_BRIDGE),
+      to(name),
+    ]]),
   ];
 }

@@ -64,7 +64,12 @@ Deno.test("a link without LANs and pods does not forward, and needs no NAT", () 
 });
 
 Deno.test("other firewalls are opened from pods only to other hosts, and forget former links", () => {
-  const pods = { prefix: "10.244.0.0/24", serviceRange: "10.96.0.0/12", hasWayOut: true };
+  const pods = {
+    prefix: "10.244.0.0/24",
+    podRange: "10.244.0.0/16",
+    serviceRange: "10.96.0.0/12",
+    hasWayOut: true,
+  };
   const [, forward] = planWishes([{ ...PLAIN, pods }], ["ag-old"], ["eth0"]);
   assert.deepEqual(forward?.wanted.filter(({ from }) => from === "cni0"), [{
     from: "cni0",

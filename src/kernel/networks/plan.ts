@@ -45,12 +45,14 @@ export interface SandboxPlan {
 /**
  * Settings of a sandbox. A new namespace inherits IPv4 forwarding from the host's, which would connect
  * networks with each other. IPv6 would give the bridge an address. At the address that it has, workloads get
- * answers of the name server and nothing else, not even to pings.
+ * answers of the name server and nothing else, not even to pings. With `br_netfilter`, each frame would pass
+ * hooks that have no rules here, which takes a tenth of a small packet's time.
  */
 export const SETTINGS: readonly (readonly [string, string])[] = [
   ["net/ipv4/ip_forward", "0"],
   ["net/ipv4/icmp_echo_ignore_all", "1"],
   ["net/ipv6/conf/all/disable_ipv6", "1"],
+  ["net/bridge/bridge-nf-call-iptables", "0"],
 ];
 
 /** Names of the settings that a plan has to know. */

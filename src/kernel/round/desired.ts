@@ -165,6 +165,7 @@ export interface HostLan {
 export interface HostPods {
   /** This node's part of the pod range. */
   readonly prefix: string;
+  readonly podRange: string;
   readonly serviceRange: string;
   /** Whether they may begin connections to the outside. */
   readonly hasWayOut: boolean;

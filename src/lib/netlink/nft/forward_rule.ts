@@ -44,7 +44,7 @@ export interface InstalledForwardRule extends ForwardRule {
 }
 
 /** Asks for the chains of all tables that filter packets at a hook. */
-export function dumpForwardChains(at: keyof typeof HOOKS = "forward"): Dump<ForwardChain> {
+export function dumpForwardChains(at: "input" | "forward" = "forward"): Dump<ForwardChain> {
   return {
     answer: "many",
     describe: () => "dump chains",
