@@ -1,3 +1,4 @@
+import timers from "node:timers";
 import { TurnBudget } from "../../base/mod.ts";
 
 /** Maximum number of requests that begin in one turn of the event loop. Raft's heartbeats are sent between turns. */
@@ -21,7 +22,7 @@ export class RequestPlaces {
   readonly #callers = new Map<string, Caller>();
   /** Callers with requests that wait, in the order of their turns. */
   readonly #line = new Set<Caller>();
-  readonly #budget = new TurnBudget(PER_TURN, () => this.#admit());
+  readonly #budget = new TurnBudget(timers, PER_TURN, () => this.#admit());
   #working = 0;
   #waiting = 0;
   #refused = 0;

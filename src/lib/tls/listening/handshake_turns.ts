@@ -1,3 +1,4 @@
+import timers from "node:timers";
 import { TurnBudget } from "../../../base/mod.ts";
 
 /** Maximum number of handshakes that begin in one turn of the event loop. Each takes the thread about 2 ms in all. */
@@ -10,7 +11,7 @@ const PER_TURN = 8;
 export class HandshakeTurns {
   /** Oldest first. Each says whether it has begun a handshake: its connection may have ended meanwhile. */
   readonly #waiting: (() => boolean)[] = [];
-  readonly #budget = new TurnBudget(PER_TURN, () => this.#admit());
+  readonly #budget = new TurnBudget(timers, PER_TURN, () => this.#admit());
 
   /** Calls `begin` now, or in a later turn. */
   add(begin: () => boolean): void {

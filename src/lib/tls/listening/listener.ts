@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
+import timers from "node:timers";
 import { TLSSocket } from "node:tls";
 import {
   type Clock,
@@ -80,7 +81,7 @@ export class Listener {
   readonly #byId = new GuestsById();
   /** The connections that a recheck has yet to verify. */
   readonly #unchecked = new Set<Guest>();
-  readonly #rechecks = new TurnBudget(RECHECKS_PER_TURN, () => this.#recheckSome());
+  readonly #rechecks = new TurnBudget(timers, RECHECKS_PER_TURN, () => this.#recheckSome());
   readonly #refusals: RefusalLog;
   readonly #verifier: PeerVerifier;
   readonly #exchange: ReturnType<typeof createExchange>;
