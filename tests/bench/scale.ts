@@ -6,7 +6,7 @@
  *
  * Usage: scripts/bench scale [--members N] [--managers N] [--rows NAME,…] [--idle SECONDS]
  *
- * The rows: idle, docker, failover, endpoint, restart, burst, rotation, restart-encrypted. The environment variable
+ * The rows: failover, idle, docker, endpoint, restart, burst, rotation, restart-encrypted. The environment variable
  * `AGENT` can name the program of a release, which the managers then run.
  *
  * @module
@@ -29,14 +29,12 @@ const LARGE_HOSTS = 1_000;
 const ROTATION_HOSTS = 400;
 const BURST_WORKLOADS = 1_000;
 const SINGLE_ENDPOINTS = 3;
-/** How long the first checks of new pairs get, before an idle leader is measured. */
-const FIRST_CHECKS_MS = 10_000;
 
 const { values } = parseArgs({
   options: {
     members: { type: "string", default: "1000" },
     managers: { type: "string", default: "3" },
-    idle: { type: "string", default: "30" },
+    idle: { type: "string", default: "40" },
     rows: { type: "string" },
   },
 });
@@ -52,6 +50,18 @@ type Figures = Readonly<Record<string, number>>;
 
 /** In the order in which they run. */
 const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
+  // First, because a new leader does not go on with the checks of new hosts. For 5,000 they take five minutes.
+  async failover(scene) {
+    const loss = await scene.loseLeader();
+    return {
+      failover_write_s: loss.writeSeconds,
+      failover_back_s: loss.backSeconds,
+      failover_further_elections: loss.furtherElections,
+      failover_cpu_s: loss.cpuMs / 1000,
+      failover_mb: loss.mb,
+    };
+  },
+
   async idle(scene) {
     const { cpuMs, mb, seconds } = await idleCost(scene);
     return {
@@ -66,17 +76,6 @@ const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
     await scene.members.runDocker(3_000);
     const { cpuMs, mb, seconds } = await scene.measure(() => scene.members.runDocker(idleMs));
     return { docker_cpu_ms_per_s: cpuMs / seconds, docker_mb_per_s: mb / seconds };
-  },
-
-  async failover(scene) {
-    const loss = await scene.loseLeader();
-    return {
-      failover_write_s: loss.writeSeconds,
-      failover_back_s: loss.backSeconds,
-      failover_further_elections: loss.furtherElections,
-      failover_cpu_s: loss.cpuMs / 1000,
-      failover_mb: loss.mb,
-    };
   },
 
   async endpoint(scene) {
@@ -143,7 +142,7 @@ function countOf(name: string, text: string): number {
 }
 
 async function idleCost(scene: Scene): Promise<Cost> {
-  if (idle === null) await pause(FIRST_CHECKS_MS);
+  if (idle === null) await scene.members.checked();
   return idle ??= await scene.measure(() => pause(idleMs));
 }
 

@@ -105,6 +105,8 @@ export class LightMember {
   /** When the leader has last accepted a report, and when the kernel's status has last changed, by `Date.now`. */
   heardAtMs = 0;
   changedAtMs = 0;
+  /** When it has last got the order for a check. */
+  checkedAtMs = 0;
   agent: HostAgent | null = null;
   readonly #facts: NodeFacts;
   readonly #files = new MemoryFiles();
@@ -174,7 +176,11 @@ export class LightMember {
       peerCounts: () => ({ atMs: 0, peers: [] }),
       plainRates: () => [],
       pathRevision: () => 0,
-      check: (order, projection) => after(PROBES_MS).then(() => passedCheck(order, projection)),
+      check: async (order, projection) => {
+        this.checkedAtMs = Date.now();
+        await after(PROBES_MS);
+        return passedCheck(order, projection);
+      },
       onIdentity: own,
       onAccepted: () => {},
       onManagers: () => {},

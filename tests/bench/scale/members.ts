@@ -13,6 +13,8 @@ const JOINS_AT_ONCE = 16;
 const STARTS_AT_ONCE = 32;
 /** How long no kernel must have changed, before the cluster counts as quiet. */
 const QUIET_MS = 2_000;
+/** How long no check must have been ordered, before those of new hosts count as over. */
+const CHECKED_MS = 5_000;
 /** How long to wait for the members. */
 export const PATIENCE_MS = 300_000;
 
@@ -88,6 +90,7 @@ export class Members {
       back: sum(all.map(({ back }) => back)),
       informed: sum(all.map(({ informed }) => informed)),
       changedAtMs: Math.max(...all.map(({ changedAtMs }) => changedAtMs)),
+      checkedAtMs: Math.max(...all.map(({ checkedAtMs }) => checkedAtMs)),
     };
   }
 
@@ -107,6 +110,13 @@ export class Members {
     await pause(QUIET_MS / 2);
     const isQuiet = async () => Date.now() - (await this.census()).changedAtMs > QUIET_MS;
     await waitFor("the members to be quiet", isQuiet, PATIENCE_MS);
+  }
+
+  /** Waits until the checks of new hosts are over. The checks in turn go on, but have long pauses. */
+  async checked(): Promise<void> {
+    await pause(CHECKED_MS);
+    const isOver = async () => Date.now() - (await this.census()).checkedAtMs > CHECKED_MS;
+    await waitFor("the first checks to end", isOver, 2 * PATIENCE_MS);
   }
 
   /** What went wrong since the last call, the most frequent first. */

@@ -26,6 +26,8 @@ export interface Census {
   readonly informed: number;
   /** When a kernel has last changed, by `Date.now`. */
   readonly changedAtMs: number;
+  /** When a check was last ordered. */
+  readonly checkedAtMs: number;
 }
 
 const members = new Map<number, LightMember>();
@@ -99,14 +101,15 @@ const commands = {
   },
 
   census({ sinceMs = 0, network = "", endpoints = 0 }): Census {
-    let [back, informed, changedAtMs] = [0, 0, 0];
+    let [back, informed, changedAtMs, checkedAtMs] = [0, 0, 0, 0];
     for (const member of members.values()) {
       if (member.agent?.connected && member.heardAtMs > sinceMs) back++;
       const known = member.agent?.projection()?.networks.find(({ name }) => name === network);
       if (known !== undefined && known.endpoints.length >= endpoints) informed++;
       changedAtMs = Math.max(changedAtMs, member.changedAtMs);
+      checkedAtMs = Math.max(checkedAtMs, member.checkedAtMs);
     }
-    return { back, informed, changedAtMs };
+    return { back, informed, changedAtMs, checkedAtMs };
   },
 
   /** The troubles since the last call. */

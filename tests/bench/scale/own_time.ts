@@ -1,3 +1,4 @@
+import timers from "node:timers";
 import { type Clock, TurnBudget } from "../../../src/base/mod.ts";
 import { systemClock } from "../../../src/lib/sys/mod.ts";
 
@@ -11,7 +12,7 @@ const due = new Map<() => void, number>();
 let lostMs = 0;
 let readAtMs = systemClock.monotonicMs();
 let turnAtMs = readAtMs;
-const budget = new TurnBudget(PER_TURN, runSome);
+const budget = new TurnBudget(timers, PER_TURN, runSome);
 
 function ownMs(): number {
   const nowMs = systemClock.monotonicMs();
