@@ -17,7 +17,7 @@ export interface PackedInstalled {
   readonly choices: string;
 }
 
-/** @param byHolder one for each holder of the network's keys, in their order */
+/** Packs the reports of a network: one for each holder of its keys, in their order. */
 export function packInstalled(networkId: Id, byHolder: readonly HolderReport[]): PackedInstalled {
   const reports: HolderReport[] = [];
   const places = new Map<string, number>();
@@ -36,7 +36,7 @@ export function packInstalled(networkId: Id, byHolder: readonly HolderReport[]):
   return { networkId, reports, choices: encodeBase64url(bytes) };
 }
 
-/** @param holders those of the network in the same projection */
+/** Unpacks them, with the holders of that network in the same projection. */
 export function unpackInstalled(
   { networkId, reports, choices }: PackedInstalled,
   holders: readonly { readonly nodeId: Id }[],
