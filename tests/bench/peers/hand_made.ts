@@ -36,6 +36,7 @@ function script(own: HandMadeSide, other: HandMadeSide, mtuBytes: number): strin
 ip netns add hand-box
 ip netns add ${HAND_MADE_WORKLOAD}
 ip netns exec hand-box sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.disable_ipv6=1
+ip netns exec hand-box sysctl -eqw net.bridge.bridge-nf-call-iptables=0
 ip link add vxlan0 type vxlan id 70001 local ${own.host.address} dstport 19998 nolearning proxy noudpcsum
 ip link set vxlan0 netns hand-box
 ip -n hand-box link add bridge0 mtu ${mtuBytes} type bridge
