@@ -57,7 +57,7 @@ export {
   parsePublicAddress,
   parseSiteName,
 } from "./places.ts";
-export { type HolderReport, packInstalled } from "./installed.ts";
+export { type HolderReport, type PackedInstalled, packInstalled } from "./installed.ts";
 export { type PublishedPorts, readProjection } from "./projection.ts";
 export {
   CARRIER_BYTES,
