@@ -10,9 +10,9 @@ import {
   DEFAULT_WAIT_SECONDS,
   detachAll,
   disconnect,
+  findInterface,
   findNetwork,
   parsePort,
-  retry,
   type WantedInterface,
 } from "./container.ts";
 import { ERROR_CODES, PluginError } from "./errors.ts";
@@ -206,9 +206,7 @@ async function check(call: CniCall): Promise<void> {
     throw new PluginError("invalid-configuration", "CHECK needs prevResult");
   }
   // Nomad checks when it starts, which may be before the agent does. It ends an allocation whose check fails.
-  const all = await retry(host, waitSecondsOf(config), () => host.agent.attachments());
-  const attachment = all.find(({ container }) => container === keyOf(call));
-  const [found] = attachment?.interfaces ?? [];
+  const found = await findInterface(host, keyOf(call), waitSecondsOf(config));
   if (found === undefined || found.interface === null) {
     throw new PluginError(
       "check-failed",

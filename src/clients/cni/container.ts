@@ -150,7 +150,7 @@ export async function disconnect(host: PluginHost, key: string): Promise<void> {
   try {
     await retry(host, DISCONNECT_WAIT_SECONDS, () => detachAll(host.agent, (one) => one === key));
   } catch (error) {
-    if (!(error instanceof PluginError && error.code === "try-again")) throw error;
+    if (!isTryAgain(error)) throw error;
   }
 }
 
@@ -167,6 +167,25 @@ export async function detachAll(
   if (errors.length > 0) throw errors[0];
 }
 
+/** The interface of a container. It waits for an agent that has just started, and has not looked at the kernel yet. */
+export function findInterface(
+  host: PluginHost,
+  key: string,
+  waitSeconds: number,
+): Promise<AttachmentInterface | undefined> {
+  return retry(host, waitSeconds, async () => {
+    const { ready } = await host.agent.status();
+    const attachment = (await host.agent.attachments()).find(({ container }) => container === key);
+    const [found] = attachment?.interfaces ?? [];
+    if (ready || attachment === undefined || found?.interface) return found;
+    throw new PluginError("try-again", "The agent is not ready: see `agent status`");
+  });
+}
+
+function isTryAgain(error: unknown): boolean {
+  return error instanceof PluginError && error.code === "try-again";
+}
+
 /** Finds a network that this host may join, by its id or name. */
 export async function findNetwork(agent: PluginAgent, network: string): Promise<JoinableNetwork> {
   const all = await agent.joinableNetworks();
@@ -174,7 +193,7 @@ export async function findNetwork(agent: PluginAgent, network: string): Promise<
 }
 
 /** Repeats an attempt after transient errors. No attempt begins after `waitSeconds`. */
-export async function retry<T>(
+async function retry<T>(
   host: PluginHost,
   waitSeconds: number,
   attempt: () => Promise<T>,
@@ -184,7 +203,7 @@ export async function retry<T>(
     try {
       return await attempt();
     } catch (error) {
-      if (!host.isTransient(error)) throw error;
+      if (!host.isTransient(error) && !isTryAgain(error)) throw error;
       if (performance.now() + PAUSE_MS > endMs) {
         throw new PluginError("try-again", messageOf(error), { cause: error });
       }
