@@ -12,6 +12,7 @@ import { FarPart } from "./far_part.ts";
 import { GatewayPart } from "./gateway_part.ts";
 import { HostGuardPart } from "./host_links/guard_part.ts";
 import { HostLinkPart } from "./host_links/link_part.ts";
+import { POD_IPV6_FILTER } from "./host_links/pod_ipv6.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { IpsecPart } from "./ipsec_part.ts";
 import { NamePart, type NameService } from "./name_part.ts";
@@ -80,7 +81,11 @@ export class HostKernel {
     );
     const far: FarPart = new FarPart({ ...ofHost, connection, clock, keys, support, near: ipsec });
     const tracking = new TrackingPart({ ...ofHost, support });
-    const tables = [tracking.table, new HostTable(CONTAINER_FILTER, { ...ofHost, support })];
+    const filters = [CONTAINER_FILTER, POD_IPV6_FILTER];
+    const tables = [
+      tracking.table,
+      ...filters.map((one) => new HostTable(one, { ...ofHost, support })),
+    ];
     const subnets = new SubnetPart({ ...ofHost, connection, support });
     const ofLinks = { ...ofHost, connection, clock, support, subnets };
     const hostGuard = new HostGuardPart(ofLinks);

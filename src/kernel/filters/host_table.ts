@@ -97,7 +97,7 @@ export class HostTable implements KernelPart {
   }
 
   async #correct(round: Round): Promise<void> {
-    const { table, place, title } = this.#filter;
+    const { table, title } = this.#filter;
     const isSame = this.#desired === round.desired;
     if (isSame && !this.#tables.isStale) return;
     const failures: string[] = [];
@@ -120,7 +120,7 @@ export class HostTable implements KernelPart {
     }
     this.#failure = failures[0] ?? null;
     round.problems.set(
-      place === undefined ? table.name : `${place} ${table.name}`,
+      `${this.#place} ${table.family} ${table.name}`,
       title,
       failures,
     );

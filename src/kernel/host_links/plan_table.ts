@@ -73,7 +73,7 @@ export const COUNTERS = {
 } as const;
 
 /** `raw` is before conntrack, so a forged packet touches no connection. `input` and `forward` are before all that count. */
-const PRIORITY = {
+export const PRIORITY = {
   raw: -300,
   input: -210,
   forward: -230,

@@ -227,6 +227,26 @@ sceneTest(
   },
 );
 
+sceneTest("a node takes no IPv6 from its pods", async (scene, lab) => {
+  await startPods(scene);
+  await scene.plug("printer", 1, "lan0", PRINTER);
+  const [node, member] = ["2001:db8::1", "2001:db8::2"];
+  await scene.sh(1, `ip address add ${node}/128 dev lo`);
+  for (const [place, link] of [["pod1", "cni0"], ["printer", "lan0"]] as const) {
+    const mac = (await scene.sh(1, `cat /sys/class/net/${link}/address`)).trim();
+    await scene.sh(
+      place,
+      `ip address add ${member}/64 dev eth0 nodad; ip neighbour add ${node} lladdr ${mac} dev eth0
+      echo x >/dev/udp/${node}/9`,
+    );
+  }
+  // The node has handled both datagrams when it answers.
+  assert.equal(await scene.ask("pod1", "192.0.2.1", 10250), POD1);
+  assert.match(await scene.sh(1, "nstat -asz Udp6NoPorts"), /Udp6NoPorts +1 /);
+  await lab.apply([1], [BANK]);
+  assert.doesNotMatch(await scene.sh(1, "nft list tables"), /agent_host/);
+});
+
 sceneTest(
   "a firewall that drops by default lets the links pass, and one that drops by a rule is named",
   async (scene, lab) => {
