@@ -1,5 +1,5 @@
 import { canonicalJson, type Id, quote } from "../../../base/mod.ts";
-import type { Network, NetworkKeys } from "../../../model/mod.ts";
+import type { Endpoint, Network, NetworkKeys } from "../../../model/mod.ts";
 import type { Decide } from "../decision.ts";
 import { everyHolder, firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
@@ -106,11 +106,12 @@ export const updateNetwork: Decide<"network.update"> = (tables, body) => {
 export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   const network = findNetwork(tables, body.id);
   requireRevision(network.revision, body.ifRevision);
-  const { endpoints } = tables.networkIndex(network.id);
+  const { endpoints, hosts } = tables.networkIndex(network.id);
   if (endpoints.size > 0) {
     rejectInUse(
       endpoints.ordered(),
-      `The network ${network.name} has endpoints (${endpoints.size}): delete them first`,
+      `The network ${network.name} has endpoints (${endpoints.size}): delete them first` +
+        howHostsLeave(network, [...hosts.values()]),
     );
   }
   return {
@@ -147,6 +148,16 @@ function isSame(left: Network, right: Network): boolean {
     canonicalJson(left.labels) === canonicalJson(right.labels) &&
     canonicalJson(allowed === "any" ? allowed : { ...allowed }) ===
       canonicalJson(otherAllowed === "any" ? otherAllowed : { ...otherAllowed });
+}
+
+/** Names the hosts' own commands, because `agent endpoint rm` would cut running pods off without asking. */
+function howHostsLeave({ name }: Network, interfaces: readonly Endpoint[]): string {
+  const withPods = interfaces.filter(({ hasPods }) => hasPods === true).length;
+  const others = interfaces.length - withPods;
+  return (others > 0 ? `. On its hosts (${others}), run \`agent host detach ${name}\`` : "") +
+    (withPods > 0
+      ? `. On its nodes of Kubernetes (${withPods}), run \`agent kubernetes disable\``
+      : "");
 }
 
 function isSameIds(left: readonly Id[], right: readonly Id[]): boolean {

@@ -103,3 +103,18 @@ Deno.test("a pod network has addresses for 1,000 nodes, and one more node is lit
   const [news, whole] = [encodeNews(after, before).length, encodeNews(after, null).length];
   assert.ok(news < whole / 20, `${news} of ${whole} bytes`);
 });
+
+Deno.test("the refusal to delete a network says how its hosts leave it", () => {
+  const talk = routable(PODS, enable(1), enable(2));
+  assertRefused(
+    talk,
+    "delete pods",
+    /first\. On its nodes of Kubernetes \(2\), run `agent kubernetes disable` \|/,
+  );
+  assertDone(talk, "endpoint pods/own@host3 isHost=yes");
+  assertRefused(
+    talk,
+    "delete pods",
+    /On its hosts \(1\), run `agent host detach pods`\. On its nodes/,
+  );
+});

@@ -45,9 +45,13 @@ export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
   const network = findNetwork(tables, body);
   const route = tables.routes.get(body.prefix);
   if (route?.networkId !== network.id) {
-    reject("not-found", `The network ${network.name} has no route ${body.prefix}`, {
-      field: "/prefix",
-    });
+    reject(
+      "not-found",
+      `The network ${network.name} has no route ${body.prefix}: see \`agent route ls\``,
+      {
+        field: "/prefix",
+      },
+    );
   }
   if (route.isPods === true && endpointOfRoute(tables, route) !== undefined) {
     const hostname = hostnameOf(tables, route);

@@ -93,7 +93,7 @@ Deno.test("a route needs its network and an allowed node, and is removed only fr
   assertRefused(talk, `route bank ${VPN} @host2`, /^node-not-allowed/);
   assertRefused(talk, `route none ${VPN} @host2`, /^not-found \/networkId/);
   assertRefused(talk, `route shop ${VPN} @host9`, /^not-found \/nodeId/);
-  assertRefused(talk, `unroute bank ${LAN}`, /bank has no route/);
+  assertRefused(talk, `unroute bank ${LAN}`, /bank has no route .*`agent route ls`/);
 });
 
 Deno.test("a network and a cluster have a limit of routes", () => {
