@@ -218,7 +218,7 @@ export class HostInterfaces {
 /** The request for an interface has its network in the path, and its address at the top. */
 function inOwnTerms({ code, message, field, details, cause }: HostError): HostError {
   const own = field?.replace("/networks/0", "");
-  const advice = code === "name-taken" ? ". Choose a different one with --name" : "";
+  const advice = code === "name-taken" ? ". --name gives this host a different name" : "";
   return new HostError(code, message + advice, {
     ...(own !== undefined && own !== "/network" && { field: own }),
     ...(details !== undefined && { details }),
