@@ -73,7 +73,8 @@ export class HostAgent {
     this.#requests = new LeaderRequests(link, clock, random, options.ownLeader);
     this.#joinable = new JoinableNetworks(
       (signal) => this.#requests.joinableNetworks(this.record.nodeId, signal),
-      () => this.connected ? this.#reporter.networksDigest : null,
+      // A question would end the wait, so all hosts with Docker would come back at once.
+      () => this.connected || link.returns.isWaiting ? this.#reporter.networksDigest : null,
     );
     this.#projection = new NewestProjection(clock);
     this.#reporter = new Reporter({

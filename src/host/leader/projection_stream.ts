@@ -229,6 +229,8 @@ export class ProjectionStream {
     onConnected("up");
     void session.ended.then((reason) => {
       this.#sessions.delete(session);
+      // While a different stream goes on, no search follows for which requests could wait.
+      if (this.connected) link.returns.searched();
       if (this.connected || signal.aborted) return;
       logger.warn("The stream from the leader is down", { reason });
       onConnected("down");

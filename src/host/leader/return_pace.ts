@@ -43,6 +43,11 @@ export class ReturnPace {
     return Math.min(this.#spreadMs, LONGEST_SLACK_MS);
   }
 
+  /** Whether the host has lost its stream, and has not had its turn to look for a new one. */
+  get isWaiting(): boolean {
+    return this.#wait !== null;
+  }
+
   /** Resolves when the leader may be looked for; null: now. The stream goes first, so that only one search costs handshakes. */
   turnOf(what: "stream" | "request"): Promise<void> | null {
     return (what === "stream" ? this.#wait?.turn : this.#wait?.searched.promise) ?? null;
