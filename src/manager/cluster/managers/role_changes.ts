@@ -1,5 +1,6 @@
 import { type Clock, pause } from "../../../base/mod.ts";
 import type { Command, Node, Outcome } from "../../../model/mod.ts";
+import { paceOf, spreadMsOf } from "../../../protocol/mod.ts";
 import { type Applied, type ClusterState, dueLevel } from "../../state/mod.ts";
 import { NotLeaderError, type Store, StoreRefusedError } from "../../store/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
@@ -9,7 +10,7 @@ import type { Voters } from "./voters.ts";
 /** How long a change waits for the one before it. */
 const PATIENCE_MS = 5_000;
 const LOOK_AGAIN_MS = 20;
-/** How long nodes may take to find a new leader, and to have a second manager confirm it. */
+/** How long nodes may take to find a new leader, and to have a second manager confirm it, once it is their turn. */
 const CONFIRMATION_MS = 3_000;
 /** The node is not in the membership of Raft, or it is the only manager, which the state refuses to remove. */
 const NOTHING_TO_TAKE: readonly StoreRefusedError["code"][] = [
@@ -100,9 +101,15 @@ export class RoleChanges {
   async #keepLastWitness({ id }: Node): Promise<void> {
     const { store, state, clock } = this.#options;
     const { id: self, voters } = store.status();
-    const leftMs = this.#sinceMs + CONFIRMATION_MS - clock.monotonicMs();
-    if (id === self || voters.length !== 2 || state().nodes.size <= 2 || leftMs <= 0) return;
-    await pause(clock, leftMs);
+    const { nodes, level } = state();
+    const members = nodes.size;
+    if (id === self || voters.length !== 2 || members <= 2) return;
+    const spreadMs = nodes.values().reduce(
+      (most, node) => Math.max(most, spreadMsOf(paceOf(node, { level, members }), members)),
+      0,
+    );
+    const leftMs = this.#sinceMs + spreadMs + CONFIRMATION_MS - clock.monotonicMs();
+    if (leftMs > 0) await pause(clock, leftMs);
   }
 
   async #takeVote(node: Node): Promise<void> {
