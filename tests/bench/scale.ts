@@ -34,7 +34,7 @@ const { values } = parseArgs({
   options: {
     members: { type: "string", default: "1000" },
     managers: { type: "string", default: "3" },
-    idle: { type: "string", default: "40" },
+    idle: { type: "string", default: "30" },
     rows: { type: "string" },
   },
 });
