@@ -3,7 +3,7 @@ import { type Clock, TurnBudget } from "../../../src/base/mod.ts";
 import { systemClock } from "../../../src/lib/sys/mod.ts";
 
 /** Maximum number of timers in one turn of the event loop. After a thousand, no connection would be served for seconds. */
-const PER_TURN = 16;
+const PER_TURN = 32;
 /** How far the process may be behind before its clock stands still. */
 const BEHIND_MS = 200;
 
@@ -46,12 +46,11 @@ export const ownClock: Clock = {
   monotonicMs: ownMs,
   schedule(delayMs, callback) {
     const dueMs = ownMs() + delayMs;
-    const timer = () => {
-      const leftMs = dueMs - ownMs();
-      if (leftMs < BEHIND_MS) callback();
-      else cancel = systemClock.schedule(leftMs, enqueue);
-    };
+    const timer = () => callback();
     const enqueue = () => {
+      // A timer that is early stays out of the line. There it would keep the clock standing, and so stay early.
+      const leftMs = dueMs - ownMs();
+      if (leftMs >= BEHIND_MS) return void (cancel = systemClock.schedule(leftMs, enqueue));
       due.set(timer, systemClock.monotonicMs());
       runSome();
     };
