@@ -134,6 +134,7 @@ export async function startHost(
       subnets,
       gatewayProbe,
       managers: () => agent.managerAddresses,
+      beforeChange: () => kubernetes.beforeChange(),
     },
     (status) => {
       farPaths.update();

@@ -164,6 +164,20 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await one.sh("ip netns exec f ping -c 1 10.245.0.1");
     });
 
+    await t.step("the pods go before their guard when a manager deletes the endpoint", async () => {
+      // Only the guard keeps a pod from this address.
+      await one.sh("ip address add 169.254.9.9/32 dev lo");
+      const ping = "ip netns exec f ping -q -i 0.002 -c 10000 169.254.9.9 >/run/ping 2>&1";
+      const pinging = one.start(["sh", "-c", `echo $$ >/run/ping.pid; exec ${ping}`]);
+      const sent = "ip netns exec f nstat -asz IcmpOutEchos | grep -q 'Echos *[1-9][0-9]'";
+      await waitFor("the pings", () => one.sh(sent));
+      await one.must("endpoint", "rm", "host1.inner");
+      await waitFor("nothing to remain", async () => await remains(one) === "");
+      await one.sh("kill -INT $(cat /run/ping.pid) || true");
+      await pinging.status;
+      assert.match(await one.sh("cat /run/ping"), / 0 received/);
+    });
+
     await t.step("a host that leaves while its agent is dead keeps nothing", async () => {
       await two.killAgent();
       await two.must("leave", "--force");

@@ -49,7 +49,6 @@ export class LastingSubnets {
   resume(managers: readonly string[]): void {
     const { host, files, logger } = this.#ports;
     try {
-      deleteUnguardedLinks(host);
       const bytes = files.read(SUBNETS_FILE);
       if (bytes === null) return;
       this.#wanted = this.#written = decodeUtf8(bytes);
@@ -61,6 +60,13 @@ export class LastingSubnets {
       closeSubnets(host, { prefixes, memberAddresses: open });
     } catch (error) {
       logger.warn("The subnets of the networks are open until a leader is found", {
+        reason: messageOf(error),
+      });
+    }
+    try {
+      deleteUnguardedLinks(host);
+    } catch (error) {
+      logger.warn("The host's interfaces were not checked for their guard", {
         reason: messageOf(error),
       });
     }

@@ -38,6 +38,7 @@ export class ReconciledOverlay implements Overlay {
   readonly #names: LastingNames | undefined;
   readonly #subnets: LastingSubnets | undefined;
   readonly #managers: (() => readonly string[]) | undefined;
+  readonly #beforeChange: (() => void) | undefined;
   readonly #origins = new WeakMap<Desired, Origin>();
   #status = NOTHING;
   /** The result that the status was made from. Each status causes a report. */
@@ -53,6 +54,8 @@ export class ReconciledOverlay implements Overlay {
       readonly subnets?: LastingSubnets;
       /** The IP addresses of the known managers. */
       readonly managers?: () => readonly string[];
+      /** Called before the kernel gets a new desired state. */
+      readonly beforeChange?: () => void;
     },
     onStatus: (status: OverlayStatus) => void,
   ) {
@@ -61,6 +64,7 @@ export class ReconciledOverlay implements Overlay {
     this.#names = options.names;
     this.#subnets = options.subnets;
     this.#managers = options.managers;
+    this.#beforeChange = options.beforeChange;
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
   }
 
@@ -71,6 +75,7 @@ export class ReconciledOverlay implements Overlay {
 
   /** Sets what the kernel should have. Only the latest call counts. */
   setDesired(projection: Projection, local: readonly LocalEndpoint[]): void {
+    this.#beforeChange?.();
     this.#names?.update(projection, local);
     const desired = buildDesired(projection, local, this.#managers?.());
     this.#subnets?.update(desired.subnets);

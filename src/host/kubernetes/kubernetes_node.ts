@@ -76,6 +76,11 @@ export class KubernetesNode {
     void this.#checks.want();
   }
 
+  /** The kernel is about to change. If a manager has deleted the node's endpoint, the pods go before their guard does. */
+  beforeChange(): void {
+    if (this.#checked !== null && this.#interface() === undefined) this.#check();
+  }
+
   /** Gives the pods this network. @throws {HostError} `in-use`, or why the host cannot be attached */
   enable(request: KubernetesRequest, signal: AbortSignal): Promise<KubernetesStatus> {
     return this.#command(async () => {

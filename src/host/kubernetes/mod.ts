@@ -11,8 +11,8 @@
  * ```ts
  * import type { KubernetesNode } from "./mod.ts";
  *
- * async function example(node: KubernetesNode) {
- *   const { prefix, problems } = await node.enable({ network: "pods" });
+ * async function example(node: KubernetesNode, signal: AbortSignal) {
+ *   const { prefix, problems } = await node.enable({ network: "pods" }, signal);
  *   return problems.length === 0 ? prefix : null; // "10.244.1.0/24"
  * }
  * ```

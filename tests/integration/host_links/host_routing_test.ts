@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft bridge-nf
 import assert from "node:assert/strict";
 import { type Lab, type LabNetwork, until } from "../overlay/overlay_lab.ts";
 import { CLOSED, ofHost, OUTSIDE, type Scene, sceneTest } from "./scene.ts";
