@@ -152,8 +152,8 @@ export function readGateway(connection: Connection, settled: Settled): FoundName
   const links = otherLinks.flatMap((index) => findLinkAt(connection, index) ?? []);
   const routes = [{ type: "unreachable" } as const, ...links.map(({ index }) => ({ index }))]
     .flatMap((filter) => connection.dump(dumpRoutes({ ...main, ...filter })));
-  // The kernel goes through the neighbours of all namespaces for each dump, and only workloads' links have ours.
-  const neighbours = links.filter(({ index }) => index > LINK_INDEX)
+  // The kernel goes through the neighbours of all namespaces for each dump, and only these links have ours.
+  const neighbours = links.filter(({ index }) => index > LINK_INDEX || isTunnel(index))
     .flatMap(({ index }) => connection.dump(dumpNeighbours({ family: 4, index })));
   return { ...NOTHING, links: byIndex(links), addresses, routes, neighbours };
 }
