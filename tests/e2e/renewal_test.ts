@@ -102,6 +102,14 @@ async function shortenOwnCertificate(manager: ClusterHost): Promise<void> {
   const { certificate } = JSON.parse(Deno.readTextFileSync(file("/run/reply")));
   const lines = certificate.replaceAll("-", "+").replaceAll("_", "/").match(/.{1,64}/g).join("\n");
   const pad = "=".repeat((4 - certificate.length % 4) % 4);
+  // The earlier key has not signed this one, so the host trusts it only when the leader has named it.
+  await waitFor(
+    "the new key to be on record",
+    () =>
+      manager.sh(`key=$(openssl pkey -in /run/key.pem -pubout -outform DER |
+      openssl dgst -sha256 -binary | openssl base64 -A | tr +/ -_ | tr -d =)
+    grep -qF -e "$key" ${STATE_DIR}/*.json`),
+  );
   await manager.killAgent();
   Deno.writeTextFileSync(
     file(`${STATE_DIR}/tls/identity.pem`),
