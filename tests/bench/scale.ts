@@ -16,6 +16,7 @@ import type { NetworkView } from "../../src/protocol/schema/mod.ts";
 import { Cluster, withHosts } from "../lab/cluster/cluster.ts";
 import { voters } from "../lab/cluster/managers.ts";
 import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { useAllCpus } from "./load/load.ts";
 import { Members, PATIENCE_MS } from "./scale/members.ts";
 import { forEach, places } from "./scale/places.ts";
 import { type Cost, Scene } from "./scale/scene.ts";
@@ -199,6 +200,7 @@ if (unknown !== undefined) {
   throw new RangeError(`There is no row ${unknown}. There are: ${Object.keys(ROWS).join(", ")}`);
 }
 
+await useAllCpus();
 await withHosts(countOf("managers", values.managers), async (lab, managers) => {
   await Cluster.form(managers, { managers: managers.length });
   await voters(managers, managers.length);
