@@ -308,10 +308,13 @@ overlayTest(
     const { problems, attached } = await reconciler.settled();
     assert.deepEqual(attached, []);
     assert.match(problems[0]?.message ?? "", /attach .* failed: .*33/);
+    // Otherwise the look may meet the veth of its next try.
+    await reconciler.close();
     assert.doesNotMatch(await run(`ip -n ${lab.sandbox(1, "shop")} link`), /: ep/);
     assert.doesNotMatch(await lab.in(lab.workload("web"), "ip link"), /eth0/);
-    reconciler.setDesired(desired);
-    assert.deepEqual((await reconciler.settled()).attached, [id("shop 2")]);
+    const next = lab.start(1);
+    next.setDesired(desired);
+    assert.deepEqual((await next.settled()).attached, [id("shop 2")]);
   },
 );
 
