@@ -21,13 +21,14 @@ function createOnce(host: ClusterHost, name: string) {
 
 /** Kills the last two managers while only the leader has a write. Returns the objects from before that write. */
 async function killWithUnansweredWrite(pair: readonly ClusterHost[]) {
-  for (let attempt = 1;; attempt++) {
+  for (let attempt = 1; attempt <= 10; attempt++) {
     const before = await waitFor("the objects", async () => storedObjects(await leaderOf(pair)));
     const leader = await leaderOf(pair);
     const [follower = leader] = pair.filter((host) => host !== leader);
     const lastIndex = (await managerOf(leader))?.lastIndex ?? NaN;
     await follower.lab.exec("kill", "-STOP", `${follower.agentPid()}`);
-    const answer = createOnce(leader, `unanswered-${attempt}`).catch(() => null);
+    // Most other routes first read with a majority, and so would never write.
+    const answer = leader.createToken().catch(() => null);
     const found = await waitFor("the leader to take the write, or to step down", async () => {
       const manager = await managerOf(leader);
       return manager !== null && (manager.lastIndex > lastIndex || manager.role !== "leader") &&
@@ -42,6 +43,7 @@ async function killWithUnansweredWrite(pair: readonly ClusterHost[]) {
     await follower.lab.exec("kill", "-CONT", `${follower.agentPid()}`);
     await answer;
   }
+  throw new Error("No leader has taken a write without its follower");
 }
 
 Deno.test("a cluster of c7976cd starts whole, although its managers were killed at different entries", async (t) => {
