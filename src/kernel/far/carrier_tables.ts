@@ -6,9 +6,8 @@ import {
   dumpFdb,
   dumpNeighbours,
   dumpSas,
-  getLink,
+  findLinkAt,
   type Link,
-  NetlinkError,
   replaceFdbEntry,
   replaceNeighbour,
   type Request,
@@ -77,13 +76,8 @@ export class CarrierTables {
 
   /** Null unless the carrier is up, and is this node's. */
   carrier(): Link | null {
-    try {
-      const link = this.#connection.get(getLink(CARRIER));
-      return link.up && link.address === carrierMacOf(this.#ownIndex) ? link : null;
-    } catch (error) {
-      if (error instanceof NetlinkError && error.code === "ENODEV") return null;
-      throw error;
-    }
+    const link = findLinkAt(this.#connection, CARRIER);
+    return link?.up && link.address === carrierMacOf(this.#ownIndex) ? link : null;
   }
 
   /** What the kernel has. */

@@ -1,5 +1,5 @@
 import { type Id, isSameJson } from "../../base/mod.ts";
-import { decodeNotifications } from "../../lib/netlink/mod.ts";
+import { decodeNotifications, MAX_SINGLE_LINKS } from "../../lib/netlink/mod.ts";
 import type { GatewayWorkload } from "./desired.ts";
 import type { FoundGateway, Settled, SettledWorkload } from "./found.ts";
 import { LINK_INDEX, TUNNELS } from "./names.ts";
@@ -8,9 +8,6 @@ import { hasOtherWayOut } from "./plan_workload_routes.ts";
 
 /** The links that any plan may make. */
 const OWN_LINKS = [LINK_INDEX, ...Object.values(TUNNELS).map(({ index }) => index)];
-
-/** Maximum number of links that are read one by one. For more, a dump of all is cheaper. */
-const MAX_SINGLE_LINKS = 24;
 
 interface Kept extends SettledWorkload {
   readonly desired: GatewayWorkload;

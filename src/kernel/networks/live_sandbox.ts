@@ -12,6 +12,7 @@ import {
   getNamespaceId,
   type InterfaceAddress,
   type Link,
+  MAX_SINGLE_LINKS,
   type Neighbour,
   type Notification,
   RTNLGRP_IPV4_IFADDR,
@@ -37,9 +38,6 @@ export interface SandboxListener {
   /** The workload's end of a port's veth has changed. */
   onPeerChange(portName: string): void;
 }
-
-/** Maximum number of links that are read one by one. For more, a dump of all is cheaper. */
-const MAX_SINGLE_LINKS = 24;
 
 /** Which parts of the sandbox have to be read again. */
 type Stale = "nothing" | "links" | "everything";

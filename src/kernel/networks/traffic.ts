@@ -1,5 +1,5 @@
 import { present } from "../../base/mod.ts";
-import { Connection, getLink, type Link, NetlinkError } from "../../lib/netlink/mod.ts";
+import { Connection, findLinkAt, type Link } from "../../lib/netlink/mod.ts";
 import type { ReportedTraffic } from "../../model/mod.ts";
 import type { Host } from "../access/mod.ts";
 import { FAR_VXLAN, sandboxName, VXLAN } from "../names.ts";
@@ -38,10 +38,6 @@ export function readTraffic(host: Host, networkName: string): NetworkTraffic | n
 
 /** Null when there is no such link. */
 function countersOf(connection: Connection, name: string): Link["statistics"] {
-  try {
-    return present(connection.get(getLink(name)).statistics, "statistics of a link");
-  } catch (error) {
-    if (error instanceof NetlinkError && error.code === "ENODEV") return null;
-    throw error;
-  }
+  const link = findLinkAt(connection, name);
+  return link && present(link.statistics, "statistics of a link");
 }

@@ -100,7 +100,7 @@ export {
   renameLink,
   setLink,
 } from "./rtnl/link.ts";
-export { findLinkAt } from "./rtnl/find_link.ts";
+export { findLinkAt, MAX_SINGLE_LINKS } from "./rtnl/find_link.ts";
 export type { LinkInfo, LinkKind, OtherInfo, Veth, VethInfo, VethPeer } from "./rtnl/link_kind.ts";
 export type { Link, LinkStatistics } from "./rtnl/link_message.ts";
 export {
