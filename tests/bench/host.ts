@@ -67,7 +67,7 @@ const { values } = parseArgs({
   options: {
     workloads: { type: "string", default: "50,500" },
     tries: { type: "string", default: "15" },
-    // So long that it holds one full check.
+    // This time contains one full check.
     "idle-seconds": { type: "string", default: "30" },
   },
 });

@@ -83,7 +83,7 @@ export function ratioSpread(pairs: readonly Pair[]): Spread {
 export function medianInterval(values: readonly number[]): readonly [number, number] | null {
   const sorted = values.toSorted((left, right) => left - right);
   let outside = 0;
-  // The chance that exactly `outside` values, and that at most so many, lie below the true median.
+  // The chance that exactly `outside` values, and that at most that number, lie below the true median.
   let exactly = 0.5 ** sorted.length;
   for (let atMost = exactly; atMost <= 0.025; atMost += exactly) {
     outside++;

@@ -97,7 +97,7 @@ function noForwarding({ forwards, bridge }: NodeSight): string | null {
     "run `sysctl -w net.ipv4.ip_forward=1`, and keep that in /etc/sysctl.d";
 }
 
-/** No more than a risk, because Multus comes first on purpose and passes pods on. */
+/** This is only a risk, because Multus comes first on purpose and passes pods on. */
 function overtaken({ first, configDirectory }: NodeSight): string | null {
   if (first === null || first >= CONFIGURATION) return null;
   return `${configDirectory}/${first} comes before ${CONFIGURATION}, so new pods get that network: ` +

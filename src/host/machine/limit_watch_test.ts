@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { HandClock } from "../../base/testing/clock.ts";
 import { LimitWatch, type LimitWatchOptions, readThreadMs } from "./limit_watch.ts";
 
-/** A watch over namespaces that track so many connections of 1,000, and over a thread with this share. */
+/** A watch over namespaces that track these numbers of 1,000 connections, and over a thread with this share. */
 function setUp() {
   const clock = new HandClock();
   const machine = { host: 0, gateway: 0, threadShare: 0, threadMs: 0, leads: true, open: 0 };

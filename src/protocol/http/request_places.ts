@@ -3,7 +3,7 @@ import { TurnBudget } from "../../base/mod.ts";
 
 /** Maximum number of requests that begin in one turn of the event loop. Raft's heartbeats are sent between turns. */
 const PER_TURN = 32;
-/** For each request that a caller may have at work, so many more may wait. */
+/** Maximum number of a caller's waiting requests, for each one that it may have at work. */
 const WAITING_PER_PLACE = 4;
 
 /** The requests of one caller. */

@@ -100,7 +100,7 @@ export class Members {
     await waitFor("all members to be back", isWhole, PATIENCE_MS);
   }
 
-  /** Waits until so many hosts know so many endpoints of a network. */
+  /** Waits until at least `hosts` hosts know `endpoints` endpoints of a network. */
   async informed(network: string, hosts: number, endpoints: number): Promise<void> {
     const knows = async () => (await this.census({ network, endpoints })).informed >= hosts;
     await waitFor(`the endpoints of ${network}`, knows, PATIENCE_MS);

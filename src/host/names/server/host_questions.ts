@@ -12,7 +12,7 @@ import type { NamedNetwork } from "./directory.ts";
 /**
  * - `cluster`: the cluster's names answer it;
  * - `public`: it ends in the name of a network, but is not the cluster's;
- * - `foreign`: the host should not have asked here. So no alias can take `deb.debian.org` from a host.
+ * - `foreign`: the host should not have asked here. So no alias can take `updates.example.com` from a host.
  */
 export type HostQuestion = "cluster" | "public" | "foreign";
 

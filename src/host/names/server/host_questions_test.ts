@@ -16,7 +16,7 @@ import { NameServer } from "./name_server.ts";
 
 const [HOST, WEB, TELLER] = ["10.64.1.9", "10.64.1.2", "10.64.2.2"];
 const [STUB, UPLINK] = ["127.0.0.53", "192.0.2.53"];
-const ownEndpoints = [endpointOf(1, 9, "host1"), endpointOf(1, 4, "db", ["deb.debian.org"])];
+const ownEndpoints = [endpointOf(1, 9, "host1"), endpointOf(1, 4, "db", ["updates.example.com"])];
 const SHOP = networkOf(1, "shop", [endpointOf(1, 2, "web"), ...ownEndpoints.toReversed()]);
 const BANK = networkOf(2, "bank", [endpointOf(2, 2, "teller")]);
 const LOG = networkOf(3, "log", [endpointOf(3, 2, "db"), endpointOf(3, 9, "host1")], true);
@@ -68,7 +68,7 @@ Deno.test("a host gets the names of its networks, and loses no other name", asyn
       ["example.shop", UPLINK],
       ["www.example.shop", UPLINK],
       ["shop", UPLINK],
-      ["deb.debian.org", "REFUSED"],
+      ["updates.example.com", "REFUSED"],
       ["web", "REFUSED"],
     ]
   ) assert.equal(await ask(HOST, name), wanted, name);

@@ -126,7 +126,7 @@ export function hasRecords(reply: Bytes): boolean {
   return get16(reply, 6) > 0 || (get16(reply, 2) & FLAG_TRUNCATED) !== 0;
 }
 
-/** A copy of a different server's reply to this query that nobody may keep. A damaged one stays damaged. */
+/** A copy of a different server's reply to this query, which no cache may keep. A damaged one stays damaged. */
 export function withoutTtls(reply: Bytes, { questionEnd }: DnsQuery): Bytes {
   const copy = reply.slice();
   for (let at = questionEnd; at < copy.length;) {

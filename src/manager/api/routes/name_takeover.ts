@@ -16,7 +16,7 @@ type Claim = Pick<NewEndpoint, "id" | "networkId" | "nodeId" | "aliases"> & {
  * The part of a command that lets these claims take names. It is empty unless a silent host has one of them.
  *
  * If the leader was cut off, all hosts were silent, and the first to come back must not take the names of the others. So
- * a host takes a name only when it has been back for so long that the holder would have reported, too.
+ * a host takes a name only when the holder has had the time to report since that host came back.
  */
 export function findSilentNodes(view: View, claims: readonly Claim[]): SilentNodes {
   if (view.state.level < Level.names) return {};

@@ -8,7 +8,7 @@ const SMALL = 50;
 const HOLDER_MS = 10;
 /** How long they are collected at most. */
 const LONGEST_BATCH_MS = 10_000;
-/** Share of that time without a report after which no more are expected, as a divisor. */
+/** A batch ends early when no report has come for its time divided by this. */
 const LULL = 10;
 /** Maximum share of the time that goes into new projections, as a divisor: one fifth. */
 const SHARE = 5;
