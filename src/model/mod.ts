@@ -14,6 +14,7 @@
  * - `operator.ts`: people and programs that use the API without root on a host
  * - `pair_check.ts`: whether packets pass between two hosts
  * - `recovery.ts`: what a recovery or a restore has kept and discarded
+ * - `rules.ts`: who may reach whom within a network
  * - `sites.ts`: where nodes are, and the paths between sites
  * - `traffic.ts`: who talks to whom
  *
@@ -43,5 +44,6 @@ export type * from "./projection.ts";
 export type * from "./protocol.ts";
 export type * from "./recovery.ts";
 export type * from "./routes.ts";
+export type * from "./rules.ts";
 export type * from "./sites.ts";
 export type * from "./traffic.ts";

@@ -1,6 +1,7 @@
 import type { Id, MacText } from "../base/mod.ts";
-import type { PublishedPort } from "./cluster.ts";
+import type { Multicast, PublishedPort } from "./cluster.ts";
 import type { KubernetesRanges, ProjectedRoute } from "./routes.ts";
+import type { ProjectedRules } from "./rules.ts";
 import type { ProjectedSites } from "./sites.ts";
 
 /** A port that every host of the cluster leads to the same endpoints. */
@@ -169,6 +170,12 @@ export interface ProjectedNetwork {
   readonly endpoints: readonly ProjectedEndpoint[];
   /** The prefixes behind its endpoints, ascending. Absent: none. */
   readonly routes?: readonly ProjectedRoute[];
+  /** `fd12:3456:789a:1::/64`. Absent: it has only IPv4. */
+  readonly subnet6?: string;
+  /** Absent: it carries no multicast and no broadcast. */
+  readonly multicast?: Multicast;
+  /** Absent: the network is open. */
+  readonly rules?: ProjectedRules;
   /** Absent: it is no pod network. */
   readonly kubernetes?: KubernetesRanges;
 }
@@ -193,6 +200,8 @@ export interface Projection {
    * ascending. Absent: the leader is of a release that does not send them.
    */
   readonly subnets?: readonly string[];
+  /** The IPv6 prefixes of all networks, in the same way. Absent: none. */
+  readonly subnets6?: readonly string[];
   /** The routes of all networks that lead to a LAN behind a host, ascending. Absent: none. */
   readonly lans?: readonly string[];
   /** The service ranges of all networks, ascending. They are not among the subnets. Absent: none. */

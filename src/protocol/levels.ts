@@ -44,6 +44,8 @@ export const Level = {
   routes: 6,
   /** Hosts report at the pace that the leader names, and are sent nothing that they have. */
   scale: 7,
+  /** A network can have IPv6, rules and multicast. A port can be published to IPv6 clients. */
+  rules: 8,
 } as const;
 
 /** The highest level that this program understands. */
