@@ -3,7 +3,7 @@
  * An overlay network of ours against the same VXLAN set up by hand with `ip` and `bridge`, between
  * the same two hosts, in turn. What counts are the ratios within each pair of runs.
  *
- * Usage: scripts/bench datapath [--pairs N] [--seconds N] [--pings N]
+ * Usage: scripts/bench datapath [--rows NAME,…] [--pairs N] [--seconds N] [--pings N]
  *
  * @module
  */
@@ -42,6 +42,8 @@ interface Options {
   readonly pairs: number;
   readonly seconds: number;
   readonly pings: number;
+  /** Absent: all. */
+  readonly rows?: readonly string[];
 }
 
 function parse(args: string[]): Options {
@@ -51,10 +53,12 @@ function parse(args: string[]): Options {
       pairs: { type: "string", default: "15" },
       seconds: { type: "string", default: "1" },
       pings: { type: "string", default: "3000" },
+      rows: { type: "string" },
     },
   });
   const { pairs, seconds, pings } = values;
-  return { pairs: Number(pairs), seconds: Number(seconds), pings: Number(pings) };
+  const rows = values.rows?.split(",");
+  return { pairs: Number(pairs), seconds: Number(seconds), pings: Number(pings), rows };
 }
 
 /** Both networks between the same two hosts. */
@@ -96,31 +100,49 @@ function ofPods(measurement: Measurement): Measurement {
   };
 }
 
-const { pairs, seconds, pings } = parse(Deno.args);
+type Figures = Record<string, number>;
+
+function plainRows({ pairs, seconds, pings }: Options): Promise<Figures> {
+  return withCluster(2, async (cluster) => {
+    const paths = await makePaths(cluster.host(1), cluster.host(2));
+    await showDifferences(cluster.host(1));
+    for (const path of paths) await startReceivers(path);
+    const measurements = [
+      tcpThroughput(1, seconds),
+      tcpThroughput(4, seconds),
+      packetRate(seconds),
+      roundTrips(pings),
+    ];
+    // What is slow the first time (caches, a route, a TCP metric) is no part of the comparison.
+    await runPair(paths, [tcpThroughput(1, 1), packetRate(1), roundTrips(pings)]);
+    return report(await runPairs(paths, measurements, { pairs, titles }), titles);
+  });
+}
+
+function podRows({ pairs, seconds }: Options): Promise<Figures> {
+  return withHosts(4, async (_lab, hosts) => {
+    const paths = await makePodPaths(hosts);
+    for (const path of paths) await startReceivers(path);
+    const measurements = [tcpThroughput(1, seconds), packetRate(seconds)].map(ofPods);
+    await runPair(paths, measurements);
+    return report(await runPairs(paths, measurements, { pairs, titles: podTitles }), podTitles);
+  });
+}
+
+/** Each has hosts of its own. */
+const ROWS: Record<string, (options: Options) => Promise<Figures>> = {
+  plain: plainRows,
+  pods: podRows,
+};
+
+const options = parse(Deno.args);
+const { pairs, rows = Object.keys(ROWS) } = options;
+const unknown = rows.find((name) => !Object.hasOwn(ROWS, name));
+if (unknown !== undefined) {
+  throw new Error(`There are no rows "${unknown}"; there are ${Object.keys(ROWS).join(", ")}`);
+}
 const kernel = Deno.osRelease();
-const ratios: Record<string, number> = {};
-await withCluster(2, async (cluster) => {
-  const paths = await makePaths(cluster.host(1), cluster.host(2));
-  console.log(`kernel ${kernel}; ${pairs} pairs, the order swapped from pair to pair`);
-  await showDifferences(cluster.host(1));
-  for (const path of paths) await startReceivers(path);
-  const measurements = [
-    tcpThroughput(1, seconds),
-    tcpThroughput(4, seconds),
-    packetRate(seconds),
-    roundTrips(pings),
-  ];
-  // What is slow the first time (caches, a route, a TCP metric) is no part of the comparison.
-  await runPair(paths, [tcpThroughput(1, 1), packetRate(1), roundTrips(pings)]);
-  const measured = await runPairs(paths, measurements, { pairs, titles });
-  Object.assign(ratios, report(measured, titles));
-});
-await withHosts(4, async (_lab, hosts) => {
-  const paths = await makePodPaths(hosts);
-  for (const path of paths) await startReceivers(path);
-  const measurements = [tcpThroughput(1, seconds), packetRate(seconds)].map(ofPods);
-  await runPair(paths, measurements);
-  const measured = await runPairs(paths, measurements, { pairs, titles: podTitles });
-  Object.assign(ratios, report(measured, podTitles));
-});
-console.log(JSON.stringify({ bench: "datapath", kernel, pairs, ...ratios }));
+console.log(`kernel ${kernel}; ${pairs} pairs, the order swapped from pair to pair`);
+const figures: Figures = {};
+for (const name of rows) Object.assign(figures, await ROWS[name](options));
+console.log(JSON.stringify({ bench: "datapath", kernel, pairs, ...figures }));

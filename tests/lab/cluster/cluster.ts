@@ -320,10 +320,10 @@ export class Cluster {
  * Runs a test with hosts that are not members yet, `host1` with 192.0.2.1 and so on, and shows their logs
  * when it fails.
  */
-export async function withHosts(
+export async function withHosts<T>(
   count: number,
-  test: (lab: TestLab, hosts: readonly ClusterHost[]) => Promise<void>,
-): Promise<void> {
+  test: (lab: TestLab, hosts: readonly ClusterHost[]) => Promise<T>,
+): Promise<T> {
   const lab = await TestLab.start();
   const hosts: ClusterHost[] = [];
   try {
@@ -331,7 +331,7 @@ export async function withHosts(
       const address = `192.0.2.${number}/24`;
       hosts.push(new ClusterHost(await lab.addHost(`host${number}`, { address })));
     }
-    await test(lab, hosts);
+    return await test(lab, hosts);
   } catch (error) {
     for (const host of hosts) console.error(`--- log of ${host.name}\n${host.log(30)}`);
     throw error;
@@ -342,10 +342,10 @@ export async function withHosts(
 }
 
 /** Runs a test with a cluster of this many hosts. */
-export function withCluster(
+export function withCluster<T>(
   count: number,
-  test: (cluster: Cluster) => Promise<void>,
+  test: (cluster: Cluster) => Promise<T>,
   options: FormOptions = {},
-): Promise<void> {
+): Promise<T> {
   return withHosts(count, async (_lab, hosts) => test(await Cluster.form(hosts, options)));
 }
