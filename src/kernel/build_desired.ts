@@ -4,6 +4,7 @@ import {
   defaultMac,
   FAR_PREFIX,
   farAddressOf,
+  ipv6AddressOf,
   nameServerIn,
   reachIn,
   type ReachOf,
@@ -77,11 +78,16 @@ function withFarPrefix(subnets: DesiredSubnets): DesiredSubnets {
  * open, too: a host that had closed the way to its leader would never learn better.
  */
 function buildSubnets(
-  { subnets, membersInSubnets = [], lans, networks }: Projection,
+  { subnets, subnets6, membersInSubnets = [], lans, networks }: Projection,
   managers: readonly string[],
 ): DesiredSubnets {
   if (subnets !== undefined) {
-    return { prefixes: subnets, memberAddresses: membersInSubnets, ...(lans && { lans }) };
+    return {
+      prefixes: subnets,
+      ...(subnets6 && { prefixes6: subnets6 }),
+      memberAddresses: membersInSubnets,
+      ...(lans && { lans }),
+    };
   }
   const prefixes = networks.map(({ subnet }) => subnet);
   const isInside = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
@@ -111,6 +117,7 @@ function buildEndpoint(
   const routes = behind.length === 0
     ? allRoutes
     : allRoutes.filter(({ via }) => via !== endpoint.ip);
+  const ip6 = ipv6AddressOf(network, endpoint.ip);
   return {
     id: endpointId,
     networkId,
@@ -121,6 +128,8 @@ function buildEndpoint(
     mac: endpoint.mac,
     mtuBytes: network.mtuBytes,
     nameServer,
+    ...(ip6 !== undefined && { ip6 }),
+    ...(network.multicast && { multicast: network.multicast }),
     ...(isContainer !== undefined && { isContainer }),
     ...(routes.length > 0 && { routes }),
     ...(behind.length > 0 && { behind }),
@@ -140,7 +149,7 @@ function buildNetwork(
   node: Projection["node"],
   network: ProjectedNetwork,
 ): Omit<DesiredNetwork, "remotes" | "encryption"> {
-  const { id, name, vni, port, mtuBytes, unguardedNodes } = network;
+  const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, multicast, rules } = network;
   return {
     id,
     name,
@@ -150,21 +159,28 @@ function buildNetwork(
     mayBeUnguarded: unguardedNodes.includes(node.id),
     vtepAddress: node.vtepAddress,
     nameServer: nameServerOf(network),
+    ...(subnet6 !== undefined && { subnet6 }),
+    ...(multicast !== undefined && { multicast }),
+    ...(rules !== undefined && { rules }),
   };
 }
 
 /** An endpoint whose host is neither near nor can be reached in ESP is left out. */
 function buildRemotes(
   { node, transit }: Projection,
-  { endpoints, encryption, port }: ProjectedNetwork,
+  network: ProjectedNetwork,
   reachOf: ReachOf,
 ): Pick<DesiredNetwork, "remotes" | "far"> {
+  const { endpoints, encryption, port } = network;
   const near: RemoteEndpoint[] = [];
   const far: RemoteEndpoint[] = [];
   for (const endpoint of endpoints) {
     const reach = endpoint.nodeId === node.id ? null : reachOf(endpoint);
-    if (reach?.side === "near") near.push(endpoint);
-    else if (reach !== null) far.push({ ...endpoint, vtepAddress: reach.address });
+    if (reach === null) continue;
+    const ip6 = ipv6AddressOf(network, endpoint.ip);
+    const remote = ip6 === undefined ? endpoint : { ...endpoint, ip6 };
+    if (reach.side === "near") near.push(remote);
+    else far.push({ ...remote, vtepAddress: reach.address });
   }
   const farPort = encryption === null ? transit?.port : port;
   if (far.length === 0 || farPort === undefined) return { remotes: near };

@@ -424,7 +424,8 @@ export type RejectionCode =
   | "node-copied";
 
 /** What a node may know of a network before it has an endpoint there, if it is allowed to have one. */
-export interface JoinableNetwork extends Pick<Network, "id" | "name" | "subnet" | "internal"> {
+export interface JoinableNetwork
+  extends Pick<Network, "id" | "name" | "subnet" | "subnet6" | "internal"> {
   /** Whether its packets are encrypted between hosts. */
   readonly encrypted: boolean;
 }

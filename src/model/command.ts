@@ -6,12 +6,14 @@ import type {
   BootKey,
   CertificateRecord,
   Labels,
+  Multicast,
   NodeFacts,
   PublishedPort,
   Settings,
 } from "./cluster.ts";
 import type { NewOperator } from "./operator.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
+import type { DefaultAction } from "./rules.ts";
 import type { NodePlace } from "./sites.ts";
 
 /** The new addresses of a member. */
@@ -156,6 +158,11 @@ export interface CommandBodies extends AuthorityCommands {
     readonly internal?: boolean;
     /** Absent: it is no pod network. */
     readonly kubernetes?: KubernetesRanges;
+    /** True: it gets the lowest free /64 of the cluster's prefix, unless `subnet6` names one. */
+    readonly ipv6?: boolean;
+    readonly subnet6?: string;
+    readonly multicast?: Multicast;
+    readonly defaultAction?: DefaultAction;
     /** Encrypts the network from its first packet on. Absent: it is plain. The secret is that of epoch 1. */
     readonly encryption?: {
       readonly secret: string;
@@ -170,6 +177,11 @@ export interface CommandBodies extends AuthorityCommands {
     readonly allowedNodes?: AllowedNodes;
     readonly unguardedNodes?: readonly Id[];
     readonly rotationIntervalMs?: number | null;
+    /** IPv6 can be added, and then stays as it is. */
+    readonly ipv6?: boolean;
+    readonly subnet6?: string;
+    readonly multicast?: Multicast | null;
+    readonly defaultAction?: DefaultAction;
     readonly ifRevision?: number;
   };
   /**

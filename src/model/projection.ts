@@ -200,7 +200,7 @@ export interface Projection {
    * ascending. Absent: the leader is of a release that does not send them.
    */
   readonly subnets?: readonly string[];
-  /** The IPv6 prefixes of all networks, in the same way. Absent: none. */
+  /** Prefixes that cover the IPv6 prefixes of all networks: the cluster's /48, and those that people chose. Absent: none. */
   readonly subnets6?: readonly string[];
   /** The routes of all networks that lead to a LAN behind a host, ascending. Absent: none. */
   readonly lans?: readonly string[];

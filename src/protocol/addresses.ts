@@ -1,5 +1,5 @@
 /** Rules about addresses that managers and hosts both apply. */
-import { type Cidr, formatMac, type IpAddress, type MacText } from "../base/mod.ts";
+import { type Cidr, formatMac, IpAddress, type MacText, parseMac } from "../base/mod.ts";
 import type { NodeAddresses } from "../model/mod.ts";
 
 /** Whole ranges for private use that are longer than /8 (RFC 1918, RFC 6598). */
@@ -26,6 +26,32 @@ export function defaultMac(vni: number, ip: number): MacText {
   return formatMac(
     Uint8Array.of(2, vni & 0xff, ip >>> 24, (ip >>> 16) & 0xff, (ip >>> 8) & 0xff, ip & 0xff),
   );
+}
+
+/**
+ * The IPv6 address that goes with an IPv4 address of a network: the prefix plus its offset in the subnet. So
+ * 10.64.0.7 of 10.64.0.0/24 has `PREFIX::7`. Undefined: the network has only IPv4.
+ *
+ * All texts are canonical (RFC 5952). A host asks this for thousands of endpoints, so few of them are parsed.
+ */
+export function ipv6AddressOf(
+  { subnet, subnet6 }: { readonly subnet: string; readonly subnet6?: string | undefined },
+  ip: string,
+): string | undefined {
+  if (subnet6 === undefined) return undefined;
+  const size = 2 ** (32 - Number(subnet.slice(subnet.indexOf("/") + 1)));
+  const offset = Number(IpAddress.parse(ip).value) % size;
+  const prefix = subnet6.slice(0, subnet6.indexOf("/"));
+  // The prefix ends with `::`, and three groups of zeros are still the longest run.
+  if (offset > 0 && offset <= 0xffff) return prefix + offset.toString(16);
+  return `${new IpAddress(6, IpAddress.parse(prefix).value + BigInt(offset))}`;
+}
+
+/** The link-local address of an interface with this MAC address (RFC 4291 appendix A). */
+export function linkLocalOf(mac: MacText): string {
+  const [a = 0, b = 0, c = 0, ...rest] = parseMac(mac);
+  const prefix = [0xfe, 0x80, 0, 0, 0, 0, 0, 0];
+  return `${IpAddress.fromBytes(Uint8Array.of(...prefix, a ^ 2, b, c, 0xff, 0xfe, ...rest))}`;
 }
 
 /** The address of the host at which a port is published; null: all of them, which Docker writes as `0.0.0.0`. */

@@ -19,6 +19,12 @@ export const DURATIONS_MS = {
 /** Maximum number of published ports of one endpoint. The agent holds a socket for each. */
 export const MAX_PUBLISHED_PORTS = 256;
 
+/** Minimum MTU of a link with IPv6 (RFC 8200 section 5). The kernel takes IPv6 off an interface with less. */
+export const MIN_IPV6_MTU_BYTES = 1280;
+
+/** Maximum rate of one workload's multicast and broadcast: its default, and what a person may choose. */
+export const MULTICAST_PACKETS_PER_SECOND = { usual: 1000, least: 1, most: 1_000_000 } as const;
+
 /** Begins the names of the host's own interfaces on networks. */
 export const HOST_LINK_PREFIX = "ag-";
 

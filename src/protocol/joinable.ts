@@ -2,8 +2,17 @@ import { jsonDigest } from "../base/mod.ts";
 import type { JoinableNetwork, Network } from "../model/mod.ts";
 
 /** A network as it is in the list of those that a node may join. */
-export function joinableOf({ id, name, subnet, internal, keys }: Network): JoinableNetwork {
-  return { id, name, subnet, internal, encrypted: keys !== null };
+export function joinableOf(
+  { id, name, subnet, subnet6, internal, keys }: Network,
+): JoinableNetwork {
+  return {
+    id,
+    name,
+    subnet,
+    ...(subnet6 !== undefined && { subnet6 }),
+    internal,
+    encrypted: keys !== null,
+  };
 }
 
 /** The digest of such a list, in any order. */

@@ -18,7 +18,9 @@
  */
 export {
   defaultMac,
+  ipv6AddressOf,
   isSummaryRoute,
+  linkLocalOf,
   nameServerIn,
   publishedAt,
   sameAddresses,
@@ -31,6 +33,8 @@ export {
   HOST_LINK_PREFIX,
   MAX_OPEN_PORT_RANGES,
   MAX_PUBLISHED_PORTS,
+  MIN_IPV6_MTU_BYTES,
+  MULTICAST_PACKETS_PER_SECOND,
   UNTRIED,
 } from "./defaults.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";

@@ -22,7 +22,7 @@ interface SentProjection extends Omit<Projection, "digest" | "transit" | "instal
   /** At most one item. It is a piece of its own, so that a projection names it with one digest. */
   readonly addresses?: readonly Pick<
     Projection,
-    "subnets" | "membersInSubnets" | "lans" | "serviceRanges"
+    "subnets" | "subnets6" | "membersInSubnets" | "lans" | "serviceRanges"
   >[];
   /** At most one item, for the same reason. */
   readonly transits?: readonly ProjectedTransit[];
@@ -33,6 +33,8 @@ interface SentProjection extends Omit<Projection, "digest" | "transit" | "instal
   readonly farNetworks?: readonly ProjectedNetwork[];
   /** The networks with routes, and pod networks. For the same reason, they are in a field of their own. */
   readonly routedNetworks?: readonly ProjectedNetwork[];
+  /** The networks with IPv6, multicast or rules. The programs that know routes ignore this field, too. */
+  readonly extendedNetworks?: readonly ProjectedNetwork[];
   /** Packed, if the receiver has named its pieces and the leader knows what that means. */
   readonly installed?: readonly (InstalledNetwork | PackedInstalled)[];
   readonly published: readonly PublishedPorts[];
@@ -57,6 +59,7 @@ export function readProjection(
     networks,
     farNetworks = [],
     routedNetworks = [],
+    extendedNetworks = [],
     published,
     addresses,
     transits: [transit] = [],
@@ -67,9 +70,10 @@ export function readProjection(
     const ports = portsOf.get(endpoint.id);
     return ports === undefined ? endpoint : { ...endpoint, ports };
   };
-  const all = [...networks, ...farNetworks, ...routedNetworks].sort((one, other) =>
-    one.id < other.id ? -1 : 1
-  );
+  const all = [...networks, ...farNetworks, ...routedNetworks, ...extendedNetworks].sort((
+    one,
+    other,
+  ) => one.id < other.id ? -1 : 1);
   const keyed = new Map([...all, ...content.transits ?? []].map((one) => [one.id, one.encryption]));
   return {
     ...rest,

@@ -18,7 +18,7 @@ export function buildHostLinks(
   endpoints: readonly DesiredEndpoint[],
 ): readonly HostLink[] {
   return endpoints.flatMap((endpoint): HostLink[] => {
-    const { id, networkId, target, interfaceName, ip, routes = [], behind = [] } = endpoint;
+    const { id, networkId, target, interfaceName, ip, ip6, routes = [], behind = [] } = endpoint;
     if (target.kind !== "host" || interfaceName === null) return [];
     const network = networks.find((one) => one.id === networkId);
     if (network === undefined) return [];
@@ -33,6 +33,7 @@ export function buildHostLinks(
       name: interfaceName,
       ip,
       subnet: network.subnet,
+      ...(ip6 && network.subnet6 && { ipv6: { ip: ip6, subnet: network.subnet6 } }),
       openPorts: target.openPorts,
       prefixes: prefixesOf(network),
       routes: [...routes, ...toServices],

@@ -1,5 +1,11 @@
 import type { Id, MacText } from "../../base/mod.ts";
-import type { OpenPorts, ProjectedRoute, WorkloadTarget } from "../../model/mod.ts";
+import type {
+  Multicast,
+  OpenPorts,
+  ProjectedRoute,
+  ProjectedRules,
+  WorkloadTarget,
+} from "../../model/mod.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
 
@@ -7,6 +13,8 @@ import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
 export interface RemoteEndpoint {
   /** Its address in the network. */
   readonly ip: string;
+  /** Absent: the network has only IPv4. */
+  readonly ip6?: string;
   /** Its Ethernet address. */
   readonly mac: MacText;
   /** Address of its host: the underlay's, or the far one. */
@@ -58,6 +66,8 @@ export interface FarDevice {
 export interface DesiredSubnets {
   /** Disjoint. */
   readonly prefixes: readonly string[];
+  /** The same of IPv6. No member has an address in them. Absent: none. */
+  readonly prefixes6?: readonly string[];
   /** Underlay addresses of members that lie in them. */
   readonly memberAddresses: readonly string[];
   /** Those of them that are LANs behind hosts. It is no fault if a host has a route of its own to one. Absent: none. */
@@ -74,6 +84,12 @@ export interface DesiredNetwork extends IpsecNetwork {
   readonly mtuBytes: number;
   /** Where this host's agent answers the names that the network's workloads ask for. */
   readonly nameServer: NameServerAddress;
+  /** Its IPv6 prefix, a /64. Absent: it has only IPv4. */
+  readonly subnet6?: string;
+  /** Absent: it carries no multicast and no broadcast. */
+  readonly multicast?: Multicast;
+  /** Absent: it is open. */
+  readonly rules?: ProjectedRules;
   /** Endpoints on other hosts of this site, ordered by id. */
   readonly remotes: readonly RemoteEndpoint[];
   /** Absent: it has no endpoint in a different site. */
@@ -107,6 +123,10 @@ export interface DesiredEndpoint {
   readonly ip: string;
   /** Length of the subnet's prefix. */
   readonly prefixLength: number;
+  /** Its address in the network's /64. Absent: the network has only IPv4. */
+  readonly ip6?: string;
+  /** The network's. */
+  readonly multicast?: Multicast;
   /** Its Ethernet address. */
   readonly mac: MacText;
   /** The network's. */
@@ -143,6 +163,8 @@ export interface HostLink {
   readonly ip: string;
   /** The network's. */
   readonly subnet: string;
+  /** The host's IPv6 address, and the network's prefix. Absent: the network has only IPv4. */
+  readonly ipv6?: { readonly ip: string; readonly subnet: string };
   readonly openPorts: readonly OpenPorts[];
   /** The network's subnet, routes and pod range. */
   readonly prefixes: readonly string[];

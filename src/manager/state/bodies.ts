@@ -2,7 +2,7 @@ import { SLOTS } from "../../lib/esp/mod.ts";
 import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../model/mod.ts";
 import { DURATIONS_MS, Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
-import { subnet } from "./networks/subnet.ts";
+import { subnet, subnet6 } from "./networks/subnet.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
 import {
@@ -10,6 +10,7 @@ import {
   allowedNodes,
   authority,
   certificateRecord,
+  defaultAction,
   der,
   endpointName,
   id,
@@ -18,6 +19,7 @@ import {
   labels,
   mac,
   mtuBytes,
+  multicast,
   name,
   nodeFacts,
   nodeIds,
@@ -98,6 +100,10 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       unguardedNodes: nodeIds,
       internal: flag,
       kubernetes: kubernetesRanges,
+      ipv6: flag,
+      subnet6,
+      multicast,
+      defaultAction,
       encryption: object({ secret: key32 }, { rotationIntervalMs }),
     },
   ),
@@ -109,6 +115,10 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       allowedNodes,
       unguardedNodes: nodeIds,
       rotationIntervalMs: nullable(rotationIntervalMs),
+      ipv6: flag,
+      subnet6,
+      multicast: nullable(multicast),
+      defaultAction,
       ifRevision: revision,
     },
   ),

@@ -44,7 +44,7 @@ Deno.test("settings out of range are refused", () => {
     > set addressPool=127.0.0.0/8
     invalid-value /settings/addressPool: 127.0.0.0/8 overlaps 127.0.0.0/8 (loopback): hosts cannot use it
     > set addressPool=fd00::/8
-    invalid-value /settings/addressPool: IPv6 is not supported yet: choose an IPv4 prefix
+    invalid-value /settings/addressPool: This must be an IPv4 prefix. A network can have an IPv6 prefix beside it
     > set addressPool=10.0.0.1/8
     invalid-value /settings/addressPool: "10.0.0.1/8" has host bits set: the network is 10.0.0.0/8
     > set subnetPrefixLength=30

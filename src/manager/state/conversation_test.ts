@@ -194,6 +194,7 @@ export class StateConversation {
             }),
             ...(options.subnet === undefined ? {} : { subnet: options.subnet }),
             ...(options.mtu === undefined ? {} : { mtuBytes: Number(options.mtu) }),
+            ...extensionsOf(options),
           },
         };
       case "change": {
@@ -205,6 +206,7 @@ export class StateConversation {
             id,
             ...(options.labels === undefined ? {} : { labels: labelsOf(options.labels) }),
             ...(options.mtu === undefined ? {} : { mtuBytes }),
+            ...extensionsOf(options),
             ...(allowedNodes === undefined ? {} : { allowedNodes }),
             ...this.#unguarded(options),
             ...(options.every === undefined ? {} : {
@@ -409,6 +411,17 @@ export function certificate(key: string) {
     spkiHash: hashOf(key),
     notAfterMs: 2_000_000_000_000,
     certificate: encodeBase64url(bytes),
+  };
+}
+
+/** `ipv6=yes`, `subnet6=PREFIX`, `multicast=RATE` or `none`, `default=deny`. */
+function extensionsOf({ ipv6, subnet6, multicast, default: defaultAction }: Options): object {
+  return {
+    ...(ipv6 !== undefined && { ipv6: ipv6 === "yes" }),
+    ...(subnet6 !== undefined && { subnet6 }),
+    ...(multicast !== undefined &&
+      { multicast: multicast === "none" ? null : { packetsPerSecond: Number(multicast) } }),
+    ...(defaultAction !== undefined && { defaultAction }),
   };
 }
 

@@ -65,6 +65,28 @@ const POD_RANGE: FeatureOf<Pick<Network, "kubernetes">> = {
   isIn: ({ kubernetes }) => kubernetes !== undefined,
 };
 
+const IPV6: FeatureOf<{ readonly ipv6?: boolean; readonly subnet6?: string }> = {
+  level: Level.rules,
+  what: "IPv6",
+  isIn: ({ ipv6, subnet6 }) => ipv6 !== undefined || subnet6 !== undefined,
+};
+
+const MULTICAST: FeatureOf<{ readonly multicast?: unknown }> = {
+  level: Level.rules,
+  what: "Multicast",
+  isIn: ({ multicast }) => multicast !== undefined,
+};
+
+/** A network that is open has no such field. */
+const DEFAULT_ACTION: FeatureOf<Pick<Network, "defaultAction">> = {
+  level: Level.rules,
+  what: "The default action",
+  isIn: ({ defaultAction }) => defaultAction !== undefined,
+};
+
+/** What a network can have beyond open IPv4 unicast. */
+export const EXTENSIONS = [IPV6, MULTICAST, DEFAULT_ACTION] as const;
+
 function isAboutHost({ isHost, hasPods }: Pick<NewEndpoint, "isHost" | "hasPods">): boolean {
   return isHost !== undefined || hasPods !== undefined;
 }
@@ -112,7 +134,8 @@ const COMMAND_FEATURES: {
   "transit.close": TRANSIT,
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
-  "network.create": [POD_RANGE],
+  "network.create": [POD_RANGE, ...EXTENSIONS],
+  "network.update": EXTENSIONS,
   "route.add": [{ ...ROUTES, isIn: () => true }],
   "route.delete": [{ ...ROUTES, isIn: () => true }],
   "endpoints.create": [
@@ -146,7 +169,7 @@ export interface Restriction extends Feature {
 }
 
 /** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
-export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, {
+export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, ...EXTENSIONS, {
   ...ROUTES,
   isIn: ({ id }, { routes }) => routes.countOf(id) > 0,
 }];

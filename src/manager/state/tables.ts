@@ -54,6 +54,8 @@ export interface NetworkPiece extends Piece {
   readonly isFar: boolean;
   /** Whether it has routes, or is a pod network. */
   readonly isRouted: boolean;
+  /** Whether it has IPv6, multicast or rules. */
+  readonly isExtended: boolean;
 }
 
 /** Indexes for fast look-ups in one network. */
@@ -125,6 +127,8 @@ export class Tables {
   readonly tokenBySecret: Map<string, Token> = new Map();
   /** Subnets, pod ranges and other routes than those of pods, each held by its network. */
   readonly subnets: PrefixIndex = new PrefixIndex();
+  /** The networks with IPv6, by the lowest address of their prefixes. */
+  readonly subnets6: Map<bigint, Id> = new Map();
   /** Several networks can hold the same. */
   readonly serviceRanges: PrefixIndex = new PrefixIndex();
   /** The subnets as the nodes of each site see them; emptied when they change. */
@@ -262,6 +266,10 @@ export class Tables {
       for (const [index, held] of this.#prefixesOf(network)) index.add(held, network.id);
       this.projectedSubnets.clear();
     }
+    if (network.subnet6 !== undefined && this.networks.get(network.id)?.subnet6 === undefined) {
+      this.subnets6.set(Cidr.parse(network.subnet6).address.value, network.id);
+      this.projectedSubnets.clear();
+    }
     this.keys.replace(network.id, this.networks.get(network.id)?.keys ?? null, network.keys);
     this.networks.set(network.id, network);
     this.networkByName.set(network.name, network);
@@ -274,6 +282,9 @@ export class Tables {
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
     for (const [index, held] of this.#prefixesOf(network)) index.remove(held, network.id);
+    if (network.subnet6 !== undefined) {
+      this.subnets6.delete(Cidr.parse(network.subnet6).address.value);
+    }
     this.projectedSubnets.clear();
     this.subnetSearch = null;
     this.networks.delete(network.id);

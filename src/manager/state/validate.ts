@@ -18,8 +18,10 @@ import type {
   AllowedNodes,
   Authority,
   CertificateRecord,
+  DefaultAction,
   Labels,
   Moment,
+  Multicast,
   NodeFacts,
   PublishedPort,
 } from "../../model/mod.ts";
@@ -27,6 +29,7 @@ import {
   GATEWAY_UNREPORTED,
   MAX_PUBLIC_ADDRESSES,
   MAX_PUBLISHED_PORTS,
+  MULTICAST_PACKETS_PER_SECOND,
   parsePublicAddress,
   parseSiteName,
 } from "../../protocol/mod.ts";
@@ -148,6 +151,14 @@ export const allowedNodes: Check<AllowedNodes> = (value, at) => {
 /** A choice of MTU. */
 export const mtuBytes: Check<number> = integer(576, 65535);
 
+/** How a network carries multicast. */
+export const multicast: Check<Multicast> = object({
+  packetsPerSecond: integer(MULTICAST_PACKETS_PER_SECOND.least, MULTICAST_PACKETS_PER_SECOND.most),
+}, {});
+
+/** What happens to a connection that no rule allows. */
+export const defaultAction: Check<DefaultAction> = oneOf("allow", "count", "deny");
+
 /** A MAC address that one interface can have, in lower case. */
 export const mac: Check<string> = (value, at) => {
   if (typeof value !== "string") rejectValue(at, "A MAC address must be text");
@@ -169,7 +180,12 @@ export const address: Check<string> = (value, at) => parseAddress(value, at).toS
 /** An IPv4 address in the overlay, in canonical text. */
 export const overlayAddress: Check<string> = (value, at) => {
   const parsed = parseAddress(value, at);
-  if (parsed.family === 6) rejectValue(at, "IPv6 is not supported yet");
+  if (parsed.family === 6) {
+    rejectValue(
+      at,
+      "This must be an IPv4 address. The IPv6 address of an endpoint follows from it",
+    );
+  }
   return parsed.toString();
 };
 

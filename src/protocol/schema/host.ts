@@ -217,6 +217,7 @@ export const projection = named(
     generation: wholeNumber,
     addressPool: addressText,
     subnets: z.array(addressText).exactOptional(),
+    subnets6: z.array(addressText).exactOptional(),
     membersInSubnets: z.array(addressText).exactOptional(),
     plainVxlanPort: wholeNumber,
     node: modelShape("Projection.node", {
@@ -231,6 +232,7 @@ export const projection = named(
       name,
       vni: wholeNumber,
       subnet: addressText,
+      subnet6: addressText.exactOptional(),
       mtuBytes: wholeNumber,
       port: wholeNumber,
       unguardedNodes: z.array(id),

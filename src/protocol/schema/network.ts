@@ -1,6 +1,6 @@
 import * as z from "zod";
 import type { AllowedNodes, JoinableNetwork } from "../../model/mod.ts";
-import { DEFAULT_KUBERNETES_RANGES } from "../mod.ts";
+import { DEFAULT_KUBERNETES_RANGES, MULTICAST_PACKETS_PER_SECOND } from "../mod.ts";
 import {
   addressText,
   common,
@@ -32,6 +32,30 @@ export const allowedNodes: z.ZodType<AllowedNodes> = z.union([
   z.literal("any"),
   shape({ ids: [ids, BY_ID], labels: [labels, BY_LABELS] }),
 ]);
+
+const { usual, least, most } = MULTICAST_PACKETS_PER_SECOND;
+const packetsPerSecond = z.int().min(least).max(most);
+const defaultAction = z.enum(["allow", "count", "deny"]);
+
+const multicastRequest = shape({
+  packetsPerSecond: [
+    packetsPerSecond.optional(),
+    `Maximum rate of such packets from one workload; ${usual} at first.`,
+  ],
+});
+
+/** What a request and a patch say in the same way. */
+const features = {
+  ipv6: [
+    z.boolean().optional(),
+    "Gives it a /64 of the cluster's unique local prefix, beside IPv4. That cannot be undone.",
+  ],
+  subnet6: [addressText.optional(), "Gives it this IPv6 prefix, a /64, instead."],
+  defaultAction: [
+    defaultAction.optional(),
+    "What happens to a connection within it that no rule allows; `allow` at first. `count` lets it pass, and counts it.",
+  ],
+} as const;
 
 const changeable = {
   labels: [labels.optional(), "Chosen by operators; none by default."],
@@ -80,6 +104,11 @@ export const networkRequest = named(
       kubernetesRequest.optional(),
       "Makes it a pod network of Kubernetes, also if it is empty.",
     ],
+    multicast: [
+      multicastRequest.optional(),
+      "Has it carry multicast and broadcast, also if it is empty.",
+    ],
+    ...features,
     ...changeable,
   }),
 );
@@ -109,6 +138,11 @@ export const networkPatch = named(
       rotationIntervalMs.nullish(),
       "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
     ],
+    multicast: [
+      multicastRequest.nullish(),
+      "Has it carry multicast and broadcast, also if it is empty. Null: no longer.",
+    ],
+    ...features,
   }),
 );
 export type NetworkPatch = z.output<typeof networkPatch>;
@@ -158,6 +192,7 @@ export const networkView = named(
     name: [name, "Unique among networks."],
     vni: [wholeNumber, "VXLAN network identifier."],
     subnet: [addressText, "The addresses of its workloads: `10.64.0.0/24`."],
+    subnet6: [addressText.optional(), "Their IPv6 addresses, a /64. Absent: it has only IPv4."],
     labels: [labels, "Chosen by operators."],
     mtuBytes: [
       mtuBytes.nullable(),
@@ -175,6 +210,14 @@ export const networkView = named(
       "Null when it is not encrypted. State at the time of the answer; answers to a `POST` list no members.",
     ],
     kubernetes: [kubernetesRanges.optional(), "Absent: it is no pod network."],
+    multicast: [
+      modelShape("Multicast", { packetsPerSecond }).optional(),
+      "Absent: it carries no multicast and no broadcast.",
+    ],
+    defaultAction: [
+      defaultAction.optional(),
+      "What happens to a connection within it that no rule allows. Absent: `allow`.",
+    ],
     routeCount: [
       wholeNumber.optional(),
       "Number of its routes. Absent: none, or this is no answer to a `GET`.",
@@ -191,6 +234,7 @@ export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
     id,
     name,
     subnet: addressText,
+    subnet6: addressText.exactOptional(),
     internal: z.boolean(),
     encrypted: z.boolean(),
   }),

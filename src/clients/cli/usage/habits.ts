@@ -37,7 +37,6 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--ip-range":
       "Addresses come from the whole --subnet. `agent endpoint add --ip` reserves single ones",
     "--ingress": `${NOT_NEEDED}. --publish with mode=ingress works on any plain network`,
-    "--ipv6": "Networks have only IPv4",
   },
   "agent exec": OF_WORKLOADS,
   "agent netns add": OF_WORKLOADS,

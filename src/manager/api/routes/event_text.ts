@@ -14,6 +14,7 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["epochLimitMs", "limit for old keys"],
   ["rotationIntervalMs", "key rotation interval"],
   ["ip", "address"],
+  ["subnet6", "IPv6 prefix"],
   ["isHost", "host's interface"],
   ["hasPods", "pods"],
   ["isPods", "for pods"],
@@ -25,6 +26,7 @@ const UNSET: ReadonlyMap<string, string> = new Map([
   ["site", DEFAULT_SITE],
   ["relay", "default"],
   ["hasPods", "no"],
+  ["defaultAction", "allow"],
   ["siteMtuBytes", "default"],
 ]);
 

@@ -6,9 +6,14 @@ import {
   checkBody,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { DEFAULT_KUBERNETES_RANGES, joinableOf } from "../../../protocol/mod.ts";
+import {
+  DEFAULT_KUBERNETES_RANGES,
+  joinableOf,
+  MULTICAST_PACKETS_PER_SECOND,
+} from "../../../protocol/mod.ts";
 import type {
   AllowedNodesRequest,
+  NetworkPatch,
   NetworkRequest,
   NetworkView,
 } from "../../../protocol/schema/mod.ts";
@@ -82,6 +87,7 @@ const createNetwork = clusterRoute({
         internal: internal ?? false,
         ...encryptionOf(call.body),
         ...kubernetesOf(call.body),
+        ...extensionsOf(call.body),
       },
     });
     const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
@@ -152,11 +158,20 @@ const updateNetwork = clusterRoute({
   path: "/v1/networks/{network}",
   operationId: "updateNetwork",
   summary:
-    "Change labels, MTU, who may attach, where it may be unguarded, or how often keys change",
+    "Change labels, MTU, who may attach, where it may be unguarded, key interval, IPv6, multicast or default action",
   access: "operator",
   status: 200,
   conditional: "if-match",
-  problems: ["not-found", "revision-mismatch", "in-use", "not-encrypted"],
+  problems: [
+    "not-found",
+    "revision-mismatch",
+    "in-use",
+    "not-encrypted",
+    "subnet-taken",
+    "subnet-in-use-on-host",
+    "pool-exhausted",
+    "upgrade-needed",
+  ],
   body: networkPatch,
   query: noQuery,
   reply: networkView,
@@ -170,7 +185,8 @@ const updateNetwork = clusterRoute({
       labels: object.labels,
       allowedNodes: object.allowedNodes,
     };
-    const after = checkBody(patchedNetwork, mergePatch(asJson(before), asJson(body)));
+    const { ipv6, subnet6, multicast, defaultAction, ...merged } = body;
+    const after = checkBody(patchedNetwork, mergePatch(asJson(before), asJson(merged)));
     const value = await submit(call, {
       kind: "network.update",
       body: {
@@ -186,6 +202,10 @@ const updateNetwork = clusterRoute({
         ...(body.rotationIntervalMs === undefined
           ? {}
           : { rotationIntervalMs: after.rotationIntervalMs ?? null }),
+        ...(ipv6 !== undefined && { ipv6 }),
+        ...(subnet6 !== undefined && { subnet6 }),
+        ...(multicast !== undefined && { multicast: multicast && multicastOf(multicast, object) }),
+        ...(defaultAction !== undefined && { defaultAction }),
         ...found.revisionFor(object),
       },
     }, { found, fieldOf: idFromPath });
@@ -274,12 +294,14 @@ function viewOf(
   members: readonly MemberReport[],
 ): NetworkView {
   const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
-  const { internal, kubernetes, createdAtMs, revision } = network;
+  const { internal, kubernetes, subnet6, multicast, defaultAction, createdAtMs, revision } =
+    network;
   return {
     id,
     name,
     vni,
     subnet,
+    ...(subnet6 !== undefined && { subnet6 }),
     labels,
     mtuBytes,
     allowedNodes: allowedNodesOf(allowedNodes),
@@ -288,6 +310,8 @@ function viewOf(
     encrypted: keys !== null,
     encryption: keys === null ? null : encryptionView(keys, state, members),
     ...(kubernetes !== undefined && { kubernetes }),
+    ...(multicast !== undefined && { multicast }),
+    ...(defaultAction !== undefined && { defaultAction }),
     createdAt: formatTime(createdAtMs),
     revision,
   };
@@ -310,6 +334,21 @@ function kubernetesOf({ kubernetes }: NetworkRequest) {
   const defaults = DEFAULT_KUBERNETES_RANGES;
   const { podRange = defaults.podRange, serviceRange = defaults.serviceRange } = kubernetes;
   return { kubernetes: { podRange, serviceRange } };
+}
+
+/** What only repeats a default is left out, so that it needs no format level. */
+function extensionsOf({ ipv6, subnet6, multicast, defaultAction = "allow" }: NetworkRequest) {
+  return {
+    ...(ipv6 !== undefined && (ipv6 || subnet6 !== undefined) && { ipv6 }),
+    ...(subnet6 !== undefined && { subnet6 }),
+    ...(multicast !== undefined && { multicast: multicastOf(multicast) }),
+    ...(defaultAction !== "allow" && { defaultAction }),
+  };
+}
+
+function multicastOf(asked: NonNullable<NetworkPatch["multicast"]>, before?: Network) {
+  const kept = before?.multicast?.packetsPerSecond ?? MULTICAST_PACKETS_PER_SECOND.usual;
+  return { packetsPerSecond: asked.packetsPerSecond ?? kept };
 }
 
 /** The client's request has `encrypted` where the command has secrets. */

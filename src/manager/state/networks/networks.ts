@@ -8,7 +8,9 @@ import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
 import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
+import { extensionsAfter, isSameExtensions } from "./extensions.ts";
 import { automaticSubnet, chosenSubnet } from "./free_subnets.ts";
+import { requireChosenIpv6Mtu, requireIpv6Mtu } from "./ipv6.ts";
 
 export const createNetwork: Decide<"network.create"> = (tables, body) => {
   if (tables.networks.has(body.id) || tables.transit?.id === body.id) {
@@ -27,6 +29,12 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
     ? automaticSubnet(tables, kubernetes)
     : chosenSubnet(tables, body.subnet);
   if (kubernetes !== undefined) requireFreeRanges(tables, kubernetes, subnet);
+  const extensions = extensionsAfter(
+    tables,
+    { name: body.name, ...(kubernetes && { kubernetes }) },
+    body,
+  );
+  requireChosenIpv6Mtu({ ...extensions, name: body.name, mtuBytes: body.mtuBytes ?? null });
   const vni = tables.vnis.peek();
   if (vni === null) reject("vnis-exhausted", "All VNIs from 4096 to 16777215 are in use");
   const { encryption } = body;
@@ -48,6 +56,7 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
           rotationIntervalMs: encryption?.rotationIntervalMs ?? null,
         },
         ...(kubernetes !== undefined && { kubernetes }),
+        ...extensions,
         createdAtMs: tables.timeMs,
         revision,
       };
@@ -65,8 +74,10 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
 export const updateNetwork: Decide<"network.update"> = (tables, body) => {
   const network = findNetwork(tables, body.id);
   requireRevision(network.revision, body.ifRevision);
+  const { multicast: _, defaultAction: __, ...kept } = network;
   const updated: Network = {
-    ...network,
+    ...kept,
+    ...extensionsAfter(tables, network, body),
     labels: body.labels ?? network.labels,
     mtuBytes: body.mtuBytes === undefined ? network.mtuBytes : body.mtuBytes,
     allowedNodes: body.allowedNodes ?? network.allowedNodes,
@@ -88,6 +99,9 @@ export const updateNetwork: Decide<"network.update"> = (tables, body) => {
     tables.nodes.get(id) ?? []
   );
   requireEnforced(tables, attached.filter((node) => enforces(tables, node, network)), updated);
+  const getsIpv6 = updated.subnet6 !== network.subnet6;
+  requireChosenIpv6Mtu(updated);
+  if (getsIpv6) requireIpv6Mtu(tables.requireCluster().settings, updated, attached, "/ipv6");
   if (isSame(updated, network)) {
     return { value: network };
   }
@@ -95,10 +109,13 @@ export const updateNetwork: Decide<"network.update"> = (tables, body) => {
     commit: (revision) => {
       const next: Network = { ...updated, revision };
       tables.putNetwork(next);
-      const projected = next.mtuBytes !== network.mtuBytes ||
+      const projected = next.mtuBytes !== network.mtuBytes || !isSameExtensions(next, network) ||
         !isSameIds(next.unguardedNodes, network.unguardedNodes);
       const members = tables.networkIndex(network.id).nodes;
-      return { value: next, touched: projected ? { nodes: members.keys() } : {} };
+      return {
+        value: next,
+        touched: projected ? { nodes: members.keys(), subnets: getsIpv6 } : {},
+      };
     },
   };
 };
@@ -144,6 +161,7 @@ function isSame(left: Network, right: Network): boolean {
   const { allowedNodes: allowed } = left;
   const { allowedNodes: otherAllowed } = right;
   return left.mtuBytes === right.mtuBytes && left.keys === right.keys &&
+    isSameExtensions(left, right) &&
     isSameIds(left.unguardedNodes, right.unguardedNodes) &&
     canonicalJson(left.labels) === canonicalJson(right.labels) &&
     canonicalJson(allowed === "any" ? allowed : { ...allowed }) ===

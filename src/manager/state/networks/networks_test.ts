@@ -49,7 +49,7 @@ Deno.test("a chosen subnet must be an IPv4 prefix that workloads can use", () =>
     > network b subnet=10.64.7.9/24
     invalid-value /subnet: "10.64.7.9/24" has host bits set: the network is 10.64.7.0/24
     > network b subnet=fd00::/64
-    invalid-value /subnet: IPv6 is not supported yet: choose an IPv4 prefix
+    invalid-value /subnet: This must be an IPv4 prefix. A network can have an IPv6 prefix beside it
     > network b subnet=10.0.0.0/7
     invalid-value /subnet: 10.0.0.0/7 is too large: the shortest length is /8
     > network b subnet=10.0.0.0/30

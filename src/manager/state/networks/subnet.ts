@@ -16,7 +16,7 @@ const UNUSABLE: readonly (readonly [Cidr, string])[] = [
 export function subnet(shortest: number, longest: number): Check<string> {
   return (value, at) => {
     if (typeof value === "string" && value.includes(":")) {
-      rejectValue(at, "IPv6 is not supported yet: choose an IPv4 prefix");
+      rejectValue(at, "This must be an IPv4 prefix. A network can have an IPv6 prefix beside it");
     }
     const checked = Cidr.parse(prefix(value, at));
     if (checked.prefixLength < shortest) {
@@ -34,3 +34,32 @@ export function subnet(shortest: number, longest: number): Check<string> {
     return checked.toString();
   };
 }
+
+/** Where workloads can have IPv6 addresses: global unicast (RFC 4291) and unique local (RFC 4193). */
+const USABLE_6 = [Cidr.parse("2000::/3"), Cidr.parse("fd00::/8")];
+
+/** Parts of these with a meaning of their own, from IANA's registry of special IPv6 addresses. */
+const UNUSABLE_6: readonly (readonly [Cidr, string])[] = [
+  [Cidr.parse("2001::/23"), "protocol assignments, such as Teredo"],
+  [Cidr.parse("2002::/16"), "6to4"],
+];
+
+/** An IPv6 prefix for workloads, in canonical text. */
+export const subnet6: Check<string> = (value, at) => {
+  if (typeof value === "string" && !value.includes(":")) {
+    rejectValue(at, "This must be an IPv6 prefix, such as fd12:3456:789a:1::/64");
+  }
+  const checked = Cidr.parse(prefix(value, at));
+  if (checked.prefixLength !== 64) {
+    rejectValue(at, `${checked} is not a /64, and the IPv6 prefix of a network must be one`);
+  }
+  if (!USABLE_6.some((usable) => usable.overlaps(checked))) {
+    rejectValue(at, `${checked} is neither unique local (fd00::/8) nor global (2000::/3)`);
+  }
+  for (const [unusable, what] of UNUSABLE_6) {
+    if (checked.overlaps(unusable)) {
+      rejectValue(at, `${checked} overlaps ${unusable} (${what}): hosts cannot use it`);
+    }
+  }
+  return checked.toString();
+};

@@ -17,6 +17,7 @@ import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { nodesWithIngress } from "../networks/published_ports.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { requireIpv6MtuKept } from "../networks/ipv6.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import type { Tables } from "../tables.ts";
 import { addressesInSubnets } from "./host_routes.ts";
@@ -192,6 +193,7 @@ export const updateNode: Decide<"node.update"> = (tables, body) => {
   requireOwnPublicAddresses(tables, body, "/publicAddresses", [node]);
   if (isMoved) requireMovable(tables, node, siteOf(place));
   requireOutsideRoutes(tables, { ...kept, ...place }, isMoved ? "/site" : "/publicAddresses");
+  if (isMoved) requireIpv6MtuKept(tables, { node: { ...kept, ...place } }, "/site");
   const { labels = node.labels, role = node.role, claimedLabels = claimedBefore } = body;
   const labelled = { labels, ...claimsOf(claimedLabels) };
   requireStillAllowed(tables, node, labelled);

@@ -1,7 +1,13 @@
 /** Rules for what members say about their underlay. Other hosts build on it, so a lie must harm only the liar. */
 import { Cidr, IpAddress, present } from "../../../base/mod.ts";
-import type { Network, Node, NodeFacts } from "../../../model/mod.ts";
-import { farMtuBytes, overlayMtuBytes, siteMtuBytesOf, siteOf } from "../../../protocol/mod.ts";
+import type { Network, Node, NodeFacts, Settings } from "../../../model/mod.ts";
+import {
+  farMtuBytes,
+  MIN_IPV6_MTU_BYTES,
+  overlayMtuBytes,
+  siteMtuBytesOf,
+  siteOf,
+} from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { areInSeveralSites } from "./sites.ts";
@@ -82,8 +88,7 @@ export function refusalOfVtep(vtepAddress: string, ofMembers: readonly string[])
  * The underlay MTU with which these nodes send to each other, in bytes: the smallest that one of them has. A node
  * below `minUnderlayMtuBytes` does not count, unless all are. It loses its own large packets, and checks say so.
  */
-export function commonMtuBytes(tables: Tables, nodes: readonly Node[]): number {
-  const { minUnderlayMtuBytes } = tables.requireCluster().settings;
+export function commonMtuBytes({ minUnderlayMtuBytes }: Settings, nodes: readonly Node[]): number {
   const all = nodes.map(({ facts }) => facts.underlayMtuBytes);
   const counted = all.filter((mtuBytes) => mtuBytes >= minUnderlayMtuBytes);
   return Math.min(...(counted.length > 0 ? counted : all));
@@ -91,16 +96,26 @@ export function commonMtuBytes(tables: Tables, nodes: readonly Node[]): number {
 
 /**
  * The MTU of a network on these hosts, in bytes: what passes between all of them, and never more than a person has
- * chosen. Between sites a packet has more headers than in any site.
+ * chosen. If an underlay shrinks below what IPv6 needs, workloads keep their addresses, and checks report the way.
  */
 export function networkMtuBytes(tables: Tables, network: Network, hosts: readonly Node[]): number {
-  const underlayBytes = commonMtuBytes(tables, hosts);
+  const carriedBytes = carriedMtuBytes(tables.requireCluster().settings, network, hosts);
+  const leastBytes = network.subnet6 === undefined ? 0 : MIN_IPV6_MTU_BYTES;
+  return Math.max(leastBytes, Math.min(network.mtuBytes ?? Infinity, carriedBytes));
+}
+
+/** The largest packet of a network that passes between these hosts. Between sites it has more headers than in any site. */
+export function carriedMtuBytes(
+  settings: Settings,
+  network: Network,
+  hosts: readonly Node[],
+): number {
+  const underlayBytes = commonMtuBytes(settings, hosts);
   // All members of a site have the same address family.
   const { vtepAddress } = present(hosts[0], "A host of a network").facts;
-  const carriedBytes = areInSeveralSites(hosts)
-    ? farMtuBytes(Math.min(underlayBytes, siteMtuBytesOf(tables.requireCluster().settings)))
+  return areInSeveralSites(hosts)
+    ? farMtuBytes(Math.min(underlayBytes, siteMtuBytesOf(settings)))
     : overlayMtuBytes(underlayBytes, { vtepAddress, encrypted: network.keys !== null });
-  return Math.min(network.mtuBytes ?? Infinity, carriedBytes);
 }
 
 function isIn(prefixes: readonly string[], address: IpAddress): boolean {

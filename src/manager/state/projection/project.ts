@@ -2,7 +2,7 @@ import { cutList, type Id, makePiece, namePieces, type Piece, present } from "..
 import type { Endpoint, ProjectedEndpoint, Projection } from "../../../model/mod.ts";
 import { type PublishedPorts, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
-import { enforces } from "../levels.ts";
+import { enforces, EXTENSIONS } from "../levels.ts";
 import { areInSeveralSites, hostsOn, knowsSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
 import type { NetworkPiece, Tables } from "../tables.ts";
@@ -55,9 +55,11 @@ export function project(
     ? ids
     : [...ids, tables.transit.id].sort();
   const networks = ids.map((networkId) => projectNetwork(tables, networkId));
-  const near = networks.filter(({ isFar, isRouted }) => !isFar && !isRouted);
-  const far = networks.filter(({ isFar, isRouted }) => isFar && !isRouted);
-  const routed = networks.filter(({ isRouted }) => isRouted);
+  const extended = networks.filter(({ isExtended }) => isExtended);
+  const basic = networks.filter(({ isExtended }) => !isExtended);
+  const near = basic.filter(({ isFar, isRouted }) => !isFar && !isRouted);
+  const far = basic.filter(({ isFar, isRouted }) => isFar && !isRouted);
+  const routed = basic.filter(({ isRouted }) => isRouted);
   const retained = projectRetained(tables, nodeId).map((network) => makePiece([network]));
   const installed = keyedIds.flatMap((networkId) => source.installed(networkId) ?? []);
   const ingress = projectIngress(tables, node, serving);
@@ -82,6 +84,7 @@ export function project(
     networks: namePieces(near),
     ...(far.length > 0 && { farNetworks: namePieces(far) }),
     ...(routed.length > 0 && { routedNetworks: namePieces(routed) }),
+    ...(extended.length > 0 && { extendedNetworks: namePieces(extended) }),
     published: tables.nodeIndex(nodeId).endpoints.ordered()
       .filter(({ ports }) => ports.length > 0)
       .map(({ id, ports }): PublishedPorts => ({ endpointId: id, ports })),
@@ -119,6 +122,7 @@ function projectNetwork(tables: Tables, networkId: Id): NetworkPiece {
 function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
   const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes } = network;
+  const { subnet6, multicast, defaultAction = "allow" } = network;
   const index = tables.networkIndex(networkId);
   const nodes = hostsOn(tables, networkId);
   const vteps = new Map(nodes.map(({ id, facts }) => [id, facts.vtepAddress]));
@@ -156,8 +160,12 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     endpoints: namePieces(endpoints),
     ...(routes.length > 0 && { routes: namePieces(routes) }),
     ...(kubernetes !== undefined && { kubernetes }),
+    ...(subnet6 !== undefined && { subnet6 }),
+    ...(multicast !== undefined && { multicast }),
+    ...(defaultAction !== "allow" && { rules: { defaultAction, rules: [] } }),
   };
   const piece = makePiece([seen], [...endpoints, ...routes, ...encryption?.pieces ?? []]);
   const isRouted = routes.length > 0 || kubernetes !== undefined;
-  return { ...piece, isFar: areInSeveralSites(nodes), isRouted };
+  const isExtended = EXTENSIONS.some((one) => one.isIn(network));
+  return { ...piece, isFar: areInSeveralSites(nodes), isRouted, isExtended };
 }

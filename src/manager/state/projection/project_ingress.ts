@@ -63,7 +63,7 @@ function listHosts(tables: Tables, site: string): readonly IngressHost[] {
   const nodes = [...tables.sites.members.get(site) ?? []].map((id) =>
     present(tables.nodes.get(id), "A member of a site")
   );
-  const leastBytes = commonMtuBytes(tables, nodes);
+  const leastBytes = commonMtuBytes(tables.requireCluster().settings, nodes);
   return nodes.filter(({ facts }) => !facts.vtepAddress.includes(":"))
     .sort((left, right) => left.id < right.id ? -1 : 1)
     .map(({ id, facts: { vtepAddress, underlayMtuBytes } }) => ({

@@ -1,5 +1,6 @@
 import { makePiece, namePieces, type Piece } from "../../../base/mod.ts";
 import { isLan, siteOf } from "../../../protocol/mod.ts";
+import { closedPrefixes6 } from "../networks/ipv6.ts";
 import { formatIpv4Prefix, type Ipv4Prefix, prefixSize } from "../networks/prefix_index.ts";
 import { addressesInSubnets } from "../nodes/host_routes.ts";
 import { ipv4Prefix } from "../routes/route_table.ts";
@@ -32,8 +33,10 @@ function makeSubnets(tables: Tables, site: string): Piece {
     .filter((node) => siteOf(node) === site || node.role === "manager")
     .flatMap((node) => addressesInSubnets(node, tables.subnets));
   const membersInSubnets = [...new Set(members)].sort();
+  const subnets6 = closedPrefixes6(tables);
   return makePiece([{
     subnets: namePieces(subnets),
+    ...(subnets6.length > 0 && { subnets6 }),
     membersInSubnets,
     ...(lans.length > 0 && { lans: namePieces(lans) }),
     ...(serviceRanges.length > 0 && { serviceRanges }),

@@ -9,6 +9,7 @@ import { Cidr, hostOf, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute, Node } from "../../../model/mod.ts";
 import { isLan, scopeOf, siteOf } from "../../../protocol/mod.ts";
 import { isInside } from "../networks/ipam.ts";
+import { requireOutsideSubnets6 } from "../networks/ipv6.ts";
 import { formatIpv4Prefix, type Ipv4Prefix } from "../networks/prefix_index.ts";
 import { addressesOf } from "../nodes/host_routes.ts";
 import { reject } from "../rejected.ts";
@@ -104,6 +105,7 @@ export function requireNoHostsIn(
  * @throws {Rejected} naming the route or the range
  */
 export function requireOutsideRoutes(tables: Tables, node: Placed, field: string): void {
+  requireOutsideSubnets6(tables, node, field);
   const before = tables.nodes.get(node.id);
   const isMoved = before !== undefined && siteOf(before) !== siteOf(node);
   const kept = before === undefined || isMoved ? [] : addressesIn(before, EVERYWHERE);

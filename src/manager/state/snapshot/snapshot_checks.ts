@@ -13,7 +13,7 @@ import { OWN_LEVEL, UNNAMED_LEVEL } from "../../../protocol/mod.ts";
 import { rootHistory } from "../authority/root_history.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "../check.ts";
 import type { RoundRobinState } from "../networks/round_robin.ts";
-import { subnet } from "../networks/subnet.ts";
+import { subnet, subnet6 } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
 import { kubernetesRanges } from "../routes/checks.ts";
 import { settings } from "../settings.ts";
@@ -23,6 +23,7 @@ import {
   allowedNodes,
   authority,
   certificateRecord,
+  defaultAction,
   endpointName,
   id,
   key32,
@@ -31,6 +32,7 @@ import {
   mac,
   moment,
   mtuBytes,
+  multicast,
   name,
   nodeFacts,
   nodeIds,
@@ -86,7 +88,13 @@ export const network: Check<Network> = object({
   createdAtMs: time,
   revision,
   internal: flag,
-}, { kubernetes: kubernetesRanges, nextPodPrefix: integer(0, 65535) });
+}, {
+  kubernetes: kubernetesRanges,
+  nextPodPrefix: integer(0, 65535),
+  subnet6,
+  multicast,
+  defaultAction,
+});
 
 export const endpoint: Check<Endpoint> = object({
   id,

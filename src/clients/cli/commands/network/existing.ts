@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { canonicalJson, type Json } from "../../../../base/mod.ts";
+import { canonicalJson, Cidr, type Json } from "../../../../base/mod.ts";
 import type { Attachment, AttachmentRequest } from "../../../../model/mod.ts";
 import type {
   AllowedNodesRequest,
@@ -69,6 +69,15 @@ function networkComparisons(network: NetworkView, request: NetworkRequest): Comp
     ["podRange", network.kubernetes?.podRange ?? null, request.kubernetes?.podRange],
     ["serviceRange", network.kubernetes?.serviceRange ?? null, request.kubernetes?.serviceRange],
     ["subnet", network.subnet, request.subnet],
+    ["ipv6", network.subnet6 !== undefined, request.ipv6],
+    ["subnet6", network.subnet6 ?? null, request.subnet6 && canonicalPrefix(request.subnet6)],
+    ["multicast", network.multicast !== undefined, request.multicast && true],
+    [
+      "packetsPerSecond",
+      network.multicast?.packetsPerSecond ?? null,
+      request.multicast?.packetsPerSecond,
+    ],
+    ["defaultAction", network.defaultAction ?? "allow", request.defaultAction],
     ["mtuBytes", network.mtuBytes, request.mtuBytes],
     [
       "rotationIntervalMs",
@@ -85,6 +94,15 @@ function networkComparisons(network: NetworkView, request: NetworkRequest): Comp
       [key, value],
     ): Comparison => [`labels.${key}`, network.labels[key] ?? null, value]),
   ];
+}
+
+/** An IPv6 prefix has many spellings. Text that is no prefix stays, and so differs from every one. */
+function canonicalPrefix(text: string): string {
+  try {
+    return `${Cidr.parse(text)}`;
+  } catch {
+    return text;
+  }
 }
 
 function ruleOf(allowed: AllowedNodesRequest): Json {

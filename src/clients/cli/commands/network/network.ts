@@ -20,6 +20,7 @@ import { formatLabels, formatTable } from "../../table.ts";
 import { ENDPOINT_HEADINGS, endpointRow, namesOf } from "./endpoint_rows.ts";
 import { ensureNetwork } from "./existing.ts";
 import { check, formatNewestCheck, newestCheck } from "./network_check.ts";
+import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { rotate } from "./network_rotate.ts";
 import { formatNetwork, formatWithoutWayOut } from "./network_text.ts";
 import { allowUnguarded, idsOf, update } from "./network_update.ts";
@@ -33,6 +34,7 @@ const create = command("create", {
     "agent network create shop",
     "agent network create vault --encrypted --internal --rotation-interval 1h",
     "agent network create bank --subnet 10.64.7.0/24 --label tier=db --allow-node host2",
+    "agent network create lab --ipv6 --multicast --default count",
     "agent network create pods --kubernetes --encrypted",
   ],
   parameters: {
@@ -65,6 +67,7 @@ const create = command("create", {
       duration,
       "How often an encrypted network gets a new key, 5s to 30d; by default as the cluster's setting says.",
     ),
+    ...extensionOptions,
     kubernetes: flag(
       "--kubernetes",
       "Make it a pod network: each node that may attach can get a prefix for its pods.",
@@ -110,6 +113,7 @@ const create = command("create", {
       encrypted,
       rotationIntervalMs,
       ...(kubernetes && { kubernetes: { podRange, serviceRange } }),
+      ...extensionsOf(options),
       allowedNodes: await allowed(agent, options.allowedNodes, options.allowedLabels),
       ...(options.unguardedNodes.length === 0
         ? {}
@@ -139,10 +143,14 @@ const ls = command("ls", {
     print(ports, format, { items: networks, next: null }, () =>
       formatTable(
         ["ID", "NAME", "SUBNET", "VNI", "MTU", "ENCRYPTED", "LABELS"],
-        networks.map(({ id, name, subnet, vni, mtuBytes, encrypted, labels, kubernetes }) => [
+        networks.map((
+          { id, name, subnet, subnet6, vni, mtuBytes, encrypted, labels, kubernetes },
+        ) => [
           id,
           name,
-          kubernetes === undefined ? subnet : `${subnet}, pods ${kubernetes.podRange}`,
+          [subnet, subnet6 ?? [], kubernetes ? `pods ${kubernetes.podRange}` : []].flat().join(
+            ", ",
+          ),
           String(vni),
           String(mtuBytes ?? "-"),
           encrypted ? "yes" : "no",

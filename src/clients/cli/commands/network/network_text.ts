@@ -18,17 +18,25 @@ export const AWAY_MEANS =
 /** A network as text. Hosts are shown by name if `names` has them. */
 export function formatNetwork(network: NetworkView, names: Names): string {
   const { id, name, subnet, vni, mtuBytes, encryption, allowedNodes, labels, createdAt } = network;
-  const { unguardedNodes, internal, kubernetes } = network;
+  const { unguardedNodes, internal, kubernetes, subnet6, multicast, defaultAction } = network;
   const facts = formatFacts([
     ["Network", name],
     ["Id", id],
     ["Subnet", subnet],
+    ...(subnet6 === undefined ? [] : [["IPv6 prefix", subnet6] as const]),
     ...(kubernetes === undefined
       ? []
       : [["Pod range", kubernetes.podRange], ["Service range", kubernetes.serviceRange]] as const),
     ["VNI", String(vni)],
     ["MTU", mtuBytes === null ? "what the hosts' network carries" : String(mtuBytes)],
     ["Way out", internal ? "no, it is internal" : "yes"],
+    ...(multicast === undefined ? [] : [
+      [
+        "Multicast",
+        `yes, at most ${multicast.packetsPerSecond} packets/s from a workload`,
+      ] as const,
+    ]),
+    ...(defaultAction === undefined ? [] : [["Default action", defaultAction] as const]),
     ["Encrypted", encryption === null ? "no" : `yes, ESP around UDP port ${encryption.port}`],
     ...(encryption === null ? [] : [["New key", formatInterval(encryption)] as const]),
     ...(encryption === null || encryption.silent.length === 0

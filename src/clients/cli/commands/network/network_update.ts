@@ -16,6 +16,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, duration, integer, labelOptions, reference, text } from "../../options.ts";
 import { print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
+import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { formatNetwork } from "./network_text.ts";
 
 /** `--allow-unguarded NODE`, for creating and updating networks. */
@@ -49,6 +50,8 @@ const parameters = {
     orDefault(duration),
     "How often an encrypted network gets a new key; `default`: as the cluster's setting says.",
   ),
+  ...extensionOptions,
+  noMulticast: flag("--no-multicast", "Have it carry no more multicast and broadcast."),
   addedNodes: repeatedOption(
     "--allow-node",
     reference("NODE"),
@@ -79,23 +82,33 @@ const parameters = {
 
 /** `agent network update NETWORK` */
 export const update = command("update", {
-  brief: "Change the labels, MTU, key interval or allowed hosts of a network.",
+  brief: "Change the settings of a network, or give it IPv6.",
   description:
     "Changes what the options name, and keeps the rest. The name, the subnet, --encrypted and --internal stay as the network was made. A host whose kernel lacks nf_tables refuses a network unless --allow-unguarded names it, and agent status there explains the risk.",
   examples: [
     "agent network update bank --allow-node host3 --label tier=db",
     "agent network update vault --rotation-interval 1h --mtu default",
+    "agent network update shop --ipv6 --default deny",
     "agent network update shop --allow-unguarded host3",
   ],
   parameters,
   run: async (ports, options) => {
     const { runDir, format, labels, removedLabels, mtuBytes, rotationIntervalMs } = options;
+    const extensions = extensionsOf(options);
+    if (options.noMulticast && extensions.multicast !== undefined) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "--no-multicast contradicts --multicast and --multicast-rate: give only one",
+      );
+    }
     const agent = await clusterClient(ports, runDir);
     const before = await agent.network(options.network);
     const view = await agent.updateNetwork(before, {
       labels: labelsPatch(labels, removedLabels),
       mtuBytes,
       rotationIntervalMs,
+      ...extensions,
+      ...(options.noMulticast && { multicast: null }),
       allowedNodes: await allowedNodesPatch(agent, before, options),
       unguardedNodes: await changedIds(
         agent,

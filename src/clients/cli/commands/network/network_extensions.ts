@@ -1,0 +1,37 @@
+import { MULTICAST_PACKETS_PER_SECOND } from "../../../../protocol/mod.ts";
+import type { NetworkRequest } from "../../../../protocol/schema/mod.ts";
+import { flag, option, type Results } from "../../command.ts";
+import { choice, integer, text } from "../../options.ts";
+
+/** The options for IPv6, multicast and rules, for creating and updating networks. */
+export const extensionOptions = {
+  ipv6: flag("--ipv6", "Give its workloads IPv6 addresses, too. That cannot be undone."),
+  subnet6: option(
+    "--ipv6-subnet",
+    text("PREFIX"),
+    "The same with this /64; by default the next free one of the cluster's unique local prefix.",
+  ),
+  multicast: flag("--multicast", "Have it carry multicast and broadcast."),
+  packetsPerSecond: option(
+    "--multicast-rate",
+    integer("N", MULTICAST_PACKETS_PER_SECOND.least),
+    `The same with at most N packets a second from each workload; ${MULTICAST_PACKETS_PER_SECOND.usual} by default.`,
+  ),
+  defaultAction: option(
+    "--default",
+    choice("ACTION", ["allow", "count", "deny"]),
+    "What happens to a connection that no rule allows: allow (as at first), count or deny.",
+  ),
+};
+
+/** Only what the options name: an older leader refuses these fields. */
+export function extensionsOf(
+  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction }: Results<typeof extensionOptions>,
+): Pick<NetworkRequest, "ipv6" | "subnet6" | "multicast" | "defaultAction"> {
+  return {
+    ...(ipv6 && { ipv6 }),
+    ...(subnet6 !== undefined && { subnet6 }),
+    ...((multicast || packetsPerSecond !== undefined) && { multicast: { packetsPerSecond } }),
+    ...(defaultAction !== undefined && { defaultAction }),
+  };
+}
