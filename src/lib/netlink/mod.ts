@@ -146,6 +146,7 @@ export {
   conntrackDirection,
   conntrackState,
   conntrackStatus,
+  conntrackTuple,
   type NftField,
   type NftMark,
   packetField,
@@ -175,9 +176,11 @@ export type { NftFamily, NftTableId } from "./nft/nfgenmsg.ts";
 export { decodeNftNotifications, type NftNotification } from "./nft/notification.ts";
 export { prefixSet } from "./nft/prefix_set.ts";
 export type { NftRejection } from "./nft/reject.ts";
-export type { NftRule, NftStatement, NftVerdict } from "./nft/rule.ts";
+export { planNftReshape, reshapeNftTable } from "./nft/reshape.ts";
+export { netmask, type NftRule, type NftStatement, type NftVerdict } from "./nft/rule.ts";
 export type { NftSet, NftSetId } from "./nft/set.ts";
 export {
+  createNftTable,
   deleteNftTable,
   type NftBaseChain,
   type NftChain,

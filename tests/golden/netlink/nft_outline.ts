@@ -31,23 +31,30 @@ const OF_NFT: ReadonlyMap<number, readonly number[]> = new Map([
   // Of NFT_MSG_NEWSETELEM NFTA_SET_ELEM_LIST_SET_ID.
   [0x0a0c, [4]],
 ]);
-/** `NFTA_LOOKUP_SET_ID` of nft; `NFTA_LOOKUP_FLAGS` of ours, which say that the lookup is not inverted. */
-const SET_NUMBER_AND_FLAGS = [4, 5];
+/** Attributes that only one of the two programs sends, by the name of their expression. */
+const OF_EXPRESSION: ReadonlyMap<string, readonly number[]> = new Map([
+  // `NFTA_LOOKUP_SET_ID` of nft; `NFTA_LOOKUP_FLAGS` of ours, which say that the lookup is not inverted.
+  ["lookup\0", [4, 5]],
+  // `NFTA_DYNSET_SET_ID`.
+  ["dynset\0", [2]],
+  // `NFTA_BITWISE_OP`, whose default nft states for some masks.
+  ["bitwise\0", [6]],
+]);
 
 function attributes(bytes: Uint8Array, leftOut: readonly number[] = []): Tree[] {
   const trees: Tree[] = [];
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let isLookup = false;
+  let ofExpression: readonly number[] | undefined;
   for (let offset = 0; offset < bytes.length;) {
     const [length, flagged] = [view.getUint16(offset, true), view.getUint16(offset + 2, true)];
     const [value, type] = [bytes.subarray(offset + 4, offset + length), flagged & 0x3fff];
     offset += (length + 3) & ~3;
     if (leftOut.includes(type)) continue;
-    isLookup ||= hex(value) === hex(new TextEncoder().encode("lookup\0"));
+    ofExpression ??= OF_EXPRESSION.get(new TextDecoder().decode(value));
     const isNest = flagged !== type;
     trees.push([
       type,
-      isNest ? attributes(value, isLookup ? SET_NUMBER_AND_FLAGS : []) : hex(value),
+      isNest ? attributes(value, ofExpression) : hex(value),
     ]);
   }
   return trees;

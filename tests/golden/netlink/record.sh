@@ -248,3 +248,7 @@ record mark_rules $NEWFIBRULE ip rule add priority 1 fwmark 0/0xffffffff lookup 
 record mark_rules $NEWFIBRULE ip rule add priority 2 fwmark 0xc0000202/0xffffffff lookup 3221225986
 record mark_rules $GETFIBRULE ip -4 rule show
 record mark_rules $DELFIBRULE ip rule delete priority 2 fwmark 0xc0000202/0xffffffff lookup 3221225986
+
+# --- nf_tables that judge a connection by its tuple
+record nftables $BATCH_BEGIN nft 'table inet judge { map ends { type ipv4_addr : classid; }; set seen { type ipv6_addr . inet_proto; size 8; flags dynamic; }; chain judge { meta priority set ct reply ip daddr & 255.255.255.0 map @ends; add @seen { ct original ip6 saddr . ct protocol counter }; meta protocol ip6 ct mark set ct mark | 2; meta l4proto tcp tcp flags & syn == 0 ct original proto-dst & 0xfff0 == 8000 accept; }; }'
+record nftables $BATCH_BEGIN nft 'flush table inet judge; delete set inet judge seen'

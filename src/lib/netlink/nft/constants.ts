@@ -37,6 +37,7 @@ export const NFTA_LIST_ELEM = 1;
 export const NFTA_TABLE_NAME = 1;
 export const NFTA_TABLE_FLAGS = 2;
 export const NFT_TABLE_F_OWNER = 2;
+export const NFT_TABLE_F_PERSIST = 4;
 
 export const NFTA_CHAIN_TABLE = 1;
 export const NFTA_CHAIN_NAME = 3;
@@ -59,11 +60,14 @@ export const NFTA_SET_KEY_TYPE = 4;
 export const NFTA_SET_KEY_LEN = 5;
 export const NFTA_SET_DATA_TYPE = 6;
 export const NFTA_SET_DATA_LEN = 7;
+export const NFTA_SET_DESC = 9;
 export const NFTA_SET_ID = 10;
 export const NFTA_SET_USERDATA = 13;
 export const NFTA_SET_EXPR = 17;
 export const NFT_SET_INTERVAL = 4;
 export const NFT_SET_MAP = 8;
+export const NFT_SET_EVAL = 0x20;
+export const NFTA_SET_DESC_SIZE = 1;
 
 export const NFTA_SET_ELEM_LIST_TABLE = 1;
 export const NFTA_SET_ELEM_LIST_SET = 2;
@@ -100,6 +104,7 @@ export const NFTA_META_SREG = 3;
 
 export const NFTA_CT_DREG = 1;
 export const NFTA_CT_KEY = 2;
+export const NFTA_CT_DIRECTION = 3;
 export const NFTA_CT_SREG = 4;
 
 export const NFTA_FIB_DREG = 1;
@@ -130,6 +135,12 @@ export const NFTA_LOOKUP_SET = 1;
 export const NFTA_LOOKUP_SREG = 2;
 export const NFTA_LOOKUP_DREG = 3;
 export const NFTA_LOOKUP_FLAGS = 5;
+
+export const NFTA_DYNSET_SET_NAME = 1;
+export const NFTA_DYNSET_OP = 3;
+export const NFTA_DYNSET_SREG_KEY = 4;
+export const NFTA_DYNSET_EXPR = 7;
+export const NFT_DYNSET_OP_ADD = 0;
 
 export const NFTA_IMMEDIATE_DREG = 1;
 export const NFTA_IMMEDIATE_DATA = 2;

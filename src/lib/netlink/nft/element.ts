@@ -50,7 +50,7 @@ export function changeNftElements(
   table: NftTableId,
   set: NftSetId,
   wanted: readonly NftKey[],
-  installed: readonly NftElement[],
+  installed: readonly Pick<NftElement, "key">[],
 ): Request[] {
   const name = (key: NftKey) => key.join(" ");
   const there = new Set(installed.map(({ key }) => name(key)));

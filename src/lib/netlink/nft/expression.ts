@@ -26,3 +26,18 @@ export function writeConstant(writer: AttributeWriter, register: number, value: 
     writer.u32be(c.NFTA_IMMEDIATE_DREG, register)
       .flaggedNest(c.NFTA_IMMEDIATE_DATA, () => writer.bytes(c.NFTA_DATA_VALUE, value)));
 }
+
+/** Writes the expression that clears the bits of a register which `mask` does not have, and then inverts those of `xor`. */
+export function writeBitwise(
+  writer: AttributeWriter,
+  register: number,
+  mask: Uint8Array,
+  xor: Uint8Array = new Uint8Array(mask.length),
+): void {
+  writeExpression(writer, "bitwise", () =>
+    writer.u32be(c.NFTA_BITWISE_SREG, register)
+      .u32be(c.NFTA_BITWISE_DREG, register)
+      .u32be(c.NFTA_BITWISE_LEN, mask.length)
+      .flaggedNest(c.NFTA_BITWISE_MASK, () => writer.bytes(c.NFTA_DATA_VALUE, mask))
+      .flaggedNest(c.NFTA_BITWISE_XOR, () => writer.bytes(c.NFTA_DATA_VALUE, xor)));
+}

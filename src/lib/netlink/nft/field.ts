@@ -1,13 +1,15 @@
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
-import { writeExpression } from "./expression.ts";
-import { type NftType, valueBytes } from "./value.ts";
+import { writeBitwise, writeExpression } from "./expression.ts";
+import { encodeValue, type NftType, type NftValue, valueBytes } from "./value.ts";
 
 /** Part of a packet, or of its metadata, that a rule can match. {@linkcode packetField} has the named ones. */
 export type NftField =
   & {
     /** Type of its value, which also determines its length. */
     readonly type: NftType;
+    /** Only these bits of it count; the others are read as 0. Absent: all. */
+    readonly mask?: NftValue;
   }
   & (
     /** Bytes of the packet, `offset` bytes after the beginning of this header. */
@@ -20,10 +22,15 @@ export type NftField =
     /** Metadata of the packet, by the kernel's names (`NFT_META_…`). */
     | {
       readonly from: "meta";
-      readonly key: "IIF" | "IIFNAME" | "L4PROTO" | "MARK" | "NFPROTO" | "OIFNAME" | "SECPATH";
+      readonly key: keyof typeof META_KEYS;
     }
     /** What conntrack knows about the packet's connection (`NFT_CT_…`). */
-    | { readonly from: "ct"; readonly key: "DIRECTION" | "MARK" | "STATE" | "STATUS" }
+    | {
+      readonly from: "ct";
+      readonly key: keyof typeof CT_KEYS;
+      /** For addresses and ports: as they are in the packets of this direction. */
+      readonly direction?: keyof typeof conntrackDirection;
+    }
     /** Metadata of the packet's route (`NFT_RT_…`). */
     | { readonly from: "rt"; readonly key: "XFRM" }
     /** What the routing tables say about the packet's destination (`NFT_FIB_RESULT_…`). */
@@ -31,18 +38,17 @@ export type NftField =
   );
 
 /** A field that a rule can also set. */
-export interface NftMark {
-  /** A number of 32 bits. */
-  readonly type: "mark";
-  /** Of the packet, or of its connection. */
-  readonly from: "meta" | "ct";
-  /** The kernel's name of it: `NFT_META_MARK`, `NFT_CT_MARK`. */
-  readonly key: "MARK";
-}
+export type NftMark =
+  /** The mark of the packet, or of its connection: a number of 32 bits. */
+  | { readonly type: "mark"; readonly from: "meta" | "ct"; readonly key: "MARK" }
+  /** The packet's class for queueing, which has 32 bits too. */
+  | { readonly type: "classid"; readonly from: "meta"; readonly key: "PRIORITY" };
 
 /** Where a header begins, by the kernel's numbers (`NFT_PAYLOAD_…`). */
 export const PAYLOAD_BASES = { link: 0, network: 1, transport: 2 } as const;
 const META_KEYS = {
+  PROTOCOL: 1,
+  PRIORITY: 2,
   MARK: 3,
   IIF: 4,
   IIFNAME: 6,
@@ -51,7 +57,18 @@ const META_KEYS = {
   L4PROTO: 16,
   SECPATH: 25,
 } as const;
-const CT_KEYS = { STATE: 0, DIRECTION: 1, STATUS: 2, MARK: 3 } as const;
+const CT_KEYS = {
+  STATE: 0,
+  DIRECTION: 1,
+  STATUS: 2,
+  MARK: 3,
+  PROTOCOL: 10,
+  PROTO_DST: 12,
+  SRC_IP: 19,
+  DST_IP: 20,
+  SRC_IP6: 21,
+  DST_IP6: 22,
+} as const;
 const RT_KEYS = { XFRM: 4 } as const;
 
 /** Fields, named as `nft` writes them: `etherSaddr` is `ether saddr`. */
@@ -64,6 +81,12 @@ export const packetField = {
   oifname: { type: "ifname", from: "meta", key: "OIFNAME" },
   /** The packet's own mark. */
   metaMark: { type: "mark", from: "meta", key: "MARK" },
+  /** The packet's class for queueing. */
+  metaPriority: { type: "classid", from: "meta", key: "PRIORITY" },
+  /** The EtherType, in tables of every family. */
+  metaProtocol: { type: "ether_type", from: "meta", key: "PROTOCOL" },
+  /** The protocol of the packet's connection. For an ICMP error, it is that of the packet which it quotes. */
+  ctProtocol: { type: "inet_proto", from: "ct", key: "PROTOCOL" },
   /** The mark of the packet's connection. */
   ctMark: { type: "mark", from: "ct", key: "MARK" },
   /** One of the bits of {@linkcode conntrackState}. */
@@ -82,6 +105,7 @@ export const packetField = {
   metaIpsec: { type: "boolean", from: "meta", key: "SECPATH" },
   /** 1 when the packet's own route ends in an SA, else 0. */
   rtIpsec: { type: "boolean", from: "rt", key: "XFRM" },
+  etherDaddr: { type: "ether_addr", from: "link", offset: 0 },
   etherSaddr: { type: "ether_addr", from: "link", offset: 6 },
   etherType: { type: "ether_type", from: "link", offset: 12 },
   ipSaddr: {
@@ -107,6 +131,7 @@ export const packetField = {
   thSport: { type: "inet_service", from: "transport", offset: 0 },
   /** Destination port of UDP, TCP and SCTP. */
   thDport: { type: "inet_service", from: "transport", offset: 2 },
+  tcpFlags: { type: "tcp_flag", from: "transport", offset: 13 },
   /** Network identifier of a VXLAN packet, after the UDP header: RFC 7348, section 5. */
   vxlanVni: { type: "integer24", from: "transport", offset: 12 },
   icmpType: { type: "icmp_type", from: "transport", offset: 0 },
@@ -125,11 +150,35 @@ export const conntrackState = {
 /** Values of `ctDirection` (`IP_CT_DIR_…`): whether the packet goes the way of the connection's first one. */
 export const conntrackDirection = { original: 0, reply: 1 } as const;
 
-/** Bits of `ctStatus` (`IPS_SRC_NAT`, `IPS_DST_NAT`): which addresses of the connection are translated. */
-export const conntrackStatus = { snat: 16, dnat: 32 } as const;
+/**
+ * Bits of `ctStatus` (`IPS_…`). `confirmed`: a packet of the connection has passed all chains. `snat` and `dnat`: which of
+ * its addresses are translated.
+ */
+export const conntrackStatus = { confirmed: 8, snat: 16, dnat: 32 } as const;
+
+/**
+ * Fields of the packet's connection, as they are in the packets of one direction: `ct original ip saddr`. An address ends
+ * the rule for a connection of the other family.
+ */
+export function conntrackTuple(direction: keyof typeof conntrackDirection) {
+  const field = (type: NftType, key: keyof typeof CT_KEYS): NftField => (
+    { type, from: "ct", key, direction }
+  );
+  return {
+    source: { 4: field("ipv4_addr", "SRC_IP"), 6: field("ipv6_addr", "SRC_IP6") },
+    destination: { 4: field("ipv4_addr", "DST_IP"), 6: field("ipv6_addr", "DST_IP6") },
+    /** Of the destination. For ICMP it has the type and the code. */
+    port: field("inet_service", "PROTO_DST"),
+  } as const;
+}
 
 /** Writes the expression that loads a field into a register. */
 export function writeLoad(writer: AttributeWriter, field: NftField, register: number): void {
+  writeWholeLoad(writer, field, register);
+  if (field.mask !== undefined) writeBitwise(writer, register, encodeValue(field.type, field.mask));
+}
+
+function writeWholeLoad(writer: AttributeWriter, field: NftField, register: number): void {
   switch (field.from) {
     case "meta":
       writeExpression(
@@ -139,11 +188,11 @@ export function writeLoad(writer: AttributeWriter, field: NftField, register: nu
       );
       break;
     case "ct":
-      writeExpression(
-        writer,
-        "ct",
-        () => writer.u32be(c.NFTA_CT_KEY, CT_KEYS[field.key]).u32be(c.NFTA_CT_DREG, register),
-      );
+      writeExpression(writer, "ct", () => {
+        writer.u32be(c.NFTA_CT_KEY, CT_KEYS[field.key]).u32be(c.NFTA_CT_DREG, register);
+        if (field.direction === undefined) return;
+        writer.u8(c.NFTA_CT_DIRECTION, conntrackDirection[field.direction]);
+      });
       break;
     case "fib":
       writeExpression(writer, "fib", () =>
@@ -168,13 +217,17 @@ export function writeLoad(writer: AttributeWriter, field: NftField, register: nu
 }
 
 /** Writes the expression that sets a mark to the value in a register. */
-export function writeStore(writer: AttributeWriter, { from }: NftMark, register: number): void {
+export function writeStore(
+  writer: AttributeWriter,
+  { from, key }: NftMark,
+  register: number,
+): void {
   writeExpression(
     writer,
     from,
     () =>
       from === "meta"
-        ? writer.u32be(c.NFTA_META_KEY, META_KEYS.MARK).u32be(c.NFTA_META_SREG, register)
+        ? writer.u32be(c.NFTA_META_KEY, META_KEYS[key]).u32be(c.NFTA_META_SREG, register)
         : writer.u32be(c.NFTA_CT_KEY, CT_KEYS.MARK).u32be(c.NFTA_CT_SREG, register),
   );
 }

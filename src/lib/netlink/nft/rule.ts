@@ -1,9 +1,9 @@
 import { addressBits, Cidr, IpAddress } from "../../../base/mod.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
-import { writeConstant, writeExpression } from "./expression.ts";
+import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
 import { type NftField, type NftMark, writeLoad, writeStore } from "./field.ts";
-import { writeLookup } from "./lookup.ts";
+import { writeCounting, writeLookup } from "./lookup.ts";
 import { type NftNatTarget, writeNat } from "./nat.ts";
 import type { NftFamily } from "./nfgenmsg.ts";
 import { type NftRejection, writeReject } from "./reject.ts";
@@ -29,6 +29,10 @@ export type NftStatement =
   | { readonly field: NftField; readonly hasAnyOf: number }
   /** The fields, side by side, are an element of this set. */
   | { readonly fields: readonly NftField[]; readonly in: string }
+  /** Counts the packet in the element of these fields, and adds that if it is new. If the set is full, the rule ends. */
+  | { readonly fields: readonly NftField[]; readonly countIn: string }
+  /** Sets these bits of a mark, and keeps the others. */
+  | { readonly set: NftMark; readonly to: { readonly withBits: number } }
   /** Sets a mark to a number, to that of another mark, or to a random number from 0 up to but not including a limit. */
   | { readonly set: NftMark; readonly to: number | NftMark | { readonly randomBelow: number } }
   /** Sets a mark to what a map has for these fields. If the map lacks them, the rule ends. */
@@ -68,6 +72,7 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     if (typeof statement === "string") writeWord(writer, statement);
     else if ("field" in statement) writeMatch(writer, statement);
     else if ("in" in statement) writeLookup(writer, statement.fields, statement.in);
+    else if ("countIn" in statement) writeCounting(writer, statement.fields, statement.countIn);
     else if ("set" in statement) writeSet(writer, statement);
     else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);
     else if ("dnat" in statement) writeNat(writer, c.NFT_NAT_DNAT, statement.dnat);
@@ -98,7 +103,7 @@ function writeMatch(
   const { field } = statement;
   writeLoad(writer, field, c.NFT_REG_1);
   if ("hasAnyOf" in statement) {
-    writeMask(writer, encodeValue(field.type, statement.hasAnyOf));
+    writeBitwise(writer, c.NFT_REG_1, encodeValue(field.type, statement.hasAnyOf));
     writeComparison(writer, c.NFT_CMP_NEQ, encodeValue(field.type, 0));
   } else if ("within" in statement) {
     const [first, last] = statement.within;
@@ -110,29 +115,18 @@ function writeMatch(
     const [operator, value] = "is" in statement
       ? [c.NFT_CMP_EQ, statement.is]
       : [c.NFT_CMP_NEQ, statement.isNot];
-    if (value instanceof Cidr) writeMask(writer, encodeValue(field.type, netmask(value)));
+    if (value instanceof Cidr) {
+      writeBitwise(writer, c.NFT_REG_1, encodeValue(field.type, netmask(value)));
+    }
     const compared = value instanceof Cidr ? value.address : value;
     writeComparison(writer, operator, encodeValue(field.type, compared));
   }
 }
 
 /** The address whose bits are those of the prefix. */
-function netmask({ family, prefixLength }: Cidr): IpAddress {
+export function netmask({ family, prefixLength }: Cidr): IpAddress {
   const ones = new IpAddress(family, (1n << BigInt(addressBits(family))) - 1n);
   return Cidr.containing(ones, prefixLength).address;
-}
-
-/** Clears the bits of register 1 that the mask does not have. */
-function writeMask(writer: AttributeWriter, mask: Uint8Array): void {
-  writeExpression(writer, "bitwise", () =>
-    writer.u32be(c.NFTA_BITWISE_SREG, c.NFT_REG_1)
-      .u32be(c.NFTA_BITWISE_DREG, c.NFT_REG_1)
-      .u32be(c.NFTA_BITWISE_LEN, mask.length)
-      .flaggedNest(c.NFTA_BITWISE_MASK, () => writer.bytes(c.NFTA_DATA_VALUE, mask))
-      .flaggedNest(
-        c.NFTA_BITWISE_XOR,
-        () => writer.bytes(c.NFTA_DATA_VALUE, new Uint8Array(mask.length)),
-      ));
 }
 
 function writeComparison(writer: AttributeWriter, operator: number, value: Uint8Array): void {
@@ -149,7 +143,11 @@ function writeSet(
   if (typeof to === "number") writeConstant(writer, c.NFT_REG_1, encodeValue(mark.type, to));
   else if ("randomBelow" in to) writeRandom(writer, to.randomBelow);
   else if ("map" in to) writeLookup(writer, to.fields, to.map, c.NFT_REG_1);
-  else writeLoad(writer, to, c.NFT_REG_1);
+  else if ("withBits" in to) {
+    const [kept, bits] = [~to.withBits >>> 0, to.withBits];
+    writeLoad(writer, mark, c.NFT_REG_1);
+    writeBitwise(writer, c.NFT_REG_1, encodeValue(mark.type, kept), encodeValue(mark.type, bits));
+  } else writeLoad(writer, to, c.NFT_REG_1);
   writeStore(writer, mark, c.NFT_REG_1);
 }
 

@@ -31,6 +31,8 @@ export interface NftSetId {
 export interface NftSet extends NftSetId {
   /** Whether each element counts the packets that match it. */
   readonly counting: boolean;
+  /** Only of a set that rules fill: the maximum number of its elements. */
+  readonly maxElements?: number;
   /** Its first elements. */
   readonly elements: readonly NftKey[];
   /** The fields that its elements are values of, if `nft` has no type for one of them. */
@@ -39,9 +41,9 @@ export interface NftSet extends NftSetId {
 
 /** Makes a set without elements. @throws {RangeError} */
 export function createSet(table: NftTableId, set: NftSet): Request {
-  const { name, key, data, counting } = set;
+  const { name, key, data, counting, maxElements } = set;
   const flags = (data === undefined ? 0 : c.NFT_SET_MAP) |
-    (set.isInterval ? c.NFT_SET_INTERVAL : 0);
+    (set.isInterval ? c.NFT_SET_INTERVAL : 0) | (maxElements === undefined ? 0 : c.NFT_SET_EVAL);
   const writer = new AttributeWriter(encodeNfgenmsg(table.family))
     .string(c.NFTA_SET_TABLE, table.name)
     .string(c.NFTA_SET_NAME, name)
@@ -53,6 +55,9 @@ export function createSet(table: NftTableId, set: NftSet): Request {
   }
   // The kernel demands an id, although our rules refer to sets by name.
   writer.u32be(c.NFTA_SET_ID, 0);
+  if (maxElements !== undefined) {
+    writer.flaggedNest(c.NFTA_SET_DESC, () => writer.u32be(c.NFTA_SET_DESC_SIZE, maxElements));
+  }
   writer.bytes(c.NFTA_SET_USERDATA, encodeUserData(set));
   if (counting) {
     writer.flaggedNest(c.NFTA_SET_EXPR, () => writeBareExpression(writer, "counter", () => {}));

@@ -61,6 +61,8 @@ export interface NftRegularChain {
 export interface NftTable extends NftTableId {
   /** The kernel deletes it with the socket that has made it, and lets no other socket change it. Since Linux 5.13. */
   readonly owned?: true;
+  /** An owned table outlasts its socket. Then every socket can change it, or become its owner. Since Linux 6.9. */
+  readonly persists?: true;
   /** Sets that its rules look up. */
   readonly sets: readonly NftSet[];
   /** In the order in which they are made. */
@@ -106,6 +108,27 @@ export function createNftTable(table: NftTable): Request[] {
   ];
 }
 
+/** Deletes the rules of all chains of a table. */
+export function deleteNftRules(table: NftTableId): Request {
+  return {
+    describe: () => `delete the rules of ${describeTable(table)}`,
+    type: c.NFT_MSG_DELRULE,
+    flags: NLM_F_REQUEST | NLM_F_ACK,
+    payload: begin(table).string(c.NFTA_RULE_TABLE, table.name).finish(),
+  };
+}
+
+/** Deletes a set that no rule looks up, with its elements. */
+export function deleteNftSet(table: NftTableId, set: string): Request {
+  return {
+    describe: () => `delete set ${set} of ${describeTable(table)}`,
+    type: c.NFT_MSG_DELSET,
+    flags: NLM_F_REQUEST | NLM_F_ACK,
+    payload: begin(table).string(c.NFTA_SET_TABLE, table.name).string(c.NFTA_SET_NAME, set)
+      .finish(),
+  };
+}
+
 function createTable(table: NftTable): Request {
   return {
     describe: () => `create ${describeTable(table)}`,
@@ -113,7 +136,7 @@ function createTable(table: NftTable): Request {
     flags: NLM_F_REQUEST | NLM_F_ACK,
     payload: begin(table).string(c.NFTA_TABLE_NAME, table.name).u32be(
       c.NFTA_TABLE_FLAGS,
-      table.owned ? c.NFT_TABLE_F_OWNER : 0,
+      (table.owned ? c.NFT_TABLE_F_OWNER : 0) | (table.persists ? c.NFT_TABLE_F_PERSIST : 0),
     )
       .finish(),
   };

@@ -6,6 +6,7 @@ import { DecodeError } from "../errors.ts";
 /** Type of a value, by the names that `nft` has for types. */
 export type NftType =
   | "boolean"
+  | "classid"
   | "ct_dir"
   | "ct_state"
   | "ct_status"
@@ -22,7 +23,8 @@ export type NftType =
   | "ipv6_addr"
   | "integer16"
   | "integer24"
-  | "mark";
+  | "mark"
+  | "tcp_flag";
 
 /** Interface names and MAC addresses are strings; all others that are not IP addresses are numbers. */
 export type NftValue = number | string | IpAddress;
@@ -36,6 +38,7 @@ export type NftKey = readonly NftValue[];
 /** `id` is the number that `nft` has for the type. The kernel stores it for `nft list` but does not use it. */
 const TYPES: Readonly<Record<NftType, { readonly id: number; readonly bytes: number }>> = {
   boolean: { id: 39, bytes: 1 },
+  classid: { id: 23, bytes: 4 },
   ct_dir: { id: 27, bytes: 1 },
   ct_state: { id: 26, bytes: 4 },
   ct_status: { id: 28, bytes: 4 },
@@ -54,10 +57,12 @@ const TYPES: Readonly<Record<NftType, { readonly id: number; readonly bytes: num
   integer16: { id: 4, bytes: 2 },
   integer24: { id: 4, bytes: 3 },
   mark: { id: 19, bytes: 4 },
+  tcp_flag: { id: 15, bytes: 1 },
 };
 
 /** Types that the kernel has in host byte order. */
 const HOST_ORDER: readonly NftType[] = [
+  "classid",
   "ct_state",
   "ct_status",
   "fib_addrtype",
