@@ -269,6 +269,17 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}ip netns exec ${sandbox} tcpdump -neQ in -i ${port}`,
     }),
   },
+  "multicast-rate": {
+    notice: ({ host, subject, network, rate }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The workload ${subject} on ${host} sends too much multicast`,
+      text:
+        `${network} has dropped some of it within the last 5 minutes. A workload may send ${rate} multicast and ` +
+        "broadcast packets a second. Slow it down, or raise the limit: each packet is copied to every host of the network.",
+      command: `agent network update ${network} --multicast-rate ${2 * Number(rate)}`,
+    }),
+  },
   "name-clash": {
     notice: ({ host, subject, name, network, hidden }) => ({
       subject: "workloads",

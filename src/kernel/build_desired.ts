@@ -13,6 +13,7 @@ import { buildGateway, lansOf } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
 import { buildHostLinks, forwards, guardedNames } from "./host_links/desired.ts";
+import { multicastRoutes } from "./networks/endpoint_routes.ts";
 import type {
   Desired,
   DesiredEndpoint,
@@ -114,9 +115,14 @@ function buildEndpoint(
   if (endpoint?.nodeId !== here) return null;
   const name = endpoint.name ?? endpoint.aliases[0];
   const behind = network.routes?.filter((route) => route.endpointId === endpointId) ?? [];
-  const routes = behind.length === 0
+  const toOthers = behind.length === 0
     ? allRoutes
     : allRoutes.filter(({ via }) => via !== endpoint.ip);
+  const { multicast } = network;
+  // The host's own multicast belongs to its LAN.
+  const routes = multicast === undefined || target.kind === "host"
+    ? toOthers
+    : [...toOthers, ...multicastRoutes(network)];
   const ip6 = ipv6AddressOf(network, endpoint.ip);
   return {
     id: endpointId,
@@ -129,8 +135,8 @@ function buildEndpoint(
     mtuBytes: network.mtuBytes,
     nameServer,
     ...(ip6 !== undefined && { ip6 }),
-    ...(network.multicast && { multicast: network.multicast }),
     ...(isContainer !== undefined && { isContainer }),
+    ...(multicast && { multicast }),
     ...(routes.length > 0 && { routes }),
     ...(behind.length > 0 && { behind }),
     ...(name !== undefined && { name }),

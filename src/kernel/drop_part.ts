@@ -19,7 +19,7 @@ export interface DropPartOptions {
   readonly tablesOf: (sandbox: string) => Pick<PortTables, "count" | "hasDropped"> | undefined;
 }
 
-/** Finds packets of workloads that the kernel drops in silence: for a foreign source address, or for a full ARP table. */
+/** Finds packets of workloads that the kernel drops in silence: for a foreign source address, their rate, or a full ARP table. */
 export class DropPart implements KernelPart {
   readonly #options: DropPartOptions;
   readonly #tableFulls = new RisingCount();
@@ -40,7 +40,7 @@ export class DropPart implements KernelPart {
 
   poll(desired: Desired): readonly string[] {
     const nowMs = this.#options.clock.monotonicMs();
-    const faults = [...this.#findForeignSources(desired, nowMs), ...this.#findFullTable(nowMs)];
+    const faults = [...this.#findDroppingPorts(desired, nowMs), ...this.#findFullTable(nowMs)];
     this.#hasNews ||= !isDeepStrictEqual(faults, this.#faults);
     this.#faults = faults;
     return [];
@@ -54,7 +54,7 @@ export class DropPart implements KernelPart {
     this.#hasNews = false;
   }
 
-  #findForeignSources({ networks, endpoints }: Desired, nowMs: number): KnownFault[] {
+  #findDroppingPorts({ networks, endpoints }: Desired, nowMs: number): KnownFault[] {
     const names = new Map(networks.map(({ id, name }) => [id, name]));
     const first = this.#turn < endpoints.length ? this.#turn : 0;
     this.#turn = first + PORTS_PER_POLL;
@@ -63,7 +63,10 @@ export class DropPart implements KernelPart {
       const tables = this.#options.tablesOf(sandboxName(network));
       const port = portName(endpoint.id);
       if (at >= first && at < this.#turn) tables?.count(port, nowMs);
-      return tables?.hasDropped(port, nowMs) ? [foreignSource(endpoint, network)] : [];
+      return [
+        ...tables?.hasDropped(port, nowMs, "foreign") ? [foreignSource(endpoint, network)] : [],
+        ...tables?.hasDropped(port, nowMs, "rate") ? overRate(endpoint, network) : [],
+      ];
     });
   }
 
@@ -87,6 +90,12 @@ export class DropPart implements KernelPart {
 function foreignSource({ id, ip, name }: DesiredEndpoint, network: string): KnownFault {
   const values = { network, ip, sandbox: sandboxName(network), port: portName(id) };
   return { code: "foreign-source", subject: name ?? ip, arguments: values };
+}
+
+function overRate({ ip, name, multicast }: DesiredEndpoint, network: string): KnownFault[] {
+  if (multicast === undefined) return [];
+  const values = { network, rate: `${multicast.packetsPerSecond}` };
+  return [{ code: "multicast-rate", subject: name ?? ip, arguments: values }];
 }
 
 /** A counter of the ARP table. After the titles, each processor has a line of hexadecimal figures. */

@@ -63,7 +63,8 @@ Deno.test("many ports take turns, and each that drops is named", () => {
   const counted: string[] = [];
   const tables = {
     count: (port: string) => void counted.push(port),
-    hasDropped: (port: string) => port === portName("69") && counted.includes(port),
+    hasDropped: (port: string, _nowMs: number, reason: string) =>
+      reason === "foreign" && port === portName("69") && counted.includes(port),
   };
   const host = { readHostNetFile: () => null };
   const part = new DropPart({ host, clock: new HandClock(), tablesOf: () => tables });

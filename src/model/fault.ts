@@ -56,6 +56,8 @@ export interface FaultArguments {
   "joins-networks": "networks" | "netns";
   /** Port security has lately dropped packets of the workload that is the subject, for their source address. */
   "foreign-source": "network" | "ip" | "sandbox" | "port";
+  /** The workload that is the subject has lately sent more multicast and broadcast than `rate` packets a second. */
+  "multicast-rate": "network" | "rate";
   /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */
   "name-clash": "name" | "network" | "hidden";
   /** The alias that is the subject leads to the groups of several jobs of Nomad. `groups`: the aliases that tell them apart. */

@@ -6,14 +6,14 @@ import { planArpTable } from "../host_links/plan_arp.ts";
 import { guardTable } from "../ipsec/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart } from "../round/kernel_part.ts";
-import { portTable } from "./port_security.ts";
+import { portTable, type Sender } from "./port_security.ts";
 import { vxlanTable } from "./vxlan_filter.ts";
 
 /** One of the nftables tables that guard networks. */
 interface GuardKind {
-  readonly name: "senders" | "members" | "untracked" | "cleartext" | "arp";
+  readonly name: "senders" | "members" | "untracked" | "cleartext" | "arp" | "rate";
   /** Which networks it guards. */
-  readonly guards: (network: Pick<DesiredNetwork, "encryption">) => boolean;
+  readonly guards: (network: Pick<DesiredNetwork, "encryption" | "multicast">) => boolean;
   /** What can happen without it. */
   readonly risk: string;
   /** An example that has every kind of rule that the table ever has. */
@@ -35,6 +35,12 @@ const GUARDS: readonly GuardKind[] = [
     risk: "workloads could send with the addresses of others",
     // Its chain needs an interface that exists.
     table: portTable("lo", { mac: "02:00:00:00:00:01", ip: "192.0.2.1" }),
+  },
+  {
+    name: "rate",
+    guards: ({ multicast }) => multicast !== undefined,
+    risk: "workloads could send multicast without a limit",
+    table: portTable("lo", { mac: "02:00:00:00:00:01", ip: "192.0.2.1", multicastRate: 1 }),
   },
   {
     name: "members",
@@ -62,6 +68,13 @@ const GUARDS: readonly GuardKind[] = [
     table: planArpTable([{ name: "lo", ip: PLAIN.vtepAddress }]),
   },
 ];
+
+/** A sender as this kernel can check it. It has no limit on a host that an operator has allowed without one. */
+export function supportedSender(sender: Sender, support: Pick<GuardSupport, "lacks">): Sender {
+  if (!support.lacks("rate")) return sender;
+  const { multicastRate: _, ...unlimited } = sender;
+  return unlimited;
+}
 
 /**
  * Knows which guards this host's kernel supports. A network that lacks one is refused, unless an operator has

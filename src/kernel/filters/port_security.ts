@@ -36,10 +36,13 @@ import {
   type NftTable,
   packetField,
   readComparedValues,
+  readLimitRates,
   readMasks,
   readNftTables,
+  selectNftChain,
 } from "../../lib/netlink/mod.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
+import { multicastChains } from "./port_multicast.ts";
 
 /** The addresses with which a workload may send. */
 export interface Sender {
@@ -48,21 +51,30 @@ export interface Sender {
   readonly ip: string;
   /** The prefixes behind it. Absent: none. */
   readonly prefixes?: readonly string[];
+  /** Maximum packets a second to groups. Absent: its network carries no multicast. */
+  readonly multicastRate?: number;
 }
 
 /** The addresses of an endpoint. */
-export function senderOf({ mac, ip, behind }: DesiredEndpoint): Sender {
-  return { mac, ip, ...(behind && { prefixes: behind.map(({ prefix }) => prefix) }) };
+export function senderOf({ mac, ip, behind, multicast }: DesiredEndpoint): Sender {
+  return {
+    mac,
+    ip,
+    ...(behind && { prefixes: behind.map(({ prefix }) => prefix) }),
+    ...(multicast && { multicastRate: multicast.packetsPerSecond }),
+  };
 }
 
 /** A sender for people. */
-export function formatSender({ mac, ip, prefixes = [] }: Sender): string {
-  return [mac, ip, ...prefixes].join(" ");
+export function formatSender({ mac, ip, prefixes = [], multicastRate }: Sender): string {
+  const limit = multicastRate === undefined ? [] : [`multicast ${multicastRate}/second`];
+  return [mac, ip, ...prefixes, ...limit].join(" ");
 }
 
 /** Whether two senders have the same addresses. */
 export function isSameSender(one: Sender, other: Sender): boolean {
   return one.mac === other.mac && one.ip === other.ip &&
+    one.multicastRate === other.multicastRate &&
     (one.prefixes?.join() ?? "") === (other.prefixes?.join() ?? "");
 }
 
@@ -80,7 +92,10 @@ const VALUES_PER_SOURCE = 7;
 const { etherType, etherSaddr, ipSaddr, arpSaddrEther, arpSaddrIp } = packetField;
 
 /** The table of a port, which lets through this sender and nothing else. Pure. */
-export function portTable(port: string, { mac, ip, prefixes = [] }: Sender): NftTable {
+export function portTable(
+  port: string,
+  { mac, ip, prefixes = [], multicastRate }: Sender,
+): NftTable {
   const accept = (address: IpAddress | Cidr): readonly NftRule[] => [
     [
       { field: etherType, is: ETH_P_IP },
@@ -104,7 +119,8 @@ export function portTable(port: string, { mac, ip, prefixes = [] }: Sender): Nft
     ["drop"],
   ];
   const chain: NftChain = { name: CHAIN, hook: "ingress", device: port, priority: 0, rules };
-  return { family: PORT_TABLES, name: port, sets: [], chains: [chain] };
+  const limits = multicastRate === undefined ? [] : multicastChains(port, multicastRate);
+  return { family: PORT_TABLES, name: port, sets: [], chains: [chain, ...limits] };
 }
 
 /**
@@ -133,21 +149,24 @@ export function countForeign(connection: Connection, port: string): bigint {
 
 /** Takes the addresses from the rules for IPv4, and then compares the whole table with the one that they make. */
 function decodeSender(port: string, content: NftContent): Sender | null {
-  const values = readComparedValues(content);
+  const checks = selectNftChain(content, CHAIN);
+  const values = readComparedValues(checks);
   const [, mac, ip] = values;
   if (mac?.length !== 6 || ip?.length !== 4) return null;
   const prefixes: string[] = [];
-  const masks = values.length > 2 * VALUES_PER_SOURCE ? readMasks(content) : [];
+  const masks = values.length > 2 * VALUES_PER_SOURCE ? readMasks(checks) : [];
   for (const mask of masks.filter((_, place) => place % 2 === 0)) {
     const address = values[(prefixes.length + 1) * VALUES_PER_SOURCE + 2];
     if (address?.length !== 4 || mask.length !== 4) return null;
     const length = IpAddress.fromBytes(mask).value.toString(2).replaceAll("0", "").length;
     prefixes.push(`${Cidr.containing(IpAddress.fromBytes(address), length)}`);
   }
+  const [multicastRate] = readLimitRates(content);
   const sender = {
     mac: formatMac(mac),
     ip: `${IpAddress.fromBytes(ip)}`,
     ...(prefixes.length > 0 && { prefixes }),
+    ...(multicastRate !== undefined && { multicastRate }),
   };
   return compareNftContent(content, portTable(port, sender)) === null ? sender : null;
 }

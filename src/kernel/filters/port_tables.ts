@@ -1,14 +1,18 @@
 import { deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
 import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import { RisingCount } from "../round/rising_count.ts";
+import { countOverRate } from "./port_multicast.ts";
 import { countForeign, PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
+
+/** Why a port drops a packet: for a foreign source address, or for the rate of multicast. */
+export type DropReason = "foreign" | "rate";
 
 /** The tables of the ports in a sandbox that is open. The kernel keeps them when this is closed. */
 export class PortTables {
   readonly #tables: KeptTables;
   #senders = new Map<string, Sender | null>();
-  /** Packets with a foreign source address, by port. */
-  readonly #foreign = new Map<string, RisingCount>();
+  /** Dropped packets, by port. */
+  readonly #drops = new Map<string, Readonly<Record<DropReason, RisingCount>>>();
 
   /** @param onNews called when a different program has changed a table */
   constructor(host: Host, namespace: Namespace, onNews: () => void) {
@@ -38,31 +42,35 @@ export class PortTables {
   set(port: string, sender: Sender): void {
     this.#tables.connection.transact(replaceNftTable(portTable(port, sender)));
     this.#senders.set(port, sender);
-    this.#foreign.set(port, new RisingCount(0n));
+    this.#drops.set(port, { foreign: new RisingCount(0n), rate: new RisingCount(0n) });
   }
 
   /** Deletes the table of a port that is gone. @throws {NetlinkError} */
   delete(port: string): void {
     this.#tables.connection.transact([deleteNftTable({ family: PORT_TABLES, name: port })]);
     this.#senders.delete(port);
-    this.#foreign.delete(port);
+    this.#drops.delete(port);
   }
 
-  /** Reads how many packets a port has dropped for a foreign source address. */
+  /** Reads how many packets a port has dropped. */
   count(port: string, nowMs: number): void {
-    if (!this.#senders.get(port)) return;
-    const foreign = this.#foreign.get(port) ?? new RisingCount();
-    this.#foreign.set(port, foreign);
+    const sender = this.#senders.get(port);
+    if (!sender) return;
+    const drops = this.#drops.get(port) ?? { foreign: new RisingCount(), rate: new RisingCount() };
+    this.#drops.set(port, drops);
     try {
-      foreign.note(countForeign(this.#tables.connection, port), nowMs);
+      const { connection } = this.#tables;
+      drops.foreign.note(countForeign(connection, port), nowMs);
+      if (sender.multicastRate === undefined) return;
+      drops.rate.note(countOverRate(connection, { family: PORT_TABLES, name: port }), nowMs);
     } catch {
       // The table was just deleted, or cannot be read: the next round finds that out, and reports it.
     }
   }
 
   /** Whether {@linkcode count} has lately found such packets. */
-  hasDropped(port: string, nowMs: number): boolean {
-    return this.#foreign.get(port)?.hasRisen(nowMs) ?? false;
+  hasDropped(port: string, nowMs: number, reason: DropReason): boolean {
+    return this.#drops.get(port)?.[reason].hasRisen(nowMs) ?? false;
   }
 
   /** Stops watching. */

@@ -13,7 +13,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
-import type { GuardSupport } from "../filters/guard_support.ts";
+import { type GuardSupport, supportedSender } from "../filters/guard_support.ts";
 import { quietSettings } from "../host_links/plan_settings.ts";
 import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { routeRequests } from "./endpoint_routes.ts";
@@ -25,6 +25,7 @@ import {
   isUnclaimed,
   type Operation,
 } from "./operation.ts";
+import { ANY_MAC } from "./plan_copies.ts";
 import { describePortHolder, describeVniHolder } from "./port_holder.ts";
 import { attachRequests, linkChangesOf, sandboxRequests, vxlanRequest } from "./requests.ts";
 import { inTarget } from "./workload.ts";
@@ -131,20 +132,17 @@ function record(live: LiveSandbox, operation: Operation): void {
       );
       break;
     case "replace-vxlan-entry":
-      live.recordEntry({
-        ...ENTRY,
-        index: operation.device.index,
-        table: "self",
-        mac: operation.mac,
-        destination: IpAddress.parse(operation.vtepAddress),
-      }, "set");
-      break;
-    case "delete-vxlan-entry":
+    case "append-vxlan-entry":
+    case "delete-vxlan-entry": {
+      const { kind, device: { index }, mac, vtepAddress } = operation;
+      const destination = vtepAddress === undefined ? null : IpAddress.parse(vtepAddress);
+      if (mac === ANY_MAC && destination === null) live.readAgain();
       live.recordEntry(
-        { ...ENTRY, index: operation.device.index, table: "self", mac: operation.mac },
-        "removed",
+        { ...ENTRY, index, table: "self", mac, destination },
+        kind === "delete-vxlan-entry" ? "removed" : "set",
       );
       break;
+    }
     case "replace-neighbour":
     case "delete-neighbour":
       live.recordNeighbour({
@@ -267,14 +265,20 @@ async function attach(
 ): Promise<void> {
   const { host, support } = context;
   const { port, target, interfaceName, endpointId, prefixLength, mac, ip, nameServer } = operation;
-  const { prefixes, routes = [] } = operation;
+  const { prefixes, multicastRate, routes = [] } = operation;
   let made = false;
   const makePort = (namespace: Namespace) => {
     const results = live.connection.batch(attachRequests(operation, namespace.fd));
     made = results[0] === null;
     throwIfRefused(results);
     if (!support.lacks("senders")) {
-      live.portTables.set(port.name, { mac, ip, ...(prefixes && { prefixes }) });
+      const sender = {
+        mac,
+        ip,
+        ...(prefixes && { prefixes }),
+        ...(multicastRate && { multicastRate }),
+      };
+      live.portTables.set(port.name, supportedSender(sender, support));
     }
     throwIfRefused(live.connection.batch([setLink(port.index, { up: true })]));
   };

@@ -3,22 +3,43 @@
  *
  * ```
  * 192.168.7.0/24 via 10.64.0.5 dev eth0 metric 4278095 onlink
+ * 224.0.0.0/4 dev eth0 metric 4278095                  # these three on a network with multicast
+ * 255.255.255.255 dev eth0 metric 4278095
+ * ff00::/8 dev eth0 table local metric 255
  * ```
  *
  * The metric marks them as ours. Every other route stays as it is, and goes first if it is for the same prefix.
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import {
+  appendRoute,
   deleteRoute,
   replaceRoute,
   type Request,
   type Route,
+  RT_TABLE_LOCAL,
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
+import type { ProjectedNetwork } from "../../model/mod.ts";
 import type { DesiredRoute } from "../round/desired.ts";
 
 /** Above the metrics that people and network managers choose, and below that of a host's `unreachable` routes. */
 export const ROUTE_METRIC = 0x41474f;
+
+const IPV6_GROUPS = Cidr.parse("ff00::/8");
+
+/** Without them, a program that names no interface sends to the way out, and joins its groups there. */
+export function multicastRoutes({ subnet6 }: ProjectedNetwork): readonly DesiredRoute[] {
+  return ["224.0.0.0/4", "255.255.255.255/32", ...subnet6 === undefined ? [] : [`${IPV6_GROUPS}`]]
+    .map((prefix) => ({ prefix }));
+}
+
+/** The kernel gives each interface a route to IPv6's groups, in the local table with the metric 256. Ours has to go first. */
+function placeOf(destination: Cidr): { readonly table: number; readonly metric: number } {
+  return destination.equals(IPV6_GROUPS)
+    ? { table: RT_TABLE_LOCAL, metric: 255 }
+    : { table: RT_TABLE_MAIN, metric: ROUTE_METRIC };
+}
 
 /** What is due on one interface. */
 export interface RouteChanges {
@@ -29,8 +50,9 @@ export interface RouteChanges {
 }
 
 /** Whether a route is one of ours on an endpoint's interface. */
-export function isEndpointRoute({ type, metric, table }: Route): boolean {
-  return type === "unicast" && metric === ROUTE_METRIC && table === RT_TABLE_MAIN;
+export function isEndpointRoute({ type, destination, metric, table }: Route): boolean {
+  const place = placeOf(destination);
+  return type === "unicast" && metric === place.metric && table === place.table;
 }
 
 /**
@@ -45,9 +67,11 @@ export function planRouteChanges(
 ): RouteChanges | null {
   const routers = new Map(
     found.filter(({ nextHops }) => nextHops[0]?.index === index)
-      .map(({ destination, nextHops }) => [`${destination}`, `${nextHops[0]?.gateway}`]),
+      .map(({ destination, nextHops }) => [`${destination}`, nextHops[0]?.gateway?.toString()]),
   );
-  const replaced = wanted.filter(({ prefix, via }) => routers.get(prefix) !== via);
+  const replaced = wanted.filter(({ prefix, via }) =>
+    !routers.has(prefix) || routers.get(prefix) !== via
+  );
   for (const { prefix } of wanted) routers.delete(prefix);
   const deleted = [...routers.keys()];
   return replaced.length + deleted.length === 0 ? null : { replaced, deleted };
@@ -55,11 +79,17 @@ export function planRouteChanges(
 
 /** The requests for the interface with this ifindex. New routes come first: they may take over from those that go. */
 export function routeRequests({ replaced, deleted }: RouteChanges, index: number): Request[] {
-  const key = (to: string) => ({ destination: Cidr.parse(to), index, metric: ROUTE_METRIC });
+  const key = (to: string) => {
+    const destination = Cidr.parse(to);
+    return { destination, index, ...placeOf(destination) };
+  };
   return [
-    // With `onlink`, the route does not depend on the one to the subnet, which is the workload's to change.
     ...replaced.map(({ prefix, via }) =>
-      replaceRoute({ ...key(prefix), gateway: IpAddress.parse(via), onLink: true })
+      via === undefined
+        // A workload can be on several networks with multicast. The first keeps it.
+        ? appendRoute(key(prefix))
+        // With `onlink`, the route does not depend on the one to the subnet, which is the workload's to change.
+        : replaceRoute({ ...key(prefix), gateway: IpAddress.parse(via), onLink: true })
     ),
     ...deleted.map((prefix) => deleteRoute(key(prefix))),
   ];
@@ -68,7 +98,9 @@ export function routeRequests({ replaced, deleted }: RouteChanges, index: number
 /** As commands of iproute2. */
 export function formatRouteChanges({ replaced, deleted }: RouteChanges): string {
   return [
-    ...replaced.map(({ prefix, via }) => `route replace ${prefix} via ${via}`),
+    ...replaced.map(({ prefix, via }) =>
+      via === undefined ? `route append ${prefix}` : `route replace ${prefix} via ${via}`
+    ),
     ...deleted.map((prefix) => `route delete ${prefix}`),
   ].join(", ");
 }

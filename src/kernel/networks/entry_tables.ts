@@ -1,6 +1,7 @@
 import type { MacText } from "../../base/mod.ts";
 import type { FdbEntry, Neighbour } from "../../lib/netlink/mod.ts";
 import type { BridgeEntry, VxlanEntry } from "./model.ts";
+import { ANY_MAC } from "./plan_copies.ts";
 
 /** Forwarding entries and neighbours of a sandbox, as last dumped or notified. */
 export class EntryTables {
@@ -11,6 +12,7 @@ export class EntryTables {
   readonly #bridgeEntries = new Map<MacText, BridgeEntry>();
   readonly #vxlanEntries = new Map<MacText, VxlanEntry>();
   readonly #farEntries = new Map<MacText, VxlanEntry>();
+  readonly #copies = new Map<number, Set<string>>();
   readonly #neighbours = new Map<string, MacText>();
 
   constructor(vxlanIndex: number | null, farIndex: number | null) {
@@ -30,6 +32,10 @@ export class EntryTables {
     return this.#farEntries;
   }
 
+  get copies(): ReadonlyMap<number, ReadonlySet<string>> {
+    return this.#copies;
+  }
+
   get neighbours(): ReadonlyMap<string, MacText> {
     return this.#neighbours;
   }
@@ -43,6 +49,7 @@ export class EntryTables {
     const { mac, index, state } = entry;
     if (entry.table === "self") {
       if (index !== this.vxlanIndex && index !== this.farIndex) return false;
+      if (mac === ANY_MAC) return this.#recordCopy(entry, change);
       const entries = index === this.farIndex ? this.#farEntries : this.#vxlanEntries;
       if (change === "removed") return entries.delete(mac);
       // Kernels up to about 6.12 notify of each such entry a second time, without its destination. If that
@@ -57,6 +64,18 @@ export class EntryTables {
     if (change === "removed") return before?.port === index && this.#bridgeEntries.delete(mac);
     this.#bridgeEntries.set(mac, { port: index, state });
     return before?.port !== index || before.state !== state;
+  }
+
+  /** The kernel notifies of each VTEP on its own. A notification without one is the second of older kernels. */
+  #recordCopy({ index, destination }: FdbEntry, change: "set" | "removed"): boolean {
+    if (destination === null) return false;
+    const vteps = this.#copies.get(index) ?? new Set();
+    const before = vteps.size;
+    if (change === "set") vteps.add(`${destination}`);
+    else vteps.delete(`${destination}`);
+    if (vteps.size > 0) this.#copies.set(index, vteps);
+    else this.#copies.delete(index);
+    return vteps.size !== before;
   }
 
   /** The same for a neighbour. */

@@ -125,6 +125,7 @@ export class LiveSandbox {
       bridgeEntries: this.#tables.bridgeEntries,
       vxlanEntries: this.#tables.vxlanEntries,
       farEntries: this.#tables.farEntries,
+      copies: this.#tables.copies,
       neighbours: this.#tables.neighbours,
     };
   }
@@ -248,12 +249,18 @@ export class LiveSandbox {
   announce(announced: Announced): void {
     const links = [...this.#links.values()];
     const bridge = linkNamed(this.#links, BRIDGE);
-    if (bridge === null || !links.some(({ name }) => maybePortName(name))) return;
+    const isPort = ({ name }: Link) => maybePortName(name);
+    if (bridge === null || !links.some(isPort)) return;
     this.#frames ??= this.#host.openFrameSender(this.namespace);
-    try {
-      this.#frames.send(bridge.index, encodeAnnouncement(announced));
-    } catch {
-      // The bridge is down or gone and will be repaired. Then the workloads' kernels repeat their requests.
+    const frame = encodeAnnouncement(announced);
+    // With multicast, the bridge would have IPv6's announcements copied to all hosts, and each of these sends its own.
+    const wouldBeCopied = this.#tables.copies.size > 0 && announced.ip.includes(":");
+    for (const { index } of wouldBeCopied ? links.filter(isPort) : [bridge]) {
+      try {
+        this.#frames.send(index, frame);
+      } catch {
+        // The link is down or gone and will be repaired. Then the workloads' kernels repeat their requests.
+      }
     }
   }
 

@@ -24,6 +24,8 @@ export interface Sandbox {
   readonly vxlanEntries: ReadonlyMap<MacText, VxlanEntry>;
   /** FDB entries of the second VXLAN device. */
   readonly farEntries: ReadonlyMap<MacText, VxlanEntry>;
+  /** The VTEPs to which each VXLAN device copies multicast and broadcast, by its ifindex. */
+  readonly copies: ReadonlyMap<number, ReadonlySet<string>>;
   /** Permanent neighbours of the first VXLAN device, which answers ARP for both: MAC address by IP address. */
   readonly neighbours: ReadonlyMap<string, MacText>;
 }
@@ -70,6 +72,7 @@ export const EMPTY_SANDBOX: Sandbox = {
   bridgeEntries: new Map(),
   vxlanEntries: new Map(),
   farEntries: new Map(),
+  copies: new Map(),
   neighbours: new Map(),
 };
 
@@ -145,6 +148,7 @@ export function withoutLink(sandbox: Sandbox, index: number): Sandbox {
     bridgeEntries: new Map(bridgeEntries),
     vxlanEntries: isVxlan ? new Map() : sandbox.vxlanEntries,
     farEntries: isFar ? new Map() : sandbox.farEntries,
+    copies: new Map([...sandbox.copies].filter(([device]) => device !== index)),
     neighbours: isVxlan ? new Map() : sandbox.neighbours,
   };
 }

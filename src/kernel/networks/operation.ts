@@ -60,17 +60,25 @@ export type Operation =
     readonly device: Device;
     /** No frame passes between two such ports. */
     readonly isolated?: true;
+    /** The port gets frames for groups. */
+    readonly floodsMulticast?: true;
   }
   | { readonly kind: "delete-link"; readonly device: Device }
   | { readonly kind: "replace-bridge-entry"; readonly mac: MacText; readonly device: Device }
   | { readonly kind: "delete-bridge-entry"; readonly mac: MacText; readonly device: Device }
   | {
-    readonly kind: "replace-vxlan-entry";
+    readonly kind: "replace-vxlan-entry" | "append-vxlan-entry";
     readonly mac: MacText;
     readonly vtepAddress: string;
     readonly device: Device;
   }
-  | { readonly kind: "delete-vxlan-entry"; readonly mac: MacText; readonly device: Device }
+  | {
+    readonly kind: "delete-vxlan-entry";
+    readonly mac: MacText;
+    /** Absent: all that the entry has. */
+    readonly vtepAddress?: string;
+    readonly device: Device;
+  }
   | {
     readonly kind: "replace-neighbour";
     readonly ip: string;
@@ -100,6 +108,9 @@ export type Operation =
     readonly changes: RouteChanges;
   };
 
+/** How the bridge treats a port, where that is not the same for all. */
+export type PortOptions = Omit<Extract<Operation, { kind: "set-port" }>, "kind" | "device">;
+
 /** Makes a veth from the bridge into a workload: all of it, or nothing. */
 export interface AttachOperation {
   readonly kind: "attach";
@@ -116,6 +127,10 @@ export interface AttachOperation {
   readonly nameServer: Pick<NameServerAddress, "ip" | "mac">;
   /** The prefixes behind the endpoint. Absent: none. */
   readonly prefixes?: readonly string[];
+  /** As in {@linkcode Sender}. */
+  readonly multicastRate?: number;
+  /** As in `set-port`. */
+  readonly floodsMulticast?: true;
   /** Absent: none. */
   readonly routes?: readonly DesiredRoute[];
   /** Then `lo` goes up, too. Some runtimes leave that to the network's plugin, as Nomad does. */
@@ -161,9 +176,9 @@ export function formatOperation(operation: Operation): string {
     case "set-link":
       return `link set ${operation.device.name} ${formatChanges(operation.changes)}`;
     case "set-port":
-      return `bridge link set ${operation.device.name} learning off flood off mcast_flood off${
-        operation.isolated ? " isolated on" : ""
-      }`;
+      return `bridge link set ${operation.device.name} learning off flood off mcast_flood ${
+        operation.floodsMulticast ? "on" : "off"
+      }${operation.isolated ? " isolated on" : ""}`;
     case "delete-link":
       return `link delete ${operation.device.name}`;
     case "replace-bridge-entry":
@@ -172,8 +187,12 @@ export function formatOperation(operation: Operation): string {
       return `fdb delete ${operation.mac} dev ${operation.device.name} master`;
     case "replace-vxlan-entry":
       return `fdb replace ${operation.mac} dev ${operation.device.name} self dst ${operation.vtepAddress}`;
-    case "delete-vxlan-entry":
-      return `fdb delete ${operation.mac} dev ${operation.device.name} self`;
+    case "append-vxlan-entry":
+      return `fdb append ${operation.mac} dev ${operation.device.name} self dst ${operation.vtepAddress}`;
+    case "delete-vxlan-entry": {
+      const { mac, device, vtepAddress } = operation;
+      return `fdb delete ${mac} dev ${device.name} self${vtepAddress ? ` dst ${vtepAddress}` : ""}`;
+    }
     case "replace-neighbour":
       return `neigh replace ${operation.ip} lladdr ${operation.mac} dev ${operation.device.name}`;
     case "delete-neighbour":

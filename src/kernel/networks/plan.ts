@@ -1,7 +1,7 @@
 import { IpAddress } from "../../base/mod.ts";
 import type { Link, VxlanInfo } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
-import type { GuardSupport } from "../filters/guard_support.ts";
+import { type GuardSupport, supportedSender } from "../filters/guard_support.ts";
 import { isSameSender, senderOf } from "../filters/port_security.ts";
 import {
   BRIDGE,
@@ -25,7 +25,8 @@ import {
   type Sandbox,
   withoutLink,
 } from "./model.ts";
-import type { Device, DeviceChanges, Operation } from "./operation.ts";
+import type { Device, DeviceChanges, Operation, PortOptions } from "./operation.ts";
+import { planCopies } from "./plan_copies.ts";
 import { type EndpointsByPort, planEntries } from "./plan_entries.ts";
 
 /**
@@ -94,8 +95,10 @@ const FULL_SUPPORT: Pick<GuardSupport, "lacks"> = { lacks: () => false };
 function planEnd(found: Sandbox): readonly Operation[] {
   const vxlan = linkNamed(found.links, VXLAN);
   const entries = vxlan === null || encryptedPort(found) === null ? [] : [
-    ...found.vxlanEntries.keys(),
-  ].map((mac): Operation => ({ kind: "delete-vxlan-entry", mac, device: deviceOf(vxlan) }));
+    ...planCopies([], found.copies.get(vxlan.index), vxlan).removals,
+    ...[...found.vxlanEntries.keys()]
+      .map((mac): Operation => ({ kind: "delete-vxlan-entry", mac, device: deviceOf(vxlan) })),
+  ];
   return [...entries, { kind: "remove-sandbox" }];
 }
 
@@ -199,7 +202,7 @@ class Planner {
     const { links, senders } = this.#sandbox;
     for (const [name, endpoint] of byPort) {
       const found = senders.get(name);
-      const sender = senderOf(endpoint);
+      const sender = supportedSender(senderOf(endpoint), this.#support);
       const port = found && isSameSender(found, sender) ? null : linkNamed(links, name);
       if (port !== null) this.#devices.push({ kind: "set-sender", device: deviceOf(port), sender });
     }
@@ -289,8 +292,8 @@ class Planner {
   }
 
   /** Without isolation, a peer could have this host pass a frame from a different site on in the clear. */
-  get #vxlanPort(): { readonly isolated?: true } {
-    return this.#network.far === undefined ? {} : { isolated: true };
+  get #vxlanPort(): PortOptions {
+    return { ...floodingOf(this.#network), ...(this.#network.far && { isolated: true }) };
   }
 
   #setPort(link: Device): void {
@@ -321,14 +324,19 @@ export function linkChanges(
   };
 }
 
+/** Whether the ports of a network get frames for groups. */
+export function floodingOf({ multicast }: DesiredNetwork | DesiredEndpoint): PortOptions {
+  return multicast === undefined ? {} : { floodsMulticast: true };
+}
+
 /** Whether a bridge's port is as {@linkcode Operation} `set-port` makes it. */
 export function isRightPort(
   { bridgePort }: Link,
-  { isolated = false }: { readonly isolated?: boolean } = {},
+  { isolated, floodsMulticast }: PortOptions,
 ): boolean {
   return bridgePort !== null && !bridgePort.learning && !bridgePort.unicastFlood &&
-    !bridgePort.multicastFlood && bridgePort.broadcastFlood &&
-    !bridgePort.neighbourSuppression && bridgePort.isolated === isolated;
+    bridgePort.multicastFlood === (floodsMulticast === true) && bridgePort.broadcastFlood &&
+    !bridgePort.neighbourSuppression && bridgePort.isolated === (isolated === true);
 }
 
 function isRightBridge({ info }: Link): boolean {

@@ -19,7 +19,7 @@ import {
   isUnclaimed,
   type Operation,
 } from "./operation.ts";
-import { deviceOf, isRightPort, linkChanges } from "./plan.ts";
+import { deviceOf, floodingOf, isRightPort, linkChanges } from "./plan.ts";
 import { planBridgeEntry } from "./plan_entries.ts";
 
 /** What to do for one endpoint, and its state afterwards. */
@@ -137,6 +137,7 @@ function planAttach(
     target: endpoint.target,
     interfaceName,
     ...senderOf(endpoint),
+    ...floodingOf(endpoint),
     prefixLength,
     mtuBytes,
     nameServer,
@@ -177,7 +178,10 @@ function planPort(
     ...(wrongMaster ? { master: bridge } : {}),
   };
   if (Object.keys(changes).length > 0) operations.push({ kind: "set-link", device, changes });
-  if (wrongMaster || !isRightPort(port)) operations.push({ kind: "set-port", device });
+  const options = floodingOf(endpoint);
+  if (wrongMaster || !isRightPort(port, options)) {
+    operations.push({ kind: "set-port", device, ...options });
+  }
   operations.push(...planBridgeEntry(endpoint.mac, sandbox, device));
   return operations;
 }

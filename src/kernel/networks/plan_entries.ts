@@ -3,6 +3,7 @@ import { endpointOfAlias, networkAlias } from "../names.ts";
 import type { DesiredEndpoint, DesiredNetwork, RemoteEndpoint } from "../round/desired.ts";
 import { isOurs, type Sandbox, type VxlanEntry } from "./model.ts";
 import type { Device, Operation } from "./operation.ts";
+import { planCopies } from "./plan_copies.ts";
 
 /** The endpoints of this host on one network, by the names of their ports. */
 export type EndpointsByPort = ReadonlyMap<string, DesiredEndpoint>;
@@ -25,7 +26,7 @@ interface Side {
  * that are gone. The entries of local endpoints are planned with their ports. Pure.
  *
  * An ARP request for a remote address is a broadcast, so it reaches the VXLAN device, which answers from its
- * neighbours, also for endpoints in other sites. Neither device has a default entry, so none forwards a broadcast.
+ * neighbours, also for endpoints in other sites. Only on a network with multicast do the devices forward other broadcasts.
  *
  * @param vxlan the device of the network; it may not exist yet
  * @param far its second device; null when it has no endpoint in a different site
@@ -67,7 +68,16 @@ export function planEntries(
   for (const ip of sandbox.neighbours.keys()) {
     if (!wantedNeighbours.has(ip)) removals.push({ kind: "delete-neighbour", ip, device: vxlan });
   }
-  return { removals, additions: sides.flatMap((side) => planRemotes(side, sandbox, vxlan)) };
+  const copies = sides.map(({ device, remotes }) =>
+    planCopies(network.multicast ? remotes : [], sandbox.copies.get(device.index), device)
+  );
+  return {
+    removals: [...copies.flatMap((plan) => plan.removals), ...removals],
+    additions: [
+      ...sides.flatMap((side) => planRemotes(side, sandbox, vxlan)),
+      ...copies.flatMap((plan) => plan.additions),
+    ],
+  };
 }
 
 function planRemotes(

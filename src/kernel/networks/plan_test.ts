@@ -236,13 +236,13 @@ link set ${PORT_NAME} alias "agent endpoint ${WEB.id}"
   {
     name: "an entry and a neighbour that nobody asked for",
     broken: (box) => {
-      box.vxlanEntries.set("00:00:00:00:00:00", { vtepAddress: "192.0.2.9", state: "permanent" });
+      box.copies.set(VXLAN_INDEX, new Set(["192.0.2.9"]));
       box.neighbours.set("10.64.0.9", "02:00:0a:40:00:09");
       box.bridgeEntries.set("02:00:0a:40:00:09", { port: VXLAN_INDEX, state: "dynamic" });
       box.bridgeEntries.set("02:00:0a:40:00:0a", { port: VXLAN_INDEX, state: "permanent" });
     },
-    plan: `fdb delete 02:00:0a:40:00:09 dev vxlan0 master
-fdb delete 00:00:00:00:00:00 dev vxlan0 self
+    plan: `fdb delete 00:00:00:00:00:00 dev vxlan0 self
+fdb delete 02:00:0a:40:00:09 dev vxlan0 master
 neigh delete 10.64.0.9 dev vxlan0
 `,
   },
@@ -374,6 +374,23 @@ Deno.test("plan: of an encrypted network nothing leads to peers when its device 
   );
 });
 
+Deno.test("plan: multicast gets its limit before any frame is copied, and the copies end first", () => {
+  const kernel = shopKernel();
+  const multicast = { packetsPerSecond: 50 };
+  assert.equal(
+    text(reconcile(kernel, { ...SHOP, multicast }, [{ ...WEB, multicast }])),
+    `bridge link set vxlan0 learning off flood off mcast_flood on
+nft replace table netdev ${PORT_NAME} accept 02:00:0a:40:00:02 10.64.0.2 multicast 50/second
+fdb append 00:00:00:00:00:00 dev vxlan0 self dst 192.0.2.2
+bridge link set ${PORT_NAME} learning off flood off mcast_flood on
+`,
+  );
+  assert.match(
+    text(reconcile(kernel, SHOP, [WEB])),
+    /^fdb delete 00:00:00:00:00:00 dev vxlan0 self\n/,
+  );
+});
+
 Deno.test("plan: a network that took the name of one that is gone gets a sandbox of its own", () => {
   const kernel = shopKernel();
   const { removals, devices } = plan(kernel, { ...SHOP, id: id(9) }, []);
@@ -426,14 +443,19 @@ const remote: fc.Arbitrary<RemoteEndpoint> = fc.record({
 
 const desired = fc.record({
   there: fc.boolean(),
+  asked: fc.constantFrom(
+    {},
+    ...[1, 2].map((packetsPerSecond) => ({ multicast: { packetsPerSecond } })),
+  ),
   mtuBytes: fc.constantFrom(1400, 1450),
   vtepAddress: fc.constantFrom("192.0.2.1", "192.0.2.11"),
   remotes: fc.uniqueArray(remote, { selector: ({ ip }) => ip }),
   locals: fc.uniqueArray(fc.integer({ min: 20, max: 26 }), { maxLength: 4 }),
-}).map(({ there, mtuBytes, vtepAddress, remotes, locals }) => ({
+}).map(({ there, asked, mtuBytes, vtepAddress, remotes, locals }) => ({
   network: there
     ? {
       ...SHOP,
+      ...asked,
       mtuBytes,
       vtepAddress,
       remotes: remotes.filter(({ ip }) => !locals.some((number) => ip.endsWith(`.${number}`))),
@@ -441,6 +463,7 @@ const desired = fc.record({
     : null,
   endpoints: !there ? [] : locals.map((number): DesiredEndpoint => ({
     ...WEB,
+    ...asked,
     id: id(number),
     ip: `10.64.0.${number}`,
     mac: `02:00:0a:40:00:${number}`,
@@ -467,6 +490,10 @@ Deno.test("plan: from any state to any other, also after a stop half way; what i
       const operations = reconcile(kernel, last.network, last.endpoints);
       assert.deepEqual(text(reconcile(kernel, last.network, last.endpoints)), "");
       assertRight(kernel, last.network, last.endpoints);
+      assert.deepEqual(
+        new Set(kernel.sandbox?.copies.get(VXLAN_INDEX)),
+        new Set(last.network?.multicast && last.network.remotes.map((one) => one.vtepAddress)),
+      );
       assert.ok(operations.every((one) => !("device" in one) || one.device.index !== 90));
       if (foreign === undefined || last.network === null) return;
       assert.deepEqual(kernel.sandbox?.links.get(90), foreign);
@@ -512,7 +539,7 @@ function assertRight(
       ...PORT,
       learning: false,
       unicastFlood: false,
-      multicastFlood: false,
+      multicastFlood: network.multicast !== undefined,
     });
   }
 }

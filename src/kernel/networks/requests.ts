@@ -1,6 +1,7 @@
 import { IpAddress } from "../../base/mod.ts";
 import {
   addAddress,
+  appendFdbEntry,
   createLink,
   deleteFdbEntry,
   deleteNeighbour,
@@ -14,7 +15,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
 import { endpointAlias } from "../names.ts";
-import type { AttachOperation, DeviceChanges, Operation } from "./operation.ts";
+import type { AttachOperation, DeviceChanges, Operation, PortOptions } from "./operation.ts";
 
 /** An operation that needs only requests on the sandbox's own connection. */
 export type SandboxRequestOperation = Extract<
@@ -28,6 +29,7 @@ export type SandboxRequestOperation = Extract<
       | "replace-bridge-entry"
       | "delete-bridge-entry"
       | "replace-vxlan-entry"
+      | "append-vxlan-entry"
       | "delete-vxlan-entry"
       | "replace-neighbour"
       | "delete-neighbour";
@@ -50,6 +52,7 @@ export function sandboxRequests(operation: Operation, alias: string): readonly R
     case "replace-bridge-entry":
     case "delete-bridge-entry":
     case "replace-vxlan-entry":
+    case "append-vxlan-entry":
     case "delete-vxlan-entry":
     case "replace-neighbour":
     case "delete-neighbour":
@@ -124,7 +127,7 @@ export function attachRequests(operation: AttachOperation, workloadFd: number): 
       kind: { kind: "veth", peer },
     }),
     setLink(port.index, { alias: endpointAlias(endpointId) }),
-    portRequest(port.index),
+    portRequest(port.index, operation),
     replaceFdbEntry({ index: port.index, table: "master", mac, state: "static" }),
   ];
 }
@@ -135,20 +138,20 @@ export function linkChangesOf({ master, ...changes }: DeviceChanges): LinkChange
 }
 
 /**
- * A port that learns nothing, so that no workload can take the address of a different one. Only broadcasts
- * are flooded to it, because ARP needs them. Multicast is not: it could not cross hosts.
+ * A port that learns nothing, so that no workload can take the address of a different one. Broadcasts
+ * are always flooded to it, because ARP needs them.
  */
 function portRequest(
   index: number,
-  { isolated = false }: { readonly isolated?: boolean } = {},
+  { isolated, floodsMulticast }: PortOptions,
 ): Request {
   return setBridgePort(index, {
     learning: false,
     unicastFlood: false,
-    multicastFlood: false,
+    multicastFlood: floodsMulticast === true,
     broadcastFlood: true,
     neighbourSuppression: false,
-    isolated,
+    isolated: isolated === true,
   });
 }
 
@@ -164,9 +167,11 @@ function entryRequest(
       return replaceFdbEntry({ index, table: "master", mac: operation.mac, state: "static" });
     case "delete-bridge-entry":
       return deleteFdbEntry({ index, table: "master", mac: operation.mac });
-    case "replace-vxlan-entry": {
+    case "replace-vxlan-entry":
+    case "append-vxlan-entry": {
       const destination = IpAddress.parse(operation.vtepAddress);
-      return replaceFdbEntry({
+      const set = operation.kind === "append-vxlan-entry" ? appendFdbEntry : replaceFdbEntry;
+      return set({
         index,
         table: "self",
         mac: operation.mac,
@@ -174,8 +179,11 @@ function entryRequest(
         state: "permanent",
       });
     }
-    case "delete-vxlan-entry":
-      return deleteFdbEntry({ index, table: "self", mac: operation.mac });
+    case "delete-vxlan-entry": {
+      const { mac, vtepAddress } = operation;
+      const only = vtepAddress === undefined ? {} : { destination: IpAddress.parse(vtepAddress) };
+      return deleteFdbEntry({ index, table: "self", mac, ...only });
+    }
     case "replace-neighbour": {
       const address = IpAddress.parse(operation.ip);
       return replaceNeighbour({ index, address, mac: operation.mac, state: "permanent" });

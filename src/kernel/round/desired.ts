@@ -139,7 +139,7 @@ export interface DesiredEndpoint {
   readonly interfaceName: string | null;
   /** Whether a container runtime has made the workload. */
   readonly isContainer?: boolean;
-  /** The network's routes that lead to other endpoints. Absent: none. */
+  /** The network's routes that lead to other endpoints, and those for multicast. Absent: none. */
   readonly routes?: readonly DesiredRoute[];
   /** The network's routes that lead to this endpoint. It may send from their prefixes. Absent: none. */
   readonly behind?: readonly ProjectedRoute[];
@@ -149,8 +149,8 @@ export interface DesiredEndpoint {
 export interface DesiredRoute {
   /** `192.168.7.0/24`. */
   readonly prefix: string;
-  /** Address of the endpoint behind which it lies. */
-  readonly via: string;
+  /** Address of the endpoint behind which it lies. Absent: it is on the link, as groups are. */
+  readonly via?: string;
 }
 
 /** The host's own interface on a network. */

@@ -7,6 +7,7 @@ import type { Sender } from "../filters/port_security.ts";
 import { endpointAlias, FAR_VXLAN, networkAlias } from "../names.ts";
 import type { BridgeEntry, Sandbox, TargetState, VxlanEntry } from "../networks/model.ts";
 import type { Device, DeviceChanges, Operation } from "../networks/operation.ts";
+import { ANY_MAC } from "../networks/plan_copies.ts";
 
 /** A minimal kernel to test operations with: one sandbox and the workloads beside it. */
 export class SimulatedKernel {
@@ -61,6 +62,7 @@ export class SimulatedKernel {
           hostNamespaceId: 0,
           farNamespaceId: FAR_NAMESPACE_ID,
           farEntries: new Map(),
+          copies: new Map(),
           settings: new Map(),
           senders: new Map(),
           bridgeEntries: new Map(),
@@ -129,7 +131,7 @@ export class SimulatedKernel {
             ...PORT,
             learning: false,
             unicastFlood: false,
-            multicastFlood: false,
+            multicastFlood: operation.floodsMulticast ?? false,
             isolated: operation.isolated ?? false,
           },
         });
@@ -154,6 +156,7 @@ export class SimulatedKernel {
     box.links.delete(device.index);
     box.addresses.splice(0, Infinity, ...box.addresses.filter((one) => one.index !== device.index));
     forgetPort(box, device.index);
+    box.copies.delete(device.index);
     if (link.name === FAR_VXLAN) box.farEntries.clear();
     else if (link.info?.kind === "vxlan") {
       box.vxlanEntries.clear();
@@ -178,13 +181,14 @@ export class SimulatedKernel {
     this.#addLink(box, {
       ...{ ...LINK, ...port, alias, mtuBytes, master: bridge.index, up: true, info: VETH },
       ...{ linkIndex: inside, linkNamespaceId: workload.namespaceId },
-      bridgePort: { ...PORT, learning: false, unicastFlood: false, multicastFlood: false },
     });
+    const { floodsMulticast, multicastRate } = operation;
+    this.#apply({ kind: "set-port", device: port, ...(floodsMulticast && { floodsMulticast }) });
     const link = { ...LINK, index: inside, name: interfaceName, address: mac, mtuBytes, alias };
     workload.links.set(inside, { ...link, up: true, info: VETH });
     this.#apply({ ...operation, kind: "add-address", device: { index: inside, name: "" } });
     this.#apply({ kind: "replace-bridge-entry", mac, device: port });
-    box.senders.set(port.name, { mac, ip: operation.ip });
+    box.senders.set(port.name, { mac, ip: operation.ip, ...(multicastRate && { multicastRate }) });
   }
 }
 
@@ -197,6 +201,7 @@ export interface MutableSandbox extends Sandbox {
   readonly bridgeEntries: Map<string, BridgeEntry>;
   readonly vxlanEntries: Map<string, VxlanEntry>;
   readonly farEntries: Map<string, VxlanEntry>;
+  readonly copies: Map<number, Set<string>>;
   readonly neighbours: Map<string, string>;
 }
 
@@ -312,7 +317,15 @@ function applyEntry(box: MutableSandbox, operation: Operation): void {
         state: "permanent",
       });
       return;
+    case "append-vxlan-entry": {
+      const { index } = present(box, operation.device);
+      box.copies.set(index, new Set(box.copies.get(index)).add(operation.vtepAddress));
+      return;
+    }
     case "delete-vxlan-entry":
+      if (operation.vtepAddress !== undefined) {
+        box.copies.get(operation.device.index)?.delete(operation.vtepAddress);
+      } else if (operation.mac === ANY_MAC) box.copies.delete(operation.device.index);
       entriesOf(box, operation.device).delete(operation.mac);
       return;
     case "replace-neighbour":

@@ -54,6 +54,7 @@ export { OverrunError, type Transport } from "./transport.ts";
 export {
   IFF_NOARP,
   RT_SCOPE_LINK,
+  RT_TABLE_LOCAL,
   RT_TABLE_MAIN,
   RTN_LOCAL,
   RTNLGRP_IPV4_IFADDR,
@@ -78,6 +79,7 @@ export {
 export type { Bridge, BridgeInfo } from "./rtnl/bridge.ts";
 export { type BridgePort, setBridgePort } from "./rtnl/bridge_port.ts";
 export {
+  appendFdbEntry,
   deleteFdbEntry,
   dumpFdb,
   type FdbEntry,
@@ -121,6 +123,7 @@ export {
 } from "./rtnl/nsid.ts";
 export {
   addRoute,
+  appendRoute,
   deleteRoute,
   dumpRoutes,
   getRoute,
@@ -168,8 +171,10 @@ export {
   hasNftTable,
   type NftContent,
   readComparedValues,
+  readLimitRates,
   readMasks,
   readNftTables,
+  selectNftChain,
 } from "./nft/installed.ts";
 export type { NftNatTarget } from "./nft/nat.ts";
 export type { NftFamily, NftTableId } from "./nft/nfgenmsg.ts";

@@ -166,6 +166,14 @@ export const NFTA_NG_TYPE = 3;
 export const NFTA_NG_OFFSET = 4;
 export const NFT_NG_RANDOM = 1;
 
+export const NFTA_LIMIT_RATE = 1;
+export const NFTA_LIMIT_UNIT = 2;
+export const NFTA_LIMIT_BURST = 3;
+export const NFTA_LIMIT_TYPE = 4;
+export const NFTA_LIMIT_FLAGS = 5;
+export const NFT_LIMIT_PKTS = 0;
+export const NFT_LIMIT_F_INV = 1;
+
 export const NFTA_REJECT_TYPE = 1;
 export const NFTA_REJECT_ICMP_CODE = 2;
 export const NFT_REJECT_ICMP_UNREACH = 0;

@@ -6,6 +6,7 @@ import type { Dump, Request } from "../request.ts";
 import * as c from "./constants.ts";
 import { hasAttributes } from "./contains.ts";
 import { changeNftElements, dumpNftElements } from "./element.ts";
+import { readLimitRate } from "./limit.ts";
 import {
   describeTable,
   encodeNfgenmsg,
@@ -114,26 +115,45 @@ export function readMasks(content: NftContent): readonly Uint8Array[] {
   return readConstants(content, "bitwise", c.NFTA_BITWISE_MASK);
 }
 
+/** The rates that the rules of a table limit packets to, in their order. @throws {DecodeError} */
+export function readLimitRates(content: NftContent): readonly number[] {
+  return readExpressions(content, "limit").flatMap(readLimitRate);
+}
+
+/** Only the rules of one chain, for the functions that read from rules. @throws {DecodeError} */
+export function selectNftChain(content: NftContent, chain: string): NftContent {
+  const rules = (content.get(c.NFT_MSG_GETRULE) ?? []).filter((rule) => {
+    const reader = new AttributeReader(rule, 0);
+    while (reader.next()) {
+      if (reader.type === c.NFTA_RULE_CHAIN) return reader.string() === chain;
+    }
+    return false;
+  });
+  return new Map([[c.NFT_MSG_GETRULE, rules]]);
+}
+
 function readConstants(content: NftContent, kind: string, type: number): readonly Uint8Array[] {
+  return readExpressions(content, kind).flatMap((data) => {
+    const [constant] = nestsIn(data, type);
+    return constant?.next() ? [constant.bytes()] : [];
+  });
+}
+
+/** The data of all expressions of one kind. */
+function readExpressions(content: NftContent, kind: string): readonly AttributeReader[] {
   const rules = content.get(c.NFT_MSG_GETRULE) ?? [];
   return rules.flatMap((rule) =>
     nestsIn(new AttributeReader(rule, 0), c.NFTA_RULE_EXPRESSIONS)
       .flatMap((list) => nestsIn(list, c.NFTA_LIST_ELEM))
-      .flatMap((expression) => readConstant(expression, kind, type))
+      .flatMap((expression) => readData(expression, kind))
   );
 }
 
-function readConstant(
-  expression: AttributeReader,
-  kind: string,
-  type: number,
-): readonly Uint8Array[] {
+function readData(expression: AttributeReader, kind: string): readonly AttributeReader[] {
   let name = "";
   while (expression.next()) {
     if (expression.type === c.NFTA_EXPR_NAME) name = expression.string();
-    if (expression.type !== c.NFTA_EXPR_DATA || name !== kind) continue;
-    const [data] = nestsIn(expression.nest(), type);
-    if (data?.next()) return [data.bytes()];
+    if (expression.type === c.NFTA_EXPR_DATA && name === kind) return [expression.nest()];
   }
   return [];
 }

@@ -3,6 +3,7 @@ import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
 import { type NftField, type NftMark, writeLoad, writeStore } from "./field.ts";
+import { writeLimit } from "./limit.ts";
 import { writeCounting, writeLookup } from "./lookup.ts";
 import { type NftNatTarget, writeNat } from "./nat.ts";
 import type { NftFamily } from "./nfgenmsg.ts";
@@ -40,6 +41,8 @@ export type NftStatement =
     readonly set: NftMark;
     readonly to: { readonly fields: readonly NftField[]; readonly map: string };
   }
+  /** More packets than this have come to this step. After a pause, as many may come at once. */
+  | { readonly overPacketsPerSecond: number }
   /** Lowers the maximum segment size that a TCP packet announces. The kernel never raises it. */
   | { readonly maxSegmentBytes: number }
   /** Translates the destination of the connection. This and the next two are for chains of type `nat`. */
@@ -75,7 +78,9 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     else if ("countIn" in statement) writeCounting(writer, statement.fields, statement.countIn);
     else if ("set" in statement) writeSet(writer, statement);
     else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);
-    else if ("dnat" in statement) writeNat(writer, c.NFT_NAT_DNAT, statement.dnat);
+    else if ("overPacketsPerSecond" in statement) {
+      writeLimit(writer, statement.overPacketsPerSecond);
+    } else if ("dnat" in statement) writeNat(writer, c.NFT_NAT_DNAT, statement.dnat);
     else if ("snat" in statement) writeNat(writer, c.NFT_NAT_SNAT, statement.snat);
     else if ("jump" in statement) writeVerdict(writer, c.NFT_JUMP, statement.jump);
     else writeReject(writer, family, statement.reject);

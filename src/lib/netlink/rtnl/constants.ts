@@ -132,6 +132,8 @@ export const RTM_F_FIB_MATCH = 0x2000;
 export const RT_TABLE_UNSPEC = 0;
 /** The routing table that is used by default. */
 export const RT_TABLE_MAIN = 254;
+/** The table that is looked at first. It has the host's own addresses, and IPv6's routes for multicast. */
+export const RT_TABLE_LOCAL = 255;
 
 export const RTPROT_BOOT = 3;
 

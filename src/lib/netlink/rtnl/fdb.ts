@@ -4,6 +4,7 @@ import { AttributeWriter, checkRange } from "../attribute_writer.ts";
 import {
   AF_BRIDGE,
   NLM_F_ACK,
+  NLM_F_APPEND,
   NLM_F_CREATE,
   NLM_F_DUMP,
   NLM_F_REPLACE,
@@ -84,13 +85,27 @@ export interface FdbFilter {
  * @throws {RangeError}
  */
 export function replaceFdbEntry(entry: NewFdbEntry): Request {
+  return setEntry("replace", NLM_F_REPLACE, entry);
+}
+
+/**
+ * Gives an entry of a VXLAN device one more VTEP, which gets a copy of each frame. Only the all-zero address and group
+ * addresses can have several.
+ *
+ * @throws {RangeError}
+ */
+export function appendFdbEntry(entry: NewFdbEntry): Request {
+  return setEntry("append", NLM_F_APPEND, entry);
+}
+
+function setEntry(verb: string, flag: number, entry: NewFdbEntry): Request {
   const state = entry.state === "permanent"
     ? c.NUD_NOARP | c.NUD_PERMANENT
     : c.NUD_NOARP | c.NUD_REACHABLE;
   return {
-    describe: () => `replace ${describeEntry(entry)}`,
+    describe: () => `${verb} ${describeEntry(entry)}`,
     type: c.RTM_NEWNEIGH,
-    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_REPLACE | NLM_F_CREATE,
+    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | flag,
     payload: encodeEntry(entry, state),
   };
 }

@@ -3,6 +3,7 @@ import { AttributeWriter } from "../attribute_writer.ts";
 import {
   AF_UNSPEC,
   NLM_F_ACK,
+  NLM_F_APPEND,
   NLM_F_CREATE,
   NLM_F_DUMP,
   NLM_F_EXCL,
@@ -89,6 +90,15 @@ export function addRoute(route: NewRoute): Request {
  */
 export function replaceRoute(route: NewRoute): Request {
   return makeRoute("replace", NLM_F_CREATE | NLM_F_REPLACE, route);
+}
+
+/**
+ * Adds a route behind those with the same destination, table and metric. It is used when they are gone.
+ *
+ * @throws {RangeError}
+ */
+export function appendRoute(route: NewRoute): Request {
+  return makeRoute("append", NLM_F_CREATE | NLM_F_APPEND, route);
 }
 
 function makeRoute(verb: string, flags: number, route: NewRoute): Request {

@@ -1,0 +1,70 @@
+/**
+ * The limit on a workload's multicast and broadcast. On a network that carries them, the table of each port has two more
+ * chains. They see what port security has accepted:
+ *
+ * ```
+ * chain groups {
+ *   type filter hook ingress device "epabcdefghijklm" priority 1
+ *   ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00 jump to_group
+ * }
+ * chain to_group {
+ *   ether type arp accept
+ *   ip6 nexthdr icmpv6 icmpv6 type nd-neighbor-solicit icmpv6 code 0 accept
+ *   limit rate over 1000/second burst 1000 packets counter drop
+ * }
+ * ```
+ *
+ * ARP and neighbour solicitations are exempt, so a workload at its limit still finds its peers. They never leave the host.
+ */
+import {
+  type Connection,
+  dumpNftCounters,
+  type NftChain,
+  type NftRule,
+  type NftTableId,
+  packetField,
+} from "../../lib/netlink/mod.ts";
+
+const HOOKED = "groups";
+const LIMITING = "to_group";
+
+const ETH_P_ARP = 0x0806;
+const ETH_P_IPV6 = 0x86dd;
+const IPPROTO_ICMPV6 = 58;
+
+const GROUP_BIT = "01:00:00:00:00:00";
+const IS_TO_GROUP = { field: { ...packetField.etherDaddr, mask: GROUP_BIT }, is: GROUP_BIT };
+
+/**
+ * Only what the VXLAN device answers or drops (`vxlan_xmit`): no extension header, type 135 with code 0, and a whole
+ * target address. It would copy any other solicitation to all hosts. A load beyond the packet's end ends the rule.
+ */
+const IS_SOLICITATION: NftRule = [
+  { field: packetField.etherType, is: ETH_P_IPV6 },
+  { field: { type: "inet_proto", from: "network", offset: 6 }, is: IPPROTO_ICMPV6 },
+  { field: { type: "integer16", from: "network", offset: 40 }, is: 135 << 8 },
+  { field: { type: "integer16", from: "network", offset: 62 }, within: [0, 0xffff] },
+];
+
+/** The chains that limit a port to this rate. Pure. */
+export function multicastChains(port: string, packetsPerSecond: number): readonly NftChain[] {
+  return [{
+    name: HOOKED,
+    hook: "ingress",
+    device: port,
+    priority: 1,
+    rules: [[IS_TO_GROUP, { jump: LIMITING }]],
+  }, {
+    name: LIMITING,
+    rules: [
+      [{ field: packetField.etherType, is: ETH_P_ARP }, "accept"],
+      [...IS_SOLICITATION, "accept"],
+      [{ overPacketsPerSecond: packetsPerSecond }, "counter", "drop"],
+    ],
+  }];
+}
+
+/** Number of packets that a port's table has dropped for their rate. @throws {NetlinkError} */
+export function countOverRate(connection: Connection, table: NftTableId): bigint {
+  return connection.dump(dumpNftCounters(table, LIMITING)).flat()[0]?.packets ?? 0n;
+}
