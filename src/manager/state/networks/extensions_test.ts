@@ -38,7 +38,7 @@ Deno.test("networks get the lowest free /64 of the cluster's /48, which every ho
 Deno.test("an IPv6 prefix is a /64 for workloads that nothing else has, and it stays", () => {
   const talk = cluster(
     "network a subnet6=fd00:1::/64",
-    "update host2 public=[2001:db8:5::1]:7443",
+    "place host2 public=[2001:db8:5::1]:7443",
   );
   for (
     const [prefix, why] of [
@@ -55,7 +55,7 @@ Deno.test("an IPv6 prefix is a /64 for workloads that nothing else has, and it s
       ["2001:db8:5::/64", /subnet-in-use-on-host.*host2/],
     ] as const
   ) assertRefused(talk, `network b subnet6=${prefix}`, why);
-  assertRefused(talk, "update host2 public=[fd00:1::9]:7443", /address-taken.*fd00:1::\/64/);
+  assertRefused(talk, "place host2 public=[fd00:1::9]:7443", /address-taken.*fd00:1::\/64/);
   assertRefused(talk, "change a subnet6=fd00:2::/64", /cannot be changed/);
   assertRefused(talk, "change a ipv6=no", /cannot be taken from a/);
 });
@@ -73,9 +73,9 @@ Deno.test("a network with IPv6 never has an MTU below 1280, whatever comes secon
   assertRefused(talk, "change b ipv6=yes", /would be 1279/);
   assertRefused(talk, "change c ipv6=yes", /would be 1250.*narrow has an MTU of 1300/);
   assertRefused(talk, "endpoint a/a3@narrow", /would be 1250.*narrow has an MTU of 1300/);
-  assertRefused(talk, "update host2 site=home", /would be 1266.*site-mtu=1414/);
-  assertDone(talk, "settings siteMtuBytes=1414", "update host2 site=home");
-  assertRefused(talk, "settings siteMtuBytes=1413", /site-mtu=1414/);
+  assertRefused(talk, "place host2 site=home", /would be 1266.*site-mtu=1414/);
+  assertDone(talk, "set siteMtuBytes=1414", "place host2 site=home");
+  assertRefused(talk, "set siteMtuBytes=1413", /site-mtu=1414/);
   assertDone(talk, "describe host2 level=8 mtu=1300");
   assert.equal(projected(talk, "host1").networks[0]?.mtuBytes, 1280);
 });
