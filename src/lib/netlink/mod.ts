@@ -146,6 +146,7 @@ export {
 } from "./nft/element.ts";
 export { dumpNftCounters, type NftCounter } from "./nft/counter.ts";
 export {
+  addressField,
   conntrackDirection,
   conntrackState,
   conntrackStatus,

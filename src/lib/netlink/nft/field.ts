@@ -121,6 +121,9 @@ export const packetField = {
     offset: 8,
     named: { header: 13, field: 8 },
   },
+  ip6Daddr: { type: "ipv6_addr", from: "network", offset: 24 },
+  /** What follows the fixed header of IPv6, which may be an extension header. */
+  ip6Nexthdr: { type: "inet_proto", from: "network", offset: 6 },
   /** The sender's MAC address, as an ARP packet for IPv4 claims it. */
   arpSaddrEther: { type: "ether_addr", from: "network", offset: 8 },
   /** The sender's IPv4 address, as an ARP packet claims it. */
@@ -137,6 +140,12 @@ export const packetField = {
   icmpType: { type: "icmp_type", from: "transport", offset: 0 },
   icmpv6Type: { type: "icmpv6_type", from: "transport", offset: 0 },
 } as const satisfies Readonly<Record<string, NftField>>;
+
+/** The addresses of a packet, by its family. */
+export const addressField = {
+  4: { saddr: packetField.ipSaddr, daddr: packetField.ipDaddr },
+  6: { saddr: packetField.ip6Saddr, daddr: packetField.ip6Daddr },
+} as const;
 
 /** Bits of `ctState` (`NF_CT_STATE_BIT`), named as `nft` writes them. */
 export const conntrackState = {

@@ -51,9 +51,11 @@ export function changeNftTable(connection: Connection, table: NftTable): readonl
   return requests;
 }
 
-/** Equal for equal ranges. `nft` adds a bound at 0.0.0.0 when it loads a saved set. */
+/** Equal for equal ranges. `nft` adds a bound at 0.0.0.0 or :: when it loads a saved set. */
 function formatBounds(bounds: readonly NftKey[]): string {
-  return bounds.map(String).filter((bound) => bound !== "0.0.0.0").sort().join(" ");
+  return bounds.map(String).filter((bound) => bound !== "0.0.0.0" && bound !== "::").sort().join(
+    " ",
+  );
 }
 
 /**
