@@ -125,13 +125,14 @@ export class HostCondition {
     const { overlay: { status }, ipsec, pathRevision, facts, addresses, clock } = this
       .#options;
     const { stream, attachments, renewal, faultSources, level } = this.#parts;
+    const addressFault = addresses.fault();
     const report = reportOf({
       received: stream.received,
       status,
-      faults: [...this.#ownFaults(), ...faultSources.recent()],
+      faults: [...this.#ownFaults(addressFault), ...faultSources.recent()],
       level: level(),
       // A machine without the node's addresses may be a copy, which must not delete the original's endpoints.
-      gone: addresses.fault() === null ? attachments.gone() : [],
+      gone: addressFault === null ? attachments.gone() : [],
       bootKeys,
       ipsec: ipsec(),
       pathRevision: pathRevision(),
@@ -173,7 +174,7 @@ export class HostCondition {
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
     const faults = [
       ...this.#contactFaults(),
-      ...this.#ownFaults(),
+      ...this.#ownFaults(this.#options.addresses.fault()),
       ...this.#parts.faultSources.read(),
     ];
     // Without a leader, packets go on. But a cluster that goes on without this host has peers that it does not know.
@@ -206,10 +207,10 @@ export class HostCondition {
   }
 
   /** The faults of the host's addresses, of its boot key and of its data plane. */
-  #ownFaults(): readonly KnownFault[] {
-    const { addresses, bootKeys, overlay } = this.#options;
+  #ownFaults(addressFault: string | null): readonly KnownFault[] {
+    const { bootKeys, overlay } = this.#options;
     return [
-      ...faultIf("wrong-address", addresses.fault()),
+      ...faultIf("wrong-address", addressFault),
       ...faultIf("no-boot-key", bootKeys.fault),
       ...overlay.status.faults,
     ];

@@ -316,7 +316,6 @@ export class Attachments {
       const ended = "The workload ended, or its endpoint was deleted, before it was attached";
       throw new HostError("kernel-refused", reason ?? ended);
     }
-    this.#options.onChange();
   }
 
   /** Removes an attachment: from the kernel at once, from the cluster with the next report. */
