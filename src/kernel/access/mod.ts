@@ -36,4 +36,5 @@ export type {
 } from "./host.ts";
 export { KeptTables, type TableSelector } from "./kept_tables.ts";
 export { createOwned, deleteOwnLinks, hasName, LINK_GROUP, readMark } from "./owned_namespace.ts";
+export { RememberedTables } from "./remembered_tables.ts";
 export { isHostLink } from "./host_link.ts";

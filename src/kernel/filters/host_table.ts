@@ -1,6 +1,6 @@
 import { messageOf, type Slicer } from "../../base/mod.ts";
 import type { Connection, NftTable, NftTableId, Request } from "../../lib/netlink/mod.ts";
-import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
+import { type Host, type Namespace, RememberedTables } from "../access/mod.ts";
 import type { Desired, DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart, Round } from "../round/kernel_part.ts";
 import type { GuardSupport } from "./guard_support.ts";
@@ -33,10 +33,10 @@ export interface HostTableOptions {
 export class HostTable implements KernelPart {
   readonly #filter: HostFilter;
   readonly #options: HostTableOptions;
-  readonly #tables: KeptTables;
+  readonly #tables: RememberedTables;
   /**
    * What the table was last made right for. It is compared by identity, which is enough: a desired
-   * state never changes, and after a new one the table is only read once more than necessary.
+   * state never changes, and after a new one the table is only planned once more than necessary.
    */
   #desired: Desired | null = null;
   /** Why the last attempt failed; null when it succeeded. */
@@ -45,7 +45,12 @@ export class HostTable implements KernelPart {
   constructor(filter: HostFilter, options: HostTableOptions) {
     this.#filter = filter;
     this.#options = options;
-    this.#tables = new KeptTables(options.host, options.namespace, [filter.table], options.onNews);
+    this.#tables = new RememberedTables(
+      options.host,
+      options.namespace,
+      [filter.table],
+      options.onNews,
+    );
   }
 
   /** Whether the table may have been changed. */
@@ -107,11 +112,8 @@ export class HostTable implements KernelPart {
     this.#desired = null;
     try {
       const requests = this.#plan(this.#tableOf(round.desired));
-      // Off the thread: the first table has the kernel load modules.
       if (requests.length > 0) {
-        await this.#options.slicer.offThread(() =>
-          this.#tables.connection.transactOffThread(requests)
-        );
+        await this.#options.slicer.offThread(() => this.#tables.commit(requests));
         round.note(this.#place, 1, isSame ? [title] : []);
       }
       this.#desired = round.desired;

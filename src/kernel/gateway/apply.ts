@@ -40,17 +40,20 @@ export async function applySteps(
     const [line = ""] = formatStep(step);
     if (step.kind === "refuse") return step.reason;
     try {
-      await options.slicer.offThread(() => applyStep(step, options));
+      // The kernel does a request faster than a different thread could take it over.
+      if (step.kind === "request") options.places.at(step.place).connection.request(step.request);
+      else await options.slicer.offThread(() => applyStep(step, options));
     } catch (error) {
       return `${line} failed: ${messageOf(error)}`;
     }
     options.onDone(line);
+    await options.slicer.pause();
   }
   return null;
 }
 
 async function applyStep(
-  step: Exclude<Step, { kind: "refuse" }>,
+  step: Exclude<Step, { kind: "refuse" | "request" }>,
   { host, places, far, firewalls, slicer }: ApplyOptions,
 ): Promise<void> {
   switch (step.kind) {
@@ -69,13 +72,11 @@ async function applyStep(
       if (host.readSysctls(namespace, [step.name]).size === 0) return;
       return host.writeSysctl(namespace, step.name, step.value);
     }
-    case "request":
-      return await places.at(step.place).connection.requestOffThread(step.request);
     case "deletion":
       return await deleteUnlessGone(places.at(step.place).connection, step.request);
     case "rules":
       try {
-        return await places.rulesAt(step.place).transactOffThread(step.requests);
+        return await places.tablesAt(step.place).commit(step.requests);
       } catch (error) {
         // Without its rules, the gateway would connect workloads of different networks.
         if (step.place === "gateway") {

@@ -1,4 +1,11 @@
-import { type Cancel, type Clock, type Id, messageOf, type Slicer } from "../../base/mod.ts";
+import {
+  type Cancel,
+  type Clock,
+  type Id,
+  isSameJson,
+  messageOf,
+  type Slicer,
+} from "../../base/mod.ts";
 import { type Connection, NetlinkError } from "../../lib/netlink/mod.ts";
 import { Ability, type Host, type HostPort, type Namespace, UNTRIED } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
@@ -74,8 +81,8 @@ export class HostGateway {
   #stale = true;
   /** Why a port of every host is not published here; null: all are. */
   #unpublished: string | null = null;
-  /** What was desired when all was found right, as text. */
-  #right: string | null = null;
+  /** What was desired when all was found right, with the underlays. */
+  #right: object | null = null;
   /** What {@linkcode poll} has last seen, as text. */
   #polled = "";
   /** Monotonic time until which notifications wait. */
@@ -132,6 +139,7 @@ export class HostGateway {
   /** Has the next round read everything again. */
   readAgain(): void {
     this.#settled.readAllAgain();
+    this.#places.readRulesAgain();
     this.#support.readAgain();
     this.#stale = true;
   }
@@ -166,8 +174,8 @@ export class HostGateway {
   async apply(desired: DesiredGateway): Promise<GatewayReport> {
     await this.#probed(desired);
     const underlays = [...this.#underlays(desired)].map(([way, { identity }]) => [way, identity]);
-    const text = JSON.stringify([desired, underlays]);
-    const wasRight = this.#right === text;
+    const aim = { desired, underlays };
+    const wasRight = isSameJson(this.#right, aim);
     if (!this.#stale && wasRight) return { done: [], wasRight, problems: [] };
     // Reset before anything is read, so that no later change is missed.
     this.#stale = false;
@@ -195,7 +203,7 @@ export class HostGateway {
       problems.push(...ports.map(({ endpointId }) => ({ endpointId, reason })));
       this.#unpublished = describeUnpublished(desired.forwarded.map(() => reason));
     }
-    if (problems.length === 0) this.#right = text;
+    if (problems.length === 0) this.#right = aim;
     return { done, wasRight, problems };
   }
 
@@ -255,10 +263,9 @@ export class HostGateway {
   /** Without the ports that other programs have. */
   #possible(desired: DesiredGateway): DesiredGateway {
     const isPossible = (port: HostPort) => !this.#ports.isRefused(port);
-    const workloads = desired.workloads.map((workload) => ({
-      ...workload,
-      ports: workload.ports.filter(isPossible),
-    }));
+    const workloads = desired.workloads.map((one) =>
+      one.ports.every(isPossible) ? one : { ...one, ports: one.ports.filter(isPossible) }
+    );
     return { ...desired, workloads, forwarded: desired.forwarded.filter(isPossible) };
   }
 

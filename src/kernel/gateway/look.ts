@@ -75,6 +75,13 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
   );
   const wantedOfHost = hostTable(ports, opened, desired.routedLinks);
   const hostChanges = needed ? places.tablesAt("host").plan(wantedOfHost) : [];
+  const changes = needed
+    ? changesOf(
+      gateway === null ? null : places.tablesAt("gateway"),
+      gatewayTable(desired, new Set(withOtherWayOut)),
+    )
+    : [];
+  const areRulesRight = needed && changes.length + hostChanges.length === 0;
   return {
     ...readOwn(host, gateway, desired, settled),
     // After the links: the kernel gives a namespace its id when it describes a link that leads there.
@@ -84,20 +91,15 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
     settled: settled.workloads,
     opened,
     shared,
-    ended: findEnded(desired, {
+    ended: areRulesRight ? { gateway: [], host: [] } : findEnded(desired, {
       gateway: gateway === null ? null : places.rulesAt("gateway"),
       wasHostDamaged: hostChanges.length > 0 && findNftDifference(rules, wantedOfHost) !== null,
       hostAddresses: ofHost.addresses.map(({ address }) => address),
     }),
-    rules: needed
-      ? {
-        gateway: changesOf(
-          gateway === null ? null : places.tablesAt("gateway"),
-          gatewayTable(desired, new Set(withOtherWayOut)),
-        ),
-        host: hostChanges,
-      }
-      : { gateway: [], host: places.tablesAt("host").planDeletion(TABLE) },
+    rules: {
+      gateway: changes,
+      host: needed ? hostChanges : places.tablesAt("host").planDeletion(TABLE),
+    },
     firewalld: firewalls.firewalldFor(HOST_LINK).look(rules, aim),
     foreignRules: firewalls.look(rules, [gatewayWish(waysOut, aim)]),
   };

@@ -15,9 +15,9 @@ import {
   deleteOwnLinks,
   hasName,
   type Host,
-  KeptTables,
   type Namespace,
   readMark,
+  RememberedTables,
 } from "../access/mod.ts";
 import { FIREWALLD } from "./firewalld.ts";
 import { ALIAS, GATEWAY, LINK_INDEX } from "./names.ts";
@@ -52,7 +52,7 @@ export class Places {
   readonly #workloads = new Map<Id, OpenPlace>();
   #gateway: OpenPlace | null = null;
   #cancelWatch: Cancel = () => {};
-  readonly #rules = new Map<"gateway" | "host", KeptTables>();
+  readonly #rules = new Map<"gateway" | "host", RememberedTables>();
 
   constructor(machine: Host, host: OpenPlace, listener: PlaceListener) {
     this.#machine = machine;
@@ -75,10 +75,15 @@ export class Places {
   }
 
   /** The tables of a namespace. */
-  tablesAt(place: "gateway" | "host"): KeptTables {
+  tablesAt(place: "gateway" | "host"): RememberedTables {
     const watched = place === "host" ? [TABLE, FIREWALLD] : [TABLE];
     const tables = this.#rules.get(place) ??
-      new KeptTables(this.#machine, this.at(place).namespace, watched, this.#listener.onRules);
+      new RememberedTables(
+        this.#machine,
+        this.at(place).namespace,
+        watched,
+        this.#listener.onRules,
+      );
     this.#rules.set(place, tables);
     return tables;
   }
@@ -86,6 +91,11 @@ export class Places {
   /** A connection for the rules of a namespace. */
   rulesAt(place: "gateway" | "host"): Connection {
     return this.tablesAt(place).connection;
+  }
+
+  /** Has the rules of both namespaces read again. */
+  readRulesAgain(): void {
+    for (const tables of this.#rules.values()) tables.readAgain();
   }
 
   /** Whether the open namespace still has its name. */

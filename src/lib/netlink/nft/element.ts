@@ -53,15 +53,18 @@ export function changeNftElements(
   installed: readonly Pick<NftElement, "key">[],
 ): Request[] {
   const name = (key: NftKey) => key.join(" ");
-  const there = new Set(installed.map(({ key }) => name(key)));
-  const staying = new Set(wanted.map(name));
+  const surplus = new Map<string, NftKey>();
+  for (const { key } of installed) surplus.set(name(key), key);
+  const missing: NftKey[] = [];
+  const seen = new Set<string>();
+  for (const key of wanted) {
+    const text = name(key);
+    if (!surplus.delete(text) && !seen.has(text)) missing.push(key);
+    seen.add(text);
+  }
   return [
-    ...deleteNftElements(
-      table,
-      set,
-      installed.map(({ key }) => key).filter((key) => !staying.has(name(key))),
-    ),
-    ...addNftElements(table, set, wanted.filter((key) => !there.has(name(key)))),
+    ...deleteNftElements(table, set, [...surplus.values()]),
+    ...addNftElements(table, set, missing),
   ];
 }
 
