@@ -391,6 +391,7 @@ export type RejectionCode =
   | "pool-exhausted"
   | "subnet-exhausted"
   | "routes-exhausted"
+  | "rules-exhausted"
   | "quota-exceeded"
   | "indexes-exhausted"
   | "vnis-exhausted"

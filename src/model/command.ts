@@ -13,7 +13,7 @@ import type {
 } from "./cluster.ts";
 import type { NewOperator } from "./operator.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
-import type { DefaultAction } from "./rules.ts";
+import type { DefaultAction, RuleTerms } from "./rules.ts";
 import type { NodePlace } from "./sites.ts";
 
 /** The new addresses of a member. */
@@ -138,7 +138,7 @@ export interface CommandBodies extends AuthorityCommands {
     readonly keepRoot?: boolean;
     readonly ifRevision?: number;
   };
-  /** Its endpoints and routes are deleted, too. For a manager, a root rotation is due unless `keepRoot` is true. */
+  /** Its endpoints and routes are deleted, too, and no rule names it any more. For a manager, a root rotation is due unless `keepRoot` is true. */
   readonly "node.remove": {
     readonly id: Id;
     readonly keepRoot?: boolean;
@@ -237,12 +237,23 @@ export interface CommandBodies extends AuthorityCommands {
   readonly "operator.login": { readonly id: Id; readonly spkiHash: string };
   /** The join tokens that it has made are deleted, too. */
   readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
-  /** Rejected while the network has endpoints. Its routes are deleted, too. */
+  /** Rejected while the network has endpoints. Its routes and rules are deleted, too. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource`. */
   readonly "route.add": Omit<NetworkRoute, "isPods">;
   /** Rejected for the prefix of a node that has pods. */
   readonly "route.delete": Pick<NetworkRoute, "networkId" | "prefix">;
+  /** Changes the rules of a network in one step. A rule that it has already is no error. */
+  readonly "rules.change": {
+    readonly networkId: Id;
+    readonly add: readonly RuleTerms[];
+    /** Ids of rules that it has. */
+    readonly remove: readonly string[];
+    /** True: afterwards it has only the rules of `add`. */
+    readonly removesOthers?: boolean;
+    /** As in `network.update`. */
+    readonly defaultAction?: DefaultAction;
+  };
   /** Makes all of them or none. */
   readonly "endpoints.create": SilentNodes & {
     readonly endpoints: readonly NewEndpoint[];

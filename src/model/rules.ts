@@ -1,4 +1,5 @@
 import type { Id } from "../base/mod.ts";
+import type { Labels } from "./cluster.ts";
 
 /**
  * What happens to a connection within a network that no rule allows. `count` lets it pass, and counts it as one that
@@ -25,10 +26,16 @@ export interface PortRange {
   readonly last: number;
 }
 
-/** A rule as the members of its network see it. It allows connections, and their answers. */
-export interface ProjectedRule {
-  /** Follows from what the rule says, so the same rule has the same id in every file and network. */
-  readonly id: string;
+/** The hosts on which the names of a rule count: those that are listed, and those that have all of the labels. */
+export interface TrustedHosts {
+  /** Ordered. */
+  readonly ids: readonly Id[];
+  /** Empty: only the listed hosts. Labels that a host has given itself do not count. */
+  readonly labels: Labels;
+}
+
+/** What a rule says. It allows connections, and their answers. */
+export interface RuleTerms {
   /** Who begins the connection. */
   readonly from: RuleEnd;
   /** To whom. */
@@ -37,7 +44,35 @@ export interface ProjectedRule {
   readonly protocol: "tcp" | "udp" | "icmp" | "any";
   /** Of the destination, ascending. Empty: all. Only TCP and UDP have any. */
   readonly ports: readonly PortRange[];
-  /** Names count only for endpoints of these nodes, ordered. Absent: of all. */
+  /** Absent: all hosts of the network. */
+  readonly trusted?: TrustedHosts;
+}
+
+/** A rule of a network. */
+export interface Rule extends RuleTerms {
+  /** Follows from what the rule says, so the same rule has the same id in every file and network. */
+  readonly id: string;
+}
+
+/** A rule as people read it. */
+export interface SpelledRule {
+  /** Who begins the connection: `web`, `host:host2`, `10.64.0.0/28` or `any`. */
+  readonly from: string;
+  /** To whom, in the same way. */
+  readonly to: string;
+  /** `icmp` stands for both families. */
+  readonly protocol: RuleTerms["protocol"];
+  /** Of the destination, ascending. Empty: all. */
+  readonly ports: readonly PortRange[];
+  /** Hostnames. The rule's names count only on these hosts, and on those of `nodeLabels`. With both empty: on all. */
+  readonly nodes: readonly string[];
+  /** A host is trusted if a manager has given it all of these. */
+  readonly nodeLabels: Labels;
+}
+
+/** A rule as the members of its network see it. */
+export interface ProjectedRule extends Omit<Rule, "trusted"> {
+  /** Names count only for endpoints of these nodes, ordered. Absent: of all. Empty: of none. */
   readonly nodeIds?: readonly Id[];
 }
 

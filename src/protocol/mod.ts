@@ -62,7 +62,7 @@ export {
   parseSiteName,
 } from "./places.ts";
 export { type HolderReport, type PackedInstalled, packInstalled } from "./installed.ts";
-export { type PublishedPorts, readProjection } from "./projection.ts";
+export { type PublishedPorts, readProjection, type SentRule } from "./projection.ts";
 export {
   CARRIER_BYTES,
   CARRIER_PORT,
@@ -81,6 +81,16 @@ export {
   TRANSIT_NAME,
 } from "./sites.ts";
 export { DEFAULT_KUBERNETES_RANGES, isLan, MAX_ROUTES, podPrefixesOf } from "./routes.ts";
+export {
+  formatRule,
+  formatRuleCommand,
+  formatRulePorts,
+  MAX_RULES,
+  type NamedEnd,
+  parseRuleEnd,
+  RULE_ID,
+  spellRule,
+} from "./rules.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {

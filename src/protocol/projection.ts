@@ -3,6 +3,8 @@ import type {
   InstalledNetwork,
   ProjectedEndpoint,
   ProjectedNetwork,
+  ProjectedRule,
+  ProjectedRules,
   ProjectedTransit,
   Projection,
   PublishedPort,
@@ -15,6 +17,18 @@ export interface PublishedPorts {
   readonly endpointId: Id;
   /** Not empty. */
   readonly ports: readonly PublishedPort[];
+}
+
+/** A rule as it is sent. Many rules trust the same hosts, so it only names their list. */
+export interface SentRule extends Omit<ProjectedRule, "nodeIds"> {
+  /** A key of the network's `trusts`. */
+  readonly trust?: string;
+}
+
+interface SentRules extends ProjectedRules {
+  readonly rules: readonly SentRule[];
+  /** Absent: no rule is limited to some hosts. */
+  readonly trusts?: Readonly<Record<string, readonly Id[]>>;
 }
 
 /** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
@@ -82,8 +96,23 @@ export function readProjection(
     ),
     ...addresses?.[0],
     ...(transit !== undefined && { transit }),
-    networks: all.map((one) => ({ ...one, endpoints: one.endpoints.map(withPorts) })),
+    networks: all.map((one) => ({
+      ...one,
+      endpoints: one.endpoints.map(withPorts),
+      ...(one.rules && { rules: readRules(one.rules) }),
+    })),
     digest,
+  };
+}
+
+function readRules(sent: SentRules): ProjectedRules {
+  const { defaultAction, rules, trusts } = sent;
+  if (trusts === undefined) return sent;
+  return {
+    defaultAction,
+    rules: rules.map(({ trust, ...rule }) =>
+      trust === undefined ? rule : { ...rule, nodeIds: trusts[trust] ?? [] }
+    ),
   };
 }
 

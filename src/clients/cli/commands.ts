@@ -30,6 +30,7 @@ import { exec } from "./commands/network/exec.ts";
 import { netns } from "./commands/network/netns.ts";
 import { network } from "./commands/network/network.ts";
 import { route } from "./commands/network/route.ts";
+import { rule } from "./commands/network/rule.ts";
 
 /** The whole program: the group of all commands. */
 export const commands: Command = group("agent", {
@@ -41,7 +42,7 @@ export const commands: Command = group("agent", {
   ],
   commands: [
     ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
-    ...[network, endpoint, route, exec, netns, attachment, host, docker, cni, kubernetes],
+    ...[network, endpoint, route, rule, exec, netns, attachment, host, docker, cni, kubernetes],
     ...[node, token, settings, ca, plan, advertise, follow],
     ...[events, operator, login, logout, autolock, unlock],
     ...[install, uninstall],

@@ -69,7 +69,8 @@ export const directory: Value<string> = {
   },
 };
 
-const label: Value<readonly [key: string, value: string]> = {
+/** `KEY=VALUE`. */
+export const label: Value<readonly [key: string, value: string]> = {
   metavar: "KEY=VALUE",
   read: (text) => {
     const [, key, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];

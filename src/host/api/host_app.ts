@@ -2,10 +2,10 @@ import {
   ApiProblem,
   type AppCounters,
   type AppOptions,
+  bodyLimitBytesAt,
   type Described,
   documentRoute,
   isBounded,
-  MAX_BODY_BYTES,
   metricsRoute,
   readBody,
   refusalOfPage,
@@ -88,11 +88,12 @@ async function forward(host: HostControl, request: Request): Promise<Response> {
       `${pathname} is only for the agent's own requests to the leader`,
     );
   }
-  if (isBounded(request, MAX_BODY_BYTES) || request.body === null) {
+  const limitBytes = bodyLimitBytesAt(pathname);
+  if (isBounded(request, limitBytes) || request.body === null) {
     return await host.forward(request);
   }
   const { method, url, headers, signal } = request;
-  const body = await readBody(request, MAX_BODY_BYTES);
+  const body = await readBody(request, limitBytes);
   return await host.forward(
     new Request(url, { method, headers, signal, ...(body.length === 0 ? {} : { body }) }),
   );

@@ -25,6 +25,7 @@ import { networkRoutes } from "./routes/network_routes.ts";
 import { nodeRoutes } from "./routes/node_routes.ts";
 import { operatorRoutes } from "./routes/operator_routes.ts";
 import { routeRoutes } from "./routes/route_routes.ts";
+import { ruleRoutes } from "./routes/rule_routes.ts";
 import { selfRoutes } from "./routes/self_routes.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
@@ -61,6 +62,7 @@ export function clusterAppRoutes(
     ...trafficRoutes,
     ...endpointRoutes,
     ...routeRoutes,
+    ...ruleRoutes,
     ...nodeRoutes,
     ...tokenRoutes,
     ...autolockRoutes,

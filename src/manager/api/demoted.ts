@@ -1,9 +1,9 @@
 import { formatPrincipal } from "../../base/mod.ts";
 import {
   ApiProblem,
+  bodyLimitBytesAt,
   isMarked,
   isPortError,
-  MAX_BODY_BYTES,
   parseRequestMark,
   problemResponse,
   readJson,
@@ -31,7 +31,7 @@ export async function serveDespiteDemotion(
   const url = new URL(request.url);
   try {
     // The hash of a request without a body is made with null.
-    const body = await readJson(request.clone(), MAX_BODY_BYTES).catch(() => null);
+    const body = await readJson(request.clone(), bodyLimitBytesAt(url.pathname)).catch(() => null);
     const { requestId, bodyHash } = parseRequestMark(request, url, body);
     const name = { principal: formatPrincipal(manager), requestId: requestId ?? "", bodyHash };
     const record = (await control.leader().read()).state.answered(name);

@@ -20,7 +20,7 @@ Deno.test("every route is in the document, with its rule, its parameters and its
       assert.equal(inPath.length, path.includes("{") ? 1 : 0);
       assert.equal(
         operation.requestBody !== undefined,
-        (method === "post" || method === "patch") &&
+        ["post", "put", "patch"].includes(method) &&
           !/\/(backup|networks\/\{network\}\/(rotate|check))$/.test(path),
       );
       const good = Object.entries<never>(operation.responses).filter(([status]) => status < "300");

@@ -44,6 +44,8 @@ const line = fc.oneof(
     "rotate|retire sealed 1|2|3",
     `route ${NETWORK} ${PREFIX} @host1|@host2|x1@host2|x2@host3 |keep=yes`,
     `unroute ${NETWORK} ${PREFIX}`,
+    "rule|rule|unrule plain|sealed x1|@host2 x2|@host3 |trust=host2|trust=host2,host4|trustLabels=zone:a",
+    "change plain|sealed default=deny|default=count|default=allow",
     `change ${NETWORK} mtu=900|mtu=none|unguarded=host2|unguarded=`,
     `delete ${NETWORK}`,
     "network plain",

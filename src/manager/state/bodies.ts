@@ -4,6 +4,7 @@ import { DURATIONS_MS, Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
 import { subnet, subnet6 } from "./networks/subnet.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
+import { ruleChange } from "./rules/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
 import {
   aliases,
@@ -156,6 +157,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "network.delete": identified,
   "route.add": newRoute,
   "route.delete": object({ networkId: id, prefix: routePrefix }, {}),
+  "rules.change": ruleChange,
   "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {
     byWorker: flag,
     silentNodes: nodeIds,

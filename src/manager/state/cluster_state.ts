@@ -3,6 +3,7 @@ import type {
   Authority,
   Autolock,
   ClusterEvent,
+  CommandBodies,
   CommandEntry,
   CommandKind,
   Endpoint,
@@ -12,8 +13,10 @@ import type {
   NetworkRoute,
   Node,
   Operator,
+  Outcome,
   RequestRecord,
   RootHistory,
+  Rule,
   Settings,
   Token,
   Transit,
@@ -55,6 +58,8 @@ import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.t
 import { reject, Rejected } from "./rejected.ts";
 import { AnsweredRequests } from "./requests.ts";
 import { addRoute, deleteRoute, endpointOfRoute } from "./routes/routes.ts";
+import { changeRules } from "./rules/rules.ts";
+import { tryRuleChange } from "./rules/trial.ts";
 import { Tables } from "./tables.ts";
 
 const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
@@ -92,6 +97,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "operator.delete": deleteOperator,
   "route.add": addRoute,
   "route.delete": deleteRoute,
+  "rules.change": changeRules,
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,
@@ -390,6 +396,21 @@ export class ClusterState {
   endpointOfRoute(route: NetworkRoute): Endpoint | undefined {
     if (!this.#tables.networks.has(route.networkId)) return undefined;
     return endpointOfRoute(this.#tables, route);
+  }
+
+  /** The rules of a network, ordered by id. */
+  rules(networkId: Id): readonly Rule[] {
+    return this.#tables.rules.of(networkId);
+  }
+
+  /** Number of rules, of all networks, that name a node. */
+  ruleCountOfNode(nodeId: Id): number {
+    return this.#tables.rules.countNaming(nodeId);
+  }
+
+  /** The outcome that `rules.change` would have now. It changes nothing. */
+  tryRuleChange(body: CommandBodies["rules.change"]): Outcome {
+    return tryRuleChange(this.#tables, body);
   }
 
   /** Applies a committed entry, or returns why it is rejected. Never throws, for any entry. */

@@ -16,10 +16,13 @@ import type {
   NetworkKeys,
   NodeFacts,
   PublishedPort,
+  RuleEnd,
+  RuleTerms,
 } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, OWN_LEVEL } from "../../protocol/mod.ts";
 import { versionAt } from "./entry.ts";
 import { type Applied, ClusterState, encodeEntry } from "./mod.ts";
+import { identified } from "./rules/rules.ts";
 
 type Options = Readonly<Record<string, string>>;
 
@@ -271,6 +274,14 @@ export class StateConversation {
       }
       case "unroute":
         return { kind: "route.delete", body: { networkId: id, prefix: words[1] ?? "" } };
+      case "rule":
+      case "unrule": {
+        const rule = this.#rule(words[1] ?? "", words[2] ?? "", options);
+        const change = verb === "rule"
+          ? { add: [rule], remove: [] }
+          : { add: [], remove: [identified(rule).id] };
+        return { kind: "rules.change", body: { networkId: id, ...change } };
+      }
       case "pods":
         return {
           kind: "endpoint.rename",
@@ -318,6 +329,22 @@ export class StateConversation {
       /[a-z2-7]{26}/g,
       (id) => this.#names.has(id) ? `<${this.#names.get(id)}>` : id,
     );
+  }
+
+  /** `web @host2 port=80 trust=host1,host2 trustLabels=zone:a` */
+  #rule(from: string, to: string, { port, trust, trustLabels }: Options): RuleTerms {
+    const endOf = (text: string): RuleEnd =>
+      text.startsWith("@")
+        ? { kind: "host", nodeId: this.id(text.slice(1)) }
+        : { kind: "name", name: text };
+    const ids = trust?.split(",").map((one) => this.id(one)).sort() ?? [];
+    return {
+      from: endOf(from),
+      to: endOf(to),
+      protocol: port === undefined ? "any" : "tcp",
+      ports: port === undefined ? [] : [{ first: Number(port), last: Number(port) }],
+      ...((trust ?? trustLabels) && { trusted: { ids, labels: labelsOf(trustLabels) } }),
+    };
   }
 
   #node(name: string, options: Options, role: "manager" | "worker") {

@@ -138,6 +138,7 @@ const COMMAND_FEATURES: {
   "network.update": EXTENSIONS,
   "route.add": [{ ...ROUTES, isIn: () => true }],
   "route.delete": [{ ...ROUTES, isIn: () => true }],
+  "rules.change": [{ level: Level.rules, what: "A rule", isIn: () => true }],
   "endpoints.create": [
     {
       level: Level.names,

@@ -57,3 +57,4 @@ export {
 } from "./snapshot/snapshot_patch.ts";
 export { isSnapshotInLines } from "./snapshot/snapshot_slices.ts";
 export { placeOf } from "./nodes/sites.ts";
+export { canonicalTerms } from "./rules/trial.ts";

@@ -2,6 +2,7 @@ import type { Id, JsonObject } from "../../base/mod.ts";
 import type {
   Autolock,
   CommandKind,
+  DefaultAction,
   Endpoint,
   Network,
   NetworkRoute,
@@ -93,6 +94,14 @@ export interface CommandValues {
   readonly "route.add": NetworkRoute;
   /** The deleted route. */
   readonly "route.delete": NetworkRoute;
+  /** Only ids, because an answer may be kept for a day. */
+  readonly "rules.change": {
+    /** Of the rules in `add`, in their order. */
+    readonly ids: readonly string[];
+    readonly added: readonly string[];
+    readonly removed: readonly string[];
+    readonly defaultAction: DefaultAction;
+  };
   /** In the order of the command. */
   readonly "endpoints.create": { readonly endpoints: readonly Endpoint[] };
   /** With its new names. */

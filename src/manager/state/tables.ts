@@ -10,6 +10,7 @@ import type {
   Node,
   Operator,
   RootHistory,
+  Rule,
   Settings,
   Token,
   Transit,
@@ -27,6 +28,7 @@ import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
 import { ipv4Prefix, RouteTable } from "./routes/route_table.ts";
+import { RuleTable } from "./rules/rule_table.ts";
 
 /** Data of the cluster as a whole. */
 export interface Cluster {
@@ -109,6 +111,7 @@ export class Tables {
   readonly networks: Map<Id, Network> = new Map();
   readonly endpoints: Map<Id, Endpoint> = new Map();
   readonly routes: RouteTable = new RouteTable();
+  readonly rules: RuleTable = new RuleTable();
   readonly tokens: Map<Id, Token> = new Map();
   readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
@@ -222,7 +225,8 @@ export class Tables {
     if (node.role === "manager") this.managers.set(node.id, node);
     if (this.sites.replace(old, node)) this.commonChanges++;
     const isSame = old?.facts === node.facts && old.site === node.site && old.role === node.role;
-    if (!isSame || old.bootKey !== node.bootKey) this.#projectAnew(node.id);
+    const hasSameLabels = old?.labels === node.labels && old.claimedLabels === node.claimedLabels;
+    if (!isSame || !hasSameLabels || old.bootKey !== node.bootKey) this.#projectAnew(node.id);
     if (isSame) return;
     // To make them anew takes a look at every node.
     if ([old ?? node, node].some((one) => addressesInSubnets(one, this.subnets).length > 0)) {
@@ -275,12 +279,13 @@ export class Tables {
     this.networkByName.set(network.name, network);
   }
 
-  /** Removes a network that has no endpoints with its routes, and frees its VNI. The caller releases its slot. */
+  /** Removes a network that has no endpoints with its routes and rules, and frees its VNI. The caller releases its slot. */
   deleteNetwork(network: Network): void {
     const index = this.networkIndex(network.id);
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
+    this.rules.set(network.id, []);
     for (const [index, held] of this.#prefixesOf(network)) index.remove(held, network.id);
     if (network.subnet6 !== undefined) {
       this.subnets6.delete(Cidr.parse(network.subnet6).address.value);
@@ -310,6 +315,12 @@ export class Tables {
     if (route.isPods === true) return;
     this.subnets.remove(ipv4Prefix(route.prefix), route.networkId);
     this.projectedSubnets.clear();
+  }
+
+  /** Replaces all rules of a network. They are ordered by id. */
+  putRules(networkId: Id, rules: readonly Rule[]): void {
+    this.networkIndex(networkId).projected = null;
+    this.rules.set(networkId, rules);
   }
 
   addEndpoint(endpoint: Endpoint): void {

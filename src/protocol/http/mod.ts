@@ -36,7 +36,15 @@ export {
 export type { Described } from "./document.ts";
 export { documentRoute } from "./document_route.ts";
 export { isMarked, parseRequestMark } from "./idempotency.ts";
-export { checkBody, isBounded, MAX_BODY_BYTES, readBody, readJson } from "./input.ts";
+export {
+  bodyLimitBytesAt,
+  checkBody,
+  isBounded,
+  MAX_BODY_BYTES,
+  MAX_RULES_BODY_BYTES,
+  readBody,
+  readJson,
+} from "./input.ts";
 export { metricsRoute } from "./metrics_route.ts";
 export {
   ApiProblem,

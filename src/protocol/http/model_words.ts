@@ -11,6 +11,7 @@ import pairCheck from "../../model/pair_check.ts" with { type: "text" };
 import projection from "../../model/projection.ts" with { type: "text" };
 import protocol from "../../model/protocol.ts" with { type: "text" };
 import routes from "../../model/routes.ts" with { type: "text" };
+import rules from "../../model/rules.ts" with { type: "text" };
 import sites from "../../model/sites.ts" with { type: "text" };
 import traffic from "../../model/traffic.ts" with { type: "text" };
 
@@ -29,6 +30,7 @@ const SOURCE = [
   projection,
   protocol,
   routes,
+  rules,
   sites,
   traffic,
 ]

@@ -74,6 +74,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "pool-exhausted": { status: 409, title: "The address pool is exhausted" },
   "subnet-exhausted": { status: 409, title: "The subnet is exhausted" },
   "routes-exhausted": { status: 409, title: "There are too many routes" },
+  "rules-exhausted": { status: 409, title: "There are too many rules" },
   "quota-exceeded": { status: 409, title: "A quota or a limit of size is reached" },
   "indexes-exhausted": { status: 409, title: "The node indexes are exhausted" },
   "vnis-exhausted": { status: 409, title: "The VNIs are exhausted" },

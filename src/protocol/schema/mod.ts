@@ -25,3 +25,4 @@ export type * from "./operator.ts";
 export type { Page } from "./parts.ts";
 export type { PathsView } from "./path.ts";
 export type { RouteRequest, RouteView } from "./route.ts";
+export type * from "./rule.ts";

@@ -222,6 +222,10 @@ export const networkView = named(
       wholeNumber.optional(),
       "Number of its routes. Absent: none, or this is no answer to a `GET`.",
     ],
+    ruleCount: [
+      wholeNumber.optional(),
+      "Number of its rules. Absent: none, or this is no answer to a `GET`.",
+    ],
     createdAt: common.createdAt,
     revision: common.revision,
   }),

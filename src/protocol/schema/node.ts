@@ -229,6 +229,10 @@ export const nodeView = named(
       })).exactOptional(),
       "Ports of every host at which it does not answer, because their connections would pass in the clear. Absent: none.",
     ],
+    ruleCount: [
+      wholeNumber.exactOptional(),
+      "Number of rules that name it, as an end or as a trusted host. Absent: none.",
+    ],
     withheldNetworks: [
       z.array(z.string()).exactOptional(),
       "Names of networks that it has endpoints on and does not get, because its agent knows no routes. Absent: none.",

@@ -39,6 +39,10 @@ import type {
   RootRotationRequest,
   RouteRequest,
   RouteView,
+  RuleChangeView,
+  RuleReplacement,
+  RuleRequest,
+  RulesView,
   TokenCreated,
   TokenRequest,
   TokenView,
@@ -244,6 +248,26 @@ export class AgentClient extends ApiCaller {
     );
   }
 
+  /** `GET /v1/networks/{network}/rules` */
+  rules(network: string): Promise<RulesView> {
+    return this.get(rulesPath(network));
+  }
+
+  /** `POST /v1/networks/{network}/rules` */
+  addRules(network: string, rules: readonly RuleRequest[], trial?: Trial): Promise<RuleChangeView> {
+    return this.send("POST", rulesPath(network, trial), { rules });
+  }
+
+  /** `PUT /v1/networks/{network}/rules` */
+  replaceRules(network: string, body: RuleReplacement, trial: Trial): Promise<RuleChangeView> {
+    return this.send("PUT", rulesPath(network, trial), body);
+  }
+
+  /** `DELETE /v1/networks/{network}/rules` */
+  deleteRule(network: string, id: string): Promise<void> {
+    return this.delete(`${rulesPath(network)}?id=${encodeURIComponent(id)}`);
+  }
+
   /** All pages of `GET /v1/checks`. */
   checks(): Promise<CheckDigestView[]> {
     return this.list("/v1/checks");
@@ -378,4 +402,15 @@ interface Departure {
 
 function queryOf({ keepRoot }: Departure): string {
   return keepRoot ? "?rotate=false" : "";
+}
+
+interface Trial {
+  /** True: nothing changes. */
+  readonly isDryRun: boolean;
+}
+
+function rulesPath(network: string, trial?: Trial): string {
+  return `/v1/networks/${encodeURIComponent(network)}/rules${
+    trial?.isDryRun ? "?dryRun=true" : ""
+  }`;
 }

@@ -68,6 +68,9 @@ function formatFact({ field, from, to }: FieldChange): string {
 }
 
 function formatChange({ field, from, to }: FieldChange): string {
+  if (field.startsWith("rules.")) {
+    return `${to === null ? "removed" : "added"} rule ${quoted(to ?? from ?? "")}`;
+  }
   return `${wordsOf(field)} ${formatValue(field, from)} → ${formatValue(field, to)}`;
 }
 

@@ -282,9 +282,11 @@ function answerOf(
 
 function presentViewOf(network: Network, view: View): NetworkView {
   const routeCount = view.state.routeCount(network.id);
+  const ruleCount = view.state.rules(network.id).length;
   return {
     ...viewOf(network, view.state, view.members(network.id)),
     ...(routeCount > 0 && { routeCount }),
+    ...(ruleCount > 0 && { ruleCount }),
   };
 }
 

@@ -233,6 +233,7 @@ function viewOf(node: Node, view: View): NodeView {
   const { alive, lastSeenAtMs, hostFaults, ipsec, unguarded, clockAheadMs } = view.liveness(id);
   const { reportMs } = view.pace(id);
   const unservedPorts = view.state.unservedPortsOf(node);
+  const ruleCount = view.state.ruleCountOfNode(node.id);
   const withheldNetworks = view.state.withheldNetworksOf(node).map(({ name }) => name).sort();
   return {
     id,
@@ -251,6 +252,7 @@ function viewOf(node: Node, view: View): NodeView {
     encryption: facts.encryption,
     gateway: facts.gateway,
     ...(unservedPorts.length > 0 && { unservedPorts }),
+    ...(ruleCount > 0 && { ruleCount }),
     ...(withheldNetworks.length > 0 && { withheldNetworks }),
     agentVersion: facts.agentVersion,
     featureLevel: facts.featureLevel,

@@ -4,6 +4,8 @@ import { bytesText, factsOf } from "./control.ts";
 
 const WRITE = "manager operator";
 const READ = "manager operator viewer";
+/** The id of the rule `from any to any`. */
+const ANY_TO_ANY = "6rrsl3o4rcfj";
 
 /** Allowed callers of each route, written by hand and not taken from the code. `worker*`: only for itself. */
 export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
@@ -39,6 +41,10 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/networks/{network}/routes": READ,
   "DELETE /v1/networks/{network}/routes": WRITE,
   "GET /v1/routes": READ,
+  "POST /v1/networks/{network}/rules": WRITE,
+  "PUT /v1/networks/{network}/rules": WRITE,
+  "GET /v1/networks/{network}/rules": READ,
+  "DELETE /v1/networks/{network}/rules": WRITE,
   "GET /v1/traffic": READ,
   "GET /v1/paths": READ,
   "GET /v1/checks": READ,
@@ -87,6 +93,7 @@ export async function makeSubjects(
   await make("/v1/networks", { name: "bank", encrypted: true });
   await make("/v1/networks/bank/check", {});
   await make("/v1/networks/bank/routes", { prefix: "192.168.7.0/24", node });
+  await make("/v1/networks/bank/rules", { rules: [{ from: "any", to: "any" }] });
   const endpoint = await make("/v1/networks/shop/endpoints", { node });
   return { node, endpoint, token: await make("/v1/tokens", {}) };
 }
@@ -101,6 +108,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
       "{network}/routes",
       `bank/routes${method === "DELETE" ? "?prefix=192.168.7.0/24" : ""}`,
     )
+    .replace("{network}/rules", method === "DELETE" ? `bank/rules?id=${ANY_TO_ANY}` : "shop/rules")
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
     .replace("{operator}", "alice")
@@ -124,6 +132,8 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "PATCH /v1/networks/{network}": { labels: { tier: "front" } },
     "POST /v1/networks/{network}/endpoints": { node },
     "POST /v1/networks/{network}/routes": { prefix: "192.168.8.0/24", node },
+    "POST /v1/networks/{network}/rules": { rules: [{ from: "web", to: "db" }] },
+    "PUT /v1/networks/{network}/rules": { rules: [] },
     "POST /v1/endpoints": { endpoints: [{ network: "shop", node }] },
     "PATCH /v1/nodes/{node}": { labels: { rack: "a" } },
     "PATCH /v1/endpoints/{endpoint}": { name: "web" },

@@ -2,6 +2,7 @@ import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
 import { isLan } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
+import { showRules } from "./show_rules.ts";
 
 /** What events may show of an object. Fields are picked one by one, so that no secret gets in. */
 export interface Shown extends EventObject {
@@ -71,6 +72,7 @@ export const EVENT_RULES: {
   "operator.delete": { action: "removed", show: showOperator },
   "route.add": { action: "added", show: showRoute },
   "route.delete": { action: "removed", show: showRoute },
+  "rules.change": { action: "changed", show: showRules },
   "endpoints.create": {
     ...ENDPOINTS,
     action: "created",

@@ -19,6 +19,7 @@ import { nodesWithIngress } from "../networks/published_ports.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireIpv6MtuKept } from "../networks/ipv6.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
+import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
 import type { Tables } from "../tables.ts";
 import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
@@ -215,7 +216,10 @@ export const updateNode: Decide<"node.update"> = (tables, body) => {
         (role === "manager" && (isMoved || body.publicAddresses !== undefined));
       const touched = {
         ...(isReroled && { reroledNodes: [node.id] }),
-        ...(isMoved && { nodes: withSharedNetworks(tables, node.id) }),
+        nodes: [
+          ...(isMoved ? withSharedNetworks(tables, node.id) : []),
+          ...nodesTrustingLabels(tables, node.id),
+        ],
         ...(managers && { managers }),
       };
       return { value: updated, touched };
@@ -264,6 +268,7 @@ export function dropMember(
   }
   const endpoints = index.endpoints.ordered();
   for (const other of nodesWithIngress(tables)) others.add(other);
+  for (const other of removeFromRules(tables, node.id)) others.add(other);
   others.delete(node.id);
   for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
   for (const networkId of [...tables.keys.heldBy(node.id)]) {

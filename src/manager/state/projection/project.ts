@@ -15,6 +15,7 @@ import {
   usableBootKey,
 } from "./project_keys.ts";
 import { projectRoutes } from "./project_routes.ts";
+import { projectRules } from "./project_rules.ts";
 import { projectSites, projectTransit } from "./project_sites.ts";
 import { projectSubnets } from "./project_subnets.ts";
 
@@ -122,7 +123,7 @@ function projectNetwork(tables: Tables, networkId: Id): NetworkPiece {
 function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
   const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes } = network;
-  const { subnet6, multicast, defaultAction = "allow" } = network;
+  const { subnet6, multicast } = network;
   const index = tables.networkIndex(networkId);
   const nodes = hostsOn(tables, networkId);
   const vteps = new Map(nodes.map(({ id, facts }) => [id, facts.vtepAddress]));
@@ -145,6 +146,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const endpoints = cutList(shown, ({ id }) => id);
   const encryption = keys === null ? null : projectEncryption(tables, networkId, keys);
   const routes = projectRoutes(tables, networkId);
+  const rules = projectRules(tables, network, nodes);
   const seen = {
     id,
     name,
@@ -162,9 +164,14 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     ...(kubernetes !== undefined && { kubernetes }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(multicast !== undefined && { multicast }),
-    ...(defaultAction !== "allow" && { rules: { defaultAction, rules: [] } }),
+    ...(rules !== null && { rules: rules.value }),
   };
-  const piece = makePiece([seen], [...endpoints, ...routes, ...encryption?.pieces ?? []]);
+  const piece = makePiece([seen], [
+    ...endpoints,
+    ...routes,
+    ...rules?.pieces ?? [],
+    ...encryption?.pieces ?? [],
+  ]);
   const isRouted = routes.length > 0 || kubernetes !== undefined;
   const isExtended = EXTENSIONS.some((one) => one.isIn(network));
   return { ...piece, isFar: areInSeveralSites(nodes), isRouted, isExtended };

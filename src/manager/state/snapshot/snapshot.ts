@@ -9,6 +9,7 @@ import { formerAddress } from "../nodes/former_addresses.ts";
 import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
 import { savedRoute } from "../routes/checks.ts";
+import { savedRules } from "../rules/checks.ts";
 import { Tables } from "../tables.ts";
 import { endpoint, head, network, node, operator, request, token } from "./snapshot_checks.ts";
 import {
@@ -37,7 +38,8 @@ export function encodeSnapshot(state: ClusterState): Bytes {
 export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const { tables, requests } = internalsOf(state);
   const routes = tables.routes.all();
-  const snapshot: Head & Omit<Lists, "routes"> = {
+  const rules = tables.rules.all();
+  const snapshot: Head & Omit<Lists, "routes" | "rules"> = {
     v: tables.level,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
@@ -48,6 +50,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     networks: [...tables.networks.values()],
     endpoints: [...tables.endpoints.values()],
     ...(routes.length > 0 && { routes }),
+    ...(rules.length > 0 && { rules }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
@@ -110,8 +113,9 @@ export class SnapshotDecoder {
     this.#reader.finish();
     decoding(() => {
       for (const key of Object.keys(LISTS)) {
-        // A snapshot below `Level.routes` must not have that list, so an empty one is left out.
-        assert(this.#members.delete(key) || key === "routes", `it has the list ${key}`);
+        // A snapshot below their levels must not have these lists, so an empty one is left out.
+        const isOptional = key === "routes" || key === "rules";
+        assert(this.#members.delete(key) || isOptional, `it has the list ${key}`);
       }
       restoreHead(this.#internals.tables, head(Object.fromEntries(this.#members), ""));
     });
@@ -147,6 +151,7 @@ const LISTS = {
   networks: list(network, ({ tables }, one) => tables.putNetwork(newIn(tables.networks, one))),
   endpoints: list(endpoint, ({ tables }, one) => tables.addEndpoint(one)),
   routes: list(savedRoute, ({ tables }, one) => tables.putRoute(one)),
+  rules: list(savedRules, ({ tables }, one) => tables.putRules(one.networkId, one.rules)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
   operators: list(

@@ -61,9 +61,16 @@ const rm = command("rm", {
   run: async (ports, { runDir, format, keepRoot, nodes }) => {
     const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, nodes, async (node) => {
-      const wasManager = await isManager(agent, node);
+      const before = await readIfAllowed(agent, node);
       await agent.removeNode(node, { keepRoot });
-      if (wasManager) noteDeparture(ports, node, { keepRoot });
+      if (before?.role === "manager") noteDeparture(ports, node, { keepRoot });
+      if (before?.ruleCount !== undefined) {
+        note(
+          ports,
+          `The rules that named ${node} (${before.ruleCount}) no longer do. Those for its own interface are gone, ` +
+            "and so are those that trusted no other host. Take it out of your files of rules, too.",
+        );
+      }
     });
   },
 });
@@ -143,7 +150,7 @@ const demote = command("demote", {
   parameters: { ...client, keepRoot, node: argument(reference("NODE"), "Id or hostname.") },
   run: async (ports, { runDir, format, keepRoot, node }) => {
     const agent = await clusterClient(ports, runDir);
-    const wasManager = await isManager(agent, node);
+    const wasManager = (await readIfAllowed(agent, node))?.role === "manager";
     const view = await agent.updateNode(node, { role: "worker" }, { keepRoot });
     if (wasManager) noteDeparture(ports, node, { keepRoot });
     print(ports, format, view, () => formatNode(view));
@@ -158,12 +165,12 @@ export const node = group("node", {
   commands: [ls, inspect, rm, update, promote, demote],
 });
 
-/** False also when this host may not read nodes: a worker may still remove itself. */
-async function isManager(agent: AgentClient, node: string): Promise<boolean> {
+/** Null also when this host may not read nodes: a worker may still remove itself. */
+async function readIfAllowed(agent: AgentClient, node: string): Promise<NodeView | null> {
   try {
-    return (await agent.node(node)).role === "manager";
+    return await agent.node(node);
   } catch (error) {
-    if (error instanceof RefusedError && error.exitCode === EXIT_CODES.failed) return false;
+    if (error instanceof RefusedError && error.exitCode === EXIT_CODES.failed) return null;
     throw error;
   }
 }

@@ -1,0 +1,228 @@
+import { messageOf } from "../../../../base/mod.ts";
+import type { DefaultAction } from "../../../../model/mod.ts";
+import { formatRule } from "../../../../protocol/mod.ts";
+import type { RuleChangeView, RuleRequest, RuleView } from "../../../../protocol/schema/mod.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import {
+  argument,
+  command,
+  flag,
+  group,
+  option,
+  repeatedOption,
+  type Results,
+  severalArguments,
+} from "../../command.ts";
+import { CommandError, RefusedError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, label, reference, runDir, text } from "../../options.ts";
+import type { Ports } from "../../ports.ts";
+import { note, print } from "../../print.ts";
+import { removeEach } from "../../remove.ts";
+import { formatRuleFile, parseRuleFile, type RuleFile, RuleFileError } from "./rule_file.ts";
+import { requestsOf, ruleEnd, ruleNodes, rulePorts, ruleProtocol } from "./rule_terms.ts";
+import { formatChange, formatRules } from "./rule_text.ts";
+
+/** Maximum number of warnings about single rules that a command prints. */
+const MAX_WARNINGS = 10;
+
+const network = argument(reference("NETWORK"), "Id or name.");
+
+const terms = {
+  from: option(
+    "--from",
+    ruleEnd,
+    "Who begins the connection: a workload's name or alias, host:HOSTNAME, a subnet, or any.",
+  ),
+  to: option("--to", ruleEnd, "To whom, in the same way."),
+  ports: repeatedOption("--port", rulePorts, "5432, 8000-8100 or 53/udp. By default all."),
+  protocol: option(
+    "--protocol",
+    ruleProtocol,
+    "tcp, udp, icmp or any. By default tcp with a port, and any without.",
+  ),
+  nodes: repeatedOption("--node", ruleNodes, "The rule's names count only on these hosts."),
+  nodeLabels: repeatedOption(
+    "--node-label",
+    label,
+    "They count only on hosts that have all these labels, and on those of --node.",
+  ),
+};
+
+const add = command("add", {
+  brief: "Allow connections within a network.",
+  description:
+    "Allows connections, and their answers. A rule follows names as workloads come, go and move. It takes effect " +
+    "when the network's default is deny. Repeating the command is no error.",
+  examples: [
+    "agent rule add shop --from web --to db --port 5432",
+    "agent rule add shop --from any --to dns --port 53/udp --port 53/tcp",
+    "agent rule add shop --from host:host1 --to db --node-label tier=data",
+  ],
+  parameters: { ...client, network, ...terms },
+  run: async (ports, { runDir, format, network, ...given }) => {
+    const rules = requestsFrom(given);
+    const change = await (await clusterClient(ports, runDir)).addRules(network, rules);
+    print(ports, format, change, () => formatRules(change.items));
+    warn(ports, change.items.flatMap(({ warnings }) => warnings));
+    warnIfOpen(ports, network, change);
+    return EXIT_CODES.ok;
+  },
+});
+
+const rm = command("rm", {
+  brief: "Delete rules, and end their connections.",
+  description:
+    "Deletes rules by their ids, or by the options that have added them. Connections that no other rule allows end.",
+  examples: [
+    "agent rule rm shop k3j2mzq7a5xd",
+    "agent rule rm shop --from web --to db --port 5432",
+  ],
+  parameters: {
+    ...client,
+    network,
+    ids: { ...severalArguments(text("RULE"), "Ids, as `agent rule ls` shows them."), times: "any" },
+    ...terms,
+  },
+  run: async (ports, { runDir, format, network, ids, ...given }) => {
+    const hasTerms = Object.values(given).flat().some((value) => value !== undefined);
+    if (hasTerms === ids.length > 0) {
+      throw new CommandError(EXIT_CODES.usage, "Give either the ids of rules, or --from and --to");
+    }
+    const rules = hasTerms ? requestsFrom(given) : [];
+    const agent = await clusterClient(ports, runDir);
+    const tried = hasTerms ? await agent.addRules(network, rules, { isDryRun: true }) : null;
+    const missing = tried?.items.find(({ id }) => tried.added.includes(id));
+    if (missing !== undefined) {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        `${network} has no rule that says exactly this: ${
+          formatRule(missing)
+        }. See \`agent rule ls ${network}\``,
+      );
+    }
+    const all = tried?.items.map(({ id }) => id) ?? ids;
+    return removeEach(ports, format, all, (id) => agent.deleteRule(network, id));
+  },
+});
+
+const ls = command("ls", {
+  brief: "List a network's rules.",
+  examples: ["agent rule ls shop", "agent rule ls shop --json"],
+  parameters: { ...client, network },
+  run: async (ports, { runDir, format, network }) => {
+    const rules = await (await clusterClient(ports, runDir)).rules(network);
+    print(ports, format, rules, () => formatRules(rules.items));
+    warn(ports, rules.items.flatMap(({ warnings }) => warnings));
+    warnIfOpen(ports, network, rules);
+    return EXIT_CODES.ok;
+  },
+});
+
+const exportRules = command("export", {
+  brief: "Print a network's rules as a file.",
+  description:
+    "Prints the default and one line for each rule, always in the same order. `agent rule apply` reads it.",
+  examples: ["agent rule export shop"],
+  parameters: { runDir, network },
+  run: async (ports, { runDir, network }) => {
+    const rules = await (await clusterClient(ports, runDir)).rules(network);
+    ports.process.stdout.write(formatRuleFile(rules));
+    return EXIT_CODES.ok;
+  },
+});
+
+const apply = command("apply", {
+  brief: "Replace a network's rules by those of a file.",
+  description:
+    "Replaces all rules, and the default if the file has one, in one step. Prints what has changed. If a line is " +
+    "wrong, nothing changes.",
+  examples: ["agent rule apply shop shop.rules --dry-run", "agent rule apply shop shop.rules"],
+  parameters: {
+    ...client,
+    network,
+    path: argument(text("FILE"), "As `agent rule export` writes it; - for standard input."),
+    isDryRun: flag("--dry-run", "Only check the file, and print what would change."),
+  },
+  run: async (ports, { runDir, format, network, path, isDryRun }) => {
+    const { lines, ...wanted } = readRuleFile(ports, path);
+    const agent = await clusterClient(ports, runDir);
+    const before = await agent.rules(network);
+    const change = await agent.replaceRules(network, wanted, { isDryRun }).catch((error) => {
+      throw withLine(error, path, lines);
+    });
+    print(ports, format, change, () => formatChange(before, change));
+    const placed = ({ warnings }: RuleView, at: number) =>
+      warnings.map((warning) => `${placeOf(path, lines[at])}: ${warning}`);
+    warn(ports, change.items.flatMap(placed));
+    warnIfOpen(ports, network, change);
+    if (isDryRun) note(ports, "This was a dry run: nothing has changed.");
+    return EXIT_CODES.ok;
+  },
+});
+
+/** `agent rule …` */
+export const rule = group("rule", {
+  brief: "Say who may reach whom within a network.",
+  examples: ["agent rule add shop --from web --to db --port 5432", "agent rule ls shop"],
+  commands: [add, ls, rm, exportRules, apply],
+});
+
+function requestsFrom({ from, to, ...rest }: Results<typeof terms>): RuleRequest[] {
+  try {
+    if (from !== undefined && to !== undefined) return requestsOf({ from, to, ...rest });
+    throw new SyntaxError("A rule needs --from and --to. `any` stands for all");
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new CommandError(EXIT_CODES.usage, error.message);
+  }
+}
+
+function readRuleFile(ports: Ports, path: string): RuleFile {
+  let content: string;
+  try {
+    content = ports.process.readText(path);
+  } catch (cause) {
+    const message = `Cannot read the rules from ${path}: ${messageOf(cause)}`;
+    throw new CommandError(EXIT_CODES.failed, message, { cause });
+  }
+  try {
+    return parseRuleFile(content);
+  } catch (error) {
+    if (!(error instanceof RuleFileError)) throw error;
+    throw new CommandError(EXIT_CODES.failed, `${placeOf(path, error.line)}: ${error.message}`);
+  }
+}
+
+/** The leader names a rule by its place in the request. */
+function withLine(error: unknown, path: string, lines: readonly number[]): unknown {
+  if (!(error instanceof RefusedError)) return error;
+  const [, at] = /^\/rules\/([0-9]+)/.exec(error.problem.field ?? "") ?? [];
+  if (at === undefined) return error;
+  const message = `${placeOf(path, lines[Number(at)])}: ${error.problem.detail}`;
+  return new CommandError(error.exitCode, message, { cause: error });
+}
+
+function placeOf(path: string, line: number | null | undefined): string {
+  return (path === "-" ? "standard input" : path) + (line ? `, line ${line}` : "");
+}
+
+function warn(ports: Ports, warnings: readonly string[]): void {
+  const all = [...new Set(warnings)];
+  for (const warning of all.slice(0, MAX_WARNINGS)) note(ports, warning);
+  const more = all.length - MAX_WARNINGS;
+  if (more > 0) note(ports, `--json shows ${more} more of these.`);
+}
+
+function warnIfOpen(
+  ports: Ports,
+  network: string,
+  { defaultAction, items }: { defaultAction: DefaultAction; items: RuleChangeView["items"] },
+): void {
+  if (defaultAction !== "allow" || items.length === 0) return;
+  note(
+    ports,
+    `${network} is open: everything passes, whatever its rules say. ` +
+      `\`agent network update ${network} --default count\` shows what they would refuse, and \`--default deny\` refuses it.`,
+  );
+}

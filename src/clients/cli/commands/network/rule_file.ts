@@ -1,0 +1,162 @@
+/**
+ * The rules of a network as a file. A rule is one line, with the options of `agent rule add` as its words:
+ *
+ * ```text
+ * default deny
+ * allow from web to db port 5432/tcp   # a comment
+ * ```
+ */
+import { closestTo, quote } from "../../../../base/mod.ts";
+import type { DefaultAction } from "../../../../model/mod.ts";
+import { formatRule, MAX_RULES } from "../../../../protocol/mod.ts";
+import type { RuleReplacement, RuleRequest, RulesView } from "../../../../protocol/schema/mod.ts";
+import type { Value } from "../../command.ts";
+import { choice, label } from "../../options.ts";
+import { requestsOf, ruleEnd, ruleNodes, rulePorts, ruleProtocol } from "./rule_terms.ts";
+
+/** What a file asks for. */
+export interface RuleFile extends RuleReplacement {
+  /** The line of each rule, counted from 1. */
+  readonly lines: readonly number[];
+}
+
+/** A line of a file of rules is wrong; null: the file as a whole. */
+export class RuleFileError extends Error {
+  override name = "RuleFileError";
+  readonly line: number | null;
+
+  constructor(line: number | null, message: string) {
+    super(message);
+    this.line = line;
+  }
+}
+
+const KEYS = ["from", "to", "port", "protocol", "node", "node-label"];
+const EXAMPLE = "allow from web to db port 5432";
+const defaultAction = choice<DefaultAction>("ACTION", ["allow", "count", "deny"]);
+
+/** The same rules give the same text, and a rule that comes or goes changes one line. */
+export function formatRuleFile({ defaultAction, items }: RulesView): string {
+  const rules = items.map((rule) => `allow ${formatRule(rule)}\n`).sort();
+  return [`default ${defaultAction}\n`, ...(rules.length > 0 ? ["\n"] : []), ...rules].join("");
+}
+
+/** @throws {RuleFileError} at the first fault */
+export function parseRuleFile(text: string): RuleFile {
+  const rules: RuleRequest[] = [];
+  const lines: number[] = [];
+  let action: DefaultAction | undefined;
+  if (text.includes("\0")) throw new RuleFileError(null, "It is not text: save it as UTF-8");
+  for (const [at, line] of text.split(/\r\n|[\r\n]/).entries()) {
+    try {
+      const [verb, ...words] = wordsOf(line);
+      if (verb === undefined) continue;
+      if (verb.toLowerCase() === "default") action = defaultOf(words, action);
+      else if (verb.toLowerCase() === "allow") rules.push(...rulesOf(words));
+      else throw unknownVerb(verb);
+      while (lines.length < rules.length) lines.push(at + 1);
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      throw new RuleFileError(at + 1, error.message);
+    }
+  }
+  // An export that has failed leaves such a file.
+  if (action === undefined && rules.length === 0) {
+    throw new RuleFileError(
+      null,
+      "It is empty. To remove all rules, apply the line `default deny` alone",
+    );
+  }
+  if (rules.length > MAX_RULES.network) {
+    throw new RuleFileError(
+      null,
+      `It has ${rules.length} rules, and a network at most ${MAX_RULES.network}`,
+    );
+  }
+  return { rules, lines, ...(action !== undefined && { defaultAction: action }) };
+}
+
+/** A word with spaces is a string of JSON. A comma joins what stands around it. */
+function wordsOf(line: string): string[] {
+  const words: string[] = [];
+  const token = /"(?:[^"\\]|\\.)*"(?=\s|$)|\S+/g;
+  let isJoined = false;
+  // Files that were joined have the mark of UTF-8 in their midst, and web pages have spaces without width.
+  for (const word of line.replaceAll(/[\u200b\ufeff]/g, "").match(token) ?? []) {
+    if (word.startsWith("#")) break;
+    if (/["'\u2018-\u201f]/.test(word)) words.push(unquoted(word));
+    else if (words.length > 0 && (isJoined || word.startsWith(","))) words.push(words.pop() + word);
+    else words.push(word);
+    isJoined = word.endsWith(",");
+  }
+  return words;
+}
+
+function unquoted(word: string): string {
+  try {
+    return String(JSON.parse(word));
+  } catch {
+    throw new SyntaxError(
+      `The quotes of ${word} are wrong: put straight double quotes around a whole value`,
+    );
+  }
+}
+
+function defaultOf(words: readonly string[], before: DefaultAction | undefined): DefaultAction {
+  if (words.length !== 1) {
+    throw new SyntaxError("Write `default allow`, `default count` or `default deny`");
+  }
+  const action = defaultAction.read(words.join().toLowerCase());
+  if (before === undefined || before === action) return action;
+  throw new SyntaxError(`An earlier line says \`default ${before}\``);
+}
+
+function rulesOf(words: readonly string[]): RuleRequest[] {
+  const given = new Map(KEYS.map((key): [string, string[]] => [key, []]));
+  for (let at = 0; at < words.length; at += 2) {
+    const [word = "", value] = words.slice(at, at + 2);
+    const key = word.toLowerCase().replace(/^--/, "");
+    const values = given.get(key);
+    if (values === undefined) {
+      const meant = closestTo(key, KEYS);
+      throw new SyntaxError(
+        `${quote(word)} is not one of ${KEYS.join(", ")}. ` +
+          (meant === undefined ? `A rule looks like this: ${EXAMPLE}` : `Did you mean ${meant}?`),
+      );
+    }
+    if (value === undefined) throw new SyntaxError(`\`${key}\` lacks its value`);
+    values.push(value);
+  }
+  const all = <T>(key: string, value: Value<T>) => (given.get(key) ?? []).map(value.read);
+  const one = <T>(key: string, value: Value<T>) => {
+    const [first, ...more] = all(key, value);
+    if (more.length > 0) {
+      throw new SyntaxError(`\`${key}\` is given more than once: make two rules`);
+    }
+    return first;
+  };
+  const [from, to] = [one("from", ruleEnd), one("to", ruleEnd)];
+  if (from === undefined || to === undefined) {
+    throw new SyntaxError(`A rule needs \`from\` and \`to\`, as in: ${EXAMPLE}`);
+  }
+  return requestsOf({
+    from,
+    to,
+    protocol: one("protocol", ruleProtocol),
+    ports: all("port", rulePorts),
+    nodes: all("node", ruleNodes),
+    nodeLabels: all("node-label", label),
+  });
+}
+
+function unknownVerb(verb: string): SyntaxError {
+  if (/^(deny|drop|reject|block)$/i.test(verb)) {
+    return new SyntaxError("Rules only allow. `default deny` refuses all that they do not");
+  }
+  if (/^(<{7}|={7}|>{7})/.test(verb)) {
+    return new SyntaxError("A conflict of a merge is not resolved");
+  }
+  return new SyntaxError(
+    `A line begins with \`allow\`, \`default\` or #, and not with ${quote(verb)}`,
+  );
+}

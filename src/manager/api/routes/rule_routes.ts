@@ -1,0 +1,162 @@
+import { type Id, present } from "../../../base/mod.ts";
+import type { CommandBodies, RuleEnd, RuleTerms } from "../../../model/mod.ts";
+import { ApiProblem, MAX_RULES_BODY_BYTES, type Route } from "../../../protocol/http/mod.ts";
+import { type NamedEnd, parseRuleEnd } from "../../../protocol/mod.ts";
+import type { RuleChangeView, RuleReplacement, RuleRequest } from "../../../protocol/schema/mod.ts";
+import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import {
+  ruleAddition,
+  ruleChangeQuery,
+  ruleChangeView,
+  ruleQuery,
+  ruleReplacement,
+  rulesView,
+} from "../../../protocol/schema/rule.ts";
+import { canonicalTerms, valueOf } from "../../state/mod.ts";
+import {
+  type ClusterCall,
+  type ClusterContext,
+  clusterRoute,
+  doneOf,
+  type FieldNames,
+  Found,
+  submit,
+} from "../cluster_context.ts";
+import { RuleSubjects } from "./rule_subjects.ts";
+
+const IN_PATH = { in: "path", field: "network" } as const;
+
+const CHANGE = {
+  path: "/v1/networks/{network}/rules",
+  access: "operator",
+  status: 200,
+  bodyLimitBytes: MAX_RULES_BODY_BYTES,
+  problems: ["not-found", "rules-exhausted"],
+  query: ruleChangeQuery,
+  reply: ruleChangeView,
+} as const;
+
+const addRules = clusterRoute({
+  ...CHANGE,
+  method: "POST",
+  operationId: "addRules",
+  summary: "Allow connections within a network; it is no error if a rule exists",
+  body: ruleAddition,
+  handle: async (call) => ({ body: await change(call, {}) }),
+});
+
+const replaceRules = clusterRoute({
+  ...CHANGE,
+  method: "PUT",
+  operationId: "replaceRules",
+  summary: "Replace all rules of a network, and its default, in one step",
+  body: ruleReplacement,
+  handle: async (call) => ({ body: await change(call, { removesOthers: true }) }),
+});
+
+const listRules = clusterRoute({
+  method: "GET",
+  path: "/v1/networks/{network}/rules",
+  operationId: "listRules",
+  summary: "All rules of a network",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: rulesView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const network = found.must(found.network(call.param, IN_PATH).object);
+    const subjects = new RuleSubjects(view.state, network.id);
+    const items = view.state.rules(network.id).map((rule) => subjects.viewOf(rule));
+    return { body: { defaultAction: network.defaultAction ?? "allow", items } };
+  },
+});
+
+const deleteRule = clusterRoute({
+  method: "DELETE",
+  path: "/v1/networks/{network}/rules",
+  operationId: "deleteRule",
+  summary: "Delete a rule; the connections that only it has allowed end",
+  access: "operator",
+  status: 204,
+  problems: ["not-found"],
+  body: nothing,
+  query: ruleQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { id } = found.network(call.param, IN_PATH);
+    await submit(call, {
+      kind: "rules.change",
+      body: { networkId: id, add: [], remove: [call.query.id] },
+    }, { found, fieldOf: () => null });
+    return { body: undefined };
+  },
+});
+
+/** `/v1/networks/{network}/rules`. */
+export const ruleRoutes: readonly Route<ClusterContext>[] = [
+  addRules,
+  replaceRules,
+  listRules,
+  deleteRule,
+];
+
+const fieldOf: FieldNames = (field) =>
+  field === "/networkId"
+    ? null
+    : field.replace(/^\/add/, "/rules").replace(/\/trusted.*/, "/nodes");
+
+async function change(
+  call: ClusterCall<RuleReplacement, { readonly dryRun?: string | undefined }>,
+  others: Pick<CommandBodies["rules.change"], "removesOthers">,
+): Promise<RuleChangeView> {
+  const view = await call.context.control.leader().read();
+  const found = new Found(view, call);
+  const { id: networkId } = found.network(call.param, IN_PATH);
+  const { rules, defaultAction } = call.body;
+  const add = rules.map((rule, at) => termsOf(rule, found, `/rules/${at}`));
+  const body = { networkId, add, remove: [], ...others, ...(defaultAction && { defaultAction }) };
+  const done = call.query.dryRun === "true"
+    ? doneOf(view.state.tryRuleChange(body), { found, fieldOf })
+    : await submit(call, { kind: "rules.change", body }, { found, fieldOf });
+  const subjects = new RuleSubjects(view.state, networkId);
+  const { ids, ...changed } = valueOf("rules.change", done);
+  // A repeated request may name a host that has gone since. Its rule still gets the id of the first answer.
+  const items = add.map((terms, at) =>
+    subjects.viewOf({ ...canonicalTerms(terms), id: present(ids[at], "The id of a rule") })
+  );
+  return { ...changed, items };
+}
+
+function termsOf(rule: RuleRequest, found: Found, at: string): RuleTerms {
+  const { ports = [], nodes = [], nodeLabels } = rule;
+  const nodeIdOf = (text: string, field: string): Id => found.node(text, { field }).id;
+  const endOf = (side: "from" | "to"): RuleEnd => {
+    const field = `${at}/${side}`;
+    const end = namedEnd(rule[side], field);
+    return end.kind === "host" ? { kind: "host", nodeId: nodeIdOf(end.node, field) } : end;
+  };
+  const ids = nodes.map((node) => nodeIdOf(node, `${at}/nodes`));
+  // An empty choice is refused by the state. It must not pass for all hosts.
+  const isLimited = rule.nodes !== undefined || nodeLabels !== undefined;
+  return {
+    from: endOf("from"),
+    to: endOf("to"),
+    protocol: rule.protocol ?? (ports.length > 0 ? "tcp" : "any"),
+    ports,
+    ...(isLimited && { trusted: { ids, labels: nodeLabels ?? {} } }),
+  };
+}
+
+function namedEnd(text: string, field: string): NamedEnd {
+  try {
+    return parseRuleEnd(text);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new ApiProblem("invalid-value", error.message, { field });
+  }
+}

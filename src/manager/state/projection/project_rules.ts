@@ -1,0 +1,46 @@
+import { cutList, namePieces, type Piece } from "../../../base/mod.ts";
+import type { Network, Node, Rule, TrustedHosts } from "../../../model/mod.ts";
+import type { SentRule } from "../../../protocol/mod.ts";
+import { isAllowed } from "../networks/allowed.ts";
+import { shortDigest } from "../rules/rules.ts";
+import type { Tables } from "../tables.ts";
+
+interface CutRules {
+  readonly pieces: readonly Piece[];
+  /** By the name that the rules give them. */
+  readonly trusts: ReadonlyMap<string, TrustedHosts>;
+}
+
+/** A list of rules never changes. So an endpoint that comes or goes does not make its pieces again. */
+const cut = new WeakMap<readonly Rule[], CutRules>();
+
+/** The rules of a network as its members, the `hosts`, see them; null: it is open. */
+export function projectRules(tables: Tables, network: Network, hosts: readonly Node[]) {
+  const { id, defaultAction = "allow" } = network;
+  if (defaultAction === "allow") return null;
+  const rules = tables.rules.of(id);
+  const made = cut.get(rules) ?? cutRules(rules);
+  cut.set(rules, made);
+  const trusted = [...made.trusts].map(([name, trust]) => [
+    name,
+    hosts.filter((node) => isAllowed(trust, node)).map(({ id }) => id).sort(),
+  ]);
+  const value = {
+    defaultAction,
+    rules: namePieces(made.pieces),
+    ...(trusted.length > 0 && { trusts: Object.fromEntries(trusted) }),
+  };
+  return { value, pieces: made.pieces };
+}
+
+function cutRules(rules: readonly Rule[]): CutRules {
+  const trusts = new Map<string, TrustedHosts>();
+  const sent = rules.map(({ trusted, ...rule }): SentRule => {
+    if (trusted === undefined) return rule;
+    const trust = shortDigest(trusted);
+    trusts.set(trust, trusted);
+    return { ...rule, trust };
+  });
+  // Cuts go by a place that only longer ids have.
+  return { pieces: cutList(sent, ({ id }) => id + id), trusts };
+}

@@ -1,0 +1,152 @@
+import {
+  canonicalJson,
+  encodeBase32,
+  encodeUtf8,
+  type Id,
+  type Json,
+  sha256,
+} from "../../../base/mod.ts";
+import type { CommandBodies, Network, Rule, RuleTerms } from "../../../model/mod.ts";
+import { MAX_RULES } from "../../../protocol/mod.ts";
+import type { Decide } from "../decision.ts";
+import { updateNetwork } from "../networks/networks.ts";
+import type { CommandValues } from "../outcome.ts";
+import { reject, rejectValue } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { requireWithinBytes } from "./checks.ts";
+import { nodesNamedBy } from "./rule_table.ts";
+
+type Change = CommandBodies["rules.change"];
+
+export const changeRules: Decide<"rules.change"> = (tables, body) => {
+  const { rules, value, update } = planRules(tables, body);
+  const areSame = value.added.length + value.removed.length === 0;
+  if (areSame && "value" in update) return { value };
+  return {
+    commit: (revision) => {
+      if (!areSame) tables.putRules(body.networkId, rules);
+      const { touched } = "commit" in update ? update.commit(revision) : { touched: null };
+      const nodes = [...touched?.nodes ?? [], ...enforcersOf(tables, body.networkId)];
+      return { value, touched: { ...touched, nodes } };
+    },
+  };
+};
+
+/** Checks a change, and says what it would do. @throws {Rejected} */
+export function planRules(tables: Tables, body: Change) {
+  const { networkId, defaultAction } = body;
+  const network = tables.networks.get(networkId);
+  if (network === undefined) {
+    reject("not-found", `There is no network ${networkId}`, { field: "/networkId" });
+  }
+  if (network.kubernetes !== undefined && body.add.length > 0) {
+    rejectValue("", `${network.name} is a pod network, which can have no rules`);
+  }
+  body.add.forEach((rule, at) => requireMembers(tables, rule, `/add/${at}`));
+  const before = new Map(tables.rules.of(networkId).map((rule) => [rule.id, rule]));
+  const missing = body.remove.find((id) => !before.has(id));
+  if (missing !== undefined) {
+    reject(
+      "not-found",
+      `The network ${network.name} has no rule ${missing}: see \`agent rule ls ${network.name}\``,
+    );
+  }
+  const wanted = body.add.map(identified);
+  const unwanted = new Set(body.removesOthers === true ? before.keys() : body.remove);
+  const rules = ordered([...before.values().filter(({ id }) => !unwanted.has(id)), ...wanted]);
+  const after = new Set(rules.map(({ id }) => id));
+  const value: CommandValues["rules.change"] = {
+    ids: wanted.map(({ id }) => id),
+    added: [...after].filter((id) => !before.has(id)),
+    removed: [...before.keys()].filter((id) => !after.has(id)),
+    defaultAction: defaultAction ?? network.defaultAction ?? "allow",
+  };
+  if (value.added.length > 0) requireRoom(tables, network, rules);
+  const update = defaultAction === undefined
+    ? { value: network }
+    : updateNetwork(tables, { id: networkId, defaultAction });
+  return { rules, value, update };
+}
+
+/** The same terms have the same id. */
+export function identified({ from, to, protocol, ports, trusted }: RuleTerms): Rule {
+  const terms = { from, to, protocol, ports, ...(trusted !== undefined && { trusted }) };
+  return { id: shortDigest(terms), ...terms };
+}
+
+/** 60 bits. Only operators choose what is digested. */
+export function shortDigest(value: object): string {
+  return encodeBase32(sha256(encodeUtf8(canonicalJson(value as Json)))).slice(0, 12);
+}
+
+/**
+ * Takes a node that is no longer a member out of all rules, and returns the nodes whose projection shows that. A rule
+ * never allows more afterwards: it goes with a host that is one of its ends, and with the last host that it trusts.
+ */
+export function removeFromRules(tables: Tables, nodeId: Id): Id[] {
+  if (tables.rules.countNaming(nodeId) === 0) return [];
+  return tables.rules.all().flatMap(({ networkId, rules }) => {
+    if (!rules.some((rule) => nodesNamedBy(rule).includes(nodeId))) return [];
+    tables.putRules(networkId, ordered(rules.flatMap((rule) => without(rule, nodeId))));
+    return enforcersOf(tables, networkId);
+  });
+}
+
+/** The nodes whose projection may change with the labels of this node. */
+export function nodesTrustingLabels(tables: Tables, nodeId: Id): Id[] {
+  const hasLabels = ({ trusted }: Rule) => Object.keys(trusted?.labels ?? {}).length > 0;
+  return [...tables.nodeIndex(nodeId).networks.keys()]
+    .filter((networkId) => tables.rules.of(networkId).some(hasLabels))
+    .flatMap((networkId) => enforcersOf(tables, networkId));
+}
+
+/** The nodes that get the rules of a network. Those of an open one are only kept. */
+function enforcersOf(tables: Tables, networkId: Id): Id[] {
+  const isOpen = (tables.networks.get(networkId)?.defaultAction ?? "allow") === "allow";
+  return isOpen ? [] : [...tables.networkIndex(networkId).nodes.keys()];
+}
+
+function without(rule: Rule, nodeId: Id): Rule[] {
+  const { from, to, trusted } = rule;
+  if ([from, to].some((end) => end.kind === "host" && end.nodeId === nodeId)) return [];
+  if (trusted === undefined || !trusted.ids.includes(nodeId)) return [rule];
+  const ids = trusted.ids.filter((id) => id !== nodeId);
+  if (ids.length + Object.keys(trusted.labels).length === 0) return [];
+  return [identified({ ...rule, trusted: { ...trusted, ids } })];
+}
+
+/** By id, and each once. */
+function ordered(rules: readonly Rule[]): Rule[] {
+  return [...new Map(rules.map((rule) => [rule.id, rule])).values()]
+    .sort((one, other) => one.id < other.id ? -1 : 1);
+}
+
+function requireMembers(tables: Tables, rule: RuleTerms, field: string): void {
+  const stranger = nodesNamedBy(rule).find((nodeId) => !tables.nodes.has(nodeId));
+  if (stranger !== undefined) reject("not-found", `There is no node ${stranger}`, { field });
+}
+
+function requireRoom(tables: Tables, { id }: Network, rules: readonly Rule[]): void {
+  const remedy = "give workloads that have the same rights one alias, and name that";
+  if (rules.length > MAX_RULES.network) {
+    reject("rules-exhausted", `A network has at most ${MAX_RULES.network} rules: ${remedy}`);
+  }
+  if (tables.rules.size - tables.rules.of(id).length + rules.length > MAX_RULES.cluster) {
+    reject("rules-exhausted", `A cluster has at most ${MAX_RULES.cluster} rules: ${remedy}`);
+  }
+  const wide = rules.flatMap(({ ports }) => ports).filter(({ first, last }) => first < last);
+  if (wide.length > MAX_RULES.wideRanges) {
+    reject(
+      "rules-exhausted",
+      `The rules of a network have at most ${MAX_RULES.wideRanges} ranges of several ports: ${remedy}`,
+    );
+  }
+  const trusts = rules.flatMap(({ trusted }) => trusted ? [canonicalJson({ ...trusted })] : []);
+  if (new Set(trusts).size > MAX_RULES.trusts) {
+    reject(
+      "rules-exhausted",
+      `The rules of a network have at most ${MAX_RULES.trusts} different choices of trusted hosts: use labels`,
+    );
+  }
+  requireWithinBytes(rules);
+}

@@ -1,0 +1,145 @@
+/**
+ * The limits of rules, and their text. The API, the command line, a file of rules and the events spell a rule in one way:
+ * `from web to db port 5432/tcp`.
+ */
+import { Cidr, type Id, IpAddress, isAlias, quote } from "../base/mod.ts";
+import type { PortRange, RuleEnd, RuleTerms, SpelledRule } from "../model/mod.ts";
+
+/** Maximum sizes of rules. */
+export const MAX_RULES = {
+  network: 2000,
+  cluster: 50_000,
+  /** Of all rules of a network, as JSON. They must fit into one entry of the log, which has 512 KiB. */
+  networkBytes: 480 * 1024,
+  /** Of one rule. */
+  portRanges: 16,
+  /** Ranges of more than one port in all rules of a network. Each takes up to 105 elements in the kernel. */
+  wideRanges: 1000,
+  /** Trusted hosts that one rule lists. */
+  hosts: 64,
+  /** Different choices of trusted hosts in a network. Each is looked up for all its members when an endpoint changes. */
+  trusts: 64,
+  /** Kinds of refused connections that a host reports of a network. */
+  refusedKinds: 256,
+} as const;
+
+/** What the id of a rule looks like. */
+export const RULE_ID = /^[a-z2-7]{12}$/;
+
+/** Needs no quotes. After a last comma, a file of rules would join the next word to it. */
+const PLAIN_WORD = /^[\w.,:/=@-]*[\w.:/=@-]$/;
+
+/** An end of a rule as people name it: a host by its hostname or id. */
+export type NamedEnd =
+  | Exclude<RuleEnd, { readonly kind: "host" }>
+  | { readonly kind: "host"; readonly node: string };
+
+/**
+ * Reads `web`, `host:host2`, `10.64.0.0/28`, an address or `any`. `name:any` is the workload of that name.
+ *
+ * @throws {SyntaxError} when it is none of these
+ */
+export function parseRuleEnd(given: string): NamedEnd {
+  const text = given.toLowerCase();
+  if (text === "any") return { kind: "any" };
+  if (/^host:./.test(text)) return { kind: "host", node: given.slice("host:".length) };
+  const name = text.replace(/^name:/, "");
+  if (name === text && isLikeAddress(text)) return { kind: "subnet", prefix: parsePrefix(text) };
+  if (isAlias(name)) return { kind: "name", name };
+  const hint = text.includes("*")
+    ? ". There are no patterns: give the workloads one alias"
+    : text.includes(",")
+    ? ". Each name needs a rule of its own"
+    : "";
+  throw new SyntaxError(
+    `${quote(given)} is not a workload's name, host:HOSTNAME, a subnet or any${hint}`,
+  );
+}
+
+/** The text that {@linkcode parseRuleEnd} reads. */
+export function formatRuleEnd(end: RuleEnd, hostnameOf: (nodeId: Id) => string): string {
+  switch (end.kind) {
+    case "any":
+      return "any";
+    case "host":
+      return `host:${hostnameOf(end.nodeId)}`;
+    case "subnet":
+      return end.prefix;
+    case "name":
+      return end.name === "any" || isLikeAddress(end.name) ? `name:${end.name}` : end.name;
+  }
+}
+
+/** A rule with hostnames in the place of ids. */
+export function spellRule(rule: RuleTerms, hostnameOf: (nodeId: Id) => string): SpelledRule {
+  return {
+    from: formatRuleEnd(rule.from, hostnameOf),
+    to: formatRuleEnd(rule.to, hostnameOf),
+    protocol: rule.protocol,
+    ports: rule.ports,
+    nodes: rule.trusted?.ids.map(hostnameOf).sort() ?? [],
+    nodeLabels: rule.trusted?.labels ?? {},
+  };
+}
+
+/** `from web to db port 5432/tcp`, as a file of rules has it. */
+export function formatRule(rule: SpelledRule): string {
+  // Editors and the reader of a file drop characters that have no width.
+  const escape = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  const word = (text: string) =>
+    PLAIN_WORD.test(text) ? text : JSON.stringify(text).replaceAll(/[\u200b\ufeff]/g, escape);
+  return termsOf(rule).map(([key, value]) => `${key} ${word(value)}`).join(" ");
+}
+
+/** The command that adds a rule. */
+export function formatRuleCommand(networkName: string, rule: SpelledRule): string {
+  const word = (text: string) =>
+    PLAIN_WORD.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  const options = termsOf(rule).map(([key, value]) => `--${key} ${word(value)}`);
+  return `agent rule add ${networkName} ${options.join(" ")}`;
+}
+
+/** `80/tcp,8000-8100/tcp`; without ports, the protocol alone. */
+export function formatRulePorts(
+  { protocol, ports }: { readonly protocol: string; readonly ports: readonly PortRange[] },
+): string {
+  const range = ({ first, last }: PortRange) => first === last ? `${first}` : `${first}-${last}`;
+  return ports.map((one) => `${range(one)}/${protocol}`).join(",") || protocol;
+}
+
+function termsOf(rule: SpelledRule): (readonly [key: string, value: string])[] {
+  const { from, to, protocol, ports, nodes, nodeLabels } = rule;
+  const terms: [string, string][] = [["from", from], ["to", to]];
+  if (protocol !== "any") {
+    terms.push([ports.length > 0 ? "port" : "protocol", formatRulePorts(rule)]);
+  }
+  if (nodes.length > 0) terms.push(["node", nodes.join(",")]);
+  for (const key of Object.keys(nodeLabels).sort()) {
+    terms.push(["node-label", `${key}=${nodeLabels[key]}`]);
+  }
+  return terms;
+}
+
+/** A mistyped address must not pass for a name that no workload has yet. */
+function isLikeAddress(text: string): boolean {
+  return /^[0-9]+\.[0-9.]*$|^[0-9.]+\/|^[0-9a-f]*:[0-9a-f]*:/.test(text);
+}
+
+function parsePrefix(text: string): string {
+  const [host = "", length, ...rest] = text.split("/");
+  let prefix: Cidr;
+  let address: IpAddress;
+  try {
+    if (rest.length > 0 || !/^(0|[1-9][0-9]{0,2})$/.test(length ?? "0")) throw new TypeError(text);
+    address = IpAddress.parse(host);
+    prefix = Cidr.containing(address, Number(length ?? (address.family === 4 ? 32 : 128)));
+  } catch {
+    throw new SyntaxError(`${quote(text)} is not an address, or a subnet such as 10.64.0.0/28`);
+  }
+  if (prefix.address.equals(address)) return prefix.toString();
+  throw new SyntaxError(
+    `${
+      quote(text)
+    } has host bits set: write ${prefix} for the subnet, or ${address} for one address`,
+  );
+}
