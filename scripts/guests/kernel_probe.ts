@@ -8,6 +8,7 @@
 /**
  * Features that a `// needs:` line may name, beside `root` and `real-hosts`. `clock`: a clock that tests may
  * set, which is never this machine's. `bridge-nf`: the module `br_netfilter`, which a test loads only in the guest.
+ * `bridge-ct`: the module `nf_conntrack_bridge`. `rules`: one of these two, so that the kernel can enforce a network's rules.
  */
 export const features = [
   "netns",
@@ -18,10 +19,14 @@ export const features = [
   "nft",
   "clock",
   "bridge-nf",
+  "bridge-ct",
+  "rules",
 ] as const;
 export type Feature = (typeof features)[number];
 
 const key = "0x" + "ab".repeat(36);
+
+const bridgeConntrack = "nft 'table bridge probe { chain tracked { ct state new; }; }'";
 
 const attempts: Readonly<Record<Feature, string>> = {
   netns: "ip link add probe0 type veth peer name probe1 && ip link add probebr type bridge",
@@ -44,6 +49,8 @@ const attempts: Readonly<Record<Feature, string>> = {
     }'`,
   clock: 'test "$AGENT_LAB" = guest',
   "bridge-nf": "test -d /proc/sys/net/bridge",
+  "bridge-ct": bridgeConntrack,
+  rules: `test -d /proc/sys/net/bridge || ${bridgeConntrack}`,
 };
 
 /** The features that this kernel lacks, in the given order. For a plain user, all of them. */

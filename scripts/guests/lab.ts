@@ -9,8 +9,9 @@ import { availableCpus, Child, onInterrupt } from "../runner/child.ts";
 import { Guest } from "./guest.ts";
 import { type Feature, features, missingFeatures, parseNeeds } from "./kernel_probe.ts";
 
-/** All features but two that must be requested: only the guest has a clock that may be set, and only pods need `bridge-nf`. */
-const usual = features.filter((feature) => !["clock", "bridge-nf"].includes(feature)).join(" ");
+/** Features that must be requested: only the guest has a clock that may be set, and few tests need the modules of bridges. */
+const onRequest = ["clock", "bridge-nf", "bridge-ct"];
+const usual = features.filter((feature) => !onRequest.includes(feature)).join(" ");
 
 const usage = `Usage: scripts/lab [OPTIONS] -- CMD [ARG...]
 

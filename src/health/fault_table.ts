@@ -436,6 +436,17 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
     }),
   },
+  "rules-table-filling": {
+    notice: ({ host, subject, share, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The connection table of the network ${subject} on ${host} is ${share} full`,
+      text:
+        "Its rules need an entry for each connection. When the table is full, the kernel drops new ones. Raise " +
+        "the limit, for instance as below, and keep the setting in /etc/sysctl.d.",
+      command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
+    }),
+  },
   "leader-busy": {
     notice: ({ host, share }) => ({
       subject: "limits",

@@ -156,6 +156,7 @@ function buildNetwork(
   network: ProjectedNetwork,
 ): Omit<DesiredNetwork, "remotes" | "encryption"> {
   const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, multicast, rules } = network;
+  const { subnet, endpoints } = network;
   return {
     id,
     name,
@@ -167,7 +168,7 @@ function buildNetwork(
     nameServer: nameServerOf(network),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(multicast !== undefined && { multicast }),
-    ...(rules !== undefined && { rules }),
+    ...(rules && { rules: { ...rules, nodeId: node.id, subnet, subnet6, endpoints } }),
   };
 }
 

@@ -25,12 +25,14 @@ import type { Desired } from "./round/desired.ts";
 import { type KernelPart, Round } from "./round/kernel_part.ts";
 import { Problems } from "./round/problems.ts";
 import type { Problem, ReconcileResult } from "./round/result.ts";
+import { RulesPart } from "./rules/rules_part.ts";
 import { SubnetPart } from "./subnet_part.ts";
 import { TrackingPart } from "./tracking_part.ts";
 
 /** The overlay networks in one host's kernel, as a list of parts. */
 export class HostKernel {
   readonly slicer: Slicer;
+  readonly rules: Pick<RulesPart, "readCounts">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
   /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
@@ -53,11 +55,12 @@ export class HostKernel {
         return far.open;
       },
     };
+    const onChange = (name: string) => {
+      expect(name);
+      onWork();
+    };
     const sandboxes = new Sandboxes(host, slicer, farSide, {
-      onChange: (name) => {
-        expect(name);
-        onWork();
-      },
+      onChange,
       onPeerChange: (name, port) => {
         endpoints.readAgain(port);
         expect(name);
@@ -98,6 +101,8 @@ export class HostKernel {
       firstProbe: gatewayProbe,
       describeHolder: ({ protocol, hostPort }) => describeHolder(host, protocol, hostPort),
     });
+    const rules = new RulesPart({ host, sandboxes, slicer, support, onNews: onChange });
+    this.rules = rules;
     this.#parts = [
       support,
       subnets,
@@ -110,6 +115,7 @@ export class HostKernel {
       far,
       new FarMembersPart(farSide, { ...ofHost, support }),
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
+      rules,
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
       new EndpointPart({
         host,

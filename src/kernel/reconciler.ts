@@ -1,5 +1,12 @@
-import { type Cancel, type Clock, type Logger, shortageOf, untilBeatMs } from "../base/mod.ts";
-import type { Fault } from "../model/mod.ts";
+import {
+  type Cancel,
+  type Clock,
+  type Id,
+  type Logger,
+  shortageOf,
+  untilBeatMs,
+} from "../base/mod.ts";
+import type { Fault, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
@@ -118,6 +125,11 @@ export class Reconciler {
     const idle = this.#running === null && this.#settledVersion >= version;
     if (idle || this.#state !== "open") return Promise.resolve(this.#result);
     return new Promise((resolve) => this.#waiters.push({ version, resolve }));
+  }
+
+  /** What the kernel has counted on a network that is not open; null when it has no rules for it. */
+  ruleCounts(networkId: Id): Promise<RuleCounts | null> {
+    return Promise.try(() => this.#kernel.rules.readCounts(networkId));
   }
 
   /** Reads everything again and returns what would be done now, one operation a line. Changes nothing. */

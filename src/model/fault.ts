@@ -94,6 +94,8 @@ export interface FaultArguments {
   "arp-table-filling": never;
   /** The kernel tracks nearly as many connections as it may. */
   "connection-table-filling": "share";
+  /** The same for the rules of the network that is the subject. */
+  "rules-table-filling": "share";
   /** The leader's thread has been nearly full for minutes. */
   "leader-busy": "share";
   /** Nothing listens at the address of `agent run --metrics`. */

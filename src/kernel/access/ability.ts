@@ -93,6 +93,7 @@ export async function findTableLack(
 
 /** Whether a request was refused because the kernel has no nf_tables, or lacks a part that the rules need. */
 export function isLack(error: unknown): error is NetlinkError {
-  const codes = ["EAFNOSUPPORT", "EINVAL", "ENOENT", "EOPNOTSUPP", "EPROTONOSUPPORT"];
+  // `EPROTO`: conntrack is missing for the table's family.
+  const codes = ["EAFNOSUPPORT", "EINVAL", "ENOENT", "EOPNOTSUPP", "EPROTO", "EPROTONOSUPPORT"];
   return error instanceof NetlinkError && codes.includes(error.code);
 }

@@ -1,4 +1,4 @@
-import { deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
+import { type Connection, deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
 import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import { RisingCount } from "../round/rising_count.ts";
 import { countOverRate } from "./port_multicast.ts";
@@ -17,6 +17,11 @@ export class PortTables {
   /** @param onNews called when a different program has changed a table */
   constructor(host: Host, namespace: Namespace, onNews: () => void) {
     this.#tables = new KeptTables(host, namespace, [{ family: PORT_TABLES }], onNews);
+  }
+
+  /** For requests about the sandbox's other tables. @throws when the kernel has no netfilter */
+  get connection(): Connection {
+    return this.#tables.connection;
   }
 
   /** The sender that each port lets through, by the port's name; null when its table was changed. */

@@ -157,6 +157,8 @@ class Planner {
       this.#setLink(loopback, { alias: this.#alias });
     }
     for (const [name, value] of SETTINGS) {
+      // The form of the table of rules decides about these.
+      if (this.#network.rules !== undefined && name.startsWith("net/bridge/")) continue;
       const now = found.settings.get(name);
       if (now !== undefined && now !== value) {
         this.#devices.push({ kind: "set-setting", name, value });

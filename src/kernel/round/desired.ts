@@ -2,6 +2,7 @@ import type { Id, MacText } from "../../base/mod.ts";
 import type {
   Multicast,
   OpenPorts,
+  ProjectedEndpoint,
   ProjectedRoute,
   ProjectedRules,
   WorkloadTarget,
@@ -89,13 +90,24 @@ export interface DesiredNetwork extends IpsecNetwork {
   /** Absent: it carries no multicast and no broadcast. */
   readonly multicast?: Multicast;
   /** Absent: it is open. */
-  readonly rules?: ProjectedRules;
+  readonly rules?: DesiredRules;
   /** Endpoints on other hosts of this site, ordered by id. */
   readonly remotes: readonly RemoteEndpoint[];
   /** Absent: it has no endpoint in a different site. */
   readonly far?: FarDevice;
   /** The prefixes of its routes that lead to a LAN behind a host. Absent: none. */
   readonly lans?: readonly string[];
+}
+
+/** The rules of a network, with all that a host needs to find the addresses of their ends. */
+export interface DesiredRules extends ProjectedRules {
+  /** This host's node. */
+  readonly nodeId: Id;
+  readonly subnet: string;
+  /** Absent: the network has only IPv4. */
+  readonly subnet6?: string | undefined;
+  /** All of the network, ordered by id. */
+  readonly endpoints: readonly ProjectedEndpoint[];
 }
 
 /**

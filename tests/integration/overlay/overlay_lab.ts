@@ -17,6 +17,7 @@ import type {
   LocalEndpoint,
   ProjectedEncryption,
   ProjectedRoute,
+  ProjectedRules,
   Projection,
   PublishedPort,
   WorkloadTarget,
@@ -39,6 +40,7 @@ export interface LabNetwork {
   /** `via` is the number of an endpoint. One behind a host that is not for pods is a LAN. */
   readonly routes?: readonly (Omit<ProjectedRoute, "endpointId"> & { readonly via: number })[];
   readonly kubernetes?: KubernetesRanges;
+  readonly rules?: ProjectedRules;
 }
 
 /** The encryption of a network. The slot decides the port. */
@@ -60,6 +62,8 @@ export interface LabEndpoint {
   readonly host: number;
   /** Last byte of its address. */
   readonly number: number;
+  readonly name?: string;
+  readonly aliases?: readonly string[];
   /** The workload to which it is or will be attached; absent: none. */
   readonly workload?: string;
   readonly target?: WorkloadTarget;
@@ -216,8 +220,8 @@ export class Lab {
         }
         return {
           id: endpointId,
-          name: null,
-          aliases: [],
+          name: endpoint.name ?? null,
+          aliases: endpoint.aliases ?? [],
           ports: endpoint.ports ?? [],
           ip: `${subnet}.${endpoint.number}`,
           mac: `02:00:0a:40:0${place}:${endpoint.number.toString(16).padStart(2, "0")}`,
@@ -238,6 +242,7 @@ export class Lab {
           : slotPort(network.encryption.slot, FIRST_PORT),
         encryption: this.#encryption(network),
         endpoints,
+        ...(network.rules && { rules: network.rules }),
         ...(network.kubernetes && { kubernetes: network.kubernetes }),
         ...(network.routes && {
           routes: network.routes.map(({ via, ...route }) => (

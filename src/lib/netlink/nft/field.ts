@@ -9,7 +9,7 @@ export type NftField =
     /** Type of its value, which also determines its length. */
     readonly type: NftType;
     /** Only these bits of it count; the others are read as 0. Absent: all. */
-    readonly mask?: NftValue;
+    readonly mask?: NftValue | undefined;
   }
   & (
     /** Bytes of the packet, `offset` bytes after the beginning of this header. */

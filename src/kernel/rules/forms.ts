@@ -1,0 +1,33 @@
+import type { NftTable } from "../../lib/netlink/mod.ts";
+
+/** How a kernel can have the table of rules. Its content is the same in all forms. */
+export type TableForm = Pick<NftTable, "owned" | "persists"> & {
+  readonly family: typeof FAMILIES[number];
+};
+
+/**
+ * `bridge` needs the module `nf_conntrack_bridge`, which the kernel loads by itself. A kernel that lacks it can pass bridged
+ * packets to a table `inet`, if `br_netfilter` is loaded.
+ */
+export const FAMILIES = ["bridge", "inet"] as const;
+
+/** The best first. No other program can change or flush an owned table; only since Linux 6.9 does it outlast its owner. */
+export const FORMS: readonly TableForm[] = FAMILIES.flatMap((family) => [
+  { family, owned: true, persists: true },
+  { family },
+]);
+
+/** Settings that a kernel has only with `br_netfilter`. */
+export const BRIDGE_NETFILTER = [
+  "net/bridge/bridge-nf-call-iptables",
+  "net/bridge/bridge-nf-call-ip6tables",
+] as const;
+
+/** The settings of the network's namespace that go with a form, by name. */
+export function settingsOf({ family }: TableForm): ReadonlyMap<string, string> {
+  return new Map([
+    ...BRIDGE_NETFILTER.map((name) => [name, family === "inet" ? "1" : "0"] as const),
+    // Conntrack misses the packets that pass while the network is open. It would then drop all later ones as out of window.
+    ["net/netfilter/nf_conntrack_tcp_be_liberal", "1"],
+  ]);
+}

@@ -1,0 +1,251 @@
+import { isSameJson, messageOf, shortageOf, type Slicer } from "../../base/mod.ts";
+import {
+  Connection,
+  createNftTable,
+  type NftTable,
+  planNftReshape,
+  type Request,
+  reshapeNftTable,
+} from "../../lib/netlink/mod.ts";
+import type { RuleCounts } from "../../model/mod.ts";
+import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
+import type { DesiredRules } from "../round/desired.ts";
+import { countRefused, forgetKinds, Holders, readCounts, surplusOf } from "./counts.ts";
+import { BRIDGE_NETFILTER, FAMILIES, FORMS, settingsOf, type TableForm } from "./forms.ts";
+import { planRules, RULES_TABLE, type RulesContent } from "./table.ts";
+
+/** What a {@linkcode LiveRules} works with. */
+export interface LiveRulesOptions {
+  readonly host: Host;
+  /** The network's. It stays its owner's. */
+  readonly namespace: Namespace;
+  readonly slicer: Slicer;
+  /** Called when a different program has changed the table, or may have. */
+  readonly onNews: () => void;
+}
+
+/** What the kernel has. */
+interface Installed {
+  readonly rules: DesiredRules;
+  readonly content: RulesContent;
+  readonly form: TableForm;
+}
+
+const COUNT = "net/netfilter/nf_conntrack_count";
+const MAX = "net/netfilter/nf_conntrack_max";
+
+/** The table of rules in a sandbox that is open. The kernel keeps it when this is closed. */
+export class LiveRules {
+  readonly #options: LiveRulesOptions;
+  readonly #tables: KeptTables;
+  readonly #holders = new Holders();
+  #installed: Installed | null = null;
+  /** The number of refused connections when room was last made for more. */
+  #refusedCount = 0;
+
+  constructor(options: LiveRulesOptions) {
+    const { host, namespace, onNews } = this.#options = options;
+    const tables = FAMILIES.map((family) => ({ family, name: RULES_TABLE }));
+    this.#tables = new KeptTables(host, namespace, tables, onNews);
+  }
+
+  /** The form of the table; null while it is not as it should be. */
+  get form(): TableForm | null {
+    return this.#installed?.form ?? null;
+  }
+
+  /** Has the next change begin with a look at the kernel. */
+  readAgain(): void {
+    this.#tables.readAgain();
+  }
+
+  /** Whether the kernel was last given these rules. */
+  wasGiven(rules: DesiredRules): boolean {
+    return isSameJson(rules, this.#installed?.rules);
+  }
+
+  /** Whether it has them, as far as is known without a look. */
+  isRight(rules: DesiredRules): boolean {
+    return !this.#tables.isStale && this.wasGiven(rules);
+  }
+
+  /** Whether it has them, by a look. Changes nothing. @throws {NetlinkError} */
+  async has(rules: DesiredRules): Promise<boolean> {
+    const { form } = this;
+    if (form === null || this.#wrongSettings(form).length > 0) return false;
+    return (await this.#planByLook(tableOf(form, planRules(rules)))).length === 0;
+  }
+
+  /**
+   * Gives the kernel these rules, in one transaction.
+   *
+   * @param likely the form to try first
+   * @returns whether anything had to change
+   * @throws when the kernel does not have them afterwards
+   */
+  async set(rules: DesiredRules, likely: TableForm | null): Promise<boolean> {
+    const before = this.#installed;
+    const content = before !== null && this.wasGiven(rules) ? before.content : planRules(rules);
+    const isKnown = before !== null && !this.#tables.isStale;
+    // From here on, a notification makes it stale again.
+    this.#tables.markRead();
+    await this.#options.slicer.pause();
+    try {
+      const { form, isChanged } = isKnown && await this.#reshape(before, content)
+        ? { form: before.form, isChanged: true }
+        : await this.#install(content, before?.form ?? likely);
+      this.#installed = { rules, content, form };
+      this.#forgetFormerHolders(this.#installed);
+      return isChanged;
+    } catch (error) {
+      this.#tables.readAgain();
+      // A look that fails for a shortage, such as of descriptors, says nothing against the table.
+      if (shortageOf(error) === null) this.#installed = null;
+      throw error;
+    }
+  }
+
+  /** Deletes the table, and spares the frames of the open network the hooks of `br_netfilter`. @throws {NetlinkError} */
+  async delete(): Promise<void> {
+    const { host, namespace } = this.#options;
+    this.#installed = null;
+    await this.#transact(this.#planDeletion(FAMILIES));
+    for (const name of host.readSysctls(namespace, BRIDGE_NETFILTER).keys()) {
+      host.writeSysctl(namespace, name, "0");
+    }
+  }
+
+  /** Whether bridged packets no longer reach the table. No notification tells of that. */
+  isBypassed(): boolean {
+    const { form } = this;
+    return form?.family === "inet" && this.#wrongSettings(form).length > 0;
+  }
+
+  /** Null: there is no table now. */
+  readCounts(): RuleCounts | null {
+    if (this.#installed === null) return null;
+    const { form, content } = this.#installed;
+    const { host, namespace } = this.#options;
+    // A round may be in the middle of a dump on the table's own socket.
+    const connection = new Connection(host.openNftTransport(namespace));
+    try {
+      return readCounts(connection, tableOf(form, content), content.ruleIds);
+    } catch (error) {
+      if (isLack(error)) return null;
+      throw error;
+    } finally {
+      connection.close();
+    }
+  }
+
+  /** Makes room for more kinds of refused connections. Not for use during a round. */
+  makeRoom(): void {
+    if (this.#installed === null) return;
+    const table = tableOf(this.#installed.form, this.#installed.content);
+    try {
+      const count = countRefused(this.#tables.connection, table);
+      if (count !== this.#refusedCount) forgetKinds(this.#tables.connection, table, surplusOf);
+      this.#refusedCount = count;
+    } catch {
+      // The table was just deleted, or cannot be read: the next round finds that out, and reports it.
+    }
+  }
+
+  /** How full the namespace's table of connections is, in percent. */
+  readFullness(): number {
+    const values = this.#options.host.readSysctls(this.#options.namespace, [COUNT, MAX]);
+    const most = Number(values.get(MAX) ?? 0);
+    return most > 0 ? 100 * Number(values.get(COUNT) ?? 0) / most : 0;
+  }
+
+  /** Stops watching. An owned table loses its owner. */
+  close(): void {
+    this.#tables.close();
+  }
+
+  #forgetFormerHolders({ rules, content, form }: Installed): void {
+    const passed = this.#holders.note(rules);
+    if (passed.size === 0) return;
+    forgetKinds(
+      this.#tables.connection,
+      tableOf(form, content),
+      (kinds) => kinds.filter(({ key }) => passed.has(`${key[0]}`) || passed.has(`${key[1]}`)),
+    );
+  }
+
+  /** False: the kernel has refused, so it does not have what it was given. */
+  #reshape({ form, content }: Installed, next: RulesContent): Promise<boolean> {
+    const requests = reshapeNftTable(tableOf(form, content), tableOf(form, next));
+    return this.#transact(requests).then(() => true, () => false);
+  }
+
+  /** Tries the forms in turn. */
+  async #install(
+    content: RulesContent,
+    likely: TableForm | null,
+  ): Promise<{ readonly form: TableForm; readonly isChanged: boolean }> {
+    const { host, namespace } = this.#options;
+    const canPassToInet = host.readSysctls(namespace, BRIDGE_NETFILTER).size > 0;
+    let lack: unknown;
+    for (const form of new Set([likely ?? [], FORMS].flat())) {
+      if (form.family === "inet" && !canPassToInet) continue;
+      try {
+        const isChanged = await this.#installAs(tableOf(form, content));
+        const settings = this.#wrongSettings(form);
+        for (const [name, value] of settings) host.writeSysctl(namespace, name, value);
+        return { form, isChanged: isChanged || settings.length > 0 };
+      } catch (error) {
+        if (!isLack(error)) throw error;
+        lack = error;
+      }
+    }
+    throw new Error(
+      `the host's kernel cannot enforce rules (${
+        messageOf(lack)
+      }). Install the modules nft_ct and ` +
+        "nf_conntrack_bridge for this kernel, or load br_netfilter",
+    );
+  }
+
+  async #installAs(table: NftTable): Promise<boolean> {
+    const requests = await this.#planByLook(table);
+    try {
+      await this.#transact(requests);
+    } catch (error) {
+      // What a different program has put into the table may stand in the way. Then the counts are lost.
+      const deletions = this.#planDeletion(FAMILIES);
+      if (deletions.length === 0) throw error;
+      await this.#transact([...deletions, ...createNftTable(table)]);
+    }
+    return requests.length > 0;
+  }
+
+  async #planByLook(table: NftTable): Promise<readonly Request[]> {
+    const pause = () => this.#options.slicer.pause();
+    return [
+      ...await planNftReshape(this.#tables.connection, table, pause),
+      ...this.#planDeletion(FAMILIES.filter((family) => family !== table.family)),
+    ];
+  }
+
+  #planDeletion(families: readonly TableForm["family"][]): readonly Request[] {
+    return families.flatMap((family) => this.#tables.planDeletion({ family, name: RULES_TABLE }));
+  }
+
+  /** Off the thread, because the kernel may have to load modules. */
+  async #transact(requests: readonly Request[]): Promise<void> {
+    if (requests.length === 0) return;
+    await this.#options.slicer.offThread(() => this.#tables.connection.transactOffThread(requests));
+  }
+
+  /** A setting that the kernel does not have is wrong only if the form needs it. */
+  #wrongSettings(form: TableForm): readonly (readonly [string, string])[] {
+    const wanted = settingsOf(form);
+    const found = this.#options.host.readSysctls(this.#options.namespace, [...wanted.keys()]);
+    return [...wanted].filter(([name, value]) => (found.get(name) ?? "0") !== value);
+  }
+}
+
+function tableOf(form: TableForm, { sets, chains }: RulesContent): NftTable {
+  return { ...form, name: RULES_TABLE, sets, chains };
+}

@@ -1,0 +1,145 @@
+/**
+ * The part of the table that finds the rule for a connection. For rules between names of one layer, in IPv4:
+ *
+ * ```
+ * map from_names0_ip4 { type ipv4_addr : mark }                                  # address : group
+ * map to_names0_ip4 { type ipv4_addr : classid }
+ * map ports { type mark . classid . inet_proto . inet_service : mark }           # two groups and a port : rule
+ * chain ends_original {
+ *   meta mark set ct original ip saddr map @from_names0_ip4 \
+ *     meta priority set ct original ip daddr map @to_names0_ip4 jump services_original }
+ * chain services_original {
+ *   meta mark set meta mark . meta priority . ct protocol . ct original proto-dst map @ports jump allowed_original }
+ * ```
+ *
+ * Each pair of layers that a rule joins has a line in the first chain. The packet's mark and priority only hold the two
+ * groups meanwhile. A rule has the same elements however many workloads its ends stand for.
+ */
+import { encodeUtf8, type IpFamily, sha256 } from "../../base/mod.ts";
+import {
+  conntrackTuple,
+  type NftChain,
+  type NftField,
+  type NftKey,
+  type NftRule,
+  type NftSet,
+  type NftStatement,
+  packetField,
+} from "../../lib/netlink/mod.ts";
+import type { DesiredRules } from "../round/desired.ts";
+import { Groups, type Layer } from "./groups.ts";
+import { Numbers } from "./numbers.ts";
+import { SERVICE_MAPS, type ServiceMap, servicesOf } from "./services.ts";
+
+/** The direction whose packets are taken for those of the client. */
+export type Direction = "original" | "reply";
+
+/** Maps and chains for one state of a network. */
+export interface Lookups {
+  readonly sets: readonly NftSet[];
+  /** `ends_DIRECTION` jumps to `allowed_DIRECTION` with the rule's number in the packet's mark, or returns. */
+  readonly chains: readonly NftChain[];
+  /** The id of each rule, by its number. */
+  readonly ruleIds: ReadonlyMap<number, string>;
+  /** A digest of the rules and of the endpoints that they name, in 32 bits. */
+  readonly digest: number;
+}
+
+const { ctProtocol, metaMark, metaPriority } = packetField;
+
+const SIDES = {
+  from: { holder: metaMark, address: "source" },
+  to: { holder: metaPriority, address: "destination" },
+} as const;
+type Side = keyof typeof SIDES;
+type LayerPair = Readonly<Record<Side, Layer | null>>;
+
+const FAMILIES: readonly IpFamily[] = [4, 6];
+
+/** Pure. */
+export function planLookups(network: DesiredRules): Lookups {
+  const groups = { from: new Groups(network), to: new Groups(network) };
+  const numbers = new Numbers();
+  const ruleIds = new Map<number, string>();
+  const pairs = new Map<string, LayerPair>();
+  const elements = new Map(SERVICE_MAPS.map((map) => [map, new Map<string, NftKey>()]));
+  for (const rule of network.rules) {
+    const from = groups.from.of(rule.from, rule.nodeIds);
+    const to = groups.to.of(rule.to, rule.nodeIds);
+    const number = numbers.add(rule.id);
+    ruleIds.set(number, rule.id);
+    pairs.set(`${from.layer?.name} ${to.layer?.name}`, { from: from.layer, to: to.layer });
+    for (const { map, values } of servicesOf(rule)) {
+      const key = [from.number, to.number, ...values];
+      const ofMap = elements.get(map);
+      if (!ofMap?.has(`${key}`)) ofMap?.set(`${key}`, [...key, number]);
+    }
+  }
+  const used = [...elements].filter(([, { size }]) => size > 0);
+  const members = [...groups.from.all, ...groups.to.all].map((group) =>
+    group.members.map(({ id, ip, mac }) => [id, ip, mac])
+  );
+  const digest = sha256(encodeUtf8(JSON.stringify([network.rules, network.subnet6, members])));
+  return {
+    sets: [
+      ...layerMaps("from", groups.from),
+      ...layerMaps("to", groups.to),
+      ...used.map(([{ name, key }, ofMap]): NftSet => ({
+        name,
+        key: [metaMark.type, metaPriority.type, ...key],
+        data: [metaMark.type],
+        counting: false,
+        elements: [...ofMap.values()],
+      })),
+    ],
+    chains: (["original", "reply"] as const).flatMap((direction) => [
+      {
+        name: `ends_${direction}`,
+        rules: [...pairs.values()].flatMap((pair) => findEnds(direction, pair)),
+      },
+      { name: `services_${direction}`, rules: used.map(([map]) => findRule(direction, map)) },
+    ]),
+    ruleIds,
+    digest: new DataView(digest.buffer).getUint32(0),
+  };
+}
+
+function mapName(side: Side, { name }: Layer, family: IpFamily): string {
+  return `${side}_${name}_ip${family}`;
+}
+
+function layerMaps(side: Side, { layers }: Groups): readonly NftSet[] {
+  return layers.flatMap((layer) =>
+    [...layer.elements].map(([family, elements]): NftSet => ({
+      name: mapName(side, layer, family),
+      key: [family === 4 ? "ipv4_addr" : "ipv6_addr"],
+      data: [SIDES[side].holder.type],
+      counting: false,
+      elements,
+    }))
+  );
+}
+
+function findEnds(direction: Direction, pair: LayerPair): readonly NftRule[] {
+  const findGroup = (side: Side, family: IpFamily): NftStatement => {
+    const [layer, { holder, address }] = [pair[side], SIDES[side]];
+    if (layer === null) return { set: holder, to: 0 };
+    const field = { ...conntrackTuple(direction)[address][family], mask: layer.mask };
+    return { set: holder, to: { fields: [field], map: mapName(side, layer, family) } };
+  };
+  const layers = [pair.from, pair.to].filter((layer) => layer !== null);
+  const families = FAMILIES.filter((family) => layers.every((one) => one.elements.has(family)));
+  // From every address to every address, one line serves both families.
+  return families.slice(0, layers.length === 0 ? 1 : undefined).map((family) => [
+    findGroup("from", family),
+    findGroup("to", family),
+    { jump: `services_${direction}` },
+  ]);
+}
+
+function findRule(direction: Direction, { name, key, blockSize = 1 }: ServiceMap): NftRule {
+  const { port } = conntrackTuple(direction);
+  const block: NftField = blockSize === 1 ? port : { ...port, mask: 0x10000 - blockSize };
+  const fields = [metaMark, metaPriority, ...[ctProtocol, block].slice(0, key.length)];
+  return [{ set: metaMark, to: { fields, map: name } }, { jump: `allowed_${direction}` }];
+}

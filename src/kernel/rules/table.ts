@@ -1,0 +1,188 @@
+/**
+ * The table of a network that is not open, in the network's namespace. Without its counters, for the default `deny`:
+ *
+ * ```
+ * table bridge agent_rules {
+ *   chain forward { type filter hook forward priority 0; policy drop
+ *     ct mark GENERATION accept                                # all but the first packet of a connection
+ *     meta protocol arp accept
+ *     icmpv6 type nd-neighbor-solicit-nd-neighbor-advert accept
+ *     ct state invalid,untracked drop
+ *     ct status & confirmed == 0 tcp flags & syn == 0 tcp dport >= 32768 ct mark set FROM_SERVER
+ *     jump ends_original                                       # see lookups.ts
+ *     ct mark & FROM_SERVER != 0 tcp flags & syn == 0 jump ends_reply
+ *     ct direction reply meta l4proto != { tcp, icmp, icmpv6 } jump ends_reply
+ *     drop }
+ *   chain allowed_original { ct mark set GENERATION accept }
+ *   chain allowed_reply { ct protocol != tcp ct mark set GENERATION; accept }
+ * }
+ * ```
+ *
+ * The generation is a digest of the rules and of the endpoints that they name. After a change, no connection has it. So the
+ * next packet of each is judged again, by the tuple of the connection's first packet. ICMP errors belong to the connection
+ * that they quote. Conntrack puts fragments together before this chain.
+ *
+ * Conntrack takes the first packet that it sees for the client's. That is wrong for half of the connections which were open
+ * before the table. The two jumps to `ends_reply` keep those of them that a rule allows:
+ *
+ * - In TCP, a connection whose first packet was no SYN and went to a client's port is judged the other way round, too. It
+ *   never gets the generation, so no SYN passes by it, and it cannot become a new connection.
+ * - In UDP, an answer that a rule would allow as a first packet counts as one.
+ */
+import {
+  conntrackDirection,
+  conntrackState,
+  conntrackStatus,
+  conntrackTuple,
+  type NftChain,
+  type NftRule,
+  type NftSet,
+  type NftStatement,
+  type NftTable,
+  type NftVerdict,
+  packetField,
+} from "../../lib/netlink/mod.ts";
+import type { DesiredRules } from "../round/desired.ts";
+import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
+import { type Direction, planLookups } from "./lookups.ts";
+import { IPPROTO } from "./services.ts";
+
+/** Its name in each family. */
+export const RULES_TABLE = "agent_rules";
+
+/** All of the table but its family and flags, which depend on the kernel. */
+export interface RulesContent extends Pick<NftTable, "sets" | "chains"> {
+  /** The id of each rule, by its number in {@linkcode ALLOWED}. */
+  readonly ruleIds: ReadonlyMap<number, string>;
+}
+
+/** Bits of a connection's mark. No generation has them. */
+const FROM_SERVER = 1;
+const COUNTED = 2;
+/** Every generation has this bit, so a connection without a mark has none. */
+const JUDGED = 4;
+
+const ETH_P = { ip: 0x0800, arp: 0x0806, ipv6: 0x86dd } as const;
+const NEIGHBOUR_DISCOVERY = [135, 136] as const;
+const TCP_SYN = 2;
+/** Linux and others choose the port of a client from these. */
+const CLIENT_PORTS = [32_768, 65_535] as const;
+const GROUP_BIT = "01:00:00:00:00:00";
+/** The MAC addresses of this host's endpoints. */
+const LOCAL = "local";
+
+const { ctDirection, ctMark, ctProtocol, ctState, ctStatus, etherDaddr, etherSaddr } = packetField;
+const { icmpv6Type, l4proto, metaMark, metaPriority, metaProtocol, tcpFlags, thDport } =
+  packetField;
+
+const IS_FIRST: NftStatement = { field: { ...ctStatus, mask: conntrackStatus.confirmed }, is: 0 };
+const IS_NO_SYN: NftRule = [
+  { field: l4proto, is: IPPROTO.tcp },
+  { field: { ...tcpFlags, mask: TCP_SYN }, is: 0 },
+];
+const IS_FROM_SERVER: NftStatement = { field: ctMark, hasAnyOf: FROM_SERVER };
+
+/** The VXLAN device would route and queue the outer packet by them. */
+const CLEAR_GROUPS: NftRule = [{ set: metaMark, to: 0 }, { set: metaPriority, to: 0 }];
+
+/** Two hosts see a connection that passes. The receiver's counts it; for a multicast group, the sender's does. */
+const COUNTS_HERE: readonly NftRule[] = [
+  [{ fields: [etherDaddr], in: LOCAL }],
+  [{ field: { ...etherDaddr, mask: GROUP_BIT }, is: GROUP_BIT }, {
+    fields: [etherSaddr],
+    in: LOCAL,
+  }],
+];
+
+/** The content of the table for a network on this host. Pure. */
+export function planRules(network: DesiredRules): RulesContent {
+  const { sets, chains, ruleIds, digest } = planLookups(network);
+  const generation = (digest & ~(FROM_SERVER | COUNTED) | JUDGED) >>> 0;
+  const setGeneration: NftStatement = { set: ctMark, to: generation };
+  const countAllowed = COUNTS_HERE.map((here): NftRule => [
+    IS_FIRST,
+    ...here,
+    { fields: [metaMark], in: ALLOWED.name },
+  ]);
+  const local = network.endpoints.filter(({ nodeId }) => nodeId === network.nodeId);
+  const counters: readonly NftSet[] = [
+    { name: LOCAL, key: ["ether_addr"], counting: false, elements: local.map(({ mac }) => [mac]) },
+    { ...ALLOWED, counting: true, elements: [...ruleIds.keys()].map((number) => [number]) },
+    { ...REFUSED, counting: true, elements: [[ETH_P.ip], [ETH_P.ipv6]] },
+    REFUSED_KINDS[4],
+    REFUSED_KINDS[6],
+  ];
+  return {
+    sets: [...counters, ...sets],
+    chains: [
+      forwardChain(generation, network.defaultAction === "deny" ? "drop" : "accept"),
+      ...chains,
+      {
+        name: "allowed_original",
+        rules: [...countAllowed, [setGeneration, ...CLEAR_GROUPS, "accept"]],
+      },
+      {
+        name: "allowed_reply",
+        rules: [
+          ...countAllowed,
+          [{ field: ctProtocol, isNot: IPPROTO.tcp }, setGeneration],
+          [...CLEAR_GROUPS, "accept"],
+        ],
+      },
+      { name: "count_refused", rules: COUNT_REFUSED },
+    ],
+    ruleIds,
+  };
+}
+
+function forwardChain(generation: number, otherwise: NftVerdict): NftChain {
+  const rules: readonly NftRule[] = [
+    [{ field: ctMark, is: generation }, "accept"],
+    [{ field: metaProtocol, is: ETH_P.arp }, "accept"],
+    [
+      { field: metaProtocol, is: ETH_P.ipv6 },
+      { field: l4proto, is: IPPROTO.icmpv6 },
+      { field: icmpv6Type, within: NEIGHBOUR_DISCOVERY },
+      "accept",
+    ],
+    [{ field: ctState, hasAnyOf: conntrackState.invalid | conntrackState.untracked }, otherwise],
+    [
+      IS_FIRST,
+      ...IS_NO_SYN,
+      { field: thDport, within: CLIENT_PORTS },
+      { set: ctMark, to: FROM_SERVER },
+    ],
+    [{ jump: "ends_original" }],
+    [IS_FROM_SERVER, ...IS_NO_SYN, { jump: "ends_reply" }],
+    [
+      { field: ctDirection, is: conntrackDirection.reply },
+      ...[IPPROTO.tcp, IPPROTO.icmp, IPPROTO.icmpv6].map((isNot) => ({ field: l4proto, isNot })),
+      { jump: "ends_reply" },
+    ],
+    // A packet that is dropped reaches no second host.
+    ...(otherwise === "drop" ? [[]] : COUNTS_HERE).map((here): NftRule => [
+      { field: ctDirection, is: conntrackDirection.original },
+      { field: { ...ctMark, mask: COUNTED }, is: 0 },
+      // Kernels report their groups unasked, and the bridge needs no reports.
+      { field: l4proto, isNot: IPPROTO.igmp },
+      ...here,
+      { jump: "count_refused" },
+    ]),
+    [...CLEAR_GROUPS, otherwise],
+  ];
+  return { name: "forward", hook: "forward", priority: 0, policy: "drop", rules };
+}
+
+const COUNT_REFUSED: readonly NftRule[] = [
+  [{ set: ctMark, to: { withBits: COUNTED } }, { fields: [metaProtocol], in: REFUSED.name }],
+  ...countKind({ field: { ...ctMark, mask: FROM_SERVER }, is: 0 }, "original"),
+  ...countKind(IS_FROM_SERVER, "reply"),
+];
+
+function countKind(condition: NftStatement, direction: Direction): readonly NftRule[] {
+  const { source, destination, port } = conntrackTuple(direction);
+  return ([4, 6] as const).map((family) => [condition, {
+    fields: [source[family], destination[family], ctProtocol, port],
+    countIn: REFUSED_KINDS[family].name,
+  }]);
+}
