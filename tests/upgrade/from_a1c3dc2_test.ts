@@ -46,7 +46,9 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
     const cluster = await MixedCluster.form([one, two, three, worker], old, 3);
     const step = async (name: string, work: () => Promise<void>) =>
       assert(await t.step(name, work));
-    await one.socket.patch("/v1/cluster", { settings: { workerSubnetPercent: 80 } });
+    // The steps depend on who leads. With the local timing, a leader that waits 0.6 s for the CPU is replaced.
+    const settings = { workerSubnetPercent: 80, managerTiming: "wide-area" };
+    await one.socket.patch("/v1/cluster", { settings });
     for (
       const line of [
         "node update host4 --label zone=a",
