@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan by-name
 import assert from "node:assert/strict";
 import {
   type Cluster,

@@ -1,4 +1,4 @@
-// needs: root vxlan netem clock
+// needs: root vxlan netem clock by-name
 import assert from "node:assert/strict";
 import type { HostStatus } from "../../src/model/mod.ts";
 import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";

@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan by-name
 import assert from "node:assert/strict";
 import type { LoginFacts } from "../../src/clients/login/mod.ts";
 import type { AuthorityView, TokenView } from "../../src/protocol/schema/mod.ts";

@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan by-name
 import assert from "node:assert/strict";
 import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
 import { Historian } from "../lab/cluster/historian.ts";

@@ -1,4 +1,4 @@
-// needs: root vxlan esp nft
+// needs: root vxlan esp nft by-name
 import assert from "node:assert/strict";
 import type { TrafficView } from "../../src/protocol/schema/mod.ts";
 import { withCluster } from "../lab/cluster/cluster.ts";

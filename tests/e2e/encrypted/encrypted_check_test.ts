@@ -1,4 +1,4 @@
-// needs: root netns vxlan esp nft real-hosts
+// needs: root netns vxlan esp nft real-hosts by-name
 import assert from "node:assert/strict";
 import type { HostStatus } from "../../../src/model/mod.ts";
 import type { NetworkCheckView, NodeView } from "../../../src/protocol/schema/mod.ts";

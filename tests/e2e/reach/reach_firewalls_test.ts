@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft by-name
 import assert from "node:assert/strict";
 import { Cluster, type ClusterHost, withHosts, type Workload } from "../../lab/cluster/cluster.ts";
 import {

@@ -1,3 +1,4 @@
+// needs: by-name
 import assert from "node:assert/strict";
 import { PLANTED_BUGS } from "./planted_bugs.ts";
 import { flawedProgram, realProgram } from "./program.ts";
