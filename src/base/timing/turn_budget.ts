@@ -2,9 +2,13 @@
 export interface EventLoop {
   /** Calls back at the end of this turn. */
   setImmediate(callback: () => void): unknown;
-  /** Calls back in a later turn. */
-  setTimeout(callback: () => void, delayMs: number): unknown;
 }
+
+/**
+ * Number of turns in which the runtime is sure to read its sockets. Unless it is idle, it does so only in every 61st (Tokio's
+ * `event_interval`). A short timer does not make it idle while other work goes on. These turns take 0.3 ms if they are empty.
+ */
+const TURNS_TO_READ = 64;
 
 /** Limits how much work begins in one turn of the event loop, so that timers and sockets are served in between. */
 export class TurnBudget {
@@ -29,12 +33,14 @@ export class TurnBudget {
   spend(): void {
     if (this.#spent++ > 0) return;
     this.#loop.setImmediate(() => {
-      if (this.hasRoom) return void (this.#spent = 0);
-      // The runtime reads its sockets when it waits for a timer, and seldom between two calls of `setImmediate`.
-      this.#loop.setTimeout(() => {
-        this.#spent = 0;
-        this.#onTurn();
-      }, 0);
+      if (this.hasRoom) this.#spent = 0;
+      else this.#refillAfter(TURNS_TO_READ);
     });
+  }
+
+  #refillAfter(turns: number): void {
+    if (turns > 0) return void this.#loop.setImmediate(() => this.#refillAfter(turns - 1));
+    this.#spent = 0;
+    this.#onTurn();
   }
 }
