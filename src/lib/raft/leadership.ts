@@ -65,10 +65,12 @@ export class Leadership {
   }
 
   /** Counts a tick. A leader that no longer hears a majority steps down. */
-  tick(): void {
+  tick(missed: number): void {
     const { limits, log } = this.#core;
     for (const peer of this.peers.values()) peer.tick();
-    if (++this.#heartbeatElapsed >= limits.heartbeatTicks) this.#heartbeatDue = true;
+    // A busy leader gets one tick for each of its long turns. Its followers count in real time.
+    this.#heartbeatElapsed += 1 + missed;
+    if (this.#heartbeatElapsed >= limits.heartbeatTicks) this.#heartbeatDue = true;
     if (++this.#catchUpElapsed >= limits.electionTicks) {
       this.#catchUpElapsed = 0;
       this.#catchUp = { recent: log.last.index, target: this.#catchUp.recent };

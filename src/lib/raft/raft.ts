@@ -129,14 +129,15 @@ export class Raft {
   /**
    * A unit of time passes.
    *
-   * @param missed ticks for which the process has stood still before. They do not count as a leader's silence.
+   * @param missed ticks for which the process has stood still before. They count as nobody's silence, but they bring
+   * a leader's heartbeat nearer.
    */
   tick(missed = 0): void {
     const core = this.#core;
     if (core.damage !== null) return;
     this.#rollCall?.skip(missed);
     this.#rollCall?.tick();
-    if (core.role.kind === "leader") core.role.tick();
+    if (core.role.kind === "leader") core.role.tick(missed);
     else if (++core.electionElapsed >= core.electionTimeout) campaign(core);
   }
 

@@ -37,6 +37,20 @@ Deno.test("each Ready must be acknowledged by `advance`, once", () => {
   assert.throws(() => raft.ready(), InvariantError);
 });
 
+Deno.test("a leader that has missed ticks sends its heartbeat at once, and goes on leading", () => {
+  const [raft, storage] = leader({ heartbeatTicks: 5, electionTicks: 30 }, "b");
+  const beatsAfter = (missed: number) => {
+    raft.tick(missed);
+    const ready = raft.ready();
+    if (ready === null) return 0;
+    storage.save(ready);
+    raft.advance();
+    return [...ready.early, ...ready.messages].filter(({ kind }) => kind === "heartbeat").length;
+  };
+  assert.deepEqual([0, 0, 2, 0, 100].map(beatsAfter), [0, 0, 1, 0, 1]);
+  assert.equal(raft.role, "leader");
+});
+
 Deno.test("impossible limits are refused", () => {
   for (const limits of [{ electionTicks: 9 }, { maxInflight: 0 }, { maxEntryBytes: 1.5 }]) {
     const storage = new MemoryStorage({ voters: ["a"], learners: [] });
