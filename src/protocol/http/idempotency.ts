@@ -9,7 +9,7 @@ export interface RequestMark {
   readonly requestId: string | null;
   /** Steady time at which the forwarder drew the id. */
   readonly from: number | null;
-  /** Digest of all that says what to do: method, path, query, `If-Match` and body. Empty for GET. */
+  /** Digest of all that says what to do: method, path, query, `If-Match` and body. Empty for GET, and where no id counts. */
   readonly bodyHash: string;
 }
 
@@ -21,10 +21,11 @@ export function isMarked({ headers }: Request): boolean {
 /**
  * Reads the id of a request.
  *
+ * @param body undefined: the route does not recognize a retry by its id, so it needs no digest
  * @throws {ApiProblem} 400 when a header is malformed
  */
-export function parseRequestMark(request: Request, url: URL, body: Json): RequestMark {
-  const bodyHash = request.method === "GET" ? "" : jsonDigest({
+export function parseRequestMark(request: Request, url: URL, body: Json | undefined): RequestMark {
+  const bodyHash = request.method === "GET" || body === undefined ? "" : jsonDigest({
     method: request.method,
     path: url.pathname,
     query: Object.fromEntries(url.searchParams),

@@ -1,6 +1,7 @@
 import type { JsonObject } from "../../base/mod.ts";
 import type { Rejection, RejectionCode } from "../../model/mod.ts";
 import { Header } from "../mod.ts";
+import { jsonResponse } from "./json_response.ts";
 import type { ProblemDocument } from "./problem_schema.ts";
 
 /** Reasons of the API for refusing a request; the state has further ones for rejecting a command. */
@@ -209,5 +210,5 @@ export function problemResponse(error: PortError): Response {
   if (error instanceof ApiProblem) {
     for (const [name, value] of Object.entries(error.headers)) headers.set(name, value);
   }
-  return new Response(`${JSON.stringify(problem)}\n`, { status, headers });
+  return jsonResponse(problem, status, headers);
 }

@@ -3,6 +3,7 @@ import type { AccessRule } from "./access.ts";
 import { formatEtag, parseIfMatch } from "./conditional.ts";
 import { parseRequestMark, type RequestMark } from "./idempotency.ts";
 import { checkBody, checkQuery, MAX_BODY_BYTES, readJson } from "./input.ts";
+import { jsonResponse } from "./json_response.ts";
 import type { ProblemCode } from "./problem.ts";
 
 /** Methods of the routes; HEAD and OPTIONS work for all of them. */
@@ -98,7 +99,7 @@ export function defineRoute<Context, Body, Query, Reply>(
         ? null
         : await readJson(request, spec.bodyLimitBytes ?? MAX_BODY_BYTES);
       const body = checkBody(spec.body, json ?? undefined);
-      const mark = parseRequestMark(request, url, json);
+      const mark = parseRequestMark(request, url, spec.repeats === "by-content" ? undefined : json);
       const answer = await spec.handle({ context, param, body, query, request, mark, ifRevision });
       return answer instanceof Response ? answer : answerResponse(spec.status, answer);
     },
@@ -111,5 +112,5 @@ function answerResponse<Reply>(status: number, answer: Answer<Reply>): Response 
   if (answer.location !== undefined) headers.set("location", answer.location);
   if (status === 204) return new Response(null, { status, headers });
   headers.set("content-type", "application/json");
-  return new Response(`${JSON.stringify(answer.body)}\n`, { status, headers });
+  return jsonResponse(answer.body, status, headers);
 }

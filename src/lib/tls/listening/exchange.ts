@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { getRequestListener, RequestError } from "@hono/node-server";
+import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response";
 import type { Logger } from "../../../base/mod.ts";
 import type { Guest } from "./guest.ts";
 
@@ -16,6 +17,7 @@ const MAX_DISCARDED_BYTES = 8 * 1024 * 1024;
 
 /** A request under way: its connection, and the answer if it is refused before a handler sees it. */
 interface Exchange {
+  readonly outgoing: ServerResponse;
   readonly guest: Guest;
   readonly refusal: Response | null;
 }
@@ -37,7 +39,7 @@ export function createExchange(options: ExchangeOptions): ServeExchange {
     (request, { incoming }) => {
       const exchange = exchanges.get(incoming);
       if (exchange === undefined) return problem("internal", "The request got lost.");
-      return exchange.refusal ?? answer(options, request, exchange.guest);
+      return exchange.refusal ?? answer(options, request, exchange);
     },
     // `discardRest` deals with the rest of a refused body.
     { overrideGlobalObjects: false, autoCleanupIncoming: false, errorHandler: refuseBadRequest },
@@ -66,14 +68,24 @@ export function createExchange(options: ExchangeOptions): ServeExchange {
         Object.assign(incoming, { rawBody: body });
       }
     }
-    exchanges.set(incoming, { guest, refusal });
+    exchanges.set(incoming, { outgoing, guest, refusal });
     await respond(incoming, outgoing);
   };
 }
 
-async function answer(options: ExchangeOptions, request: Request, guest: Guest): Promise<Response> {
+async function answer(
+  options: ExchangeOptions,
+  request: Request,
+  { outgoing, guest }: Exchange,
+): Promise<Response> {
   try {
     const response = await options.handle(request, guest);
+    if (response.headers.has("content-length")) {
+      // One write. As a stream, the body would cost a timer and two packets.
+      const body = await response.bytes();
+      outgoing.writeHead(response.status, Object.fromEntries(response.headers)).end(body);
+      return RESPONSE_ALREADY_SENT;
+    }
     if (response.body === null) return response;
     return new Response(endingWith(response.body, guest, options.logger), response);
   } catch (error) {

@@ -51,7 +51,8 @@ export interface ListenerOptions {
   authorize(peer: PeerInfo): Standing;
   /**
    * Answers a request whose body has been read whole, within the limit. `request.signal` aborts
-   * when the client goes away, also while the response's body is being sent.
+   * when the client goes away, also while the response's body is being sent. A response that names its
+   * `Content-Length` is read whole before it is sent.
    */
   handle(request: Request, peer: PeerInfo, standing: Standing): Response | Promise<Response>;
   /**

@@ -1,6 +1,7 @@
 import {
   type Clock,
   type Id,
+  isSameJson,
   jsonDigest,
   type Logger,
   Pace,
@@ -111,11 +112,11 @@ export class NodeReports {
   async #describe(node: Node, reported: NodeFacts, principal: Principal): Promise<void> {
     // The state keeps routes in this order. In a different one, each report would look like a change.
     const facts = { ...reported, hostRoutes: reported.hostRoutes.toSorted() };
-    const digest = jsonDigest({ ...facts });
-    if (digest === jsonDigest({ ...node.facts })) {
+    if (isSameJson(facts, node.facts)) {
       this.#equalFacts.set(reported, node.facts);
       return this.#settle(node.id);
     }
+    const digest = jsonDigest({ ...facts });
     const refused = this.#refused.get(node.id);
     const nowMs = this.#clock.monotonicMs();
     const isHeld = refused?.holder === undefined ||
