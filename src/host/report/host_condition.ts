@@ -94,6 +94,7 @@ export class HostCondition {
   /** A stream has begun, perhaps from a new leader. */
   streamOpened(): void {
     this.#pathNews.tellAgain();
+    this.#parts.reporter.forgetWhole();
   }
 
   overlayChanged(status: OverlayStatus): void {

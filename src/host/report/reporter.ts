@@ -121,6 +121,11 @@ export class Reporter {
     this.#reports.later(SOON_MS);
   }
 
+  /** A different manager may lead now, which would refuse an unchanged report. */
+  forgetWhole(): void {
+    this.#whole = null;
+  }
+
   /** Sends nothing more. */
   close(): void {
     this.#reports.close();
