@@ -4,22 +4,28 @@
  * connections, but without a kernel. All members are on up to 100 small networks. The rows about one large network put the
  * first 1,000 of them on it.
  *
- * Usage: scripts/bench scale [--members N] [--managers N] [--rows NAME,…] [--idle SECONDS]
+ * Usage: scripts/bench scale [--members N] [--managers N] [--rows NAME,…] [--idle SECONDS] [--limit SECONDS]
  *
- * The rows: failover, idle, docker, endpoint, restart, burst, rotation, restart-encrypted. The environment variable
- * `AGENT` can name the program of a release, which the managers then run.
+ * The rows: failover, idle, docker, restart, endpoint, burst, rotation, restart-encrypted. The environment variable
+ * `AGENT` can name the program of a release, which the managers then run. A row that takes longer than the limit ends
+ * the run. The last line then has the rows before it, and the cause in `failed`.
  *
  * @module
  */
 import { parseArgs } from "node:util";
+import { messageOf } from "../../src/base/mod.ts";
+import { HURRY_MS } from "../../src/host/leader/return_pace.ts";
+import { descriptorUse } from "../../src/lib/sys/mod.ts";
 import type { NetworkView } from "../../src/protocol/schema/mod.ts";
 import { Cluster, withHosts } from "../lab/cluster/cluster.ts";
 import { voters } from "../lab/cluster/managers.ts";
-import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { pause } from "../lab/cluster/wait.ts";
 import { useAllCpus } from "./load/load.ts";
-import { Members, PATIENCE_MS } from "./scale/members.ts";
+import { Members } from "./scale/members.ts";
+import { Phases, say } from "./scale/phases.ts";
 import { forEach, places } from "./scale/places.ts";
 import { type Cost, Scene } from "./scale/scene.ts";
+import { Watch } from "./scale/watch.ts";
 
 const SMALL_NETWORKS = 100;
 /** Minimum number of hosts on a small network. */
@@ -29,13 +35,16 @@ const LARGE_HOSTS = 1_000;
 /** Maximum number of hosts in a key rotation. It is compared with one among a quarter of them. */
 const ROTATION_HOSTS = 400;
 const BURST_WORKLOADS = 1_000;
-const SINGLE_ENDPOINTS = 3;
+const SINGLE_ENDPOINTS = 5;
+/** A leader has two connections to each member, and some more while they come back. */
+const FILES_PER_MEMBER = 2.2;
 
 const { values } = parseArgs({
   options: {
     members: { type: "string", default: "1000" },
     managers: { type: "string", default: "3" },
-    idle: { type: "string", default: "30" },
+    idle: { type: "string", default: "20" },
+    limit: { type: "string", default: "300" },
     rows: { type: "string" },
   },
 });
@@ -53,6 +62,8 @@ type Figures = Readonly<Record<string, number>>;
 const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
   // First, because a new leader does not go on with the checks of new hosts. For 5,000 they take five minutes.
   async failover(scene) {
+    // Until then, hosts that have just attached a workload would all come back at once.
+    await pause(HURRY_MS);
     const loss = await scene.loseLeader();
     return {
       failover_write_s: loss.writeSeconds,
@@ -79,6 +90,13 @@ const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
     return { docker_cpu_ms_per_s: cpuMs / seconds, docker_mb_per_s: mb / seconds };
   },
 
+  async restart(scene) {
+    await scene.grow("shared", large);
+    const { mb, cpuMs, backSeconds } = await scene.loseLeader();
+    return { restart_mb: mb, restart_cpu_s: cpuMs / 1000, restart_back_s: backSeconds };
+  },
+
+  // After `restart`, for the same reason: the checks of the large network's new hosts would count as the endpoint's cost.
   async endpoint(scene) {
     const rest = await idleCost(scene);
     await scene.grow("shared", large);
@@ -91,12 +109,6 @@ const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
     });
     const { cpuMs, mb } = above(rest, cost);
     return { endpoint_cpu_s: cpuMs / 1000 / SINGLE_ENDPOINTS, endpoint_mb: mb / SINGLE_ENDPOINTS };
-  },
-
-  async restart(scene) {
-    await scene.grow("shared", large);
-    const { mb, cpuMs, backSeconds } = await scene.loseLeader();
-    return { restart_mb: mb, restart_cpu_s: cpuMs / 1000, restart_back_s: backSeconds };
   },
 
   async burst(scene) {
@@ -162,37 +174,39 @@ async function rotate(scene: Scene, hosts: number): Promise<Cost> {
     (await socket.get<NetworkView>("/v1/networks/vault")).encryption?.epochs.length === 1;
   const cost = await scene.measure(async () => {
     await socket.post("/v1/networks/vault/rotate", undefined);
-    await waitFor("the old key to end", hasOneKey, PATIENCE_MS);
+    await scene.members.waitFor("the old key to end", hasOneKey);
     await scene.members.quiet();
   });
   return above(rest, cost);
 }
 
-/** Lets the members join, and attaches a workload of each to a small network. */
-async function populate(scene: Scene): Promise<Figures> {
-  const { members } = scene;
-  const leader = await scene.leader();
-  const { token } = await leader.createToken({ uses: count });
-  const joins = await scene.measure(() => members.join(`${leader.address}:7443`, token));
-  console.log(`${count} members have joined`);
-  await forEach(places(SMALL_NETWORKS), 8, (number) => leader.createNetwork(`small${number}`));
-  const starts = await scene.measure(() => members.start());
-  const hosts = Math.max(SMALL_HOSTS, Math.ceil(count / SMALL_NETWORKS));
-  const jobs = places(count).map((place) => ({
-    place,
-    network: `small${Math.floor(place / hosts)}`,
-  }));
-  let failed = 0;
-  const attaches = await scene.measure(async () => failed = await members.attach(jobs, 200));
-  await members.quiet();
-  return {
-    join_s: joins.seconds,
-    join_cpu_ms: joins.cpuMs / count,
-    start_s: starts.seconds,
-    attach_s: attaches.seconds,
-    attach_failed: failed,
-  };
-}
+/** The rows before all others: the members join and start, and each attaches a workload to a small network. */
+const SET_UP: typeof ROWS = {
+  async join(scene) {
+    const leader = await scene.leader();
+    await forEach(places(SMALL_NETWORKS), 8, (number) => leader.createNetwork(`small${number}`));
+    const { token } = await leader.createToken({ uses: count });
+    const joins = await scene.measure(() => scene.members.join(`${leader.address}:7443`, token));
+    return { join_s: joins.seconds, join_cpu_ms: joins.cpuMs / count };
+  },
+
+  async start(scene) {
+    const starts = await scene.measure(() => scene.members.start());
+    return { start_s: starts.seconds, start_cpu_ms: starts.cpuMs / count };
+  },
+
+  async attach(scene) {
+    const hosts = Math.max(SMALL_HOSTS, Math.ceil(count / SMALL_NETWORKS));
+    const jobs = places(count).map((place) => ({
+      place,
+      network: `small${Math.floor(place / hosts)}`,
+    }));
+    let failed = 0;
+    const cost = await scene.measure(async () => failed = await scene.members.attach(jobs, 200));
+    await scene.members.quiet();
+    return { attach_s: cost.seconds, attach_cpu_ms: cost.cpuMs / count, attach_failed: failed };
+  },
+};
 
 const chosen = values.rows?.split(",") ?? Object.keys(ROWS);
 const unknown = chosen.find((name) => !Object.hasOwn(ROWS, name));
@@ -200,23 +214,62 @@ if (unknown !== undefined) {
   throw new RangeError(`There is no row ${unknown}. There are: ${Object.keys(ROWS).join(", ")}`);
 }
 
+const { maxOpenFiles } = descriptorUse();
+if (count * FILES_PER_MEMBER > maxOpenFiles) {
+  throw new RangeError(
+    `The leader of ${count} members needs ${
+      Math.ceil(count * FILES_PER_MEMBER)
+    } open files, and a process may have ` +
+      `${maxOpenFiles}: raise the limit (ulimit -n), or ask for at most ${
+        Math.floor(maxOpenFiles / FILES_PER_MEMBER)
+      } members`,
+  );
+}
+
+const rows = [
+  ...Object.entries(SET_UP),
+  ...Object.entries(ROWS).filter(([name]) => chosen.includes(name)),
+];
+const limitMs = countOf("limit", values.limit) * 1000;
+const managerCount = countOf("managers", values.managers);
+const result: Record<string, number> = {};
+const whole = { longest_pause_ms: 0, elections: 0 };
+
+async function measureRows(scene: Scene, watch: Watch): Promise<void> {
+  const phases = new Phases(scene.members, watch, limitMs);
+  await watch.take();
+  for (const [name, row] of rows) {
+    const figures = Object.entries(await phases.run(name, () => row(scene)))
+      .map(([key, value]) => [key, Number(value.toPrecision(3))] as const);
+    Object.assign(result, Object.fromEntries(figures));
+    const { longestPauseMs, elections } = await watch.take();
+    const pauseMs = Math.round(longestPauseMs);
+    whole.longest_pause_ms = Math.max(whole.longest_pause_ms, pauseMs);
+    whole.elections += elections;
+    const texts = figures.map((one) => one.join(" "));
+    say(`${name}: ${texts.join(", ")}; longest pause ${pauseMs} ms, ${elections} elections`);
+  }
+}
+
 await useAllCpus();
-await withHosts(countOf("managers", values.managers), async (lab, managers) => {
+const failed = await withHosts(managerCount, async (lab, managers) => {
   await Cluster.form(managers, { managers: managers.length });
   await voters(managers, managers.length);
-  const scene = new Scene(managers, await Members.open(lab, managers, count));
-  const result: Record<string, number> = { members: count, managers: managers.length };
-  const rows = Object.entries(ROWS).filter(([name]) => chosen.includes(name));
-  for (const [name, row] of [["set-up", populate] as const, ...rows]) {
-    try {
-      const figures = Object.entries(await row(scene))
-        .map(([key, value]) => [key, Number(value.toPrecision(3))] as const);
-      Object.assign(result, Object.fromEntries(figures));
-      const seconds = Math.round(performance.now() / 1000);
-      console.log(`${name}, after ${seconds} s: ${figures.map((one) => one.join(" ")).join(", ")}`);
-    } finally {
-      for (const words of (await scene.members.troubles()).slice(0, 4)) console.log(`  ${words}`);
-    }
-  }
-  console.log(JSON.stringify({ bench: "scale", kernel: Deno.osRelease(), ...result }));
-});
+  const members = await Members.open(lab, managers, count);
+  const watch = new Watch(managers, members);
+  await measureRows(new Scene(managers, members, watch), watch).finally(() => watch.close());
+}).catch(messageOf);
+if (failed !== undefined) say(failed);
+const sizes = { members: count, managers: managerCount };
+console.log(
+  JSON.stringify({
+    bench: "scale",
+    kernel: Deno.osRelease(),
+    ...sizes,
+    ...result,
+    ...whole,
+    failed,
+  }),
+);
+// The work of a row that has failed may still wait.
+Deno.exit(failed === undefined ? 0 : 1);

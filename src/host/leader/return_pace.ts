@@ -1,7 +1,7 @@
 import { type Clock, pause, type Random } from "../../base/mod.ts";
 
 /** How long a host does not wait for its turn, after something on it has needed the leader. */
-const HURRY_MS = 15_000;
+export const HURRY_MS = 15_000;
 /** Maximum time over which hosts spread their return, whatever a leader says. */
 const LONGEST_SPREAD_MS = 60_000;
 /** Maximum further time for an answer. */

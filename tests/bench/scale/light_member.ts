@@ -22,7 +22,7 @@ import { networkToCheck } from "../../../src/host/underlay/pair_checks.ts";
 import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
 import type { CheckOrder, CheckReport, NodeFacts, Projection } from "../../../src/model/mod.ts";
 import { OWN_LEVEL } from "../../../src/protocol/mod.ts";
-import { ownClock as clock } from "./own_time.ts";
+import { ownClock } from "./own_time.ts";
 import { underlayAddressOf } from "./places.ts";
 
 /** How long the simulated kernel takes for a projection. So the arrival and the result are two events, as on a real host. */
@@ -110,6 +110,7 @@ export class LightMember {
   agent: HostAgent | null = null;
   readonly #facts: NodeFacts;
   readonly #files = new MemoryFiles();
+  readonly #clock = ownClock();
 
   /** `place` counts the members from 0. */
   constructor(place: number) {
@@ -134,7 +135,7 @@ export class LightMember {
         token,
         facts: this.#facts,
         store: new IdentityStore(this.#files),
-        clock,
+        clock: this.#clock,
         random,
         tryEncryption: () => Promise.resolve("ok"),
         onStep: () => {},
@@ -147,7 +148,7 @@ export class LightMember {
       addressByKey.set(privateKeyPem, this.#facts.vtepAddress);
     own(new IdentityStore(this.#files).readTls().identity);
     const runFiles = new MemoryFiles();
-    const ports = { clock, random, logger };
+    const ports = { clock: this.#clock, random, logger };
     const boot = new BootId({ files: runFiles, kernel: crypto.randomUUID(), random });
     const bootKeys = new BootKeys({
       files: runFiles,

@@ -4,9 +4,10 @@
  * @module
  */
 import { type Logger, messageOf } from "../../../src/base/mod.ts";
+import { OVERLOAD_DEADLINE_MS } from "../../../src/host/leader/leader_requests.ts";
 import { pause } from "../../lab/cluster/wait.ts";
 import { dialFromOwnAddresses, IN_MEMORY, LightMember } from "./light_member.ts";
-import { ownClock } from "./own_time.ts";
+import { ownClock, standstillMs } from "./own_time.ts";
 import { forEach } from "./places.ts";
 
 /** How often the plugin for Docker asks its agent for the networks. */
@@ -20,6 +21,14 @@ export interface Job {
 
 /** How the members of a process are. */
 export interface Census {
+  readonly pid: number;
+  readonly joined: number;
+  /** Members that have a stream. */
+  readonly connected: number;
+  /** Workloads, since the start. */
+  readonly attached: number;
+  /** For how long their clock has stood still in all. */
+  readonly behindMs: number;
   /** Members that have a stream, and whose report was accepted since the time that was asked for. */
   readonly back: number;
   /** Members that have at least the number of endpoints that was asked for, on that network. */
@@ -34,6 +43,8 @@ const members = new Map<number, LightMember>();
 /** The warnings and failures of all members, counted by their words. */
 const troubles = new Map<string, number>();
 let workloads = 0;
+let attached = 0;
+const clock = ownClock();
 
 function note(message: string, fields?: { readonly reason?: unknown; readonly status?: unknown }) {
   const words = `${message}: ${fields?.reason ?? fields?.status ?? ""}`
@@ -64,18 +75,25 @@ const commands = {
     await forEach([...members.values()], atOnce, (member) => member.start(logger).ready);
   },
 
-  /** Attaches workloads as `POST /v1/attachments` does. Resolves with the number of failures. */
+  /**
+   * Attaches workloads as `POST /v1/attachments` does. Resolves with the number of failures. The members' clock may stand still,
+   * so one also counts that takes longer by the true clock than a host waits for its leader.
+   */
   async attach({ jobs, atOnce }: { jobs: Job[]; atOnce: number }) {
     let failed = 0;
     await forEach(jobs, atOnce, async ({ place, network }) => {
       const agent = agentAt(place);
-      await new Promise<void>((resolve) => ownClock.schedule(0, resolve));
+      const beganMs = performance.now();
+      await new Promise<void>((resolve) => clock.schedule(0, resolve));
       await agent.attach({
         request: { netns: `/run/netns/w${workloads++}`, networks: [{ network }] },
         requestId: agent.newId(),
         origin: "drawn",
         bodyHash: "",
         signal: new AbortController().signal,
+      }).then(() => {
+        attached++;
+        if (performance.now() - beganMs > OVERLOAD_DEADLINE_MS) throw new Error("it was too late");
       }).catch((error) => {
         failed++;
         note("A workload was not attached", { reason: messageOf(error) });
@@ -101,15 +119,17 @@ const commands = {
   },
 
   census({ sinceMs = 0, network = "", endpoints = 0 }): Census {
-    let [back, informed, changedAtMs, checkedAtMs] = [0, 0, 0, 0];
+    let [connected, back, informed, changedAtMs, checkedAtMs] = [0, 0, 0, 0, 0];
     for (const member of members.values()) {
+      if (member.agent?.connected) connected++;
       if (member.agent?.connected && member.heardAtMs > sinceMs) back++;
       const known = member.agent?.projection()?.networks.find(({ name }) => name === network);
       if (known !== undefined && known.endpoints.length >= endpoints) informed++;
       changedAtMs = Math.max(changedAtMs, member.changedAtMs);
       checkedAtMs = Math.max(checkedAtMs, member.checkedAtMs);
     }
-    return { back, informed, changedAtMs, checkedAtMs };
+    const own = { pid: Deno.pid, joined: members.size, attached, behindMs: standstillMs() };
+    return { ...own, connected, back, informed, changedAtMs, checkedAtMs };
   },
 
   /** The troubles since the last call. */
@@ -128,7 +148,8 @@ if (import.meta.main) {
   // The store of attachments sets the mode of its file, so there has to be one of this name.
   Deno.chdir(Deno.makeTempDirSync({ dir: "/run" }));
   Deno.writeTextFileSync(IN_MEMORY, "");
-  Deno.serve({ path, onListen() {} }, async (request) => {
+  const onError = (error: unknown) => new Response(messageOf(error), { status: 500 });
+  Deno.serve({ path, onListen() {}, onError }, async (request) => {
     const name = new URL(request.url).pathname.slice(1) as keyof Commands;
     return Response.json(await commands[name](await request.json()) ?? null);
   });

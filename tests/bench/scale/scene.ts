@@ -1,14 +1,13 @@
 /** Real managers with light members, and what some work costs the leader. */
 import type { ClusterHost } from "../../lab/cluster/cluster.ts";
-import { leaderOf, managerOf, voters } from "../../lab/cluster/managers.ts";
-import { waitFor } from "../../lab/cluster/wait.ts";
-import { type Members, PATIENCE_MS } from "./members.ts";
+import { leaderOf, voters } from "../../lab/cluster/managers.ts";
+import type { Members } from "./members.ts";
 import { forEach, places } from "./places.ts";
+import { cpuMsOf, residentMbOf } from "./processes.ts";
+import { directoryOf, termOf, type Watch } from "./watch.ts";
 
 /** Maximum number of endpoints in one request. */
 const ENDPOINTS_AT_ONCE = 16;
-/** The unit of CPU time in /proc. */
-const TICK_MS = 10;
 
 /** What the leader has spent in some time. */
 export interface Cost {
@@ -32,12 +31,14 @@ export interface Loss extends Cost {
 export class Scene {
   readonly managers: readonly ClusterHost[];
   readonly members: Members;
+  readonly #watch: Watch;
   /** The number of hosts on each large network. */
   readonly #sizes = new Map<string, number>();
 
-  constructor(managers: readonly ClusterHost[], members: Members) {
+  constructor(managers: readonly ClusterHost[], members: Members, watch: Watch) {
     this.managers = managers;
     this.members = members;
+    this.#watch = watch;
   }
 
   leader(): Promise<ClusterHost> {
@@ -49,7 +50,7 @@ export class Scene {
     const read = async () =>
       [
         performance.now() / 1000,
-        cpuMsOf(leader),
+        cpuMsOf(directoryOf(leader)),
         await this.members.receivedBytes() / 1e6,
       ] as const;
     const before = await read();
@@ -60,8 +61,7 @@ export class Scene {
 
   /** Resident memory of the leader, in MB. */
   async memoryMb(): Promise<number> {
-    const [, kib] = /^VmRSS:\s*(\d+)/m.exec(procFile(await this.leader(), "status")) ?? [];
-    return Number(kib) * 1024 / 1e6;
+    return residentMbOf(directoryOf(await this.leader()));
   }
 
   /** Makes a large network if needed, and reserves an endpoint on it for each of the first `hosts` members. */
@@ -85,45 +85,32 @@ export class Scene {
     const { members } = this;
     const dead = await this.leader();
     const others = this.managers.filter((host) => host !== dead);
-    const cpuBefore = new Map(others.map((host) => [host, cpuMsOf(host)]));
+    const cpuBefore = new Map(others.map((host) => [host, cpuMsOf(directoryOf(host))]));
     const bytesBefore = await members.receivedBytes();
     const killedAtMs = Date.now();
     const since = () => (Date.now() - killedAtMs) / 1000;
+    this.#watch.kills(dead);
     await dead.killAgent();
     const goneAtMs = Date.now();
     if (others.length === 0) dead.startAgent();
-    await waitFor("a write", () => (others[0] ?? dead).createToken(), PATIENCE_MS);
+    await members.waitFor("a write", () => (others[0] ?? dead).createToken());
     const writeSeconds = since();
-    const firstTerm = await this.#term();
+    const firstTerm = await termOf(this.managers);
     await members.allBack(goneAtMs);
     const backSeconds = since();
     await members.quiet();
     const leader = await this.leader();
     const loss = {
       seconds: since(),
-      cpuMs: cpuMsOf(leader) - (cpuBefore.get(leader) ?? 0),
+      cpuMs: cpuMsOf(directoryOf(leader)) - (cpuBefore.get(leader) ?? 0),
       mb: (await members.receivedBytes() - bytesBefore) / 1e6,
       writeSeconds,
       backSeconds,
-      furtherElections: await this.#term() - firstTerm,
+      furtherElections: await termOf(this.managers) - firstTerm,
     };
     if (others.length > 0) await dead.restartAgent();
     await voters(this.managers, this.managers.length);
+    this.#watch.isBack(dead);
     return loss;
   }
-
-  async #term(): Promise<number> {
-    const all = await Promise.all(this.managers.map(managerOf));
-    return Math.max(...all.map((manager) => manager?.term ?? 0));
-  }
-}
-
-function procFile(host: ClusterHost, name: string): string {
-  return Deno.readTextFileSync(host.lab.path(`/proc/${host.agentPid()}/${name}`));
-}
-
-function cpuMsOf(host: ClusterHost): number {
-  const text = procFile(host, "stat");
-  const [user, system] = text.slice(text.lastIndexOf(") ") + 2).split(" ").slice(11, 13);
-  return (Number(user) + Number(system)) * TICK_MS;
 }
