@@ -33,7 +33,7 @@ function withheldNotices({ hostname, withheldNetworks }: NodeView): Notice[] {
     tone: "bad",
     title: `${hostname} does not get ${listed(withheldNetworks)}`,
     text:
-      `Its agent knows no routes, and would send their packets in the clear. So its workloads are cut off there. Upgrade ${hostname}, and start them again.`,
+      `Its agent is too old for their routes, IPv6, multicast or rules, and would let more pass than it should. So its workloads are cut off there. Upgrade ${hostname}, and start them again.`,
   }];
 }
 

@@ -12,7 +12,6 @@ import { FarPart } from "./far_part.ts";
 import { GatewayPart } from "./gateway_part.ts";
 import { HostGuardPart } from "./host_links/guard_part.ts";
 import { HostLinkPart } from "./host_links/link_part.ts";
-import { POD_IPV6_FILTER } from "./host_links/pod_ipv6.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { IpsecPart } from "./ipsec_part.ts";
 import { NamePart, type NameService } from "./name_part.ts";
@@ -84,13 +83,13 @@ export class HostKernel {
     );
     const far: FarPart = new FarPart({ ...ofHost, connection, clock, keys, support, near: ipsec });
     const tracking = new TrackingPart({ ...ofHost, support });
-    const filters = [CONTAINER_FILTER, POD_IPV6_FILTER];
     const tables = [
       tracking.table,
-      ...filters.map((one) => new HostTable(one, { ...ofHost, support })),
+      new HostTable(CONTAINER_FILTER, { ...ofHost, support }),
     ];
-    const subnets = new SubnetPart({ ...ofHost, connection, support });
-    const ofLinks = { ...ofHost, connection, clock, support, subnets };
+    const subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
+    const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
+    const ofLinks = { ...ofHost, connection, clock, support, subnets, subnets6 };
     const hostGuard = new HostGuardPart(ofLinks);
     const gateway: HostGateway = new HostGateway({
       ...ofHost,
@@ -107,6 +106,8 @@ export class HostKernel {
       support,
       subnets,
       subnets.table,
+      subnets6,
+      subnets6.table,
       hostGuard,
       hostGuard.arpTable,
       tracking,

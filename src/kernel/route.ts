@@ -14,12 +14,13 @@ import {
 } from "../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../protocol/mod.ts";
 import { type Host, isHostLink } from "./access/mod.ts";
-import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
+import { mergePrefixes } from "./filters/prefixes.ts";
 import {
   dumpRoutesInSubnets,
   guardRoute,
   isGuardRoute,
   planSubnetGuard,
+  subnetsOfFamily,
 } from "./filters/subnet_guard.ts";
 import type { DesiredSubnets } from "./round/desired.ts";
 import { endpointOfAlias, POD_BRIDGE } from "./names.ts";
@@ -123,15 +124,18 @@ export function hostRoutes(host: Host, pool: Cidr): readonly string[] {
  * Adds the routes that close these subnets, on a host that has none of them, as after a boot. The reconciler takes them
  * over with its first round.
  */
-export function closeSubnets(host: Host, subnets: DesiredSubnets): void {
+export function closeSubnets(host: Host, all: DesiredSubnets): void {
   connected(host, (connection) => {
-    const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
-    const routes = connection.dump(dumpRoutesInSubnets(isInSubnets));
-    if (routes.some(isGuardRoute)) return;
-    const { closed } = planSubnetGuard(subnets, routes, connection.dump(dumpLinks()));
-    const failure = connection.batch(closed.map((prefix) => addRoute(guardRoute(prefix))))
-      .find((error) => error !== null);
-    if (failure !== undefined) throw failure;
+    for (const family of all.prefixes6 === undefined ? [4] as const : [4, 6] as const) {
+      const subnets = subnetsOfFamily(all, family);
+      const routes = connection.dump(dumpRoutesInSubnets(subnets, family));
+      if (routes.some(isGuardRoute)) continue;
+      const { closed } = planSubnetGuard(subnets, routes, connection.dump(dumpLinks()));
+      // A kernel without IPv6 sends none.
+      const failure = connection.batch(closed.map((prefix) => addRoute(guardRoute(prefix))))
+        .find((error) => error !== null && error.code !== "EOPNOTSUPP");
+      if (failure) throw failure;
+    }
   });
 }
 

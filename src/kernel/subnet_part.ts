@@ -1,4 +1,4 @@
-import { type Cancel, Cidr, messageOf } from "../base/mod.ts";
+import { type Cancel, Cidr, type IpFamily, messageOf } from "../base/mod.ts";
 import {
   addRoute,
   type Connection,
@@ -10,6 +10,8 @@ import {
   type Request,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
+  RTNLGRP_IPV6_IFADDR,
+  RTNLGRP_IPV6_ROUTE,
   RTNLGRP_LINK,
 } from "../lib/netlink/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
@@ -21,12 +23,14 @@ import {
   isGuardRoute,
   leadsSomewhere,
   planSubnetGuard,
-  SUBNET_TABLE,
+  SUBNET_TABLES,
   type SubnetGuard,
+  subnetsOfFamily,
   subnetTable,
 } from "./filters/subnet_guard.ts";
 import { planPassing } from "./host_links/plan_ways.ts";
 import { isEndpointRoute } from "./networks/endpoint_routes.ts";
+import { hasIpv6 } from "./networks/ipv6.ts";
 import type { DesiredSubnets, HostLink } from "./round/desired.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
 
@@ -34,15 +38,26 @@ import type { KernelPart, Round } from "./round/kernel_part.ts";
 export interface SubnetPartOptions extends HostTableOptions {
   /** An rtnetlink connection in the host's namespace. */
   readonly connection: Connection;
+  /** Each family has a part of its own. */
+  readonly family: IpFamily;
 }
 
 /** Prefixes by their text. */
 type Prefixes = Map<string, Cidr>;
 
-const TITLE = "the guard of the networks' subnets";
-
-/** Key of this part's problem. */
-const PROBLEM = "routes of subnets";
+/** For each family: the part's title, the key of its problem, and the notifications that it follows. */
+const FAMILIES = {
+  4: {
+    title: "the guard of the networks' subnets",
+    problem: "routes of subnets",
+    groups: [RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_IFADDR, RTNLGRP_LINK],
+  },
+  6: {
+    title: "the guard of the networks' IPv6 prefixes",
+    problem: "routes of IPv6 prefixes",
+    groups: [RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_IFADDR, RTNLGRP_LINK],
+  },
+} as const;
 
 /** Keeps the routes of `filters/subnet_guard.ts` right. They stay when the agent ends. */
 export class SubnetPart implements KernelPart {
@@ -62,8 +77,14 @@ export class SubnetPart implements KernelPart {
 
   constructor(options: SubnetPartOptions) {
     this.#options = options;
+    const { family } = options;
     this.table = new HostTable(
-      { table: SUBNET_TABLE, title: TITLE, build: () => this.#wantedTable, guards: () => false },
+      {
+        table: SUBNET_TABLES[family],
+        title: FAMILIES[family].title,
+        build: () => this.#wantedTable,
+        guards: () => false,
+      },
       options,
     );
   }
@@ -81,7 +102,10 @@ export class SubnetPart implements KernelPart {
     this.#isStale = true;
   }
 
-  async look({ desired: { subnets, hostLinks = [] }, problems }: Round): Promise<void> {
+  async look({ desired, problems }: Round): Promise<void> {
+    const { family } = this.#options;
+    const subnets = subnetsOfFamily(desired.subnets, family);
+    const hostLinks = linksOfFamily(desired.hostLinks ?? [], family);
     const text = JSON.stringify([
       subnets,
       hostLinks.map(({ name, lans, pods }) => [name, lans, pods]),
@@ -99,7 +123,7 @@ export class SubnetPart implements KernelPart {
       this.#guard = null;
       failures.push(messageOf(error));
     }
-    problems.set(PROBLEM, TITLE, failures);
+    problems.set(FAMILIES[family].problem, FAMILIES[family].title, failures);
   }
 
   plan(): Promise<readonly string[]> {
@@ -137,12 +161,15 @@ export class SubnetPart implements KernelPart {
     this.#cancelWatch = null;
   }
 
-  async #read(subnets: DesiredSubnets, hostLinks: readonly HostLink[]): Promise<void> {
-    const { connection, slicer } = this.#options;
-    this.#cancelWatch ??= this.#watch();
-    const isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
-    this.#isInSubnets = isInSubnets;
-    const asked = dumpRoutesInSubnets(isInSubnets);
+  async #read(desired: DesiredSubnets, hostLinks: readonly HostLink[]): Promise<void> {
+    const { connection, slicer, family, host, namespace } = this.#options;
+    // A cluster without IPv6 follows none of its notifications, and a kernel without it has nothing to close.
+    const isIdle = family === 6 && (desired.prefixes.length === 0 || !hasIpv6(host, namespace));
+    const subnets = isIdle ? { ...desired, prefixes: [] } : desired;
+    if (isIdle) this.close();
+    else this.#cancelWatch ??= this.#watch();
+    this.#isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
+    const asked = dumpRoutesInSubnets(subnets, family);
     const routes = await connection.dumpInParts(asked, () => slicer.pause());
     const links = routes.every(isGuardRoute) ? [] : connection.dump(dumpLinks());
     const pods = hostLinks.flatMap((link) => link.pods ?? []);
@@ -167,17 +194,18 @@ export class SubnetPart implements KernelPart {
     prefixes: readonly Cidr[],
     requestOf: (prefix: Cidr) => Request,
   ): Promise<readonly Cidr[]> {
-    const { connection, slicer } = this.#options;
+    const { connection, slicer, family } = this.#options;
+    const { title, problem } = FAMILIES[family];
     const requests = prefixes.map(requestOf);
     const errors = requests.length === 0
       ? []
       : await slicer.offThread(() => connection.batchOffThread(requests))
         .catch((error: unknown) => requests.map(() => ({ message: messageOf(error) })));
     const done = prefixes.filter((_, place) => errors[place] === null);
-    round.note("host", done.length, this.#isRepair && done.length > 0 ? [TITLE] : []);
+    round.note("host", done.length, this.#isRepair && done.length > 0 ? [title] : []);
     const failures = [...new Set(errors.flatMap((error) => error?.message ?? []))];
     if (failures.length > 0) {
-      round.problems.set(PROBLEM, TITLE, failures);
+      round.problems.set(problem, title, failures);
       // The next round reads again, and tries again.
       this.#readFor = null;
     }
@@ -185,12 +213,12 @@ export class SubnetPart implements KernelPart {
   }
 
   #watch(): Cancel {
-    const { host, namespace, onNews } = this.#options;
+    const { host, namespace, onNews, family } = this.#options;
     const hear = (): void => {
       this.readAgain();
       onNews();
     };
-    return host.watch(namespace, [RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_IFADDR, RTNLGRP_LINK], {
+    return host.watch(namespace, FAMILIES[family].groups, {
       onDatagram: (datagram, namespaceId) => {
         if (namespaceId === null && this.#hasNews(datagram)) hear();
       },
@@ -215,6 +243,12 @@ export class SubnetPart implements KernelPart {
     if (!isGuardRoute(route)) return leadsSomewhere(route) && this.#isInSubnets(route.destination);
     return this.#wanted.has(`${route.destination}`) !== (change === "set");
   }
+}
+
+/** LANs and pods have only IPv4. */
+function linksOfFamily(links: readonly HostLink[], family: IpFamily): readonly HostLink[] {
+  if (family === 4) return links;
+  return links.filter(({ ipv6 }) => ipv6).map((link) => ({ ...link, lans: [], pods: null }));
 }
 
 function close(prefix: Cidr): Request {

@@ -111,6 +111,8 @@ export interface AttachmentInterface {
   readonly ip: string;
   /** Prefix length of the network's subnet. */
   readonly prefixLength: number;
+  /** Its IPv6 address, in a /64. Absent: the network has only IPv4. */
+  readonly ip6?: string;
   /** Six pairs of digits. */
   readonly mac: MacText;
   /** Maximum packet size, IP header included. */

@@ -29,6 +29,8 @@ export interface HostInterface {
   readonly ip: string;
   /** Prefix length of the network's subnet. */
   readonly prefixLength: number;
+  /** Its IPv6 address, in a /64. Absent: the network has only IPv4. */
+  readonly ip6?: string;
   /** The ports of the host that the network may use. They are ordered, and do not overlap. */
   readonly openPorts: readonly OpenPorts[];
   /** Whether the host is a node of Kubernetes on this network. */

@@ -11,7 +11,8 @@ const MAX_NETWORKS = 9;
 const MAX_ENDPOINTS = { among: 6, alone: 50 };
 
 interface ShownEndpoint
-  extends Pick<EndpointView, "name" | "aliases" | "ip" | "ports" | "attachment" | "isHost"> {
+  extends
+    Pick<EndpointView, "name" | "aliases" | "ip" | "ip6" | "ports" | "attachment" | "isHost"> {
   /** The routes that lead to it. */
   readonly routes?: readonly RouteView[] | undefined;
 }
@@ -27,7 +28,8 @@ export function networkCards(
     b.members.size - a.members.size
   );
   return excerptOf(ordered, MAX_NETWORKS, (network) => {
-    const { view: { name, subnet, encrypted, internal, labels, kubernetes }, colour } = network;
+    const { view: { name, subnet, subnet6, encrypted, internal, labels, kubernetes }, colour } =
+      network;
     const routesTo = Map.groupBy(network.routes, ({ endpointId }) => endpointId);
     const endpoints = network.endpoints.map((one) => ({ ...one, routes: routesTo.get(one.id) }));
     return {
@@ -35,6 +37,7 @@ export function networkCards(
       colour,
       traits: [
         subnet,
+        ...(subnet6 === undefined ? [] : [subnet6]),
         encrypted ? "encrypted" : "not encrypted",
         ...(internal ? ["internal"] : []),
         ...(kubernetes === undefined ? [] : [`pods in ${kubernetes.podRange}`]),
@@ -57,9 +60,9 @@ export function ownCards(
   matches: Matcher,
 ): Excerpt<NetworkCard> {
   const endpoints = attachments.flatMap(({ name, aliases, ports, interfaces }) =>
-    interfaces.map(({ networkName, ip }, index) => {
+    interfaces.map(({ networkName, ip, ip6 }, index) => {
       const own = index === 0 ? { aliases, ports } : { aliases: [], ports: [] };
-      return { networkName, name, ip, attachment: "attached" as const, ...own };
+      return { networkName, name, ip, ip6, attachment: "attached" as const, ...own };
     })
   );
   const names = [...new Set(endpoints.map(({ networkName }) => networkName))];
@@ -94,8 +97,9 @@ function endpointRows<Item extends ShownEndpoint>(
     compareNames(a.ip, b.ip)
   );
   return excerptOf(ordered, MAX_ENDPOINTS[cardCount === 1 ? "alone" : "among"], (endpoint) => {
-    const { name, ip, aliases, ports, attachment, isHost, routes = [] } = endpoint;
+    const { name, ip, ip6, aliases, ports, attachment, isHost, routes = [] } = endpoint;
     const notes = [
+      ...(ip6 === undefined ? [] : [ip6]),
       ...(isHost ? ["the host itself"] : []),
       ...(routes.length === 0 ? [] : [`routes ${listed(routes.map(plainRoute))}`]),
       ...(aliases.length === 0 ? [] : [`also called ${listed(aliases)}`]),

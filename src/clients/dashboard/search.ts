@@ -27,9 +27,12 @@ export function matcherOf(search: string): Matcher {
 
 /** The texts by which an endpoint is found. */
 export function endpointTexts(
-  { name, aliases, ip, ports }: Pick<EndpointView, "name" | "aliases" | "ip" | "ports">,
+  { name, aliases, ip, ip6 = "", ports }: Pick<
+    EndpointView,
+    "name" | "aliases" | "ip" | "ip6" | "ports"
+  >,
 ): readonly string[] {
-  return [name ?? "", ip, ...aliases, ...ports.map(({ hostPort }) => `${hostPort}`)];
+  return [name ?? "", ip, ip6, ...aliases, ...ports.map(({ hostPort }) => `${hostPort}`)];
 }
 
 /** A network, and all that is known about it. */
@@ -65,7 +68,9 @@ export function find(
     ...nodes.filter(({ hostname, vtepAddress, role, site = "", labels }) =>
       matches(hostname, vtepAddress, role, showsSites ? site : "", ...labelTexts(labels))
     ),
-    ...networks.filter(({ name, subnet, labels }) => matches(name, subnet, ...labelTexts(labels))),
+    ...networks.filter(({ name, subnet, subnet6 = "", labels }) =>
+      matches(name, subnet, subnet6, ...labelTexts(labels))
+    ),
   ].map(({ id }) => id));
   const routers = new Set(
     routes.filter(({ prefix }) => matches(prefix)).map(({ endpointId }) => endpointId),

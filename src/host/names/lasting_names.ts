@@ -130,11 +130,12 @@ function encodeNames(
   former: readonly FormerName[],
 ): Uint8Array {
   const names: Names = {
-    networks: networks.map(({ id, name, internal, subnet, endpoints }) => ({
+    networks: networks.map(({ id, name, internal, subnet, subnet6, endpoints }) => ({
       id,
       name,
       internal,
       subnet,
+      ...(subnet6 && { subnet6 }),
       endpoints: endpoints.map(({ id, name, aliases, ip, nodeId }) => ({
         id,
         name,

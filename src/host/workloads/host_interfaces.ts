@@ -1,6 +1,6 @@
 import { Cidr, findOrdered, type Id, present } from "../../base/mod.ts";
 import type { HostInterface, HostInterfaceRequest, HostTarget } from "../../model/mod.ts";
-import { Level, nameServerIn } from "../../protocol/mod.ts";
+import { ipv6AddressOf, Level, nameServerIn } from "../../protocol/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
@@ -195,6 +195,7 @@ export class HostInterfaces {
     const network = this.#network(networkId);
     const endpoint = network && findOrdered(network.endpoints, ({ id }) => id, endpointId);
     const cidr = Cidr.parse(subnet);
+    const ip6 = network && ipv6AddressOf(network, ip);
     const view = {
       endpointId,
       networkId,
@@ -203,6 +204,7 @@ export class HostInterfaces {
       interface: interfaceName,
       ip,
       prefixLength: cidr.prefixLength,
+      ...(ip6 !== undefined && { ip6 }),
       openPorts,
       hasPods,
       // Until a leader is heard, the kernel has what the last process has left.

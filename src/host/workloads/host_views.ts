@@ -7,7 +7,7 @@ import type {
   Projection,
   WorkloadDns,
 } from "../../model/mod.ts";
-import { nameServerIn, WORKLOAD_DOMAIN } from "../../protocol/mod.ts";
+import { ipv6AddressOf, nameServerIn, WORKLOAD_DOMAIN } from "../../protocol/mod.ts";
 import type { HostDns, OverlayStatus } from "../ports.ts";
 import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
 
@@ -56,6 +56,7 @@ function viewInterface(
   { endpointId, interfaceName, network, endpoint }: Place,
   status: OverlayStatus,
 ): AttachmentInterface {
+  const ip6 = ipv6AddressOf(network, endpoint.ip);
   return {
     endpointId,
     networkId: network.id,
@@ -63,6 +64,7 @@ function viewInterface(
     interface: status.attached.has(endpointId) ? interfaceName : null,
     ip: endpoint.ip,
     prefixLength: Cidr.parse(network.subnet).prefixLength,
+    ...(ip6 !== undefined && { ip6 }),
     mac: endpoint.mac,
     mtuBytes: network.mtuBytes,
   };

@@ -24,14 +24,14 @@ import {
   type NftTableId,
   packetField,
 } from "../../lib/netlink/mod.ts";
+import { ETH_P_IPV6, ICMPV6, IPPROTO_ICMPV6 } from "./port_ipv6.ts";
 
 const HOOKED = "groups";
 const LIMITING = "to_group";
 
 const ETH_P_ARP = 0x0806;
-const ETH_P_IPV6 = 0x86dd;
-const IPPROTO_ICMPV6 = 58;
 
+const BROADCAST = "ff:ff:ff:ff:ff:ff";
 const GROUP_BIT = "01:00:00:00:00:00";
 const IS_TO_GROUP = { field: { ...packetField.etherDaddr, mask: GROUP_BIT }, is: GROUP_BIT };
 
@@ -41,13 +41,23 @@ const IS_TO_GROUP = { field: { ...packetField.etherDaddr, mask: GROUP_BIT }, is:
  */
 const IS_SOLICITATION: NftRule = [
   { field: packetField.etherType, is: ETH_P_IPV6 },
-  { field: { type: "inet_proto", from: "network", offset: 6 }, is: IPPROTO_ICMPV6 },
-  { field: { type: "integer16", from: "network", offset: 40 }, is: 135 << 8 },
+  { field: packetField.ip6Nexthdr, is: IPPROTO_ICMPV6 },
+  {
+    field: { type: "integer16", from: "network", offset: 40 },
+    is: ICMPV6.neighbourSolicitation << 8,
+  },
   { field: { type: "integer16", from: "network", offset: 62 }, within: [0, 0xffff] },
 ];
 
-/** The chains that limit a port to this rate. Pure. */
-export function multicastChains(port: string, packetsPerSecond: number): readonly NftChain[] {
+/**
+ * The chains that limit a port to this rate. Pure.
+ *
+ * @param packetsPerSecond null: no multicast. That is for a bridge which floods it only for the sake of solicitations.
+ */
+export function multicastChains(
+  port: string,
+  packetsPerSecond: number | null,
+): readonly NftChain[] {
   return [{
     name: HOOKED,
     hook: "ingress",
@@ -59,7 +69,9 @@ export function multicastChains(port: string, packetsPerSecond: number): readonl
     rules: [
       [{ field: packetField.etherType, is: ETH_P_ARP }, "accept"],
       [...IS_SOLICITATION, "accept"],
-      [{ overPacketsPerSecond: packetsPerSecond }, "counter", "drop"],
+      packetsPerSecond === null
+        ? [{ field: packetField.etherDaddr, isNot: BROADCAST }, "drop"]
+        : [{ overPacketsPerSecond: packetsPerSecond }, "counter", "drop"],
     ],
   }];
 }

@@ -22,8 +22,10 @@
  * So each frame of a workload is checked once, when it comes in. Frames of other hosts are not checked, because
  * these hosts have done the same. A port goes up only after its table is installed.
  *
- * Everything except IPv4 and ARP is dropped too: router advertisements, VLAN tags, and forged copies of the
- * frames with which hosts check each other.
+ * On a network with IPv6, packets from the workload's address and its link-local one go on to `port_ipv6.ts`.
+ *
+ * All other kinds of frames are dropped too, such as VLAN tags, and forged copies of the frames with which hosts check
+ * each other.
  */
 import { Cidr, formatMac, IpAddress, type MacText } from "../../base/mod.ts";
 import {
@@ -41,7 +43,9 @@ import {
   readNftTables,
   selectNftChain,
 } from "../../lib/netlink/mod.ts";
+import { linkLocalOf } from "../../protocol/mod.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
+import { ETH_P_IPV6, IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
 import { multicastChains } from "./port_multicast.ts";
 
 /** The addresses with which a workload may send. */
@@ -49,6 +53,8 @@ export interface Sender {
   readonly mac: MacText;
   /** IPv4 address. */
   readonly ip: string;
+  /** Absent: its network has only IPv4. With it, it may use its link-local address, too. */
+  readonly ip6?: string;
   /** The prefixes behind it. Absent: none. */
   readonly prefixes?: readonly string[];
   /** Maximum packets a second to groups. Absent: its network carries no multicast. */
@@ -56,24 +62,25 @@ export interface Sender {
 }
 
 /** The addresses of an endpoint. */
-export function senderOf({ mac, ip, behind, multicast }: DesiredEndpoint): Sender {
+export function senderOf({ mac, ip, ip6, behind, multicast }: DesiredEndpoint): Sender {
   return {
     mac,
     ip,
+    ...(ip6 && { ip6 }),
     ...(behind && { prefixes: behind.map(({ prefix }) => prefix) }),
     ...(multicast && { multicastRate: multicast.packetsPerSecond }),
   };
 }
 
 /** A sender for people. */
-export function formatSender({ mac, ip, prefixes = [], multicastRate }: Sender): string {
+export function formatSender({ mac, ip, ip6, prefixes = [], multicastRate }: Sender): string {
   const limit = multicastRate === undefined ? [] : [`multicast ${multicastRate}/second`];
-  return [mac, ip, ...prefixes, ...limit].join(" ");
+  return [mac, ip, ...ip6 ? [ip6] : [], ...prefixes, ...limit].join(" ");
 }
 
 /** Whether two senders have the same addresses. */
 export function isSameSender(one: Sender, other: Sender): boolean {
-  return one.mac === other.mac && one.ip === other.ip &&
+  return one.mac === other.mac && one.ip === other.ip && one.ip6 === other.ip6 &&
     one.multicastRate === other.multicastRate &&
     (one.prefixes?.join() ?? "") === (other.prefixes?.join() ?? "");
 }
@@ -84,18 +91,21 @@ export const PORT_TABLES = "netdev";
 const ETH_P_IP = 0x0800;
 const ETH_P_ARP = 0x0806;
 const UNSPECIFIED = IpAddress.parse("0.0.0.0");
+const UNSPECIFIED_6 = new IpAddress(6, 0n);
 const CHAIN = "ingress";
 
 /** Number of values that the two rules for an address or a prefix compare with. The third is that address. */
 const VALUES_PER_SOURCE = 7;
 
-const { etherType, etherSaddr, ipSaddr, arpSaddrEther, arpSaddrIp } = packetField;
+const { etherType, etherSaddr, ipSaddr, ip6Saddr, arpSaddrEther, arpSaddrIp } = packetField;
 
 /** The table of a port, which lets through this sender and nothing else. Pure. */
 export function portTable(
   port: string,
-  { mac, ip, prefixes = [], multicastRate }: Sender,
+  { mac, ip, ip6, prefixes = [], multicastRate }: Sender,
 ): NftTable {
+  const own6 = ip6 === undefined ? [] : [ip6, linkLocalOf(mac)].map((one) => IpAddress.parse(one));
+  const isIpv6 = { field: etherType, is: ETH_P_IPV6 };
   const accept = (address: IpAddress | Cidr): readonly NftRule[] => [
     [
       { field: etherType, is: ETH_P_IP },
@@ -114,13 +124,25 @@ export function portTable(
   const rules: readonly NftRule[] = [
     ...accept(IpAddress.parse(ip)),
     ...prefixes.flatMap((prefix) => accept(Cidr.parse(prefix))),
+    ...own6.map((is): NftRule => [
+      isIpv6,
+      { field: etherSaddr, is: mac },
+      { field: ip6Saddr, is },
+      { jump: IPV6_CHAIN },
+    ]),
+    ...ip6 === undefined
+      ? []
+      : [[isIpv6, { field: ip6Saddr, isNot: UNSPECIFIED_6 }, "counter"] as const],
     [{ field: etherType, is: ETH_P_IP }, { field: ipSaddr, isNot: UNSPECIFIED }, "counter"],
     [{ field: etherType, is: ETH_P_ARP }, { field: arpSaddrIp, isNot: UNSPECIFIED }, "counter"],
     ["drop"],
   ];
   const chain: NftChain = { name: CHAIN, hook: "ingress", device: port, priority: 0, rules };
-  const limits = multicastRate === undefined ? [] : multicastChains(port, multicastRate);
-  return { family: PORT_TABLES, name: port, sets: [], chains: [chain, ...limits] };
+  const limits = (multicastRate ?? ip6) === undefined
+    ? []
+    : multicastChains(port, multicastRate ?? null);
+  const ofIpv6 = ip6 === undefined ? [] : ipv6Chains(own6);
+  return { family: PORT_TABLES, name: port, sets: [], chains: [chain, ...ofIpv6, ...limits] };
 }
 
 /**
@@ -147,7 +169,7 @@ export function countForeign(connection: Connection, port: string): bigint {
     .reduce((sum, { packets }) => sum + packets, 0n);
 }
 
-/** Takes the addresses from the rules for IPv4, and then compares the whole table with the one that they make. */
+/** Takes the addresses from the rules, and then compares the whole table with the one that they make. */
 function decodeSender(port: string, content: NftContent): Sender | null {
   const checks = selectNftChain(content, CHAIN);
   const values = readComparedValues(checks);
@@ -162,9 +184,11 @@ function decodeSender(port: string, content: NftContent): Sender | null {
     prefixes.push(`${Cidr.containing(IpAddress.fromBytes(address), length)}`);
   }
   const [multicastRate] = readLimitRates(content);
+  const ip6 = values.find(({ length }) => length === 16);
   const sender = {
     mac: formatMac(mac),
     ip: `${IpAddress.fromBytes(ip)}`,
+    ...(ip6 && { ip6: `${IpAddress.fromBytes(ip6)}` }),
     ...(prefixes.length > 0 && { prefixes }),
     ...(multicastRate !== undefined && { multicastRate }),
   };

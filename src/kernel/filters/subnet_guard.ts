@@ -20,11 +20,14 @@
  * main routing table, such as routing rules of a VPN and sockets that are bound to a device. An interface on a network
  * has an `accept` beside that of `lo`, and its own routes have a lower metric: see `host_links`.
  *
+ * The IPv6 prefixes have the same routes, and the table `ip6 agent_subnets`.
+ *
  * Two kinds of addresses stay open, because closing them could cut the host off from its cluster: those of members, and
  * those to which the host has a route of its own. Managers give no new network such addresses.
  */
-import { Cidr } from "../../base/mod.ts";
+import { Cidr, type IpFamily } from "../../base/mod.ts";
 import {
+  addressField,
   type Dump,
   dumpRoutes,
   filterDump,
@@ -32,6 +35,7 @@ import {
   type NewRoute,
   type NftRule,
   type NftTable,
+  type NftTableId,
   packetField,
   prefixSet,
   type Route,
@@ -43,8 +47,11 @@ import { POD_BRIDGE } from "../names.ts";
 import type { DesiredSubnets } from "../round/desired.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
 
-/** Its family and name. */
-export const SUBNET_TABLE = { family: "ip", name: "agent_subnets" } as const;
+/** The table of each family. */
+export const SUBNET_TABLES: Readonly<Record<IpFamily, NftTableId>> = {
+  4: { family: "ip", name: "agent_subnets" },
+  6: { family: "ip6", name: "agent_subnets" },
+};
 
 /** Marks the routes as ours. Every other route to the same prefix goes first. */
 const METRIC = 0xff41474e;
@@ -70,11 +77,23 @@ export interface OwnRoute {
   readonly interfaceName: string;
 }
 
+/** The subnets of one family, all in `prefixes`. */
+export function subnetsOfFamily(
+  { prefixes6 = [], ...ofIpv4 }: DesiredSubnets,
+  family: IpFamily,
+): DesiredSubnets {
+  return family === 4 ? ofIpv4 : { prefixes: prefixes6, memberAddresses: [] };
+}
+
 /** Asks for the routes that the guard depends on, and for its own. It keeps no others: a router has a million. */
-export function dumpRoutesInSubnets(isInSubnets: (prefix: Cidr) => boolean): Dump<Route> {
+export function dumpRoutesInSubnets({ prefixes }: DesiredSubnets, family: IpFamily): Dump<Route> {
+  const isInSubnets = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
+  // A kernel without IPv6 answers with the routes of all its families.
   return filterDump(
-    dumpRoutes({ family: 4 }),
-    (route) => isGuardRoute(route) || isInSubnets(route.destination),
+    dumpRoutes({ family }),
+    (route) =>
+      route.destination.family === family &&
+      (isGuardRoute(route) || isInSubnets(route.destination)),
   );
 }
 
@@ -137,7 +156,7 @@ export function isGuardRoute({ type, metric, table }: Route): boolean {
 }
 
 /**
- * The table that closes these prefixes; null when there are none. Pure.
+ * The table that closes these prefixes of one family; null when there are none. Pure.
  *
  * @param passing the packets that may leave all the same
  */
@@ -145,21 +164,22 @@ export function subnetTable(
   closed: readonly Cidr[],
   passing: readonly NftRule[] = [],
 ): NftTable | null {
-  if (closed.length === 0) return null;
-  const { ipDaddr, ipSaddr, oifname } = packetField;
-  const set = prefixSet("closed", closed);
+  const family = closed[0]?.family;
+  if (family === undefined) return null;
+  const { saddr, daddr } = addressField[family];
+  const set = prefixSet("closed", closed, family);
   return {
-    ...SUBNET_TABLE,
+    ...SUBNET_TABLES[family],
     sets: [set],
     chains: [{
       name: "postrouting",
       hook: "postrouting",
       priority: LAST,
       rules: [
-        [{ field: oifname, is: "lo" }, "accept"],
+        [{ field: packetField.oifname, is: "lo" }, "accept"],
         ...passing.map((rule): NftRule => [...rule, "accept"]),
-        [{ fields: [ipDaddr], in: set.name }, "drop"],
-        [{ fields: [ipSaddr], in: set.name }, "drop"],
+        [{ fields: [daddr], in: set.name }, "drop"],
+        [{ fields: [saddr], in: set.name }, "drop"],
       ],
     }],
   };

@@ -8,6 +8,7 @@ import type { DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart, Round } from "../round/kernel_part.ts";
 import { type FoundHost, readFoundHost } from "./found.ts";
 import { ARP_TABLE, planArpTable } from "./plan_arp.ts";
+import { IPV6_TABLE, planIpv6Table } from "./plan_ipv6_table.ts";
 import { planHostTable } from "./plan_table.ts";
 import { HostWatch } from "./watch.ts";
 
@@ -17,6 +18,8 @@ export interface HostLinkOptions extends HostTableOptions {
   readonly connection: Connection;
   /** What the host closes, as found in this round; null: that has failed. */
   readonly subnets: { readonly guard: SubnetGuard | null };
+  /** The same of IPv6. */
+  readonly subnets6: { readonly guard: SubnetGuard | null };
 }
 
 /** All that the table depends on, beside the host's interfaces. */
@@ -37,8 +40,10 @@ export class HostGuardPart implements KernelPart {
   readonly arpTable: HostTable;
   readonly #options: HostLinkOptions;
   readonly #table: HostTable;
+  readonly #ipv6Table: HostTable;
   readonly #watch: HostWatch;
   #wantedTable: NftTable | null = null;
+  #wantedIpv6Table: NftTable | null = null;
   #readFor: Aim | null = null;
   /** What the links were last completed for; null: something is left to do. */
   #completed: Aim | null = null;
@@ -56,6 +61,12 @@ export class HostGuardPart implements KernelPart {
       title: TITLE,
       build: () => this.#wantedTable,
       guards: ({ target }) => target.kind === "host",
+    }, options);
+    this.#ipv6Table = new HostTable({
+      table: IPV6_TABLE,
+      title: `${TITLE} for IPv6`,
+      build: () => this.#wantedIpv6Table,
+      guards: ({ target, ip6 }) => target.kind === "host" && (target.hasPods || ip6 !== undefined),
     }, options);
     this.arpTable = new HostTable({
       table: ARP_TABLE,
@@ -77,7 +88,8 @@ export class HostGuardPart implements KernelPart {
   }
 
   get hasWork(): boolean {
-    return this.#watch.isStale || this.#failure === null && this.#table.hasWork;
+    return this.#watch.isStale ||
+      this.#failure === null && this.#tables.some(({ hasWork }) => hasWork);
   }
 
   /** Whether the kernel has the table for the desired links. */
@@ -92,12 +104,13 @@ export class HostGuardPart implements KernelPart {
     if (support.lacks("members") || support.lacks("senders")) {
       return "the host's kernel cannot guard an interface of the host. Install nf_tables for it (Linux 5.10 or newer)";
     }
-    return this.#failure ?? this.#table.refusal(endpoint, network);
+    return this.#failure ?? this.#table.refusal(endpoint, network) ??
+      this.#ipv6Table.refusal(endpoint, network);
   }
 
   readAgain(): void {
     this.#watch.readAgain();
-    this.#table.readAgain();
+    for (const table of this.#tables) table.readAgain();
   }
 
   poll(): readonly string[] {
@@ -108,7 +121,8 @@ export class HostGuardPart implements KernelPart {
   look({ desired, problems }: Round): Promise<void> {
     const { hostLinks: links = [], gateway: { vxlanPorts } } = desired;
     const guard = links.length === 0 ? null : this.#options.subnets.guard;
-    const text = links.length === 0 ? "" : JSON.stringify([links, vxlanPorts]);
+    const open6 = this.#options.subnets6.guard?.open ?? [];
+    const text = links.length === 0 ? "" : JSON.stringify([links, vxlanPorts, `${open6}`]);
     this.#isRepair = this.#completed?.text === text;
     if (this.#isRepair && this.#completed?.guard === guard && !this.hasWork) {
       return Promise.resolve();
@@ -125,13 +139,16 @@ export class HostGuardPart implements KernelPart {
       this.#opened = this.#found?.opened ?? null;
       const opened = this.#opened ?? [];
       this.#wantedTable = guard && planHostTable({ links, guard, vxlanPorts, opened });
+      this.#wantedIpv6Table = planIpv6Table(links, vxlanPorts, open6);
       this.#failure = null;
       if (this.#found === null) this.noteCompleted();
     } catch (error) {
       this.#failure = messageOf(error);
     }
-    if (this.#isRepair) this.#table.readAgain();
-    else this.#table.rebuild();
+    for (const table of this.#tables) {
+      if (this.#isRepair) table.readAgain();
+      else table.rebuild();
+    }
     problems.set(PROBLEM, TITLE, this.#failure === null ? [] : [this.#failure]);
     return Promise.resolve();
   }
@@ -141,6 +158,7 @@ export class HostGuardPart implements KernelPart {
       ...this.#surplus(round).map(({ name }) => `host: link delete ${name}`),
       ...(this.#found?.closed ?? []).map((name) => `host: sysctl ${forwardingOf(name)}=0`),
       ...await this.#table.plan(round),
+      ...await this.#ipv6Table.plan(round),
     ];
   }
 
@@ -153,13 +171,24 @@ export class HostGuardPart implements KernelPart {
       for (const name of this.#found?.closed ?? []) {
         host.writeSysctl(namespace, forwardingOf(name), "0");
       }
-      await this.#table.apply(round);
-      await this.#table.sweep(round);
+      for (const table of this.#tables) {
+        await table.apply(round);
+        await table.sweep(round);
+      }
       const { endpoints, networks } = round.desired;
-      const endpoint = this.#wantedTable && endpoints.find(({ target }) => target.kind === "host");
-      const network = networks.find(({ id }) => id === endpoint?.networkId);
-      this.#isStanding = !!endpoint && !!network && this.refusal(endpoint, network) === null;
-      if (!this.#isStanding) await this.#delete(this.#present, round);
+      const guarded = this.#wantedTable === null
+        ? []
+        : endpoints.filter((endpoint) =>
+          endpoint.target.kind === "host" &&
+          networks.some((one) =>
+            one.id === endpoint.networkId && this.refusal(endpoint, one) === null
+          )
+        );
+      this.#isStanding = guarded.length > 0;
+      await this.#delete(
+        this.#present.filter(({ name }) => !guarded.some((one) => one.interfaceName === name)),
+        round,
+      );
     } catch (error) {
       this.#failure = messageOf(error);
       round.problems.set(PROBLEM, TITLE, [this.#failure]);
@@ -184,7 +213,11 @@ export class HostGuardPart implements KernelPart {
 
   close(): void {
     this.#watch.close();
-    this.#table.close();
+    for (const table of this.#tables) table.close();
+  }
+
+  get #tables(): readonly HostTable[] {
+    return [this.#table, this.#ipv6Table];
   }
 
   get #present(): readonly Link[] {

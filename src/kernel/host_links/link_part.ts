@@ -42,10 +42,10 @@ interface Change {
 }
 
 /** The tables of firewalld, of iptables with ufw and Docker, and of `/etc/nftables.conf`. Others wait for a full check. */
-const FIREWALL_TABLES = [FIREWALLD, { family: "ip", name: "filter" }, {
-  family: "inet",
-  name: "filter",
-}] as const;
+const FIREWALL_TABLES = [
+  FIREWALLD,
+  ...(["ip", "ip6", "inet"] as const).map((family) => ({ family, name: "filter" })),
+];
 
 /** Key of the problem that concerns no single link. */
 const PROBLEM = "host links' firewalls";
@@ -171,16 +171,20 @@ export class HostLinkPart implements KernelPart {
       routes.filter(isEndpointRoute),
       index,
     );
-    const toSubnet = planSubnetRoute(link, routes, index);
+    const toSubnets = [
+      planSubnetRoute(link, routes, index),
+      link.ipv6 &&
+      planSubnetRoute(link.ipv6, connection.dump(dumpRoutes({ family: 6, index })), index),
+    ].flatMap((route) => route ?? []);
     return [
       ...this.#planSettings([
         ...planLinkSettings(link),
         ...opened.map((name): Setting => [forwardingOf(name), "1"]),
       ]),
-      ...(toSubnet === null ? [] : [{
-        line: `route add ${link.subnet} dev ${link.name}`,
-        apply: () => throwIfRefused(connection.batch([addRoute(toSubnet)])),
-      }]),
+      ...toSubnets.map((route) => ({
+        line: `route add ${route.destination} dev ${link.name}`,
+        apply: () => throwIfRefused(connection.batch([addRoute(route)])),
+      })),
       ...(changes === null ? [] : [{
         line: `${formatRouteChanges(changes)} dev ${link.name}`,
         apply: () => throwIfRefused(connection.batch(routeRequests(changes, index))),

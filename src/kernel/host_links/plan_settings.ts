@@ -1,5 +1,6 @@
 /** Settings of the host for its links. Pure. */
 import { forwardingOf, type Setting } from "../gateway/mod.ts";
+import { ipv6SwitchOf } from "../networks/ipv6.ts";
 import type { HostLink } from "../round/desired.ts";
 import { forwards } from "./desired.ts";
 
@@ -9,7 +10,7 @@ export const BRIDGE_NETFILTER = "net/bridge/bridge-nf-call-iptables";
 /** What a link has before it goes up. */
 export function quietSettings(name: string): readonly Setting[] {
   return [
-    [`net/ipv6/conf/${name}/disable_ipv6`, "1"],
+    [ipv6SwitchOf(name), "1"],
     // ARP on the link names and answers only the link's own address.
     [`net/ipv4/conf/${name}/arp_ignore`, "1"],
     [`net/ipv4/conf/${name}/arp_announce`, "2"],
@@ -19,7 +20,8 @@ export function quietSettings(name: string): readonly Setting[] {
 /** All that these links need, except forwarding at other interfaces. */
 export function planLinkSettings(link: HostLink): readonly Setting[] {
   return [
-    ...quietSettings(link.name),
+    // On a network with IPv6, the link gets it together with its addresses.
+    ...quietSettings(link.name).filter(([name]) => !link.ipv6 || name !== ipv6SwitchOf(link.name)),
     [forwardingOf(link.name), forwards(link) ? "1" : "0"],
     ...(link.pods === null ? [] : [[BRIDGE_NETFILTER, "1"] as const]),
   ];

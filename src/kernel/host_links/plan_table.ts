@@ -28,8 +28,9 @@
  *
  * `plan_forwarding.ts` adds to it. What leaves the host is checked by `filters/subnet_guard.ts`.
  */
-import { Cidr, IpAddress } from "../../base/mod.ts";
+import { Cidr, IpAddress, type IpFamily } from "../../base/mod.ts";
 import {
+  addressField,
   conntrackDirection,
   conntrackState,
   type NftChain,
@@ -41,6 +42,7 @@ import {
   prefixSet,
 } from "../../lib/netlink/mod.ts";
 import type { OpenPorts } from "../../model/mod.ts";
+import { ICMPV6, IPPROTO_ICMPV6 } from "../filters/port_ipv6.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
 import { countingChains, HOST_LINK_TABLE, LINK_LOCAL, OPENED, PROTOCOLS } from "../gateway/mod.ts";
 import { POD_BRIDGE } from "../names.ts";
@@ -81,12 +83,19 @@ export const PRIORITY = {
   afterSrcnat: 101,
 } as const;
 
-const FENCED = "fenced";
+/** The set of the addresses that no other interface may carry in. */
+export const FENCED = "fenced";
 const IPPROTO_ICMP = 1;
 const ICMP_ECHO = 8;
 const LOOPBACK = Cidr.parse("127.0.0.0/8");
 
-const { ctDirection, ctState, icmpType, ipDaddr, ipSaddr, l4proto, thDport } = packetField;
+const { ctDirection, ctState, icmpType, icmpv6Type, ipDaddr, ipSaddr, l4proto, thDport } =
+  packetField;
+
+const IS_PING: Readonly<Record<IpFamily, NftRule>> = {
+  4: [{ field: l4proto, is: IPPROTO_ICMP }, { field: icmpType, is: ICMP_ECHO }],
+  6: [{ field: l4proto, is: IPPROTO_ICMPV6 }, { field: icmpv6Type, is: ICMPV6.echoRequest }],
+};
 
 /** By direction and not by state: a port that is closed again ends its connections. */
 const ANSWERS: readonly NftRule[] = [
@@ -152,13 +161,22 @@ function arriving({ links, guard }: HostLinkFacts): readonly NftRule[] {
     ...ofPods,
     [from("lo"), "accept"],
     ...ofLans,
-    [{ fields: [ipSaddr], in: FENCED }, "drop"],
-    [{ fields: [ipDaddr], in: FENCED }, "drop"],
+    ...fenceRules(4),
   ];
 }
 
+/** Drop each packet with an address of {@linkcode FENCED}. */
+export function fenceRules(family: IpFamily): readonly NftRule[] {
+  const { saddr, daddr } = addressField[family];
+  return [saddr, daddr].map((field) => [{ fields: [field], in: FENCED }, "drop"]);
+}
+
+/** The chain for what the host itself gets by this interface. */
+export function chainOf(name: string): string {
+  return `from_${name}`;
+}
+
 function inputChains(links: readonly HostLink[]): readonly NftChain[] {
-  const chainOf = (name: string) => `from_${name}`;
   const rules = guardedNames(links).map((name): NftRule => [from(name), { jump: chainOf(name) }]);
   return [
     { name: "input", hook: "input", priority: PRIORITY.input, rules },
@@ -169,13 +187,17 @@ function inputChains(links: readonly HostLink[]): readonly NftChain[] {
   ];
 }
 
-function fromLink({ ip, openPorts }: HostLink): readonly NftRule[] {
+/** What the host takes at one of its addresses on a network. */
+export function fromLink(
+  { ip, openPorts }: Pick<HostLink, "ip" | "openPorts">,
+): readonly NftRule[] {
+  const own = IpAddress.parse(ip);
   return [
     ...ANSWERS,
     // A rejection would come from that address, and port security would report it.
-    [{ field: ipDaddr, isNot: IpAddress.parse(ip) }, "drop"],
+    [{ field: addressField[own.family].daddr, isNot: own }, "drop"],
     [...TO_VXLAN, "drop"],
-    [{ field: l4proto, is: IPPROTO_ICMP }, { field: icmpType, is: ICMP_ECHO }, "accept"],
+    [...IS_PING[own.family], "accept"],
     ...openPorts.map((ports): NftRule => [...toPorts(ports), "accept"]),
     // A late segment of one of the host's own connections is no reason to end that.
     [{ field: ctState, hasAnyOf: conntrackState.invalid }, "drop"],

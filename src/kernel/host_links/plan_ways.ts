@@ -1,5 +1,5 @@
 /** How the host's links fit among the host's own routes. Pure. */
-import { Cidr, IpAddress } from "../../base/mod.ts";
+import { addressBits, Cidr, IpAddress } from "../../base/mod.ts";
 import { type NewRoute, type NftRule, packetField, type Route } from "../../lib/netlink/mod.ts";
 import { prefixFinder, subtractPrefixes } from "../filters/prefixes.ts";
 import type { OwnRoute, SubnetGuard } from "../filters/subnet_guard.ts";
@@ -43,13 +43,14 @@ export function planLinkRoutes(
  * @returns null when it is there, or when the address is not
  */
 export function planSubnetRoute(
-  { ip, subnet }: HostLink,
+  { ip, subnet }: Pick<HostLink, "ip" | "subnet">,
   found: readonly Route[],
   index: number,
 ): NewRoute | null {
   const has = (prefix: string) => found.some(({ destination }) => `${destination}` === prefix);
-  if (has(subnet) || !has(`${ip}/32`)) return null;
-  return { destination: Cidr.parse(subnet), index, preferredSource: IpAddress.parse(ip) };
+  const own = IpAddress.parse(ip);
+  if (has(subnet) || !has(`${ip}/${addressBits(own.family)}`)) return null;
+  return { destination: Cidr.parse(subnet), index, preferredSource: own };
 }
 
 /** The addresses that no other interface of the host may carry in. */

@@ -17,6 +17,7 @@ import { type GuardSupport, supportedSender } from "../filters/guard_support.ts"
 import { quietSettings } from "../host_links/plan_settings.ts";
 import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { routeRequests } from "./endpoint_routes.ts";
+import { enableIpv6, ipv6AddressRequests } from "./ipv6.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import {
   type AttachOperation,
@@ -111,6 +112,9 @@ async function announce(
   for (const [place, operation] of operations.entries()) {
     if (operation.kind !== "replace-neighbour" && operation.kind !== "attach") continue;
     live.announce(operation);
+    if (operation.kind === "attach" && operation.ip6 !== undefined) {
+      live.announce({ ip: operation.ip6, mac: operation.mac }, operation.port.name);
+    }
     if (place % BATCH === BATCH - 1) await slicer.pause();
   }
 }
@@ -180,6 +184,14 @@ async function applyOne(
     case "set-setting":
       live.readAgain();
       return context.host.writeSysctl(live.namespace, operation.name, operation.value);
+    case "enable-ipv6":
+      live.readAgain();
+      return enableIpv6(context.host, live.namespace, operation.device.name);
+    case "add-ipv6":
+      return void inTarget(context.host, operation.target, (inside, namespace) => {
+        enableIpv6(context.host, namespace, operation.device.name);
+        throwIfRefused(inside.batch(ipv6AddressRequests(operation, operation.device.index)));
+      });
     case "set-sender":
       return setSender(live, operation);
     case "delete-sender":
@@ -265,7 +277,7 @@ async function attach(
 ): Promise<void> {
   const { host, support } = context;
   const { port, target, interfaceName, endpointId, prefixLength, mac, ip, nameServer } = operation;
-  const { prefixes, multicastRate, routes = [] } = operation;
+  const { ip6, prefixes, multicastRate, routes = [] } = operation;
   let made = false;
   const makePort = (namespace: Namespace) => {
     const results = live.connection.batch(attachRequests(operation, namespace.fd));
@@ -275,6 +287,7 @@ async function attach(
       const sender = {
         mac,
         ip,
+        ...(ip6 && { ip6 }),
         ...(prefixes && { prefixes }),
         ...(multicastRate && { multicastRate }),
       };
@@ -293,12 +306,14 @@ async function attach(
           if (known.has(name)) host.writeSysctl(namespace, name, value);
         }
       }
+      if (ip6 !== undefined) enableIpv6(host, namespace, interfaceName);
       const { index } = inside.get(getLink(interfaceName));
       const address = IpAddress.parse(ip);
       throwIfRefused(inside.batch([
         // The kernel ignores "up" in the peer's part of the request above.
         setLink(index, { alias: endpointAlias(endpointId), up: true }),
         addAddress({ index, address, prefixLength }),
+        ...ipv6AddressRequests(operation, index),
         replaceNeighbour({
           index,
           address: IpAddress.parse(nameServer.ip),

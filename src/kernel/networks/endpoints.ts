@@ -116,6 +116,7 @@ export class Endpoints {
     const before = this.#states.get(endpoint.id) ?? UNKNOWN;
     const wasAttached = before.kind === "attached";
     if (endpoint.routes !== undefined) live.watchRoutes();
+    if (endpoint.ip6 !== undefined) live.watchIpv6();
     const plan = this.plan(endpoint, live, bridge);
     const planned = linkNamed(live.sandbox.links, portName(endpoint.id));
     if (plan.kind !== "attached") {

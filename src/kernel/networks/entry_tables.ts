@@ -80,7 +80,7 @@ export class EntryTables {
 
   /** The same for a neighbour. */
   recordNeighbour(neighbour: Neighbour, change: "set" | "removed"): boolean {
-    if (neighbour.index !== this.vxlanIndex || neighbour.address.family !== 4) return false;
+    if (neighbour.index !== this.vxlanIndex) return false;
     const ip = neighbour.address.toString();
     const { mac, state } = neighbour;
     if (change === "removed" || state !== "permanent" || mac === null) {

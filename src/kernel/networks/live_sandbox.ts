@@ -17,6 +17,7 @@ import {
   type Notification,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
+  RTNLGRP_IPV6_IFADDR,
   RTNLGRP_LINK,
   RTNLGRP_NEIGH,
   TableDigest,
@@ -54,7 +55,7 @@ type TableNotification = Extract<Notification, { kind: "fdb" | "neighbour" }>;
  * queued before the dump can make the tables wrong for a moment; later ones in the queue correct them.
  *
  * The namespace is held open, so it goes on forwarding if its name is deleted, until that is repaired. It
- * costs five descriptors, one more after the first announcement, and one more for a network with routes.
+ * costs five descriptors, one more after the first announcement, and one more each for routes and for IPv6.
  */
 export class LiveSandbox {
   readonly name: string;
@@ -65,7 +66,8 @@ export class LiveSandbox {
   readonly #far: FarSide;
   readonly #listener: SandboxListener;
   #cancelWatch: Cancel | null;
-  #cancelRouteWatch: Cancel | null = null;
+  /** The watches that only some networks need, by their group. */
+  readonly #cancelFurtherWatches = new Map<number, Cancel>();
   /** Kept open, because closing a packet socket waits until no processor uses it. */
   #frames: FrameSender | null = null;
   #stale: Stale = "everything";
@@ -132,11 +134,22 @@ export class LiveSandbox {
 
   /** Hears of the workloads' routes from now on. The host's come with them, and can change all the time. */
   watchRoutes(): void {
-    this.#cancelRouteWatch ??= this.#host.watch(this.namespace, [RTNLGRP_IPV4_ROUTE], {
+    this.#watchFurther(RTNLGRP_IPV4_ROUTE);
+  }
+
+  /** Hears of the workloads' IPv6 addresses from now on. */
+  watchIpv6(): void {
+    this.#watchFurther(RTNLGRP_IPV6_IFADDR);
+  }
+
+  #watchFurther(group: number): void {
+    if (this.#cancelFurtherWatches.has(group)) return;
+    const cancel = this.#host.watch(this.namespace, [group], {
       onDatagram: (datagram, nsid) => this.#hear(datagram, nsid),
       // The next full check finds what was missed.
       onOverrun: () => {},
     });
+    this.#cancelFurtherWatches.set(group, cancel);
   }
 
   /** Has {@linkcode look} read everything. */
@@ -245,17 +258,19 @@ export class LiveSandbox {
    * Tells the workloads on the bridge which MAC address an IP address has. A workload may have sent an ARP
    * request before the VXLAN device could answer. Its kernel then holds the packets, and repeats the request
    * only after a second (`retrans_time_ms`).
+   *
+   * @param own the port of the endpoint, if it must not hear this: a kernel logs each advertisement of its own IPv6 address
    */
-  announce(announced: Announced): void {
+  announce(announced: Announced, own?: string): void {
     const links = [...this.#links.values()];
     const bridge = linkNamed(this.#links, BRIDGE);
-    const isPort = ({ name }: Link) => maybePortName(name);
+    const isPort = ({ name }: Link) => maybePortName(name) && name !== own;
     if (bridge === null || !links.some(isPort)) return;
     this.#frames ??= this.#host.openFrameSender(this.namespace);
     const frame = encodeAnnouncement(announced);
     // With multicast, the bridge would have IPv6's announcements copied to all hosts, and each of these sends its own.
     const wouldBeCopied = this.#tables.copies.size > 0 && announced.ip.includes(":");
-    for (const { index } of wouldBeCopied ? links.filter(isPort) : [bridge]) {
+    for (const { index } of wouldBeCopied || own !== undefined ? links.filter(isPort) : [bridge]) {
       try {
         this.#frames.send(index, frame);
       } catch {
@@ -269,7 +284,7 @@ export class LiveSandbox {
     if (this.#cancelWatch === null) return;
     this.#cancelWatch();
     this.#cancelWatch = null;
-    this.#cancelRouteWatch?.();
+    for (const cancel of this.#cancelFurtherWatches.values()) cancel();
     this.connection.close();
     this.portTables.close();
     this.#frames?.close();
@@ -344,5 +359,5 @@ export class LiveSandbox {
 }
 
 function neighboursOf(index: number): ComparableDump<Neighbour> {
-  return dumpNeighbours({ family: 4, index });
+  return dumpNeighbours({ index });
 }

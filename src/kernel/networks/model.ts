@@ -26,7 +26,7 @@ export interface Sandbox {
   readonly farEntries: ReadonlyMap<MacText, VxlanEntry>;
   /** The VTEPs to which each VXLAN device copies multicast and broadcast, by its ifindex. */
   readonly copies: ReadonlyMap<number, ReadonlySet<string>>;
-  /** Permanent neighbours of the first VXLAN device, which answers ARP for both: MAC address by IP address. */
+  /** Permanent neighbours of the first VXLAN device, which answers ARP and solicitations for both: MAC address by IP address. */
   readonly neighbours: ReadonlyMap<string, MacText>;
 }
 
@@ -115,7 +115,7 @@ export function linkNamed(links: ReadonlyMap<number, Link>, name: string): Link 
   return (byName ? byName.get(name) : links.values().find((link) => link.name === name)) ?? null;
 }
 
-/** Whether a link has this IPv4 address. */
+/** Whether a link has this address. */
 export function hasAddress(
   addresses: readonly InterfaceAddress[],
   { index }: { readonly index: number },

@@ -3,6 +3,7 @@ import type { WorkloadTarget } from "../../model/mod.ts";
 import { formatSender, PORT_TABLES, type Sender } from "../filters/port_security.ts";
 import type { DesiredRoute, NameServerAddress } from "../round/desired.ts";
 import { formatRouteChanges, type RouteChanges } from "./endpoint_routes.ts";
+import { ipv6SwitchOf } from "./ipv6.ts";
 
 /** A link of a sandbox. The index may be one that an earlier operation of the plan chooses. */
 export interface Device {
@@ -27,6 +28,8 @@ export type Operation =
   /** Deletes our links in it, then its name. */
   | { readonly kind: "remove-sandbox" }
   | { readonly kind: "set-setting"; readonly name: string; readonly value: string }
+  /** Switches IPv6 on for a link of the sandbox, which gets no address. */
+  | { readonly kind: "enable-ipv6"; readonly device: Device }
   /** Has a port let through this sender and nothing else. */
   | { readonly kind: "set-sender"; readonly device: Device; readonly sender: Sender }
   /** Deletes the table of a port that is gone. */
@@ -101,6 +104,14 @@ export type Operation =
     readonly ip: string;
     readonly prefixLength: number;
   }
+  /** Switches IPv6 on for the workload's end of a veth, and gives it its addresses. */
+  | {
+    readonly kind: "add-ipv6";
+    readonly target: WorkloadTarget;
+    readonly device: Device;
+    readonly ip6: string;
+    readonly mac: MacText;
+  }
   | {
     readonly kind: "set-routes";
     readonly target: WorkloadTarget;
@@ -121,6 +132,8 @@ export interface AttachOperation {
   readonly interfaceName: string;
   readonly ip: string;
   readonly prefixLength: number;
+  /** Absent: the network has only IPv4. */
+  readonly ip6?: string;
   readonly mac: MacText;
   readonly mtuBytes: number;
   /** The workload knows its MAC address from the beginning, so that no forged ARP reply can change it. */
@@ -157,6 +170,8 @@ export function formatOperation(operation: Operation): string {
       return "netns delete";
     case "set-setting":
       return `sysctl ${operation.name}=${operation.value}`;
+    case "enable-ipv6":
+      return `sysctl ${ipv6SwitchOf(operation.device.name)}=0`;
     case "set-sender": {
       const { device, sender } = operation;
       return `nft replace table ${PORT_TABLES} ${device.name} accept ${formatSender(sender)}`;
@@ -207,6 +222,10 @@ export function formatOperation(operation: Operation): string {
       return `address add ${operation.ip}/${operation.prefixLength} dev ${operation.device.name} in ${
         formatTarget(operation.target)
       }`;
+    case "add-ipv6":
+      return `address add ${operation.ip6}/64 dev ${operation.device.name} nodad in ${
+        formatTarget(operation.target)
+      }`;
     case "set-routes":
       return `${formatRouteChanges(operation.changes)} dev ${operation.device.name} in ${
         formatTarget(operation.target)
@@ -217,9 +236,9 @@ export function formatOperation(operation: Operation): string {
 }
 
 function formatAttach(operation: AttachOperation): string {
-  const { port, target, interfaceName, ip, prefixLength, mac, mtuBytes } = operation;
+  const { port, target, interfaceName, ip, prefixLength, ip6, mac, mtuBytes } = operation;
   return `attach ${port.name} to ${formatTarget(target)} as ${interfaceName} ` +
-    `${ip}/${prefixLength} address ${mac} mtu ${mtuBytes}`;
+    `${ip}/${prefixLength}${ip6 ? ` ${ip6}/64` : ""} address ${mac} mtu ${mtuBytes}`;
 }
 
 function formatChanges(changes: DeviceChanges): string {

@@ -15,6 +15,7 @@ import {
   VXLAN_INDEX,
 } from "../names.ts";
 import type { DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
+import { ipv6SwitchOf } from "./ipv6.ts";
 import {
   EMPTY_SANDBOX,
   freeIndex,
@@ -52,12 +53,15 @@ export interface SandboxPlan {
 export const SETTINGS: readonly (readonly [string, string])[] = [
   ["net/ipv4/ip_forward", "0"],
   ["net/ipv4/icmp_echo_ignore_all", "1"],
-  ["net/ipv6/conf/all/disable_ipv6", "1"],
+  [ipv6SwitchOf("all"), "1"],
   ["net/bridge/bridge-nf-call-iptables", "0"],
 ];
 
 /** Names of the settings that a plan has to know. */
-export const SETTING_NAMES: readonly string[] = SETTINGS.map(([name]) => name);
+export const SETTING_NAMES: readonly string[] = [
+  ...SETTINGS.map(([name]) => name),
+  ipv6SwitchOf(VXLAN),
+];
 
 /**
  * Compares a network's sandbox with what it should be. Pure.
@@ -177,6 +181,7 @@ class Planner {
     }
     const bridge = this.#planBridge();
     const vxlan = this.#planNear(bridge);
+    this.#planIpv6(vxlan);
     const far = this.#planFar(bridge);
     this.#planSenders(byPort);
     const entries = planEntries(this.#network, byPort, this.#sandbox, vxlan, far);
@@ -244,6 +249,14 @@ class Planner {
     const { vni, port, vtepAddress: local, encryption } = this.#network;
     const device = { index: VXLAN_INDEX, name: VXLAN };
     return this.#planVxlan(bridge, { device, vni, port, local, encrypted: encryption !== null });
+  }
+
+  /** The kernel takes IPv6 neighbours only for a device with IPv6. A new device has none, and the switch of all links sets its own. */
+  #planIpv6(vxlan: Device): void {
+    if (this.#network.subnet6 === undefined) return;
+    const isOn = this.#sandbox.settings.get(ipv6SwitchOf(VXLAN)) === "0" &&
+      !this.#devices.some(({ kind }) => kind === "make-vxlan" || kind === "set-setting");
+    if (!isOn) this.#devices.push({ kind: "enable-ipv6", device: deviceOf(vxlan) });
   }
 
   /** It comes after the first device, whose port is isolated by then. */
@@ -326,9 +339,13 @@ export function linkChanges(
   };
 }
 
-/** Whether the ports of a network get frames for groups. */
-export function floodingOf({ multicast }: DesiredNetwork | DesiredEndpoint): PortOptions {
-  return multicast === undefined ? {} : { floodsMulticast: true };
+/** Whether the ports of a network get frames for groups. IPv6 sends its neighbour solicitations to groups. */
+export function floodingOf(
+  { multicast, subnet6, ip6 }:
+    & Pick<DesiredNetwork, "multicast" | "subnet6">
+    & Pick<DesiredEndpoint, "ip6">,
+): PortOptions {
+  return (multicast ?? subnet6 ?? ip6) === undefined ? {} : { floodsMulticast: true };
 }
 
 /** Whether a bridge's port is as {@linkcode Operation} `set-port` makes it. */

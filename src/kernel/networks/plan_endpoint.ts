@@ -3,6 +3,7 @@ import { senderOf } from "../filters/port_security.ts";
 import { endpointAlias, endpointOfAlias, portName } from "../names.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
 import { planRouteChanges } from "./endpoint_routes.ts";
+import { ipv6AddressesOf } from "./ipv6.ts";
 import {
   freeIndex,
   hasAddress,
@@ -84,7 +85,7 @@ export function planEndpoint(
 
 /**
  * The runtime moves the interface and sets it up, at a time that it does not tell. So the interface is left alone
- * wherever it is, except for three things. Its MTU and its routes change with the network. And the runtime may have given
+ * wherever it is, except for a few things. Its MTU, its routes and its IPv6 addresses change with the network. And the runtime may have given
  * it a MAC address that the port's filter drops: that of the container from which this one was copied.
  */
 function planHandover(
@@ -110,7 +111,10 @@ function planHandover(
       operations.push({ kind: "set-interface", target, device: deviceOf(inside), changes });
     }
     if (inside.up && hasAddress(workload.addresses, inside, endpoint)) {
-      operations.push(...planRoutes(endpoint, workload, inside));
+      operations.push(
+        ...planIpv6(endpoint, workload, inside),
+        ...planRoutes(endpoint, workload, inside),
+      );
     }
     return attached(operations);
   }
@@ -206,7 +210,24 @@ function planInterface(
   if (!hasAddress(workload.addresses, inside, endpoint)) {
     operations.push({ kind: "add-address", target, device, ip, prefixLength });
   }
-  return [...operations, ...planRoutes(endpoint, workload, inside)];
+  return [
+    ...operations,
+    ...planIpv6(endpoint, workload, inside),
+    ...planRoutes(endpoint, workload, inside),
+  ];
+}
+
+function planIpv6(
+  endpoint: DesiredEndpoint,
+  workload: WorkloadNamespace,
+  inside: Link,
+): Operation[] {
+  const { target, ip6, mac } = endpoint;
+  const isRight = ipv6AddressesOf(endpoint).every((one) =>
+    hasAddress(workload.addresses, inside, one)
+  );
+  if (ip6 === undefined || isRight) return [];
+  return [{ kind: "add-ipv6", target, device: deviceOf(inside), ip6, mac }];
 }
 
 function planRoutes(

@@ -1,6 +1,7 @@
 import type { MacText } from "../../base/mod.ts";
 import { endpointOfAlias, networkAlias } from "../names.ts";
 import type { DesiredEndpoint, DesiredNetwork, RemoteEndpoint } from "../round/desired.ts";
+import { ipv6AddressesOf } from "./ipv6.ts";
 import { isOurs, type Sandbox, type VxlanEntry } from "./model.ts";
 import type { Device, Operation } from "./operation.ts";
 import { planCopies } from "./plan_copies.ts";
@@ -25,7 +26,7 @@ interface Side {
  * Plans forwarding entries and neighbours for a network's remote endpoints, and removes those of endpoints
  * that are gone. The entries of local endpoints are planned with their ports. Pure.
  *
- * An ARP request for a remote address is a broadcast, so it reaches the VXLAN device, which answers from its
+ * An ARP request or a neighbour solicitation is flooded, so it reaches the VXLAN device, which answers from its
  * neighbours, also for endpoints in other sites. Only on a network with multicast do the devices forward other broadcasts.
  *
  * @param vxlan the device of the network; it may not exist yet
@@ -45,9 +46,9 @@ export function planEntries(
   const remotes = new Set<MacText>();
   const wantedNeighbours = new Set<string>();
   for (const side of sides) {
-    for (const { mac, ip } of side.remotes) {
-      remotes.add(mac);
-      wantedNeighbours.add(ip);
+    for (const remote of side.remotes) {
+      remotes.add(remote.mac);
+      for (const ip of addressesOf(remote)) wantedNeighbours.add(ip);
     }
   }
   const removals: Operation[] = [];
@@ -88,12 +89,14 @@ function planRemotes(
   const device = { index, name };
   const answering = { index: vxlan.index, name: vxlan.name };
   const additions: Operation[] = [];
-  for (const { ip, mac, vtepAddress } of remotes) {
+  for (const remote of remotes) {
+    const { mac, vtepAddress } = remote;
     const entry = found.get(mac);
     if (entry?.vtepAddress !== vtepAddress || entry.state !== "permanent") {
       additions.push({ kind: "replace-vxlan-entry", mac, vtepAddress, device });
     }
-    if (sandbox.neighbours.get(ip) !== mac) {
+    for (const ip of addressesOf(remote)) {
+      if (sandbox.neighbours.get(ip) === mac) continue;
       additions.push({ kind: "replace-neighbour", ip, mac, device: answering });
     }
     if (!isBridgeEntryRight(mac, sandbox, device)) {
@@ -101,6 +104,11 @@ function planRemotes(
     }
   }
   return additions;
+}
+
+function addressesOf(remote: RemoteEndpoint): readonly string[] {
+  if (remote.ip6 === undefined) return [remote.ip];
+  return [remote.ip, ...ipv6AddressesOf(remote).map(({ ip }) => ip)];
 }
 
 /** Plans the entry with which the bridge sends frames for a MAC address to one port only. */

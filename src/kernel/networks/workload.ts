@@ -64,8 +64,9 @@ export class WorkloadLooks {
 /** Routes are read by interface, because the namespace may be that of a host with a million of them. */
 function readContents(connection: Connection): Omit<Look, "namespace"> {
   const links = new Map(connection.dump(dumpLinks()).map((link) => [link.index, link]));
-  const addresses = connection.dump(dumpAddresses({ family: 4 }));
-  const routes = [...new Set(addresses.map(({ index }) => index))]
+  const addresses = connection.dump(dumpAddresses());
+  const routes = addresses.filter(({ address }) => address.family === 4).map(({ index }) => index)
+    .filter((index, place, all) => all.indexOf(index) === place)
     .filter((index) => links.get(index)?.info?.kind === "veth")
     .flatMap((index) =>
       connection.dump(filterDump(dumpRoutes({ family: 4, index }), isEndpointRoute))

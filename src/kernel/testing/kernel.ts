@@ -5,6 +5,7 @@ import type { WorkloadTarget } from "../../model/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import type { Sender } from "../filters/port_security.ts";
 import { endpointAlias, FAR_VXLAN, networkAlias } from "../names.ts";
+import { ipv6AddressesOf, ipv6SwitchOf } from "../networks/ipv6.ts";
 import type { BridgeEntry, Sandbox, TargetState, VxlanEntry } from "../networks/model.ts";
 import type { Device, DeviceChanges, Operation } from "../networks/operation.ts";
 import { ANY_MAC } from "../networks/plan_copies.ts";
@@ -80,6 +81,11 @@ export class SimulatedKernel {
       case "add-address":
         this.workload(pathOf(operation.target)).addresses.push(addressOf(operation));
         return;
+      case "add-ipv6":
+        for (const one of ipv6AddressesOf(operation)) {
+          this.#apply({ ...operation, ...one, kind: "add-address" });
+        }
+        return;
       default:
         this.#applyInside(this.broken, operation);
     }
@@ -89,6 +95,9 @@ export class SimulatedKernel {
     switch (operation.kind) {
       case "set-setting":
         box.settings.set(operation.name, operation.value);
+        return;
+      case "enable-ipv6":
+        box.settings.set(ipv6SwitchOf(present(box, operation.device).name), "0");
         return;
       case "set-sender":
         present(box, operation.device);
@@ -188,7 +197,16 @@ export class SimulatedKernel {
     workload.links.set(inside, { ...link, up: true, info: VETH });
     this.#apply({ ...operation, kind: "add-address", device: { index: inside, name: "" } });
     this.#apply({ kind: "replace-bridge-entry", mac, device: port });
-    box.senders.set(port.name, { mac, ip: operation.ip, ...(multicastRate && { multicastRate }) });
+    const { ip6 } = operation;
+    if (ip6) {
+      this.#apply({ ...operation, kind: "add-ipv6", ip6, device: { index: inside, name: "" } });
+    }
+    box.senders.set(port.name, {
+      mac,
+      ip: operation.ip,
+      ...(ip6 && { ip6 }),
+      ...(multicastRate && { multicastRate }),
+    });
   }
 }
 

@@ -108,6 +108,7 @@ export const endpointView = named(
     aliases: [aliases, "Further names."],
     ports: [publishedPorts, "Ports of its node that lead to it."],
     ip: [addressText, "Its address, without a length."],
+    ip6: [addressText.optional(), "Its IPv6 address. Absent: the network has only IPv4."],
     mac: [addressText, "Its MAC address: six pairs of digits."],
     isHost: [z.boolean().optional(), IS_HOST],
     hasPods: [z.boolean().optional(), HAS_PODS],

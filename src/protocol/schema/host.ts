@@ -102,6 +102,7 @@ export const attachment: z.ZodType<Attachment> = named(
       networkName: name,
       interface: interfaceName.nullable(),
       ip: addressText,
+      ip6: addressText.exactOptional(),
       prefixLength: wholeNumber,
       mac: addressText,
       mtuBytes: wholeNumber,

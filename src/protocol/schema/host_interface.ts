@@ -32,6 +32,7 @@ export const hostInterface: z.ZodType<HostInterface> = named(
     name: endpointName.nullable(),
     interface: z.string(),
     ip: addressText,
+    ip6: addressText.exactOptional(),
     prefixLength: wholeNumber,
     openPorts: z.array(openPorts),
     hasPods: z.boolean(),

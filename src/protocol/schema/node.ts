@@ -235,7 +235,7 @@ export const nodeView = named(
     ],
     withheldNetworks: [
       z.array(z.string()).exactOptional(),
-      "Names of networks that it has endpoints on and does not get, because its agent knows no routes. Absent: none.",
+      "Names of networks that it has endpoints on and does not get, because its agent is too old for them. Absent: none.",
     ],
     certificates: [z.array(certificateView), "Its certificates, newest first."],
     joinedAt: [timestamp, "When it joined, by the leader's clock."],

@@ -1,6 +1,6 @@
-import type { Random } from "../../../base/mod.ts";
+import { IpAddress, type Random } from "../../../base/mod.ts";
 import { WORKLOAD_DOMAIN } from "../../../protocol/mod.ts";
-import { CLASS_IN, NOERROR, NXDOMAIN, TYPE_A, TYPE_PTR, ZONE_TYPES } from "./constants.ts";
+import { CLASS_IN, NOERROR, NXDOMAIN, TYPE_PTR, ZONE_TYPES } from "./constants.ts";
 import type { NamedNetwork } from "./directory.ts";
 import { type AnswerRecord, type DnsQuery, encodeName } from "./message.ts";
 
@@ -53,7 +53,8 @@ export function answerQuestion(
     return networks.some((network) => network.name === name) ? EMPTY : null;
   }
   if (addresses.length === 0) return { ...UNKNOWN, name };
-  return { code: NOERROR, records: wanted === TYPE_A ? rotated(addresses, random) : [], name };
+  const records = rotated(addresses.filter(({ type }) => type === wanted), random);
+  return { code: NOERROR, records, name };
 }
 
 /** None: the name belongs to the cluster, but has no workload now. Null: it does not belong to the cluster. */
@@ -100,8 +101,11 @@ function answerReverse(
   return { code: NOERROR, records: [{ type: TYPE_PTR, data: encodeName([name, network.name]) }] };
 }
 
-/** `2.0.64.10.in-addr.arpa` asks for the name of 10.64.0.2 (RFC 1035 section 3.5). */
+/** `2.0.64.10.in-addr.arpa` asks for the name of 10.64.0.2 (RFC 1035 section 3.5). IPv6 has a label for each digit (RFC 3596). */
 export function parseReverseName(name: string): string | null {
+  if (/^([0-9a-f]\.){32}ip6\.arpa$/.test(name)) {
+    return `${new IpAddress(6, BigInt(`0x${name.split(".").slice(0, 32).toReversed().join("")}`))}`;
+  }
   if (!name.endsWith(".in-addr.arpa")) return null;
   const numbers = name.split(".").slice(0, -2).toReversed();
   const isByte = (text: string) => /^(0|[1-9][0-9]{0,2})$/.test(text) && Number(text) < 256;

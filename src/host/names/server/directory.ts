@@ -5,8 +5,8 @@ import type {
   ProjectedNetwork,
   Projection,
 } from "../../../model/mod.ts";
-import { nameServerIn } from "../../../protocol/mod.ts";
-import { TYPE_A } from "./constants.ts";
+import { ipv6AddressOf, nameServerIn } from "../../../protocol/mod.ts";
+import { TYPE_A, TYPE_AAAA } from "./constants.ts";
 import type { FormerNames } from "./former_names.ts";
 import type { AnswerRecord } from "./message.ts";
 
@@ -18,7 +18,7 @@ export type NamedEndpoint = Pick<ProjectedEndpoint, "id" | "name" | "aliases" | 
 
 /** What names need of a network. It has no secret. */
 export interface NetworkNames
-  extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet"> {
+  extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet" | "subnet6"> {
   /** Ordered by id. */
   readonly endpoints: readonly NamedEndpoint[];
 }
@@ -78,9 +78,13 @@ export class Directory {
     return this.#byWorkload.get(HOST) ?? null;
   }
 
-  /** The address of the host on the first network of this workload that has it; null: none has. */
-  hostAddressFor({ networks }: NameClient): string | null {
-    return networks.map(({ id }) => this.#hostAddresses.get(id)).find(Boolean) ?? null;
+  /** The address records of the host on the first network of this workload that has it; none: no network has. */
+  hostAddressesFor({ networks }: NameClient): readonly AnswerRecord[] {
+    for (const network of networks) {
+      const ip = this.#hostAddresses.get(network.id);
+      if (ip !== undefined) return network.recordsOf(ip);
+    }
+    return [];
   }
 
   /** The workload in the namespace at this path. */
@@ -121,9 +125,9 @@ function workloadOf({ endpointId, target }: LocalEndpoint): string {
   return target.kind === "pid" ? JSON.stringify(target) : target.path ?? endpointId;
 }
 
-/** The record that says this IPv4 address. */
-export function addressRecord(ip: string): AnswerRecord {
-  return { type: TYPE_A, data: IpAddress.parse(ip).toBytes() };
+function addressRecord(ip: string): AnswerRecord {
+  const address = IpAddress.parse(ip);
+  return { type: address.family === 4 ? TYPE_A : TYPE_AAAA, data: address.toBytes() };
 }
 
 /** The names of one network. */
@@ -133,6 +137,8 @@ export class NamedNetwork {
   /** Whether its workloads have no way out. */
   readonly internal: boolean;
   readonly #subnet: Cidr;
+  readonly #subnet6: Cidr | null;
+  readonly #subnets: Pick<NetworkNames, "subnet" | "subnet6">;
   readonly #endpoints: NetworkNames["endpoints"];
   readonly #former: FormerNames;
   readonly #absent: ReadonlySet<Id>;
@@ -142,7 +148,7 @@ export class NamedNetwork {
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
   constructor(
-    { id, name, internal, subnet, endpoints }: NetworkNames,
+    { id, name, internal, subnet, subnet6, endpoints }: NetworkNames,
     former: FormerNames,
     absent: ReadonlySet<Id>,
   ) {
@@ -150,6 +156,8 @@ export class NamedNetwork {
     this.name = name;
     this.internal = internal;
     this.#subnet = Cidr.parse(subnet);
+    this.#subnet6 = subnet6 === undefined ? null : Cidr.parse(subnet6);
+    this.#subnets = { subnet, ...(subnet6 && { subnet6 }) };
     this.#endpoints = endpoints;
     this.#former = former;
     this.#absent = absent;
@@ -165,7 +173,7 @@ export class NamedNetwork {
     return this.#holders ??= this.#indexNames();
   }
 
-  /** Address records of the endpoints with this name or alias; none when it is unknown. */
+  /** Address records, of both families, of the endpoints with this name or alias; none when it is unknown. */
   addressesOf(name: string): readonly AnswerRecord[] {
     const known = this.#addresses.get(name);
     if (known !== undefined) return known;
@@ -173,9 +181,14 @@ export class NamedNetwork {
     if (holders === undefined) return [];
     const living = holders.filter(({ id }) => !this.#absent.has(id));
     // The workloads of a silent host may well run: its agent can be stopped, or cut off from the managers only.
-    const records = (living.length > 0 ? living : holders).map(({ ip }) => addressRecord(ip));
+    const records = (living.length > 0 ? living : holders).flatMap(({ ip }) => this.recordsOf(ip));
     this.#addresses.set(name, records);
     return records;
+  }
+
+  /** The records, of both families, of the endpoint with this IPv4 address. */
+  recordsOf(ip: string): readonly AnswerRecord[] {
+    return [ip, ipv6AddressOf(this.#subnets, ip) ?? []].flat().map(addressRecord);
   }
 
   /** How long ago a workload with this name has ended; null when none is remembered. */
@@ -183,14 +196,17 @@ export class NamedNetwork {
     return this.#former.goneForMs(this.id, name);
   }
 
-  /** Whether the address is in the network's subnet. */
+  /** Whether the address is in the network's subnet or IPv6 prefix. */
   contains(ip: string): boolean {
-    return this.#subnet.contains(IpAddress.parse(ip));
+    const address = IpAddress.parse(ip);
+    return this.#subnet.contains(address) || this.#subnet6?.contains(address) === true;
   }
 
   /** Name of the endpoint with this address; null when there is none. */
   nameOf(ip: string): string | null {
-    return this.#endpoints.find((endpoint) => endpoint.ip === ip)?.name ?? null;
+    const addressOf = (endpoint: NamedEndpoint) =>
+      ip.includes(":") ? ipv6AddressOf(this.#subnets, endpoint.ip) : endpoint.ip;
+    return this.#endpoints.find((endpoint) => addressOf(endpoint) === ip)?.name ?? null;
   }
 
   /** Null when it is not on the network. */

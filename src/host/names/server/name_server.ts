@@ -3,7 +3,7 @@ import type { LocalEndpoint } from "../../../model/mod.ts";
 import { answerQuestion, type NameAnswer } from "./answer.ts";
 import { type Clash, findClashes } from "./clashes.ts";
 import { BADVERS, CLASS_IN, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
-import { addressRecord, type ClusterNames, Directory, type NameClient } from "./directory.ts";
+import { type ClusterNames, Directory, type NameClient } from "./directory.ts";
 import { FormerNames } from "./former_names.ts";
 import { Forwarder, QUERY_BYTES } from "./forwarder.ts";
 import { sortHostQuestion } from "./host_questions.ts";
@@ -178,10 +178,10 @@ export class NameServer {
   }
 
   #findHost({ name, type, recordClass }: DnsQuery, client: NameClient): NameAnswer | null {
-    const ip = HOST_NAMES.includes(name) ? this.#directory.hostAddressFor(client) : null;
-    if (ip === null) return null;
-    const isWanted = recordClass === CLASS_IN && type === TYPE_A;
-    return { code: NOERROR, records: isWanted ? [addressRecord(ip)] : [], name };
+    const all = HOST_NAMES.includes(name) ? this.#directory.hostAddressesFor(client) : [];
+    if (all.length === 0) return null;
+    const records = all.filter((one) => recordClass === CLASS_IN && one.type === type);
+    return { code: NOERROR, records, name };
   }
 
   /** Never asks the host's own resolver, which may be who asks. After `REFUSED`, a client tries its next server. */

@@ -7,7 +7,7 @@ import {
   callerOf,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { Level, publishedAt } from "../../../protocol/mod.ts";
+import { ipv6AddressOf, Level, publishedAt } from "../../../protocol/mod.ts";
 import {
   endpointPatch,
   endpointRequest,
@@ -82,7 +82,9 @@ const createEndpoint = clusterRoute({
     }, { found, fieldOf: fieldOfOne }).catch((error) =>
       rethrowWithRemedy(found.view, silent, knownToCaller(call, found.view, error))
     );
-    const [created] = valueOf("endpoints.create", value).endpoints.map(newViewOf);
+    const [created] = valueOf("endpoints.create", value).endpoints.map((one) =>
+      newViewOf(one, found.view)
+    );
     if (created === undefined) throw new TypeError("The state made no endpoint");
     return {
       body: created,
@@ -118,7 +120,8 @@ const createEndpoints = clusterRoute({
     }, { found, fieldOf: fieldOfSeveral }).catch((error) =>
       rethrowWithRemedy(found.view, silent, knownToCaller(call, found.view, error))
     );
-    return { body: { endpoints: valueOf("endpoints.create", value).endpoints.map(newViewOf) } };
+    const made = valueOf("endpoints.create", value).endpoints;
+    return { body: { endpoints: made.map((one) => newViewOf(one, found.view)) } };
   },
 });
 
@@ -341,7 +344,7 @@ const fieldOfOne: FieldNames = (field) => {
 
 function viewOfIn(view: View): (endpoint: Endpoint) => EndpointView {
   return (endpoint) => ({
-    ...newViewOf(endpoint),
+    ...newViewOf(endpoint, view),
     attachment: view.liveness(endpoint.nodeId).attached.has(endpoint.id)
       ? "attached"
       : "unattached",
@@ -349,8 +352,10 @@ function viewOfIn(view: View): (endpoint: Endpoint) => EndpointView {
 }
 
 /** The endpoint at its creation, so that a retry gets the same answer. */
-function newViewOf(endpoint: Endpoint): EndpointView {
+function newViewOf(endpoint: Endpoint, { state }: View): EndpointView {
   const { id, networkId, nodeId, name, aliases, ports, ip, mac, createdAtMs, revision } = endpoint;
+  const network = state.networks.get(networkId);
+  const ip6 = network && ipv6AddressOf(network, ip);
   return {
     id,
     networkId,
@@ -359,6 +364,7 @@ function newViewOf(endpoint: Endpoint): EndpointView {
     aliases,
     ports,
     ip,
+    ...(ip6 !== undefined && { ip6 }),
     mac,
     ...(endpoint.isHost && { isHost: true }),
     ...(endpoint.hasPods && { hasPods: true }),

@@ -111,7 +111,7 @@ export function formatInterfaces(interfaces: readonly HostInterface[]): string {
     interfaces.map((one) => [
       one.networkName,
       one.name ?? "-",
-      `${one.ip}/${one.prefixLength}`,
+      `${one.ip}/${one.prefixLength}${one.ip6 === undefined ? "" : ` ${one.ip6}/64`}`,
       one.interface,
       one.isUp ? "up" : "missing",
       one.openPorts.map(formatOpenPorts).join(" ") || "none",

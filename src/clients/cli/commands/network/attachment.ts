@@ -17,6 +17,7 @@ import { formatPort } from "../../published_port.ts";
 import { removeEach } from "../../remove.ts";
 import { formatTable } from "../../table.ts";
 import { requestOf, workloadOptions } from "../../workload_options.ts";
+import { formatAddresses } from "./endpoint_rows.ts";
 
 const workload: Value<Pick<AttachmentRequest, "netns" | "pid">> = {
   metavar: "WORKLOAD",
@@ -115,7 +116,7 @@ function formatAttachments(all: readonly Attachment[]): string {
       id,
       name ?? "-",
       container !== null ? "container" : netns ?? (pid === null ? "-" : `process ${pid}`),
-      interfaces.map(({ networkName, ip }) => `${networkName} ${ip}`).join(", "),
+      interfaces.map((one) => `${one.networkName} ${formatAddresses(one)}`).join(", "),
       ports.map(formatPort).join(", ") || "-",
     ]),
   );

@@ -18,7 +18,7 @@ import { print } from "../../print.ts";
 import { aliases, publish } from "../../published_port.ts";
 import { removeEach } from "../../remove.ts";
 import { formatTable } from "../../table.ts";
-import { ENDPOINT_HEADINGS, endpointRow, namesOf } from "./endpoint_rows.ts";
+import { ENDPOINT_HEADINGS, endpointRow, formatAddresses, namesOf } from "./endpoint_rows.ts";
 
 const add = command("add", {
   brief: "Reserve an endpoint for a later workload.",
@@ -36,7 +36,7 @@ const add = command("add", {
   run: async (ports, { runDir, format, network, ...chosen }) => {
     const agent = await clusterClient(ports, runDir);
     const endpoint = await agent.createEndpoint(network, chosen);
-    print(ports, format, endpoint, () => `${endpoint.id}  ${endpoint.ip}\n`);
+    print(ports, format, endpoint, () => `${endpoint.id}  ${formatAddresses(endpoint)}\n`);
     return EXIT_CODES.ok;
   },
 });
@@ -134,7 +134,7 @@ async function idOf(agent: AgentClient, given: string): Promise<string> {
   const names = namesOf(await agent.networks(), []);
   const longName = ({ name, networkId }: EndpointView): string => `${name}.${names.get(networkId)}`;
   const fitting = (await agent.allEndpoints()).filter((one) =>
-    one.ip === given ||
+    one.ip === given || one.ip6 === given.toLowerCase() ||
     (one.name !== null && [one.name, longName(one)].includes(given.toLowerCase()))
   );
   const [found, ...others] = fitting;

@@ -25,15 +25,20 @@ export function namesOf(networks: readonly NetworkView[], nodes: readonly NodeVi
   ]);
 }
 
+/** The addresses of an endpoint. */
+export function formatAddresses({ ip, ip6 }: Pick<EndpointView, "ip" | "ip6">): string {
+  return ip6 === undefined ? ip : `${ip} ${ip6}`;
+}
+
 /** One line of a table of endpoints. */
 export function endpointRow(endpoint: EndpointView, names: Names): readonly string[] {
-  const { id, networkId, name, aliases, ports, ip, mac, nodeId, attachment } = endpoint;
+  const { id, networkId, name, aliases, ports, mac, nodeId, attachment } = endpoint;
   return [
     id,
     names.get(networkId) ?? networkId,
     name ?? "-",
     aliases.join(", ") || "-",
-    ip,
+    formatAddresses(endpoint),
     mac,
     names.get(nodeId) ?? nodeId,
     ports.map(formatPort).join(", ") || "-",

@@ -1,0 +1,93 @@
+/**
+ * What a workload may send in IPv6, once its source addresses have passed. It can pose neither as a router nor as a
+ * neighbour:
+ *
+ * ```
+ * chain ipv6 {
+ *   ip6 nexthdr icmpv6 jump icmpv6
+ *   ip6 nexthdr frag frag nexthdr icmpv6 frag frag-off != 0 accept      # it cannot change the type in the first fragment
+ *   ip6 nexthdr frag frag nexthdr icmpv6 icmpv6 type < 133 accept       # such as a large ping
+ *   ip6 nexthdr { hbh, route, frag, ah, dst } jump extension
+ *   accept }
+ * chain icmpv6 {
+ *   icmpv6 type nd-neighbor-advert icmpv6 taddr { fd12:…::2, fe80::… } accept
+ *   icmpv6 type { nd-router-advert, nd-neighbor-advert, nd-redirect } drop
+ *   accept }
+ * chain extension {
+ *   NEXT HEADER { icmpv6, hbh, route, frag, ah, dst } drop
+ *   accept }
+ * ```
+ *
+ * Every field is read at a fixed place, so nothing depends on two parsers agreeing about a chain of headers, which is how
+ * filters of router advertisements are evaded (RFC 7113). The price: a packet has at most one extension header, and ICMPv6
+ * has none but that of a fragment. Neighbour discovery needs neither (RFC 6980).
+ */
+import type { IpAddress } from "../../base/mod.ts";
+import { type NftChain, type NftField, type NftRule, packetField } from "../../lib/netlink/mod.ts";
+
+/** The chain that gives a verdict on each IPv6 packet. */
+export const IPV6_CHAIN = "ipv6";
+
+export const ETH_P_IPV6 = 0x86dd;
+export const IPPROTO_ICMPV6 = 58;
+
+/** Types of ICMPv6 (RFC 4443, RFC 4861). */
+export const ICMPV6 = {
+  echoRequest: 128,
+  routerSolicitation: 133,
+  routerAdvertisement: 134,
+  neighbourSolicitation: 135,
+  neighbourAdvertisement: 136,
+  redirect: 137,
+} as const;
+
+const FRAGMENT = 44;
+
+/** The headers behind which a receiver looks for more without a key: hop-by-hop, routing, fragment, AH, destination. */
+const EXTENSIONS = [0, 43, FRAGMENT, 51, 60];
+
+const HEADER_BYTES = 40;
+
+/** A field that lies this far behind the fixed header. A load beyond the packet's end ends the rule. */
+function behind(offset: number, type: NftField["type"]): NftField {
+  return { type, from: "network", offset: HEADER_BYTES + offset };
+}
+
+const firstIs = (is: number) => ({ field: packetField.ip6Nexthdr, is });
+/** Each extension header begins with the number of the next header. */
+const secondIs = (is: number) => ({ field: behind(0, "inet_proto"), is });
+const typeIs = (is: number) => ({ field: behind(0, "icmpv6_type"), is });
+
+/** The chains for a workload with these addresses. Pure. */
+export function ipv6Chains(own: readonly IpAddress[]): readonly NftChain[] {
+  const { routerSolicitation, routerAdvertisement, neighbourAdvertisement, redirect } = ICMPV6;
+  const inFragment = [firstIs(FRAGMENT), secondIs(IPPROTO_ICMPV6)];
+  return [{
+    name: IPV6_CHAIN,
+    rules: [
+      [firstIs(IPPROTO_ICMPV6), { jump: "icmpv6" }],
+      [...inFragment, { field: behind(2, "integer16"), hasAnyOf: 0xfff8 }, "accept"],
+      [...inFragment, { field: behind(8, "icmpv6_type"), below: routerSolicitation }, "accept"],
+      ...EXTENSIONS.map((one): NftRule => [firstIs(one), { jump: "extension" }]),
+      ["accept"],
+    ],
+  }, {
+    name: "icmpv6",
+    rules: [
+      ...own.map((is): NftRule => [
+        typeIs(neighbourAdvertisement),
+        { field: behind(8, "ipv6_addr"), is },
+        "accept",
+      ]),
+      ...[routerAdvertisement, neighbourAdvertisement, redirect]
+        .map((one): NftRule => [typeIs(one), "drop"]),
+      ["accept"],
+    ],
+  }, {
+    name: "extension",
+    rules: [
+      ...[IPPROTO_ICMPV6, ...EXTENSIONS].map((one): NftRule => [secondIs(one), "drop"]),
+      ["accept"],
+    ],
+  }];
+}

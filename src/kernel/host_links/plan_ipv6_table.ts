@@ -1,0 +1,109 @@
+/**
+ * The guard of the host's own interfaces for IPv6. It does what `plan_table.ts` does for a link without LANs:
+ *
+ * ```
+ * table ip6 agent_host {
+ *   set fenced { type ipv6_addr; flags interval }    # the prefixes of the links' networks
+ *   chain arriving { type filter hook prerouting priority raw
+ *     iifname "cni0" drop                            # on a node of Kubernetes
+ *     iifname "ag-shop" accept
+ *     iifname "lo" accept
+ *     ip6 saddr @fenced drop
+ *     ip6 daddr @fenced drop }
+ *   chain input { type filter hook input priority -210
+ *     iifname "ag-shop" jump from_ag-shop }
+ *   chain from_ag-shop {
+ *     icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
+ *     … }                                            # as for IPv4
+ *   chain forward { type filter hook forward priority -230
+ *     iifname "ag-shop" reject
+ *     oifname "ag-shop" reject }
+ * }
+ * ```
+ *
+ * Pods have only IPv4, but a pod can send IPv6 by itself. With the source address of a member it would pass for that host at
+ * VXLAN devices, and a node that forwards IPv6 would send it on. The setting `disable_ipv6` would come too late: a plugin
+ * makes the bridge together with the first pod.
+ */
+import { Cidr, IpAddress } from "../../base/mod.ts";
+import {
+  type NftChain,
+  type NftRule,
+  type NftTable,
+  packetField,
+  prefixSet,
+} from "../../lib/netlink/mod.ts";
+import { ICMPV6, IPPROTO_ICMPV6 } from "../filters/port_ipv6.ts";
+import { subtractPrefixes } from "../filters/prefixes.ts";
+import { HOST_LINK_TABLE } from "../gateway/mod.ts";
+import { POD_BRIDGE } from "../names.ts";
+import type { HostLink } from "../round/desired.ts";
+import { chainOf, FENCED, fenceRules, fromLink, PRIORITY } from "./plan_table.ts";
+import { from, REFUSE, to, VXLAN_PORTS } from "./statements.ts";
+
+/** Its family and name. */
+export const IPV6_TABLE = { ...HOST_LINK_TABLE, family: "ip6" } as const;
+
+const NEIGHBOUR_DISCOVERY: NftRule = [
+  { field: packetField.l4proto, is: IPPROTO_ICMPV6 },
+  {
+    field: packetField.icmpv6Type,
+    within: [ICMPV6.neighbourSolicitation, ICMPV6.neighbourAdvertisement],
+  },
+];
+
+/**
+ * The table for these links; null when none has IPv6 or pods. Pure.
+ *
+ * @param open the parts of the networks' prefixes to which the host has routes of its own
+ */
+export function planIpv6Table(
+  all: readonly HostLink[],
+  vxlanPorts: readonly number[],
+  open: readonly Cidr[],
+): NftTable | null {
+  const arriving = (rules: readonly NftRule[]): NftChain => (
+    { name: "arriving", hook: "prerouting", priority: PRIORITY.raw, rules }
+  );
+  const ofPods: NftRule[] = all.some(({ pods }) => pods) ? [[from(POD_BRIDGE), "drop"]] : [];
+  const links = all.flatMap(({ name, ipv6, openPorts }) =>
+    ipv6 ? [{ name, openPorts, ...ipv6 }] : []
+  );
+  if (links.length === 0) {
+    return ofPods.length === 0 ? null : { ...IPV6_TABLE, sets: [], chains: [arriving(ofPods)] };
+  }
+  const fenced = [
+    ...subtractPrefixes(links.map(({ subnet }) => Cidr.parse(subnet)), open),
+    ...links.map(({ ip }) => new Cidr(IpAddress.parse(ip), 128)),
+  ];
+  const names = links.map(({ name }) => name);
+  return {
+    ...IPV6_TABLE,
+    sets: [
+      prefixSet(FENCED, fenced, 6),
+      { ...VXLAN_PORTS, counting: false, elements: vxlanPorts.map((port) => [port]) },
+    ],
+    chains: [
+      arriving([
+        ...ofPods,
+        ...[...names, "lo"].map((name): NftRule => [from(name), "accept"]),
+        ...fenceRules(6),
+      ]),
+      {
+        name: "input",
+        hook: "input",
+        priority: PRIORITY.input,
+        rules: names.map((name) => [from(name), { jump: chainOf(name) }]),
+      },
+      ...links.map((link): NftChain => (
+        { name: chainOf(link.name), rules: [[...NEIGHBOUR_DISCOVERY, "accept"], ...fromLink(link)] }
+      )),
+      {
+        name: "forward",
+        hook: "forward",
+        priority: PRIORITY.forward,
+        rules: names.flatMap((name) => [[from(name), REFUSE], [to(name), REFUSE]]),
+      },
+    ],
+  };
+}

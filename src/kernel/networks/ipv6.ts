@@ -1,0 +1,49 @@
+/**
+ * IPv6 on the links of a network. Addresses are given, never found: there is no router advertisement, and no wait for
+ * duplicate address detection, because the leader gives each address only once.
+ */
+import { IpAddress, type MacText } from "../../base/mod.ts";
+import { replaceAddress, type Request } from "../../lib/netlink/mod.ts";
+import { linkLocalOf } from "../../protocol/mod.ts";
+import type { Host, Namespace } from "../access/mod.ts";
+
+/** The setting that is 0 while a link has IPv6. */
+export function ipv6SwitchOf(link: string): string {
+  return `net/ipv6/conf/${link}/disable_ipv6`;
+}
+
+/** Whether the kernel has IPv6. It has none if it was booted with `ipv6.disable=1`. */
+export function hasIpv6(host: Host, namespace: Namespace): boolean {
+  return host.readSysctls(namespace, [ipv6SwitchOf("all")]).size > 0;
+}
+
+/** Switches IPv6 on for one link, such that the kernel gives it no address and no route by itself. */
+export function enableIpv6(host: Host, namespace: Namespace, link: string): void {
+  if (!hasIpv6(host, namespace)) {
+    throw new Error(
+      "the network has IPv6, and this host's kernel has none. Boot it without ipv6.disable=1",
+    );
+  }
+  // Mode 1 is `IN6_ADDR_GEN_MODE_NONE`. The host's default could make a link-local address that the port drops.
+  for (const [name, value] of [["accept_ra", "0"], ["addr_gen_mode", "1"]] as const) {
+    host.writeSysctl(namespace, `net/ipv6/conf/${link}/${name}`, value);
+  }
+  host.writeSysctl(namespace, ipv6SwitchOf(link), "0");
+}
+
+/** The IPv6 addresses of an endpoint: none, or that in the network's prefix and the link-local one. */
+export function ipv6AddressesOf(
+  { ip6, mac }: { readonly ip6?: string; readonly mac: MacText },
+): readonly { readonly ip: string; readonly prefixLength: number }[] {
+  return ip6 === undefined ? [] : [ip6, linkLocalOf(mac)].map((ip) => ({ ip, prefixLength: 64 }));
+}
+
+/** The requests that give them to the link with this ifindex. It may have one already. */
+export function ipv6AddressRequests(
+  endpoint: Parameters<typeof ipv6AddressesOf>[0],
+  index: number,
+): Request[] {
+  return ipv6AddressesOf(endpoint).map(({ ip, prefixLength }) =>
+    replaceAddress({ index, address: IpAddress.parse(ip), prefixLength, noDad: true })
+  );
+}
