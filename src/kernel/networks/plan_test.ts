@@ -608,3 +608,23 @@ Deno.test("a second device whose socket is in an earlier agent_far is made anew"
   });
   assert.match(text([...removals, ...devices]), /^link delete vxlan1\nlink add vxlan1 /);
 });
+
+Deno.test("IPv6 is added to a running network with its filter first, and with no new device", () => {
+  const kernel = shopKernel();
+  const remotes = SHOP.remotes.map((one) => ({ ...one, ip6: "fd00::4" }));
+  const [shop, web] = [{ ...SHOP, subnet6: "fd00::/64", remotes }, { ...WEB, ip6: "fd00::2" }];
+  assert.equal(
+    text(reconcile(kernel, shop, [web])).replaceAll(/\bep\w{13}/g, "PORT"),
+    `bridge link set vxlan0 learning off flood off mcast_flood on
+sysctl net/ipv6/conf/vxlan0/disable_ipv6=0
+nft replace table netdev PORT accept 02:00:0a:40:00:02 10.64.0.2 fd00::2
+neigh replace fd00::4 lladdr 02:00:0a:40:00:04 dev vxlan0
+neigh replace fe80::aff:fe40:4 lladdr 02:00:0a:40:00:04 dev vxlan0
+bridge link set PORT learning off flood off mcast_flood on
+address add fd00::2/64 dev eth0 nodad in /run/netns/web
+`,
+  );
+  assert.deepEqual(reconcile(kernel, shop, [web]), []);
+  reconcile(kernel, { ...shop, remotes: [] }, [web]);
+  assert.equal(kernel.sandbox?.neighbours.size, 0);
+});

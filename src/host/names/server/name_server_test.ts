@@ -286,3 +286,15 @@ Deno.test("a name of different workloads on two networks is a clash, and one wor
     vault,
   ]);
 });
+
+Deno.test("on a network with IPv6, a name has both addresses, and each leads back to it", async () => {
+  const { ask, update } = start();
+  update({ ...SHOP, subnet6: "fd00::/64" });
+  const reverse = (last: string, first = "d.f") => `${last}.${"0.".repeat(29)}${first}.ip6.arpa`;
+  assert.equal(await ask(ON_SHOP, "web", "A"), "NOERROR A 10.64.1.2");
+  assert.equal(await ask(ON_SHOP, "cart.shop", "AAAA"), "NOERROR AAAA fd00::3");
+  assert.equal(await ask(ON_BOTH, "vault", "AAAA"), "NOERROR SOA");
+  assert.equal(await ask(ON_SHOP, reverse("3"), "PTR"), "NOERROR PTR cart.shop");
+  assert.equal(await ask(ON_SHOP, reverse("9"), "PTR"), "NXDOMAIN SOA");
+  assert.equal(await ask(ON_SHOP, reverse("3", "c.f"), "PTR"), "forwarded");
+});

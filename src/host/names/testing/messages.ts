@@ -1,4 +1,11 @@
-import { assert, type Bytes, encodeBase32, encodeUtf8, type Id } from "../../../base/mod.ts";
+import {
+  assert,
+  type Bytes,
+  encodeBase32,
+  encodeUtf8,
+  type Id,
+  IpAddress,
+} from "../../../base/mod.ts";
 import type {
   LocalEndpoint,
   ProjectedEndpoint,
@@ -53,6 +60,7 @@ export function describeReply(reply: Bytes | null): string {
     const data = reply.subarray(start + 10, start + 10 + length);
     assert(data.length === length, "the record is whole");
     if (type === TYPES.A) words.push(`A ${data.join(".")}`);
+    if (type === TYPES.AAAA) words.push(`AAAA ${IpAddress.fromBytes(data)}`);
     if (type === TYPES.PTR) words.push(`PTR ${readName(reply, start + 10).name}`);
     if (type === TYPES.SOA) words.push("SOA");
     at = start + 10 + length;

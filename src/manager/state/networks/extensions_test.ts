@@ -73,9 +73,9 @@ Deno.test("a network with IPv6 never has an MTU below 1280, whatever comes secon
   assertRefused(talk, "change b ipv6=yes", /would be 1279/);
   assertRefused(talk, "change c ipv6=yes", /would be 1250.*narrow has an MTU of 1300/);
   assertRefused(talk, "endpoint a/a3@narrow", /would be 1250.*narrow has an MTU of 1300/);
-  assertRefused(talk, "place host2 site=home", /would be 1266.*site-mtu=1414/);
-  assertDone(talk, "set siteMtuBytes=1414", "place host2 site=home");
-  assertRefused(talk, "set siteMtuBytes=1413", /site-mtu=1414/);
+  assertRefused(talk, "place host2 site=home", /would be 1264.*site-mtu=1416/);
+  assertDone(talk, "set siteMtuBytes=1416", "place host2 site=home");
+  assertRefused(talk, "set siteMtuBytes=1413", /site-mtu=1416/);
   assertDone(talk, "describe host2 level=8 mtu=1300");
   assert.equal(projected(talk, "host1").networks[0]?.mtuBytes, 1280);
 });
