@@ -6,6 +6,7 @@
  * @module
  */
 import { parseArgs } from "node:util";
+import { rules } from "./demo_rules.ts";
 import { type Demo, demonstrate, type Stage } from "./demo_stage.ts";
 
 const PING_INTERVAL_S = 0.01;
@@ -148,6 +149,7 @@ Deno.exit(
   await demonstrate(async (stage) => {
     const address = await segment(stage);
     await reach(stage);
+    await rules(stage);
     await (managers === 3 ? failOver(stage, address) : survive(stage, address));
   }, { managers }),
 );

@@ -5,6 +5,7 @@ import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { routeNotices } from "./route_notices.ts";
+import { ruleNotices } from "./rule_notices.ts";
 import { siteNotices } from "./site_notices.ts";
 import { upgradeNotices } from "./upgrade_notices.ts";
 import * as say from "./wording.ts";
@@ -32,6 +33,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* abilityNotices(observation);
   yield* portNotices(nodes);
   yield* routeNotices(observation);
+  yield* ruleNotices(observation);
   yield* keyNotices(observation);
   yield* authorityNotices(observation);
   yield* upgradeNotices(nodes);

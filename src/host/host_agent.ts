@@ -25,6 +25,7 @@ import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
 import { LeaderRequests } from "./leader/leader_requests.ts";
 import { NewestProjection } from "./leader/newest_projection.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
+import { reportRuleCounts } from "./leader/rule_counts.ts";
 import type { OverlayStatus } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
@@ -387,6 +388,8 @@ export class HostAgent {
         }),
       onReportWanted: () => void this.#reporter.send(),
       onDials: (header) => this.#contact.dialOrders.take(header),
+      onCount: (header) =>
+        void reportRuleCounts(header, { ...this.#options, link: this.#contact.link }),
       onConnected: (link) => {
         if (link !== "up") return;
         this.#condition.streamOpened();

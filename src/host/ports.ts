@@ -13,6 +13,7 @@ import type {
   PeerPath,
   Projection,
   ReportReply,
+  RuleCounts,
   UnguardedNetworks,
   WorkloadTarget,
 } from "../model/mod.ts";
@@ -135,6 +136,8 @@ export interface Overlay {
   readonly status: OverlayStatus;
   /** The operations that are due now, one line each; does none of them. */
   plan(): Promise<readonly string[]>;
+  /** What the rules of a network have counted here; null: the kernel has none of it. */
+  ruleCounts(networkId: Id): Promise<RuleCounts | null>;
 }
 
 /** This host's paths to hosts of other sites. */

@@ -107,3 +107,27 @@ export interface RuleCounts {
   /** All that no rule has allowed, also those that are not listed. */
   readonly refusedCount: number;
 }
+
+/** The sum of what the hosts of a network have counted. `allowed` has every rule. */
+export interface NetworkCounts extends RuleCounts {
+  /** The nodes whose counts it lacks. */
+  readonly uncounted: readonly Id[];
+}
+
+/** The leader asks a host what the rules of a network have counted. */
+export interface CountOrder {
+  /** Drawn by the leader. */
+  readonly orderId: Id;
+  /** The network. */
+  readonly networkId: Id;
+}
+
+/** `POST /v1/self/counts`: the answer to a {@linkcode CountOrder}. */
+export interface CountReport {
+  /** Version of the format. */
+  readonly v: 1;
+  /** That of the order. */
+  readonly orderId: Id;
+  /** Null: the kernel has no rules of that network. */
+  readonly counts: RuleCounts | null;
+}

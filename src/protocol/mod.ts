@@ -84,6 +84,7 @@ export { DEFAULT_KUBERNETES_RANGES, isLan, MAX_ROUTES, podPrefixesOf } from "./r
 export {
   formatRule,
   formatRuleCommand,
+  formatRuleEnd,
   formatRulePorts,
   MAX_RULES,
   type NamedEnd,

@@ -20,7 +20,7 @@ export const MAX_RULES = {
   /** Different choices of trusted hosts in a network. Each is looked up for all its members when an endpoint changes. */
   trusts: 64,
   /** Kinds of refused connections that a host reports of a network. */
-  refusedKinds: 256,
+  refusedKinds: 1024,
 } as const;
 
 /** What the id of a rule looks like. */

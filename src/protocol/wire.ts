@@ -13,6 +13,8 @@ export const StreamFrame = {
   probe: 4,
   /** Header {@linkcode DialOrder}; no body. Sent once; an older node ignores it. */
   dial: 5,
+  /** Header {@linkcode CountOrder}; no body. Sent once; an older node ignores it. */
+  count: 6,
 } as const;
 
 /** Headers between nodes and managers. */

@@ -1,4 +1,4 @@
-// needs: root vxlan all-cpus
+// needs: root vxlan rules all-cpus
 import assert from "node:assert/strict";
 import type { Browser } from "playwright-core";
 import { present } from "../../src/base/mod.ts";
@@ -39,6 +39,14 @@ Deno.test("the page of a live cluster", (t) =>
       await shows(tab.find("region", "Who talks to whom"), /host1 and host2 on shop \d+ kB\/s/);
       await shows(tab.find("region", "Lately"), /created network shop/);
       await tab.assertFlawless();
+    });
+    await t.step("a network's card offers the rule for what it would refuse", async () => {
+      await one.must("network", "update", "shop", "--default", "count");
+      const command = "agent rule add shop --from web --to db --protocol icmp";
+      await shows(shop, new RegExp(`Would be refused from web to db protocol icmp .* ${command}`));
+      await tab.assertFlawless();
+      await one.must(...command.split(" ").slice(1));
+      await shows(shop, /Allowed from web to db protocol icmp \d+ connections? Checked/);
     });
     await t.step("a closed firewall is shown until it is open again", async () => {
       await two.sh(`iptables-legacy -w -I ${FIREWALL}`);

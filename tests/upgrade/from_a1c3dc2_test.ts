@@ -75,6 +75,7 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
     ];
 
     const ROUTE = "route add shop 172.20.0.0/16 --via app";
+    const RULE = "rule add shop --from app --to web";
     const assertRefused = async (host: ClusterHost, line: string, why: RegExp) => {
       const { status, stderr } = await host.agent(...line.split(" "));
       assert.match(stderr, why);
@@ -122,10 +123,14 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
       await spare.must("leave");
     });
 
-    await step("routes and pod networks are refused while a manager is old", async () => {
+    await step("routes, pod networks and rules are refused while a manager is old", async () => {
       const lines = [ROUTE, "network create pods --kubernetes", "host attach shop"];
-      for (const line of lines) await assertRefused(two, line, /upgrade (the|all) managers/i);
+      const closing = [RULE, "network update shop --default deny"];
+      for (const line of [...lines, ...closing]) {
+        await assertRefused(two, line, /upgrade (the|all) managers/i);
+      }
       await cluster.lead(two);
+      for (const line of closing) await assertRefused(two, line, /needs format level 8/);
       for (const line of lines) {
         await assertRefused(
           two,
@@ -179,6 +184,14 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
       await cluster.must(one, "route", "add", "blue", "172.21.0.0/16", "--node", "host1");
       const { stderr } = await worker.lab.output([old, "exec", "blue", "--", "true"]);
       assert.match(stderr, /A route of blue needs format level 6 .* Upgrade host4/);
+    });
+
+    await step("an old worker is on no closed network", async () => {
+      await cluster.must(one, ...RULE.split(" "));
+      const why = /needs format level 8 .* Upgrade host4/;
+      await assertRefused(one, "network update shop --default deny", why);
+      await cluster.must(one, "network", "create", "vault", "--default", "deny");
+      assert.match((await worker.lab.output([old, "exec", "vault", "--", "true"])).stderr, why);
     });
 
     await step("nothing is lost, and no kernel has to change", async () => {

@@ -1,13 +1,15 @@
-import { type Clock, messageOf, plainDuration } from "../../base/mod.ts";
+import { type Clock, type Id, messageOf, plainDuration } from "../../base/mod.ts";
 import type { Observation } from "../../health/mod.ts";
 import type {
   CheckDigestView,
   EndpointView,
   EventView,
+  NetworkView,
   PathsView,
   TrafficView,
 } from "../../protocol/schema/mod.ts";
 import { hasSites } from "./path_rows.ts";
+import type { SeenRules } from "./rule_rows.ts";
 
 /** Minimum time between two reads of a list. The page asks every two seconds. */
 const MIN_PAUSE_MS = 1_500;
@@ -15,6 +17,11 @@ const MIN_PAUSE_MS = 1_500;
 const PAUSE_PER_OBJECT_MS = 2;
 /** How long a read may take before the page says so. An agent waits ten seconds for a leader. */
 const PATIENCE_MS = 15_000;
+
+/** Maximum number of networks whose rules are read. The leader asks all their hosts for each read. */
+const MAX_RULED_NETWORKS = 16;
+/** Number of objects as which the rules of a network count, beside themselves: half a second of pause. */
+const OBJECTS_PER_RULED_NETWORK = 250;
 
 /** The parts of the API that the dashboard reads. */
 export interface DashboardSource {
@@ -30,6 +37,8 @@ export interface DashboardSource {
   paths(): Promise<PathsView>;
   /** Oldest first. */
   events(): Promise<readonly EventView[]>;
+  /** Of one network. */
+  rules(networkId: Id): Promise<SeenRules>;
 }
 
 /** All that the dashboard knows at one moment. */
@@ -42,13 +51,17 @@ export interface Sight extends Observation {
     readonly events: readonly EventView[];
     /** Absent in a cluster with one site. */
     readonly paths?: PathsView | undefined;
+    /** Of some networks that are not open. Absent: all are open. */
+    readonly rules?: readonly SeenRules[] | undefined;
   };
 }
 
 /** Reads the API when a page asks, and no more often than the size of the answers allows. */
 export class Lookout {
-  readonly #source: DashboardSource;
+  readonly #source: Omit<DashboardSource, "rules">;
+  readonly #rules: () => Promise<readonly SeenRules[]>;
   readonly #clock: Clock;
+  #ruled: readonly NetworkView[] = [];
 
   constructor(source: DashboardSource, clock: Clock) {
     const lengthOf = (list: readonly unknown[] = []) => list.length;
@@ -67,6 +80,15 @@ export class Lookout {
       paths: paced(clock, () => source.paths(), ({ items }) => items.length),
       events: paced(clock, () => source.events(), lengthOf),
     };
+    this.#rules = paced(
+      clock,
+      // A network may have gone since it was listed. Its card then says where its rules are.
+      async () =>
+        (await Promise.allSettled(this.#ruled.map(({ id }) => source.rules(id))))
+          .flatMap((read) => read.status === "fulfilled" ? [read.value] : []),
+      (all) =>
+        all.reduce((sum, { rules }) => sum + OBJECTS_PER_RULED_NETWORK + rules.items.length, 0),
+    );
   }
 
   /** Never rejects. A failure is part of the sight, and no older answer hides it. */
@@ -76,7 +98,8 @@ export class Lookout {
     try {
       seen = await source.observe();
       if (seen.nodes === undefined) return seen;
-      const [endpoints, checks, traffic, events, paths] = await Promise.all(
+      this.#ruled = ruledAmong(seen.networks ?? []);
+      const [endpoints, checks, traffic, events, paths, rules] = await Promise.all(
         [
           source.endpoints(),
           source.checks(),
@@ -84,13 +107,22 @@ export class Lookout {
           source.events(),
           // An older leader does not have the route.
           hasSites(seen.nodes) ? source.paths() : undefined,
+          this.#ruled.length > 0 ? this.#rules() : undefined,
         ],
       );
-      return { ...seen, details: { endpoints, checks, traffic, events, ...(paths && { paths }) } };
+      const more = { ...(paths && { paths }), ...(rules && { rules }) };
+      return { ...seen, details: { endpoints, checks, traffic, events, ...more } };
     } catch (error) {
       return { ...seen, failure: messageOf(error) };
     }
   }
+}
+
+/** Those that only count come first, because someone is writing their rules. */
+function ruledAmong(networks: readonly NetworkView[]): readonly NetworkView[] {
+  return ["count", "deny"]
+    .flatMap((action) => networks.filter(({ defaultAction }) => defaultAction === action))
+    .slice(0, MAX_RULED_NETWORKS);
 }
 
 /** Gives the result of one read to all callers until its pause is over. No two reads run at once. */

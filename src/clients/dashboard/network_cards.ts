@@ -1,6 +1,7 @@
 import { listed } from "../../health/mod.ts";
 import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
 import type { EndpointView, RouteView } from "../../protocol/schema/mod.ts";
+import { cardRules } from "./rule_rows.ts";
 import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
 import type { EndpointRow, Excerpt, NetworkCard, Remark } from "./summary.ts";
 import { compareNames, counted, excerptOf, formatCount, pastTime, someLabels } from "./words.ts";
@@ -9,6 +10,12 @@ import { compareNames, counted, excerptOf, formatCount, pastTime, someLabels } f
 const MAX_NETWORKS = 9;
 /** Maximum number of endpoints on a card among others, and on the only card. */
 const MAX_ENDPOINTS = { among: 6, alone: 50 };
+
+const DEFAULT_TRAITS = {
+  allow: [],
+  count: ["open, and counts by its rules"],
+  deny: ["closed but for its rules"],
+};
 
 interface ShownEndpoint
   extends
@@ -40,10 +47,13 @@ export function networkCards(
         ...(subnet6 === undefined ? [] : [subnet6]),
         encrypted ? "encrypted" : "not encrypted",
         ...(internal ? ["internal"] : []),
+        ...DEFAULT_TRAITS[network.view.defaultAction ?? "allow"],
         ...(kubernetes === undefined ? [] : [`pods in ${kubernetes.podRange}`]),
         ...someLabels(labels),
       ],
       endpoints: endpointRows(endpoints, networks.length, ({ nodeId }) => hostnameOf(nodeId)),
+      ...(network.view.defaultAction !== undefined &&
+        { rules: cardRules(network.view, network.rules, networks.length) }),
       remarks: [
         ...routeRemarks(routesTo.get(null) ?? []),
         ...keyRemarks(network, hostnameOf, nowMs),

@@ -8,6 +8,7 @@ import type {
 } from "../../protocol/schema/mod.ts";
 import type { Sight } from "./lookout.ts";
 import { hasSites } from "./path_rows.ts";
+import type { SeenRules } from "./rule_rows.ts";
 import { labelTexts } from "./words.ts";
 
 /** Whether one of the texts is what a person searches for. */
@@ -46,6 +47,8 @@ export interface FoundNetwork {
   readonly endpoints: readonly EndpointView[];
   /** All its routes. */
   readonly routes: readonly RouteView[];
+  /** Undefined: they were not read. */
+  readonly rules: SeenRules | undefined;
 }
 
 /** The part of a cluster that a search has found. */
@@ -99,6 +102,7 @@ export function find(
         members,
         endpoints: all.filter(isFound),
         routes: routesOf.get(view.id) ?? [],
+        rules: details?.rules?.find(({ counts }) => counts.networkId === view.id),
       };
     }),
     // The lists are read at different moments, so a host may be missing.

@@ -56,6 +56,28 @@ export interface EndpointRow {
   readonly notes: readonly string[];
 }
 
+/** A rule, or a kind of connection that no rule allows. */
+export interface CountRow {
+  /** `from web to db port 5432/tcp` */
+  readonly text: string;
+  /** `12 connections` */
+  readonly count: string;
+  /** Adds the rule that would allow them. */
+  readonly command?: string;
+  /** Why there is no such command. */
+  readonly advice?: string;
+}
+
+export interface CardRules {
+  readonly allowed: Excerpt<CountRow>;
+  readonly refusedTitle: string;
+  readonly refused: Excerpt<CountRow>;
+  /** What the lists lack; empty: nothing. */
+  readonly note: string;
+  /** Where the rest of a list is. */
+  readonly hint: string;
+}
+
 export interface NetworkCard {
   readonly name: string;
   /** Its place among all networks by age, which gives it its colour. */
@@ -63,6 +85,8 @@ export interface NetworkCard {
   /** Subnet, whether it is encrypted or internal, and some of its labels. */
   readonly traits: readonly string[];
   readonly endpoints: Excerpt<EndpointRow>;
+  /** Absent: the network is open. */
+  readonly rules?: CardRules;
   /** About routes, keys and checks. */
   readonly remarks: readonly Remark[];
 }

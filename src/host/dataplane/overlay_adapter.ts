@@ -1,3 +1,4 @@
+import type { Id } from "../../base/mod.ts";
 import type { KeyRing } from "../../kernel/ipsec/mod.ts";
 import {
   buildDesired,
@@ -6,7 +7,7 @@ import {
   type ReconcileResult,
   type ReconcilerOptions,
 } from "../../kernel/mod.ts";
-import type { KnownFault, LocalEndpoint, Projection } from "../../model/mod.ts";
+import type { KnownFault, LocalEndpoint, Projection, RuleCounts } from "../../model/mod.ts";
 import type { Overlay, OverlayStatus } from "../mod.ts";
 import type { LastingNames } from "../names/mod.ts";
 import type { LastingSubnets } from "./lasting_subnets.ts";
@@ -94,6 +95,11 @@ export class ReconciledOverlay implements Overlay {
   /** The operations that are due now, one line each. */
   plan(): Promise<readonly string[]> {
     return this.#reconciler.plan();
+  }
+
+  /** What the rules of a network have counted here. */
+  ruleCounts(networkId: Id): Promise<RuleCounts | null> {
+    return this.#reconciler.ruleCounts(networkId);
   }
 
   /** Figures of the reconciler since the start. */

@@ -65,6 +65,8 @@ export interface ProjectionStreamOptions {
   readonly onProbe?: (order: ProbeOrder) => void;
   /** The leader asks which managers this host reaches. The header is not checked yet. */
   readonly onDials?: (header: Frame["header"]) => void;
+  /** The leader asks what the rules of a network have counted. The header is not checked yet. */
+  readonly onCount?: (header: Frame["header"]) => void;
   /** The leader wants a report now. */
   readonly onReportWanted?: () => void;
   /** The stream is up, or is down. */
@@ -284,6 +286,7 @@ export class ProjectionStream {
     if (probe !== null) this.#options.onProbe?.(probe);
     if (frame.header.wantsReport === true) this.#options.onReportWanted?.();
     if (frame.kind === StreamFrame.dial) this.#options.onDials?.(frame.header);
+    if (frame.kind === StreamFrame.count) this.#options.onCount?.(frame.header);
     if (frame.kind !== StreamFrame.projection) return null;
     this.#assembly = assembly;
     const received = assembly.add(frame);

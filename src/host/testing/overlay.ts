@@ -56,6 +56,10 @@ export class SimulatedOverlay implements Overlay {
     return this.#status;
   }
 
+  ruleCounts(): Promise<null> {
+    return Promise.resolve(null);
+  }
+
   setDesired(projection: Projection, local: readonly LocalEndpoint[]): void {
     this.#projection = projection;
     this.#bootKey = this.#keys.pair;

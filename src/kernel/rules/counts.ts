@@ -18,7 +18,7 @@ import { IPPROTO } from "./services.ts";
 /** Maximum number of kinds of refused connections that the kernel keeps, for each family. */
 const MAX_KINDS = 2048;
 /** Maximum number of them in {@linkcode RuleCounts}. */
-const MAX_LISTED = 100;
+const MAX_LISTED = 1024;
 
 /** Connections that each rule has allowed, by the rule's number. */
 export const ALLOWED: NftSetId = { name: "allowed", key: ["mark"] };

@@ -4,6 +4,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   CheckReport,
+  CountReport,
   DialReport,
   DirectionVerdict,
   ExternalRoot,
@@ -14,6 +15,7 @@ import type {
   LoginRequest,
   MemberReport,
   NetworkCheck,
+  NetworkCounts,
   NetworkWriteRequest,
   NewOperator,
   NodeContact,
@@ -100,6 +102,10 @@ export interface LeaderControl {
    * returns that one.
    */
   checkNetwork(networkId: Id): Promise<NetworkCheck>;
+  /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
+  countRules(networkId: Id): Promise<NetworkCounts>;
+  /** Receives the answer of one of them. */
+  counted(nodeId: Id, report: CountReport): void;
   /** Receives what a node has found out about a host that wants to join its site. */
   probed(nodeId: Id, report: ProbeReport): void;
   /** Receives which managers a node reaches. */

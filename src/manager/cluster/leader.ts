@@ -13,12 +13,14 @@ import type {
   CertifyReply,
   CertifyRequest,
   CheckReport,
+  CountReport,
   DialReport,
   ExternalRoot,
   JoinReply,
   JoinRequest,
   Moment,
   NetworkCheck,
+  NetworkCounts,
   NetworkWriteRequest,
   Node,
   NodeHeaders,
@@ -66,6 +68,7 @@ import { Paces } from "./nodes/paces.ts";
 import { Presence } from "./nodes/presence.ts";
 import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
 import { AbsentEndpoints } from "./nodes/absent_endpoints.ts";
+import { RuleCounter } from "./nodes/rule_counter.ts";
 import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
 import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
@@ -99,6 +102,7 @@ export class Leader implements LeaderControl {
   readonly #streams: NodeStreams;
   readonly #witnesses: Witnesses;
   readonly #dials: DialQuestions;
+  readonly #ruleCounter: RuleCounter;
   readonly #trials: DialTrials;
   readonly #admission: MemberAdmission;
   readonly #certifier: Certifier;
@@ -183,6 +187,11 @@ export class Leader implements LeaderControl {
     this.#dials = new DialQuestions({
       ...options,
       order: (nodeId, order) => this.#streams.orderDials(nodeId, order),
+    });
+    this.#ruleCounter = new RuleCounter({
+      ...options,
+      isReachable: (nodeId) => isConnected(nodeId) && !this.#presence.isSilent(nodeId),
+      order: (nodeId, order) => this.#streams.orderCount(nodeId, order),
     });
     this.#trials = new DialTrials({
       ...options,
@@ -327,6 +336,14 @@ export class Leader implements LeaderControl {
     this.#checks.take(nodeId, report);
   }
 
+  countRules(networkId: Id): Promise<NetworkCounts> {
+    return this.#ruleCounter.count(networkId);
+  }
+
+  counted(nodeId: Id, report: CountReport): void {
+    this.#ruleCounter.take(nodeId, report);
+  }
+
   async openStream(
     nodeId: Id,
     signal: AbortSignal,
@@ -422,6 +439,7 @@ export class Leader implements LeaderControl {
     this.#log.close();
     this.#voters.close();
     this.#dials.close();
+    this.#ruleCounter.close();
     this.#keys.close();
     this.#schedule.close();
     this.#checks.close();

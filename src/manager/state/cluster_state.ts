@@ -60,7 +60,7 @@ import { AnsweredRequests } from "./requests.ts";
 import { addRoute, deleteRoute, endpointOfRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
 import { tryRuleChange } from "./rules/trial.ts";
-import { Tables } from "./tables.ts";
+import { ipv4Number, Tables } from "./tables.ts";
 
 const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "cluster.create": createCluster,
@@ -361,6 +361,11 @@ export class ClusterState {
   endpointsOf(networkId: Id): readonly Endpoint[] {
     if (!this.#tables.networks.has(networkId)) return [];
     return this.#tables.networkIndex(networkId).endpoints.ordered();
+  }
+
+  /** The name of the deleted endpoint that had this IPv4 address last, while the address is kept for it. */
+  formerNameAt(networkId: Id, ip: string): string | undefined {
+    return this.#tables.former.of(networkId).get(ipv4Number(ip))?.name;
   }
 
   /** Endpoints on a node, ordered by id; none when there is no such node. */

@@ -36,11 +36,11 @@ export function listOf<Item>(
 }
 
 /** An object with at most `max` members. Only one too many is read, for the reason that {@linkcode listOf} gives. */
-export function recordOf(
+export function recordOf<Value>(
   key: z.ZodType<string>,
-  value: z.ZodType<string>,
+  value: z.ZodType<Value>,
   limit: { readonly max: number; readonly error: string },
-): z.ZodType<Readonly<Record<string, string>>> {
+): z.ZodType<Readonly<Record<string, Value>>> {
   const { max, error } = limit;
   return z.preprocess(
     (all) => isObject(all) ? Object.fromEntries(Object.entries(all).slice(0, max + 1)) : all,

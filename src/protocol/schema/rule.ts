@@ -1,6 +1,8 @@
 import * as z from "zod";
+import { IpAddress } from "../../base/mod.ts";
+import type { CountReport } from "../../model/mod.ts";
 import { MAX_RULES, RULE_ID } from "../mod.ts";
-import { labels, lineOfText, listOf, reference } from "./parts.ts";
+import { id, labels, lineOfText, listOf, recordOf, reference, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const ruleId = z.string().regex(RULE_ID, {
@@ -96,3 +98,69 @@ export const ruleChangeView = named(
   }),
 );
 export type RuleChangeView = z.output<typeof ruleChangeView>;
+
+const refusedView = named(
+  "RefusedConnections",
+  shape({
+    from: [
+      z.string(),
+      "Who began them: the name of the workload that has the address, or had it last; else `host:HOSTNAME`, or the address.",
+    ],
+    to: [z.string(), TO],
+    protocol: [z.string(), "`tcp`, `udp`, `icmp`, or the number of a different protocol."],
+    port: [wholeNumber.nullable(), "Of the destination; null: the protocol has none."],
+    count: [wholeNumber, "First packets; one that is sent again counts again."],
+    command: [z.string().nullable(), "Adds the rule that would allow them. Null: see `advice`."],
+    advice: [z.string().nullable(), "Why no command is offered, for people; null: one is."],
+  }),
+);
+export type RefusedView = z.output<typeof refusedView>;
+
+export const ruleCountsView = shape({
+  networkId: [id, "The network."],
+  allowed: [
+    z.record(z.string(), wholeNumber),
+    "Connections that each rule has let through, by its id.",
+  ],
+  refused: [
+    z.array(refusedView),
+    "The 100 most frequent kinds that no rule allows. With the default `count`, they have passed.",
+  ],
+  refusedCount: [wholeNumber, "Of all kinds, also those that are not listed."],
+  uncountedNodes: [
+    z.array(z.string()),
+    "Hostnames of the network's hosts that have sent no counts.",
+  ],
+});
+export type RuleCountsView = z.output<typeof ruleCountsView>;
+
+const address = z.string().max(45).refine((text) => {
+  try {
+    return IpAddress.parse(text) !== undefined;
+  } catch {
+    return false;
+  }
+}, { error: "This is not an IP address" });
+
+export const countReport: z.ZodType<CountReport> = modelShape("CountReport", {
+  v: z.literal(1),
+  orderId: id,
+  counts: modelShape("RuleCounts", {
+    allowed: recordOf(ruleId, wholeNumber, {
+      max: MAX_RULES.network,
+      error: "There are too many rules",
+    }),
+    refused: listOf(
+      modelShape("RefusedConnections", {
+        source: address,
+        destination: address,
+        protocol: z.int().min(0).max(255),
+        port: z.int().min(0).max(65535).nullable(),
+        count: wholeNumber,
+      }),
+      0,
+      MAX_RULES.refusedKinds,
+    ),
+    refusedCount: wholeNumber,
+  }).nullable(),
+});

@@ -40,6 +40,7 @@ import type {
   RouteRequest,
   RouteView,
   RuleChangeView,
+  RuleCountsView,
   RuleReplacement,
   RuleRequest,
   RulesView,
@@ -251,6 +252,11 @@ export class AgentClient extends ApiCaller {
   /** `GET /v1/networks/{network}/rules` */
   rules(network: string): Promise<RulesView> {
     return this.get(rulesPath(network));
+  }
+
+  /** `GET /v1/networks/{network}/rules/counts` */
+  ruleCounts(network: string): Promise<RuleCountsView> {
+    return this.get(`${rulesPath(network)}/counts`);
   }
 
   /** `POST /v1/networks/{network}/rules` */

@@ -1,5 +1,6 @@
 import type { EventRow, Excerpt, HostRow, NetworkCard, NoticeRow, PathRow } from "../summary.ts";
 import { colourClass, Dot, More, Name, Prose, Section, shortName, When } from "./parts.tsx";
+import { Rules } from "./rules.tsx";
 
 /** Maximum number of notices that are shown without a click. */
 const OPEN_NOTICES = 4;
@@ -109,7 +110,7 @@ export function Networks(networks: Excerpt<NetworkCard>) {
   );
 }
 
-function Network({ name, colour, traits, endpoints, remarks }: NetworkCard) {
+function Network({ name, colour, traits, endpoints, rules, remarks }: NetworkCard) {
   return (
     <article class="card" aria-label={name}>
       <h3 class="dotted">
@@ -128,6 +129,7 @@ function Network({ name, colour, traits, endpoints, remarks }: NetworkCard) {
       </ul>
       {endpoints.total === 0 && <p class="note">No endpoints yet.</p>}
       <More list={endpoints} />
+      {rules && <Rules {...rules} />}
       {remarks.length > 0 && (
         <ul class="remarks" aria-label="Keys and checks">
           {remarks.map(({ tone, text }, at) => (

@@ -8,6 +8,7 @@ import {
   ruleAddition,
   ruleChangeQuery,
   ruleChangeView,
+  ruleCountsView,
   ruleQuery,
   ruleReplacement,
   rulesView,
@@ -22,6 +23,7 @@ import {
   Found,
   submit,
 } from "../cluster_context.ts";
+import { viewOfCounts } from "./refused_connections.ts";
 import { RuleSubjects } from "./rule_subjects.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -75,6 +77,31 @@ const listRules = clusterRoute({
   },
 });
 
+const countRules = clusterRoute({
+  method: "GET",
+  path: "/v1/networks/{network}/rules/counts",
+  operationId: "countRules",
+  summary:
+    "What each rule has let through, and what none allows; the hosts are asked for each request",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: ruleCountsView,
+  handle: async (call) => {
+    const leader = call.context.control.leader();
+    const find = async (text: string) => {
+      const found = new Found(await leader.read(), call);
+      return { state: found.view.state, network: found.must(found.network(text, IN_PATH).object) };
+    };
+    const { id } = (await find(call.param)).network;
+    const counts = await leader.countRules(id);
+    const { state, network } = await find(id);
+    return { body: viewOfCounts(state, network, counts) };
+  },
+});
+
 const deleteRule = clusterRoute({
   method: "DELETE",
   path: "/v1/networks/{network}/rules",
@@ -102,6 +129,7 @@ export const ruleRoutes: readonly Route<ClusterContext>[] = [
   addRules,
   replaceRules,
   listRules,
+  countRules,
   deleteRule,
 ];
 

@@ -13,6 +13,7 @@ import {
   unchangedReport,
 } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { countReport } from "../../../protocol/schema/rule.ts";
 import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
 
 /** Maximum length of a report. It has the id of every endpoint of its host, and 30,000 of them fit. */
@@ -146,6 +147,27 @@ const dials = clusterRoute({
   },
 });
 
+const counts = clusterRoute({
+  method: "POST",
+  path: "/v1/self/counts",
+  isPrompt: true,
+  operationId: "reportCounts",
+  repeats: "by-content",
+  summary: "What the rules of a network have counted on the calling node",
+  access: "node",
+  status: 204,
+  audit: "never",
+  bodyLimitBytes: MAX_REPORT_BYTES,
+  problems: [],
+  body: countReport,
+  query: noQuery,
+  reply: nothing,
+  handle: ({ context, body }) => {
+    context.control.leader().counted(nodeOf(context.principal).id, body);
+    return { body: undefined };
+  },
+});
+
 const certify = clusterRoute({
   method: "POST",
   path: "/v1/self/certificate",
@@ -171,6 +193,7 @@ export const selfRoutes: readonly Route<ClusterContext>[] = [
   check,
   probe,
   dials,
+  counts,
   certify,
 ];
 

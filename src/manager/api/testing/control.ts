@@ -21,6 +21,7 @@ import type {
   Liveness,
   MemberReport,
   NetworkCheck,
+  NetworkCounts,
   NetworkWriteRequest,
   NodeContact,
   NodeFacts,
@@ -76,6 +77,7 @@ export class TestControl implements Control, LeaderControl {
   readonly checks = new Map<Id, NetworkCheck>();
   readonly faults: DirectionVerdict[] = [];
   readonly checkReports: (readonly [Id, CheckReport])[] = [];
+  counts: NetworkCounts = { allowed: {}, refused: [], refusedCount: 0, uncounted: [] };
   /** Secrets that were drawn. */
   readonly secrets: string[] = [];
   readonly managerId: Id;
@@ -301,6 +303,12 @@ export class TestControl implements Control, LeaderControl {
     this.checks.set(networkId, check);
     return check;
   }
+
+  countRules(): Promise<NetworkCounts> {
+    return Promise.resolve(this.counts);
+  }
+
+  counted(): void {}
 
   probed(): void {}
 

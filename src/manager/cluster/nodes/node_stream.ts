@@ -10,6 +10,7 @@ import {
 } from "../../../base/mod.ts";
 import type {
   CheckOrder,
+  CountOrder,
   DialOrder,
   HeartbeatHeader,
   ProbeOrder,
@@ -44,7 +45,8 @@ export class NodeStream {
   readonly #onSent: (projection: PiecedProjection) => void;
   readonly #onClose: () => void;
   #controller: ReadableStreamDefaultController<Bytes> | null = null;
-  readonly #orders = new Map<Id, CheckOrder>();
+  /** By kind of frame and network. */
+  readonly #orders = new Map<string, readonly [kind: number, order: CheckOrder | CountOrder]>();
   /** The last projection that was sent. The node has its pieces, so they are not sent again. */
   #sent: PiecedProjection | null = null;
   #sentAbout: AboutManagers | null = null;
@@ -139,8 +141,17 @@ export class NodeStream {
 
   /** Sends an order for a check once, when all earlier frames have been read. */
   order(order: CheckOrder): void {
+    this.#queue(StreamFrame.check, order);
+  }
+
+  /** The same for an order to report the counts of rules. */
+  orderCount(order: CountOrder): void {
+    this.#queue(StreamFrame.count, order);
+  }
+
+  #queue(kind: number, order: CheckOrder | CountOrder): void {
     // Only the latest order for a network is sent: the leader no longer waits for an earlier one.
-    this.#orders.set(order.networkId, order);
+    this.#orders.set(`${kind} ${order.networkId}`, [kind, order]);
     this.#sendOrders();
   }
 
@@ -168,11 +179,11 @@ export class NodeStream {
   }
 
   #sendOrders(): void {
-    for (const [networkId, order] of this.#orders) {
+    for (const [key, [kind, order]] of this.#orders) {
       if (this.#closed || this.#isBehind()) return;
-      this.#orders.delete(networkId);
+      this.#orders.delete(key);
       const header = { stateTimeMs: this.#options.stateTimeMs(), ...order };
-      const frame = { kind: StreamFrame.check, header, body: new Uint8Array() };
+      const frame = { kind, header, body: new Uint8Array() };
       this.#controller?.enqueue(encodeFrame(frame));
     }
   }

@@ -1,5 +1,5 @@
 import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
-import type { CheckOrder, DialOrder, ProbeOrder } from "../../../model/mod.ts";
+import type { CheckOrder, CountOrder, DialOrder, ProbeOrder } from "../../../model/mod.ts";
 import type { HostPace } from "../../../protocol/mod.ts";
 import type {
   ClusterState,
@@ -125,6 +125,11 @@ export class NodeStreams {
   /** Asks a node to dial managers. */
   orderDials(nodeId: Id, order: DialOrder): void {
     for (const stream of this.#streams.get(nodeId) ?? []) stream.orderDials(order);
+  }
+
+  /** Asks a node what the rules of a network have counted. */
+  orderCount(nodeId: Id, order: CountOrder): void {
+    for (const stream of this.#streams.get(nodeId) ?? []) stream.orderCount(order);
   }
 
   /** Something has changed that concerns all nodes. */

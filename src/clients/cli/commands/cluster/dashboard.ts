@@ -50,6 +50,10 @@ function sourceOf(agent: AgentClient): DashboardSource {
     checks: () => agent.checks(),
     paths: () => agent.paths(),
     traffic: () => agent.traffic(),
+    rules: async (id) => {
+      const [rules, counts] = await Promise.all([agent.rules(id), agent.ruleCounts(id)]);
+      return { rules, counts };
+    },
     events: async () => (await agent.events({ limit: MAX_EVENTS })).items,
   };
 }

@@ -1,4 +1,5 @@
 import { messageOf } from "../../../../base/mod.ts";
+import { listed } from "../../../../health/mod.ts";
 import type { DefaultAction } from "../../../../model/mod.ts";
 import { formatRule } from "../../../../protocol/mod.ts";
 import type { RuleChangeView, RuleRequest, RuleView } from "../../../../protocol/schema/mod.ts";
@@ -21,7 +22,7 @@ import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatRuleFile, parseRuleFile, type RuleFile, RuleFileError } from "./rule_file.ts";
 import { requestsOf, ruleEnd, ruleNodes, rulePorts, ruleProtocol } from "./rule_terms.ts";
-import { formatChange, formatRules } from "./rule_text.ts";
+import { formatChange, formatListing, formatRules } from "./rule_text.ts";
 
 /** Maximum number of warnings about single rules that a command prints. */
 const MAX_WARNINGS = 10;
@@ -107,12 +108,24 @@ const rm = command("rm", {
 });
 
 const ls = command("ls", {
-  brief: "List a network's rules.",
+  brief: "List a network's rules, what each has let through, and what was refused.",
+  description:
+    "Asks the network's hosts what they have counted. For each kind of connection that no rule allows, it prints " +
+    "the command that would allow it.",
   examples: ["agent rule ls shop", "agent rule ls shop --json"],
   parameters: { ...client, network },
   run: async (ports, { runDir, format, network }) => {
-    const rules = await (await clusterClient(ports, runDir)).rules(network);
-    print(ports, format, rules, () => formatRules(rules.items));
+    const agent = await clusterClient(ports, runDir);
+    const [rules, counts] = await Promise.all([agent.rules(network), agent.ruleCounts(network)]);
+    const { allowed, ...rest } = counts;
+    const items = rules.items.map((rule) => ({ ...rule, connections: allowed[rule.id] ?? 0 }));
+    print(ports, format, { ...rules, items, ...rest }, () => formatListing(rules, counts));
+    if (counts.uncountedNodes.length > 0) {
+      note(
+        ports,
+        `The counts lack those of ${listed(counts.uncountedNodes)}: see \`agent doctor\`.`,
+      );
+    }
     warn(ports, rules.items.flatMap(({ warnings }) => warnings));
     warnIfOpen(ports, network, rules);
     return EXIT_CODES.ok;

@@ -1,5 +1,11 @@
 import { formatRule, formatRulePorts } from "../../../../protocol/mod.ts";
-import type { RuleChangeView, RulesView, RuleView } from "../../../../protocol/schema/mod.ts";
+import type {
+  RefusedView,
+  RuleChangeView,
+  RuleCountsView,
+  RulesView,
+  RuleView,
+} from "../../../../protocol/schema/mod.ts";
 import { formatLabels, formatTable } from "../../table.ts";
 
 /** A table of rules, in the order of their file. With `connections`, it has a column for what each has let through. */
@@ -22,6 +28,37 @@ export function formatRules(
   );
 }
 
+/** The rules with their counts, and below them the connections that none allows. */
+export function formatListing({ defaultAction, items }: RulesView, counts: RuleCountsView): string {
+  if (defaultAction === "allow") return formatRules(items);
+  const { allowed, refused, refusedCount } = counts;
+  const unlisted = refused.reduce((rest, { count }) => rest - count, refusedCount);
+  const rules = formatRules(items, allowed);
+  const isCounting = defaultAction === "count";
+  if (refused.length === 0 && unlisted <= 0) {
+    return `${rules}\n${
+      isCounting ? "Nothing would be refused. The network is still open." : "Nothing was refused."
+    }\n`;
+  }
+  const heading = isCounting
+    ? "These have passed, and `--default deny` would refuse them:"
+    : "Refused:";
+  const table = formatTable(
+    ["FROM", "TO", "PORT", "TRIES", "TO ALLOW IT"],
+    refused.map((kind) => [
+      kind.from,
+      kind.to,
+      formatRefusedPort(kind),
+      `${kind.count}`,
+      kind.command ?? `(${kind.advice})`,
+    ]),
+  );
+  const more = unlisted > 0
+    ? `Tries of other kinds, or of workloads that are gone: ${unlisted}\n`
+    : "";
+  return `${rules}\n${heading}\n${table}${more}`;
+}
+
 /** The lines of the file that come and go, as a diff has them. */
 export function formatChange(before: RulesView, change: RuleChangeView): string {
   const known = new Map([...before.items, ...change.items].map((rule) => [rule.id, rule]));
@@ -40,4 +77,9 @@ export function formatChange(before: RulesView, change: RuleChangeView): string 
 function formatHosts({ nodes, nodeLabels }: RuleView): string {
   const labelled = Object.keys(nodeLabels).length === 0 ? [] : [formatLabels(nodeLabels)];
   return [...(nodes.length === 0 ? [] : [nodes.join(",")]), ...labelled].join(" or ") || "all";
+}
+
+function formatRefusedPort({ protocol, port }: RefusedView): string {
+  if (port !== null) return `${port}/${protocol}`;
+  return /^[0-9]/.test(protocol) ? `protocol ${protocol}` : protocol;
 }

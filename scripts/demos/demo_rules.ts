@@ -1,0 +1,41 @@
+import type { Stage } from "./demo_stage.ts";
+
+/** The exit code of curl when no answer comes. */
+const CURL_TIMEOUT = 28;
+
+/** A closed network, whose one rule lets a connection through and stops a second. */
+export async function rules({ demo, narrator, hosts: [one, two, three] }: Stage): Promise<void> {
+  narrator.chapter("A rule");
+  narrator.say("This network refuses all that no rule allows.");
+  await demo.must(one, "agent", "network", "create", "office", "--default", "deny");
+  const { stderr } = await demo.quietly(two, "agent", "exec", "office", "--", "true");
+  if (stderr.includes("cannot enforce rules")) {
+    narrator.say("This kernel cannot enforce rules, so no host gets the network:");
+    narrator.output(stderr);
+    await demo.must(one, "agent", "network", "rm", "office");
+    return;
+  }
+  const on = (name: string) => ["agent", "exec", "office", "--name", name, "--"];
+  demo.start(two, ...on("wiki"), "python3", "-m", "http.server", "--directory", "docs", "80");
+  await demo.addressOf(one, "office", "wiki");
+  narrator.say("The rule names workloads, and no address. The one called alice need not run yet.");
+  await demo.must(one, ..."agent rule add office --from alice --to wiki --port 80".split(" "));
+  const fetch = ["curl", "--silent", "--fail", "--head", "http://wiki/"];
+  const alice = await demo.type(
+    three,
+    ...on("alice"),
+    ...fetch,
+    "--retry",
+    "9",
+    "--retry-connrefused",
+  );
+  narrator.check("the rule lets alice through to the wiki", alice.status === 0);
+  narrator.say("A second workload has no rule, although it is on the wiki's own host.");
+  const bob = await demo.type(two, ...on("bob"), ...fetch, "--connect-timeout", "2");
+  narrator.check("bob's connection is stopped", bob.status === CURL_TIMEOUT);
+  const list = await demo.must(one, "agent", "rule", "ls", "office");
+  narrator.check(
+    "the list names it, with the rule that would allow it",
+    /--from bob --to wiki/.test(list),
+  );
+}

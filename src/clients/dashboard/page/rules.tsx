@@ -1,0 +1,40 @@
+import type { CardRules, CountRow, Excerpt } from "../summary.ts";
+import { More, Prose } from "./parts.tsx";
+
+/** The rules of a network, and the connections that none has allowed. */
+export function Rules({ allowed, refusedTitle, refused, note, hint }: CardRules) {
+  return (
+    <>
+      <Counts title="Allowed" list={allowed} hint={hint} />
+      <Counts title={refusedTitle} list={refused} hint={hint} />
+      {note !== "" && (
+        <p class="note">
+          <Prose text={note} />
+        </p>
+      )}
+    </>
+  );
+}
+
+function Counts({ title, list, hint }: {
+  readonly title: string;
+  readonly list: Excerpt<CountRow>;
+  readonly hint: string;
+}) {
+  if (list.total === 0) return null;
+  return (
+    <div class="counts">
+      <h4>{title}</h4>
+      <ul aria-label={title}>
+        {list.items.map(({ text, count, command, advice }, at) => (
+          <li key={at}>
+            <span>{text}</span> <small>{count}</small>{" "}
+            {command && <code class="command">{command}</code>}
+            {advice && <small class="wide">{advice}</small>}
+          </li>
+        ))}
+      </ul>
+      <More list={list} hint={hint} />
+    </div>
+  );
+}

@@ -1,0 +1,55 @@
+import { listed } from "../../health/mod.ts";
+import { formatRule } from "../../protocol/mod.ts";
+import type {
+  NetworkView,
+  RefusedView,
+  RuleCountsView,
+  RulesView,
+} from "../../protocol/schema/mod.ts";
+import type { CardRules } from "./summary.ts";
+import { clipped, counted, excerptOf, formatCount } from "./words.ts";
+
+/** Maximum number of rules, and of refused kinds, on a card among others and on the only card. */
+const MAX_ROWS = { among: 3, alone: 20 };
+
+/** The rules of a network that is not open, and what they have counted. */
+export interface SeenRules {
+  readonly rules: RulesView;
+  readonly counts: RuleCountsView;
+}
+
+/** The busiest rules first. Without `seen`, the card says where to look. */
+export function cardRules(
+  { name, defaultAction }: NetworkView,
+  seen: SeenRules | undefined,
+  cardCount: number,
+): CardRules {
+  const limit = MAX_ROWS[cardCount === 1 ? "alone" : "among"];
+  const { allowed = {}, refused = [], uncountedNodes = [] } = seen?.counts ?? {};
+  const rules = (seen?.rules.items ?? [])
+    .map((rule) => ({ text: formatRule(rule), count: allowed[rule.id] ?? 0 }))
+    .sort((one, other) => other.count - one.count || (one.text < other.text ? -1 : 1));
+  const hint = `\`agent rule ls ${name}\``;
+  const lacking = uncountedNodes.length === 0
+    ? ""
+    : `Without the counts of ${listed(uncountedNodes)}.`;
+  return {
+    allowed: excerptOf(rules, limit, ({ text, count }) => (
+      { text: clipped(text), count: counted(count, "connection") }
+    )),
+    refusedTitle: defaultAction === "count" ? "Would be refused" : "Refused",
+    refused: excerptOf(refused, limit, (kind) => ({
+      text: formatRefused(kind),
+      count: kind.count === 1 ? "once" : `${formatCount(kind.count)} times`,
+      ...(kind.command === null ? { advice: kind.advice ?? "" } : { command: kind.command }),
+    })),
+    note: seen === undefined ? `${hint} shows its rules.` : lacking,
+    hint: `${hint} lists them.`,
+  };
+}
+
+function formatRefused({ from, to, protocol, port }: RefusedView): string {
+  return `from ${from} to ${to} ${
+    port === null ? `protocol ${protocol}` : `port ${port}/${protocol}`
+  }`;
+}

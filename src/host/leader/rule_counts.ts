@@ -1,0 +1,33 @@
+import { encodeUtf8, type Frame, type Logger, messageOf } from "../../base/mod.ts";
+import type { CountReport } from "../../model/mod.ts";
+import { MAX_RULES } from "../../protocol/mod.ts";
+import type { Overlay } from "../ports.ts";
+import type { LeaderLink } from "./leader_link.ts";
+
+/** How long to try to send the counts. The leader does not wait longer. */
+const DEADLINE_MS = 8_000;
+
+/** Tells the leader what the rules of a network have counted, as a frame has ordered. Never rejects. */
+export async function reportRuleCounts(
+  { orderId, networkId }: Frame["header"],
+  ports: { readonly overlay: Overlay; readonly link: LeaderLink; readonly logger: Logger },
+): Promise<void> {
+  if (typeof orderId !== "string" || typeof networkId !== "string") return;
+  try {
+    const all = await ports.overlay.ruleCounts(networkId);
+    const counts = all && { ...all, refused: all.refused.slice(0, MAX_RULES.refusedKinds) };
+    const { status } = await ports.link.request({
+      method: "POST",
+      path: "/v1/self/counts",
+      headers: { "content-type": "application/json" },
+      body: encodeUtf8(JSON.stringify({ v: 1, orderId, counts } satisfies CountReport)),
+      deadlineMs: DEADLINE_MS,
+    });
+    if (status !== 204) throw new Error(`the leader answered ${status}`);
+  } catch (error) {
+    ports.logger.warn("The leader was not told what the rules have counted", {
+      network: networkId,
+      reason: messageOf(error),
+    });
+  }
+}

@@ -1,0 +1,154 @@
+import { type Clock, type Id, newId, type Random } from "../../../base/mod.ts";
+import type {
+  CountOrder,
+  CountReport,
+  NetworkCounts,
+  RefusedConnections,
+  RuleCounts,
+} from "../../../model/mod.ts";
+import type { ClusterState } from "../../state/mod.ts";
+
+/** How long to wait for the hosts' counts: a base, more for each host, and at most so long that the client still waits. */
+const PATIENCE_MS = { base: 2_000, perHost: 2, most: 8_000 };
+/** Minimum number of hosts at which one count also answers later requests. */
+const MANY_HOSTS = 32;
+/** How long it does so, for each host. So those who watch a network cause at most 200 reports a second. */
+const REUSE_PER_HOST_MS = 5;
+/** Maximum number of kinds of refused connections in one count. Further ones are only in its total. */
+const MAX_KINDS = 16_384;
+
+/** What {@linkcode RuleCounter} needs. */
+export interface RuleCounterOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly state: () => Pick<ClusterState, "networks" | "nodesOfNetwork" | "rules">;
+  /** Whether an order would reach the node. */
+  readonly isReachable: (nodeId: Id) => boolean;
+  readonly order: (nodeId: Id, order: CountOrder) => void;
+}
+
+/** Asks the hosts of a network what its rules have counted. Hosts send nothing unasked, and nothing is in the log. */
+export class RuleCounter {
+  readonly #options: RuleCounterOptions;
+  /** By network: the count that runs, or that still answers. */
+  readonly #newest = new Map<Id, Promise<NetworkCounts>>();
+  /** By order. */
+  readonly #running = new Map<Id, Tally>();
+  readonly #timers = new Set<() => void>();
+
+  constructor(options: RuleCounterOptions) {
+    this.#options = options;
+  }
+
+  /** Never rejects: the result names the hosts that have not answered. */
+  count(networkId: Id): Promise<NetworkCounts> {
+    const known = this.#newest.get(networkId);
+    if (known !== undefined) return known;
+    const state = this.#options.state();
+    const isOpen = state.networks.get(networkId)?.defaultAction === undefined;
+    const hosts = isOpen ? [] : state.nodesOfNetwork(networkId);
+    const counts = this.#ask(networkId, hosts);
+    this.#newest.set(networkId, counts);
+    void counts.then(() => {
+      const forget = () => void this.#newest.delete(networkId);
+      if (hosts.length < MANY_HOSTS) forget();
+      else this.#schedule(hosts.length * REUSE_PER_HOST_MS, forget);
+    });
+    return counts;
+  }
+
+  /** Ignores a report unless the leader waits for it from this node. */
+  take(nodeId: Id, { orderId, counts }: CountReport): void {
+    this.#running.get(orderId)?.add(nodeId, counts);
+  }
+
+  /** Ends all waits. */
+  close(): void {
+    for (const tally of this.#running.values()) tally.end();
+    for (const cancel of this.#timers) cancel();
+  }
+
+  async #ask(networkId: Id, hosts: readonly Id[]): Promise<NetworkCounts> {
+    const { random, state, isReachable, order } = this.#options;
+    const asked = hosts.filter(isReachable);
+    const tally = new Tally(state().rules(networkId).map(({ id }) => id), hosts, asked);
+    const orderId = newId(random);
+    this.#running.set(orderId, tally);
+    const { base, perHost, most } = PATIENCE_MS;
+    const cancel = this.#schedule(Math.min(base + perHost * asked.length, most), () => tally.end());
+    for (const nodeId of asked) order(nodeId, { orderId, networkId });
+    await tally.ended;
+    cancel();
+    this.#running.delete(orderId);
+    return tally.sum();
+  }
+
+  #schedule(delayMs: number, action: () => void): () => void {
+    const cancel = () => {
+      stop();
+      this.#timers.delete(cancel);
+    };
+    const stop = this.#options.clock.schedule(delayMs, () => {
+      this.#timers.delete(cancel);
+      action();
+    });
+    this.#timers.add(cancel);
+    return cancel;
+  }
+}
+
+/** Adds up the reports of one count as they come, so its size does not grow with the number of hosts. */
+class Tally {
+  readonly #end = Promise.withResolvers<void>();
+  readonly #awaited: Set<Id>;
+  readonly #uncounted: Set<Id>;
+  readonly #allowed: Map<string, number>;
+  readonly #refused = new Map<string, RefusedConnections>();
+  #refusedCount = 0;
+
+  constructor(ruleIds: readonly string[], hosts: readonly Id[], asked: readonly Id[]) {
+    this.#allowed = new Map(ruleIds.map((id) => [id, 0]));
+    this.#uncounted = new Set(hosts);
+    this.#awaited = new Set(asked);
+    if (asked.length === 0) this.end();
+  }
+
+  get ended(): Promise<void> {
+    return this.#end.promise;
+  }
+
+  end(): void {
+    this.#end.resolve();
+  }
+
+  add(nodeId: Id, counts: RuleCounts | null): void {
+    if (!this.#awaited.delete(nodeId)) return;
+    if (this.#awaited.size === 0) this.end();
+    if (counts === null) return;
+    this.#uncounted.delete(nodeId);
+    for (const [id, count] of Object.entries(counts.allowed)) {
+      const before = this.#allowed.get(id);
+      if (before !== undefined) this.#allowed.set(id, plus(before, count));
+    }
+    for (const kind of counts.refused) {
+      const key = `${kind.source} ${kind.destination} ${kind.protocol} ${kind.port}`;
+      const before = this.#refused.get(key);
+      if (before === undefined && this.#refused.size >= MAX_KINDS) continue;
+      this.#refused.set(key, { ...kind, count: plus(before?.count ?? 0, kind.count) });
+    }
+    this.#refusedCount = plus(this.#refusedCount, counts.refusedCount);
+  }
+
+  sum(): NetworkCounts {
+    return {
+      allowed: Object.fromEntries(this.#allowed),
+      refused: [...this.#refused.values()].sort((one, other) => other.count - one.count),
+      refusedCount: this.#refusedCount,
+      uncounted: [...this.#uncounted],
+    };
+  }
+}
+
+function plus(one: number, other: number): number {
+  return Math.min(one + other, Number.MAX_SAFE_INTEGER);
+}

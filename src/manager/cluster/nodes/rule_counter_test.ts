@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { HandClock } from "../../../base/testing/clock.ts";
+import { systemRandom } from "../../../lib/sys/mod.ts";
+import type { CountOrder, RuleCounts } from "../../../model/mod.ts";
+import { RuleCounter } from "./rule_counter.ts";
+
+const KIND = { source: "10.64.0.2", destination: "10.64.0.3", protocol: 6, port: 22, count: 2 };
+const COUNTS: RuleCounts = { allowed: { rule: 5, removed: 9 }, refused: [KIND], refusedCount: 3 };
+
+function scene(hosts: readonly string[]) {
+  const clock = new HandClock();
+  const orders = new Map<string, CountOrder>();
+  const counter = new RuleCounter({
+    clock,
+    random: systemRandom,
+    state: () => ({
+      networks: new Map([["shop", { defaultAction: "deny" }], ["open", {}]]),
+      nodesOfNetwork: () => hosts,
+      rules: () => [{ id: "rule" }],
+    }),
+    isReachable: (nodeId) => nodeId !== "off",
+    order: (nodeId, order) => void orders.set(nodeId, order),
+  });
+  const answer = (nodeId: string, counts: RuleCounts | null = COUNTS) =>
+    counter.take(nodeId, { v: 1, orderId: [...orders.values()].at(-1)?.orderId ?? "", counts });
+  return { clock, orders, counter, answer };
+}
+
+Deno.test("counts are summed, once for each host that was asked, and the others are named", async () => {
+  const { clock, counter, answer } = scene(["a", "b", "bare", "slow", "off"]);
+  const counting = counter.count("shop");
+  for (const nodeId of ["a", "a", "b", "stranger", "off"]) answer(nodeId);
+  answer("bare", null);
+  clock.pass(3000);
+  assert.deepEqual(await counting, {
+    allowed: { rule: 10 },
+    refused: [{ ...KIND, count: 4 }],
+    refusedCount: 6,
+    uncounted: ["bare", "slow", "off"],
+  });
+  assert.equal(clock.timers, 0);
+});
+
+Deno.test("hosts of an open network are not asked, and those of a large one not for each request", async () => {
+  const hosts = Array.from({ length: 1000 }, (_, at) => `host${at}`);
+  const { clock, orders, counter, answer } = scene(hosts);
+  await counter.count("open");
+  assert.equal(orders.size, 0);
+  const counting = counter.count("shop");
+  for (const nodeId of hosts) answer(nodeId);
+  const counts = await counting;
+  orders.clear();
+  clock.pass(4000);
+  assert.equal(await counter.count("shop"), counts);
+  clock.pass(2000);
+  const again = counter.count("shop");
+  assert.equal(orders.size, 1000);
+  counter.close();
+  assert.equal((await again).uncounted.length, 1000);
+});
