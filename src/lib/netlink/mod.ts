@@ -135,7 +135,7 @@ export {
 } from "./rtnl/route.ts";
 export { addMarkRule, deleteMarkRule, dumpMarkRules, type MarkRule } from "./rtnl/mark_rule.ts";
 export type { NextHop, Route, RouteType } from "./rtnl/route_message.ts";
-export type { PortRange, Vxlan, VxlanChanges, VxlanInfo } from "./rtnl/vxlan.ts";
+export type { SourcePorts, Vxlan, VxlanChanges, VxlanInfo } from "./rtnl/vxlan.ts";
 export { NFNLGRP_NFTABLES } from "./nft/constants.ts";
 export {
   addNftElements,

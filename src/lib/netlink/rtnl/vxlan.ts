@@ -25,7 +25,7 @@ export interface Vxlan {
    * UDP source ports, `high` excluded: `{low: P, high: P + 1}` is P alone. The kernel reads equal ends as
    * "the default range".
    */
-  readonly sourcePorts?: PortRange;
+  readonly sourcePorts?: SourcePorts;
   /** Time to live of the outer packet; 0 inherits the inner one's. */
   readonly ttl?: number;
   /** Learn MAC addresses from received packets. Usually false, because it lets senders forge FDB entries. */
@@ -43,7 +43,7 @@ export interface Vxlan {
 }
 
 /** Ports from `low` to `high`, `high` excluded. */
-export interface PortRange {
+export interface SourcePorts {
   /** The first one. */
   readonly low: number;
   /** The one after the last. */
@@ -68,7 +68,7 @@ export interface VxlanInfo {
   /** UDP destination port. */
   readonly port: number;
   /** UDP source ports, `high` excluded; both 0 for the default range. */
-  readonly sourcePorts: PortRange;
+  readonly sourcePorts: SourcePorts;
   /** Time to live of the outer packet; 0 inherits the inner one's. */
   readonly ttl: number;
   /** It learns MAC addresses from received packets. */
@@ -132,7 +132,7 @@ function writeFlag(writer: AttributeWriter, type: number, value: boolean | undef
 }
 
 /** `struct ifla_vxlan_port_range`: low and high, each `__be16`. */
-function writePortRange(writer: AttributeWriter, { low, high }: PortRange): void {
+function writePortRange(writer: AttributeWriter, { low, high }: SourcePorts): void {
   checkRange("lowest source port", low, 1, 0xffff);
   checkRange("end of source ports", high, low + 1, 0xffff);
   writer.bytes(
@@ -213,7 +213,7 @@ function readVxlanAttribute(vxlan: Filling<VxlanInfo>, reader: AttributeReader):
   }
 }
 
-function readPortRange(reader: AttributeReader): PortRange {
+function readPortRange(reader: AttributeReader): SourcePorts {
   const view = headView(reader.bytes(), 4, "ifla_vxlan_port_range");
   return { low: view.getUint16(0), high: view.getUint16(2) };
 }
