@@ -2,7 +2,6 @@ import { canonicalJson } from "../../base/mod.ts";
 import type { Settings } from "../../model/mod.ts";
 import { firstRoot } from "./authority/root_history.ts";
 import type { Decide } from "./decision.ts";
-import { requireIpv6MtuKept } from "./networks/ipv6.ts";
 import { newMember } from "./nodes/nodes.ts";
 import { requireCarrierPortFree } from "./nodes/sites.ts";
 import { reject, rejectValue, requireRevision } from "./rejected.ts";
@@ -60,7 +59,6 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
     requirePoolFree(tables, settings.addressPool, "/settings/addressPool");
   }
   if (tables.sites.areSeveral) requireCarrierPortFree(settings, "/settings");
-  requireIpv6MtuKept(tables, { settings }, "/settings");
   return {
     commit: (revision) => {
       tables.setCluster({ ...cluster, settings, settingsRevision: revision });

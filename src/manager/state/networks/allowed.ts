@@ -1,7 +1,6 @@
 import { type Id, present } from "../../../base/mod.ts";
 import type { AllowedNodes, Endpoint, Network, Node } from "../../../model/mod.ts";
 import { requireEnforced } from "../levels.ts";
-import { hostsOn } from "../nodes/sites.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { requireIpv6Mtu } from "./ipv6.ts";
@@ -27,10 +26,7 @@ export function requireAllowed(tables: Tables, network: Network, nodeId: Id, fie
   const node = tables.nodes.get(nodeId);
   if (node === undefined) reject("not-found", `There is no node ${nodeId}`, { field });
   requireEnforced(tables, [node], network);
-  if (network.subnet6 !== undefined && !tables.networkIndex(network.id).nodes.has(nodeId)) {
-    const hosts = [...hostsOn(tables, network.id), node];
-    requireIpv6Mtu(tables.requireCluster().settings, network, hosts, field);
-  }
+  if (!tables.networkIndex(network.id).nodes.has(nodeId)) requireIpv6Mtu(network, node, field);
   if (isAllowed(network.allowedNodes, node)) return node;
   const remedy = isAllowed(network.allowedNodes, { ...node, claimedLabels: [] })
     ? `it gave itself the labels that are needed. \`agent node update ${node.facts.hostname} --label KEY=VALUE\` confirms them`

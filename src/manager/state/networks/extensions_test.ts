@@ -71,13 +71,16 @@ Deno.test("a network with IPv6 never has an MTU below 1280, whatever comes secon
   assertRefused(talk, "network d ipv6=yes mtu=1279", /at least 1280.* would be 1279/);
   assertRefused(talk, "change a mtu=1279", /would be 1279/);
   assertRefused(talk, "change b ipv6=yes", /would be 1279/);
-  assertRefused(talk, "change c ipv6=yes", /would be 1250.*narrow has an MTU of 1300/);
-  assertRefused(talk, "endpoint a/a3@narrow", /would be 1250.*narrow has an MTU of 1300/);
-  assertRefused(talk, "place host2 site=home", /would be 1264.*site-mtu=1416/);
-  assertDone(talk, "set siteMtuBytes=1416", "place host2 site=home");
-  assertRefused(talk, "set siteMtuBytes=1413", /site-mtu=1416/);
-  assertDone(talk, "describe host2 level=8 mtu=1300");
-  assert.equal(projected(talk, "host1").networks[0]?.mtuBytes, 1280);
+  assertRefused(talk, "change c ipv6=yes", /narrow must then have an MTU of 1330, and it has 1300/);
+  assertRefused(
+    talk,
+    "endpoint a/a3@narrow",
+    /narrow must then have an MTU of 1330, and it has 1300/,
+  );
+  for (const line of ["place host2 site=home", "place host2 site=default"]) {
+    assertDone(talk, line, "describe host2 level=8 mtu=1300");
+    assert.equal(projected(talk, "host1").networks[0]?.mtuBytes, 1280);
+  }
 });
 
 Deno.test("IPv6, multicast and a default action reach only hosts that know them, and no pod network", () => {

@@ -1,18 +1,8 @@
 /** The IPv6 prefixes of networks, and the MTU that they need. Each rule holds whichever of its two sides comes second. */
-import {
-  Cidr,
-  encodeUtf8,
-  hostOf,
-  type Id,
-  IpAddress,
-  present,
-  sha256,
-} from "../../../base/mod.ts";
-import type { Network, Node, Settings } from "../../../model/mod.ts";
-import { MIN_IPV6_MTU_BYTES, siteMtuBytesOf } from "../../../protocol/mod.ts";
+import { Cidr, encodeUtf8, hostOf, type Id, IpAddress, sha256 } from "../../../base/mod.ts";
+import type { Network, Node } from "../../../model/mod.ts";
+import { MIN_IPV6_MTU_BYTES, underlayMtuBytesFor } from "../../../protocol/mod.ts";
 import { addressesOf } from "../nodes/host_routes.ts";
-import { areInSeveralSites, hostsOn } from "../nodes/sites.ts";
-import { carriedMtuBytes } from "../nodes/underlay.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -87,53 +77,29 @@ export function requireChosenIpv6Mtu(
   rejectValue("/mtuBytes", `${NEEDED}, and that of ${name} would be ${mtuBytes}`);
 }
 
-/** Checks that these hosts carry the MTU that a network with IPv6 needs. @throws {Rejected} naming the cause */
+/**
+ * Checks that the underlay of a host carries the MTU that a network with IPv6 needs. The way between sites need not:
+ * there ESP passes in fragments inside the carrier, which no router sees.
+ *
+ * @throws {Rejected} naming the host
+ */
 export function requireIpv6Mtu(
-  settings: Settings,
-  network: Network,
-  hosts: readonly Node[],
+  { name, subnet6, keys }: Network,
+  { facts }: Node,
   field: string,
 ): void {
-  if (network.subnet6 === undefined || hosts.length === 0) return;
-  const carriedBytes = carriedMtuBytes(settings, network, hosts);
-  if (carriedBytes >= MIN_IPV6_MTU_BYTES) return;
-  const { facts } = hosts.reduce((one, other) =>
-    other.facts.underlayMtuBytes < one.facts.underlayMtuBytes ? other : one
-  );
-  const siteBytes = siteMtuBytesOf(settings);
-  const cause = areInSeveralSites(hosts) && siteBytes <= facts.underlayMtuBytes
-    ? `the setting site-mtu is ${siteBytes}. If the ways between the sites carry more: ` +
-      `agent settings set site-mtu=${siteBytes + MIN_IPV6_MTU_BYTES - carriedBytes}`
-    : `the underlay of ${facts.hostname} has an MTU of ${facts.underlayMtuBytes}`;
+  if (subnet6 === undefined) return;
+  const { hostname, vtepAddress, underlayMtuBytes } = facts;
+  const neededBytes = underlayMtuBytesFor(MIN_IPV6_MTU_BYTES, {
+    vtepAddress,
+    encrypted: keys !== null,
+  });
+  if (underlayMtuBytes >= neededBytes) return;
   rejectValue(
     field,
-    `${NEEDED}, and that of ${network.name} would be ${carriedBytes}, because ${cause}`,
+    `${NEEDED}. For ${name}, the underlay of ${hostname} must then have an MTU of ${neededBytes}, ` +
+      `and it has ${underlayMtuBytes}`,
   );
-}
-
-/**
- * The same for each network with IPv6, before a change of settings or of a host. A network that is too narrow already
- * holds up nothing: an underlay can shrink without asking.
- */
-export function requireIpv6MtuKept(
-  tables: Tables,
-  change: { readonly settings: Settings } | { readonly node: Node },
-  field: string,
-): void {
-  const { settings } = tables.requireCluster();
-  for (const id of [...tables.subnets6.values()].sort()) {
-    if ("node" in change && !tables.networkIndex(id).nodes.has(change.node.id)) continue;
-    const network = present(tables.networks.get(id), "The network of a prefix");
-    const hosts = hostsOn(tables, id);
-    if (hosts.length === 0 || carriedMtuBytes(settings, network, hosts) < MIN_IPV6_MTU_BYTES) {
-      continue;
-    }
-    if ("settings" in change) requireIpv6Mtu(change.settings, network, hosts, field);
-    else {
-      const changed = hosts.map((host) => host.id === change.node.id ? change.node : host);
-      requireIpv6Mtu(settings, network, changed, field);
-    }
-  }
 }
 
 function automaticSubnet6(tables: Tables): string {

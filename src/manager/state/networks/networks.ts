@@ -101,7 +101,10 @@ export const updateNetwork: Decide<"network.update"> = (tables, body) => {
   requireEnforced(tables, attached.filter((node) => enforces(tables, node, network)), updated);
   const getsIpv6 = updated.subnet6 !== network.subnet6;
   requireChosenIpv6Mtu(updated);
-  if (getsIpv6) requireIpv6Mtu(tables.requireCluster().settings, updated, attached, "/ipv6");
+  // In the same order on every manager, because the refusal names the first.
+  for (const node of getsIpv6 ? attached.toSorted((one, other) => one.index - other.index) : []) {
+    requireIpv6Mtu(updated, node, "/ipv6");
+  }
   if (isSame(updated, network)) {
     return { value: network };
   }

@@ -17,7 +17,6 @@ import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { nodesWithIngress } from "../networks/published_ports.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
-import { requireIpv6MtuKept } from "../networks/ipv6.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
 import type { Tables } from "../tables.ts";
@@ -194,7 +193,6 @@ export const updateNode: Decide<"node.update"> = (tables, body) => {
   requireOwnPublicAddresses(tables, body, "/publicAddresses", [node]);
   if (isMoved) requireMovable(tables, node, siteOf(place));
   requireOutsideRoutes(tables, { ...kept, ...place }, isMoved ? "/site" : "/publicAddresses");
-  if (isMoved) requireIpv6MtuKept(tables, { node: { ...kept, ...place } }, "/site");
   const { labels = node.labels, role = node.role, claimedLabels = claimedBefore } = body;
   const labelled = { labels, ...claimsOf(claimedLabels) };
   requireStillAllowed(tables, node, labelled);

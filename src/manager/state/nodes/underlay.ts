@@ -96,7 +96,7 @@ export function commonMtuBytes({ minUnderlayMtuBytes }: Settings, nodes: readonl
 
 /**
  * The MTU of a network on these hosts, in bytes: what passes between all of them, and never more than a person has
- * chosen. If an underlay shrinks below what IPv6 needs, workloads keep their addresses, and checks report the way.
+ * chosen. With IPv6 it is never below 1280, also between sites or after an underlay has shrunk.
  */
 export function networkMtuBytes(tables: Tables, network: Network, hosts: readonly Node[]): number {
   const carriedBytes = carriedMtuBytes(tables.requireCluster().settings, network, hosts);
