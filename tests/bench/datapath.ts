@@ -1,4 +1,4 @@
-// needs: root netns vxlan
+// needs: root netns vxlan rules
 /**
  * An overlay network of ours against the same VXLAN set up by hand with `ip` and `bridge`, between
  * the same two hosts, in turn. What counts are the ratios within each pair of runs.
@@ -9,11 +9,12 @@
  */
 import { parseArgs } from "node:util";
 import { type ClusterHost, withCluster, withHosts } from "../lab/cluster/cluster.ts";
+import { ruleRows } from "./datapath/rules.ts";
 import { differences } from "./kernel_settings.ts";
 import {
-  type Measurement,
   packetRate,
   type Path,
+  prefixed,
   roundTrips,
   startReceivers,
   tcpThroughput,
@@ -91,15 +92,6 @@ async function showDifferences(one: ClusterHost): Promise<void> {
   for (const line of lines) console.log(`  ${line}`);
 }
 
-function ofPods(measurement: Measurement): Measurement {
-  return {
-    run: async (path) =>
-      Object.fromEntries(
-        Object.entries(await measurement.run(path)).map(([name, value]) => [`pod_${name}`, value]),
-      ),
-  };
-}
-
 type Figures = Record<string, number>;
 
 function plainRows({ pairs, seconds, pings }: Options): Promise<Figures> {
@@ -123,7 +115,9 @@ function podRows({ pairs, seconds }: Options): Promise<Figures> {
   return withHosts(4, async (_lab, hosts) => {
     const paths = await makePodPaths(hosts);
     for (const path of paths) await startReceivers(path);
-    const measurements = [tcpThroughput(1, seconds), packetRate(seconds)].map(ofPods);
+    const measurements = [tcpThroughput(1, seconds), packetRate(seconds)].map((one) =>
+      prefixed("pod", one)
+    );
     await runPair(paths, measurements);
     return report(await runPairs(paths, measurements, { pairs, titles: podTitles }), podTitles);
   });
@@ -133,6 +127,7 @@ function podRows({ pairs, seconds }: Options): Promise<Figures> {
 const ROWS: Record<string, (options: Options) => Promise<Figures>> = {
   plain: plainRows,
   pods: podRows,
+  rules: ruleRows,
 };
 
 const options = parse(Deno.args);

@@ -14,10 +14,12 @@ import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts"
 import { waitFor } from "../lab/cluster/wait.ts";
 import type { TestHost } from "../lab/hosts.ts";
 import {
+  connectionRate,
   inside,
   type Measurement,
   type Path,
   program,
+  startAcceptor,
   startReceivers,
   tcpThroughput,
 } from "./load/traffic.ts";
@@ -49,16 +51,6 @@ const forwardingTitles: Titles = {
   answered: [`of ${BURST} at once, answered`, 0],
   burstMs: ["until the last answer, ms", 0],
 };
-
-/** One after the other, each closed before the next. */
-function connectionRate(seconds: number): Measurement {
-  return {
-    run: async ({ from, netns, ip }) => {
-      const command = program("connections", "open", ip, `${seconds}`);
-      return { connections: Number(await from.exec(...inside(netns, ...command))) };
-    },
-  };
-}
 
 /** With many questions under way. */
 function answerRate(seconds: number): Measurement {
@@ -156,13 +148,7 @@ async function startDnsmasq(host: TestHost, names: ReadonlyMap<string, string>):
 
 async function startServers(path: Path): Promise<void> {
   await startReceivers(path);
-  const { to, netns } = path;
-  to.spawn(inside(netns, ...program("connections", "accept")), { output: "null" });
-  await waitFor(`connections to be accepted in ${netns}`, async () => {
-    // Port 7 in the state TCP_LISTEN.
-    const sockets = await to.exec("ip", "netns", "exec", netns, "cat", "/proc/net/tcp");
-    return / 0+:0007 0+:0000 0A/.test(sockets);
-  });
+  await startAcceptor(path);
 }
 
 interface Options {

@@ -46,6 +46,38 @@ export async function startReceivers({ to, netns }: Path): Promise<void> {
   });
 }
 
+/** Starts the server of {@linkcode connectionRate}, and waits until it listens. */
+export async function startAcceptor({ to, netns }: Path): Promise<void> {
+  to.spawn(inside(netns, ...program("connections", "accept")), { output: "null" });
+  await waitFor(`connections to be accepted in ${netns}`, async () => {
+    // Port 7 in the state TCP_LISTEN.
+    const sockets = await to.exec("ip", "netns", "exec", netns, "cat", "/proc/net/tcp");
+    return / 0+:0007 0+:0000 0A/.test(sockets);
+  });
+}
+
+/** New connections in a second: one after the other, each closed before the next. */
+export function connectionRate(seconds: number): Measurement {
+  return {
+    run: async ({ from, netns, ip }) => {
+      const command = program("connections", "open", ip, `${seconds}`);
+      return { connections: Number(await from.exec(...inside(netns, ...command))) };
+    },
+  };
+}
+
+/** The same measurement, whose figures are called `PREFIX_NAME`. */
+export function prefixed(prefix: string, measurement: Measurement): Measurement {
+  return {
+    run: async (path) =>
+      Object.fromEntries(
+        Object.entries(await measurement.run(path)).map((
+          [name, value],
+        ) => [`${prefix}_${name}`, value]),
+      ),
+  };
+}
+
 /** Bits that arrive, in Gbit/s. */
 export function tcpThroughput(streams: number, seconds: number): Measurement {
   return {

@@ -1,4 +1,4 @@
-// needs: root netns vxlan rules
+// needs: root netns vxlan rules by-name
 import assert from "node:assert/strict";
 import type { Transport } from "../../../src/lib/netlink/mod.ts";
 import { TestHost } from "./overlay_host.ts";

@@ -27,7 +27,8 @@ export function rule(
       : text.includes("/")
       ? { kind: "subnet", prefix: text }
       : { kind: "name", name: text };
-  const [, first, last = first, protocol = "tcp"] = /^(?:(\d+)(?:-(\d+))?)?\/?(\w+)?$/.exec(ports)!;
+  const [, first, last = first, protocol = "tcp"] =
+    /^(?:(\d+)(?:-(\d+))?)?\/?(\w+)?$/.exec(ports) ?? [];
   return {
     id: `${from} ${to} ${ports}`,
     from: end(from),
@@ -85,7 +86,8 @@ export class Shop implements Disposable {
   }
 
   async counts(host: number) {
-    return (await this.lab.reconciler(host).ruleCounts(id("network shop")))!;
+    return await this.lab.reconciler(host).ruleCounts(id("network shop")) ??
+      assert.fail("no counts");
   }
 
   /** The refused connections of a host, as lines. */
@@ -253,7 +255,7 @@ async function damage(lab: Lab): Promise<void> {
   const rules = [rule("web", "job", "80")];
   await shop.set("deny", rules);
   const allowed = shop.talk("web", "job", 80);
-  const table = /\w+ agent_rules/.exec(await shop.nft(1, "list tables"))![0];
+  const table = /\w+ agent_rules/.exec(await shop.nft(1, "list tables"))?.[0];
   const list = async () =>
     (await shop.nft(1, `list chain ${table} forward`)).replace(/flags.*/, "");
   const right = await list();

@@ -103,16 +103,16 @@ export class Talks implements Disposable {
     { pass = [], stop = [] }: { readonly pass?: readonly Talk[]; readonly stop?: readonly Talk[] },
   ): Promise<void> {
     this.pump();
-    const before = new Map([...stop, ...pass].map((talk) => [talk, { ...talk }]));
-    for (const talk of before.keys()) talk.say();
-    for (const talk of pass) {
-      await this.until(talk.name, () => talk.heard > before.get(talk)!.heard);
+    const [toStop, toPass] = [stop, pass].map((talks) => talks.map((talk) => [talk, { ...talk }]));
+    for (const talk of [...stop, ...pass]) talk.say();
+    for (const [talk, before] of toPass) {
+      await this.until(talk.name, () => talk.heard > before.heard);
     }
     if (stop.length === 0) return;
     await pause(LATE_MS);
     this.pump();
-    const leaks = stop.filter((talk) => talk.arrived > before.get(talk)!.arrived);
-    assert.deepEqual(leaks.map(({ name }) => name), [], "these must not arrive");
+    const leaks = toStop.filter(([talk, before]) => talk.arrived > before.arrived);
+    assert.deepEqual(leaks.map(([{ name }]) => name), [], "these must not arrive");
   }
 
   /** Moves messages until a condition holds. */
@@ -162,7 +162,7 @@ export class Talks implements Disposable {
     const peer = new Uint8Array(28);
     const peerBytes = Uint32Array.of(peer.length);
     if (libc.recvfrom(fd, this.#buffer, BigInt(size), 0, peer, peerBytes) <= 0) return false;
-    const talk = this.#talks[new DataView(this.#buffer.buffer).getUint32(0)]!;
+    const talk = this.#talks[new DataView(this.#buffer.buffer).getUint32(0)];
     talk.arrived++;
     talk.sayBack = () => void send(fd, talk.message, peerBytes[0] === 0 ? null : peer);
     talk.sayBack();
