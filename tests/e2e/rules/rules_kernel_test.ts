@@ -1,6 +1,5 @@
 // needs: root vxlan nft rules
 import assert from "node:assert/strict";
-import { newPairChecked } from "../../lab/cluster/network_checks.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { Capture } from "../../lab/traffic/capture.ts";
 import { attachHost } from "../host_interface/scene.ts";
@@ -63,7 +62,7 @@ async function keepsServices({ one, two, job, db, talks }: Shop): Promise<void> 
   for (const transport of ["+notcp", "+tcp"]) {
     assert.equal(await job.sh(`dig +short ${transport} @${nameServer} db.shop`), `${db.ip}\n`);
   }
-  await newPairChecked(one);
+  await waitFor("a check to pass", () => one.must("network", "check", "shop"));
   const client = { name: one.name, netns: one.lab.path("/proc/1/ns/net") };
   const server = { ip: db.ip, port: 80 };
   await talks.expect({ pass: [talks.open(client, db, two.address, 8080, { server })] });
