@@ -69,7 +69,7 @@ export function openMachine(files: LockableFiles) {
     identity: new IdentityStore(files),
     missing: (ips) => missingAddresses(host, ips),
     interfaces: () => hostInterfaces(host),
-    uplink: () => uplinkAddress(host),
+    uplink: (family) => uplinkAddress(host, family),
   });
   return { watcher, workloads, host, addresses };
 }

@@ -190,7 +190,7 @@ export const portsUnserved = (hosts: string, ports: string, reason: string): Not
   subject: "ports",
   tone: "bad",
   title: `No answer at ${ports} on ${hosts}`,
-  text: `Connections to such a port of every host pass between hosts only encrypted, and ${
+  text: `Connections to such a port of every host have no way between the hosts, because ${
     sentence(reason)
   }`,
 });

@@ -7,7 +7,7 @@ import type {
   Projection,
 } from "../model/mod.ts";
 import {
-  CARRIER_BYTES,
+  carrierMtuBytes,
   farAddressOf,
   ingressPeersOf,
   type Reach,
@@ -85,12 +85,13 @@ export function buildIpsec(projection: Projection, reachOf: ReachOf): BuiltIpsec
 function buildFar(
   { sites, node }: Projection,
   reachOf: ReachOf,
-  ipsec: Omit<DesiredFar, "mtuBytes" | "isRelay">,
+  ipsec: Omit<DesiredFar, "mtuBytes" | "hasIpv6" | "isRelay">,
 ): DesiredFar | null {
   if (sites === undefined || !sites.hosts.some((one) => reachOf(one)?.side === "far")) return null;
   return {
     ...ipsec,
-    mtuBytes: sites.mtuBytes - CARRIER_BYTES,
+    mtuBytes: carrierMtuBytes(sites),
+    ...(sites.hasIpv6 === true && { hasIpv6: true }),
     isRelay: sites.hosts.some(({ nodeId, isRelay }) => nodeId === node.id && isRelay),
   };
 }

@@ -33,13 +33,13 @@ export function buildTunnels(projection: Projection): Tunnels {
   const ways = [...buildPlain(projection), ...buildEncrypted(projection)]
     .filter(({ peers }) => peers.size > 0);
   const peersOn = (way: TunnelWay) => ways.find((one) => one.way === way)?.peers;
-  const inClear = new Set(peersOn("plain")?.values().map(({ identity }) => identity));
+  const inClear = new Map(peersOn("plain")?.values().map((end) => [end.vtepAddress, end.identity]));
   return {
     tunnels: ways.map((way) => ({ ...way, peers: [...way.peers.values()] })),
     targetsOf({ vtepAddresses, standby, nodeIds, isEncrypted = false }) {
       if (nodeIds === undefined) {
         const known = (all: readonly string[]) =>
-          all.filter((one) => !isEncrypted && inClear.has(one));
+          isEncrypted ? [] : all.flatMap((one) => inClear.get(one) ?? []);
         return { serving: known(vtepAddresses), standby: known(standby) };
       }
       const [near, far] = [peersOn(isEncrypted ? "sealed" : "plain"), peersOn("far")];
@@ -50,7 +50,7 @@ export function buildTunnels(projection: Projection): Tunnels {
   };
 }
 
-/** The hosts of this site; none if this host is not among them, because its underlay is IPv6. */
+/** The hosts of this site; none if this host is not among them, because an older leader lists none with IPv6. */
 function nearHosts(projection: Projection): readonly IngressHost[] {
   const reachOf = reachIn(projection);
   const near = projection.ingressHosts.filter((host) => reachOf(host)?.side === "near");
@@ -61,20 +61,24 @@ function plainMtuBytes(hosts: readonly IngressHost[]): number {
   return Math.min(...hosts.map(({ mtuBytes }) => mtuBytes));
 }
 
+/** A mark has 32 bits, so a host with an IPv6 underlay is known by its index, in the prefix after the far addresses. */
+function plainEndOf({ vtepAddress, index }: IngressHost): TunnelEnd {
+  const identity = index === undefined ? vtepAddress : `240.66.${index >> 8}.${index & 255}`;
+  return { identity, vtepAddress };
+}
+
 function buildPlain(projection: Projection): readonly Way[] {
   const { ingress, plainVxlanPort, node } = projection;
   if (ingress.every(({ isEncrypted }) => isEncrypted)) return [];
   const hosts = nearHosts(projection);
-  const endAt = (vtepAddress: string): TunnelEnd => ({ identity: vtepAddress, vtepAddress });
+  const own = hosts.find(({ vtepAddress }) => vtepAddress === node.vtepAddress);
+  if (own === undefined) return [];
   return [{
     way: "plain",
-    local: endAt(node.vtepAddress),
+    local: plainEndOf(own),
     port: plainVxlanPort,
     mtuBytes: plainMtuBytes(hosts),
-    peers: new Map(
-      hosts.filter(({ vtepAddress }) => vtepAddress !== node.vtepAddress)
-        .map(({ nodeId, vtepAddress }) => [nodeId, endAt(vtepAddress)]),
-    ),
+    peers: new Map(hosts.filter((one) => one !== own).map((one) => [one.nodeId, plainEndOf(one)])),
   }];
 }
 
@@ -114,7 +118,7 @@ function buildEncrypted(projection: Projection): readonly Way[] {
   }
   if (sites !== undefined) {
     const local = { identity, vtepAddress: identity };
-    ways.push({ way: "far", local, port, mtuBytes: farMtuBytes(sites.mtuBytes), peers: peers.far });
+    ways.push({ way: "far", local, port, mtuBytes: farMtuBytes(sites), peers: peers.far });
   }
   return ways;
 }

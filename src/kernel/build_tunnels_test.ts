@@ -21,7 +21,11 @@ const WITHOUT_KEYS: Projection = {
   node: { id: "here", index: 1, vtepAddress: "192.168.1.2", bootKey: null },
   networks: [],
   ingress: [],
-  ingressHosts: [...HOSTS.slice(0, 2), OLD].map((host) => ({ ...host, mtuBytes: 1450 })),
+  ingressHosts: [...HOSTS.slice(0, 2), OLD].map(({ nodeId, vtepAddress }) => ({
+    nodeId,
+    vtepAddress,
+    mtuBytes: 1450,
+  })),
   sites: {
     own: "office",
     mtuBytes: 1400,
@@ -97,4 +101,34 @@ Deno.test("a host has only the tunnels that a port needs, and every host as a pe
   assert.deepEqual(ways(port(443, true, "near")), ["sealed 1"]);
   assert.deepEqual(ways(port(443, true, "twin")), ["far 1"]);
   assert.deepEqual(ways(port(443, true, "here")), ["sealed 1", "far 2"]);
+});
+
+Deno.test("over IPv6 a host has one identity on the plain way and a different one in ESP, both IPv4", () => {
+  const hosts = HOSTS.slice(0, 2).map((host) => ({
+    ...host,
+    vtepAddress: `2001:db8::${host.index}`,
+  }));
+  const { sites: _, transit, ...rest } = PROJECTION;
+  assert.ok(transit !== undefined);
+  const built = build(
+    {
+      ...rest,
+      node: { ...rest.node, vtepAddress: "2001:db8::1" },
+      ingressHosts: hosts.map((host) => ({ ...host, mtuBytes: 1430 })),
+      transit: {
+        ...transit,
+        encryption: {
+          ...transit.encryption,
+          holders: hosts.map((host, at) => ({ ...holders[at], ...host })),
+        },
+      },
+    },
+    { protocol: "tcp", hostPort: 80, vtepAddresses: ["2001:db8::2", "2001:db8::9"], standby: [] },
+    port(443, true, "near"),
+  );
+  assert.deepEqual(built.targets, ["80: 240.66.0.2", "443: 240.65.0.2"]);
+  assert.deepEqual(built.tunnels, [
+    "plain 19999 1430 240.66.0.1@2001:db8::1 240.66.0.2@2001:db8::2",
+    "sealed 20007 1396 240.65.0.1@2001:db8::1 240.65.0.2@2001:db8::2",
+  ]);
 });

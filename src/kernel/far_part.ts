@@ -238,8 +238,10 @@ export class FarPart implements KernelPart, FarSide {
   }
 }
 
-function carrierOf({ host: { index }, mtuBytes, isRelay }: DesiredFar): DesiredCarrier {
-  return { index, mtuBytes, isRelay };
+function carrierOf(
+  { host: { index }, mtuBytes, hasIpv6 = false, isRelay }: DesiredFar,
+): DesiredCarrier {
+  return { index, mtuBytes, hasIpv6, isRelay };
 }
 
 function problemOf(network: Id): string {

@@ -58,8 +58,8 @@ const SCOPE_UNIVERSE = 0;
 /** Addresses that no host has (RFC 5737, RFC 3849), to ask for the route of a packet to the outside. */
 const OUTSIDE: Readonly<Record<IpFamily, string>> = { 4: "203.0.113.1", 6: "2001:db8::1" };
 
-/** An address that is out of use (RFC 7526), and in no example: only a default route leads to it. */
-const NOWHERE = "192.88.99.1";
+/** Addresses that are out of use (RFC 7526, RFC 7343), and in no example: only a default route leads to them. */
+const NOWHERE: Readonly<Record<IpFamily, string>> = { 4: "192.88.99.1", 6: "2001:10::1" };
 
 /** Types of routes that lead nowhere a workload could be. */
 const IRRELEVANT: ReadonlySet<Route["type"]> = new Set(["broadcast", "multicast", "unspec"]);
@@ -89,13 +89,13 @@ export function sourceAddressFor(host: Host, target: string | null): SourceAddre
   });
 }
 
-/** The source address of IPv4 packets to the outside; null: there is no route. It reads neither links nor routes, so it is cheap. */
-export function uplinkAddress(host: Host): string | null {
+/** The source address of packets to the outside; null: there is no route. It reads neither links nor routes, so it is cheap. */
+export function uplinkAddress(host: Host, family: IpFamily): string | null {
   const source = connected(
     host,
-    (connection) => sourceTo(connection, IpAddress.parse(NOWHERE), undefined),
+    (connection) => sourceTo(connection, IpAddress.parse(NOWHERE[family]), undefined),
   );
-  return source === null || isLoopback(source) || `${source}`.startsWith("169.254.")
+  return source === null || isLoopback(source) || /^(169\.254\.|fe80:)/.test(`${source}`)
     ? null
     : `${source}`;
 }

@@ -23,8 +23,10 @@ export interface IngressPort extends Pick<PublishedPort, "protocol" | "hostPort"
 export interface IngressHost {
   /** Its node. */
   readonly nodeId: Id;
-  /** Its underlay address, always IPv4. */
+  /** Its underlay address. */
   readonly vtepAddress: string;
+  /** Its node index, if that address is IPv6: the tunnel knows each host by 32 bits. */
+  readonly index?: number;
   /** Maximum size of a packet that its underlay carries inside VXLAN. */
   readonly mtuBytes: number;
 }

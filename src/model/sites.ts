@@ -39,7 +39,9 @@ export interface ProjectedSites {
   readonly own: string;
   /** Maximum size of a packet on the way between two sites, bytes. */
   readonly mtuBytes: number;
-  /** Ordered by node. A member that lacks IPsec, IPv4 or the format level is left out: it has no far peers. */
+  /** True while a member has an IPv6 underlay. Only then do hosts look for paths over IPv6, and leave room for its header. */
+  readonly hasIpv6?: boolean;
+  /** Ordered by node. A member that lacks IPsec or the format level is left out: it has no far peers. */
   readonly hosts: readonly SiteHost[];
   /** The other members of the receiver's site, which `hosts` leaves out. Ordered. */
   readonly nearOnly: readonly Id[];

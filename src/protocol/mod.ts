@@ -64,8 +64,8 @@ export {
 export { type HolderReport, type PackedInstalled, packInstalled } from "./installed.ts";
 export { type PublishedPorts, readProjection, type SentRule } from "./projection.ts";
 export {
-  CARRIER_BYTES,
   CARRIER_PORT,
+  carrierMtuBytes,
   DEFAULT_SITE,
   FAR_PREFIX,
   farAddressOf,
@@ -79,6 +79,7 @@ export {
   siteMtuBytesOf,
   siteOf,
   TRANSIT_NAME,
+  type WayBetweenSites,
 } from "./sites.ts";
 export { DEFAULT_KUBERNETES_RANGES, isLan, MAX_ROUTES, podPrefixesOf } from "./routes.ts";
 export {

@@ -1,6 +1,6 @@
 /** The rules of sites that managers and hosts must agree on. */
 import type { Id } from "../base/mod.ts";
-import type { Node, PeerPath, Projection, Settings } from "../model/mod.ts";
+import type { Node, PeerPath, ProjectedSites, Projection, Settings } from "../model/mod.ts";
 import { overlayMtuBytes } from "./encapsulation.ts";
 
 /** The site of every node that has not been given a different one. */
@@ -15,18 +15,23 @@ export const FAR_PREFIX = "240.65.0.0/16";
 /** Maximum number of paths in a report. */
 export const MAX_REPORTED_PATHS = 1024;
 
-/** What the carrier adds to a packet: IPv4 20, UDP 8, VXLAN 8 and Ethernet 14. */
-export const CARRIER_BYTES = 50;
+/** What the size of packets between sites depends on. */
+export type WayBetweenSites = Pick<ProjectedSites, "mtuBytes" | "hasIpv6">;
 
 /** The setting `siteMtuBytes`. Its default passes the links of the large clouds, PPPoE and most mobile networks. */
 export function siteMtuBytesOf({ siteMtuBytes = 1400 }: Pick<Settings, "siteMtuBytes">): number {
   return siteMtuBytes;
 }
 
-/** The largest packet of a workload that a way between two sites with this MTU carries. */
-export function farMtuBytes(wayMtuBytes: number): number {
+/** The largest ESP packet that the carrier takes. It is the same for all paths, because a relay may change the family. */
+export function carrierMtuBytes({ mtuBytes, hasIpv6 = false }: WayBetweenSites): number {
+  return overlayMtuBytes(mtuBytes, { vtepAddress: hasIpv6 ? "::" : "0.0.0.0", encrypted: false });
+}
+
+/** The largest packet of a workload that passes between two sites in one piece. */
+export function farMtuBytes(way: WayBetweenSites): number {
   const far = { vtepAddress: farAddressOf(1), encrypted: true };
-  return overlayMtuBytes(wayMtuBytes - CARRIER_BYTES, far);
+  return overlayMtuBytes(carrierMtuBytes(way), far);
 }
 
 /** The site of a node. */

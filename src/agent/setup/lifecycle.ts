@@ -40,7 +40,7 @@ import {
 } from "../../host/underlay/mod.ts";
 import { UNTRIED } from "../../kernel/access/mod.ts";
 import { probeEncryption } from "../../kernel/ipsec/mod.ts";
-import { hostInterfaces, Reconciler } from "../../kernel/mod.ts";
+import { hostInterfaces, Reconciler, uplinkAddress } from "../../kernel/mod.ts";
 import { AUTOLOCK_FILE } from "../../lib/autolock/mod.ts";
 import { createKeyAndCsr, spkiHashOf } from "../../lib/ca/mod.ts";
 import {
@@ -154,6 +154,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
         facts,
         place: { ...place, ...(options.newSite && { newSite: true }) },
         tryEncryption: () => withHost(probeEncryption),
+        hasWayOut: (family) => withHost((host) => uplinkAddress(host, family) !== null),
         store,
         clock: systemClock,
         random: systemRandom,

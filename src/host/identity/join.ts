@@ -6,6 +6,7 @@ import {
   encodeBase64url,
   encodeUtf8,
   type Id,
+  type IpFamily,
   isObject,
   parseNamedAddress,
   pause,
@@ -34,6 +35,7 @@ import {
 import { type IdentityStore, type NodeRecord, recordedPlace } from "./identity.ts";
 import {
   type AskedPlace,
+  missedFamilyIn,
   missedProbeIn,
   notesOnOwnSite,
   requireLevelFor,
@@ -68,6 +70,8 @@ export interface JoinClusterOptions {
   readonly place?: AskedPlace;
   /** Tries this host's IPsec: `ok`, or why not. Only a host that may get a different site than the leader's does that. */
   readonly tryEncryption: () => Promise<string>;
+  /** Whether this host has a default route in a family; absent: it has. */
+  readonly hasWayOut?: (family: IpFamily) => Promise<boolean>;
   /** The node's key; absent: a new one. With the key of an earlier attempt, the host gets that attempt's answer. */
   readonly key?: ReturnType<typeof createKeyAndCsr>;
   /** Where the membership is kept. */
@@ -91,7 +95,7 @@ export interface JoinClusterOptions {
  * 1. Fetch the root certificate from a server that is not verified yet.
  * 2. Compare it with the token's pin.
  * 3. Send the token's secret and a CSR, over TLS that this root verifies, and only to a manager.
- * 4. If the leader's probe does not arrive, ask again for a site of this host's own.
+ * 4. If the leader's probe does not arrive, or its site has a family that this host lacks, ask again for a site of this host's own.
  *
  * @throws {JoinError} with the reason in one sentence; nothing is left behind
  */
@@ -133,7 +137,12 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   const ask = (sent: JoinRequest) => postWithTrial(sent, post, { ...options, dialer });
   try {
     const answer = await ask(request);
-    const missed = place.site === undefined ? missedProbeIn(answer.json()) : null;
+    // With a name, no person has chosen the family.
+    const canChoose = async (family: IpFamily) =>
+      options.name === undefined && (await options.hasWayOut?.(family) ?? true);
+    const missed = place.site === undefined
+      ? missedProbeIn(answer.json()) ?? await missedFamilyIn(answer.json(), canChoose)
+      : null;
     if (missed === null) return await keep(parseReply(answer), privateKey, options);
     const facts = await triedFacts(options);
     requireOwnSite(missed, level, facts.encryption);

@@ -1,5 +1,5 @@
 /** The place that a joining host asks for, and what it tells the person about the one that it gets. */
-import { isObject } from "../../base/mod.ts";
+import { type IpFamily, isObject } from "../../base/mod.ts";
 import type { JoinRequest } from "../../model/mod.ts";
 import { CARRIER_PORT, Level } from "../../protocol/mod.ts";
 import { JoinError } from "../../protocol/trust/mod.ts";
@@ -15,8 +15,8 @@ export interface MissedProbe {
   readonly reason: string;
   /** The leader's site. */
   readonly site: string;
-  /** Whether a NAT seems to be in between. */
-  readonly isTranslated: boolean;
+  /** Whether no open port would help: a NAT seems to be in between, or the two have different address families. */
+  readonly isApart: boolean;
 }
 
 /** @throws {JoinError} when the cluster is too old for this place */
@@ -38,8 +38,26 @@ export function missedProbeIn(problem: unknown): MissedProbe | null {
     detail: `${detail}`,
     reason: `${reason}`,
     site: `${site}`,
-    isTranslated: !!isTranslated,
+    isApart: !!isTranslated,
   };
+}
+
+/**
+ * Null unless the answer is that the leader's site has the other address family, and this host has to do without that.
+ * One that has a way out in both was only given the wrong address of the manager, and stays refused.
+ */
+export async function missedFamilyIn(
+  problem: unknown,
+  canChoose: (family: IpFamily) => Promise<boolean>,
+): Promise<MissedProbe | null> {
+  const { site, family } = isObject(problem) && isObject(problem.details)
+    ? problem.details
+    : { site: null, family: null };
+  if ((family !== 4 && family !== 6) || await canChoose(family)) return null;
+  const reason =
+    `The site ${site} carries its networks over IPv${family}, and this host reaches its manager by ` +
+    `IPv${family === 4 ? 6 : 4}`;
+  return { detail: reason, reason, site: `${site}`, isApart: true };
 }
 
 /** @throws {JoinError} when this host can have no site of its own, or the cluster no second one */
@@ -57,11 +75,9 @@ export function requireOwnSite({ detail }: MissedProbe, level: number, encryptio
 /** Tells a person why this host has a site of its own, and what may be better. */
 export function notesOnOwnSite(missed: MissedProbe, site: string, hostname: string): string[] {
   return [
-    `This host has a site of its own, ${site}. ${
-      missed.isTranslated ? missed.reason : missed.detail
-    }.`,
+    `This host has a site of its own, ${site}. ${missed.isApart ? missed.reason : missed.detail}.`,
     `Its packets to other sites are all encrypted, and use UDP port ${CARRIER_PORT}. ` +
-    (missed.isTranslated
+    (missed.isApart
       ? `Hosts that share a trusted network with it can join with --site ${site}.`
       : `If it shares a trusted network with the site ${missed.site}, mend the cause, and run ` +
         `\`agent node update ${hostname} --site ${missed.site}\` on a manager.`),

@@ -6,7 +6,7 @@ import type { FarPaths, RunFiles } from "../mod.ts";
 import { FloorsFile } from "./floors_file.ts";
 import { pathMembersOf } from "./members.ts";
 import { pathFaults } from "./path_faults.ts";
-import { isIpv4, PublicNames } from "./public_names.ts";
+import { ipsAmong, PublicNames } from "./public_names.ts";
 import { RunningPaths, type RunningPathsOptions } from "./running_paths.ts";
 
 /** How often to see whether a host may have a different address. */
@@ -139,7 +139,7 @@ export class HostPaths implements FarPaths {
     this.#names.keep(new Set(projection.sites?.hosts.flatMap(({ publicHosts }) => publicHosts)));
     this.#reached = this.#options.agent().reachedManagers;
     const addressesOf = ({ nodeId, publicHosts }: SiteHost): readonly string[] => [
-      ...[this.#reached.get(nodeId) ?? ""].filter(isIpv4),
+      ...ipsAmong([this.#reached.get(nodeId) ?? ""]).map(String),
       ...publicHosts.flatMap((name) => this.#names.addressesOf(name)),
     ];
     const members = pathMembersOf(projection, pair, addressesOf);

@@ -1,6 +1,12 @@
-import { decodeBase64url, type Id } from "../../base/mod.ts";
+import { decodeBase64url, type Id, socketAddress } from "../../base/mod.ts";
 import type { BootKeyPair } from "../../lib/esp/mod.ts";
-import { derivePathKey, isRemote, type PairKey, type PathMembers } from "../../lib/paths/mod.ts";
+import {
+  derivePathKey,
+  familyOfPlace,
+  isRemote,
+  type PairKey,
+  type PathMembers,
+} from "../../lib/paths/mod.ts";
 import type { Projection, SiteHost } from "../../model/mod.ts";
 import { CARRIER_PORT, ingressPeersOf } from "../../protocol/mod.ts";
 
@@ -10,7 +16,7 @@ const KEY_ID_LENGTH = 16;
 /**
  * The hosts with which this one looks for paths. Pure.
  *
- * @param addressesOf the IPv4 addresses at which a host may be reached from other sites
+ * @param addressesOf the IP addresses, in canonical text, at which a host may be reached from other sites
  * @returns null if this host has no peer in a different site, and is no relay
  */
 export function pathMembersOf(
@@ -37,7 +43,8 @@ export function pathMembersOf(
       index: host.index,
       isRelay: host.isRelay,
       isPeer: isPeer(host),
-      places: [...addresses].map((address) => `${address}:${CARRIER_PORT}`).filter(isRemote),
+      places: [...addresses].map((address) => socketAddress(address, CARRIER_PORT).address)
+        .filter((place) => isRemote(place) && (sites.hasIpv6 || familyOfPlace(place) === 4)),
       key: keyOf(projection, pair, host),
     };
   });

@@ -47,3 +47,14 @@ Deno.test("a host behind a port of every host is a peer without a shared network
   } as unknown as Projection;
   assert.deepEqual(outline(projection)?.slice(1), ["vm peer 10.0.0.3:19998"]);
 });
+
+Deno.test("a host pings IPv6 addresses only while a member has an IPv6 underlay", () => {
+  const projection = projectionOf("home", ["home", "shop"]);
+  const placesWith = (hasIpv6: boolean) => {
+    const sites = projection.sites && { ...projection.sites, hasIpv6 };
+    return pathMembersOf({ ...projection, sites }, null, () => ["2001:db8::1", "::1"])?.hosts[0]
+      ?.places;
+  };
+  assert.deepEqual(placesWith(false), ["10.0.0.2:19998"]);
+  assert.deepEqual(placesWith(true), ["10.0.0.2:19998", "[2001:db8::1]:19998"]);
+});

@@ -1,4 +1,4 @@
-import type { FoundPath, PathMembers } from "../../lib/paths/mod.ts";
+import { familyOfPlace, type FoundPath, type PathMembers } from "../../lib/paths/mod.ts";
 import type { KnownFault, ProjectedSites } from "../../model/mod.ts";
 
 /** How long a path is lost before that is a fault. An agent that restarts is back sooner. */
@@ -31,7 +31,13 @@ export function pathFaults(condition: PathCondition): readonly KnownFault[] {
   const areAllLost = relays.length > (members.isRelay ? 1 : 0) &&
     relays.every(({ nodeId }) => lostIds.has(nodeId));
   if (areAllLost && !isAnyReached) {
-    const places = relays.flatMap(({ places }) => places.slice(-1)).slice(0, MAX_NAMED);
+    // The last place of each family is the most public one.
+    const places = relays.flatMap((
+      { places },
+    ) => [...new Map(places.map((place) => [familyOfPlace(place), place])).values()]).slice(
+      0,
+      MAX_NAMED,
+    );
     const tried = places.length === 0 ? "no known address" : places.join(", ");
     return [{ code: "udp-blocked", subject: null, arguments: { tried } }];
   }

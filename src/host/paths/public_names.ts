@@ -1,15 +1,18 @@
-import type { Clock } from "../../base/mod.ts";
+import { isIP } from "node:net";
+import { type Clock, IpAddress } from "../../base/mod.ts";
 
 /** How long the addresses of a name are used before it is looked up again, if its host does not answer. */
 const AGAIN_MS = 5_000;
 /** Maximum of that time, which doubles while the answer stays the same. */
 const LONGEST_MS = 60_000;
-/** Maximum number of addresses that are tried for one name. */
+/** Maximum number of addresses that are tried for one name, in each family. */
 const MAX_PER_NAME = 4;
 
-/** Tells an IPv4 address from a name, and from an IPv6 address. */
-export function isIpv4(host: string): boolean {
-  return /^\d+\.\d+\.\d+\.\d+$/.test(host);
+/** The IP addresses among these, without names, and without addresses that have a zone. */
+export function ipsAmong(hosts: readonly string[]): readonly IpAddress[] {
+  return hosts.filter((host) => isIP(host) !== 0 && !host.includes("%")).map((host) =>
+    IpAddress.parse(host)
+  );
 }
 
 /** Ports of {@linkcode PublicNames}. */
@@ -28,7 +31,7 @@ interface Known {
   againAtMs: number;
 }
 
-/** The IPv4 addresses of the hosts' public names. A name keeps its last ones while the name server fails. */
+/** The addresses of the hosts' public names. A name keeps its last ones of a family while the name server gives none. */
 export class PublicNames {
   readonly #options: PublicNamesOptions;
   readonly #known = new Map<string, Known>();
@@ -39,7 +42,7 @@ export class PublicNames {
 
   /** What is known now of a name or an address. A new name is looked up. */
   addressesOf(name: string): readonly string[] {
-    if (isIpv4(name)) return [name];
+    if (isIP(name) !== 0) return ipsAmong([name]).map(String);
     if (!this.#known.has(name)) this.doubt(name);
     return this.#known.get(name)?.addresses ?? [];
   }
@@ -48,12 +51,17 @@ export class PublicNames {
   doubt(name: string): void {
     const { clock, lookUp, onChange } = this.#options;
     const known = this.#known.get(name) ?? { addresses: [], pauseMs: AGAIN_MS, againAtMs: 0 };
-    if (isIpv4(name) || clock.monotonicMs() < known.againAtMs) return;
+    if (isIP(name) !== 0 || clock.monotonicMs() < known.againAtMs) return;
     this.#known.set(name, known);
     known.againAtMs = Infinity;
     void lookUp(name).then((found) => {
-      const addresses = found.filter(isIpv4).sort().slice(0, MAX_PER_NAME);
-      const isNews = addresses.length > 0 && addresses.join() !== known.addresses.join();
+      const addresses = [4, 6].flatMap((family) => {
+        const among = (all: readonly string[]) =>
+          ipsAmong(all).filter((one) => one.family === family).map(String);
+        const fresh = among(found).sort().slice(0, MAX_PER_NAME);
+        return fresh.length > 0 ? fresh : among(known.addresses);
+      });
+      const isNews = addresses.join() !== known.addresses.join();
       known.againAtMs = clock.monotonicMs() + known.pauseMs;
       known.pauseMs = isNews ? AGAIN_MS : Math.min(LONGEST_MS, 2 * known.pauseMs);
       if (!isNews) return;

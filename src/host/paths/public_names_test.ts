@@ -4,7 +4,7 @@ import { PublicNames } from "./public_names.ts";
 
 Deno.test("a name is looked up again only in doubt, ever more rarely, and outlasts a name server that fails", async () => {
   const clock = new HandClock();
-  let [answer, questions, changes] = [["2001:db8::1", "192.0.2.1"], 0, 0];
+  let [answer, questions, changes] = [["192.0.2.1"], 0, 0];
   const lookUp = () => (questions++, Promise.resolve(answer));
   const names = new PublicNames({ clock, lookUp, onChange: () => changes++ });
   const doubtFor = async (seconds: number) => {
@@ -27,4 +27,23 @@ Deno.test("a name is looked up again only in doubt, ever more rarely, and outlas
   answer = ["192.0.2.2"];
   await doubtFor(60);
   assert.deepEqual([names.addressesOf("relay.example"), changes], [["192.0.2.2"], 2]);
+});
+
+Deno.test("a name keeps its addresses of one family while the name server gives only the other", async () => {
+  const clock = new HandClock();
+  let answer = ["2001:DB8:0::1", "fe80::1%eth0", "192.0.2.1"];
+  const names = new PublicNames({
+    clock,
+    lookUp: () => Promise.resolve(answer),
+    onChange: () => {},
+  });
+  names.doubt("relay.example");
+  await Promise.resolve();
+  assert.deepEqual(names.addressesOf("relay.example"), ["192.0.2.1", "2001:db8::1"]);
+  answer = ["2001:db8::2"];
+  clock.pass(60_000);
+  names.doubt("relay.example");
+  await Promise.resolve();
+  assert.deepEqual(names.addressesOf("relay.example"), ["192.0.2.1", "2001:db8::2"]);
+  assert.deepEqual(names.addressesOf("2001:db8::7"), ["2001:db8::7"]);
 });

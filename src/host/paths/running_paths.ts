@@ -1,17 +1,17 @@
 import {
-  type Cancel,
   type Clock,
+  type IpFamily,
   type Logger,
   messageOf,
   parseSocketAddress,
   RepeatingTask,
 } from "../../base/mod.ts";
-import { CarrierTables } from "../../kernel/far/mod.ts";
+import { CARRIER_FAMILIES, type CarrierLinks, CarrierTables } from "../../kernel/far/mod.ts";
 import type { Host } from "../../kernel/mod.ts";
-import type { Link } from "../../lib/netlink/mod.ts";
 import {
   type CarrierEntry,
   DATAGRAM_MAGIC,
+  familyOfPlace,
   type FoundPath,
   PathFinder,
   type PathMembers,
@@ -42,6 +42,8 @@ export interface RunningPathsOptions {
   readonly onNewAddress: (address: string) => void;
 }
 
+const NO_CARRIERS: CarrierLinks = new Map();
+
 /** The search for paths while a host needs it: connects a `PathFinder` with the socket, the kernel and the clock. */
 export class RunningPaths {
   readonly #options: RunningPathsOptions;
@@ -51,14 +53,13 @@ export class RunningPaths {
   readonly #looks: RepeatingTask;
   #members: PathMembers;
   #tables: CarrierTables | null = null;
-  #carrier: Link | null = null;
+  #carriers = NO_CARRIERS;
   /** Made when the carrier is first seen, whose entries it takes over. It outlives carriers. */
   #finder: PathFinder | null = null;
-  /** Open only while the carrier is up: an answer promises that packets pass. */
-  #socket: DatagramChannel | null = null;
-  #unwatch: Cancel | null = null;
-  /** What the kernel has; null: it has to be read. */
-  #live: Map<number, CarrierEntry> | null = null;
+  /** Each is open only while the carrier's device of its family is up: an answer promises that packets pass. */
+  readonly #sockets = new Map<IpFamily, DatagramChannel>();
+  /** Whether the kernel's entries have to be read. */
+  #isStale = true;
   #storedAtMs = -Infinity;
   #failure: string | null = null;
 
@@ -93,7 +94,7 @@ export class RunningPaths {
   setMembers(members: PathMembers): void {
     this.#members = members;
     this.#finder?.setMembers(members, this.#nowMs);
-    this.#live = null;
+    this.#isStale = true;
     this.lookNow();
     void this.#ticks.want();
   }
@@ -118,14 +119,15 @@ export class RunningPaths {
   close(): void {
     this.#ticks.close();
     this.#looks.close();
-    this.#closeSocket();
+    for (const socket of this.#sockets.values()) socket.close();
+    this.#sockets.clear();
     this.#tables?.close();
     this.#tables = null;
     if (this.#finder !== null) this.#options.floors.write(this.#finder.floors);
   }
 
   #tick(): void {
-    if (this.#finder === null || this.#socket === null) return;
+    if (this.#finder === null || this.#sockets.size === 0) return;
     const nowMs = this.#nowMs;
     this.#ticks.later(this.#finder.tick(nowMs));
     if (nowMs - this.#storedAtMs < STORE_MS) return;
@@ -137,11 +139,15 @@ export class RunningPaths {
     this.#looks.later(LOOK_MS);
     try {
       const tables = this.#openTables();
-      const carrier = tables?.carrier() ?? null;
-      if (carrier?.index !== this.#carrier?.index) this.#live = null;
-      this.#carrier = carrier;
-      if (tables === null || carrier === null) this.#closeSocket();
-      else this.#useCarrier(tables, carrier);
+      const carriers = tables?.carriers() ?? NO_CARRIERS;
+      for (const family of CARRIER_FAMILIES) {
+        if (carriers.has(family) !== this.#carriers.has(family)) this.#isStale = true;
+        if (carriers.has(family)) continue;
+        this.#sockets.get(family)?.close();
+        this.#sockets.delete(family);
+      }
+      this.#carriers = carriers;
+      if (tables !== null && carriers.size > 0) this.#useCarriers(tables, carriers);
       this.#failure = null;
     } catch (error) {
       this.#fail(error);
@@ -151,23 +157,26 @@ export class RunningPaths {
   #openTables(): CarrierTables | null {
     if (this.#tables?.isLost) {
       this.#tables.close();
-      this.#tables = this.#carrier = null;
+      this.#tables = null;
+      this.#carriers = NO_CARRIERS;
     }
     return this.#tables ??= CarrierTables.open(this.#options.host, this.#options.index, () => {
-      this.#live = null;
+      this.#isStale = true;
       this.#looks.later(SETTLE_MS);
     });
   }
 
-  #useCarrier(tables: CarrierTables, carrier: Link): void {
-    if (this.#live === null || this.#finder === null) {
-      const live = tables.read(carrier);
+  #useCarriers(tables: CarrierTables, carriers: CarrierLinks): void {
+    if (this.#isStale || this.#finder === null) {
+      const live = tables.read(carriers);
       const { entries } = this.#finder ??= this.#newFinder(live);
-      tables.write(carrier, entries, live);
-      this.#live = new Map(entries);
+      tables.write(entries);
+      this.#isStale = false;
     }
-    if (this.#socket === null) this.#openSocket(this.#finder);
-    this.#traffic.read(tables, carrier).then(
+    for (const family of carriers.keys()) {
+      if (!this.#sockets.has(family)) this.#openSocket(family, this.#finder);
+    }
+    this.#traffic.read(tables, [...carriers.values()]).then(
       (busy) => void (busy.size > 0 && this.wake(busy)),
       (error: unknown) => void (this.#tables === tables && this.#fail(error)),
     );
@@ -179,7 +188,8 @@ export class RunningPaths {
       index,
       adopted,
       floors: floors.read(),
-      send: (datagram, to) => void this.#socket?.send(datagram, parseSocketAddress(to)),
+      send: (datagram, to) =>
+        void this.#sockets.get(familyOfPlace(to))?.send(datagram, parseSocketAddress(to)),
       onMove: (moved, entry) => this.#move(moved, entry),
       onNewAddress,
     });
@@ -190,36 +200,30 @@ export class RunningPaths {
   /** Writes at once: the datagrams that follow tell other hosts that packets pass. */
   #move(index: number, entry: CarrierEntry): void {
     this.#options.logger.debug("A path has moved", { index, ...entry });
-    if (this.#tables === null || this.#carrier === null) return;
-    const unknown: CarrierEntry = { place: null, hop: null };
-    const before = this.#live?.get(index) ?? unknown;
     try {
-      this.#tables.write(this.#carrier, new Map([[index, entry]]), new Map([[index, before]]));
-      this.#live?.set(index, entry);
+      this.#tables?.move(index, entry);
     } catch {
       // The next look writes again, and reports what still fails.
-      this.#live = null;
+      this.#isStale = true;
     }
   }
 
-  #openSocket(finder: PathFinder): void {
+  #openSocket(family: IpFamily, finder: PathFinder): void {
     const { watcher } = this.#options;
-    this.#unwatch ??= watchUnderlay(watcher, () => {
+    using opened = new DisposableStack();
+    opened.defer(watchUnderlay(watcher, family, () => {
       finder.underlayChanged();
       this.#ticks.later(SETTLE_MS);
-    });
-    const port = { namespace: null, port: CARRIER_PORT, magic: DATAGRAM_MAGIC };
-    this.#socket = watcher.openSharedPort(port, (datagram, { address }) => {
+    }));
+    const port = { namespace: null, family, port: CARRIER_PORT, magic: DATAGRAM_MAGIC };
+    const { send, close } = watcher.openSharedPort(port, (datagram, { address }) => {
       if (finder.receive(datagram, address, this.#nowMs)) this.#ticks.later(SETTLE_MS);
     });
+    opened.defer(close);
+    const kept = opened.move();
+    this.#sockets.set(family, { send, close: () => kept.dispose() });
     finder.underlayChanged();
     void this.#ticks.want();
-  }
-
-  #closeSocket(): void {
-    this.#socket?.close();
-    this.#unwatch?.();
-    this.#socket = this.#unwatch = null;
   }
 
   #fail(error: unknown): void {

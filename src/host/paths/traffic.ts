@@ -22,12 +22,14 @@ export class PeerTraffic {
   /** The node indexes of those with packets since the last reading. No SA is read while the carrier is silent. */
   async read(
     tables: Pick<CarrierTables, "countPackets">,
-    { statistics }: Pick<Link, "statistics">,
+    carriers: readonly Pick<Link, "statistics">[],
   ): Promise<ReadonlySet<number>> {
-    const { sentPackets = 0n, receivedPackets = 0n, sendDropped = 0n, sendErrors = 0n } =
-      statistics ?? {};
-    // The carrier drops the packets for a peer without a path.
-    const carried = sentPackets + receivedPackets + sendDropped + sendErrors;
+    const carried = carriers.reduce((sum, { statistics }) => {
+      const { sentPackets = 0n, receivedPackets = 0n, sendDropped = 0n, sendErrors = 0n } =
+        statistics ?? {};
+      // The carrier drops the packets for a peer without a path.
+      return sum + sentPackets + receivedPackets + sendDropped + sendErrors;
+    }, 0n);
     const beganAtMs = this.#clock.monotonicMs();
     const busy = new Set<number>();
     if (carried === this.#carried || beganAtMs < this.#nextAtMs) return busy;

@@ -1,7 +1,7 @@
 import type { Id } from "../../base/mod.ts";
 import { checkPairs, type CheckPorts, type NetworkToCheck } from "../../kernel/mod.ts";
 import type { CheckedPath, CheckedPeer } from "../../model/mod.ts";
-import { farMtuBytes } from "../../protocol/mod.ts";
+import { farMtuBytes, type WayBetweenSites } from "../../protocol/mod.ts";
 import type { FarPaths } from "../mod.ts";
 
 /** The values of `siteMtuBytes` that a check tries when frames of full size are lost. */
@@ -27,11 +27,11 @@ export interface FarCheckPorts extends CheckPorts {
 export async function checkFarPeers(
   ports: FarCheckPorts,
   network: NetworkToCheck,
-  { checkId, siteMtuBytes }: { readonly checkId: Id; readonly siteMtuBytes: number },
+  { checkId, between }: { readonly checkId: Id; readonly between: WayBetweenSites },
 ): Promise<readonly CheckedPeer[]> {
   // A network may have been given a higher MTU than the far one. Its host then tells workloads to send less.
-  const mtuBytes = Math.min(network.mtuBytes, farMtuBytes(siteMtuBytes));
-  const settings = lesserSettings(mtuBytes);
+  const mtuBytes = Math.min(network.mtuBytes, farMtuBytes(between));
+  const settings = lesserSettings(mtuBytes, between);
   const far = { lesserBytes: [...settings.keys()] };
   await ports.farPaths.wake(network.peers.map(({ nodeId }) => nodeId));
   const { peers, largestBytes } = await checkPairs(ports, { ...network, mtuBytes, far }, checkId);
@@ -44,7 +44,8 @@ export async function checkFarPeers(
 }
 
 /** Values of `siteMtuBytes` that lower this MTU of a network, by the MTU that follows from each. */
-function lesserSettings(mtuBytes: number): ReadonlyMap<number, number> {
-  const lesser = TRIED_SETTINGS.filter((setting) => farMtuBytes(setting) < mtuBytes);
-  return new Map(lesser.map((setting) => [farMtuBytes(setting), setting]));
+function lesserSettings(mtuBytes: number, between: WayBetweenSites): ReadonlyMap<number, number> {
+  const mtuWith = (setting: number) => farMtuBytes({ ...between, mtuBytes: setting });
+  const lesser = TRIED_SETTINGS.filter((setting) => mtuWith(setting) < mtuBytes);
+  return new Map(lesser.map((setting) => [mtuWith(setting), setting]));
 }

@@ -1,4 +1,4 @@
-import { hostOf, IpAddress } from "../../base/mod.ts";
+import { hostOf, IpAddress, type IpFamily } from "../../base/mod.ts";
 import type { UnderlayInterface } from "../../kernel/mod.ts";
 import type { MachineChange, NodeAddresses } from "../../model/mod.ts";
 import { sameAddresses } from "../../protocol/mod.ts";
@@ -15,8 +15,8 @@ export interface OwnAddressesOptions {
   /** Which of these addresses the machine lacks. It is asked often, and much cheaper than `interfaces`. */
   readonly missing: (ips: readonly string[]) => readonly string[];
   readonly interfaces: () => readonly UnderlayInterface[];
-  /** The source address of IPv4 packets to the outside; null: there is no route. */
-  readonly uplink: () => string | null;
+  /** The source address of packets to the outside; null: there is no route. */
+  readonly uplink: (family: IpFamily) => string | null;
 }
 
 /**
@@ -82,7 +82,10 @@ export class OwnAddresses {
     let found: Whereabouts = this.#findMissing().length === 0
       ? "home"
       : findMove(this.#known, interfaces());
-    if (this.roams) found = this.#roaming.follow(this.current, found, uplink(), interfaces);
+    if (this.roams) {
+      const { family } = IpAddress.parse(this.current.vtepAddress);
+      found = this.#roaming.follow(this.current, found, uplink(family), interfaces);
+    }
     const before = this.#candidate;
     this.#isForeign = found === "foreign";
     this.#candidate = typeof found === "string" ? null : found;

@@ -39,8 +39,8 @@ export async function checkAsOrdered(
     problems.push(messageOf(error).slice(0, 1024));
     return fallback;
   };
-  const siteMtuBytes = projection.sites?.mtuBytes ?? 0;
-  const checkingFar = far && checkFarPeers(ports, far, { checkId, siteMtuBytes }).catch(orElse([]));
+  const between = projection.sites ?? { mtuBytes: 0 };
+  const checkingFar = far && checkFarPeers(ports, far, { checkId, between }).catch(orElse([]));
   const { peers, refused } = far !== null && near.peers.length === 0
     ? nothing
     : await checkNearPeers(ports, network, near, checkId).catch(orElse(nothing));

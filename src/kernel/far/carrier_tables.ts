@@ -1,26 +1,42 @@
-import { type Cancel, IpAddress, type MacText } from "../../base/mod.ts";
+import {
+  type Cancel,
+  Cidr,
+  IpAddress,
+  type IpFamily,
+  type MacText,
+  parseSocketAddress,
+  socketAddress,
+} from "../../base/mod.ts";
 import {
   Connection,
   deleteFdbEntry,
   deleteNeighbour,
+  deleteRoute,
   dumpFdb,
   dumpNeighbours,
+  dumpRoutes,
   dumpSas,
   findLinkAt,
   type Link,
   replaceFdbEntry,
   replaceNeighbour,
+  replaceRoute,
   type Request,
+  RT_TABLE_MAIN,
+  RTNLGRP_IPV4_ROUTE,
   RTNLGRP_LINK,
   RTNLGRP_NEIGH,
 } from "../../lib/netlink/mod.ts";
 import type { CarrierEntry } from "../../lib/paths/mod.ts";
 import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
 import { hasName, type Host, type Namespace } from "../access/mod.ts";
-import { CARRIER, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
+import { CARRIER_FAMILIES, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 
 /** The carrier's entries by node index. */
 export type CarrierEntries = ReadonlyMap<number, CarrierEntry>;
+
+/** The carrier's devices, by the family in which they send. */
+export type CarrierLinks = ReadonlyMap<IpFamily, Link>;
 
 /** The packets of one SA. */
 export interface SaPackets {
@@ -32,9 +48,18 @@ export interface SaPackets {
 
 const NO_ENTRY: CarrierEntry = { place: null, hop: null };
 
+/** Stands for a hop that has only its neighbour or only its route. No node has this index. */
+const HALF = -1;
+
+/** What the kernel says to the deletion of an entry, and of a route, that it does not have. */
+const GONE: readonly string[] = ["ENOENT", "ESRCH"];
+
 /**
  * The paths in the kernel. A host's place is the carrier's forwarding entry for its MAC address. Its hop is the neighbour
  * of its far address, which has its own MAC address or that of a relay. Nothing else writes these two tables.
+ *
+ * A place is on the device of its family, and a hop on the device of the place that it leads to. All far addresses have a
+ * route by the device for IPv4, so a hop on the other one has a route of its own.
  */
 export class CarrierTables {
   readonly #host: Host;
@@ -42,6 +67,9 @@ export class CarrierTables {
   readonly #connection: Connection;
   readonly #ownIndex: number;
   readonly #unwatch: Cancel;
+  #wanted = new Map<number, CarrierEntry>();
+  /** What each device had when it was read, with the writes since. */
+  #live: ReadonlyMap<IpFamily, Map<number, CarrierEntry>> = new Map();
 
   private constructor(host: Host, namespace: Namespace, index: number, onChange: () => void) {
     this.#host = host;
@@ -51,7 +79,7 @@ export class CarrierTables {
     opened.defer(() => namespace.close());
     this.#connection = new Connection(host.openTransport(namespace));
     opened.defer(() => this.#connection.close());
-    this.#unwatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_NEIGH], {
+    this.#unwatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_NEIGH, RTNLGRP_IPV4_ROUTE], {
       onDatagram: (_, nsid) => void (nsid === null && onChange()),
       onOverrun: onChange,
     });
@@ -74,51 +102,43 @@ export class CarrierTables {
     return !hasName(this.#host, this.#namespace, FAR_NAMESPACE);
   }
 
-  /** Null unless the carrier is up, and is this node's. */
-  carrier(): Link | null {
-    const link = findLinkAt(this.#connection, CARRIER);
-    return link?.up && link.address === carrierMacOf(this.#ownIndex) ? link : null;
+  /** Those of the carrier's devices that are up, and are this node's. */
+  carriers(): CarrierLinks {
+    return new Map(CARRIER_FAMILIES.flatMap((family) => {
+      const link = findLinkAt(this.#connection, CARRIERS[family].name);
+      return link?.up && link.address === carrierMacOf(this.#ownIndex) ? [[family, link]] : [];
+    }));
   }
 
-  /** What the kernel has. */
-  read({ index: link }: Pick<Link, "index">): CarrierEntries {
+  /** What the kernel has on these devices. Later writes compare with that, and change only them. */
+  read(carriers: CarrierLinks): CarrierEntries {
+    this.#live = new Map([...carriers.keys()].map((family) => [family, this.#readDevice(family)]));
     const entries = new Map<number, CarrierEntry>();
-    for (const { mac, destination, port } of this.#connection.dump(dumpFdb({ index: link }))) {
-      const index = indexOfMac(mac);
-      if (index === null || destination?.family !== 4) continue;
-      entries.set(index, { place: `${destination}:${port ?? CARRIER_PORT}`, hop: null });
-    }
-    const neighbours = this.#connection.dump(dumpNeighbours({ family: 4, index: link }));
-    for (const { address, mac, state } of neighbours) {
-      const index = indexOfAddress(address);
-      // For a packet to a host without a path, the kernel makes a neighbour by itself.
-      if (index === null || mac === null || state !== "permanent") continue;
-      entries.set(index, { place: entries.get(index)?.place ?? null, hop: indexOfMac(mac) });
+    for (const [index, { place, hop }] of [...this.#live.values()].flatMap((one) => [...one])) {
+      const other = entries.get(index) ?? NO_ENTRY;
+      entries.set(index, {
+        place: place ?? other.place,
+        hop: hop === HALF ? other.hop : hop ?? other.hop,
+      });
     }
     return entries;
   }
 
   /** Makes the kernel's entries the wanted ones, and touches none that is right. @throws {NetlinkError} */
-  write({ index: link }: Pick<Link, "index">, wanted: CarrierEntries, live: CarrierEntries): void {
-    // No packet may find a hop without a place.
-    const [places, hops, removals]: [Request[], Request[], Request[]] = [[], [], []];
-    for (const index of new Set([...wanted.keys(), ...live.keys()])) {
-      const { place, hop } = wanted.get(index) ?? NO_ENTRY;
-      const before = live.get(index) ?? NO_ENTRY;
-      if (place !== before.place) {
-        const key = { index: link, table: "self", mac: carrierMacOf(index) } as const;
-        if (place === null) removals.push(deleteFdbEntry(key));
-        else places.push(replaceFdbEntry({ ...key, ...targetOf(place), state: "permanent" }));
-      }
-      if (hop !== before.hop) {
-        const key = { index: link, address: IpAddress.parse(farAddressOf(index)) };
-        if (hop === null) hops.push(deleteNeighbour(key));
-        else hops.push(replaceNeighbour({ ...key, mac: carrierMacOf(hop), state: "permanent" }));
-      }
-    }
-    const requests = [...places, ...hops, ...removals];
-    const results = requests.length === 0 ? [] : this.#connection.batch(requests);
-    for (const error of results) if (error !== null && error.code !== "ENOENT") throw error;
+  write(wanted: CarrierEntries): void {
+    this.#wanted = new Map(wanted);
+    this.#correct([
+      ...wanted.keys(),
+      ...[...this.#live.values()].flatMap((one) => [...one.keys()]),
+    ]);
+  }
+
+  /** The same for one host. If it is a relay that changes its family, the hosts behind it follow. @throws {NetlinkError} */
+  move(index: number, entry: CarrierEntry): void {
+    const isAsBefore = familyOf(this.#wanted.get(index)) === familyOf(entry);
+    this.#wanted.set(index, entry);
+    const behind = isAsBefore ? [] : [...this.#wanted].filter(([, { hop }]) => hop === index);
+    this.#correct([index, ...behind.map(([other]) => other)]);
   }
 
   /** The counters of all far SAs, each under a key of its own. */
@@ -143,11 +163,111 @@ export class CarrierTables {
     this.#connection.close();
     this.#namespace.close();
   }
+
+  #readDevice(family: IpFamily): Map<number, CarrierEntry> {
+    const link = CARRIERS[family].index;
+    const entries = new Map<number, CarrierEntry>();
+    const setHop = (index: number, hop: number | null) =>
+      entries.set(index, { place: entries.get(index)?.place ?? null, hop });
+    for (const { mac, destination, port } of this.#connection.dump(dumpFdb({ index: link }))) {
+      const index = indexOfMac(mac);
+      if (index === null || destination === null) continue;
+      entries.set(index, {
+        place: socketAddress(`${destination}`, port ?? CARRIER_PORT).address,
+        hop: null,
+      });
+    }
+    const neighbours = this.#connection.dump(dumpNeighbours({ family: 4, index: link }));
+    for (const { address, mac, state } of neighbours) {
+      const index = indexOfAddress(address);
+      // For a packet to a host without a path, the kernel makes a neighbour by itself.
+      if (index !== null && mac !== null && state === "permanent") setHop(index, indexOfMac(mac));
+    }
+    if (family === 4) return entries;
+    const routed = new Set(
+      this.#connection.dump(dumpRoutes({ family: 4, index: link }))
+        .filter(({ table, destination }) =>
+          table === RT_TABLE_MAIN && destination.prefixLength === 32
+        )
+        .flatMap(({ destination }) => indexOfAddress(destination.address) ?? []),
+    );
+    for (const index of new Set([...routed, ...entries.keys()])) {
+      if (routed.has(index) !== ((entries.get(index)?.hop ?? null) !== null)) setHop(index, HALF);
+    }
+    return entries;
+  }
+
+  /** The part of a host's wanted entry that belongs to one device. */
+  #wantedOn(family: IpFamily, index: number): CarrierEntry {
+    const entry = this.#wanted.get(index) ?? NO_ENTRY;
+    const { place, hop } = entry;
+    return {
+      place: familyOf(entry) === family ? place : null,
+      hop: hop !== null && familyOf(this.#wanted.get(hop)) === family ? hop : null,
+    };
+  }
+
+  #correct(indexes: readonly number[]): void {
+    const changes = [...new Set(indexes)].flatMap((index) =>
+      [...this.#live].map(([family, live]) => ({
+        index,
+        family,
+        live,
+        wanted: this.#wantedOn(family, index),
+      }))
+    );
+    const plans = changes.map(({ index, family, live, wanted }) =>
+      planEntry(family, index, wanted, live.get(index) ?? NO_ENTRY)
+    );
+    // No packet may find a hop without a place, and the new way stands before the old one goes.
+    const requests = (["places", "hops", "oldHops", "oldPlaces"] as const)
+      .flatMap((phase) => plans.flatMap((plan) => plan[phase]));
+    const results = requests.length === 0 ? [] : this.#connection.batch(requests);
+    for (const error of results) if (error !== null && !GONE.includes(error.code)) throw error;
+    for (const { index, live, wanted } of changes) live.set(index, wanted);
+  }
+}
+
+/** That of its place. A host without one counts as IPv4, where it needs no route. */
+function familyOf(entry: CarrierEntry | undefined): IpFamily {
+  return entry?.place?.startsWith("[") ? 6 : 4;
+}
+
+function planEntry(
+  family: IpFamily,
+  index: number,
+  { place, hop }: CarrierEntry,
+  before: CarrierEntry,
+) {
+  const link = CARRIERS[family].index;
+  const [places, hops, oldHops, oldPlaces]: [Request[], Request[], Request[], Request[]] = [
+    [],
+    [],
+    [],
+    [],
+  ];
+  if (place !== before.place) {
+    const key = { index: link, table: "self", mac: carrierMacOf(index) } as const;
+    if (place === null) oldPlaces.push(deleteFdbEntry(key));
+    else places.push(replaceFdbEntry({ ...key, ...targetOf(place), state: "permanent" }));
+  }
+  if (hop !== before.hop) {
+    const key = { index: link, address: IpAddress.parse(farAddressOf(index)) };
+    const routes = family === 4
+      ? []
+      : [{ index: link, destination: Cidr.containing(key.address, 32) }];
+    if (hop === null) oldHops.push(...routes.map(deleteRoute), deleteNeighbour(key));
+    else {
+      const neighbour = replaceNeighbour({ ...key, mac: carrierMacOf(hop), state: "permanent" });
+      hops.push(neighbour, ...routes.map(replaceRoute));
+    }
+  }
+  return { places, hops, oldHops, oldPlaces };
 }
 
 function targetOf(place: string): { readonly destination: IpAddress; readonly port: number } {
-  const [address = "", port] = place.split(":");
-  return { destination: IpAddress.parse(address), port: Number(port) };
+  const { host, port } = parseSocketAddress(place);
+  return { destination: IpAddress.parse(host), port };
 }
 
 function indexOfMac(mac: MacText): number | null {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Cancel } from "../../base/mod.ts";
 import {
   Connection,
+  decodeNotifications,
   decodeXfrmNotifications,
   dumpAddresses,
   dumpLinks,
@@ -20,6 +21,7 @@ import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { OpenFarSide } from "./far_side.ts";
 import { BLOCKS, FAR_TABLE, farTable, RELAY_POLICIES } from "./guards.ts";
+import { CARRIERS } from "./names.ts";
 import { type DesiredCarrier, type FoundFar, SETTING_NAMES } from "./plan.ts";
 
 /** The far side's namespace while it is open: reads it, and hears of changes. */
@@ -123,7 +125,11 @@ export class LiveFar implements OpenFarSide {
       this.#cancelWatches.push(this.#host.watch(
         this.namespace,
         [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE],
-        { onDatagram: (_, namespaceId) => namespaceId === null && hear(), onOverrun: hear },
+        {
+          onDatagram: (datagram, namespaceId) =>
+            namespaceId === null && !isOfPaths(datagram) && hear(),
+          onOverrun: hear,
+        },
       ));
     } catch (error) {
       for (const cancel of this.#cancelWatches.splice(0)) cancel();
@@ -131,6 +137,18 @@ export class LiveFar implements OpenFarSide {
       throw error;
     }
     return new Connection(transport);
+  }
+}
+
+/** Routes by the device for IPv6 come and go with paths, and are not planned here. */
+function isOfPaths(datagram: Uint8Array): boolean {
+  try {
+    return decodeNotifications(datagram).every((told) =>
+      told.kind === "route" && told.route.destination.prefixLength === 32 &&
+      told.route.nextHops[0]?.index === CARRIERS[6].index
+    );
+  } catch {
+    return false;
   }
 }
 

@@ -13,8 +13,13 @@
  *
  * @module
  */
-export { type CarrierEntries, CarrierTables, type SaPackets } from "./carrier_tables.ts";
+export {
+  type CarrierEntries,
+  type CarrierLinks,
+  CarrierTables,
+  type SaPackets,
+} from "./carrier_tables.ts";
 export { FarNamespace, type FarNamespaceOptions } from "./far_namespace.ts";
 export type { FarSide, OpenFarSide } from "./far_side.ts";
-export { CARRIER, CARRIER_VNI, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
+export { CARRIER_FAMILIES, CARRIER_VNI, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
 export { type DesiredCarrier, formatFarStep } from "./plan.ts";

@@ -2,7 +2,7 @@
  * What the far side needs, in its order: the namespace, its settings, the blocks and the guard; then the carrier; last
  * what makes it a relay. Pure.
  */
-import { IpAddress } from "../../base/mod.ts";
+import { IpAddress, type IpFamily } from "../../base/mod.ts";
 import {
   addAddress,
   deleteAddress,
@@ -23,7 +23,7 @@ import {
 import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import { BLOCKS, FAR_ADDRESSES, FAR_TABLE, isAsMade, RELAY_POLICIES } from "./guards.ts";
-import { CARRIER, CARRIER_INDEX, CARRIER_VNI, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
+import { CARRIER_VNI, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 
 /** What the far side depends on. */
 export interface DesiredCarrier {
@@ -31,6 +31,8 @@ export interface DesiredCarrier {
   readonly index: number;
   /** MTU of the carrier. */
   readonly mtuBytes: number;
+  /** Whether paths may be over IPv6. */
+  readonly hasIpv6: boolean;
   /** Whether it passes on ESP between other hosts. */
   readonly isRelay: boolean;
 }
@@ -54,7 +56,8 @@ export type FarStep =
   | { readonly kind: "make-namespace" | "set-guard" }
   | { readonly kind: "setting"; readonly name: string; readonly value: string }
   /** `policy` goes to xfrm, the others to rtnetlink. */
-  | { readonly kind: "policy" | "request" | "set-up"; readonly request: Request }
+  | { readonly kind: "policy" | "request"; readonly request: Request }
+  | { readonly kind: "set-up"; readonly name: string; readonly request: Request }
   /** It is made from the host's namespace, where its socket then stays. */
   | { readonly kind: "make-carrier"; readonly link: NewLink };
 
@@ -68,16 +71,24 @@ export interface FarPlan {
 
 type Setting = readonly [name: string, value: string];
 
+const DEVICES = Object.values(CARRIERS).map(({ name }) => name);
+
+/** A kernel without IPv6 lacks this setting. */
+const OF_IPV6 = "net/ipv6/conf/all/disable_ipv6";
+
 /** A new namespace takes the host's values, and a new link those of `default`. */
-const SETTINGS: readonly Setting[] = ["all", "default", CARRIER].flatMap((scope): Setting[] => [
+const SETTINGS: readonly Setting[] = ["all", "default", ...DEVICES].flatMap((scope): Setting[] => [
   [`net/ipv6/conf/${scope}/disable_ipv6`, "1"],
   // A relay sends packets out where they came in, which is the case for a redirect.
   ...["disable_xfrm", "disable_policy", "send_redirects", "rp_filter"]
     .map((name): Setting => [`net/ipv4/conf/${scope}/${name}`, "0"]),
 ]);
 
-/** A change of the first one changes the second. */
-const FORWARDING = ["net/ipv4/ip_forward", `net/ipv4/conf/${CARRIER}/forwarding`] as const;
+/** A change of the first one changes the others. */
+const FORWARDING = [
+  "net/ipv4/ip_forward",
+  ...DEVICES.map((name) => `net/ipv4/conf/${name}/forwarding`),
+];
 
 /** Names of the settings that a plan has to know. */
 export const SETTING_NAMES: readonly string[] = [...SETTINGS.map(([name]) => name), ...FORWARDING];
@@ -107,6 +118,12 @@ export function planFar(desired: DesiredCarrier, there: FoundFar | null): FarPla
     ...RELAY_POLICIES.filter((policy) => found.policies.has(policy))
       .map((policy): FarStep => ({ kind: "policy", request: deletePolicy(policy) })),
   ];
+  const overIpv6 = desired.hasIpv6 && (there?.settings.has(OF_IPV6) ?? true)
+    ? planCarrier(6, desired, found)
+    : linksInPlace(6, found).map(({ index }): FarStep => ({
+      kind: "request",
+      request: deleteLink(index),
+    }));
   return {
     guards: [
       ...(there === null ? [{ kind: "make-namespace" } as const] : []),
@@ -115,7 +132,8 @@ export function planFar(desired: DesiredCarrier, there: FoundFar | null): FarPla
       ...(found.isGuarded ? [] : [{ kind: "set-guard" } as const]),
       ...noRelay,
     ],
-    carrier: [...planCarrier(desired, found), ...relay],
+    // A failure of the device for IPv6 must not stop the paths over IPv4.
+    carrier: [...planCarrier(4, desired, found), ...relay, ...overIpv6],
   };
 }
 
@@ -129,9 +147,9 @@ export function formatFarStep(step: FarStep): string {
     case "setting":
       return `sysctl ${step.name}=${step.value}`;
     case "make-carrier":
-      return `link add ${CARRIER} type vxlan id ${CARRIER_VNI} dstport ${CARRIER_PORT}`;
+      return `link add ${step.link.name} type vxlan id ${CARRIER_VNI} dstport ${CARRIER_PORT}`;
     case "set-up":
-      return `link set ${CARRIER} arp off up`;
+      return `link set ${step.name} arp off up`;
     default:
       return step.request.describe();
   }
@@ -150,11 +168,20 @@ function planPolicies(wanted: readonly NewPolicy[], { policies }: FoundFar): rea
   });
 }
 
-function planCarrier(desired: DesiredCarrier, found: FoundFar): readonly FarStep[] {
-  const index = CARRIER_INDEX;
+function linksInPlace(family: IpFamily, { links }: FoundFar): readonly Link[] {
+  const { name, index } = CARRIERS[family];
+  return links.filter((link) => link.index === index || link.name === name);
+}
+
+function planCarrier(
+  family: IpFamily,
+  desired: DesiredCarrier,
+  found: FoundFar,
+): readonly FarStep[] {
+  const { name, index } = CARRIERS[family];
   const { mtuBytes } = desired;
-  const inPlace = found.links.filter((link) => link.index === index || link.name === CARRIER);
-  const link = inPlace.find((one) => isCarrier(one, desired));
+  const inPlace = linksInPlace(family, found);
+  const link = inPlace.find((one) => isCarrier(one, family, desired));
   const address = IpAddress.parse(farAddressOf(desired.index));
   const addresses = link === undefined ? [] : found.addresses.filter((one) => one.index === index);
   const isOwn = (one: InterfaceAddress): boolean =>
@@ -166,7 +193,7 @@ function planCarrier(desired: DesiredCarrier, found: FoundFar): readonly FarStep
   const steps: FarStep[] = [];
   const ask = (request: Request): number => steps.push({ kind: "request", request });
   for (const other of inPlace) if (other !== link) ask(deleteLink(other.index));
-  if (link === undefined) steps.push({ kind: "make-carrier", link: newCarrier(desired) });
+  if (link === undefined) steps.push({ kind: "make-carrier", link: newCarrier(family, desired) });
   else if (link.mtuBytes !== mtuBytes) ask(setLink(index, { mtuBytes }));
   // With the length of the prefix, the last node's address would be the broadcast address.
   if (!addresses.some(isOwn)) ask(addAddress({ index, address, prefixLength: 32 }));
@@ -174,17 +201,17 @@ function planCarrier(desired: DesiredCarrier, found: FoundFar): readonly FarStep
     ask(deleteAddress({ ...other, ...(peer !== null && { peer }) }));
   }
   if (link === undefined || !link.up || (link.flags & IFF_NOARP) === 0) {
-    steps.push({ kind: "set-up", request: setLink(index, { arp: false, up: true }) });
+    steps.push({ kind: "set-up", name, request: setLink(index, { arp: false, up: true }) });
   }
-  if (!hasRoute) ask(replaceRoute({ destination: FAR_ADDRESSES, index }));
+  // A path over IPv6 has a route of its own: see `carrier_tables.ts`.
+  if (family === 4 && !hasRoute) ask(replaceRoute({ destination: FAR_ADDRESSES, index }));
   return steps;
 }
 
 /** It has no `local` address, so its packets follow the host's routes wherever the host moves. */
-function newCarrier({ index, mtuBytes }: DesiredCarrier): NewLink {
+function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier): NewLink {
   return {
-    name: CARRIER,
-    index: CARRIER_INDEX,
+    ...CARRIERS[family],
     address: carrierMacOf(index),
     mtuBytes,
     group: LINK_GROUP,
@@ -196,12 +223,16 @@ function newCarrier({ index, mtuBytes }: DesiredCarrier): NewLink {
       sourcePorts: { low: CARRIER_PORT, high: CARRIER_PORT + 1 },
       learning: false,
       udpChecksum: false,
+      // This only chooses the family. Over IPv6 packets have a checksum: firewalls may drop others.
+      ...(family === 6 && { local: IpAddress.parse("::") }),
     },
   };
 }
 
-function isCarrier({ name, index, address, group, info }: Link, desired: DesiredCarrier): boolean {
-  return name === CARRIER && index === CARRIER_INDEX && address === carrierMacOf(desired.index) &&
+function isCarrier(link: Link, family: IpFamily, desired: DesiredCarrier): boolean {
+  const { name, index, address, group, info } = link;
+  return name === CARRIERS[family].name && index === CARRIERS[family].index &&
+    address === carrierMacOf(desired.index) &&
     group === LINK_GROUP && info?.kind === "vxlan" && info.vni === CARRIER_VNI &&
     info.port === CARRIER_PORT && info.sourcePorts.low === CARRIER_PORT &&
     info.sourcePorts.high === CARRIER_PORT + 1 && !info.learning && info.local === null &&

@@ -56,11 +56,11 @@ export interface EncryptedIngress {
 /** `plain`: inside the site, in the clear. `sealed`: inside the site, in ESP. `far`: to other sites, in ESP. */
 export type TunnelWay = "plain" | "sealed" | "far";
 
-/** A gateway at an end of a tunnel. Both addresses are IPv4 addresses. */
+/** A gateway at an end of a tunnel. */
 export interface TunnelEnd {
-  /** The host's address in marks, routes and translations: the underlay's on the plain way, else the far one. */
+  /** The host's IPv4 address in marks, routes and translations. `tunnel.ts` says which it is on each way. */
   readonly identity: string;
-  /** Where VXLAN packets for it go. */
+  /** Where VXLAN packets for it go: IPv4 or IPv6. */
   readonly vtepAddress: string;
 }
 

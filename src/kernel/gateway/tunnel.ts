@@ -15,6 +15,8 @@
  * | `agent_sealed` | encrypted networks, inside the site | the host         | far address        |
  * | `agent_sites`  | all networks, between sites         | `agent_far`      | far address        |
  *
+ * An identity is always an IPv4 address. On the plain way over IPv6, it is the node's index in 240.66.0.0/16.
+ *
  * The last two send on the port of the transit keys, so only in ESP. A near peer has two identities, and so two marks: an
  * answer takes the way by which its connection came. The mark of a far address never has a route by the plain device.
  *

@@ -49,6 +49,8 @@ export interface Desired extends DesiredIpsec {
 export interface DesiredFar extends DesiredIpsec {
   /** MTU of the carrier. */
   readonly mtuBytes: number;
+  /** True when paths may be over IPv6. */
+  readonly hasIpv6?: boolean;
   /** Whether it passes on ESP between other hosts. */
   readonly isRelay: boolean;
 }

@@ -5,24 +5,32 @@
  * |-------|-----------------------------------------------------------------------------|
  * | 4     | {@linkcode DATAGRAM_MAGIC}                                                  |
  * | 1     | kind: 1 ping, 2 pong, 3 forward, 4 forwarded                                |
- * | 1     | flags; unknown ones are ignored                                             |
+ * | 1     | flags; unknown ones are ignored. 128: the address below is IPv6             |
  * | 2 × 2 | node indexes of the sender and the receiver                                 |
  * | 2     | ping, pong: the relay, or again the receiver; forward: the final receiver   |
  * | 8     | counter                                                                     |
  * | 8     | pong only: the counter of the ping                                          |
- * | 6     | pong, forwarded: IPv4 address and port from which the datagram before came  |
+ * | 6, 18 | pong, forwarded: IP address and port from which the datagram before came    |
  * | …     | forward, forwarded: a whole ping or pong of the two ends                    |
  * | 16    | HMAC-SHA256 of all before it, cut short                                     |
  *
  * @module
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import type { Bytes, SecretBytes } from "../../base/mod.ts";
+import {
+  type Bytes,
+  Cidr,
+  hostOf,
+  IpAddress,
+  type IpFamily,
+  type SecretBytes,
+  socketAddress,
+} from "../../base/mod.ts";
 
 /** The first four bytes. They lack VXLAN's flag for a valid VNI, so the carrier drops the datagram without an answer. */
 export const DATAGRAM_MAGIC = 0x00616701;
 
-/** An IPv4 address and a UDP port: `192.0.2.1:19998`. */
+/** An IP address in its canonical text, and a UDP port: `192.0.2.1:19998`, `[2001:db8::1]:19998`. */
 export type UdpPlace = string;
 
 /** The bits of `flags`. */
@@ -65,33 +73,47 @@ export interface PathDatagram {
 const KINDS = ["ping", "pong", "forward", "forwarded"] as const;
 const HEAD_BYTES = 20;
 const ECHO_BYTES = 8;
-const PLACE_BYTES = 6;
+const PLACE_BYTES = { 4: 6, 6: 18 };
 const TAG_BYTES = 16;
 const PING_BYTES = HEAD_BYTES + TAG_BYTES;
-const PONG_BYTES = PING_BYTES + ECHO_BYTES + PLACE_BYTES;
-const FIXED_BYTES = { ping: 0, pong: ECHO_BYTES + PLACE_BYTES, forward: 0, forwarded: PLACE_BYTES };
+/** The lengths of a ping, and of a pong with a place of each family. */
+const INNER_BYTES = [0, ECHO_BYTES + PLACE_BYTES[4], ECHO_BYTES + PLACE_BYTES[6]].map((more) =>
+  PING_BYTES + more
+);
+/** Where the place is, in the kinds that have one. */
+const PLACE_AT = {
+  ping: null,
+  pong: HEAD_BYTES + ECHO_BYTES,
+  forward: null,
+  forwarded: HEAD_BYTES,
+};
+/** The bit of the flags that belongs to the encoding. */
+const SEEN_IPV6 = 128;
+
+/** This host, its links and groups. `::/80` has the loopback address, and the IPv4 addresses in the form of IPv6. */
+const NOT_REMOTE = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3", "::/80", "fe80::/10", "ff00::/8"]
+  .map((prefix) => Cidr.parse(prefix));
 
 /** Encodes and authenticates a datagram. */
 export function encodeDatagram(datagram: PathDatagram, key: SecretBytes): Bytes {
   const { sender, receiver, counter, message } = datagram;
-  const innerAt = HEAD_BYTES + FIXED_BYTES[message.kind];
+  const place = "seen" in message ? encodePlace(message.seen) : new Uint8Array();
+  const placeAt = PLACE_AT[message.kind] ?? HEAD_BYTES;
+  const innerAt = placeAt + place.length;
   const tagAt = innerAt + ("inner" in message ? message.inner.length : 0);
   const bytes = new Uint8Array(tagAt + TAG_BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, DATAGRAM_MAGIC);
   view.setUint8(4, KINDS.indexOf(message.kind) + 1);
-  if ("flags" in message) view.setUint8(5, message.flags);
+  const flags = "flags" in message ? message.flags : 0;
+  view.setUint8(5, flags | (place.length === PLACE_BYTES[6] ? SEEN_IPV6 : 0));
   view.setUint16(6, sender);
   view.setUint16(8, receiver);
   const third = "via" in message ? message.via : "target" in message ? message.target : null;
   view.setUint16(10, third ?? receiver);
   view.setBigUint64(12, BigInt(counter));
   if ("echo" in message) view.setBigUint64(HEAD_BYTES, BigInt(message.echo));
-  if ("seen" in message) {
-    const numbers = message.seen.split(/[.:]/).map(Number);
-    bytes.set(numbers.slice(0, 4), innerAt - PLACE_BYTES);
-    view.setUint16(innerAt - 2, numbers[4] ?? 0);
-  }
+  bytes.set(place, placeAt);
   if ("inner" in message) bytes.set(message.inner, innerAt);
   bytes.set(tagOf(bytes.subarray(0, tagAt), key), tagAt);
   return bytes;
@@ -103,18 +125,21 @@ export function decodeDatagram(bytes: Uint8Array): PathDatagram | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const kind = KINDS[view.getUint8(4) - 1];
   if (view.getUint32(0) !== DATAGRAM_MAGIC || kind === undefined) return null;
-  const innerAt = HEAD_BYTES + FIXED_BYTES[kind];
+  const placeAt = PLACE_AT[kind];
+  const placeBytes = PLACE_BYTES[view.getUint8(5) & SEEN_IPV6 ? 6 : 4];
+  const innerAt = placeAt === null ? HEAD_BYTES : placeAt + placeBytes;
   const innerBytes = bytes.length - TAG_BYTES - innerAt;
-  const lengths = kind === "ping" || kind === "pong" ? [0] : [PING_BYTES, PONG_BYTES];
+  const lengths = kind === "ping" || kind === "pong" ? [0] : INNER_BYTES;
   const counter = Number(view.getBigUint64(12));
   if (!lengths.includes(innerBytes) || !Number.isSafeInteger(counter)) return null;
-  const [flags, receiver, third] = [view.getUint8(5), view.getUint16(8), view.getUint16(10)];
+  const flags = view.getUint8(5) & ~SEEN_IPV6;
+  const [receiver, third] = [view.getUint16(8), view.getUint16(10)];
   const via = third === receiver ? null : third;
   const inner = bytes.subarray(innerAt, innerAt + innerBytes);
-  const seen = (): UdpPlace =>
-    `${bytes.subarray(innerAt - PLACE_BYTES, innerAt - 2).join(".")}:${
-      view.getUint16(innerAt - 2)
-    }`;
+  const seen = (): UdpPlace => {
+    const address = IpAddress.fromBytes(bytes.subarray(innerAt - placeBytes, innerAt - 2));
+    return socketAddress(`${address}`, view.getUint16(innerAt - 2)).address;
+  };
   const message: PathMessage = kind === "ping"
     ? { kind, flags, via }
     : kind === "pong"
@@ -131,10 +156,20 @@ export function isAuthentic(bytes: Uint8Array, key: SecretBytes): boolean {
   return timingSafeEqual(tagOf(bytes.subarray(0, tagAt), key), bytes.subarray(tagAt));
 }
 
+/** The family of a place's address. */
+export function familyOfPlace(place: UdpPlace): IpFamily {
+  return place.startsWith("[") ? 6 : 4;
+}
+
 /** Whether a different host can be there. A relay that lies must not aim pings at this host's own services. */
 export function isRemote(place: UdpPlace): boolean {
-  const first = parseInt(place);
-  return first > 0 && first !== 127 && first < 224 && !place.endsWith(":0");
+  const address = IpAddress.parse(hostOf(place));
+  return !place.endsWith(":0") && !NOT_REMOTE.some((prefix) => prefix.contains(address));
+}
+
+function encodePlace(place: UdpPlace): Uint8Array {
+  const port = Number(place.slice(place.lastIndexOf(":") + 1));
+  return Uint8Array.of(...IpAddress.parse(hostOf(place)).toBytes(), port >> 8, port & 255);
 }
 
 function tagOf(body: Uint8Array, key: SecretBytes): Uint8Array {

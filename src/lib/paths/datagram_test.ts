@@ -18,6 +18,28 @@ Deno.test("a pong has the bytes that Python's struct and hmac make", () => {
   assert.ok(isAuthentic(decodeHex(expected), KEY));
 });
 
+Deno.test("a pong from an IPv6 address has Python's bytes too, and a relay passes it on to either family", () => {
+  const expected = "0061670102880102000300030000010000000005000000000000004d" +
+    "20010db80000000000000000000000099c41cd15a232c214aec6922bfa9b5d05707a";
+  const message = {
+    kind: "pong",
+    flags: 8,
+    via: null,
+    echo: 77,
+    seen: "[2001:db8::9]:40001",
+  } as const;
+  const datagram = { sender: 258, receiver: 3, counter: 2 ** 40 + 5, message };
+  assert.equal(encodeHex(encodeDatagram(datagram, KEY)), expected);
+  assert.deepEqual(decodeDatagram(decodeHex(expected)), datagram);
+  for (const seen of ["192.0.2.9:1", "[2001:db8::9]:1"]) {
+    const passed = {
+      ...datagram,
+      message: { kind: "forwarded", seen, inner: decodeHex(expected) },
+    } as const;
+    assert.deepEqual(decodeDatagram(encodeDatagram(passed, KEY)), passed);
+  }
+});
+
 Deno.test("both ends derive the key that Python's hmac makes of the secret in RFC 7748 section 6.1", () => {
   const [one, other] = Object.entries({
     a: "77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a",
@@ -62,8 +84,11 @@ Deno.test("no ping goes to this host itself, to a group, or to port 0", () => {
     "240.65.0.1:1",
     "192.0.2.1:0",
     "192.0.2.1:10",
+    ...["::", "::1", "::ffff:7f00:1", "fe80::1", "ff02::1", "2001:db8::1"].map((ip) =>
+      `[${ip}]:10`
+    ),
   ];
-  assert.deepEqual(places.filter(isRemote), ["192.0.2.1:10"]);
+  assert.deepEqual(places.filter(isRemote), ["192.0.2.1:10", "[2001:db8::1]:10"]);
 });
 
 Deno.test("a session refuses a datagram that was sent 5 s before one that it has accepted", () => {

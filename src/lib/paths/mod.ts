@@ -23,7 +23,7 @@
  *
  * @module
  */
-export { DATAGRAM_MAGIC, isRemote, type UdpPlace } from "./datagram.ts";
+export { DATAGRAM_MAGIC, familyOfPlace, isRemote, type UdpPlace } from "./datagram.ts";
 export { derivePathKey, type PathKeyInputs } from "./key.ts";
 export type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
 export {

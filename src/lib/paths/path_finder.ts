@@ -1,4 +1,4 @@
-import type { Bytes, Id } from "../../base/mod.ts";
+import { type Bytes, hostOf, type Id } from "../../base/mod.ts";
 import type { PeerPath } from "../../model/mod.ts";
 import { decodeDatagram, isRemote, type PathMessage, type UdpPlace } from "./datagram.ts";
 import type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
@@ -271,5 +271,5 @@ export class PathFinder {
 }
 
 function addressOf(place: UdpPlace | null): string {
-  return place?.split(":")[0] ?? "";
+  return hostOf(place ?? "");
 }

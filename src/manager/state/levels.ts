@@ -164,6 +164,12 @@ export const ENCRYPTED_INGRESS: Feature = {
   what: "A port of every host on an encrypted network",
 };
 
+/** As {@linkcode ENCRYPTED_INGRESS}. An older host has no tunnel over IPv6. */
+export const INGRESS_OVER_IPV6: Feature = {
+  level: Level.rules,
+  what: "A port of every host on an IPv6 underlay",
+};
+
 /** A property of a network that a host below its level would ignore, and so let more pass than it should. */
 export interface Restriction extends Feature {
   isIn(network: Network, tables: Tables): boolean;

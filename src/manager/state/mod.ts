@@ -47,7 +47,7 @@ export {
   encodeSnapshot,
   SnapshotDecoder,
 } from "./snapshot/snapshot.ts";
-export { lackForSites } from "./nodes/site_index.ts";
+export { hasIpv6Underlay, lackForSites } from "./nodes/site_index.ts";
 export {
   applyPatch,
   encodeContents,

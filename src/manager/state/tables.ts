@@ -223,7 +223,7 @@ export class Tables {
     for (const { spkiHash } of node.certificates) this.nodeBySpki.set(spkiHash, node);
     for (const address of addressesOf(node)) count(this.memberAddresses, address, 1);
     if (node.role === "manager") this.managers.set(node.id, node);
-    if (this.sites.replace(old, node)) this.commonChanges++;
+    this.#replaceInSites(old, node);
     const isSame = old?.facts === node.facts && old.site === node.site && old.role === node.role;
     const hasSameLabels = old?.labels === node.labels && old.claimedLabels === node.claimedLabels;
     if (!isSame || !hasSameLabels || old.bootKey !== node.bootKey) this.#projectAnew(node.id);
@@ -245,7 +245,7 @@ export class Tables {
     this.#unindexNode(node);
     this.#freeHostPrefixes(node);
     this.nodes.delete(node.id);
-    if (this.sites.replace(node, undefined)) this.commonChanges++;
+    this.#replaceInSites(node, undefined);
     this.#nodeIndex.delete(node.id);
     this.projectedSubnets.clear();
     this.ports.projected = null;
@@ -403,6 +403,14 @@ export class Tables {
     ) {
       this.networkIndex(networkId).projected = null;
     }
+  }
+
+  #replaceInSites(before: Node | undefined, after: Node | undefined): void {
+    const hadIpv6 = this.sites.hasIpv6;
+    if (this.sites.replace(before, after)) this.commonChanges++;
+    if (this.sites.hasIpv6 === hadIpv6) return;
+    // The MTU between sites is different now.
+    for (const index of this.#networkIndex.values()) index.projected = null;
   }
 
   #freeHostPrefixes(node: Node): void {

@@ -262,11 +262,17 @@ export const projection = named(
       isEncrypted: z.boolean().optional(),
     })),
     ingressHosts: z.array(
-      modelShape("IngressHost", { nodeId: id, vtepAddress: addressText, mtuBytes: wholeNumber }),
+      modelShape("IngressHost", {
+        nodeId: id,
+        vtepAddress: addressText,
+        index: wholeNumber.optional(),
+        mtuBytes: wholeNumber,
+      }),
     ),
     sites: modelShape("ProjectedSites", {
       own: z.string(),
       mtuBytes: wholeNumber,
+      hasIpv6: z.boolean().optional(),
       hosts: z.array(modelShape("SiteHost", {
         ...peer,
         site: z.string(),

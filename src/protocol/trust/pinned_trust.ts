@@ -5,6 +5,7 @@ import {
   isNamedAddress,
   messageOf,
   parseNamedAddress,
+  pause,
 } from "../../base/mod.ts";
 import {
   clusterIdOfRoot,
@@ -25,6 +26,8 @@ import { JoinError } from "./node_error.ts";
 
 /** How long a manager may take to show its roots. */
 const TIMEOUT_MS = 10_000;
+/** How long the IPv4 addresses of a name are tried alone. The answer chooses a joining host's underlay, which chance should not. */
+const IPV4_LEAD_MS = 250;
 
 /** The manager that a token is used at. */
 export interface FirstManager {
@@ -53,6 +56,9 @@ export async function resolveManager(
   try {
     const addresses = await resolveAddress(named, lookUp);
     return await Promise.any(addresses.map(async (address) => {
+      if (address.startsWith("[") && addresses.some((other) => !other.startsWith("["))) {
+        await pause(clock, IPV4_LEAD_MS, found.signal);
+      }
       await fetchRoots({ address, clock, signal: found.signal });
       return address;
     }));

@@ -1,6 +1,7 @@
 import { type Bytes, IpAddress, type SocketAddress, socketAddress } from "../../../base/mod.ts";
 import {
   AF_INET,
+  AF_INET6,
   EAGAIN,
   EINPROGRESS,
   ENOBUFS,
@@ -43,6 +44,12 @@ export interface DatagramChannel {
   /** Closing it again does nothing. */
   close(): void;
 }
+
+/** The layouts of `struct sockaddr_in` and `struct sockaddr_in6`. */
+export const SOCKADDRS = {
+  4: { domain: AF_INET, bytes: SOCKADDR_IN_BYTES, addressAt: 4, addressEnd: 8 },
+  6: { domain: AF_INET6, bytes: 28, addressAt: 8, addressEnd: 24 },
+} as const;
 
 /** Maximum number of connections that wait to be accepted. */
 const BACKLOG = 64;
@@ -188,12 +195,14 @@ export function enlargeQueue(fd: number): void {
   }
 }
 
-/** `struct sockaddr_in`. */
+/** `struct sockaddr_in` or `struct sockaddr_in6`. */
 export function encodeAddress(ip: string, port: number): Bytes {
-  const address = new Uint8Array(SOCKADDR_IN_BYTES);
+  const parsed = IpAddress.parse(ip);
+  const { domain, bytes, addressAt } = SOCKADDRS[parsed.family];
+  const address = new Uint8Array(bytes);
   const view = new DataView(address.buffer);
-  view.setUint16(0, AF_INET, true);
+  view.setUint16(0, domain, true);
   view.setUint16(2, port);
-  address.set(IpAddress.parse(ip).toBytes(), 4);
+  address.set(parsed.toBytes(), addressAt);
   return address;
 }

@@ -1,12 +1,14 @@
-import { type Bytes, socketAddress } from "../../../base/mod.ts";
+import { type Bytes, IpAddress, type IpFamily, socketAddress } from "../../../base/mod.ts";
 import {
-  AF_INET,
   BPF_JMP_JEQ_K,
   BPF_LD_H_IND,
   BPF_LD_W_IND,
   BPF_LDX_B_MSH,
+  BPF_LDX_W_IMM,
   BPF_RET_K,
+  IPPROTO_IPV6,
   IPPROTO_UDP,
+  IPV6_CHECKSUM,
   MSG_DONTWAIT,
   SOCK_CLOEXEC,
   SOCK_RAW,
@@ -20,42 +22,49 @@ import {
   type DatagramListener,
   encodeAddress,
   enlargeQueue,
+  SOCKADDRS,
 } from "./inet_socket.ts";
+import { setSocketOption } from "./netlink_socket.ts";
 import { attachFilter } from "./socket_filter.ts";
 
 /** A UDP port that a different socket holds, and the datagrams there that are meant for this process. */
 export interface SharedPort {
   /** The namespace that has the port; null: that of this process. */
   readonly namespace: NetworkNamespace | null;
-  /** 1 … 65535, on all IPv4 addresses. */
+  /** The port is shared on all addresses of this family. */
+  readonly family: IpFamily;
+  /** 1 … 65535. */
   readonly port: number;
   /** Their first four bytes, big endian. */
   readonly magic: number;
 }
 
 const UDP_HEADER_BYTES = 8;
+const UDP_CHECKSUM_AT = 6;
 /** Maximum length of a received packet. The kernel cuts longer ones short, and they are left out. */
 const MAX_PACKET_BYTES = 512;
 
 /**
  * Sends from a UDP port without holding it, and gets a copy of some of what arrives there (raw(7)). The kernel runs the
- * filter for every UDP packet of the namespace, after its firewall. No checksum is made or checked.
+ * filter for every UDP packet of the namespace, after its firewall. Only IPv6, which demands a checksum, gets one.
  */
 export class RawUdpSocket implements Pick<DatagramChannel, "send"> {
   readonly fd: number;
   readonly #shared: SharedPort;
   readonly #buffer: Bytes = new Uint8Array(MAX_PACKET_BYTES);
+  readonly #sender: Bytes = new Uint8Array(SOCKADDRS[6].bytes);
 
-  /** @throws {SyscallError} `EPERM` without `CAP_NET_RAW` */
+  /** @throws {SyscallError} `EPERM` without `CAP_NET_RAW`, `EAFNOSUPPORT` if the kernel lacks the family */
   constructor(shared: SharedPort) {
-    const { namespace, port, magic } = this.#shared = shared;
+    const { namespace, family, port, magic } = this.#shared = shared;
+    const { domain } = SOCKADDRS[family];
     const open = (): number =>
-      check(libc.socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP), "socket", "raw UDP");
+      check(libc.socket(domain, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP), "socket", "raw UDP");
     this.fd = namespace === null ? open() : inNamespace(namespace, open);
     try {
       attachFilter(this.fd, [
-        // The offsets that follow count from the end of the IP header.
-        { code: BPF_LDX_B_MSH, otherwise: 0, operand: 0 },
+        // The offsets that follow count from the end of the IP header. A socket of IPv6 does not get that header.
+        { code: family === 4 ? BPF_LDX_B_MSH : BPF_LDX_W_IMM, otherwise: 0, operand: 0 },
         { code: BPF_LD_H_IND, otherwise: 0, operand: 2 },
         { code: BPF_JMP_JEQ_K, otherwise: 3, operand: port },
         { code: BPF_LD_W_IND, otherwise: 0, operand: UDP_HEADER_BYTES },
@@ -63,6 +72,9 @@ export class RawUdpSocket implements Pick<DatagramChannel, "send"> {
         { code: BPF_RET_K, otherwise: 0, operand: MAX_PACKET_BYTES },
         { code: BPF_RET_K, otherwise: 0, operand: 0 },
       ]);
+      if (family === 6) {
+        setSocketOption(this.fd, IPPROTO_IPV6, IPV6_CHECKSUM, UDP_CHECKSUM_AT, "IPV6_CHECKSUM");
+      }
       enlargeQueue(this.fd);
     } catch (error) {
       closeDescriptor(this.fd);
@@ -72,18 +84,28 @@ export class RawUdpSocket implements Pick<DatagramChannel, "send"> {
 
   /** Takes one packet from the queue. @returns false if there was none */
   receive(listener: DatagramListener): boolean {
-    const packet = this.#buffer;
-    const got = libc.recvfrom(this.fd, packet, BigInt(packet.length), MSG_DONTWAIT, null, null);
+    const { family, port, magic } = this.#shared;
+    const [packet, sender] = [this.#buffer, this.#sender];
+    const senderBytes = Uint32Array.of(sender.length);
+    const got = libc.recvfrom(
+      this.fd,
+      packet,
+      BigInt(packet.length),
+      MSG_DONTWAIT,
+      sender,
+      senderBytes,
+    );
     if (got === -1) return false;
     const view = new DataView(packet.buffer);
-    const udpAt = (view.getUint8(0) & 15) * 4;
+    const udpAt = family === 4 ? (view.getUint8(0) & 15) * 4 : 0;
     const dataAt = udpAt + UDP_HEADER_BYTES;
     // Packets may have been queued before the filter was attached.
-    const isMeant = got >= dataAt + 4 && view.getUint16(udpAt + 2) === this.#shared.port &&
-      view.getUint32(dataAt) === this.#shared.magic;
+    const isMeant = got >= dataAt + 4 && view.getUint16(udpAt + 2) === port &&
+      view.getUint32(dataAt) === magic;
     if (isMeant && view.getUint16(udpAt + 4) === got - udpAt) {
-      const from = socketAddress(packet.subarray(12, 16).join("."), view.getUint16(udpAt));
-      listener(packet.slice(dataAt, got), from);
+      const { addressAt, addressEnd } = SOCKADDRS[family];
+      const address = IpAddress.fromBytes(sender.subarray(addressAt, addressEnd));
+      listener(packet.slice(dataAt, got), socketAddress(`${address}`, view.getUint16(udpAt)));
     }
     return true;
   }

@@ -7,7 +7,7 @@ import { openLoopback } from "../testing/loopback.ts";
 import { Watcher } from "../watcher.ts";
 import { RawUdpSocket } from "./raw_udp_socket.ts";
 
-const SHARED = { port: 19998, magic: 0x00010203 };
+const SHARED = { family: 4, port: 19998, magic: 0x00010203 } as const;
 const THERE = socketAddress("127.0.0.1", SHARED.port);
 
 Deno.test("a shared port answers from the port, and its holder still gets each datagram", async () => {
@@ -51,4 +51,23 @@ Deno.test("the kernel queues no other datagram for a shared port, and one that i
   });
   closeDescriptor(socket.fd);
   assert.deepEqual({ queued, received }, { queued: 2, received: [4] });
+});
+
+Deno.test("a shared port of IPv6 gets only its datagrams, with their sender", async () => {
+  using namespace = openLoopback();
+  await using watcher = new Watcher();
+  const received: string[] = [];
+  const open = (port: number) =>
+    watcher.openSharedPort(
+      { ...SHARED, namespace, family: 6, port },
+      (bytes, { address }) => received.push(`${port}: ${bytes.join()} from ${address}`),
+    );
+  open(SHARED.port);
+  const client = open(1234);
+  client.send(Uint8Array.of(0, 1, 2, 3), socketAddress("::1", 19999));
+  client.send(Uint8Array.of(8, 1, 2, 3), socketAddress("::1", SHARED.port));
+  // The receiver's kernel drops it unless its checksum is right.
+  client.send(Uint8Array.of(0, 1, 2, 3, 9), socketAddress("::1", SHARED.port));
+  await eventually(() => received.length > 0);
+  assert.deepEqual(received, ["19998: 0,1,2,3,9 from [::1]:1234"]);
 });

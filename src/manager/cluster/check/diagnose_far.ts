@@ -8,7 +8,7 @@ import type {
   ProbeVerdict,
 } from "../../../model/mod.ts";
 import { CARRIER_PORT, siteMtuBytesOf } from "../../../protocol/mod.ts";
-import { type ClusterState, lackForSites } from "../../state/mod.ts";
+import { type ClusterState, hasIpv6Underlay, lackForSites } from "../../state/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { apart, blame, type CheckedEnd, clipped, notChecked, OK } from "./diagnose_pair.ts";
 
@@ -21,6 +21,7 @@ export interface FarSurroundings {
   readonly hostnameOf: (nodeId: Id) => string;
   /** Whether a host reports that no UDP of the carrier passes its network. */
   readonly isUdpBlocked: (nodeId: Id) => boolean;
+  readonly hasIpv6Underlay: (nodeId: Id) => boolean;
   /** Why a host can have no far peers, in words that follow its name; null: it can. */
   readonly lackOf: (nodeId: Id) => string | null;
 }
@@ -48,6 +49,8 @@ export function farSurroundings(
     encrypted: (state.networks.get(networkId)?.keys ?? null) !== null,
     hostnameOf: (nodeId) => hostnameOf(state, nodeId),
     isUdpBlocked: (nodeId) => hostFaults(nodeId).some(({ code }) => code === "udp-blocked"),
+    hasIpv6Underlay: (nodeId) =>
+      hasIpv6Underlay(state.nodes.get(nodeId)?.facts ?? { vtepAddress: "" }),
     lackOf: (nodeId) => {
       const facts = state.nodes.get(nodeId)?.facts;
       return facts === undefined ? null : lackForSites(facts);
@@ -127,6 +130,13 @@ function noPath({ from, to, around }: Pair): ProbeVerdict {
   }
   // The same words for both directions.
   const [one, other] = [from.hostname, to.hostname].sort();
+  if (around.hasIpv6Underlay(from.nodeId) !== around.hasIpv6Underlay(to.nodeId)) {
+    return blame(
+      "route",
+      `${one} and ${other} have no direct path, and no relay that both reach. One has an IPv4 underlay and one IPv6: ` +
+        `make a host with both a relay (agent node update HOST --relay --public NAME), and open UDP port ${CARRIER_PORT} to it in both`,
+    );
+  }
   return blame(
     "route",
     `${one} and ${other} have no direct path, and no relay that both reach: open UDP port ${CARRIER_PORT} to a manager ` +

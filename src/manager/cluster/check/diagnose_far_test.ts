@@ -44,12 +44,19 @@ function judge(from: Seen, to: Seen = from, around: Partial<FarSurroundings> = {
     encrypted: false,
     hostnameOf: (id) => id,
     isUdpBlocked: () => false,
+    hasIpv6Underlay: () => false,
     lackOf: () => null,
     ...around,
   });
 }
 
 const words = ({ outcome, reason }: ProbeVerdict): string => `${outcome}: ${reason}`;
+
+Deno.test("hosts of two address families without a path are told to make a relay with both", () => {
+  const hasIpv6Underlay = (id: string) => id === "office";
+  const lost = { frames: NONE, path: NO_PATH };
+  assert.match(words(judge(lost, lost, { hasIpv6Underlay }).small), /a host with both a relay/);
+});
 
 Deno.test("a far pair that works has its path, and needs no route", () => {
   const ok = { outcome: "ok", reason: null };

@@ -158,7 +158,7 @@ Deno.test("where ESP is dropped, the host that reaches fewer peers is to get a s
   const facts = state.nodes.get("lan3")?.facts ?? {};
   Object.assign(facts, { hostname: "a;b" });
   assert.deepEqual(commands(...pair), ["agent node update lan3 --new-site a-b"]);
-  Object.assign(facts, { vtepAddress: "2001:db8::3" });
+  Object.assign(facts, { featureLevel: 4 });
   assert.deepEqual(commands(...pair), [undefined]);
 });
 

@@ -1,4 +1,4 @@
-import { type Clock, closestTo } from "../../../base/mod.ts";
+import { type Clock, closestTo, IpAddress } from "../../../base/mod.ts";
 import type { JoinRequest, Node } from "../../../model/mod.ts";
 import { ownSiteName, siteOf, UNTRIED } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
@@ -47,7 +47,7 @@ export class Placement {
     const members = sites.get(site);
     // `apply` checks this again. The probe would only say that the address does not answer.
     const refusal = state().refusalOfVtep(`${joiner.vtep}`, site);
-    if (refusal !== null) throw refuse("/facts/vtepAddress", refusal);
+    if (refusal !== null) throw refuseVtep(refusal, joiner, site, state());
     if (members !== undefined) {
       if (newSite) throw refuse("/site", `The site ${site} exists already: join it with --site`);
       if (site === siteOf(self)) await requireNearLeader(joiner, self, clock);
@@ -83,6 +83,25 @@ function requireNoTypo(site: string, known: readonly string[]): void {
     "/site",
     `There is no site ${site}. Did you mean ${meant}? If not, join with --new-site ${site}`,
   );
+}
+
+/** If the site has the other family, the details let a host that lacks that family ask for a site of its own. */
+function refuseVtep(
+  message: string,
+  { vtep }: Joiner,
+  site: string,
+  state: ClusterState,
+): RejectedError {
+  const field = "/facts/vtepAddress";
+  const [first = ""] = state.siteMembers.get(site) ?? [];
+  const { family } = IpAddress.parse(state.nodes.get(first)?.facts.vtepAddress ?? `${vtep}`);
+  if (family === vtep.family) return refuse(field, message);
+  return new RejectedError({
+    code: "invalid-value",
+    message: `${message}, or a site of its own (--new-site NAME)`,
+    field,
+    details: { site, family },
+  });
 }
 
 function refuse(field: string, message: string): RejectedError {

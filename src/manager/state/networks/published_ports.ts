@@ -2,7 +2,8 @@ import { type Id, present } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { Endpoint, NewEndpoint, Node, PublishedPort } from "../../../model/mod.ts";
 import { CARRIER_PORT } from "../../../protocol/mod.ts";
-import { ENCRYPTED_INGRESS, requireLevel } from "../levels.ts";
+import { ENCRYPTED_INGRESS, INGRESS_OVER_IPV6, requireLevel } from "../levels.ts";
+import { hasIpv6Underlay } from "../nodes/site_index.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -54,6 +55,11 @@ export function isEncryptedPort(tables: Tables, sharing: readonly Endpoint[]): b
   );
 }
 
+/** Whether a node's program can pass connections to ports of every host over its underlay. */
+export function hasTunnel({ facts }: Pick<Node, "facts">): boolean {
+  return !hasIpv6Underlay(facts) || facts.featureLevel >= INGRESS_OVER_IPV6.level;
+}
+
 function requireGateway({ id, facts }: Node, field: string): void {
   if (facts.gateway === "ok") return;
   reject(
@@ -81,12 +87,7 @@ function requireIngress(
       `The cluster itself needs ${port.protocol.toUpperCase()} port ${port.hostPort} on its hosts: choose a different one`,
     );
   }
-  if (facts.vtepAddress.includes(":")) {
-    rejectValue(
-      `${field}/mode`,
-      `Other hosts reach ${facts.hostname} only by IPv6, and ports are published for IPv4: publish the port in mode host`,
-    );
-  }
+  if (hasIpv6Underlay(facts)) requireLevel(tables, INGRESS_OVER_IPV6, node, `${field}/mode`);
   if (network.keys !== null) requireLevel(tables, ENCRYPTED_INGRESS, node, `${field}/mode`);
 }
 

@@ -1,21 +1,23 @@
 import { present } from "../../../base/mod.ts";
 import type { Node } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
+import { INGRESS_OVER_IPV6 } from "../levels.ts";
 import { lackForSites } from "../nodes/site_index.ts";
 import type { Tables } from "../tables.ts";
-import { isEncryptedPort } from "./published_ports.ts";
+import { hasTunnel, isEncryptedPort } from "./published_ports.ts";
 
 /** Ports of every host at which a host does not answer, all for one reason. */
 export interface UnservedPorts {
   /** `8443/tcp`. */
   readonly ports: readonly string[];
-  /** Names the host that cannot take part in ESP, which is this one or that of an endpoint. */
+  /** Names the host that cannot take part, which is this one or that of an endpoint. */
   readonly reason: string;
 }
 
-/** The ports whose endpoints a node could reach only in ESP, which it or their hosts cannot do. */
+/** The ports whose endpoints a node could reach only in ESP or over IPv6, which it or their hosts cannot do. */
 export function unservedPortsOf(tables: Tables, node: Node): readonly UnservedPorts[] {
-  if (!tables.sites.areSeveral && tables.encryptedIngressEndpoints === 0) return [];
+  const isAllPlain = !tables.sites.areSeveral && tables.encryptedIngressEndpoints === 0;
+  if (isAllPlain && !tables.sites.hasIpv6) return [];
   const lackOf = ({ facts }: Node) => {
     const lack = lackForSites(facts);
     return lack === null ? null : `${facts.hostname} ${lack}`;
@@ -25,8 +27,9 @@ export function unservedPortsOf(tables: Tables, node: Node): readonly UnservedPo
     const isEncrypted = isEncryptedPort(tables, endpoints);
     const reasons = endpoints.map(({ nodeId }) => {
       const host = present(tables.nodes.get(nodeId), "The node of an endpoint");
-      const needsEsp = host.id !== node.id && (isEncrypted || siteOf(host) !== siteOf(node));
-      return needsEsp ? own ?? lackOf(host) : null;
+      if (host.id === node.id) return null;
+      const needsEsp = isEncrypted || siteOf(host) !== siteOf(node);
+      return (needsEsp ? own ?? lackOf(host) : null) ?? lackOfTunnel(node) ?? lackOfTunnel(host);
     });
     const [reason = null] = reasons;
     return reason === null || reasons.includes(null)
@@ -35,4 +38,10 @@ export function unservedPortsOf(tables: Tables, node: Node): readonly UnservedPo
   });
   return [...Map.groupBy(unserved, ({ reason }) => reason)]
     .map(([reason, some]) => ({ ports: some.map(({ port }) => port), reason }));
+}
+
+function lackOfTunnel(node: Node): string | null {
+  if (hasTunnel(node)) return null;
+  return `${node.facts.hostname} has an IPv6 underlay, and an agent below format level ` +
+    `${INGRESS_OVER_IPV6.level}: upgrade it`;
 }

@@ -15,7 +15,7 @@ import { withSharedNetworks } from "../keys/keys.ts";
 import { changeTransitKeys, followAbility } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
-import { nodesWithIngress } from "../networks/published_ports.ts";
+import { hasTunnel, nodesWithIngress } from "../networks/published_ports.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
@@ -384,7 +384,9 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
     facts.encryption === node.facts.encryption;
   const nodes = new Set<Id>(isAsAble ? [] : [node.id]);
   const moved = facts.vtepAddress !== node.facts.vtepAddress;
-  if (!moved && facts.underlayMtuBytes === node.facts.underlayMtuBytes) return nodes;
+  const isAsListed = facts.underlayMtuBytes === node.facts.underlayMtuBytes &&
+    hasTunnel({ facts }) === hasTunnel(node);
+  if (!moved && isAsListed) return nodes;
   nodes.add(node.id);
   // Nodes that have left a network also have its peers' addresses.
   if (moved) {

@@ -18,6 +18,7 @@ export class SiteIndex {
   readonly #members = new Map<string, Set<Id>>();
   /** The VTEP addresses of the members, by their kind and site. */
   readonly #vteps = new Map<string, Map<Id, string>>();
+  #withIpv6 = 0;
   /** Null when it may have changed since it was made. */
   projected: ListedSites | null = null;
 
@@ -28,6 +29,11 @@ export class SiteIndex {
 
   get areSeveral(): boolean {
     return this.#members.size > 1;
+  }
+
+  /** Whether a member has an IPv6 underlay. Any path between sites may be over IPv6 then. */
+  get hasIpv6(): boolean {
+    return this.#withIpv6 > 0;
   }
 
   /** Whether a member is the only one of its site, and has far peers. Then no SA has its VTEP address. */
@@ -47,6 +53,7 @@ export class SiteIndex {
   replace(before: Node | undefined, after: Node | undefined): boolean {
     const wereSeveral = this.areSeveral;
     if (before !== undefined) {
+      if (hasIpv6Underlay(before.facts)) this.#withIpv6--;
       const members = this.#members.get(siteOf(before));
       members?.delete(before.id);
       if (members?.size === 0) this.#members.delete(siteOf(before));
@@ -55,6 +62,7 @@ export class SiteIndex {
       if (vteps?.size === 0) this.#vteps.delete(vtepKeyOf(before));
     }
     if (after !== undefined) {
+      if (hasIpv6Underlay(after.facts)) this.#withIpv6++;
       const site = siteOf(after);
       this.#members.set(site, (this.#members.get(site) ?? new Set<Id>()).add(after.id));
       const vteps = this.#vteps.get(vtepKeyOf(after)) ?? new Map<Id, string>();
@@ -66,16 +74,17 @@ export class SiteIndex {
   }
 }
 
+/** Whether a host carries its networks over IPv6 within its site. */
+export function hasIpv6Underlay({ vtepAddress }: Pick<NodeFacts, "vtepAddress">): boolean {
+  return vtepAddress.includes(":");
+}
+
 /** Why a host can have no far peers, as the rest of a sentence about it; null: it can. */
-export function lackForSites({ featureLevel, encryption, vtepAddress }: NodeFacts): string | null {
+export function lackForSites({ featureLevel, encryption }: NodeFacts): string | null {
   if (featureLevel < Level.sites) {
     return `has an agent below format level ${Level.sites}: upgrade it`;
   }
-  if (encryption !== "ok") return `cannot encrypt: ${encryption}`;
-  if (vtepAddress.includes(":")) {
-    return `has the overlay address ${vtepAddress}, and needs one of IPv4`;
-  }
-  return null;
+  return encryption === "ok" ? null : `cannot encrypt: ${encryption}`;
 }
 
 /** A member as hosts of other sites see it, but for its boot key. */
@@ -90,14 +99,14 @@ export function siteHostOf(node: Node): Omit<SiteHost, "bootKey"> {
     index,
     site: siteOf(node),
     vtepAddress,
-    publicHosts: [...new Set(hosts)].filter((host) => !host.includes(":")),
+    publicHosts: [...new Set(hosts)],
     isRelay: isRelay(node),
   };
 }
 
 function vtepKeyOf(node: Node): string {
   const { vtepAddress } = node.facts;
-  const family = vtepAddress.includes(":") ? "ipv6" : "ipv4";
+  const family = hasIpv6Underlay(node.facts) ? "ipv6" : "ipv4";
   const isLoopback = vtepAddress === "::1" || vtepAddress.startsWith("127.");
   return `${family}${isLoopback ? "-loopback" : ""} ${siteOf(node)}`;
 }

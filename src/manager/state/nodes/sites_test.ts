@@ -124,7 +124,7 @@ Deno.test("a host that can have no far peers is refused, except in the site of a
     sayAll(talk, `join host4 ${facts}`);
     assertRefused(talk, "place host4 site=home", why);
   }
-  assertRefused(oneSite(), "join host4 site=shop level=5 vtep=2001:db8::4", /host4 .* IPv4/);
+  sayAll(oneSite(), "join host4 site=shop level=5 vtep=2001:db8::4");
 });
 
 Deno.test("a new site is refused while no other host could talk to it", () => {

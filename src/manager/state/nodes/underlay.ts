@@ -72,7 +72,7 @@ export function refusalOfVtep(vtepAddress: string, ofMembers: readonly string[])
   const others = ofMembers.map((address) => IpAddress.parse(address));
   const other = others.find(({ family }) => family !== own.family);
   if (other !== undefined) {
-    return `The hosts of this cluster carry their networks over IPv${other.family}, and ${own} is an ` +
+    return `The hosts of this site carry their networks over IPv${other.family}, and ${own} is an ` +
       `IPv${own.family} address: give this host's IPv${other.family} address (--advertise, --vtep)`;
   }
   const isApart = isIn(LOOPBACK, own) && others.length > 0 &&
@@ -99,22 +99,20 @@ export function commonMtuBytes({ minUnderlayMtuBytes }: Settings, nodes: readonl
  * chosen. With IPv6 it is never below 1280, also between sites or after an underlay has shrunk.
  */
 export function networkMtuBytes(tables: Tables, network: Network, hosts: readonly Node[]): number {
-  const carriedBytes = carriedMtuBytes(tables.requireCluster().settings, network, hosts);
+  const carriedBytes = carriedMtuBytes(tables, network, hosts);
   const leastBytes = network.subnet6 === undefined ? 0 : MIN_IPV6_MTU_BYTES;
   return Math.max(leastBytes, Math.min(network.mtuBytes ?? Infinity, carriedBytes));
 }
 
 /** The largest packet of a network that passes between these hosts. Between sites it has more headers than in any site. */
-export function carriedMtuBytes(
-  settings: Settings,
-  network: Network,
-  hosts: readonly Node[],
-): number {
+function carriedMtuBytes(tables: Tables, network: Network, hosts: readonly Node[]): number {
+  const { settings } = tables.requireCluster();
+  const { hasIpv6 } = tables.sites;
   const underlayBytes = commonMtuBytes(settings, hosts);
   // All members of a site have the same address family.
   const { vtepAddress } = present(hosts[0], "A host of a network").facts;
   return areInSeveralSites(hosts)
-    ? farMtuBytes(Math.min(underlayBytes, siteMtuBytesOf(settings)))
+    ? farMtuBytes({ mtuBytes: Math.min(underlayBytes, siteMtuBytesOf(settings)), hasIpv6 })
     : overlayMtuBytes(underlayBytes, { vtepAddress, encrypted: network.keys !== null });
 }
 

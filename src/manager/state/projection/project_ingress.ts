@@ -3,8 +3,8 @@ import type { Endpoint, IngressHost, IngressPort, Node } from "../../../model/mo
 import { overlayMtuBytes, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import type { ProjectedIngress } from "../networks/port_index.ts";
-import { isEncryptedPort } from "../networks/published_ports.ts";
-import { lackForSites } from "../nodes/site_index.ts";
+import { hasTunnel, isEncryptedPort } from "../networks/published_ports.ts";
+import { hasIpv6Underlay, lackForSites } from "../nodes/site_index.ts";
 import { commonMtuBytes } from "../nodes/underlay.ts";
 import type { Tables } from "../tables.ts";
 
@@ -24,10 +24,10 @@ export function projectIngress(
   }
   const { byAudience } = tables.ports.projected;
   const audience = { site: siteOf(node), canEncrypt: lackForSites(node.facts) === null };
-  const key = `${audience.site} ${audience.canEncrypt}`;
+  const key = `${audience.site} ${audience.canEncrypt} ${hasTunnel(node)}`;
   const known = byAudience.get(key);
   if (known !== undefined) return known;
-  const ports = listPorts(tables, audience, serving);
+  const ports = hasTunnel(node) ? listPorts(tables, audience, serving) : [];
   const hosts = ports.length === 0 ? [] : listHosts(tables, audience.site);
   const projected = { ports: makePiece(ports), hosts: cutList(hosts, ({ nodeId }) => nodeId) };
   byAudience.set(key, projected);
@@ -64,11 +64,12 @@ function listHosts(tables: Tables, site: string): readonly IngressHost[] {
     present(tables.nodes.get(id), "A member of a site")
   );
   const leastBytes = commonMtuBytes(tables.requireCluster().settings, nodes);
-  return nodes.filter(({ facts }) => !facts.vtepAddress.includes(":"))
+  return nodes.filter(hasTunnel)
     .sort((left, right) => left.id < right.id ? -1 : 1)
-    .map(({ id, facts: { vtepAddress, underlayMtuBytes } }) => ({
+    .map(({ id, index, facts: { vtepAddress, underlayMtuBytes } }) => ({
       nodeId: id,
       vtepAddress,
+      ...(hasIpv6Underlay({ vtepAddress }) && { index }),
       mtuBytes: overlayMtuBytes(Math.max(underlayMtuBytes, leastBytes), {
         vtepAddress,
         encrypted: false,

@@ -96,3 +96,21 @@ Deno.test("the carrier's port cannot be a port of every host while there are sev
   assert.match(cluster(2).say(line), /The cluster itself needs UDP port 19998/);
   assert.match(cluster(1).say(line), / rev /);
 });
+
+Deno.test("over IPv6 an older host takes no part in ports of every host until it is upgraded", () => {
+  const c = new StateConversation();
+  c.say("init host1 level=8 vtep=2001:db8::1");
+  for (const line of ["token token", "join host2 level=2 vtep=2001:db8::2", "network shop"]) {
+    c.say(line);
+  }
+  assert.match(
+    c.say("endpoint shop/old@host2 ports=81:80/ingress"),
+    /^upgrade-needed.*IPv6 underlay.*Upgrade host2/,
+  );
+  assert.match(c.say("endpoint shop/web@host1 ports=80:80/ingress"), / rev /);
+  const listed = (hostname: string) =>
+    projected(c, hostname).ingressHosts.map(({ index }) => index).sort();
+  assert.deepEqual([listed("host1"), listed("host2"), inClear(c, "host2")], [[1], [], {}]);
+  assert.match(c.say("describe host2 level=8 vtep=2001:db8::2"), /changed .*<host1>/);
+  assert.deepEqual([listed("host1"), inClear(c, "host2")], [[1, 2], { 80: "2001:db8::1" }]);
+});

@@ -15,6 +15,7 @@ export function projectSites(tables: Tables, node: Node): Pieced | null {
   const value = {
     own,
     mtuBytes: siteMtuBytesOf(tables.requireCluster().settings),
+    ...(tables.sites.hasIpv6 && { hasIpv6: true }),
     hosts: namePieces(hosts),
     nearOnly: (nearOnly.get(own) ?? []).filter((id) => id !== node.id),
   };

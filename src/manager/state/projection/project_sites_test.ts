@@ -61,6 +61,16 @@ Deno.test("a network has the MTU of the way between sites while its hosts are in
   assert.deepEqual(mtus(), [1450, 1416, 1000]);
 });
 
+Deno.test("all networks between sites leave room for IPv6 while any member has such an underlay", () => {
+  const talk = twoSites("network shop", "endpoint shop/a@host1 shop/b@host3");
+  const seen = () => [mtuOf(talk, "shop"), projected(talk, "host1").sites?.hasIpv6];
+  assert.deepEqual(seen(), [1264, undefined]);
+  sayAll(talk, "join host4 level=5 site=six vtep=2001:db8::4");
+  assert.deepEqual(seen(), [1244, true]);
+  sayAll(talk, "remove host4");
+  assert.deepEqual(seen(), [1264, undefined]);
+});
+
 Deno.test("a program below the level of sites gets no network with a host in a different site", () => {
   const talk = twoSites("network near", "network far");
   sayAll(talk, "endpoint near/a@host2 near/b@host1 far/c@host2 far/d@host3");
