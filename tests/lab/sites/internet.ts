@@ -13,6 +13,9 @@ export const GATEWAY_MAC = "02:00:00:00:00:01";
 /** The name server of all hosts. */
 export const NAME_SERVER = "192.0.2.2";
 
+/** The next hop of each router with IPv6, and the name server of the hosts behind it. */
+export const GATEWAY6 = "2001:db8::1";
+
 /** The public addresses of a site, as a prefix. */
 type Place = { readonly prefix: string };
 
@@ -43,12 +46,20 @@ nft 'table ip internet {
 touch ${NAMES_FILE}
 ${nameServerScript(NAME_SERVER)}`;
 
+const setUpIpv6 = `
+ip address add ${GATEWAY6}/64 dev underlay nodad
+echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
+nft 'table ip6 internet {
+  chain forward { type filter hook forward priority 0; meta l4proto != { tcp, udp, ipv6-icmp } drop; }
+  chain output { type filter hook output priority 0; icmpv6 type nd-redirect drop; }
+}'`;
+
 /** Passes only TCP, UDP and ICMP. Each packet between two sites enters it by the bridge `underlay`. */
 export class Internet {
   /** Its namespaces. */
   readonly place: Namespaces;
   readonly #nameServer: TestProcess;
-  readonly #names = new Map<string, string>();
+  readonly #names = new Map<string, readonly string[]>();
   #faults = 0;
 
   private constructor(place: Namespaces, nameServer: TestProcess) {
@@ -56,12 +67,13 @@ export class Internet {
     this.#nameServer = nameServer;
   }
 
-  static async start({ underlay }: TestLab): Promise<Internet> {
-    await underlay.exec("sh", "-ec", setUp);
+  static async start({ underlay }: TestLab, { ipv6 = false } = {}): Promise<Internet> {
+    await underlay.exec("sh", "-ec", setUp + (ipv6 ? setUpIpv6 : ""));
     const nameServer = underlay.spawn([
       ...["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"],
       ...["--local=/#/", `--addn-hosts=${NAMES_FILE}`],
       ...["--bind-interfaces", `--listen-address=${NAME_SERVER}`],
+      ...(ipv6 ? [`--listen-address=${GATEWAY6}`] : []),
     ], { output: "null" });
     const internet = new Internet(underlay, nameServer);
     await waitFor("the name server", () => internet.sh(`ss -Hlun src ${NAME_SERVER} | grep :53`));
@@ -78,11 +90,11 @@ export class Internet {
     return this.place.exec("sh", "-ec", script);
   }
 
-  /** Gives a name an address, or with null takes it away. Other names do not exist. */
-  async setName(name: string, address: string | null): Promise<void> {
+  /** Gives a name an IPv4 address and any of IPv6, or with null takes them away. Other names do not exist. */
+  async setName(name: string, address: string | null, ...ipv6: readonly string[]): Promise<void> {
     if (address === null) this.#names.delete(name);
-    else this.#names.set(name, address);
-    const lines = [...this.#names].map(([name, address]) => `${address} ${name}\n`);
+    else this.#names.set(name, [address, ...ipv6]);
+    const lines = [...this.#names].flatMap(([name, all]) => all.map((one) => `${one} ${name}\n`));
     await Deno.writeTextFile(this.place.path(NAMES_FILE), lines.join(""));
     await waitFor(`${name} to be ${address}`, async () => {
       await this.#nameServer.kill("SIGHUP");
@@ -103,6 +115,12 @@ export class Internet {
       `ip saddr ${one.prefix} ip daddr ${other.prefix}`,
       `ip saddr ${other.prefix} ip daddr ${one.prefix}`,
     );
+  }
+
+  /** Drops the IPv6 packets between two sites. */
+  cutIpv6(one: { readonly prefix6: string }, other: { readonly prefix6: string }): Promise<Mend> {
+    const both = `{ ${one.prefix6}, ${other.prefix6} }`;
+    return this.#addChain("forward", [`ip6 saddr ${both} ip6 daddr ${both}`], "ip6");
   }
 
   /** Drops all packets of a site, or those that also match an expression of nftables. */
@@ -140,8 +158,12 @@ export class Internet {
     };
   }
 
-  async #addChain(hook: "forward" | "output", matches: readonly string[]): Promise<Mend> {
-    const table = `ip fault${++this.#faults}`;
+  async #addChain(
+    hook: "forward" | "output",
+    matches: readonly string[],
+    family: "ip" | "ip6" = "ip",
+  ): Promise<Mend> {
+    const table = `${family} fault${++this.#faults}`;
     const rules = matches.map((match) => `${match} drop;`).join(" ");
     const chain = `chain faults { type filter hook ${hook} priority 0; ${rules} }`;
     await this.place.exec("nft", `table ${table} { ${chain}; }`);

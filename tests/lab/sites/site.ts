@@ -1,14 +1,14 @@
 /**
  * A site of a lab: a local network with hosts, behind a router with nftables.
  *
- * Site number N owns the public addresses 192.0.2.(16 × N)/28.
+ * Site number N owns the public addresses 192.0.2.(16 × N)/28, and with IPv6 2001:db8:N::/64.
  *
  * @module
  */
 import assert from "node:assert/strict";
 import { ClusterHost } from "../cluster/cluster.ts";
 import type { TestHost, TestLab } from "../hosts.ts";
-import { GATEWAY, type Internet, NAME_SERVER } from "./internet.ts";
+import { GATEWAY, GATEWAY6, type Internet, NAME_SERVER } from "./internet.ts";
 
 /**
  * What a site's router does. The last three let in only answers.
@@ -28,6 +28,8 @@ export interface SiteOptions {
   readonly hosts?: number;
   /** First three bytes of its private addresses. By default all sites have the same, `192.168.1`. */
   readonly lan?: string;
+  /** Whether its hosts have IPv6 beside IPv4, or in its place. IPv6 is not translated. A router that lets in only answers does so there, too. */
+  readonly ipv6?: "also" | "only";
 }
 
 /** Maximum number of sites in a lab. */
@@ -45,6 +47,9 @@ export class Site {
   readonly nat: NatKind;
   /** All public addresses that it may ever have. */
   readonly prefix: string;
+  /** Its IPv6 addresses, if it has any. */
+  readonly prefix6: string;
+  readonly ipv6: SiteOptions["ipv6"];
   readonly hosts: ClusterHost[] = [];
   readonly #lab: TestLab;
   readonly #base: number;
@@ -65,6 +70,8 @@ export class Site {
     this.#base = 16 * number;
     this.#lan = options.lan ?? "192.168.1";
     this.prefix = `${this.#public(0)}/28`;
+    this.ipv6 = options.ipv6;
+    this.prefix6 = `2001:db8:${number}::/64`;
   }
 
   /** Makes the routers of the site with this number, from 1. It has no hosts yet. */
@@ -85,6 +92,7 @@ export class Site {
     } else await site.#addRouter(`${name}-r`, outer, site.bridge, inside);
     if (site.nat === "public") await internet.sh(`ip route add ${site.prefix} via ${site.address}`);
     if (site.nat === "one-to-one") await site.#onRouters(site.#uplinkScript());
+    if (site.ipv6 !== undefined) await site.#routeIpv6(internet, `2001:db8::1:${number}`);
     return site;
   }
 
@@ -112,6 +120,7 @@ export class Site {
 
   /** Whether this is one of its public addresses, now or at any time. */
   owns(address: string): boolean {
+    if (address.startsWith(this.prefix6.replace("/64", ""))) return true;
     const [, last] = /^192\.0\.2\.(\d+)$/.exec(address) ?? [];
     return last !== undefined && (Number(last) & ~15) === this.#base;
   }
@@ -130,19 +139,34 @@ export class Site {
     return this.#mapped(this.hosts.indexOf(host));
   }
 
+  /** An IPv6 address of its local network. The router has 1, and the first host 2. */
+  ipv6At(offset: number): string {
+    return this.prefix6.replace("/64", offset.toString(16));
+  }
+
   /** Adds a host that is not a member. The first of each site behind a NAT has 192.168.1.2. */
   async addHost(): Promise<ClusterHost> {
     const number = this.hosts.length + 1;
     assert(number <= MAX_HOSTS, `a site has at most ${MAX_HOSTS} hosts`);
     const address = this.nat === "public" ? this.#public(number) : `${this.#lan}.${number + 1}`;
+    const four = {
+      address: `${address}/${this.#prefixLength}`,
+      routes: [`default via ${this.gateway}`],
+    };
+    const six = {
+      address: `${this.ipv6At(number + 1)}/64 nodad`,
+      routes: [`default via ${this.ipv6At(1)}`],
+    };
     const host = new ClusterHost(
       await this.#lab.addHost(`${this.name}${number}`, {
-        address: `${address}/${this.#prefixLength}`,
-        routes: [`default via ${this.gateway}`],
+        ...(this.ipv6 === "only" ? six : four),
         bridge: this.bridge,
-        nameServer: NAME_SERVER,
+        nameServer: this.ipv6 === "only" ? GATEWAY6 : NAME_SERVER,
       }),
     );
+    if (this.ipv6 === "also") {
+      await host.sh(batch(`address add ${six.address} dev eth0`, `route add ${six.routes}`));
+    }
     this.hosts.push(host);
     return host;
   }
@@ -262,6 +286,23 @@ export class Site {
     await router.exec("sh", "-ec", `echo 1 >/proc/sys/net/ipv4/ip_forward\n${rules}`);
   }
 
+  async #routeIpv6(internet: Internet, outside: string): Promise<void> {
+    assert(this.nat !== "double", "IPv6 passes one router");
+    const firewall = `nft 'table ip6 router {
+      chain forward { type filter hook forward priority 0; iif eth0 ct state new drop; }
+    }'`;
+    await this.#onRouters([
+      "echo 1 >/proc/sys/net/ipv6/conf/all/forwarding",
+      batch(
+        `address add ${outside}/64 dev eth0 nodad`,
+        `address add ${this.ipv6At(1)}/64 dev lan nodad`,
+        `route add default via ${GATEWAY6}`,
+      ),
+      this.#sharesAddress ? firewall : "",
+    ].join("\n"));
+    await internet.sh(`ip route add ${this.prefix6} via ${outside}`);
+  }
+
   /** Lays a second cable from a host or router to a bridge. */
   async #plug(
     host: TestHost,
@@ -287,7 +328,8 @@ export class Site {
       (_, index) => ({ inner: `${this.#lan}.${index + 2}`, outer: this.#mapped(index) }),
     );
     const addresses = batch(
-      "address flush dev eth0",
+      // A router asks for its IPv6 neighbours from its link-local address.
+      "address flush dev eth0 scope global",
       ...[this.address, ...mapped.map(({ outer }) => outer)].map((address) =>
         `address add ${address}/32 dev eth0`
       ),

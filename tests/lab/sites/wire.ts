@@ -4,6 +4,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { IpAddress } from "../../../src/base/mod.ts";
 import { waitFor } from "../cluster/wait.ts";
 import type { Namespaces } from "../hosts.ts";
 import { Capture } from "../traffic/capture.ts";
@@ -18,7 +19,7 @@ import {
   parsePcap,
 } from "../traffic/frames.ts";
 import { FrameSocket } from "../traffic/sockets.ts";
-import { GATEWAY_MAC, NAME_SERVER } from "./internet.ts";
+import { GATEWAY6, GATEWAY_MAC, NAME_SERVER } from "./internet.ts";
 
 /**
  * - `carried`: ESP inside the carrier.
@@ -38,7 +39,7 @@ export type WireKind =
   | "unsealed"
   | "other";
 
-/** An IPv4 packet between sites. */
+/** An IP packet between sites. */
 export interface WirePacket {
   readonly kind: WireKind;
   readonly from: string;
@@ -66,6 +67,8 @@ const VXLAN_FLAGS = 8;
 const ICMP = 1;
 const TCP = 6;
 const UDP = 17;
+const IPV6_FRAGMENT = 44;
+const ICMPV6 = 58;
 /** Maximum number of leaks that are reported. */
 const LEAKS_TOLD = 10;
 
@@ -81,7 +84,7 @@ export class Wire {
   }
 
   static async start(place: Namespaces): Promise<Wire> {
-    const filter = `(ether dst ${GATEWAY_MAC} and ip) or ether proto ${EXPERIMENT}`;
+    const filter = `(ether dst ${GATEWAY_MAC} and (ip or ip6)) or ether proto ${EXPERIMENT}`;
     return new Wire(await Capture.start({ host: place, device: "underlay", filter }), place);
   }
 
@@ -128,13 +131,34 @@ export function leaksIn(packets: readonly WirePacket[]): string[] {
     .slice(0, LEAKS_TOLD).map(({ kind, frame }) => `${kind}: ${describeFrame(frame)}`);
 }
 
+/** Over IPv6 the first fragment counts as a later one, too. */
+function readHeader(frame: Uint8Array, ip: DataView) {
+  const addressAt = (at: number, bytes: number) =>
+    `${IpAddress.fromBytes(frame.subarray(at, at + bytes))}`;
+  if (ip.getUint8(0) >> 4 === 6) {
+    const protocol = ip.getUint8(6);
+    const sizes = { headerBytes: 40, bytes: 40 + ip.getUint16(4) };
+    return {
+      from: addressAt(22, 16),
+      to: addressAt(38, 16),
+      protocol,
+      ...sizes,
+      isLaterFragment: protocol === IPV6_FRAGMENT,
+    };
+  }
+  return {
+    from: frame.subarray(26, 30).join("."),
+    to: frame.subarray(30, 34).join("."),
+    protocol: ip.getUint8(9),
+    headerBytes: (ip.getUint8(0) & 15) * 4,
+    bytes: ip.getUint16(2),
+    isLaterFragment: (ip.getUint16(6) & 0x1fff) !== 0,
+  };
+}
+
 function readPacket(frame: Uint8Array<ArrayBuffer>): WirePacket {
   const ip = new DataView(frame.buffer, frame.byteOffset + ETHERNET_BYTES);
-  const [from = "", to = ""] = [26, 30].map((at) => frame.subarray(at, at + 4).join("."));
-  const protocol = ip.getUint8(9);
-  const headerBytes = (ip.getUint8(0) & 15) * 4;
-  const bytes = ip.getUint16(2);
-  const isLaterFragment = (ip.getUint16(6) & 0x1fff) !== 0;
+  const { from, to, protocol, headerBytes, bytes, isLaterFragment } = readHeader(frame, ip);
   const hasPorts = !isLaterFragment && (protocol === TCP || protocol === UDP);
   const fromPort = hasPorts ? ip.getUint16(headerBytes) : 0;
   const toPort = hasPorts ? ip.getUint16(headerBytes + 2) : 0;
@@ -147,9 +171,9 @@ function readPacket(frame: Uint8Array<ArrayBuffer>): WirePacket {
   const kindOf = (): WireKind => {
     if (isLaterFragment) return "fragment";
     if (protocol === TCP) return "tcp";
-    if (protocol === ICMP) return "icmp";
+    if (protocol === ICMP || protocol === ICMPV6) return "icmp";
     if (protocol !== UDP) return "other";
-    if (to === NAME_SERVER) return "dns";
+    if (to === NAME_SERVER || to === GATEWAY6) return "dns";
     if (isCarrier) return esp === null ? "unsealed" : "carried";
     return datagram[0] === 0 ? "discovery" : "other";
   };

@@ -98,7 +98,9 @@ export class World {
   /** Founds a cluster on {@linkcode manager}, with {@linkcode MANAGER_NAME} as its public address. */
   async found(...flags: readonly string[]): Promise<void> {
     const { manager } = this;
-    await this.internet.setName(MANAGER_NAME, this.siteOf(manager).publicAddressOf(manager));
+    const site = this.siteOf(manager);
+    const ipv6 = site.ipv6 === undefined ? [] : [site.ipv6At(2)];
+    await this.internet.setName(MANAGER_NAME, site.publicAddressOf(manager), ...ipv6);
     await manager.must("init", "--public", MANAGER_NAME, ...flags);
   }
 
@@ -201,7 +203,8 @@ export async function withWorld(
   const lab = await TestLab.start({ hostKind: "bare" });
   let world: World | undefined;
   try {
-    world = new World(lab, await Internet.start(lab));
+    const ipv6 = Object.values(layout).some((site) => site.ipv6 !== undefined);
+    world = new World(lab, await Internet.start(lab, { ipv6 }));
     for (const [name, options] of Object.entries(layout)) await world.addSite(name, options);
     await test(world);
   } catch (error) {
