@@ -28,6 +28,9 @@ export function defaultMac(vni: number, ip: number): MacText {
   );
 }
 
+/** The IPv4 destinations that stand for several workloads on every network: multicast and the limited broadcast. */
+export const IPV4_GROUPS: readonly string[] = ["224.0.0.0/4", "255.255.255.255/32"];
+
 /**
  * The IPv6 address that goes with an IPv4 address of a network: the prefix plus its offset in the subnet. So
  * 10.64.0.7 of 10.64.0.0/24 has `PREFIX::7`. Undefined: the network has only IPv4.

@@ -18,6 +18,7 @@
  */
 export {
   defaultMac,
+  IPV4_GROUPS,
   ipv6AddressOf,
   isSummaryRoute,
   linkLocalOf,

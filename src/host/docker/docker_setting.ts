@@ -145,6 +145,8 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
     started: () => inTime(agent.ready, systemClock),
     hasWayOut: (networkId) =>
       agent.projection()?.networks.find(({ id }) => id === networkId)?.internal === false,
+    hasMulticast: (networkId) =>
+      agent.projection()?.networks.find(({ id }) => id === networkId)?.multicast !== undefined,
     joinableNetworks: () => agent.joinableNetworks(closing, "present"),
     announcedNetworks: () => agent.joinableNetworks(closing, "announced"),
     rename: (endpointId, names) => agent.rename(endpointId, names, closing),

@@ -22,7 +22,7 @@ import {
   present,
 } from "../../base/mod.ts";
 import type { Attachment, AttachmentInterface } from "../../model/mod.ts";
-import { nameServerIn } from "../../protocol/mod.ts";
+import { IPV4_GROUPS, nameServerIn } from "../../protocol/mod.ts";
 import { CONTAINER_PREFIX, type DockerHost, DRIVER, hasCode } from "./host.ts";
 import { firstNames, type KnownContainer } from "./identity.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
@@ -33,6 +33,9 @@ const HOW_TO_CREATE = "`agent docker enable` makes Docker's networks. To make on
 
 /** The option in which Docker 29 sends the name of the container. */
 const NAME_OPTION = "com.docker.network.endpoint.name";
+
+/** libnetwork's type of a route without a next hop. */
+const CONNECTED = 1;
 
 const options = z.record(z.string(), z.string()).nullish();
 const poolCall = z.object({
@@ -201,8 +204,17 @@ async function join(host: DockerHost, call: z.infer<typeof joinCall>): Promise<J
   await host.started();
   const { id, networkId, interface: SrcName } = requireInterface(findClaimed(host, call));
   host.claim(id, { container: CONTAINER_PREFIX + call.EndpointID, netns: call.SandboxKey });
+  const isFirstWithMulticast = host.hasMulticast(networkId) &&
+    !host.attachments().some((other) =>
+      other.id !== id && other.netns === call.SandboxKey &&
+      other.interfaces.some((one) => host.hasMulticast(one.networkId))
+    );
   return {
     InterfaceName: { SrcName, DstPrefix: "eth" },
+    // The agent's own routes come a moment after the start, and a program joins its groups only once. dockerd refuses
+    // the same route a second time.
+    StaticRoutes: (isFirstWithMulticast ? IPV4_GROUPS : [])
+      .map((Destination) => ({ Destination, RouteType: CONNECTED })),
     DisableGatewayService: !host.hasWayOut(networkId),
   };
 }

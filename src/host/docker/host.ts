@@ -21,6 +21,8 @@ export interface DockerHost {
   started(): Promise<unknown>;
   /** Whether workloads of a network may reach the outside; false when this host does not know the network. */
   hasWayOut(networkId: Id): boolean;
+  /** Whether a network carries multicast, as far as this host knows. */
+  hasMulticast(networkId: Id): boolean;
   /** Asks the leader. */
   joinableNetworks(): Promise<readonly JoinableNetwork[]>;
   /** The same list, for which the leader is asked only when it has announced a change. */

@@ -21,6 +21,7 @@ import {
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
 import type { ProjectedNetwork } from "../../model/mod.ts";
+import { IPV4_GROUPS } from "../../protocol/mod.ts";
 import type { DesiredRoute } from "../round/desired.ts";
 
 /** Above the metrics that people and network managers choose, and below that of a host's `unreachable` routes. */
@@ -30,7 +31,7 @@ const IPV6_GROUPS = Cidr.parse("ff00::/8");
 
 /** Without them, a program that names no interface sends to the way out, and joins its groups there. */
 export function multicastRoutes({ subnet6 }: ProjectedNetwork): readonly DesiredRoute[] {
-  return ["224.0.0.0/4", "255.255.255.255/32", ...subnet6 === undefined ? [] : [`${IPV6_GROUPS}`]]
+  return [...IPV4_GROUPS, ...subnet6 === undefined ? [] : [`${IPV6_GROUPS}`]]
     .map((prefix) => ({ prefix }));
 }
 

@@ -50,7 +50,7 @@ ip netns add $one
 ip netns add $two
 ip netns add $three
 quiet sysctl -qw net.ipv6.conf.default.disable_ipv6=1
-version=$(ip -V | sed 's/.*, \(iproute2[^,]*\).*/\1/') begin links addresses routes mark_rules neighbours fdb_ports namespaces notifications
+version=$(ip -V | sed 's/.*, \(iproute2[^,]*\).*/\1/') begin links addresses routes mark_rules neighbours fdb_ports multicast namespaces notifications
 version=$(nft --version | cut -d' ' -f1,2) begin nftables nft_notifications
 version=$(conntrack --version | cut -d' ' -f1,2) begin flows
 
@@ -252,3 +252,9 @@ record mark_rules $DELFIBRULE ip rule delete priority 2 fwmark 0xc0000202/0xffff
 # --- nf_tables that judge a connection by its tuple
 record nftables $BATCH_BEGIN nft 'table inet judge { map ends { type ipv4_addr : classid; }; set seen { type ipv6_addr . inet_proto; size 8; flags dynamic; }; chain judge { meta priority set ct reply ip daddr & 255.255.255.0 map @ends; add @seen { ct original ip6 saddr . ct protocol counter }; meta protocol ip6 ct mark set ct mark | 2; meta l4proto tcp tcp flags & syn == 0 ct original proto-dst & 0xfff0 == 8000 accept; }; }'
 record nftables $BATCH_BEGIN nft 'flush table inet judge; delete set inet judge seen'
+
+# --- multicast
+quiet ip link add vxlan8 index 58 address 02:00:00:00:00:58 up type vxlan id 8 dstport 19997 nolearning
+record multicast $NEWNEIGH bridge fdb append 00:00:00:00:00:00 dev vxlan8 self permanent dst 192.0.2.2
+record multicast $NEWROUTE ip route append 224.0.0.0/4 metric 7 dev vxlan8
+record nftables $BATCH_BEGIN nft 'table ip rates { chain slow { limit rate over 1000/second burst 1000 packets drop; }; }'

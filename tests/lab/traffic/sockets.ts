@@ -23,7 +23,8 @@ export const LATE_MS = 100;
 /** How long to wait for a datagram that must come. */
 export const PATIENT_MS = 5_000;
 
-const { symbols: libc } = Deno.dlopen("libc.so.6", {
+/** The C library's calls for sockets. */
+export const { symbols: libc } = Deno.dlopen("libc.so.6", {
   __errno_location: { parameters: [], result: "pointer" },
   accept4: { parameters: ["i32", "pointer", "pointer", "i32"], result: "i32" },
   bind: { parameters: ["i32", "buffer", "u32"], result: "i32" },
