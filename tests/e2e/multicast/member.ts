@@ -61,7 +61,7 @@ export class Member implements Disposable {
     }
   }
 
-  /** Sends until each of these has heard it. What was sent before has then come, too, or never will. */
+  /** Sends until each of these has heard it. */
   async reaches(...others: readonly Member[]): Promise<void> {
     const text = `greeting ${greetings++}`;
     await waitFor("all members to hear a greeting", () => {
@@ -75,6 +75,7 @@ export class Member implements Disposable {
   async reachesOnce(others: readonly Member[], text = `single ${greetings++}`): Promise<void> {
     await this.reaches(...others);
     this.send(text);
+    await waitFor("the datagram", () => others.every((other) => other.count(text) > 0));
     await this.reaches(...others);
     assert.deepEqual(others.map((other) => other.count(text)), others.map(() => 1));
   }

@@ -119,7 +119,10 @@ Deno.test("multicast on a plain network", (t) =>
       async () => {
         const rate = 20;
         await one.must("network", "update", "lab", "--multicast-rate", `${rate}`);
-        await copiesTo(one, two);
+        await waitFor("both ports to have the limit", async () => {
+          const rules = await one.sh("ip netns exec agent-lab nft list ruleset");
+          return rules.split(`limit rate over ${rate}/second`).length === 3;
+        });
         assert.doesNotMatch((await one.agent("doctor")).stdout, /multicast/);
         using loud = new Member(b, GROUP),
           modest = new Member(a, GROUP),
@@ -127,9 +130,10 @@ Deno.test("multicast on a plain network", (t) =>
         const beganMs = performance.now();
         for (let sent = 0; sent < 2000; sent++) loud.send("noise");
         const allowed = rate * (1 + (performance.now() - beganMs) / 1000) + 1;
+        await waitFor("some of them", () => far.count("noise") > 0);
         await modest.reachesOnce([far]);
         assert(
-          far.count("noise") > 0 && far.count("noise") <= allowed,
+          far.count("noise") <= allowed,
           `${far.count("noise")} of at most ${allowed}`,
         );
         const timer = setInterval(() => loud.send("more"), 1);
@@ -178,7 +182,7 @@ Deno.test("multicast on a plain network", (t) =>
       await sender.reachesOnce([far]);
       const state = () =>
         one.sh(
-          "ip netns exec agent-lab nft -a -s list ruleset; ip -n both route; ip -n both -6 route show table local",
+          "ip netns exec agent-lab nft -a -s list ruleset; ip -n both route; ip -n both -6 route show table local ff00::/8",
         );
       const before = await state();
       await one.restartAgent();

@@ -12,7 +12,7 @@ Deno.test("multicast comes once to each host of each site, and only in ESP", () 
   withWorldCluster(layout, async (world) => {
     const hosts = ["cloud1", "cloud2", "home1"].map((name) => world.host(name));
     // IPv6 needs this much between sites.
-    await world.manager.must("settings", "site-mtu", "1500");
+    await world.manager.must("settings", "set", "site-mtu=1500");
     await using internet = await world.watch();
     for (const [name, encrypted] of [["vault", true], ["plain", false]] as const) {
       await world.manager.createNetwork(name, {
