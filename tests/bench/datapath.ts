@@ -10,6 +10,7 @@
 import { parseArgs } from "node:util";
 import { type ClusterHost, withCluster, withHosts } from "../lab/cluster/cluster.ts";
 import { ruleRows } from "./datapath/rules.ts";
+import { ipv6Rows } from "./datapath/ipv6.ts";
 import { differences } from "./kernel_settings.ts";
 import {
   packetRate,
@@ -128,6 +129,7 @@ const ROWS: Record<string, (options: Options) => Promise<Figures>> = {
   plain: plainRows,
   pods: podRows,
   rules: ruleRows,
+  ipv6: ipv6Rows,
 };
 
 const options = parse(Deno.args);

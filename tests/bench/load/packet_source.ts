@@ -3,21 +3,24 @@
  * what is measured is the packets' way and not the way into the kernel. Two programs in one:
  *
  * - `source ADDRESS SECONDS` sends, and ends;
- * - `sink` takes them, so that nobody answers that the port is closed, until it is ended.
+ * - `sink [ADDRESS]` takes them, so that nobody answers that the port is closed, until it is ended.
  *
  * @module
  */
+
+import { IpAddress } from "../../../src/base/addresses/ip.ts";
 
 /** The port that is called "discard". */
 const PORT = 9;
 /**
  * UDP payload of a frame of 64 bytes, the least that Ethernet has: without its header (14) and
- * checksum (4), and the headers of IPv4 (20) and UDP (8).
+ * checksum (4), and the headers of IPv4 (20) and UDP (8). With IPv6 the frame has 84 bytes.
  */
 const PAYLOAD_BYTES = 18;
 const MESSAGES_PER_CALL = 64;
 
 const AF_INET = 2;
+const AF_INET6 = 10;
 const SOCK_DGRAM = 2;
 /** struct iovec: pointer, size_t. */
 const IOVEC_BYTES = 16;
@@ -38,13 +41,18 @@ export function must(result: number, what: string): number {
   return result;
 }
 
-/** struct sockaddr_in. */
+function domainOf(ip: string): number {
+  return ip.includes(":") ? AF_INET6 : AF_INET;
+}
+
+/** struct sockaddr_in or sockaddr_in6. */
 export function socketAddress(ip: string, port: number): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(16);
+  const [length, addressAt] = domainOf(ip) === AF_INET ? [16, 4] : [28, 8];
+  const bytes = new Uint8Array(length);
   const view = new DataView(bytes.buffer);
-  view.setUint16(0, AF_INET, true);
+  view.setUint16(0, domainOf(ip), true);
   view.setUint16(2, port);
-  bytes.set(ip.split(".").map(Number), 4);
+  bytes.set(IpAddress.parse(ip).toBytes(), addressAt);
   return bytes;
 }
 
@@ -54,7 +62,7 @@ function addressOf(bytes: Uint8Array<ArrayBuffer>): bigint {
 
 function send(ip: string, seconds: number): void {
   const address = socketAddress(ip, PORT);
-  const fd = must(libc.socket(AF_INET, SOCK_DGRAM, 0), "a socket");
+  const fd = must(libc.socket(domainOf(ip), SOCK_DGRAM, 0), "a socket");
   must(libc.connect(fd, address, address.length), `the address ${ip}`);
   const payload = new Uint8Array(PAYLOAD_BYTES);
   const vector = new Uint8Array(IOVEC_BYTES);
@@ -73,16 +81,16 @@ function send(ip: string, seconds: number): void {
   console.log((performance.now() - startMs) / 1000);
 }
 
-function sink(): void {
-  const address = socketAddress("0.0.0.0", PORT);
-  const fd = must(libc.socket(AF_INET, SOCK_DGRAM, 0), "a socket");
+function sink(ip: string): void {
+  const address = socketAddress(ip, PORT);
+  const fd = must(libc.socket(domainOf(ip), SOCK_DGRAM, 0), "a socket");
   must(libc.bind(fd, address, address.length), `UDP port ${PORT}`);
   // Nobody reads: what does not fit into the socket is dropped there, when it has arrived.
   libc.pause();
 }
 
 if (import.meta.main) {
-  const [mode, ip = "", seconds = "0"] = Deno.args;
+  const [mode, ip = "0.0.0.0", seconds = "0"] = Deno.args;
   if (mode === "source") send(ip, Number(seconds));
-  else sink();
+  else sink(ip);
 }

@@ -35,14 +35,17 @@ const PING_STEP_US = 1;
 const cpu = String(availableCpus().at(-1) ?? 0);
 
 /** Starts the receivers of TCP and UDP traffic, and waits until they listen. */
-export async function startReceivers({ to, netns }: Path): Promise<void> {
+export async function startReceivers({ to, netns, ip }: Path): Promise<void> {
   to.spawn(inside(netns, "iperf3", "--server"), { output: "null" });
-  to.spawn(inside(netns, ...program("packet_source", "sink")), { output: "null" });
+  to.spawn(
+    inside(netns, ...program("packet_source", "sink", ip.includes(":") ? "::" : "0.0.0.0")),
+    { output: "null" },
+  );
   await waitFor(`the receivers to listen in ${netns}`, async () => {
-    const files = ["/proc/net/tcp6", "/proc/net/udp"];
+    const files = ["/proc/net/tcp6", "/proc/net/udp", "/proc/net/udp6"];
     const sockets = await to.exec("ip", "netns", "exec", netns, "cat", ...files);
     // Port 5201 in the state TCP_LISTEN, and UDP port 9.
-    return /:1451 0+:0000 0A/.test(sockets) && /: 00000000:0009 /.test(sockets);
+    return /:1451 0+:0000 0A/.test(sockets) && /: 0+:0009 /.test(sockets);
   });
 }
 

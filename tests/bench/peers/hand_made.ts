@@ -30,8 +30,31 @@ export async function setUpByHand(
   }
 }
 
+/** IPv6 address of the workload of a side, after {@linkcode addIpv6ByHand}. */
+export function handMadeAddress6({ number }: HandMadeSide): string {
+  return `2001:db8:200::${number}`;
+}
+
+/** Gives that network IPv6. Neighbour solicitations are multicast, so they have to be flooded to the VXLAN device. */
+export async function addIpv6ByHand(left: HandMadeSide, right: HandMadeSide): Promise<void> {
+  for (const [own, other] of [[left, right], [right, left]] as const) {
+    await own.host.exec(
+      "sh",
+      "-ec",
+      `for device in vxlan0 port0; do bridge -n hand-box link set dev $device mcast_flood on; done
+ip -n ${HAND_MADE_WORKLOAD} address add ${handMadeAddress6(own)}/64 dev eth0 nodad
+ip -n hand-box neigh replace ${handMadeAddress6(other)} lladdr ${
+        mac(other)
+      } dev vxlan0 nud permanent`,
+    );
+  }
+}
+
+function mac({ number }: HandMadeSide): string {
+  return `06:00:0a:c8:00:0${number}`;
+}
+
 function script(own: HandMadeSide, other: HandMadeSide, mtuBytes: number): string {
-  const mac = ({ number }: HandMadeSide) => `06:00:0a:c8:00:0${number}`;
   return `
 ip netns add hand-box
 ip netns add ${HAND_MADE_WORKLOAD}
