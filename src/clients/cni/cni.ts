@@ -5,6 +5,7 @@
  * @module
  */
 import { isObject, messageOf } from "../../base/mod.ts";
+import { formatAddresses } from "./addresses.ts";
 import {
   connect,
   DEFAULT_WAIT_SECONDS,
@@ -115,11 +116,14 @@ async function add(call: CniCall): Promise<object> {
       sandbox: env.CNI_NETNS,
       ...(cniVersion >= "1.1.0" ? { mtu: made.mtuBytes } : {}),
     }],
-    ips: [...ips, {
-      address: `${made.ip}/${made.prefixLength}`,
-      interface: interfaces.length,
-      ...(cniVersion < "1.0.0" ? { version: made.ip.includes(":") ? "6" : "4" } : {}),
-    }],
+    ips: [
+      ...ips,
+      ...formatAddresses(made).map((address) => ({
+        address,
+        interface: interfaces.length,
+        ...(cniVersion < "1.0.0" ? { version: address.includes(":") ? "6" : "4" } : {}),
+      })),
+    ],
     dns: {
       ...dns.all,
       nameservers: isPodman(env) ? fillServerLines(servers) : servers,
@@ -216,7 +220,8 @@ async function check(call: CniCall): Promise<void> {
   const previous = config.object("prevResult");
   const index = previous.objects("interfaces")
     .findIndex(({ all }) => all.name === found.interface && all.sandbox === env.CNI_NETNS);
-  const address = `${found.ip}/${found.prefixLength}`;
+  // Not the IPv6 address, which the network may have got after `ADD`.
+  const [address] = formatAddresses(found);
   if (
     !previous.objects("ips").some(({ all }) => all.interface === index && all.address === address)
   ) {

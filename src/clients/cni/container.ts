@@ -12,6 +12,7 @@ import type {
   PublishRequest,
   WorkloadDns,
 } from "../../model/mod.ts";
+import { chooseAddress } from "./addresses.ts";
 import { PluginError } from "./errors.ts";
 import type { PluginAgent, PluginHost } from "./ports.ts";
 
@@ -52,13 +53,14 @@ export function connect(
   const isHere = ({ netns, pid }: Attachment) => netns === target.netns || pid === target.pid;
   let hasAsked = false;
   return retry(host, wanted.waitSeconds, async () => {
+    const ip = await chooseAddress(wanted.ips, () => findNetwork(agent, wanted.network));
     const all = await agent.attachments();
     // It is left from an earlier run of the container, or from an attempt whose answer was lost.
     const stale = all.find((one) => one.container === wanted.key && (hasAsked || !isHere(one)));
     if (stale !== undefined) await agent.detach(stale.id);
     const others = all.filter((one) => one !== stale && isHere(one));
     hasAsked = !others.some(({ container }) => container === wanted.key);
-    const request = { ...target, ...planRequest(wanted, others) };
+    const request = { ...target, ...planRequest(wanted, ip, others) };
     const { interfaces: [made], dns } = await attachWithFreeNames(host, request, wanted);
     if (made === undefined) {
       throw new PluginError("refused", "The new endpoint was deleted at once");
@@ -97,15 +99,12 @@ function targetOf(netns: string): Pick<AttachmentRequest, "netns" | "pid"> {
 }
 
 /** @param others the other attachments of the container */
-function planRequest(wanted: WantedInterface, others: readonly Attachment[]): AttachmentRequest {
+function planRequest(
+  wanted: WantedInterface,
+  ip: string | undefined,
+  others: readonly Attachment[],
+): AttachmentRequest {
   const { network, mac } = wanted;
-  const ips = [...new Set(wanted.ips.map((ip) => ip.replace(/\/\d+$/, "")))];
-  if (ips.length > 1) {
-    throw new PluginError(
-      "invalid-configuration",
-      `An interface has one address: choose one of ${ips.join(", ")}`,
-    );
-  }
   const { name, aliases } = containerNames(wanted.name, wanted.aliases);
   // A name is unique in a network, so only the container's first interface there has it.
   const isFirst = !others.flatMap(({ interfaces }) => interfaces)
@@ -115,7 +114,7 @@ function planRequest(wanted: WantedInterface, others: readonly Attachment[]): At
   const ports = new Map(wanted.publish.map((port) => [formatPort(port), port]));
   return {
     container: wanted.key,
-    networks: [{ network, interface: wanted.interface, ip: ips[0], mac }],
+    networks: [{ network, interface: wanted.interface, ip, mac }],
     name: isFirst ? name ?? undefined : undefined,
     aliases,
     publish: [...ports].filter(([text]) => !published.has(text)).map(([, port]) => port),

@@ -5,6 +5,7 @@
  */
 import { messageOf } from "../../base/mod.ts";
 import type { PublishRequest } from "../../model/mod.ts";
+import { formatAddresses } from "./addresses.ts";
 import { connect, DEFAULT_WAIT_SECONDS, disconnect, findNetwork, parsePort } from "./container.ts";
 import { PluginError } from "./errors.ts";
 import { Fields } from "./fields.ts";
@@ -64,12 +65,16 @@ function parseOptions(config: Fields): { readonly network: string; readonly wait
 
 /** Completes Podman's description of a network, and refuses what the cluster's network is not. */
 async function create(config: Fields, { agent }: PluginHost): Promise<object> {
-  const { name, subnet, internal } = await findNetwork(agent, parseOptions(config).network);
+  const { name, subnet, subnet6, internal } = await findNetwork(
+    agent,
+    parseOptions(config).network,
+  );
+  const subnets = subnet6 === undefined ? [subnet] : [subnet, subnet6];
   const isDifferent = (one: Fields) =>
-    one.text("subnet") !== subnet || one.has("gateway") || one.has("lease_range");
+    !subnets.includes(one.text("subnet")) || one.has("gateway") || one.has("lease_range");
   const contradictions = {
     "--internal": config.all.internal === true && !internal,
-    "--ipv6": config.all.ipv6_enabled === true && !subnet.includes(":"),
+    "--ipv6": config.all.ipv6_enabled === true && subnet6 === undefined,
     "--subnet": config.objects("subnets").some(isDifferent),
     "--route": config.objects("routes").length > 0,
     "--dns": config.texts("network_dns_servers").length > 0,
@@ -79,13 +84,19 @@ async function create(config: Fields, { agent }: PluginHost): Promise<object> {
     if (isGiven) refuse(`${option} cannot change the cluster's network ${name}: leave it out`);
   }
   // With the driver `none`, Podman allocates no addresses from the subnet.
-  return { ...config.all, subnets: [{ subnet }], internal, ipam_options: { driver: "none" } };
+  return {
+    ...config.all,
+    subnets: subnets.map((subnet) => ({ subnet })),
+    ...(subnet6 !== undefined && { ipv6_enabled: true }),
+    internal,
+    ipam_options: { driver: "none" },
+  };
 }
 
 async function setUp(request: Fields, netns: string, host: PluginHost): Promise<object> {
   const options = request.object("network_options");
   const name = options.text("interface_name");
-  const { mac, ip, prefixLength, dns } = await connect(host, {
+  const { dns, ...made } = await connect(host, {
     ...parseOptions(request.object("network")),
     key: keyOf(request),
     netns,
@@ -96,8 +107,9 @@ async function setUp(request: Fields, netns: string, host: PluginHost): Promise<
     aliases: options.texts("aliases"),
     publish: request.objects("port_mappings").flatMap(parseMapping),
   });
+  const subnets = formatAddresses(made).map((ipnet) => ({ ipnet }));
   return {
-    interfaces: { [name]: { mac_address: mac, subnets: [{ ipnet: `${ip}/${prefixLength}` }] } },
+    interfaces: { [name]: { mac_address: made.mac, subnets } },
     dns_server_ips: dns.nameservers,
     dns_search_domains: dns.search ?? [],
   };

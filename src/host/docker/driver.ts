@@ -4,8 +4,11 @@
  *
  * 1. `RequestAddress`: the leader makes the endpoint, and its interface waits in the host's namespace. If
  *    `starting.ts` finds the container, the endpoint has its name at once, and so its former address.
- * 2. `CreateEndpoint`, with that address: the attachment gets Docker's id of the endpoint.
+ * 2. `CreateEndpoint`, with that address: the attachment gets Docker's id of the endpoint. The answer has the IPv6 address.
  * 3. `Join`: the attachment gets the path of the container's namespace. Then dockerd moves the interface there.
+ *
+ * Docker's network never has IPv6 of its own. dockerd would ask for that address in a second call, which does not say for
+ * whom, and its networks cannot get IPv6 later. It takes the address from the network driver all the same.
  *
  * `DeleteEndpoint` ends the attachment. `ReleaseAddress` follows and does nothing, because the address may belong to
  * the next container by then. If dockerd gives up before step 2, `containers.ts` ends the attachment.
@@ -112,7 +115,11 @@ async function requestPool(
   host: DockerHost,
   { Pool, SubPool, V6, Options }: z.infer<typeof poolCall>,
 ): Promise<JsonObject> {
-  if (V6) throw new Error("The agent's networks have no IPv6 yet: leave out --ipv6");
+  if (V6) {
+    throw new Error(
+      "Leave out --ipv6: containers get IPv6 addresses after `agent network update NAME --ipv6`",
+    );
+  }
   if (SubPool !== "") throw new Error("The cluster chooses the addresses: leave out --ip-range");
   const wanted = Options?.network;
   if (wanted === undefined) throw new Error(`No network of the cluster is named. ${HOW_TO_CREATE}`);
@@ -185,7 +192,12 @@ async function createEndpoint(
   }
   host.claim(own.id, { container: CONTAINER_PREFIX + call.EndpointID, netns: null });
   // A driver may fill in only what dockerd has left empty.
-  return MacAddress === "" ? { Interface: { MacAddress: own.mac } } : {};
+  return {
+    Interface: {
+      ...(MacAddress === "" && { MacAddress: own.mac }),
+      ...(own.ip6 !== undefined && { AddressIPv6: `${own.ip6}/64` }),
+    },
+  };
 }
 
 /**
