@@ -53,7 +53,9 @@ export interface RouteChanges {
 /** Whether a route is one of ours on an endpoint's interface. */
 export function isEndpointRoute({ type, destination, metric, table }: Route): boolean {
   const place = placeOf(destination);
-  return type === "unicast" && metric === place.metric && table === place.table;
+  // A kernel without `CONFIG_IPV6_MULTIPLE_TABLES` has all routes of IPv6 in the main table.
+  return type === "unicast" && metric === place.metric &&
+    [place.table, RT_TABLE_MAIN].includes(table);
 }
 
 /**

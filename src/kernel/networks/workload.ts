@@ -1,3 +1,4 @@
+import { Cidr } from "../../base/mod.ts";
 import {
   Connection,
   dumpAddresses,
@@ -11,6 +12,9 @@ import type { Host, Namespace } from "../access/mod.ts";
 import { isEndpointRoute } from "./endpoint_routes.ts";
 import type { TargetState, WorkloadNamespace } from "./model.ts";
 import { formatTarget } from "./operation.ts";
+
+/** Every interface has such an address. Ours have routes of IPv6 only beside a different one. */
+const LINK_LOCAL_6 = Cidr.parse("fe80::/10");
 
 /** A workload's namespace and its contents, which are the same for all sandboxes. */
 interface Look extends Omit<WorkloadNamespace, "namespaceId"> {
@@ -65,12 +69,16 @@ export class WorkloadLooks {
 function readContents(connection: Connection): Omit<Look, "namespace"> {
   const links = new Map(connection.dump(dumpLinks()).map((link) => [link.index, link]));
   const addresses = connection.dump(dumpAddresses());
-  const routes = addresses.filter(({ address }) => address.family === 4).map(({ index }) => index)
-    .filter((index, place, all) => all.indexOf(index) === place)
-    .filter((index) => links.get(index)?.info?.kind === "veth")
-    .flatMap((index) =>
-      connection.dump(filterDump(dumpRoutes({ family: 4, index }), isEndpointRoute))
+  const routes = ([4, 6] as const).flatMap((family) => {
+    const own = addresses.filter(({ address }) =>
+      address.family === family && !LINK_LOCAL_6.contains(address)
     );
+    return [...new Set(own.map(({ index }) => index))]
+      .filter((index) => links.get(index)?.info?.kind === "veth")
+      .flatMap((index) =>
+        connection.dump(filterDump(dumpRoutes({ family, index }), isEndpointRoute))
+      );
+  });
   return { links, addresses, routes };
 }
 
