@@ -42,6 +42,7 @@ export async function addIpv6ByHand(left: HandMadeSide, right: HandMadeSide): Pr
       "sh",
       "-ec",
       `for device in vxlan0 port0; do bridge -n hand-box link set dev $device mcast_flood on; done
+ip netns exec hand-box sysctl -qw net.ipv6.conf.vxlan0.addr_gen_mode=1 net.ipv6.conf.vxlan0.disable_ipv6=0
 ip -n ${HAND_MADE_WORKLOAD} address add ${handMadeAddress6(own)}/64 dev eth0 nodad
 ip -n hand-box neigh replace ${handMadeAddress6(other)} lladdr ${
         mac(other)

@@ -11,8 +11,6 @@ const layout = { cloud: { nat: "one-to-one", hosts: 2 }, home: { nat: "masquerad
 Deno.test("multicast comes once to each host of each site, and only in ESP", () =>
   withWorldCluster(layout, async (world) => {
     const hosts = ["cloud1", "cloud2", "home1"].map((name) => world.host(name));
-    // IPv6 needs this much between sites.
-    await world.manager.must("settings", "set", "site-mtu=1500");
     await using internet = await world.watch();
     for (const [name, encrypted] of [["vault", true], ["plain", false]] as const) {
       await world.manager.createNetwork(name, {
