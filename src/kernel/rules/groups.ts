@@ -6,11 +6,15 @@
  * and hosts go to the first layer in which their addresses are free. Most networks need one or two layers.
  */
 import { Cidr, type Id, IpAddress, type IpFamily } from "../../base/mod.ts";
-import { netmask, type NftKey } from "../../lib/netlink/mod.ts";
+import { netmask } from "../../lib/netlink/mod.ts";
 import type { ProjectedEndpoint, RuleEnd } from "../../model/mod.ts";
 import { ipv6AddressOf, linkLocalOf } from "../../protocol/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
+import type { Memo } from "./memo.ts";
 import { Numbers } from "./numbers.ts";
+
+/** An address, and the number of its group. */
+export type AddressElement = readonly [IpAddress, number];
 
 /** Groups that share no address. */
 export interface Layer {
@@ -18,12 +22,12 @@ export interface Layer {
   readonly name: string;
   /** Only of subnets: the bits of an address that count. */
   readonly mask?: IpAddress;
-  /** An address and the number of its group, for each family that the layer has. */
-  readonly elements: ReadonlyMap<IpFamily, NftKey[]>;
+  /** For each family that the layer has. */
+  readonly elements: ReadonlyMap<IpFamily, AddressElement[]>;
 }
 
 /** Where to find the addresses of one end of a rule. */
-export interface Group {
+export interface AddressGroup {
   /** Null: it has every address. */
   readonly layer: Layer | null;
   readonly number: number;
@@ -31,7 +35,7 @@ export interface Group {
   readonly members: readonly ProjectedEndpoint[];
 }
 
-const EVERY_ADDRESS: Group = { layer: null, number: 0, members: [] };
+const EVERY_ADDRESS: AddressGroup = { layer: null, number: 0, members: [] };
 
 /** The addresses with which an endpoint sends. Those behind it are not among them. */
 export function addressesOf(
@@ -56,16 +60,18 @@ function hostName(nodeId: Id): string {
 }
 
 /** The groups on one side of a network's rules: the sources, or the destinations. */
-export class Groups {
+export class AddressGroups {
   readonly #network: DesiredRules;
+  readonly #memo: Memo<readonly AddressElement[]>;
   readonly #byName = new Map<string, ProjectedEndpoint[]>();
-  readonly #groups = new Map<string, Group>();
+  readonly #groups = new Map<string, AddressGroup>();
   readonly #numbers = new Numbers();
   readonly #layers = new Map<string, Layer>();
   /** The endpoints in each layer of names. */
   readonly #placed: Set<Id>[] = [];
 
-  constructor(network: DesiredRules) {
+  constructor(network: DesiredRules, memo: Memo<readonly AddressElement[]>) {
+    this.#memo = memo;
     this.#network = network;
     for (const endpoint of network.endpoints) {
       for (const name of namesOf(endpoint)) {
@@ -82,12 +88,12 @@ export class Groups {
   }
 
   /** The groups so far. */
-  get all(): readonly Group[] {
+  get all(): readonly AddressGroup[] {
     return [...this.#groups.values()];
   }
 
   /** The group of one end of a rule. With `nodeIds`, a name counts only on these hosts. */
-  of(end: RuleEnd, nodeIds: readonly Id[] | undefined): Group {
+  of(end: RuleEnd, nodeIds: readonly Id[] | undefined): AddressGroup {
     switch (end.kind) {
       case "any":
         return EVERY_ADDRESS;
@@ -100,16 +106,18 @@ export class Groups {
     }
   }
 
-  #addSubnet(text: string): Group {
+  #addSubnet(text: string): AddressGroup {
     const prefix = Cidr.parse(text);
     const { family, address, prefixLength } = prefix;
     const name = `subnets${family}_${prefixLength}`;
     const layer = this.#layers.get(name) ??
       this.#addLayer({ name, mask: netmask(prefix) }, [family]);
-    return this.#add(text, layer, [], [address]);
+    const group = this.#add(text, layer, []);
+    layer.elements.get(family)?.push([address, group.number]);
+    return group;
   }
 
-  #named(name: string, nodeIds: readonly Id[] | undefined): Group {
+  #named(name: string, nodeIds: readonly Id[] | undefined): AddressGroup {
     const key = nodeIds === undefined ? name : `${name} on ${nodeIds}`;
     const known = this.#groups.get(key);
     if (known !== undefined) return known;
@@ -123,11 +131,18 @@ export class Groups {
     for (const { id } of members) placed.add(id);
     const layer = this.#layers.get(`names${level}`) ??
       this.#addLayer({ name: `names${level}` }, familiesOf(this.#network));
-    return this.#add(
-      key,
-      layer,
-      members,
-      members.flatMap((one) => addressesOf(this.#network, one)),
+    const group = this.#add(key, layer, members);
+    for (const element of members.flatMap((member) => this.#elementsOf(member, group))) {
+      layer.elements.get(element[0].family)?.push(element);
+    }
+    return group;
+  }
+
+  #elementsOf(member: ProjectedEndpoint, { number }: AddressGroup): readonly AddressElement[] {
+    const { subnet, subnet6 } = this.#network;
+    return this.#memo.of(
+      `${number} ${member.ip} ${member.mac} ${subnet} ${subnet6}`,
+      () => addressesOf(this.#network, member).map((address) => [address, number]),
     );
   }
 
@@ -137,16 +152,8 @@ export class Groups {
     return layer;
   }
 
-  #add(
-    key: string,
-    layer: Layer,
-    members: readonly ProjectedEndpoint[],
-    addresses: readonly IpAddress[],
-  ): Group {
+  #add(key: string, layer: Layer, members: readonly ProjectedEndpoint[]): AddressGroup {
     const group = { layer, members, number: this.#numbers.add(key) };
-    for (const address of addresses) {
-      layer.elements.get(address.family)?.push([address, group.number]);
-    }
     this.#groups.set(key, group);
     return group;
   }

@@ -12,6 +12,7 @@ import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts"
 import type { DesiredRules } from "../round/desired.ts";
 import { countRefused, forgetKinds, Holders, readCounts, surplusOf } from "./counts.ts";
 import { BRIDGE_NETFILTER, FAMILIES, FORMS, settingsOf, type TableForm } from "./forms.ts";
+import { ElementMemos } from "./lookups.ts";
 import { planRules, RULES_TABLE, type RulesContent } from "./table.ts";
 
 /** What a {@linkcode LiveRules} works with. */
@@ -39,6 +40,7 @@ export class LiveRules {
   readonly #options: LiveRulesOptions;
   readonly #tables: KeptTables;
   readonly #holders = new Holders();
+  readonly #memos = new ElementMemos();
   #installed: Installed | null = null;
   /** The number of refused connections when room was last made for more. */
   #refusedCount = 0;
@@ -85,7 +87,9 @@ export class LiveRules {
    */
   async set(rules: DesiredRules, likely: TableForm | null): Promise<boolean> {
     const before = this.#installed;
-    const content = before !== null && this.wasGiven(rules) ? before.content : planRules(rules);
+    const content = before !== null && this.wasGiven(rules)
+      ? before.content
+      : planRules(rules, this.#memos);
     const isKnown = before !== null && !this.#tables.isStale;
     // From here on, a notification makes it stale again.
     this.#tables.markRead();
@@ -115,10 +119,10 @@ export class LiveRules {
     }
   }
 
-  /** Whether bridged packets no longer reach the table. No notification tells of that. */
-  isBypassed(): boolean {
+  /** Whether a setting that goes with the table was changed. No notification tells of that. */
+  hasWrongSettings(): boolean {
     const { form } = this;
-    return form?.family === "inet" && this.#wrongSettings(form).length > 0;
+    return form !== null && this.#wrongSettings(form).length > 0;
   }
 
   /** Null: there is no table now. */

@@ -27,7 +27,8 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
-import { Groups, type Layer } from "./groups.ts";
+import { type AddressElement, AddressGroups, type Layer } from "./groups.ts";
+import { Memo } from "./memo.ts";
 import { Numbers } from "./numbers.ts";
 import { SERVICE_MAPS, type ServiceMap, servicesOf } from "./services.ts";
 
@@ -56,9 +57,29 @@ type LayerPair = Readonly<Record<Side, Layer | null>>;
 
 const FAMILIES: readonly IpFamily[] = [4, 6];
 
-/** Pure. */
-export function planLookups(network: DesiredRules): Lookups {
-  const groups = { from: new Groups(network), to: new Groups(network) };
+/** An element of one of the maps that lead to rules. */
+interface ServiceElement {
+  readonly map: ServiceMap;
+  /** Its key as a text. Two rules can have the same. */
+  readonly name: string;
+  readonly element: NftKey;
+}
+
+/** What the plans of one network keep for the next. It changes no result. */
+export class ElementMemos {
+  readonly addresses = new Memo<readonly AddressElement[]>();
+  readonly services = new Memo<readonly ServiceElement[]>();
+}
+
+/** Plans them. It does not look at the kernel. */
+export function planLookups(network: DesiredRules, memos = new ElementMemos()): Lookups {
+  const { addresses, services } = memos;
+  addresses.begin();
+  services.begin();
+  const groups = {
+    from: new AddressGroups(network, addresses),
+    to: new AddressGroups(network, addresses),
+  };
   const numbers = new Numbers();
   const ruleIds = new Map<number, string>();
   const pairs = new Map<string, LayerPair>();
@@ -69,10 +90,17 @@ export function planLookups(network: DesiredRules): Lookups {
     const number = numbers.add(rule.id);
     ruleIds.set(number, rule.id);
     pairs.set(`${from.layer?.name} ${to.layer?.name}`, { from: from.layer, to: to.layer });
-    for (const { map, values } of servicesOf(rule)) {
-      const key = [from.number, to.number, ...values];
+    const ends = [from.number, to.number];
+    const own = services.of(
+      `${ends} ${number} ${rule.protocol} ${JSON.stringify(rule.ports)}`,
+      () =>
+        servicesOf(rule).map(({ map, values }) => (
+          { map, name: `${ends} ${values}`, element: [...ends, ...values, number] }
+        )),
+    );
+    for (const { map, name, element } of own) {
       const ofMap = elements.get(map);
-      if (!ofMap?.has(`${key}`)) ofMap?.set(`${key}`, [...key, number]);
+      if (!ofMap?.has(name)) ofMap?.set(name, element);
     }
   }
   const used = [...elements].filter(([, { size }]) => size > 0);
@@ -108,7 +136,7 @@ function mapName(side: Side, { name }: Layer, family: IpFamily): string {
   return `${side}_${name}_ip${family}`;
 }
 
-function layerMaps(side: Side, { layers }: Groups): readonly NftSet[] {
+function layerMaps(side: Side, { layers }: AddressGroups): readonly NftSet[] {
   return layers.flatMap((layer) =>
     [...layer.elements].map(([family, elements]): NftSet => ({
       name: mapName(side, layer, family),

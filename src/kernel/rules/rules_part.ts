@@ -28,7 +28,7 @@ export interface RulesPartOptions {
   readonly onNews: (name: string) => void;
 }
 
-/** How often the sets of refused connections and the tables of conntrack are looked at. */
+/** How often settings, the sets of refused connections and the tables of conntrack are looked at. */
 const POLLS_PER_LOOK = 10;
 /** Share of a table of conntrack, in percent, from which it needs a look. */
 const CONNECTIONS_PERCENT = 80;
@@ -58,14 +58,16 @@ export class RulesPart implements KernelPart {
   }
 
   readAgain(): void {
-    for (const { table } of this.#closed.values()) table.readAgain();
+    // No other program can change an owned table.
+    for (const { table } of this.#closed.values()) if (!table.form?.owned) table.readAgain();
   }
 
   poll(): readonly string[] {
     const isDue = ++this.#polls % POLLS_PER_LOOK === 0;
     const names: string[] = [];
     for (const [{ name }, { network, table }] of this.#present()) {
-      if (table.isBypassed()) {
+      // Without its settings, no packet reaches a table `inet`.
+      if ((isDue || table.form?.family === "inet") && table.hasWrongSettings()) {
         table.readAgain();
         names.push(name);
       }

@@ -29,14 +29,14 @@ const EVERYTHING: ServiceMap = { name: "everything", key: [] };
 export const SERVICE_MAPS: readonly ServiceMap[] = [...PORT_BLOCKS, PROTOCOLS, EVERYTHING];
 
 /** What a rule allows in one map. */
-export interface Service {
+export interface AllowedService {
   readonly map: ServiceMap;
   /** The values for `map.key`. */
   readonly values: NftKey;
 }
 
 /** All that a rule allows between its two ends. */
-export function servicesOf({ protocol, ports }: ProjectedRule): readonly Service[] {
+export function servicesOf({ protocol, ports }: ProjectedRule): readonly AllowedService[] {
   if (protocol === "any") return [{ map: EVERYTHING, values: [] }];
   if (protocol === "icmp") {
     return [IPPROTO.icmp, IPPROTO.icmpv6].map((number) => ({ map: PROTOCOLS, values: [number] }));
@@ -45,8 +45,8 @@ export function servicesOf({ protocol, ports }: ProjectedRule): readonly Service
   return ports.flatMap((range) => cutIntoBlocks(IPPROTO[protocol], range));
 }
 
-function cutIntoBlocks(protocol: number, { first, last }: PortRange): readonly Service[] {
-  const blocks: Service[] = [];
+function cutIntoBlocks(protocol: number, { first, last }: PortRange): readonly AllowedService[] {
+  const blocks: AllowedService[] = [];
   for (let port = first; port <= last;) {
     const map = PORT_BLOCKS.findLast(({ blockSize }) =>
       port % blockSize === 0 && port + blockSize - 1 <= last

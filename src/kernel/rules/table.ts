@@ -44,7 +44,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
-import { type Direction, planLookups } from "./lookups.ts";
+import { type Direction, type ElementMemos, planLookups } from "./lookups.ts";
 import { IPPROTO } from "./services.ts";
 
 /** Its name in each family. */
@@ -94,9 +94,9 @@ const COUNTS_HERE: readonly NftRule[] = [
   }],
 ];
 
-/** The content of the table for a network on this host. Pure. */
-export function planRules(network: DesiredRules): RulesContent {
-  const { sets, chains, ruleIds, digest } = planLookups(network);
+/** The content of the table for a network on this host. It does not look at the kernel. */
+export function planRules(network: DesiredRules, memos?: ElementMemos): RulesContent {
+  const { sets, chains, ruleIds, digest } = planLookups(network, memos);
   const generation = (digest & ~(FROM_SERVER | COUNTED) | JUDGED) >>> 0;
   const setGeneration: NftStatement = { set: ctMark, to: generation };
   const countAllowed = COUNTS_HERE.map((here): NftRule => [

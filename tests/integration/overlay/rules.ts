@@ -1,6 +1,7 @@
 /** Rules in a real kernel, with reconcilers of this process. Two test files run this, one for each family of the table. */
 import assert from "node:assert/strict";
 import type { ProjectedRule, ProjectedRules, RuleEnd } from "../../../src/model/mod.ts";
+import { UNTRIED } from "../../../src/protocol/mod.ts";
 import { type Party, type TalkOptions, Talks } from "../../lab/traffic/talks.ts";
 import { id, type Lab, type LabEndpoint, type LabNetwork, nodeOf, until } from "./overlay_lab.ts";
 
@@ -67,8 +68,18 @@ export class Shop implements Disposable {
     return { name: "shop", endpoints: this.endpoints, ...closed, ...this.more };
   }
 
-  set(...args: Parameters<Shop["network"]>): Promise<void> {
-    return this.lab.apply([1, 2], [this.network(...args)]);
+  async set(...args: Parameters<Shop["network"]>): Promise<void> {
+    await this.lab.apply([1, 2], [this.network(...args)]);
+    // The probe may wait for modules, and must not outlast the test.
+    await until(
+      "the probes of the gateway",
+      () =>
+        Promise.resolve(
+          [1, 2].every((host) =>
+            ![null, UNTRIED].includes(this.lab.reconciler(host).result.gateway)
+          ),
+        ),
+    );
   }
 
   party(name: string): Party {
@@ -263,6 +274,12 @@ async function damage(lab: Lab): Promise<void> {
   await until("the table is back", async () => await list().catch(() => "") === right);
   await lab.reconciler(1).settled();
   await shop.talks.expect({ pass: [allowed], stop: [shop.talk("job", "web", 80)] });
+  if (table?.startsWith("inet")) {
+    const sysctl = (more: string) =>
+      lab.in(lab.sandbox(1, "shop"), `sysctl -n net.bridge.bridge-nf-call-iptables${more}`);
+    await sysctl("=0");
+    await until("packets reach the table again", async () => await sysctl("") === "1\n");
+  }
   // Without an agent, the table has no owner on any kernel.
   for (
     const command of [

@@ -99,10 +99,11 @@ function changeSets(table: NftTable, found: FoundSets): readonly Request[] {
     ...[...found].flatMap(([name, keys]) => keys === null ? [deleteNftSet(table, name)] : []),
     ...table.sets.flatMap((set) => {
       const keys = found.get(set.name);
-      if (keys === set.elements) return [];
-      return keys
-        ? changeNftElements(table, set, set.elements, keys.map((key) => ({ key })))
-        : [createSet(table, set), ...addNftElements(table, set, set.elements)];
+      if (!keys) return [createSet(table, set), ...addNftElements(table, set, set.elements)];
+      // Elements that are the same object need no comparison.
+      const [before, after] = [new Set(keys), new Set(set.elements)];
+      const others = [...before.difference(after)].map((key) => ({ key }));
+      return changeNftElements(table, set, [...after.difference(before)], others);
     }),
   ];
 }
