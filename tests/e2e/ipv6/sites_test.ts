@@ -30,6 +30,7 @@ Deno.test("sites with only IPv6 and a site with only IPv4", (t) =>
       ["packets of full size fit the setting site-mtu", fitsMtu],
       ["a cut pair takes the relay over IPv6, and comes back", takesRelay],
       ["a port of a host with only IPv4 leads to one with only IPv6", leadsIngress],
+      ["workloads with IPv6 exchange packets of 1280 bytes over both families", carriesIpv6],
       ["packets pass without agents, and damage is repaired", repairs],
       ["a host with a new IPv6 address is found", followsAddress],
       ["nothing but ESP was in the carrier", () => wire.assertSealed({ atLeast: 100 })],
@@ -79,7 +80,15 @@ async function takesRelay({ world, wire, office, shop }: Scene): Promise<void> {
 async function leadsIngress({ world }: Scene): Promise<void> {
   await echo(await world.host("office1").addWorkload("web", ["plain"], { publish: echoAt(7000) }));
   using client = new EchoClient(world.site("home").router.netns, world.host("home1").address, 7000);
-  await client.getsThrough();
+  await waitFor("an echo", () => client.ask());
+}
+
+async function carriesIpv6({ world }: Scene): Promise<void> {
+  await world.manager.createNetwork("dual", { ipv6: true, internal: true });
+  const one = await world.host("home1").addWorkload("dual", ["dual"]);
+  const other = await world.host("office1").addWorkload("dual", ["dual"]);
+  const ip6 = other.attachment.interfaces[0]?.ip6;
+  await waitFor("a full ping", () => one.sh(`ping -6 -c 1 -W 2 -M do -s ${1280 - 48} ${ip6}`));
 }
 
 const DAMAGES = [

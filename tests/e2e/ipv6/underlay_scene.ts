@@ -41,7 +41,7 @@ export function leadsOverIpv6({ encrypted }: { readonly encrypted: boolean }): P
       filter: "not tcp and not arp",
     });
     using flow = new EchoClient(client.lab.netns, entry.address, 7000);
-    await flow.getsThrough();
+    await waitFor("an echo", () => flow.ask(1_000));
     const said = await waitFor("an answer", () => ask(client, entry.address, 8080));
     assert.equal(said, `web sees ${client.address}`);
     await assertCarriesLarge(client, entry.address, 7000);
