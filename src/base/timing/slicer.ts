@@ -1,6 +1,7 @@
 import type { Bytes } from "../bytes.ts";
 import type { Clock } from "../ports.ts";
 import { pause } from "./pause.ts";
+import { afterBudgets } from "./turn_budget.ts";
 
 /**
  * How long a slice may last before the thread is given back. Other work must wait less than 10 ms, including
@@ -98,6 +99,8 @@ export class Slicer {
   /** Gives the thread back for a while. */
   async sleep(delayMs: number): Promise<void> {
     await pause(this.#clock, delayMs);
+    const budgets = afterBudgets();
+    if (budgets !== null) await budgets;
     this.begin();
   }
 

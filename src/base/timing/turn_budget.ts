@@ -10,6 +10,18 @@ export interface EventLoop {
  */
 const TURNS_TO_READ = 64;
 
+/** Work that goes on when the next budget is whole again; null: none is used up. */
+let behindBudgets: (() => void)[] | null = null;
+
+/**
+ * Resolves when work that waits for its budget has had a turn; null: none waits. Long work that paused for less would fill the
+ * turns which a budget lets pass, and take nearly all of the thread.
+ */
+export function afterBudgets(): Promise<void> | null {
+  const waiting = behindBudgets;
+  return waiting && new Promise((resolve) => waiting.push(resolve));
+}
+
 /** Limits how much work begins in one turn of the event loop, so that timers and sockets are served in between. */
 export class TurnBudget {
   readonly #loop: EventLoop;
@@ -39,8 +51,13 @@ export class TurnBudget {
   }
 
   #refillAfter(turns: number): void {
-    if (turns > 0) return void this.#loop.setImmediate(() => this.#refillAfter(turns - 1));
+    if (turns > 0) {
+      behindBudgets ??= [];
+      return void this.#loop.setImmediate(() => this.#refillAfter(turns - 1));
+    }
     this.#spent = 0;
+    for (const resume of behindBudgets ?? []) resume();
+    behindBudgets = null;
     this.#onTurn();
   }
 }

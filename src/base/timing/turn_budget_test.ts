@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import timers from "node:timers";
+import { Slicer } from "./slicer.ts";
 import { TurnBudget } from "./turn_budget.ts";
 
 /** Longer than the shortest timer, as a turn with many requests is. */
@@ -34,6 +35,19 @@ Deno.test("a socket is read between two turns of work, although the runtime is n
   await once(server.close(), "close");
   // The kernel may take a moment to deliver a byte.
   assert.ok(mostUnread <= 4, `${mostUnread} turns of work have passed a socket by`);
+});
+
+Deno.test("long work in slices takes turns with the work that waits for a budget", async () => {
+  let [nowMs, slices, turns] = [0, 0, 0];
+  const slicer = new Slicer({
+    nowMs: () => nowMs,
+    monotonicMs: () => nowMs += 100,
+    schedule: (_delayMs, callback) => (timers.setImmediate(callback), () => {}),
+  });
+  const budget = new TurnBudget(timers, 1, () => ++turns < 10 && budget.spend());
+  budget.spend();
+  for (; turns < 10; slices++) await slicer.pause();
+  assert.ok(slices <= 2 * turns, `${slices} slices beside ${turns} turns`);
 });
 
 function hold(): void {
