@@ -20,9 +20,10 @@ import {
 import { SimulatedOverlay } from "../../../src/host/testing/overlay.ts";
 import { networkToCheck } from "../../../src/host/underlay/pair_checks.ts";
 import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
+import { Dialer, type DialRequest } from "../../../src/lib/tls/mod.ts";
 import type { CheckOrder, CheckReport, NodeFacts, Projection } from "../../../src/model/mod.ts";
 import { OWN_LEVEL } from "../../../src/protocol/mod.ts";
-import { ownClock } from "./own_time.ts";
+import { inTurn, ownClock } from "./own_time.ts";
 import { underlayAddressOf } from "./places.ts";
 
 /** How long the simulated kernel takes for a projection. So the arrival and the result are two events, as on a real host. */
@@ -53,6 +54,25 @@ export function dialFromOwnAddresses(): void {
       return Reflect.apply(connect, this, args);
     },
   });
+}
+
+/**
+ * Lets members take turns at reading their streams. A thousand projections in one turn would take seconds, in which the leader
+ * gives up on the handshakes of other members.
+ */
+export function readStreamsInTurn(): void {
+  const { openStream } = Dialer.prototype;
+  Dialer.prototype.openStream = async function (this: Dialer, request: DialRequest) {
+    const stream = await openStream.call(this, request);
+    return { ...stream, chunks: eachInTurn(stream.chunks) };
+  };
+}
+
+async function* eachInTurn<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item> {
+  for await (const item of items) {
+    await inTurn();
+    yield item;
+  }
 }
 
 class MemoryFiles implements NodeFiles, RunFiles {

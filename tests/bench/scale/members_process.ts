@@ -6,8 +6,8 @@
 import { type Logger, messageOf } from "../../../src/base/mod.ts";
 import { OVERLOAD_DEADLINE_MS } from "../../../src/host/leader/leader_requests.ts";
 import { pause } from "../../lab/cluster/wait.ts";
-import { dialFromOwnAddresses, IN_MEMORY, LightMember } from "./light_member.ts";
-import { ownClock, standstillMs } from "./own_time.ts";
+import { dialFromOwnAddresses, IN_MEMORY, LightMember, readStreamsInTurn } from "./light_member.ts";
+import { inTurn, standstillMs } from "./own_time.ts";
 import { forEach } from "./places.ts";
 
 /** How often the plugin for Docker asks its agent for the networks. */
@@ -44,7 +44,6 @@ const members = new Map<number, LightMember>();
 const troubles = new Map<string, number>();
 let workloads = 0;
 let attached = 0;
-const clock = ownClock();
 
 function note(message: string, fields?: { readonly reason?: unknown; readonly status?: unknown }) {
   const words = `${message}: ${fields?.reason ?? fields?.status ?? ""}`
@@ -84,7 +83,7 @@ const commands = {
     await forEach(jobs, atOnce, async ({ place, network }) => {
       const agent = agentAt(place);
       const beganMs = performance.now();
-      await new Promise<void>((resolve) => clock.schedule(0, resolve));
+      await inTurn();
       await agent.attach({
         request: { netns: `/run/netns/w${workloads++}`, networks: [{ network }] },
         requestId: agent.newId(),
@@ -145,6 +144,7 @@ export type Commands = typeof commands;
 if (import.meta.main) {
   const [path = ""] = Deno.args;
   dialFromOwnAddresses();
+  readStreamsInTurn();
   // The store of attachments sets the mode of its file, so there has to be one of this name.
   Deno.chdir(Deno.makeTempDirSync({ dir: "/run" }));
   Deno.writeTextFileSync(IN_MEMORY, "");

@@ -9,7 +9,7 @@ import { type Clock, TurnBudget } from "../../../src/base/mod.ts";
 import { systemClock } from "../../../src/lib/sys/mod.ts";
 
 /** Maximum number of timers in one turn of the event loop. After a thousand, no connection would be served for seconds. */
-const PER_TURN = 128;
+const PER_TURN = 32;
 /** How far the process may be behind before its clock stands still. */
 const BEHIND_MS = 200;
 /** How often to look for timers that are due. */
@@ -49,6 +49,11 @@ function schedule(delayMs: number, callback: () => void): () => void {
   return () => {
     if (due.delete(timer) && due.size === 0) waiting.delete(dueMs);
   };
+}
+
+/** Resolves when the work that was due before has been done. */
+export function inTurn(): Promise<void> {
+  return new Promise((resolve) => schedule(0, resolve));
 }
 
 /** For how long the time has stood still in all. */

@@ -56,6 +56,7 @@ export class Watch {
         now.cpuMs.set(path, cpuMs);
         const share = (cpuMs - (before.cpuMs.get(path) ?? 0)) / (now.atMs - before.atMs);
         const megabytes = residentMbOf(path).toFixed(0);
+        if (megabytes === "NaN") return "gone";
         return `${(100 * share).toFixed(0)}% ${megabytes} MB ${openFilesOf(path)} files`;
       } catch {
         return "gone";
