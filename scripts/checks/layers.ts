@@ -55,7 +55,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "kernel/access": "protocol lib/netlink",
   "kernel/ipsec": "kernel/access lib/netlink lib/esp",
   "kernel/far": "kernel/access kernel/ipsec protocol lib/netlink lib/paths:type",
-  "kernel/gateway": "kernel/access kernel/far:type lib/netlink",
+  "kernel/gateway": "kernel/access kernel/far:type protocol lib/netlink",
 
   "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/tls",
   "host/files": "host:type lib/sys",

@@ -1,9 +1,22 @@
-import { Cidr, findOrdered } from "../base/mod.ts";
-import type { IngressPort, ProjectedEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
-import { CARRIER_PORT } from "../protocol/mod.ts";
+import { Cidr, findOrdered, type IpFamily } from "../base/mod.ts";
+import type {
+  IngressPort,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+  PublishedPort,
+} from "../model/mod.ts";
+import { ALL_OF_IPV6, CARRIER_PORT, isForIpv6, MIN_IPV6_MTU_BYTES } from "../protocol/mod.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
 import { mergePrefixes, subtractPrefixes } from "./filters/prefixes.ts";
-import type { DesiredGateway, ForwardedPort, GatewayWorkload } from "./gateway/mod.ts";
+import {
+  type DesiredGateway,
+  type DesiredTunnel,
+  type ForwardedPort,
+  type GatewayWorkload,
+  isNeeded,
+  type WorkloadPort,
+} from "./gateway/mod.ts";
 import { formatTarget } from "./networks/operation.ts";
 import type { DesiredEndpoint, DesiredNetwork } from "./round/desired.ts";
 
@@ -34,23 +47,73 @@ export function buildGateway(
     const key = formatTarget(endpoint.target);
     workloads.set(key, [...workloads.get(key) ?? [], { endpoint, projected, network }]);
   }
-  const own = [...workloads.values()].flatMap((joined) => buildWorkload(joined) ?? []);
+  const all = [...workloads.values()];
+  const needing = all.filter((joined) =>
+    joined.some(({ network, projected }) => !network.internal || projected.ports.length > 0)
+  );
   const { tunnels, targetsOf } = buildTunnels(projection);
+  const isRouted = ingress.some(({ ipv6 }) => ipv6 === "routed");
   const vxlanPorts = [
-    plainVxlanPort,
-    ...networks.map(({ port }) => port),
-    ...(transit === undefined ? [] : [transit.port]),
-    ...(sites === undefined ? [] : [CARRIER_PORT]),
+    ...new Set([
+      plainVxlanPort,
+      ...networks.map(({ port }) => port),
+      ...(transit === undefined ? [] : [transit.port]),
+      ...(sites === undefined ? [] : [CARRIER_PORT]),
+    ]),
   ];
-  return {
-    workloads: own,
-    forwarded: ingress.flatMap((port) => buildForwarded(port, targetsOf(port), own) ?? []),
-    tunnels,
-    ...buildEncrypted(ingress, [...workloads.values()].flat()),
-    overlayPrefixes: buildRefused(projection),
-    ...buildLans(projection, [...workloads.values()], own),
-    vxlanPorts: [...new Set(vxlanPorts)],
+  const inFamily = (family: IpFamily) => {
+    const own = needing.flatMap((joined) => buildWorkload(family, joined, ingress) ?? []);
+    return {
+      workloads: own,
+      forwarded: ingress.flatMap((port) => buildForwarded(family, port, targetsOf(port), own)),
+      tunnels: isRouted ? tunnels.map(widenForIpv6) : family === 4 ? tunnels : [],
+      ...buildEncrypted(family, ingress, all.flat()),
+      vxlanPorts,
+    };
   };
+  const own = inFamily(4);
+  const ipv4 = {
+    ...own,
+    overlayPrefixes: buildRefused(projection),
+    ...buildLans(projection, all, own.workloads),
+  };
+  const { subnets6 } = projection;
+  // Only a relayed port asks for IPv6 in a cluster whose networks have none.
+  if (subnets6 === undefined && !hasRelayed(own)) return ipv4;
+  const ipv6 = { family: 6, ...inFamily(6), overlayPrefixes: subnets6 ?? [] } as const;
+  return isNeeded(ipv6) ? { ...ipv4, ipv6 } : ipv4;
+}
+
+function hasRelayed(
+  { workloads, forwarded }: Pick<DesiredGateway, "workloads" | "forwarded">,
+): boolean {
+  return [...workloads.flatMap(({ ports }) => ports), ...forwarded].some(({ isRelayed }) =>
+    isRelayed
+  );
+}
+
+function widenForIpv6(tunnel: DesiredTunnel): DesiredTunnel {
+  if (tunnel.mtuBytes >= MIN_IPV6_MTU_BYTES) return tunnel;
+  return { ...tunnel, mtuBytes: MIN_IPV6_MTU_BYTES, wholeBytes: tunnel.mtuBytes };
+}
+
+function addressIn(family: IpFamily, { endpoint }: Joined): string | undefined {
+  return family === 4 ? endpoint.ip : endpoint.ip6;
+}
+
+/** The addresses at which every host publishes a port. */
+function addressesOf({ ipv6, isIpv6Only }: IngressPort): readonly (string | null)[] {
+  return [...(isIpv6Only ? [] : [null]), ...(ipv6 === undefined ? [] : [ALL_OF_IPV6])];
+}
+
+/** What a family has of a port. One for IPv6 clients of a network with only IPv4 is relayed, and both have it. */
+function portIn<Port extends Pick<PublishedPort, "hostAddress">>(
+  family: IpFamily,
+  port: Port,
+  { hasIpv6 }: { readonly hasIpv6: boolean },
+): readonly (Port & Pick<WorkloadPort, "isRelayed">)[] {
+  if (isForIpv6(port) && !hasIpv6) return [{ ...port, isRelayed: true }];
+  return isForIpv6(port) === (family === 6) ? [port] : [];
 }
 
 function buildRefused(projection: Projection): readonly string[] {
@@ -92,6 +155,7 @@ function buildLans(
 
 /** Nothing if no port of every host leads to an encrypted network. */
 function buildEncrypted(
+  family: IpFamily,
   ingress: readonly IngressPort[],
   joined: readonly Joined[],
 ): Pick<DesiredGateway, "encrypted"> {
@@ -99,24 +163,29 @@ function buildEncrypted(
     .map(({ protocol, hostPort }) => ({ protocol, hostPort }));
   const addresses = joined.filter(({ network, projected }) =>
     network.encryption !== null && projected.ports.some(({ mode }) => mode === "ingress")
-  ).map(({ endpoint }) => endpoint.ip);
+  ).flatMap((one) => addressIn(family, one) ?? []);
   return ports.length + addresses.length === 0 ? {} : { encrypted: { ports, addresses } };
 }
 
-/** Null: no peer has an endpoint behind the port. */
+/** None if no peer has an endpoint behind the port. */
 function buildForwarded(
-  { protocol, hostPort }: IngressPort,
+  family: IpFamily,
+  ingress: IngressPort,
   { serving: hosts, standby }: Targets,
   own: readonly GatewayWorkload[],
-): ForwardedPort | null {
-  if (hosts.length === 0 && standby.length === 0) return null;
-  const port = { protocol, hostAddress: null, hostPort };
+): readonly ForwardedPort[] {
+  if (hosts.length === 0 && standby.length === 0) return [];
+  const { protocol, hostPort } = ingress;
   const hasTarget = hosts.length > 0 ||
     own.some(({ ports }) =>
       ports.some((one) => one.protocol === protocol && one.hostPort === hostPort)
     );
   // A silent host is better than none: it still serves if only its agent is stopped.
-  return hasTarget ? { ...port, hosts, standby } : { ...port, hosts: standby, standby: [] };
+  const targets = hasTarget ? { hosts, standby } : { hosts: standby, standby: [] };
+  const hasIpv6 = ingress.ipv6 === "routed";
+  return addressesOf(ingress).flatMap((hostAddress) =>
+    portIn(family, { protocol, hostAddress, hostPort, ...targets }, { hasIpv6 })
+  );
 }
 
 /** Subnets that a person has chosen elsewhere. */
@@ -128,21 +197,45 @@ function subnetsOutside(
   return networks.map(({ subnet }) => subnet).filter((subnet) => !isInPool(subnet));
 }
 
-/** Null: it does not need the gateway. */
-function buildWorkload(joined: readonly Joined[]): GatewayWorkload | null {
+/** The ports of an endpoint. It gets the clients of each family for which a port that it shares is open. */
+function buildPorts(
+  family: IpFamily,
+  joined: Joined,
+  ingress: readonly IngressPort[],
+): readonly WorkloadPort[] {
+  const { endpoint: { id: endpointId, ip, ip6 }, projected } = joined;
+  const opened = projected.ports.flatMap((port) => {
+    const isSame = (one: Pick<IngressPort, "protocol" | "hostPort">) =>
+      one.protocol === port.protocol && one.hostPort === port.hostPort;
+    const shared = port.mode === "ingress" ? ingress.find(isSame) : undefined;
+    const further = (shared === undefined ? [] : addressesOf(shared)).filter((hostAddress) =>
+      !projected.ports.some((one) => isSame(one) && one.hostAddress === hostAddress)
+    );
+    return [port, ...further.map((hostAddress) => ({ ...port, hostAddress }))];
+  });
+  const target = { endpointId, ip: addressIn(family, joined) ?? ip };
+  return opened.flatMap((port) =>
+    portIn(family, { ...port, ...target }, { hasIpv6: ip6 !== undefined })
+  );
+}
+
+/** A workload in one family. It has no address there if it has neither a way out nor a port. */
+function buildWorkload(
+  family: IpFamily,
+  joined: readonly Joined[],
+  ingress: readonly IngressPort[],
+): GatewayWorkload | null {
   const [first] = joined;
   if (first === undefined) return null;
-  const isOpen = ({ network }: Joined) => !network.internal;
-  const ports = joined.flatMap(({ endpoint: { id: endpointId, ip }, projected }) =>
-    projected.ports.map((port) => ({ ...port, endpointId, ip }))
-  );
+  const isOpen = (one: Joined) => !one.network.internal && addressIn(family, one) !== undefined;
+  const ports = joined.flatMap((one) => buildPorts(family, one, ingress));
   const hasWayOut = joined.some(isOpen);
-  if (!hasWayOut && ports.length === 0) return null;
+  const isUsed = family === 4 || hasWayOut || ports.some(({ isRelayed }) => !isRelayed);
   const inOrder = [...joined.filter(isOpen), ...joined.filter((one) => !isOpen(one))];
   return {
     id: first.endpoint.id,
     target: first.endpoint.target,
-    addresses: inOrder.map(({ endpoint }) => endpoint.ip),
+    addresses: isUsed ? inOrder.flatMap((one) => addressIn(family, one) ?? []) : [],
     hasWayOut,
     ports,
     ...(joined.some(({ endpoint }) => endpoint.isContainer) ? { holdsPorts: true } : {}),

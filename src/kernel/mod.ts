@@ -54,6 +54,7 @@ export type {
   Namespace,
   NotificationListener,
   ProcessName,
+  RelayedPort,
 } from "./access/mod.ts";
 export type { NameService } from "./name_part.ts";
 export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";

@@ -304,7 +304,10 @@ export interface PublishedPort {
   readonly mode: "host" | "ingress";
   /** The workload's port has the same protocol. */
   readonly protocol: "tcp" | "udp";
-  /** IPv4 address of the host on which it listens; null: all, as always in mode `ingress`. */
+  /**
+   * Address of the host on which it listens; null: all of IPv4; `::`: all of IPv6. Mode `ingress` has only these two.
+   * An endpoint can have a port once for each family.
+   */
   readonly hostAddress: string | null;
   /** 1 … 65535. */
   readonly hostPort: number;

@@ -36,7 +36,7 @@ export interface PublishRequest {
   readonly mode?: "host" | "ingress" | undefined;
   /** `tcp` by default. */
   readonly protocol?: "tcp" | "udp" | undefined;
-  /** IPv4 address of the host; by default all. */
+  /** Address of the host; by default all of IPv4. `::` stands for all of IPv6. */
   readonly hostAddress?: string | undefined;
   /** 1 … 65535. */
   readonly hostPort: number;

@@ -17,6 +17,13 @@ export interface IngressPort extends Pick<PublishedPort, "protocol" | "hostPort"
   readonly nodeIds?: { readonly serving: readonly Id[]; readonly standby: readonly Id[] };
   /** True when the endpoints are on an encrypted network: then connections pass between hosts only in ESP. */
   readonly isEncrypted?: boolean;
+  /**
+   * How IPv6 clients reach the endpoints. `relayed`: their network has only IPv4, so the entry host connects to them in
+   * the client's place. Absent: no endpoint has asked for such clients.
+   */
+  readonly ipv6?: "routed" | "relayed";
+  /** True when no endpoint has asked for IPv4 clients. */
+  readonly isIpv6Only?: true;
 }
 
 /** A host that passes connections to ports of every host on, and receives them. */

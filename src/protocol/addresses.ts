@@ -1,6 +1,6 @@
 /** Rules about addresses that managers and hosts both apply. */
 import { type Cidr, formatMac, IpAddress, type MacText, parseMac } from "../base/mod.ts";
-import type { NodeAddresses } from "../model/mod.ts";
+import type { NodeAddresses, PublishedPort } from "../model/mod.ts";
 
 /** Whole ranges for private use that are longer than /8 (RFC 1918, RFC 6598). */
 const PRIVATE_RANGES = ["172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"];
@@ -57,9 +57,26 @@ export function linkLocalOf(mac: MacText): string {
   return `${IpAddress.fromBytes(Uint8Array.of(...prefix, a ^ 2, b, c, 0xff, 0xfe, ...rest))}`;
 }
 
-/** The address of the host at which a port is published; null: all of them, which Docker writes as `0.0.0.0`. */
+/** The address of the host at which a port is published; null: all of IPv4, which Docker writes as `0.0.0.0`. */
 export function publishedAt(hostAddress: string | undefined): string | null {
-  return hostAddress === undefined || hostAddress === "0.0.0.0" ? null : hostAddress;
+  if (hostAddress === undefined || hostAddress === "0.0.0.0") return null;
+  try {
+    return `${IpAddress.parse(hostAddress)}`;
+  } catch {
+    // The leader says what is wrong with it.
+    return hostAddress;
+  }
+}
+
+/** The gateways' own IPv6 addresses. The kernel forwards no link-local one, so they are unique local. None is seen outside. */
+export const GATEWAY_PREFIX6 = "fd61:6765:6e74::/48";
+
+/** The address of a port that is published at all IPv6 addresses of a host. */
+export const ALL_OF_IPV6 = "::";
+
+/** Whether a published port is for IPv6 clients. Every other one is for IPv4 clients. */
+export function isForIpv6({ hostAddress }: Pick<PublishedPort, "hostAddress">): boolean {
+  return hostAddress?.includes(":") === true;
 }
 
 /** Whether both addresses are equal. */

@@ -17,9 +17,12 @@
  * @module
  */
 export {
+  ALL_OF_IPV6,
   defaultMac,
+  GATEWAY_PREFIX6,
   IPV4_GROUPS,
   ipv6AddressOf,
+  isForIpv6,
   isSummaryRoute,
   linkLocalOf,
   nameServerIn,

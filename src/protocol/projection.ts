@@ -1,5 +1,6 @@
 import type { Id, PieceReader } from "../base/mod.ts";
 import type {
+  IngressPort,
   InstalledNetwork,
   ProjectedEndpoint,
   ProjectedNetwork,
@@ -52,6 +53,10 @@ interface SentProjection extends Omit<Projection, "digest" | "transit" | "instal
   /** Packed, if the receiver has named its pieces and the leader knows what that means. */
   readonly installed?: readonly (InstalledNetwork | PackedInstalled)[];
   readonly published: readonly PublishedPorts[];
+  /** The ports for IPv6 clients. An older program would fail at their addresses. */
+  readonly published6?: readonly PublishedPorts[];
+  /** The ports of every host that are for IPv6 clients alone. An older program would open them for IPv4. */
+  readonly ingress6?: readonly IngressPort[];
 }
 
 /**
@@ -75,13 +80,15 @@ export function readProjection(
     routedNetworks = [],
     extendedNetworks = [],
     published,
+    published6 = [],
+    ingress6,
     addresses,
     transits: [transit] = [],
     ...rest
   } = content;
-  const portsOf = new Map(published.map(({ endpointId, ports }) => [endpointId, ports]));
+  const portsOf = Map.groupBy([...published, ...published6], ({ endpointId }) => endpointId);
   const withPorts = (endpoint: ProjectedEndpoint) => {
-    const ports = portsOf.get(endpoint.id);
+    const ports = portsOf.get(endpoint.id)?.flatMap(({ ports }) => ports);
     return ports === undefined ? endpoint : { ...endpoint, ports };
   };
   const all = [...networks, ...farNetworks, ...routedNetworks, ...extendedNetworks].sort((
@@ -94,6 +101,7 @@ export function readProjection(
     installed: (content.installed ?? []).map((one) =>
       "members" in one ? one : unpackInstalled(one, keyed.get(one.networkId)?.holders ?? [])
     ),
+    ...(ingress6 !== undefined && { ingress: [...rest.ingress, ...ingress6] }),
     ...addresses?.[0],
     ...(transit !== undefined && { transit }),
     networks: all.map((one) => ({

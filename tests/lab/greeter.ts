@@ -15,9 +15,11 @@
  *                                 on the same connection, and prints "done"
  * ```
  *
+ * `serve` and `echo` listen at 0.0.0.0, or at an address that follows the port. `::` is for both families.
+ *
  * @module
  */
-import { createSocket } from "node:dgram";
+import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 
@@ -32,12 +34,17 @@ export function greeter(...args: readonly (string | number)[]): readonly string[
 /** How long a client waits for an answer. */
 const PATIENCE_MS = 2_000;
 
-async function serve(name: string, port: number): Promise<void> {
-  const tell = (address: string) => new TextEncoder().encode(`${name} sees ${address}`);
-  const datagrams = createSocket("udp4");
+function udpSocketFor(address: string): Socket {
+  return createSocket(address.includes(":") ? "udp6" : "udp4");
+}
+
+async function serve(name: string, port: number, hostname = "0.0.0.0"): Promise<void> {
+  const tell = (address: string) =>
+    new TextEncoder().encode(`${name} sees ${address.replace("::ffff:", "")}`);
+  const datagrams = udpSocketFor(hostname);
   datagrams.on("message", (_, { address, port }) => datagrams.send(tell(address), port, address));
-  datagrams.bind(port, "0.0.0.0");
-  const listener = Deno.listen({ hostname: "0.0.0.0", port });
+  datagrams.bind(port, hostname);
+  const listener = Deno.listen({ hostname, port });
   console.log("ready");
   for await (const connection of listener) {
     connection.write(tell(connection.remoteAddr.hostname)).catch(() => {}).finally(() =>
@@ -57,7 +64,7 @@ function askTcp(host: string, port: number): Promise<string> {
   });
 }
 
-function askUdp(hostname: string, port: number, socket = createSocket("udp4")): Promise<string> {
+function askUdp(hostname: string, port: number, socket = udpSocketFor(hostname)): Promise<string> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error("no answer")), PATIENCE_MS);
     socket.once("message", (answer) => {
@@ -85,7 +92,7 @@ async function load(hostname: string, port: number): Promise<void> {
 }
 
 async function flow(hostname: string, port: number): Promise<void> {
-  const socket = createSocket("udp4");
+  const socket = udpSocketFor(hostname);
   for (;;) {
     console.log(await askUdp(hostname, port, socket).catch(() => "-"));
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -101,23 +108,23 @@ async function survey(ask: () => Promise<string>): Promise<string> {
 }
 
 async function each(port: number, hostnames: readonly string[]): Promise<string> {
-  const socket = createSocket("udp4");
+  const socket = udpSocketFor(hostnames[0] ?? "");
   const senders: string[] = [];
   socket.on("message", (_, { address }) => senders.push(address));
   for (const hostname of hostnames) await askUdp(hostname, port, socket);
   return senders.join(" ");
 }
 
-function echo(port: number): void {
-  const datagrams = createSocket("udp4");
+function echo(port: number, hostname = "0.0.0.0"): void {
+  const datagrams = udpSocketFor(hostname);
   datagrams.on("message", (data, { address, port }) => datagrams.send(data, port, address));
-  datagrams.bind(port, "0.0.0.0");
+  datagrams.bind(port, hostname);
   createServer((socket) => socket.on("error", () => {}).pipe(socket))
-    .listen(port, "0.0.0.0", () => console.log("ready"));
+    .listen(port, hostname, () => console.log("ready"));
 }
 
 async function bounce(hostname: string, port: number): Promise<string> {
-  const socket = createSocket("udp4");
+  const socket = udpSocketFor(hostname);
   socket.send(new Uint8Array(4_000), port, hostname);
   const [answer] = await once(socket, "message", { signal: AbortSignal.timeout(PATIENCE_MS) });
   return `${answer.length}`;
@@ -144,10 +151,10 @@ async function hold(host: string, port: number): Promise<string> {
 if (import.meta.main) {
   const [mode, ...rest] = Deno.args;
   const [first = "", second = "", third = ""] = rest;
-  if (mode === "serve") await serve(first, Number(second));
+  if (mode === "serve") await serve(first, Number(second), rest[2]);
   else if (mode === "load") await load(first, Number(second));
   else if (mode === "flow") await flow(first, Number(second));
-  else if (mode === "echo") echo(Number(first));
+  else if (mode === "echo") echo(Number(first), rest[1]);
   else {
     const ask = () => (first === "tcp" ? askTcp : askUdp)(second, Number(third));
     if (mode === "survey") console.log(await survey(ask));

@@ -1,19 +1,19 @@
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
-import { MAX_PUBLISHED_PORTS, publishedAt } from "../../protocol/mod.ts";
+import { isForIpv6, MAX_PUBLISHED_PORTS, publishedAt } from "../../protocol/mod.ts";
 import { map, type Parameter, repeatedOption, type Value } from "./command.ts";
 import { text } from "./options.ts";
 
 const FORM = "[ADDRESS:]HOSTPORT:PORT[/udp][,mode=ingress]";
 const SHORT =
-  /^(?:([0-9.]+):)?([0-9]{1,5}(?:-[0-9]{1,5})?):([0-9]{1,5}(?:-[0-9]{1,5})?)(?:\/(tcp|udp))?(?:,mode=(host|ingress))?$/i;
+  /^(?:([0-9.]+|\[[0-9a-f.]*:[0-9a-f:.]+\]):)?([0-9]{1,5}(?:-[0-9]{1,5})?):([0-9]{1,5}(?:-[0-9]{1,5})?)(?:\/(tcp|udp))?(?:,mode=(host|ingress))?$/i;
 
 /** Docker's forms that have no meaning here, and what to write instead. */
 const OTHER_FORMS: readonly (readonly [RegExp, string])[] = [
-  [/^\[/, "ports are published for IPv4 only: leave the address out"],
   [
-    /^(?:[0-9.]*::|:|[0-9]+\.[0-9.]+:)?[0-9-]+(?:\/\w+)?$/,
+    /^(?:[0-9.]*::|:|[0-9]+\.[0-9.]+:|\[.*\]::?)?[0-9-]+(?:\/\w+)?$/,
     "name the port of the host, too: none is chosen at random",
   ],
+  [/^[^[]*(?::.*){3}/, "an IPv6 address stands in brackets, as in [::]:8080:80"],
   [/\/sctp/i, "only tcp and udp can be published"],
 ];
 
@@ -34,7 +34,7 @@ const publishRequests: Value<readonly PublishRequest[]> = {
       );
     }
     // An older agent refuses 0.0.0.0.
-    const hostAddress = publishedAt(address);
+    const hostAddress = publishedAt(address?.replace(/[[\]]/g, ""));
     return outer.map((hostPort, at) => ({
       ...(mode?.toLowerCase() === "ingress" && { mode: "ingress" }),
       protocol: protocol.toLowerCase() === "udp" ? "udp" : "tcp",
@@ -51,8 +51,8 @@ export const publish: Parameter<readonly PublishRequest[]> = {
     repeatedOption(
       "--publish",
       publishRequests,
-      "A port of the host, or with mode=ingress of every host, that leads to a port of the workload. Ranges such as " +
-        "8000-8010:8000-8010 work, too; can be given several times.",
+      "A port of the host, or with mode=ingress of every host, that leads to a port of the workload. It is for " +
+        "IPv4 clients; [::]:8080:80 is for IPv6 clients. Ranges such as 8000-8010:8000-8010 work, too; can be given several times.",
     ),
     (lists) => {
       const all = lists.flat();
@@ -72,9 +72,10 @@ export const aliases: Parameter<readonly string[]> = repeatedOption(
   "A further name on NETWORK, which several workloads can have; can be given several times.",
 );
 
-/** `8080:80`, `127.0.0.1:5353:53/udp`, `8080:80,mode=ingress`: as `--publish` takes it. */
+/** `8080:80`, `[::]:8080:80`, `127.0.0.1:5353:53/udp`, `8080:80,mode=ingress`: as `--publish` takes it. */
 export function formatPort({ mode, protocol, hostAddress, hostPort, port }: PublishedPort): string {
-  const address = hostAddress === null ? "" : `${hostAddress}:`;
+  const bracketed = isForIpv6({ hostAddress }) ? `[${hostAddress}]` : hostAddress;
+  const address = bracketed === null ? "" : `${bracketed}:`;
   const options = `${protocol === "udp" ? "/udp" : ""}${mode === "ingress" ? ",mode=ingress" : ""}`;
   return `${address}${hostPort}:${port}${options}`;
 }

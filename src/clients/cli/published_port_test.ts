@@ -11,6 +11,8 @@ for (
     ["0.0.0.0:8080:80", "8080:80"],
     ["127.0.0.1:53:53/UDP", "127.0.0.1:53:53/udp"],
     ["8000-8002:9000-9002/udp", "8000:9000/udp 8001:9001/udp 8002:9002/udp"],
+    ["[::]:8080:80,mode=ingress", "[::]:8080:80,mode=ingress"],
+    ["[2001:DB8:0::1]:53:53/udp", "[2001:db8::1]:53:53/udp"],
     ["published=8080,target=80", "8080:80,mode=ingress"],
     ["mode=host,target=53,published=5353,protocol=udp", "5353:53/udp"],
   ]
@@ -20,7 +22,8 @@ for (
   const [text, why] of [
     ["80", /none is chosen at random/],
     ["127.0.0.1::80", /none is chosen at random/],
-    ["[::]:8080:80", /IPv4 only/],
+    [":::8080:80", /stands in brackets/],
+    ["[::]::80", /none is chosen at random/],
     ["80:80/sctp", /only tcp and udp/],
     ["8000-8010:80", /same length/],
     ["8010-8000:8010-8000", /ports are 1 to 65535/],

@@ -130,7 +130,8 @@ function* routeRemarks(closed: readonly RouteView[]): Iterable<Remark> {
 }
 
 function plainPort({ mode, protocol, hostAddress, hostPort, port }: PublishedPort): string {
-  const where = mode === "ingress" ? "every host" : hostAddress ?? "its host";
+  const hosts = mode === "ingress" ? "every host" : "its host";
+  const where = hostAddress === "::" ? `${hosts}, for IPv6` : hostAddress ?? hosts;
   return `${port}/${protocol} as ${hostPort} on ${where}`;
 }
 

@@ -8,6 +8,7 @@ import type {
   Namespace,
   NotificationListener,
   ProcessName,
+  RelayedPort,
 } from "../../kernel/mod.ts";
 import type { Transport } from "../../lib/netlink/mod.ts";
 import {
@@ -27,16 +28,19 @@ import {
   PacketSocket,
   processors,
   readSysctls,
+  systemClock,
   type Watcher,
   writeSysctl,
 } from "../../lib/sys/mod.ts";
 import type { NamespaceIdentity, PublishedPort, WorkloadTarget } from "../../model/mod.ts";
+import { PortRelays } from "./port_relay.ts";
 import { processesWith } from "./processes.ts";
 import { type MachineWorkloads, nullIfAbsent } from "./workloads.ts";
 
 /** The network namespace of this process as the overlay's host. */
 export class MachineHost implements Host {
   readonly #watcher: Watcher;
+  readonly #relays = new PortRelays(systemClock);
   readonly #workloads: Pick<MachineWorkloads, "open">;
 
   /** Gets notifications through `watcher`, and namespaces of workloads from `workloads`. */
@@ -164,6 +168,11 @@ export class MachineHost implements Host {
     } finally {
       namespace.close();
     }
+  }
+
+  /** Relays a port of a namespace that this object has opened. */
+  relayPort(namespace: Namespace, port: RelayedPort): HeldPort {
+    return this.#relays.open(port, (open) => inNamespace(own(namespace), open));
   }
 
   /** Text of a file below `/proc/thread-self/net`, or null. */

@@ -34,6 +34,18 @@ export interface HeldPort {
   close(): void;
 }
 
+/** A port whose IPv6 clients this process connects with an IPv4 server. */
+export interface RelayedPort {
+  /** TCP or UDP. */
+  readonly protocol: HostPort["protocol"];
+  /** The same at both addresses. */
+  readonly port: number;
+  /** The IPv6 address at which it listens. */
+  readonly from: string;
+  /** The IPv4 address of the server, which the host's namespace reaches. */
+  readonly to: string;
+}
+
 /** Sends Ethernet frames out at interfaces of a namespace. */
 export interface FrameSender {
   /** Sends one frame, its Ethernet header included. */
@@ -138,6 +150,8 @@ export interface Host {
    * @returns `taken` when a program has it, `no-address` when the host does not have that address
    */
   holdPort(port: HostPort): HeldPort | "taken" | "no-address";
+  /** Relays a port of a namespace. Closing it ends its connections. @throws when it cannot listen there */
+  relayPort(namespace: Namespace, port: RelayedPort): HeldPort;
 
   /** Opens a socket that sends frames from a namespace. */
   openFrameSender(namespace: Namespace): FrameSender;

@@ -33,6 +33,7 @@ export type {
   Namespace,
   NotificationListener,
   ProcessName,
+  RelayedPort,
 } from "./host.ts";
 export { KeptTables, type TableSelector } from "./kept_tables.ts";
 export { createOwned, deleteOwnLinks, hasName, LINK_GROUP, readMark } from "./owned_namespace.ts";

@@ -9,15 +9,17 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { Host } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
+import type { Family } from "./families/family.ts";
 import type { Firewalls } from "./firewalls.ts";
 import { isEnded } from "./flows.ts";
 import { HOST_LINK } from "./names.ts";
 import type { Places } from "./places.ts";
-import { IP_FORWARD } from "./settings.ts";
-import { type EndedFlows, formatStep, type Step } from "./step.ts";
+import type { Setting } from "./settings.ts";
+import { type EndedFlows, formatStep, type Step, type StepPlace } from "./step.ts";
 
 /** What {@linkcode applySteps} works with. */
 export interface ApplyOptions {
+  readonly family: Family;
   readonly host: Host;
   readonly places: Places;
   readonly far: FarSide;
@@ -54,8 +56,13 @@ export async function applySteps(
 
 async function applyStep(
   step: Exclude<Step, { kind: "refuse" | "request" }>,
-  { host, places, far, firewalls, slicer }: ApplyOptions,
+  { host, places, far, firewalls, slicer, family }: ApplyOptions,
 ): Promise<void> {
+  const write = (place: StepPlace, [name, value]: Setting) => {
+    const { namespace } = places.at(place);
+    // A kernel without IPv6 has no settings of it.
+    if (host.readSysctls(namespace, [name]).size > 0) host.writeSysctl(namespace, name, value);
+  };
   switch (step.kind) {
     case "make-gateway":
       return places.makeGateway();
@@ -66,12 +73,10 @@ async function applyStep(
       const { connection } = step.from === "host" ? places.host : present(far.open, "The far side");
       return await connection.requestOffThread(createLink({ ...step.link, namespaceFd }));
     }
-    case "setting": {
-      const { namespace } = places.at(step.place);
-      // A kernel without IPv6 has no settings of it.
-      if (host.readSysctls(namespace, [step.name]).size === 0) return;
-      return host.writeSysctl(namespace, step.name, step.value);
-    }
+    case "setting":
+      return write(step.place, [step.name, step.value]);
+    case "host-settings":
+      return step.settings.forEach((setting) => write("host", setting));
     case "deletion":
       return await deleteUnlessGone(places.at(step.place).connection, step.request);
     case "rules":
@@ -79,9 +84,7 @@ async function applyStep(
         return await places.tablesAt(step.place).commit(step.requests);
       } catch (error) {
         // Without its rules, the gateway would connect workloads of different networks.
-        if (step.place === "gateway") {
-          host.writeSysctl(places.at(step.place).namespace, IP_FORWARD, "0");
-        }
+        if (step.place === "gateway") write(step.place, [family.forwarding, "0"]);
         throw error;
       }
     case "foreign-rules":
@@ -89,7 +92,7 @@ async function applyStep(
     case "firewalld":
       return firewalls.firewalldFor(HOST_LINK).start(step.change);
     case "end-flows":
-      return await endFlows(places.rulesAt(step.place), step.flows, slicer);
+      return await endFlows(places.rulesAt(step.place), family, step.flows, slicer);
   }
 }
 
@@ -101,10 +104,11 @@ async function deleteUnlessGone(connection: Connection, request: Request): Promi
 
 async function endFlows(
   connection: Connection,
+  { version }: Family,
   ended: EndedFlows,
   slicer: Slicer,
 ): Promise<void> {
-  const all = dumpFlows({ family: 4, protocol: ended.protocol });
+  const all = dumpFlows({ family: version, protocol: ended.protocol });
   const asked = filterDump(all, (flow) => isEnded(flow, ended));
   const flows = await connection.dumpInParts(asked, () => slicer.pause());
   for (const error of connection.batch(flows.map(deleteFlow))) {

@@ -12,7 +12,7 @@ import {
   setLink,
 } from "../../lib/netlink/mod.ts";
 import type { FoundNamespace } from "./found.ts";
-import type { Setting } from "./settings.ts";
+import { ipv6Setting, type Setting } from "./settings.ts";
 import type { Step, StepPlace } from "./step.ts";
 
 /** A step that is one request. */
@@ -46,14 +46,38 @@ export function planLink(
   return Object.keys(changes).length === 0 ? [] : [request(place, setLink(index, changes))];
 }
 
-/** Adds an address that is missing. */
+/** Switches IPv6 on for a link, without router advertisements and without an address that the kernel chooses. */
+const IPV6_LINK: readonly Setting[] = [["accept_ra", "0"], ["addr_gen_mode", "1"], [
+  "disable_ipv6",
+  "0",
+]];
+
+/** Metric of an IPv6 route that names none. */
+const IP6_RT_PRIO_USER = 1024;
+
+/** A step that switches IPv6 off on a link. The kernel deletes its addresses, routes and neighbours. */
+export function withoutIpv6(place: StepPlace, link: string): Step {
+  return { kind: "setting", place, name: ipv6Setting(link, "disable_ipv6"), value: "1" };
+}
+
+/** Adds an address that is missing. `link` is the name of its link, where IPv6 may still be off. */
 export function planAddress(
   place: StepPlace,
   found: FoundNamespace,
   address: NewAddress,
+  link: string,
 ): readonly Step[] {
-  const has = hasAddress(found, address.address, address.index);
-  return has ? [] : [request(place, addAddress(address))];
+  if (hasAddress(found, address.address, address.index)) return [];
+  if (address.address.family === 4) return [request(place, addAddress(address))];
+  return [
+    ...IPV6_LINK.map(([name, value]): Step => ({
+      kind: "setting",
+      place,
+      name: ipv6Setting(link, name),
+      value,
+    })),
+    request(place, addAddress({ ...address, noDad: true })),
+  ];
 }
 
 /** Whether a link has the address. `index`: only this link. */
@@ -99,8 +123,11 @@ export function byDestination<One extends Pick<Route, "destination">>(
 /** Whether a route is the wanted one. */
 export function isRoute(found: Route, wanted: NewRoute): boolean {
   const [hop] = found.nextHops;
-  const { destination, type = "unicast", metric = 0, index, gateway, preferredSource } = wanted;
+  const { destination, type = "unicast", index, gateway, preferredSource } = wanted;
+  const { metric = destination.family === 4 ? 0 : IP6_RT_PRIO_USER } = wanted;
+  // In IPv6, an unreachable route has the link `lo`.
   return found.destination.equals(destination) && found.type === type && found.metric === metric &&
-    hop?.index === index && `${hop?.gateway ?? ""}` === `${gateway ?? ""}` &&
+    (type === "unreachable" || hop?.index === index) &&
+    `${hop?.gateway ?? ""}` === `${gateway ?? ""}` &&
     (preferredSource === undefined || `${found.preferredSource}` === `${preferredSource}`);
 }

@@ -4,6 +4,10 @@ import type { HostPort } from "../access/mod.ts";
 
 /** What the gateway of a host is for. */
 export interface DesiredGateway {
+  /** All addresses and prefixes in here are of this family. Absent: IPv4. */
+  readonly family?: 6;
+  /** The same for IPv6, with the same workloads. Absent: nothing needs it. */
+  readonly ipv6?: DesiredGateway;
   /** Those that need it. */
   readonly workloads: readonly GatewayWorkload[];
   /** Ports of this host that lead to other hosts. */
@@ -32,13 +36,74 @@ export interface RoutedLans {
   readonly workloads: readonly Id[];
 }
 
-/** Whether the host needs a gateway. */
-export function isNeeded({ workloads, forwarded }: DesiredGateway): boolean {
-  return workloads.length > 0 || forwarded.length > 0;
+/** Whether the host needs a gateway, or IPv6 in it. */
+export function isNeeded({ workloads, forwarded, ipv6 }: DesiredGateway): boolean {
+  return workloads.some(({ addresses, ports }) => addresses.length + ports.length > 0) ||
+    forwarded.length > 0 || ipv6 !== undefined;
+}
+
+/** A gateway that has these workloads, but no IPv6. */
+export function withoutIpv6Addresses(workloads: readonly GatewayWorkload[]): DesiredGateway {
+  return {
+    family: 6,
+    workloads: workloads.map(({ id, target }) => ({
+      id,
+      target,
+      addresses: [],
+      hasWayOut: false,
+      ports: [],
+    })),
+    forwarded: [],
+    tunnels: [],
+    overlayPrefixes: [],
+    vxlanPorts: [],
+  };
+}
+
+/** A port that may lead from IPv6 clients to a network with only IPv4. */
+export interface Relayable extends HostPort {
+  /** Both families have such a port: in IPv6 it leads from the host to the relay, and in IPv4 from there on. */
+  readonly isRelayed?: true;
+}
+
+/** With those of its ports that are to stay. */
+export function filterPorts(
+  desired: DesiredGateway,
+  stays: (port: Relayable) => boolean,
+): DesiredGateway {
+  const workloads = desired.workloads.map((one) =>
+    one.ports.every(stays) ? one : { ...one, ports: one.ports.filter(stays) }
+  );
+  return { ...desired, workloads, forwarded: desired.forwarded.filter(stays) };
+}
+
+/** A port that leads to a workload of this host, or to other hosts. */
+export type GatewayPort = WorkloadPort | ForwardedPort;
+
+/** All its ports. */
+export function portsOf(
+  { workloads, forwarded }: DesiredGateway,
+): readonly GatewayPort[] {
+  return [...workloads.flatMap(({ ports }) => ports), ...forwarded];
+}
+
+/** With the ports that the host leads to the gateway in this family. */
+export function atHost(desired: DesiredGateway): DesiredGateway {
+  return desired.family === 6 ? desired : filterPorts(desired, ({ isRelayed }) => !isRelayed);
+}
+
+/** With the ports that the gateway translates in this family. */
+export function translated(desired: DesiredGateway): DesiredGateway {
+  return desired.family === 6 ? filterPorts(desired, ({ isRelayed }) => !isRelayed) : desired;
+}
+
+/** The ports at which the agent listens in this family. */
+export function relayedPortsOf(desired: DesiredGateway): readonly GatewayPort[] {
+  return desired.family === 6 ? portsOf(desired).filter(({ isRelayed }) => isRelayed) : [];
 }
 
 /** A port in mode `ingress` with workloads of other hosts behind it. This host may have some, too. */
-export interface ForwardedPort extends HostPort {
+export interface ForwardedPort extends Relayable {
   /** Identities of the peers that get new connections: one entry for each of their workloads. */
   readonly hosts: readonly string[];
   /** The peers that get no new connections, but keep those of TCP. */
@@ -74,6 +139,8 @@ export interface DesiredTunnel {
   readonly port: number;
   /** Maximum size of a packet inside it. */
   readonly mtuBytes: number;
+  /** The largest that needs no fragments on its way, if IPv6 has raised the MTU above that. */
+  readonly wholeBytes?: number;
   /** The members by which a connection can enter, and those to which it can go on. */
   readonly peers: readonly TunnelEnd[];
 }
@@ -84,7 +151,7 @@ export interface GatewayWorkload {
   readonly id: Id;
   /** Where it is. */
   readonly target: WorkloadTarget;
-  /** Its overlay addresses. The first is the source address of what it sends to the outside. */
+  /** Its overlay addresses. The first is the source address of what it sends to the outside. Empty: it has no use for IPv6. */
   readonly addresses: readonly string[];
   /** Whether it may begin connections to the outside. */
   readonly hasWayOut: boolean;
@@ -95,7 +162,7 @@ export interface GatewayWorkload {
 }
 
 /** A published port with the endpoint that it leads to. */
-export interface WorkloadPort extends PublishedPort {
+export interface WorkloadPort extends PublishedPort, Relayable {
   /** Which endpoint. */
   readonly endpointId: Id;
   /** Its address. */

@@ -14,6 +14,7 @@ import {
   insertForwardRule,
   type InstalledForwardRule,
   NetlinkError,
+  type NftFamily,
   type NftTableId,
   type Request,
 } from "../../lib/netlink/mod.ts";
@@ -42,6 +43,8 @@ interface ForeignChain extends ForwardChain {
 /** What the chains at one hook should accept. */
 export interface FirewallWish {
   readonly hook: "input" | "forward";
+  /** Of the chains' tables. Absent: those that see IPv4. */
+  readonly families?: readonly NftFamily[];
   /** Where in a chain new rules go. */
   readonly place: "first" | "last";
   /** All rules that may be there from the agent. */
@@ -80,13 +83,40 @@ export function gatewayWish(waysOut: readonly string[], aim: "open" | "close"): 
   return { hook: "forward", place: "first", known, wanted: aim === "open" ? known : [] };
 }
 
+/**
+ * The same for IPv6. A table of the family `inet` has most of its rules from {@linkcode gatewayWish}.
+ *
+ * @param links names of all the host's interfaces, of which one may have been a way out before
+ * @param withIpv4 those of them that have an IPv4 address
+ */
+export function ipv6Wishes(
+  { links, withIpv4, waysOut }: Readonly<
+    Record<"links" | "withIpv4" | "waysOut", readonly string[]>
+  >,
+  aim: "open" | "close",
+): readonly FirewallWish[] {
+  const wish = { ...gatewayWish(waysOut, aim), known: gatewayWish(links, aim).known };
+  const isOwn = ({ from, to = "" }: ForwardRule) => from !== undefined && !withIpv4.includes(to);
+  return [
+    { ...wish, families: ["ip6"] },
+    {
+      ...wish,
+      families: ["inet"],
+      known: wish.known.filter(isOwn),
+      wanted: wish.wanted.filter(isOwn),
+    },
+  ];
+}
+
 /** How long dropped connections are remembered after the last one. */
 const REMEMBERED_MS = 60_000;
 
 /** The firewalls of other programs on a host. */
 export class Firewalls {
   /** By the name of the link. */
-  readonly #firewalld = new Map<string, Firewalld>();
+  #firewalld = new Map<string, Firewalld>();
+  /** The same for IPv6, once it is needed. */
+  #ipv6: Firewalls | null = null;
   readonly #watched: WatchedConnections;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #host: Pick<Host, "readHostNetFile" | "runFirewallCmd">;
@@ -109,10 +139,21 @@ export class Firewalls {
     this.#watched = watched;
   }
 
+  /** Watches the same connections in IPv6. firewalld serves both families. */
+  forIpv6(): Firewalls {
+    const table = { ...this.#watched.table, family: "ip6" } as const;
+    this.#ipv6 = new Firewalls(this.#clock, this.#host, { ...this.#watched, table });
+    this.#ipv6.#firewalld = this.#firewalld;
+    return this.#ipv6;
+  }
+
   /** firewalld, for questions about this link. */
   firewalldFor(link: string): Firewalld {
     const firewalld = this.#firewalld.get(link) ??
-      new Firewalld(this.#host, this.#clock, link, () => this.#isMended = true);
+      new Firewalld(this.#host, this.#clock, link, () => {
+        this.#isMended = true;
+        if (this.#ipv6 !== null) this.#ipv6.#isMended = true;
+      });
     this.#firewalld.set(link, firewalld);
     return firewalld;
   }
@@ -126,7 +167,7 @@ export class Firewalls {
   /** Reads the chains, and finds what to change in them. */
   look(connection: Connection, wishes: readonly FirewallWish[]): readonly ForeignChange[] {
     const chains = wishes.flatMap((wish) =>
-      connection.dump(dumpForwardChains(wish.hook))
+      connection.dump(dumpForwardChains(wish.hook, wish.families))
         .filter(({ table }) => !table.name.startsWith(OWN_TABLES))
         .map((chain) => (
           { ...chain, wish, accepting: connection.dump(dumpForwardRules(chain, wish.known)) }
@@ -139,7 +180,9 @@ export class Firewalls {
       )
       .map(planChain)
       .filter(({ requests }) => requests.length > 0);
-    const isLegacy = /^filter$/m.test(this.#host.readHostNetFile("ip_tables_names") ?? "");
+    const isLegacy = /^filter$/m.test(
+      this.#host.readHostNetFile(`${this.#watched.table.family}_tables_names`) ?? "",
+    );
     this.#alarm = changes.length === 0
       ? describeDrops(this.#watched, chains, isLegacy ? wishes : [])
       : null;
@@ -212,9 +255,13 @@ function describeDrops(
   );
   const names = [
     ...others.map(({ table, name }) => `chain ${name} of table ${table.family} ${table.name}`),
-    ...ofLegacy.map(({ hook }) => `chain ${hook.toUpperCase()} of iptables-legacy`),
+    ...ofLegacy.map(({ hook }) =>
+      `chain ${hook.toUpperCase()} of ${watched.table.family}tables-legacy`
+    ),
   ];
-  const culprits = names.length > 0 ? names.join(" or ") : "the rules of a different program";
+  const culprits = names.length > 0
+    ? [...new Set(names)].join(" or ")
+    : "the rules of a different program";
   const isFirewalld = others.some(({ table }) => table.name === FIREWALLD.name);
   return watched.describe(culprits, { isFirewalld });
 }

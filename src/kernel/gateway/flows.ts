@@ -4,9 +4,10 @@
  */
 import { IpAddress } from "../../base/mod.ts";
 import type { Connection, Flow, NftKey, NftSetId } from "../../lib/netlink/mod.ts";
-import type { DesiredGateway } from "./desired.ts";
+import { type DesiredGateway, portsOf, relayedPortsOf, translated } from "./desired.ts";
+import { familyOf, setIn } from "./families/family.ts";
 import { type FoundGateway, readElements } from "./found.ts";
-import { markOf, UPLINK_ADDRESS } from "./names.ts";
+import { markOf } from "./names.ts";
 import {
   FORWARDED,
   FORWARDED_IN_ESP,
@@ -14,13 +15,18 @@ import {
   groupTunnels,
   INGRESS,
   ingressElements,
+  portElements,
   PROTOCOLS,
   PUBLISHED,
   publishedElements,
 } from "./port_maps.ts";
+import { RELAYED } from "./rules/ipv6_rules.ts";
 import type { EndedFlows, UntranslatedFlows } from "./step.ts";
 
 type Ended = FoundGateway["ended"];
+
+/** Reads the elements of a set of the gateway's table. */
+type ReadSet = (set: NftSetId) => readonly NftKey[];
 
 /** The rules that the kernel has before the change. */
 export interface InstalledRules {
@@ -35,8 +41,9 @@ export interface InstalledRules {
 export function findEnded(desired: DesiredGateway, installed: InstalledRules): Ended {
   const { gateway, wasHostDamaged, hostAddresses } = installed;
   // A TCP connection without a translation was refused, or belongs to a former listener of the port.
-  const all = [...desired.workloads.flatMap(({ ports }) => ports), ...desired.forwarded]
-    .filter(({ protocol }) => protocol === "udp").map(({ hostPort }) => hostPort);
+  const all = portsOf(desired).filter(({ protocol }) => protocol === "udp").map(({ hostPort }) =>
+    hostPort
+  );
   const untranslated = (
     ports: readonly number[],
     addresses: readonly IpAddress[],
@@ -44,13 +51,20 @@ export function findEnded(desired: DesiredGateway, installed: InstalledRules): E
   if (gateway === null) {
     return { gateway: [], host: all.length > 0 ? untranslated(all, hostAddresses) : [] };
   }
-  const known = udpPortsOf(gateway, [PUBLISHED, INGRESS, FORWARDED, FORWARDED_IN_ESP]);
+  const family = familyOf(desired);
+  const read: ReadSet = (set) =>
+    set === RELAYED && family.version === 4
+      ? []
+      : readElements(gateway, setIn(family, set), family.table) ?? [];
+  const known = udpPortsOf(
+    [PUBLISHED, INGRESS, FORWARDED, FORWARDED_IN_ESP, RELAYED].flatMap(read),
+  );
   const added = all.filter((port) => !known.has(port));
-  const misled = findMisled(gateway, desired);
+  const misled = findMisled(read, desired);
   return {
     gateway: [
       ...misled.gateway,
-      ...(added.length > 0 ? untranslated(added, [UPLINK_ADDRESS]) : []),
+      ...(added.length > 0 ? untranslated(added, [family.uplink.address]) : []),
     ],
     host: [
       ...misled.host,
@@ -69,34 +83,40 @@ export function isEnded(flow: Flow, flows: EndedFlows): boolean {
   }
   if (!answeredBy.equals(destination) || !answeredTo.equals(source)) return false;
   const isOwn = flows.addresses.some((one) => one.equals(destination));
-  return source.equals(UPLINK_ADDRESS) || isOwn && flows.ports.includes(destinationPort);
+  return source.equals(familyOf(source).uplink.address) ||
+    isOwn && flows.ports.includes(destinationPort);
 }
 
-function udpPortsOf(connection: Connection, maps: readonly NftSetId[]): ReadonlySet<number> {
-  const elements = maps.flatMap((map) => readElements(connection, map) ?? []);
+function udpPortsOf(elements: readonly NftKey[]): ReadonlySet<number> {
   return new Set(
     elements.filter(([protocol]) => protocol === PROTOCOLS.udp).map(([, port]) => Number(port)),
   );
 }
 
 /** Flows that began with rules of the kernel which lead elsewhere from now on, or nowhere. */
-function findMisled(connection: Connection, desired: DesiredGateway): Ended {
-  const { workloads, forwarded, tunnels } = desired;
-  const groups = groupTunnels(tunnels);
+function findMisled(read: ReadSet, desired: DesiredGateway): Ended {
+  const { workloads, forwarded, tunnels } = translated(desired);
+  const family = familyOf(desired);
+  const uplink = family.uplink.address;
+  const readRelayed = (element: NftKey) => readTarget([...element, uplink, 0]);
+  const groups = groupTunnels(tunnels, family);
   // TCP notices a host that is down. A UDP client that goes on sending would stay with it for ever.
   const standby = forwarded.filter(({ protocol }) => protocol === "tcp").flatMap((
     { hostPort, standby },
   ) => standby.map((peer) => [PROTOCOLS.tcp, hostPort, 0, markOf(peer)]));
   const wanted = [
+    ...portElements(relayedPortsOf(desired)).map(readRelayed),
     ...[...publishedElements(workloads), ...ingressElements(workloads)].map(readTarget),
-    ...[...groups.flatMap(({ peers }) => forwardedElements(desired, peers)), ...standby]
+    ...[
+      ...groups.flatMap(({ peers }) => forwardedElements({ workloads, forwarded }, peers)),
+      ...standby,
+    ]
       .map((element) => readPeer(element, null)),
   ];
   const installed = [
-    ...[PUBLISHED, INGRESS].flatMap((map) => readElements(connection, map) ?? []).map(readTarget),
-    ...groups.flatMap(({ map, local }) =>
-      (readElements(connection, map) ?? []).map((element) => readPeer(element, local))
-    ),
+    ...read(RELAYED).map(readRelayed),
+    ...[PUBLISHED, INGRESS].flatMap(read).map(readTarget),
+    ...groups.flatMap(({ map, local }) => read(map).map((element) => readPeer(element, local))),
   ];
   const stay = new Set(wanted.map(({ text }) => text));
   const gone = new Map(
@@ -107,7 +127,7 @@ function findMisled(connection: Connection, desired: DesiredGateway): Ended {
     gateway: [...gone.values()].map(({ flows }) => flows),
     // A port that leads to something else keeps its flows to the gateway. Flows to other hosts have that port, too.
     host: [...gone.values()].filter(({ port }) => !ports.has(port))
-      .map(({ flows: { protocol, hostPort } }) => ({ protocol, hostPort, target: UPLINK_ADDRESS })),
+      .map(({ flows: { protocol, hostPort } }) => ({ protocol, hostPort, target: uplink })),
   };
 }
 

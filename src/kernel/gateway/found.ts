@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import type { Id, IpFamily } from "../../base/mod.ts";
 import {
   type Connection,
   dumpAddresses,
@@ -27,19 +27,18 @@ import type { FirewalldChange } from "./firewalld.ts";
 import type { ForeignChange } from "./firewalls.ts";
 import { isTunnel, LINK_INDEX, MARK_TABLE, TUNNELS } from "./names.ts";
 import type { EndedFlows } from "./step.ts";
-import { TABLE } from "./tables.ts";
 
 /** What matters to the gateway in a namespace. */
 export interface FoundNamespace {
   /** By ifindex. */
   readonly links: ReadonlyMap<number, Link>;
-  /** IPv4 only. */
+  /** As all that follows, of one family. */
   readonly addresses: readonly InterfaceAddress[];
-  /** IPv4 routes of the main table; none of the host. */
+  /** Routes of the main table. Of the host, only its IPv6 route to the gateway. */
   readonly routes: readonly Route[];
   /** Routes of the table of marks; only workloads have some. */
   readonly marks: readonly Route[];
-  /** IPv4 only; none of the host and of workloads. */
+  /** None of the host and of workloads. */
   readonly neighbours: readonly Neighbour[];
   /** By name, below `/proc/sys`. */
   readonly settings: ReadonlyMap<string, string>;
@@ -89,6 +88,8 @@ export interface Settled {
 
 /** Everything that matters to the gateway on a host, but what belongs to settled workloads. */
 export interface FoundGateway {
+  /** Absent: IPv4. */
+  readonly family?: IpFamily;
   /** Null when there is none. */
   readonly gateway: FoundNamespace | null;
   readonly tunnels: FoundTunnels;
@@ -123,29 +124,33 @@ export const NOTHING: FoundNamespace = {
 };
 
 /** Reads the host's namespace, but not its routes and neighbours, which can be very many. */
-export function readHost(connection: Connection): FoundNamespace {
+export function readHost(connection: Connection, family: IpFamily = 4): FoundNamespace {
   const links = byIndex(connection.dump(dumpLinks()));
-  return { ...NOTHING, links, addresses: connection.dump(dumpAddresses({ family: 4 })) };
+  return { ...NOTHING, links, addresses: connection.dump(dumpAddresses({ family })) };
 }
 
 /** Reads a workload's namespace. */
-export function readWorkload(connection: Connection): FoundNamespace {
+export function readWorkload(connection: Connection, family: IpFamily): FoundNamespace {
   // The kernel refuses to dump a table that has never had a route.
-  const tables = Map.groupBy(connection.dump(dumpRoutes({ family: 4 })), ({ table }) => table);
+  const tables = Map.groupBy(connection.dump(dumpRoutes({ family })), ({ table }) => table);
   const [routes = [], marks = []] = [tables.get(RT_TABLE_MAIN), tables.get(MARK_TABLE)];
-  return { ...readHost(connection), routes, marks };
+  return { ...readHost(connection, family), routes, marks };
 }
 
 /** Reads the gateway's own namespace, without the links of settled workloads and their routes. */
-export function readGateway(connection: Connection, settled: Settled): FoundNamespace {
+export function readGateway(
+  connection: Connection,
+  settled: Settled,
+  family: IpFamily,
+): FoundNamespace {
   const { workloads, otherLinks } = settled;
-  const main = { family: 4, table: RT_TABLE_MAIN } as const;
-  const addresses = connection.dump(dumpAddresses({ family: 4 }));
+  const main = { family, table: RT_TABLE_MAIN } as const;
+  const addresses = connection.dump(dumpAddresses({ family }));
   if (otherLinks === null) {
     const left = new Set([...workloads.values()].map(({ index }) => index));
     const isOther = ({ index }: { readonly index: number }) => !left.has(index);
     const links = byIndex(connection.dump(dumpLinks()).filter(isOther));
-    const neighbours = connection.dump(dumpNeighbours({ family: 4 }));
+    const neighbours = connection.dump(dumpNeighbours({ family }));
     const routes = connection.dump(dumpRoutes(main)).filter((one) => one.nextHops.every(isOther));
     return { ...NOTHING, links, addresses, routes, neighbours };
   }
@@ -154,7 +159,7 @@ export function readGateway(connection: Connection, settled: Settled): FoundName
     .flatMap((filter) => connection.dump(dumpRoutes({ ...main, ...filter })));
   // The kernel goes through the neighbours of all namespaces for each dump, and only these links have ours.
   const neighbours = links.filter(({ index }) => index > LINK_INDEX || isTunnel(index))
-    .flatMap(({ index }) => connection.dump(dumpNeighbours({ family: 4, index })));
+    .flatMap(({ index }) => connection.dump(dumpNeighbours({ family, index })));
   return { ...NOTHING, links: byIndex(links), addresses, routes, neighbours };
 }
 
@@ -163,13 +168,18 @@ function byIndex(links: readonly Link[]): ReadonlyMap<number, Link> {
 }
 
 /** Reads what belongs to the tunnels. Routing rules stay when their links are deleted. */
-export function readTunnels(connection: Connection, { links }: FoundNamespace): FoundTunnels {
+export function readTunnels(
+  connection: Connection,
+  { links }: FoundNamespace,
+  family: IpFamily,
+): FoundTunnels {
   const indexes = [...links.keys()].filter(isTunnel);
   return {
-    rules: connection.dump(dumpMarkRules(4)),
-    routes: indexes.flatMap((index) => connection.dump(dumpRoutes({ family: 4, index })))
+    rules: connection.dump(dumpMarkRules(family)),
+    routes: indexes.flatMap((index) => connection.dump(dumpRoutes({ family, index })))
       .filter(({ nextHops }) => nextHops.some(({ gateway }) => gateway !== null)),
-    entries: indexes.flatMap((index) => connection.dump(dumpFdb({ index }))),
+    // Both families share them.
+    entries: family === 6 ? [] : indexes.flatMap((index) => connection.dump(dumpFdb({ index }))),
   };
 }
 
@@ -183,7 +193,7 @@ export function readSealedPorts(connection: Connection): readonly number[] {
 export function readElements(
   connection: Connection,
   set: NftSetId,
-  table: NftTableId = TABLE,
+  table: NftTableId,
 ): readonly NftKey[] | null {
   try {
     return connection.dump(dumpNftElements(table, set)).flat().map(({ key }) => key);

@@ -1,25 +1,24 @@
-import {
-  type Cancel,
-  type Clock,
-  type Id,
-  isSameJson,
-  messageOf,
-  type Slicer,
-} from "../../base/mod.ts";
+import { type Cancel, type Clock, isSameJson, type Slicer } from "../../base/mod.ts";
 import { type Connection, NetlinkError } from "../../lib/netlink/mod.ts";
 import { Ability, type Host, type HostPort, type Namespace, UNTRIED } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
-import { applySteps } from "./apply.ts";
-import { type DesiredGateway, isNeeded, type TunnelWay } from "./desired.ts";
+import {
+  atHost,
+  type DesiredGateway,
+  filterPorts,
+  type GatewayPort,
+  isNeeded,
+  portsOf,
+  type TunnelWay,
+} from "./desired.ts";
+import { FORWARDING_NAMES } from "./families/host_forwarding.ts";
+import type { GatewayProblem } from "./families/pass.ts";
+import { Passes } from "./families/passes.ts";
 import { Firewalls } from "./firewalls.ts";
 import { readSealedPorts } from "./found.ts";
 import { HeldPorts } from "./held_ports.ts";
-import { look } from "./look.ts";
 import { Places } from "./places.ts";
-import { type GatewayPlan, planGateway, planRemoval } from "./plan.ts";
 import { HOST_SETTING_NAMES } from "./settings.ts";
-import { SettledWorkloads } from "./settled_workloads.ts";
-import { formatStep } from "./step.ts";
 import { probeGateway } from "./support.ts";
 
 /**
@@ -52,14 +51,6 @@ export interface HostGatewayOptions {
   readonly onNews: () => void;
 }
 
-/** Why something of the gateway is not as it should be. */
-export interface GatewayProblem {
-  /** The endpoint that lacks it; null: all that need the gateway. */
-  readonly endpointId: Id | null;
-  /** For a person, with the kernel's own words. */
-  readonly reason: string;
-}
-
 /** What a round did. */
 export interface GatewayReport {
   /** One line for each change. */
@@ -75,8 +66,7 @@ export class HostGateway {
   readonly #options: HostGatewayOptions;
   readonly #places: Places;
   readonly #ports: HeldPorts;
-  readonly #firewalls: Firewalls;
-  readonly #settled = new SettledWorkloads();
+  readonly #passes: Passes;
   readonly #support: Ability;
   #stale = true;
   /** Why a port of every host is not published here; null: all are. */
@@ -92,15 +82,17 @@ export class HostGateway {
   /** Does nothing before the first {@linkcode look}. */
   constructor(options: HostGatewayOptions) {
     this.#options = options;
-    const { host, clock, describeHolder, onNews, firstProbe } = options;
+    const { host, clock, describeHolder, onNews, firstProbe, far, slicer } = options;
     this.#support = new Ability(
       () => this.#support.answer === null && firstProbe ? firstProbe : probeGateway(host),
       () => this.#wantRound(),
     );
     this.#places = new Places(host, options, {
       onLinks: (place, datagram) => {
-        if (place === "gateway") this.#settled.hearOfGateway(datagram);
-        else if (place !== "host") this.#settled.hearOfWorkload(place.namespaceId);
+        for (const { settled } of this.#passes.all) {
+          if (place === "gateway") settled.hearOfGateway(datagram);
+          else if (place !== "host") settled.hearOfWorkload(place.namespaceId);
+        }
         this.#hearLinks();
       },
       onRules: () => this.#wantRound(),
@@ -110,7 +102,8 @@ export class HostGateway {
       },
     });
     this.#ports = new HeldPorts(host, describeHolder);
-    this.#firewalls = new Firewalls(clock, host);
+    const firewalls = new Firewalls(clock, host);
+    this.#passes = new Passes({ host, slicer, far, places: this.#places, firewalls });
   }
 
   /** `ok`, or why this host cannot have a gateway, and what to do; null before the first look. */
@@ -123,7 +116,8 @@ export class HostGateway {
    * within the last minute; null: all is well. It is no problem of {@linkcode apply}: the host has all that it needs.
    */
   get alarms(): { readonly unpublished: string | null; readonly drops: string | null } {
-    return { unpublished: this.#unpublished, drops: this.#firewalls.alarm };
+    const [drops = null] = this.#passes.all.flatMap(({ options }) => options.firewalls.alarm ?? []);
+    return { unpublished: this.#unpublished, drops };
   }
 
   /** The port of the sealed tunnel, if its device exists. The port's blocks have to stay that long. */
@@ -138,7 +132,7 @@ export class HostGateway {
 
   /** Has the next round read everything again. */
   readAgain(): void {
-    this.#settled.readAllAgain();
+    for (const { settled } of this.#passes.all) settled.readAllAgain();
     this.#places.readRulesAgain();
     this.#support.readAgain();
     this.#stale = true;
@@ -150,12 +144,15 @@ export class HostGateway {
     const { host, namespace } = this.#options;
     let dropped = false;
     try {
-      dropped = this.#firewalls.count(this.#places.rulesAt("host"));
+      for (const { options: { firewalls } } of this.#passes.all) {
+        dropped = firewalls.count(this.#places.rulesAt("host")) || dropped;
+      }
     } catch (error) {
       // The table was just deleted, and a notification is about to say so.
       if (!(error instanceof NetlinkError)) throw error;
     }
-    const settings = [...host.readSysctls(namespace, HOST_SETTING_NAMES)];
+    const names = [...HOST_SETTING_NAMES, ...(this.#passes.all.length > 1 ? FORWARDING_NAMES : [])];
+    const settings = [...host.readSysctls(namespace, names)];
     const polled = JSON.stringify([settings, this.alarms]);
     const isRenamed = !this.#places.isGatewayNamed();
     if (dropped || isRenamed || polled !== this.#polled) this.#stale = true;
@@ -184,24 +181,33 @@ export class HostGateway {
     const problems: GatewayProblem[] = [];
     const done: string[] = [];
     if (this.#canPlan(desired)) {
-      const { workloads, forwarded } = desired;
-      const own = workloads.flatMap(({ ports, holdsPorts }) => holdsPorts ? [] : ports);
-      const refused = this.#ports.keep([...own, ...forwarded]);
-      for (const [port, reason] of refused) {
-        if ("endpointId" in port) problems.push({ endpointId: port.endpointId, reason });
-      }
-      this.#unpublished = describeUnpublished(forwarded.flatMap((port) => refused.get(port) ?? []));
+      const unheld = this.#hold(desired);
       const onDone = (line: string) => {
         done.push(line);
         if (!wasRight) this.#echoEndsAtMs = this.#options.clock.monotonicMs() + ECHO_MS;
       };
-      problems.push(...await this.#apply(this.#possible(desired), onDone));
+      const result = await this.#passes.apply(
+        this.#possible(desired),
+        this.#underlays(desired),
+        onDone,
+      );
+      const refused = [...unheld, ...result.unrelayed];
+      for (const [port, reason] of refused) {
+        if ("endpointId" in port) problems.push({ endpointId: port.endpointId, reason });
+      }
+      problems.push(...result.problems);
+      this.#unpublished = describeUnpublished(
+        refused.flatMap(([port, reason]) => "endpointId" in port ? [] : reason),
+      );
     } else {
       // Without a way out, a workload still reaches its networks.
-      const ports = desired.workloads.flatMap((workload) => workload.ports);
+      const families = [atHost(desired), desired.ipv6 ?? []].flat();
+      const ports = families.flatMap(({ workloads }) => workloads.flatMap((one) => one.ports));
       const reason = this.#support.answer ?? UNTRIED;
       problems.push(...ports.map(({ endpointId }) => ({ endpointId, reason })));
-      this.#unpublished = describeUnpublished(desired.forwarded.map(() => reason));
+      this.#unpublished = describeUnpublished(
+        families.flatMap(({ forwarded }) => forwarded.map(() => reason)),
+      );
     }
     if (problems.length === 0) this.#right = aim;
     return { done, wasRight, problems };
@@ -211,16 +217,13 @@ export class HostGateway {
   async preview(desired: DesiredGateway): Promise<readonly string[]> {
     await this.#probed(desired);
     if (!this.#canPlan(desired)) return [];
-    return await this.#withPlan(
-      this.#possible(desired),
-      ({ common, workloads, tunnels }) =>
-        Promise.resolve([common, ...workloads.values(), ...tunnels].flat().flatMap(formatStep)),
-    );
+    return await this.#passes.preview(this.#possible(desired), this.#underlays(desired));
   }
 
   /** Gives the held ports back and stops watching; the kernel goes on. */
   close(): void {
     this.#ports.keep([]);
+    this.#passes.close();
     this.#places.close();
     this.#cancelEcho();
   }
@@ -260,63 +263,21 @@ export class HostGateway {
     }));
   }
 
+  /** Holds the ports of the host. @returns why one cannot be held, for each of those */
+  #hold(desired: DesiredGateway): ReadonlyMap<GatewayPort, string> {
+    return this.#ports.keep(
+      [atHost(desired), desired.ipv6 ?? []].flat().flatMap((one) =>
+        portsOf({ ...one, workloads: one.workloads.filter(({ holdsPorts }) => !holdsPorts) })
+      ),
+    );
+  }
+
   /** Without the ports that other programs have. */
   #possible(desired: DesiredGateway): DesiredGateway {
-    const isPossible = (port: HostPort) => !this.#ports.isRefused(port);
-    const workloads = desired.workloads.map((one) =>
-      one.ports.every(isPossible) ? one : { ...one, ports: one.ports.filter(isPossible) }
-    );
-    return { ...desired, workloads, forwarded: desired.forwarded.filter(isPossible) };
-  }
-
-  async #apply(
-    desired: DesiredGateway,
-    onDone: (line: string) => void,
-  ): Promise<readonly GatewayProblem[]> {
-    const { host, slicer, far } = this.#options;
-    const options = { host, slicer, far, places: this.#places, firewalls: this.#firewalls, onDone };
-    const needing = desired.workloads.flatMap(({ ports: [port] }) => port?.endpointId ?? []);
-    const problemsOfAll = (reason: string) =>
-      [null, ...needing].map((endpointId) => ({ endpointId, reason }));
-    try {
-      return await this.#withPlan(desired, async ({ common, workloads, tunnels }) => {
-        const failure = await applySteps(common, options);
-        if (failure !== null) return problemsOfAll(failure);
-        const problems: GatewayProblem[] = [];
-        for (const [endpointId, steps] of workloads) {
-          const reason = await applySteps(steps, options);
-          if (reason !== null) problems.push({ endpointId, reason });
-        }
-        for (const steps of tunnels) {
-          const reason = await applySteps(steps, options);
-          if (reason !== null) problems.push({ endpointId: null, reason });
-        }
-        return problems;
-      });
-    } catch (error) {
-      return problemsOfAll(messageOf(error));
-    }
-  }
-
-  /** Looks, plans, and runs `work` while the workloads' namespaces are open. */
-  async #withPlan<Result>(
-    desired: DesiredGateway,
-    work: (plan: GatewayPlan) => Promise<Result>,
-  ): Promise<Result> {
-    const { host, slicer } = this.#options;
-    const places = this.#places;
-    const settledWorkloads = this.#settled;
-    const underlays = this.#underlays(desired);
-    const firewalls = this.#firewalls;
-    const options = { host, slicer, places, firewalls, settledWorkloads, underlays };
-    try {
-      const found = await look(desired, options);
-      const plan = isNeeded(desired) ? planGateway(desired, found) : planRemoval(found);
-      settledWorkloads.end(found, plan);
-      return await work(plan);
-    } finally {
-      this.#places.closeWorkloads();
-    }
+    const possible = filterPorts(desired, (port) => !this.#ports.isRefused(port));
+    return desired.ipv6 === undefined
+      ? possible
+      : { ...possible, ipv6: this.#possible(desired.ipv6) };
   }
 }
 

@@ -12,6 +12,7 @@
  * - No packet with an overlay address leaves by the gateway, and workloads do not reach each other through it.
  * - Connections to ports of every host go from gateway to gateway in VXLAN: see `tunnel.ts`.
  * - Those to encrypted networks, and all between sites, pass only in ESP. Without keys they do not pass.
+ * - IPv6 takes the same links, in a second pass that runs only if something asks for it: see `families/family.ts`.
  * - `plan.ts` has the order of the changes. Whatever fails, nothing is open that should be closed.
  * - Everything is marked as ours. A foreign object with a name that we need causes an error that names it.
  *
@@ -32,10 +33,12 @@ export type {
   DesiredTunnel,
   ForwardedPort,
   GatewayWorkload,
+  Relayable,
   TunnelEnd,
   TunnelWay,
   WorkloadPort,
 } from "./desired.ts";
+export { isNeeded } from "./desired.ts";
 export { FIREWALLD, formatFirewalldChange } from "./firewalld.ts";
 export { Firewalls, type FirewallWish } from "./firewalls.ts";
 export { readHost, readNames } from "./found.ts";
@@ -44,10 +47,6 @@ export { PROTOCOLS } from "./port_maps.ts";
 export { forwardingOf, IP_FORWARD, type Setting } from "./settings.ts";
 export { countingChains, HOST_LINK_TABLE, OPENED, TABLE as GATEWAY_TABLE } from "./tables.ts";
 export { findDefaultLink, findWaysOut, interfacesToOpen } from "./ways_out.ts";
-export {
-  type GatewayProblem,
-  type GatewayReport,
-  HostGateway,
-  type HostGatewayOptions,
-} from "./host_gateway.ts";
+export type { GatewayProblem } from "./families/pass.ts";
+export { type GatewayReport, HostGateway, type HostGatewayOptions } from "./host_gateway.ts";
 export { probeGateway } from "./support.ts";

@@ -3,10 +3,14 @@ import {
   Connection,
   decodeNotifications,
   getNamespaceId,
+  type NftTableId,
   type Notification,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
   RTNLGRP_IPV4_RULE,
+  RTNLGRP_IPV6_IFADDR,
+  RTNLGRP_IPV6_ROUTE,
+  RTNLGRP_IPV6_RULE,
   RTNLGRP_LINK,
 } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
@@ -19,6 +23,7 @@ import {
   readMark,
   RememberedTables,
 } from "../access/mod.ts";
+import { IPV6 } from "./families/family.ts";
 import { FIREWALLD } from "./firewalld.ts";
 import { ALIAS, GATEWAY, LINK_INDEX } from "./names.ts";
 import type { StepPlace } from "./step.ts";
@@ -52,6 +57,7 @@ export class Places {
   readonly #workloads = new Map<Id, OpenPlace>();
   #gateway: OpenPlace | null = null;
   #cancelWatch: Cancel = () => {};
+  #cancelIpv6: Cancel | null = null;
   readonly #rules = new Map<"gateway" | "host", RememberedTables>();
 
   constructor(machine: Host, host: OpenPlace, listener: PlaceListener) {
@@ -76,7 +82,7 @@ export class Places {
 
   /** The tables of a namespace. */
   tablesAt(place: "gateway" | "host"): RememberedTables {
-    const watched = place === "host" ? [TABLE, FIREWALLD] : [TABLE];
+    const watched = place === "host" ? [TABLE, IPV6.table, FIREWALLD] : [TABLE, IPV6.table];
     const tables = this.#rules.get(place) ??
       new RememberedTables(
         this.#machine,
@@ -105,9 +111,38 @@ export class Places {
 
   /** Whether the kernel has the gateway's namespace, or its table in the host. */
   hasRemains(): boolean {
-    if (this.#machine.identifyNamed(GATEWAY) !== null) return true;
+    return this.#machine.identifyNamed(GATEWAY) !== null || this.#hasHostTable(TABLE);
+  }
+
+  /** Whether the kernel has something of the gateway's IPv6. */
+  hasIpv6Remains(): boolean {
+    const gateway = this.#machine.openNamed(GATEWAY);
     try {
-      return this.tablesAt("host").planDeletion(TABLE).length > 0;
+      const settings = gateway && this.#machine.readSysctls(gateway, [IPV6.forwarding]);
+      return settings?.get(IPV6.forwarding) === "1" || this.#hasHostTable(IPV6.table);
+    } finally {
+      gateway?.close();
+    }
+  }
+
+  /** Hears of changes in IPv6, too, as long as the gateway's namespace is open. */
+  watchIpv6(): void {
+    if (this.#gateway === null) return;
+    this.#cancelIpv6 ??= this.#watch(this.#gateway, [
+      RTNLGRP_IPV6_IFADDR,
+      RTNLGRP_IPV6_ROUTE,
+      RTNLGRP_IPV6_RULE,
+    ]);
+  }
+
+  unwatchIpv6(): void {
+    this.#cancelIpv6?.();
+    this.#cancelIpv6 = null;
+  }
+
+  #hasHostTable(table: NftTableId): boolean {
+    try {
+      return this.tablesAt("host").planDeletion(table).length > 0;
     } catch {
       // A kernel without nf_tables has no table.
       return false;
@@ -178,8 +213,13 @@ export class Places {
     const place = this.#connect(namespace);
     this.#gateway = place;
     const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE];
+    this.#cancelWatch = this.#watch(place, groups);
+    return place;
+  }
+
+  #watch(place: OpenPlace, groups: readonly number[]): Cancel {
     let hostId: number | null = null;
-    this.#cancelWatch = this.#machine.watch(namespace, groups, {
+    return this.#machine.watch(place.namespace, groups, {
       onDatagram: (datagram, namespaceId) => {
         // The host has an id here as soon as a link leads to it.
         hostId ??= place.connection.get(getNamespaceId({ fd: this.host.namespace.fd }));
@@ -189,12 +229,12 @@ export class Places {
       },
       onOverrun: this.#listener.onOverrun,
     });
-    return place;
   }
 
   #closeGateway(): void {
     if (this.#gateway === null) return;
     this.#cancelWatch();
+    this.unwatchIpv6();
     this.#closeRules("gateway");
     close(this.#gateway);
     this.#gateway = null;
@@ -215,6 +255,8 @@ function close({ connection, namespace }: OpenPlace): void {
 function concernsGateway(datagram: Uint8Array): boolean {
   const isRelevant = (notification: Notification) =>
     notification.kind === "address" ||
+    notification.kind === "route" &&
+      notification.route.destination.address.equals(IPV6.uplink.address) ||
     notification.kind === "link" && notification.link.index === LINK_INDEX;
   try {
     return decodeNotifications(datagram).some(isRelevant);

@@ -10,7 +10,7 @@
  * 7. Each workload's link and routes: see `plan_workload_routes.ts`.
  * 8. The tunnels to the other gateways. They are last because the rest works without them.
  *
- * Before all that, an encrypted tunnel goes that is no longer protected.
+ * Before all that, an encrypted tunnel goes that is no longer protected. IPv6 has the same order after IPv4, and finds the links.
  */
 import { Cidr, type Id, IpAddress } from "../../base/mod.ts";
 import {
@@ -18,44 +18,47 @@ import {
   deleteRoute,
   type NewRoute,
   replaceNeighbour,
-  type Request,
   RT_SCOPE_LINK,
 } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import {
   byDestination,
   deletion,
+  hasAddress,
   isRoute,
   planAddress,
   planLink,
   planRoutes,
   planSettings,
   request,
+  withoutIpv6,
 } from "./compare.ts";
 import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
-import type { ForeignChange } from "./firewalls.ts";
+import {
+  alone,
+  type Family,
+  familyOf,
+  gatewayAddressAt,
+  IPV6,
+  SOLICITING,
+} from "./families/family.ts";
+import { planIpv4Workload, planIpv6Host } from "./families/plan_ipv6.ts";
 import { type FoundGateway, type FoundNamespace, type FoundPeer, NOTHING } from "./found.ts";
 import {
   ALIAS,
-  ANYWHERE,
-  GATEWAY_ADDRESS,
   gatewayPort,
-  HOST_ADDRESS,
   HOST_LINK,
   HOST_MAC,
   isTunnel,
   LINK_INDEX,
-  LINK_LOCAL,
   UPLINK,
-  UPLINK_ADDRESS,
-  UPLINK_PREFIX_LENGTH,
   WORKLOAD_LINK,
   WORKLOAD_MAC,
 } from "./names.ts";
 import { afterPair, findLink, planPair } from "./pair.ts";
 import { planWorkloadRoutes } from "./plan_workload_routes.ts";
-import { forwardingOf, GATEWAY_SETTINGS, HOST_LINK_SETTINGS, IP_FORWARD } from "./settings.ts";
-import type { EndedFlows, Step } from "./step.ts";
+import { forwardingOf, GATEWAY_SETTINGS, HOST_LINK_SETTINGS } from "./settings.ts";
+import { planHostRules, planRules, type Step } from "./step.ts";
 import { planTunnels, planUnprotected } from "./tunnel.ts";
 
 /** Ifindex of `lo` in every namespace. */
@@ -87,7 +90,9 @@ export function planGateway(desired: DesiredGateway, found: FoundGateway): Gatew
     const peer = found.workloads.get(workload.id);
     const [routes = [], neighbours = []] = [routesBy.get(index), neighboursOn.get(index)];
     const atPort = { ...gateway, routes, neighbours };
-    const steps = peer === undefined ? [] : planWorkload(workload, index, atPort, peer);
+    const steps = peer === undefined
+      ? []
+      : planWorkload(familyOf(desired), workload, index, atPort, peer);
     if (steps.length > 0) workloads.set(workload.id, steps);
   }
   const common = [...planUnprotected(found), ...planCommon(desired, found, ports)];
@@ -125,21 +130,29 @@ function numberPorts(
 }
 
 function planCommon(
-  { overlayPrefixes }: DesiredGateway,
+  desired: DesiredGateway,
   found: FoundGateway,
   ports: ReadonlyMap<GatewayWorkload, number>,
 ): readonly Step[] {
+  const family = familyOf(desired);
+  const isIpv4 = family.version === 4;
   const gateway = found.gateway ?? NOTHING;
   const host = afterPair(gateway, found.host, LINK_INDEX);
   const uplink = { name: UPLINK, index: LINK_INDEX, peerName: HOST_LINK, peerMac: HOST_MAC };
-  const refused = [LINK_LOCAL, ...overlayPrefixes.map((prefix) => Cidr.parse(prefix))];
+  const refused = [
+    ...family.barred,
+    ...desired.overlayPrefixes.map((prefix) => Cidr.parse(prefix)),
+  ];
   const barriers = refused.map((destination): NewRoute => ({ destination, type: "unreachable" }));
-  const wayOut: NewRoute = { destination: ANYWHERE, gateway: HOST_ADDRESS, index: LINK_INDEX };
+  const wayOut: NewRoute = {
+    destination: family.anywhere,
+    gateway: family.host.address,
+    index: LINK_INDEX,
+  };
   const toWorkloads = [...ports].flatMap(([workload, index]) => routesTo(workload, index));
   const index = LINK_INDEX;
-  const prefixLength = UPLINK_PREFIX_LENGTH;
   // The scope keeps programs from taking it for an address of the host.
-  const hostAddress = { index, address: HOST_ADDRESS, prefixLength, scope: RT_SCOPE_LINK };
+  const hostAddress = { index, ...family.host, scope: RT_SCOPE_LINK };
   return [
     ...(found.gateway === null ? [{ kind: "make-gateway" } as const] : []),
     // A kernel without IPv6 has no settings of it.
@@ -149,28 +162,31 @@ function planCommon(
       GATEWAY_SETTINGS.filter(([name]) => found.gateway === null || gateway.settings.has(name)),
     ),
     ...planLink("gateway", gateway.links.get(LOOPBACK_INDEX), LOOPBACK_INDEX),
-    ...planAddress("gateway", gateway, {
-      index: LOOPBACK_INDEX,
-      address: GATEWAY_ADDRESS,
-      prefixLength: 32,
-    }),
+    ...planAddress("gateway", gateway, gatewayAddressAt(family, LOOPBACK_INDEX), "lo"),
     ...planRules("gateway", found.rules.gateway),
     ...planRoutes("gateway", gateway, barriers),
     ...removeOthers(gateway, new Set(ports.values()), [...barriers, wayOut, ...toWorkloads]),
     ...planPair("host", gateway, found.host, uplink),
-    ...planAddress("gateway", gateway, { index, address: UPLINK_ADDRESS, prefixLength }),
-    ...planAddress("host", host, hostAddress),
+    ...planAddress("gateway", gateway, { index, ...family.uplink }, UPLINK),
+    ...(isIpv4
+      ? planAddress("host", host, hostAddress, HOST_LINK)
+      : planAddress("gateway", gateway, { index, ...SOLICITING }, UPLINK)),
     ...planHostRules(found),
     ...planLink("gateway", findLink(gateway, found.host, index), index),
     ...planLink("host", host.links.get(index), index, { alias: ALIAS }),
     ...planRoutes("gateway", gateway, [wayOut]),
-    ...planSettings("gateway", gateway, [[IP_FORWARD, "1"]]),
-    ...planSettings("host", host, HOST_LINK_SETTINGS),
-    ...planSettings("host", host, found.opened.map((name) => [forwardingOf(name), "1"])),
+    ...planSettings("gateway", gateway, [[family.forwarding, "1"]]),
+    ...(isIpv4
+      ? planSettings("host", host, [
+        ...HOST_LINK_SETTINGS,
+        ...found.opened.map((name) => [forwardingOf(name), "1"] as const),
+      ])
+      : planIpv6Host(host, found.opened)),
   ];
 }
 
 function planWorkload(
+  family: Family,
   workload: GatewayWorkload,
   index: number,
   gateway: FoundNamespace,
@@ -188,9 +204,30 @@ function planWorkload(
       alias: ALIAS,
       address: WORKLOAD_MAC,
     }),
+    ...(family.version === 6
+      ? planIpv6Link(workload, index, near === undefined ? NOTHING : gateway, peer)
+      : []),
     ...planNeighbours(workload, index, near === undefined ? NOTHING : gateway),
     ...planRoutes("gateway", near === undefined ? NOTHING : gateway, routesTo(workload, index)),
     ...(source === undefined ? [] : planWorkloadRoutes(id, peer, source)),
+  ];
+}
+
+/** Unlike ARP, neighbour discovery needs an address at each end of a link. */
+function planIpv6Link(
+  { id, addresses }: GatewayWorkload,
+  index: number,
+  gateway: FoundNamespace,
+  peer: FoundNamespace,
+): readonly Step[] {
+  const [near, name] = [gatewayAddressAt(IPV6, index), gatewayPort(id)];
+  if (addresses.length === 0) {
+    const hasIpv6 = hasAddress(gateway, near.address, index);
+    return [...(hasIpv6 ? [withoutIpv6("gateway", name)] : []), ...planIpv4Workload(id, peer)];
+  }
+  return [
+    ...planAddress("gateway", gateway, near, name),
+    ...planAddress(id, peer, { index: LINK_INDEX, ...SOLICITING }, WORKLOAD_LINK),
   ];
 }
 
@@ -235,26 +272,6 @@ function removeOthers(
   ];
 }
 
-/** The host's rules, those of other programs, and the end of flows that began with former rules. */
-function planHostRules(
-  { rules, foreignRules, firewalld, ended }: FoundGateway,
-): readonly Step[] {
-  const endFlows = (place: "gateway" | "host") =>
-    ended[place].map((flows: EndedFlows): Step => ({ kind: "end-flows", place, flows }));
-  return [
-    ...planRules("host", rules.host),
-    // At once: after a failure in between, the next look would find no change of rules.
-    ...endFlows("gateway"),
-    ...endFlows("host"),
-    ...foreignRules.map((change: ForeignChange): Step => ({ kind: "foreign-rules", ...change })),
-    ...(firewalld === null ? [] : [{ kind: "firewalld", change: firewalld } as const]),
-  ];
-}
-
-function planRules(place: "gateway" | "host", requests: readonly Request[]): readonly Step[] {
-  return requests.length === 0 ? [] : [{ kind: "rules", place, requests }];
-}
-
 function routesTo({ addresses }: GatewayWorkload, index: number): readonly NewRoute[] {
-  return addresses.map((ip) => ({ destination: new Cidr(IpAddress.parse(ip), 32), index }));
+  return addresses.map((ip) => ({ destination: alone(IpAddress.parse(ip)), index }));
 }

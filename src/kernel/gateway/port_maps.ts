@@ -9,6 +9,7 @@ import {
 import type { PublishedPort } from "../../model/mod.ts";
 import type { HostPort } from "../access/mod.ts";
 import type { DesiredGateway, DesiredTunnel, GatewayWorkload, WorkloadPort } from "./desired.ts";
+import { type Family, identityIn } from "./families/family.ts";
 import { markOf } from "./names.ts";
 
 /** The kernel's numbers. */
@@ -53,7 +54,7 @@ export const INGRESS: NftSetId = {
 /** The elements of {@linkcode PUBLISHED}. */
 export function publishedElements(workloads: readonly GatewayWorkload[]): readonly NftKey[] {
   return workloads.flatMap(({ ports }) =>
-    ports.filter(({ mode }) => mode === "host").map(({ protocol, hostPort, ip, port }) => [
+    once(ports.filter(({ mode }) => mode === "host")).map(({ protocol, hostPort, ip, port }) => [
       PROTOCOLS[protocol],
       hostPort,
       IpAddress.parse(ip),
@@ -87,12 +88,15 @@ export interface TunnelGroup {
 }
 
 /** The group of the plain tunnel, and that of the encrypted ones. */
-export function groupTunnels(all: readonly DesiredTunnel[]): readonly TunnelGroup[] {
+export function groupTunnels(
+  all: readonly DesiredTunnel[],
+  family: Family,
+): readonly TunnelGroup[] {
   const group = (map: NftSetId, peersName: string, tunnels: readonly DesiredTunnel[]) => ({
     map,
     peersName,
     tunnels,
-    local: tunnels[0] === undefined ? null : IpAddress.parse(tunnels[0].local.identity),
+    local: tunnels[0] === undefined ? null : identityIn(family, tunnels[0].local.identity),
     peers: new Set(tunnels.flatMap(({ peers }) => peers.map(({ identity }) => identity))),
   });
   return [
@@ -107,7 +111,7 @@ export function forwardedElements(
   peers: ReadonlySet<string>,
 ): readonly NftKey[] {
   const own = groupByPort(workloads);
-  return forwarded.filter(({ hosts }) => hosts.length > 0).flatMap((port) =>
+  return once(forwarded).filter(({ hosts }) => hosts.length > 0).flatMap((port) =>
     sharePlaces([...own.get(keyOf(port)) ?? [], ...port.hosts]).flatMap((target, place) =>
       typeof target === "string" && peers.has(target)
         ? [[PROTOCOLS[port.protocol], port.hostPort, place, markOf(target)]]
@@ -127,10 +131,26 @@ function sharePlaces<Target>(targets: readonly Target[]): readonly Target[] {
 function groupByPort(
   workloads: readonly GatewayWorkload[],
 ): ReadonlyMap<string, readonly WorkloadPort[]> {
-  const ports = workloads.flatMap(({ ports }) => ports.filter(({ mode }) => mode === "ingress"));
+  const ports = workloads.flatMap(({ ports }) =>
+    once(ports.filter(({ mode }) => mode === "ingress"))
+  );
   return Map.groupBy(ports, keyOf);
 }
 
-function keyOf({ protocol, hostPort }: HostPort): string {
+/** A port that is relayed for IPv6 clients may be there for IPv4 clients, too. Both lead to the same. */
+function once<Port extends HostPort & { readonly ip?: string }>(
+  ports: readonly Port[],
+): readonly Port[] {
+  return [...new Map(ports.map((port) => [`${keyOf(port)} ${port.ip}`, port])).values()];
+}
+
+/** The elements of a set of protocols and ports. */
+export function portElements(ports: readonly HostPort[]): readonly NftKey[] {
+  const byKey = new Map(ports.map((port) => [keyOf(port), port]));
+  return [...byKey.values()].map(({ protocol, hostPort }) => [PROTOCOLS[protocol], hostPort]);
+}
+
+/** Equal for ports that the gateway cannot tell apart. */
+export function keyOf({ protocol, hostPort }: HostPort): string {
   return `${protocol} ${hostPort}`;
 }

@@ -12,11 +12,16 @@ export function forwardingOf(interfaceName: string): string {
   return `net/ipv4/conf/${interfaceName}/forwarding`;
 }
 
+/** Name of a setting of IPv6 at an interface. */
+export function ipv6Setting(interfaceName: string, name: string): string {
+  return `net/ipv6/conf/${interfaceName}/${name}`;
+}
+
 /**
  * Settings of the gateway's namespace. A new link takes those of `default`.
  *
  * With `rp_filter`, packets of a workload are accepted only from its own addresses. The others are the kernel's defaults,
- * but a new namespace takes those of the host.
+ * but a new namespace takes those of the host. IPv6 is switched on for single links.
  */
 export const GATEWAY_SETTINGS: readonly Setting[] = ["all", "default"].flatMap((scope) =>
   [

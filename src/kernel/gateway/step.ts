@@ -1,7 +1,10 @@
 import type { Id, IpAddress } from "../../base/mod.ts";
 import type { NewLink, Request } from "../../lib/netlink/mod.ts";
 import { type FirewalldChange, formatFirewalldChange } from "./firewalld.ts";
+import type { ForeignChange } from "./firewalls.ts";
+import type { FoundGateway } from "./found.ts";
 import { GATEWAY, HOST_LINK } from "./names.ts";
+import type { Setting } from "./settings.ts";
 
 /** Where something is changed: in the gateway's namespace, in the host's, or in that of a workload. */
 export type StepPlace = "gateway" | "host" | Id;
@@ -43,6 +46,12 @@ export type Step =
     readonly name: string;
     readonly value: string;
   }
+  /** Settings of the host, with nothing in between: what is true after some of them must not last. */
+  | {
+    readonly kind: "host-settings";
+    readonly summary: string;
+    readonly settings: readonly Setting[];
+  }
   /** Links, addresses, routes and neighbours. */
   | { readonly kind: "request"; readonly place: StepPlace; readonly request: Request }
   /** The same, for something that may be gone already. */
@@ -67,6 +76,30 @@ export type Step =
   /** Something that is not ours is in the way. The steps after it are not done. */
   | { readonly kind: "refuse"; readonly reason: string };
 
+/** The host's rules, those of other programs, and the end of flows that began with former rules. */
+export function planHostRules(
+  { rules, foreignRules, firewalld, ended }: FoundGateway,
+): readonly Step[] {
+  const endFlows = (place: "gateway" | "host") =>
+    ended[place].map((flows: EndedFlows): Step => ({ kind: "end-flows", place, flows }));
+  return [
+    ...planRules("host", rules.host),
+    // At once: after a failure in between, the next look would find no change of rules.
+    ...endFlows("gateway"),
+    ...endFlows("host"),
+    ...foreignRules.map((change: ForeignChange): Step => ({ kind: "foreign-rules", ...change })),
+    ...(firewalld === null ? [] : [{ kind: "firewalld", change: firewalld } as const]),
+  ];
+}
+
+/** A step for a transaction, unless it is empty. */
+export function planRules(
+  place: "gateway" | "host",
+  requests: readonly Request[],
+): readonly Step[] {
+  return requests.length === 0 ? [] : [{ kind: "rules", place, requests }];
+}
+
 /** For a person, one line for each change. */
 export function formatStep(step: Step): readonly string[] {
   switch (step.kind) {
@@ -80,6 +113,8 @@ export function formatStep(step: Step): readonly string[] {
       return [`${GATEWAY}: refused: ${step.reason}`];
     case "setting":
       return [`${formatPlace(step.place)}: sysctl ${step.name}=${step.value}`];
+    case "host-settings":
+      return [`host: sysctl ${step.summary}`];
     case "foreign-rules":
       return step.requests.map((request) => `host: ${request.describe()}`);
     case "firewalld":

@@ -1,5 +1,7 @@
 import { findTableLack, type Host } from "../access/mod.ts";
-import { gatewayTable, hostTable } from "./tables.ts";
+import { IPV4 } from "./families/family.ts";
+import { hostTable } from "./rules/host_table.ts";
+import { gatewayTable } from "./tables.ts";
 
 /** Tables that need every module. The tunnels' rules need no further one. */
 const EXAMPLES = [
@@ -7,7 +9,7 @@ const EXAMPLES = [
     { workloads: [], forwarded: [], tunnels: [], overlayPrefixes: [], vxlanPorts: [] },
     new Set(),
   ),
-  hostTable([], []),
+  hostTable(IPV4, { ports: [], opened: [] }),
 ];
 
 /**

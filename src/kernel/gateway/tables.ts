@@ -28,40 +28,9 @@
  * No workload can pose as another one: the namespace has a route to each workload's addresses, and its kernel drops
  * packets that come from elsewhere (`rp_filter`). The files in `rules` add to this table.
  *
- * In the host's namespace:
- *
- * ```
- * table ip agent_gateway {
- *   set published { type inet_proto . inet_service }                  # on every address of the host
- *   set published_on { type ipv4_addr . inet_proto . inet_service }   # on one address
- *   set opened { type ifname }                                        # interfaces that forward only for the gateway
- *   chain to_gateway {
- *     fib daddr type local meta l4proto . th dport @published dnat to 169.254.71.2
- *     ip daddr . meta l4proto . th dport @published_on dnat to 169.254.71.2 }
- *   chain prerouting { type nat hook prerouting priority dstnat; jump to_gateway }
- *   chain output { type nat hook output priority -100; jump to_gateway }
- *   chain postrouting { type nat hook postrouting priority srcnat
- *     iifname "agent0" masquerade
- *     oifname "agent0" ip saddr 127.0.0.0/8 masquerade }
- *   chain input { type filter hook input priority filter
- *     iifname "agent0" ct state new reject }
- *   chain forward { type filter hook forward priority -210
- *     oifname "agent0" ct state established,related accept
- *     oifname "agent0" ct status dnat accept
- *     oifname "agent0" drop
- *     iifname "agent0" ip saddr != 169.254.71.2 drop
- *     iifname "agent0" accept
- *     iifname @opened drop }
- *   chain before_others { type filter hook forward priority -200
- *     iifname "agent0" ct state new counter
- *     oifname "agent0" ct state new counter }
- *   chain after_others { type filter hook forward priority 200; … the same }
- * }
- * ```
- *
- * A connection that only `before_others` has counted was dropped by a different program's rules.
+ * The tables of IPv6 have the same rules, and those of `rules/ipv6_rules.ts`. `rules/host_table.ts` has the host's.
  */
-import { Cidr, IpAddress } from "../../base/mod.ts";
+import { IpAddress } from "../../base/mod.ts";
 import {
   conntrackState,
   conntrackStatus,
@@ -71,12 +40,12 @@ import {
   type NftStatement,
   type NftTable,
   packetField,
-  RTN_LOCAL,
 } from "../../lib/netlink/mod.ts";
-import type { HostPort } from "../access/mod.ts";
-import type { DesiredGateway } from "./desired.ts";
+import { type DesiredGateway, translated } from "./desired.ts";
+import { type Family, familyOf, IPV4, setIn } from "./families/family.ts";
+import { ipv6GatewayRules, refuse } from "./rules/ipv6_rules.ts";
 import { lanRules } from "./rules/lan_rules.ts";
-import { GATEWAY_ADDRESS, gatewayPort, HOST_LINK, UPLINK, UPLINK_ADDRESS } from "./names.ts";
+import { gatewayPort, UPLINK } from "./names.ts";
 import {
   CHOOSE_PLACE,
   INGRESS,
@@ -88,8 +57,8 @@ import {
 } from "./port_maps.ts";
 import { tunnelRules } from "./rules/tunnel_rules.ts";
 
-/** Both tables have this name, each in its namespace. */
-export const TABLE = { family: "ip", name: "agent_gateway" } as const;
+/** The table of IPv4, in the gateway and in the host. */
+export const TABLE: Family["table"] = IPV4.table;
 
 /** The table of the host's own interfaces on networks. It has a set {@linkcode OPENED}, too. */
 export const HOST_LINK_TABLE = { family: "ip", name: "agent_host" } as const;
@@ -101,33 +70,46 @@ export const COUNTERS = { before: "before_others", after: "after_others" } as co
 export const OPENED: NftSetId = { name: "opened", key: ["ifname"] };
 
 /** `NF_IP_PRI_NAT_DST`, `NF_IP_PRI_FILTER`, `NF_IP_PRI_NAT_SRC`. */
-const PRIORITY = { dstnat: -100, filter: 0, srcnat: 100 } as const;
+export const PRIORITY = { dstnat: -100, filter: 0, srcnat: 100 } as const;
 
-const { fibDaddrType, iifname, ipDaddr, ipSaddr, l4proto, oifname, thDport } = packetField;
+const { iifname, l4proto, oifname, thDport } = packetField;
 
-const isAnswer: NftStatement = {
+/** Matches the later packets of a connection. */
+export const isAnswer: NftStatement = {
   field: packetField.ctState,
   hasAnyOf: conntrackState.established | conntrackState.related,
 };
-const isPublished: NftStatement = { field: packetField.ctStatus, hasAnyOf: conntrackStatus.dnat };
+/** Matches connections to published ports. */
+export const isPublished: NftStatement = {
+  field: packetField.ctStatus,
+  hasAnyOf: conntrackStatus.dnat,
+};
 
 /** The table in the gateway's namespace. `withOtherWayOut`: ids of workloads that keep their default route. */
 export function gatewayTable(
   desired: DesiredGateway,
   withOtherWayOut: ReadonlySet<string>,
 ): NftTable {
-  const { workloads, vxlanPorts } = desired;
-  const tunnel = tunnelRules(desired);
+  const family = familyOf(desired);
+  const [published, ingress] = [setIn(family, PUBLISHED), setIn(family, INGRESS)];
+  const inKernel = translated(desired);
+  const { workloads, vxlanPorts } = inKernel;
+  const tunnel = tunnelRules(inKernel);
+  const ipv6 = ipv6GatewayRules(desired);
   const lans = lanRules(desired.lans ?? []);
+  // Conntrack does not follow the types of neighbour discovery, whatever their destination.
+  const untranslated = conntrackState.invalid |
+    (family.version === 6 ? conntrackState.untracked : 0);
   const fromUplink = { field: iifname, is: UPLINK };
   const toUplink = { field: oifname, is: UPLINK };
   return {
-    ...TABLE,
+    ...family.table,
     sets: [
-      { ...PUBLISHED, counting: false, elements: publishedElements(workloads) },
-      { ...INGRESS, counting: false, elements: ingressElements(workloads) },
+      { ...published, counting: false, elements: publishedElements(workloads) },
+      { ...ingress, counting: false, elements: ingressElements(workloads) },
       ...tunnel.sets,
       ...lans.sets,
+      ...ipv6.sets,
       {
         name: "vxlan",
         key: ["inet_service"],
@@ -136,7 +118,7 @@ export function gatewayTable(
       },
       {
         name: "with_way_out",
-        key: ["ipv4_addr"],
+        key: [family.addressType],
         counting: false,
         elements: workloads.filter(({ hasWayOut }) => hasWayOut).flatMap(({ addresses }) =>
           addresses.slice(0, 1).map((address) => [IpAddress.parse(address)])
@@ -152,6 +134,7 @@ export function gatewayTable(
       },
     ],
     chains: [
+      ...ipv6.chains,
       ...tunnel.chains,
       {
         name: "prerouting",
@@ -160,8 +143,8 @@ export function gatewayTable(
         priority: PRIORITY.dstnat,
         rules: [
           ...tunnel.prerouting,
-          [fromUplink, { dnat: { fields: [l4proto, thDport], map: PUBLISHED } }],
-          [fromUplink, CHOOSE_PLACE, { dnat: { fields: PORT_AND_PLACE, map: INGRESS } }],
+          [fromUplink, { dnat: { fields: [l4proto, thDport], map: published } }],
+          [fromUplink, CHOOSE_PLACE, { dnat: { fields: PORT_AND_PLACE, map: ingress } }],
         ],
       },
       {
@@ -179,11 +162,11 @@ export function gatewayTable(
           ],
           [isAnswer, "accept"],
           // The kernel does not translate such a packet: it would leave with the workload's address.
-          [{ field: packetField.ctState, hasAnyOf: conntrackState.invalid }, "drop"],
+          [{ field: packetField.ctState, hasAnyOf: untranslated }, "drop"],
           [fromUplink, isPublished, "accept"],
           ...lans.forward,
-          [toUplink, { fields: [ipSaddr], in: "with_way_out" }, "accept"],
-          [{ field: iifname, isNot: UPLINK }, { reject: "admin-prohibited" }],
+          [toUplink, { fields: [family.saddr], in: "with_way_out" }, "accept"],
+          ...refuse(family, [{ field: iifname, isNot: UPLINK }], "admin-prohibited"),
         ],
       },
       {
@@ -196,108 +179,16 @@ export function gatewayTable(
           ...lans.postrouting,
           [
             { fields: [oifname], in: "with_other_way_out" },
-            { snat: { address: GATEWAY_ADDRESS } },
+            { snat: { address: family.gatewayAddress } },
           ],
         ],
       },
-    ],
-  };
-}
-
-/** The table in the host's namespace. `opened`: names of interfaces that forward only for the gateway. */
-export function hostTable(
-  ports: readonly HostPort[],
-  opened: readonly string[],
-  routedLinks: readonly string[] = [],
-): NftTable {
-  const fromGateway = { field: iifname, is: HOST_LINK };
-  const toGateway = { field: oifname, is: HOST_LINK };
-  const dnat = { dnat: { address: UPLINK_ADDRESS } };
-  const key = ({ protocol, hostPort }: HostPort) => [PROTOCOLS[protocol], hostPort];
-  return {
-    ...TABLE,
-    sets: [
-      {
-        name: "published",
-        key: ["inet_proto", "inet_service"],
-        counting: false,
-        elements: ports.filter(({ hostAddress }) => hostAddress === null).map(key),
-      },
-      {
-        name: "published_on",
-        key: ["ipv4_addr", "inet_proto", "inet_service"],
-        counting: false,
-        elements: ports.flatMap((port) =>
-          port.hostAddress === null ? [] : [[IpAddress.parse(port.hostAddress), ...key(port)]]
-        ),
-      },
-      { ...OPENED, counting: false, elements: opened.map((name) => [name]) },
-    ],
-    chains: [
-      {
-        name: "to_gateway",
-        rules: [
-          [
-            { field: fibDaddrType, is: RTN_LOCAL },
-            { fields: [l4proto, thDport], in: "published" },
-            dnat,
-          ],
-          [{ fields: [ipDaddr, l4proto, thDport], in: "published_on" }, dnat],
-        ],
-      },
-      ...(["prerouting", "output"] as const).map((hook): NftChain => ({
-        name: hook,
-        type: "nat",
-        hook,
-        priority: PRIORITY.dstnat,
-        rules: [[{ jump: "to_gateway" }]],
-      })),
-      {
-        name: "postrouting",
-        type: "nat",
-        hook: "postrouting",
-        priority: PRIORITY.srcnat,
-        rules: [
-          [fromGateway, "masquerade"],
-          [toGateway, { field: ipSaddr, is: Cidr.parse("127.0.0.0/8") }, "masquerade"],
-        ],
-      },
-      {
-        name: "input",
-        hook: "input",
-        priority: PRIORITY.filter,
-        rules: [
-          [
-            fromGateway,
-            { field: packetField.ctState, hasAnyOf: conntrackState.new },
-            { reject: "port-unreachable" },
-          ],
-        ],
-      },
-      {
-        name: "forward",
-        hook: "forward",
-        priority: BEFORE_OTHERS - 10,
-        rules: [
-          [toGateway, isAnswer, "accept"],
-          [toGateway, isPublished, "accept"],
-          [toGateway, "drop"],
-          // A gateway whose rules were flushed translates nothing.
-          [fromGateway, { field: ipSaddr, isNot: UPLINK_ADDRESS }, "drop"],
-          [fromGateway, "accept"],
-          ...routedLinks.flatMap((
-            is,
-          ): NftRule[] => [[{ field: iifname, is }, "accept"], [{ field: oifname, is }, "accept"]]),
-          [{ fields: [iifname], in: OPENED.name }, "drop"],
-        ],
-      },
-      ...countingChains("forward", COUNTERS, [[fromGateway], [toGateway]]),
     ],
   };
 }
 
 /** Before this priority and after its opposite, other programs have no filters. */
-const BEFORE_OTHERS = -200;
+export const BEFORE_OTHERS = -200;
 
 /** Names of two chains that count the same connections, before and after other programs' filters. */
 export interface CounterPair {

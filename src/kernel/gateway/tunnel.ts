@@ -28,6 +28,8 @@
  * ip neigh:   192.0.2.2 dev agent_tunnel lladdr 02:00:c0:00:02:02 PERMANENT
  * bridge fdb: 02:00:c0:00:02:02 dev agent_tunnel dst 192.0.2.2 self permanent
  * ```
+ *
+ * IPv6 passes the same devices with the same marks. It has a rule, a route and a neighbour of its own for each peer.
  */
 import { formatMac, IpAddress, type MacText } from "../../base/mod.ts";
 import {
@@ -47,8 +49,24 @@ import {
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
 import { encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
-import { deletion, planAddress, planLink, planSettings, request } from "./compare.ts";
+import {
+  deletion,
+  hasAddress,
+  planAddress,
+  planLink,
+  planSettings,
+  request,
+  withoutIpv6,
+} from "./compare.ts";
 import type { DesiredTunnel, TunnelWay } from "./desired.ts";
+import {
+  type Family,
+  familyOf,
+  gatewayAddressAt,
+  identityIn,
+  IPV4,
+  IPV6,
+} from "./families/family.ts";
 import {
   type FoundGateway,
   type FoundNamespace,
@@ -56,15 +74,15 @@ import {
   NO_TUNNELS,
   NOTHING,
 } from "./found.ts";
-import { ANYWHERE, GATEWAY_ADDRESS, markOf, TUNNEL_VNI, TUNNEL_WAYS, TUNNELS } from "./names.ts";
+import { markOf, TUNNEL_VNI, TUNNEL_WAYS, TUNNELS } from "./names.ts";
 import { tunnelSettings } from "./settings.ts";
 import type { Step } from "./step.ts";
 
 /** The kernel tries rules one by one. With this first, packets without a mark skip the rules of all peers. */
-const UNMARKED: MarkRule = { family: 4, priority: 1, mark: 0, table: RT_TABLE_MAIN };
+const UNMARKED = { priority: 1, mark: 0, table: RT_TABLE_MAIN };
 
 /** What the tunnels are compared with. */
-type Found = Pick<FoundGateway, "gateway" | "tunnels" | "underlays">;
+type Found = Pick<FoundGateway, "family" | "gateway" | "tunnels" | "underlays">;
 
 /** Deletes the encrypted devices that must not exist now. Their connections wait: no other device takes their marks. */
 export function planUnprotected({ gateway, underlays }: Found): readonly Step[] {
@@ -77,22 +95,42 @@ export function planTunnels(
   desired: readonly DesiredTunnel[],
   found: Found,
 ): readonly (readonly Step[])[] {
+  const family = familyOf(found).version;
   const devices = TUNNEL_WAYS.map((way) => {
     const tunnel = desired.find((one) => one.way === way);
     if (!found.underlays.has(way) && way !== "plain") return [];
+    if (family === 6) return planIpv6(way, tunnel, found);
     return tunnel === undefined
       ? planDeletion(way, found.gateway ?? NOTHING)
       : planDevice(tunnel, found);
   });
   const rules = desired.flatMap(({ peers }) => peers).map(({ identity }): MarkRule => {
     const mark = markOf(identity);
-    return { family: 4, priority: 2, mark, table: mark };
+    return { family, priority: 2, mark, table: mark };
   });
   return [
     ...devices,
-    planMarkRules(desired.length === 0 ? [] : [UNMARKED, ...rules], found.tunnels),
+    planMarkRules(desired.length === 0 ? [] : [{ family, ...UNMARKED }, ...rules], found.tunnels),
   ]
     .filter((steps) => steps.length > 0);
+}
+
+/** IPv6 on a device, which the pass of IPv4 has made. */
+function planIpv6(
+  way: TunnelWay,
+  desired: DesiredTunnel | undefined,
+  found: Found,
+): readonly Step[] {
+  const { name, index } = TUNNELS[way];
+  const gateway = found.gateway ?? NOTHING;
+  const address = gatewayAddressAt(IPV6, index);
+  if (desired === undefined) {
+    return hasAddress(gateway, address.address, index) ? [withoutIpv6("gateway", name)] : [];
+  }
+  return [
+    ...planAddress("gateway", gateway, address, name),
+    ...planPeers(IPV6, desired, gateway, found.tunnels),
+  ];
 }
 
 function planDeletion(way: TunnelWay, { links }: FoundNamespace): readonly Step[] {
@@ -118,9 +156,9 @@ function planDevice(desired: DesiredTunnel, found: Found): readonly Step[] {
     ...(stays ? [] : [...planDeletion(way, gateway), make]),
     ...planSettings("gateway", kept, tunnelSettings(way)),
     // On a link without an address, a loose `rp_filter` acts as a strict one.
-    ...planAddress("gateway", kept, { index, address: GATEWAY_ADDRESS, prefixLength: 32 }),
+    ...planAddress("gateway", kept, gatewayAddressAt(IPV4, index), TUNNELS[way].name),
     ...planLink("gateway", kept.links.get(index), index),
-    ...planPeers(desired, kept, stays ? found.tunnels : NO_TUNNELS),
+    ...planPeers(IPV4, desired, kept, stays ? found.tunnels : NO_TUNNELS),
   ];
 }
 
@@ -155,6 +193,7 @@ function isRight({ name, address, mtuBytes, info }: Link, desired: DesiredTunnel
 }
 
 function planPeers(
+  family: Family,
   desired: DesiredTunnel,
   { neighbours }: FoundNamespace,
   found: FoundTunnels,
@@ -163,7 +202,7 @@ function planPeers(
   const entries = found.entries.filter((entry) => entry.index === index);
   const routes = found.routes.filter(({ nextHops }) => nextHops[0]?.index === index);
   const peers = desired.peers.map(({ identity, vtepAddress }) => ({
-    address: IpAddress.parse(identity),
+    address: identityIn(family, identity),
     destination: IpAddress.parse(vtepAddress),
     mac: macOf(identity),
     table: markOf(identity),
@@ -171,7 +210,7 @@ function planPeers(
   const state = "permanent";
   return [
     ...planDifference(
-      peers.map(({ destination, mac }) => [
+      (family.version === 4 ? peers : []).map(({ destination, mac }) => [
         `${mac} ${destination} ${state}`,
         () => replaceFdbEntry({ index, table: "self", mac, destination, state }),
       ]),
@@ -189,8 +228,15 @@ function planPeers(
     ),
     ...planDifference(
       peers.map(({ address, table }) => [
-        `${table} ${ANYWHERE} ${address}`,
-        () => replaceRoute({ table, destination: ANYWHERE, gateway: address, index, onLink: true }),
+        `${table} ${family.anywhere} ${address}`,
+        () =>
+          replaceRoute({
+            table,
+            destination: family.anywhere,
+            gateway: address,
+            index,
+            onLink: true,
+          }),
       ]),
       routes.map(({ table, destination, metric, nextHops }) => [
         `${table} ${destination} ${nextHops[0]?.gateway}`,

@@ -1,17 +1,30 @@
-import { IpAddress } from "../../base/mod.ts";
-import { type Connection, getRoute, type Link, NetlinkError } from "../../lib/netlink/mod.ts";
+import type { IpAddress } from "../../base/mod.ts";
+import {
+  type Connection,
+  getRoute,
+  type Link,
+  NetlinkError,
+  type Route,
+} from "../../lib/netlink/mod.ts";
 import { isHostLink } from "../access/mod.ts";
+import { type Family, IPV4 } from "./families/family.ts";
 import type { FoundNamespace } from "./found.ts";
 import { HOST_LINK, LINK_INDEX } from "./names.ts";
 import { forwardingOf, IP_FORWARD } from "./settings.ts";
 
-/** An address that no host has (RFC 5737), to ask for the route to the outside. */
-const OUTSIDE = IpAddress.parse("203.0.113.1");
-
 /** Ifindex of the link of the default route; null when there is none. */
-export function findDefaultLink(connection: Connection): number | null {
+export function findDefaultLink(connection: Connection, { outside }: Family = IPV4): number | null {
+  return findRoute(connection, outside)?.nextHops[0]?.index ?? null;
+}
+
+/** The route of a packet to this address; null when there is none. */
+export function findRoute(
+  connection: Connection,
+  destination: IpAddress,
+  answer: "packet" | "entry" = "packet",
+): Route | null {
   try {
-    return connection.get(getRoute({ destination: OUTSIDE })).nextHops[0]?.index ?? null;
+    return connection.get(getRoute({ destination, answer }));
   } catch (error) {
     if (error instanceof NetlinkError) return null;
     throw error;
@@ -51,7 +64,7 @@ export function interfacesToOpen(
 }
 
 /** Links that are up and have an address which is valid beyond the link (scope 0). Those on networks lead to no host. */
-function usableLinks({ links, addresses }: FoundNamespace): readonly Link[] {
+export function usableLinks({ links, addresses }: FoundNamespace): readonly Link[] {
   const usable = new Set(addresses.filter(({ scope }) => scope === 0).map(({ index }) => index));
   return [...links.values()].filter((link) =>
     link.up && !link.loopback && link.index !== LINK_INDEX && usable.has(link.index) &&

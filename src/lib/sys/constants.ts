@@ -61,6 +61,7 @@ export const IPPROTO_UDP = 17;
 export const IPPROTO_IPV6 = 41;
 export const IPV6_CHECKSUM = 7;
 export const TCP_MAXSEG = 2;
+export const IPV6_V6ONLY = 26;
 export const SOL_SOCKET = 1;
 export const SO_ACCEPTCONN = 30;
 export const SO_REUSEADDR = 2;

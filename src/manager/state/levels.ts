@@ -12,7 +12,7 @@ import type {
   Settings,
   SilentNodes,
 } from "../../model/mod.ts";
-import { Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import { isForIpv6, Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { Decide } from "./decision.ts";
 import { reject, Rejected } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
@@ -91,6 +91,9 @@ function isAboutHost({ isHost, hasPods }: Pick<NewEndpoint, "isHost" | "hasPods"
   return isHost !== undefined || hasPods !== undefined;
 }
 
+/** A published port with an IPv6 address. */
+export const IPV6_PORT: Feature = { level: Level.rules, what: "A port for IPv6 clients" };
+
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -151,6 +154,10 @@ const COMMAND_FEATURES: {
     },
     TAKEOVER,
     { ...HOST_INTERFACE, isIn: ({ endpoints }) => endpoints.some(isAboutHost) },
+    {
+      ...IPV6_PORT,
+      isIn: ({ endpoints }) => endpoints.some(({ ports }) => ports?.some(isForIpv6)),
+    },
   ],
   "endpoint.rename": [{ ...DOTTED_ALIAS, isIn: hasDottedAlias }, TAKEOVER, {
     ...HOST_INTERFACE,

@@ -272,6 +272,7 @@ export class Tables {
     }
     if (network.subnet6 !== undefined && this.networks.get(network.id)?.subnet6 === undefined) {
       this.subnets6.set(Cidr.parse(network.subnet6).address.value, network.id);
+      this.ports.projected = null;
       this.projectedSubnets.clear();
     }
     this.keys.replace(network.id, this.networks.get(network.id)?.keys ?? null, network.keys);

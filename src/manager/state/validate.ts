@@ -26,6 +26,7 @@ import type {
   PublishedPort,
 } from "../../model/mod.ts";
 import {
+  ALL_OF_IPV6,
   GATEWAY_UNREPORTED,
   MAX_PUBLIC_ADDRESSES,
   MAX_PUBLISHED_PORTS,
@@ -196,7 +197,7 @@ export const ports: Check<readonly PublishedPort[]> = array(
   object({
     mode: oneOf("host", "ingress"),
     protocol: oneOf("tcp", "udp"),
-    hostAddress: nullable(hostIpv4),
+    hostAddress: nullable(portAddress),
     hostPort: port,
     port,
   }, {}),
@@ -318,15 +319,24 @@ function parseAddress(value: unknown, at: string): IpAddress {
   }
 }
 
-/** An IPv4 address that a host can have. */
-function hostIpv4(value: unknown, at: string): string {
+/** An address at which a port can be published. */
+function portAddress(value: unknown, at: string): string {
   if (value === "0.0.0.0") {
     rejectValue(at, "Give no address, and the port is published at all of them");
   }
+  if (value === ALL_OF_IPV6) return value;
   const parsed = parseHost(value, at);
-  if (parsed.family === 6) rejectValue(at, "Ports are published at IPv4 addresses only");
+  const [, why] = UNFORWARDED.find(([prefix]) => prefix.contains(parsed)) ?? [];
+  if (why !== undefined) rejectValue(at, `No port can be published at ${parsed}: ${why}`);
   return parsed.toString();
 }
+
+/** IPv6 addresses whose packets the kernel does not pass on. */
+const UNFORWARDED = [
+  [Cidr.parse("::1/128"), "use 127.0.0.1"],
+  [Cidr.parse("fe80::/10"), "it is link-local"],
+  [Cidr.parse("::ffff:0:0/96"), "give the IPv4 address itself"],
+] as const;
 
 /** An address that a host can have on its underlay. */
 function parseHost(value: unknown, at: string): IpAddress {

@@ -67,7 +67,7 @@ async function setUp(base: BaseScene) {
   const teller = await two.addWorkload("teller", ["bank"], {
     publish: [{ hostPort: 8081, port: 80 }],
   });
-  await Promise.all([till, teller, printer].map(serve));
+  await Promise.all([till, teller, printer].map((one) => serve(one)));
   await one.must("host", "attach", "shop", "--ip", "10.64.0.101");
   await two.must("host", "attach", "shop", "--ip", "10.64.0.102");
   const vpn = await addVpn(two, "vpn", "10.64.0.50");

@@ -9,13 +9,13 @@ import { greeter } from "../greeter.ts";
 import type { ClusterHost, Workload } from "./cluster.ts";
 
 /** Starts a server on port 80, which tells each client its name and whom it sees. Resolves when it listens. */
-export function serve(on: ClusterHost | Workload): Promise<void> {
-  return listen(on, greeter("serve", on.name, 80));
+export function serve(on: ClusterHost | Workload, address = "0.0.0.0"): Promise<void> {
+  return listen(on, greeter("serve", on.name, 80, address));
 }
 
 /** Starts a server on port 7, which sends back what it receives. Resolves when it listens. */
-export function echo(on: Workload): Promise<void> {
-  return listen(on, greeter("echo", 7));
+export function echo(on: Workload, address = "0.0.0.0"): Promise<void> {
+  return listen(on, greeter("echo", 7, address));
 }
 
 /** A port of every host that leads to {@linkcode echo}, over TCP and UDP. */

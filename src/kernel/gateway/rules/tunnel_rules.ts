@@ -39,6 +39,7 @@
  */
 import { IpAddress } from "../../../base/mod.ts";
 import {
+  conntrackState,
   conntrackStatus,
   type NftChain,
   type NftRule,
@@ -47,6 +48,7 @@ import {
   packetField,
 } from "../../../lib/netlink/mod.ts";
 import type { DesiredGateway, DesiredTunnel, EncryptedIngress } from "../desired.ts";
+import { type Family, familyOf, identityIn, setIn } from "../families/family.ts";
 import { markOf, TUNNELS, UPLINK } from "../names.ts";
 import {
   CHOOSE_PLACE,
@@ -58,11 +60,7 @@ import {
   type TunnelGroup,
 } from "../port_maps.ts";
 
-/** Size of the headers of IPv4 and TCP, without options. */
-const HEADER_BYTES = 40;
-
-const { ctMark, ctStatus, iifname, ipDaddr, ipSaddr, l4proto, metaMark, oifname, thDport } =
-  packetField;
+const { ctMark, ctStatus, iifname, l4proto, metaMark, oifname, thDport } = packetField;
 
 /** Parts of the gateway's table. The rules come first in the chains of their names. */
 export interface TunnelRules {
@@ -81,30 +79,34 @@ const TO_PLAIN = { field: oifname, is: TUNNELS.plain.name };
 /** All parts are empty without a tunnel, unless a port is encrypted: a plain device may still be there. */
 export function tunnelRules(desired: DesiredGateway): TunnelRules {
   const { tunnels, workloads, encrypted } = desired;
-  const closed = encrypted === undefined ? NONE : closePlain(encrypted);
+  const family = familyOf(desired);
+  const closed = encrypted === undefined ? NONE : closePlain(family, encrypted);
   if (tunnels.length === 0) return closed;
-  const groups = groupTunnels(tunnels);
-  const own = addressSet("workloads", workloads.flatMap(({ addresses }) => addresses));
+  const groups = groupTunnels(tunnels, family);
+  const own = addressSet(family, "workloads", workloads.flatMap(({ addresses }) => addresses));
   const inEsp = tunnels.find(({ way }) => way !== "plain")?.local.identity;
   return {
     sets: [...groups.flatMap((group) => mapsOf(desired, group)), own, ...closed.sets],
-    chains: [beforeRouting(tunnels, own)],
-    prerouting: [...enteringRules(groups), ...groups.flatMap(arrivingRules)],
+    chains: [beforeRouting(family, tunnels, own)],
+    prerouting: [
+      ...enteringRules(groups),
+      ...groups.flatMap((group) => arrivingRules(family, group)),
+    ],
     forward: [
       ...closed.forward,
       ...(inEsp === undefined
         ? []
-        : [[FROM_PLAIN, { field: ipSaddr, is: IpAddress.parse(inEsp) }, "drop"] as const]),
+        : [[FROM_PLAIN, { field: family.saddr, is: identityIn(family, inEsp) }, "drop"] as const]),
       // Without the route to its peer, the packet would leave by the uplink.
       [{ field: metaMark, isNot: 0 }, ...isNoTunnel(oifname, tunnels), "drop"],
-      ...tunnels.flatMap(passingRules),
+      ...tunnels.flatMap((tunnel) => passingRules(family, tunnel)),
     ],
   };
 }
 
-function addressSet(name: string, addresses: readonly string[]): NftSet {
+function addressSet({ addressType }: Family, name: string, addresses: readonly string[]): NftSet {
   const elements = addresses.map((address) => [IpAddress.parse(address)]);
-  return { name, key: ["ipv4_addr"], counting: false, elements };
+  return { name, key: [addressType], counting: false, elements };
 }
 
 function isNoTunnel(
@@ -119,12 +121,13 @@ function mapsOf(
   { map, peersName, local, peers }: TunnelGroup,
 ): readonly NftSet[] {
   if (local === null) return [];
+  const family = familyOf(desired);
   return [{ ...map, counting: false, elements: forwardedElements(desired, peers) }, {
     name: peersName,
-    key: ["ipv4_addr"],
+    key: [family.addressType],
     data: ["mark"],
     counting: false,
-    elements: [...peers].map((peer) => [IpAddress.parse(peer), markOf(peer)]),
+    elements: [...peers].map((peer) => [identityIn(family, peer), markOf(peer)]),
   }];
 }
 
@@ -140,16 +143,19 @@ function enteringRules(groups: readonly TunnelGroup[]): readonly NftRule[] {
 }
 
 /** For connections from peers. They lead only to workloads of this host, so no connection goes in a circle. */
-function arrivingRules({ tunnels, peersName }: TunnelGroup): readonly NftRule[] {
+function arrivingRules(family: Family, { tunnels, peersName }: TunnelGroup): readonly NftRule[] {
   return tunnels.map(({ way }) => [
     { field: iifname, is: TUNNELS[way].name },
-    { set: ctMark, to: { fields: [ipDaddr], map: peersName } },
+    { set: ctMark, to: { fields: [family.daddr], map: peersName } },
     CHOOSE_PLACE,
-    { dnat: { fields: PORT_AND_PLACE, map: INGRESS } },
+    { dnat: { fields: PORT_AND_PLACE, map: setIn(family, INGRESS) } },
   ]);
 }
 
-function passingRules({ way, mtuBytes }: DesiredTunnel): readonly NftRule[] {
+function passingRules(
+  { headerBytes }: Family,
+  { way, mtuBytes, wholeBytes = mtuBytes }: DesiredTunnel,
+): readonly NftRule[] {
   const { name } = TUNNELS[way];
   return [
     [
@@ -158,15 +164,15 @@ function passingRules({ way, mtuBytes }: DesiredTunnel): readonly NftRule[] {
       { set: metaMark, to: 0 },
       // Many clients never get the ICMP error that says that their packet is too large.
       { field: l4proto, is: PROTOCOLS.tcp },
-      { maxSegmentBytes: mtuBytes - HEADER_BYTES },
+      { maxSegmentBytes: wholeBytes - headerBytes },
     ],
     [{ field: iifname, is: name }, "accept"],
   ];
 }
 
 /** Keeps encrypted ports off the plain device. */
-function closePlain({ ports, addresses }: EncryptedIngress): TunnelRules {
-  const workloads = addressSet("encrypted_workloads", addresses);
+function closePlain(family: Family, { ports, addresses }: EncryptedIngress): TunnelRules {
+  const workloads = addressSet(family, "encrypted_workloads", addresses);
   const closed: NftSet = {
     name: "encrypted_ports",
     key: ["inet_proto", "inet_service"],
@@ -178,18 +184,27 @@ function closePlain({ ports, addresses }: EncryptedIngress): TunnelRules {
     sets: [closed, workloads],
     forward: [
       [FROM_UPLINK, TO_PLAIN, { fields: [l4proto, thDport], in: closed.name }, "drop"],
-      [FROM_PLAIN, { fields: [ipDaddr], in: workloads.name }, "drop"],
-      [TO_PLAIN, { fields: [ipSaddr], in: workloads.name }, "drop"],
+      [FROM_PLAIN, { fields: [family.daddr], in: workloads.name }, "drop"],
+      [TO_PLAIN, { fields: [family.saddr], in: workloads.name }, "drop"],
     ],
   };
 }
 
 /** Marks packets for the tunnels. From a tunnel, it accepts only connections to ports of every host. */
-function beforeRouting(tunnels: readonly DesiredTunnel[], workloads: NftSet): NftChain {
+function beforeRouting(
+  family: Family,
+  tunnels: readonly DesiredTunnel[],
+  workloads: NftSet,
+): NftChain {
+  const isUntracked = { field: packetField.ctState, hasAnyOf: conntrackState.untracked };
   const rules: readonly NftRule[] = [
     [...isNoTunnel(iifname, tunnels), { set: metaMark, to: ctMark }, "accept"],
-    // A peer must not pose as a workload. All other overlay addresses are unreachable here, so `rp_filter` drops them.
-    [{ fields: [ipSaddr], in: workloads.name }, "drop"],
+    // Neighbour discovery has no connection, and so no mark.
+    ...(family.version === 6
+      ? [[...isNoTunnel(iifname, tunnels), isUntracked, "accept"] as const]
+      : []),
+    // A peer must not pose as a workload. All other overlay addresses are unreachable here, so the check of sources drops them.
+    [{ fields: [family.saddr], in: workloads.name }, "drop"],
     [{ field: ctMark, isNot: 0 }, { field: ctStatus, hasAnyOf: conntrackStatus.dnat }, {
       set: metaMark,
       to: 0,

@@ -13,6 +13,7 @@ import {
   describeTable,
   encodeNfgenmsg,
   NFGENMSG_BYTES,
+  type NftFamily,
   type NftTableId,
 } from "./nfgenmsg.ts";
 import { writeRule } from "./rule.ts";
@@ -43,8 +44,11 @@ export interface InstalledForwardRule extends ForwardRule {
   readonly handle: bigint;
 }
 
-/** Asks for the chains of all tables that filter packets at a hook. */
-export function dumpForwardChains(at: "input" | "forward" = "forward"): Dump<ForwardChain> {
+/** Asks for the chains of all tables of these families that filter packets at a hook. */
+export function dumpForwardChains(
+  at: "input" | "forward" = "forward",
+  families: readonly NftFamily[] = ["ip", "inet"],
+): Dump<ForwardChain> {
   return {
     answer: "many",
     describe: () => "dump chains",
@@ -70,7 +74,7 @@ export function dumpForwardChains(at: "input" | "forward" = "forward"): Dump<For
         }
       }
       const isAsked = chain.type === "filter" && chain.hook === HOOKS[at];
-      if (!isAsked || family !== "ip" && family !== "inet") return null;
+      if (!isAsked || family === null || !families.includes(family)) return null;
       const { name, priority, policy } = chain;
       const table = { family, name: chain.table };
       return { table, name, priority, drops: policy === c.NF_DROP };

@@ -145,6 +145,7 @@ export const RT_SCOPE_NOWHERE = 255;
 export const RTN_UNICAST = 1;
 /** Type of the routes to this host's own addresses. */
 export const RTN_LOCAL = 2;
+/** Type of a route: there is no way to the destination. */
 export const RTN_UNREACHABLE = 7;
 
 export const RTNH_F_ONLINK = 4;

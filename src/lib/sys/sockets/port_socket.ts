@@ -1,7 +1,9 @@
-import { IpAddress } from "../../../base/mod.ts";
 import {
   AF_INET,
+  AF_INET6,
   BPF_RET_K,
+  IPPROTO_IPV6,
+  IPV6_V6ONLY,
   SO_REUSEADDR,
   SOCK_CLOEXEC,
   SOCK_DGRAM,
@@ -12,6 +14,7 @@ import { closeDescriptor } from "../descriptor.ts";
 import { check, isErrno } from "../errors.ts";
 import { libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
+import { encodeAddress } from "./inet_socket.ts";
 import { setSocketOption } from "./netlink_socket.ts";
 import { attachFilter } from "./socket_filter.ts";
 
@@ -21,7 +24,7 @@ export interface PortToHold {
   readonly namespace: NetworkNamespace;
   /** Each protocol has its own ports. */
   readonly protocol: "tcp" | "udp";
-  /** An IPv4 address; null for every address. */
+  /** Null for every IPv4 address, `::` for every IPv6 address. */
   readonly address: string | null;
   /** 1 … 65535. */
   readonly port: number;
@@ -38,13 +41,10 @@ export function holdPort(port: PortToHold): PortSocket | "taken" | "no-address" 
     return new PortSocket(port);
   } catch (error) {
     if (isErrno(error, "EADDRINUSE")) return "taken";
-    if (isErrno(error, "EADDRNOTAVAIL")) return "no-address";
+    if (isErrno(error, "EADDRNOTAVAIL") || isErrno(error, "EAFNOSUPPORT")) return "no-address";
     throw error;
   }
 }
-
-/** struct sockaddr_in: u16 family, u16be port, 4 bytes address, 8 bytes padding. */
-const SOCKADDR_IN_BYTES = 16;
 
 /**
  * A port that no other program can have. Packets that come to it are dropped without an answer.
@@ -59,22 +59,21 @@ export class PortSocket implements Disposable {
   /** Opens it. @throws {SyscallError} */
   constructor({ namespace, protocol, address, port }: PortToHold) {
     const isTcp = protocol === "tcp";
+    const isIpv6 = address?.includes(":") === true;
     const what = `${protocol} port ${port}`;
     const type = isTcp ? SOCK_STREAM : SOCK_DGRAM;
     this.#fd = inNamespace(
       namespace,
-      () => check(libc.socket(AF_INET, type | SOCK_CLOEXEC, 0), "socket", what),
+      () => check(libc.socket(isIpv6 ? AF_INET6 : AF_INET, type | SOCK_CLOEXEC, 0), "socket", what),
     );
     try {
       attachFilter(this.#fd, [{ code: BPF_RET_K, otherwise: 0, operand: 0 }]);
       // With UDP, it would let two programs have the port.
       if (isTcp) setSocketOption(this.#fd, SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR");
-      const socketAddress = new Uint8Array(SOCKADDR_IN_BYTES);
-      const view = new DataView(socketAddress.buffer);
-      view.setUint16(0, AF_INET, true);
-      view.setUint16(2, port);
-      if (address !== null) socketAddress.set(IpAddress.parse(address).toBytes(), 4);
-      check(libc.bind(this.#fd, socketAddress, SOCKADDR_IN_BYTES), "bind", what);
+      // The port of IPv4 is held apart, or belongs to a different program.
+      if (isIpv6) setSocketOption(this.#fd, IPPROTO_IPV6, IPV6_V6ONLY, 1, "IPV6_V6ONLY");
+      const socketAddress = encodeAddress(address ?? "0.0.0.0", port);
+      check(libc.bind(this.#fd, socketAddress, socketAddress.length), "bind", what);
       if (isTcp) check(libc.listen(this.#fd, 0), "listen", what);
     } catch (error) {
       closeDescriptor(this.#fd);

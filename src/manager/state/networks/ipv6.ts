@@ -1,7 +1,7 @@
 /** The IPv6 prefixes of networks, and the MTU that they need. Each rule holds whichever of its two sides comes second. */
 import { Cidr, encodeUtf8, hostOf, type Id, IpAddress, sha256 } from "../../../base/mod.ts";
 import type { Network, Node } from "../../../model/mod.ts";
-import { MIN_IPV6_MTU_BYTES, underlayMtuBytesFor } from "../../../protocol/mod.ts";
+import { GATEWAY_PREFIX6, MIN_IPV6_MTU_BYTES, underlayMtuBytesFor } from "../../../protocol/mod.ts";
 import { addressesOf } from "../nodes/host_routes.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -111,6 +111,12 @@ function automaticSubnet6(tables: Tables): string {
 }
 
 function chosenSubnet6(tables: Tables, prefix: Cidr): string {
+  if (prefix.overlaps(Cidr.parse(GATEWAY_PREFIX6))) {
+    rejectValue(
+      "/subnet6",
+      `The hosts' gateways use ${GATEWAY_PREFIX6}: choose a different prefix`,
+    );
+  }
   const field = "/subnet6";
   const holder = tables.networks.get(tables.subnets6.get(prefix.address.value) ?? "");
   if (holder !== undefined) {

@@ -5,6 +5,8 @@ import { EndpointSet } from "./endpoint_set.ts";
 /** The ports in mode `ingress`, as some nodes see them. */
 export interface ProjectedIngress {
   readonly ports: Piece;
+  /** A piece with those for IPv6 clients alone, if there are any. */
+  readonly ports6: readonly Piece[];
   readonly hosts: readonly Piece[];
 }
 

@@ -1,8 +1,8 @@
 import { type Id, present } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { Endpoint, NewEndpoint, Node, PublishedPort } from "../../../model/mod.ts";
-import { CARRIER_PORT } from "../../../protocol/mod.ts";
-import { ENCRYPTED_INGRESS, INGRESS_OVER_IPV6, requireLevel } from "../levels.ts";
+import { ALL_OF_IPV6, CARRIER_PORT, isForIpv6 } from "../../../protocol/mod.ts";
+import { ENCRYPTED_INGRESS, INGRESS_OVER_IPV6, IPV6_PORT, requireLevel } from "../levels.ts";
 import { hasIpv6Underlay } from "../nodes/site_index.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -24,6 +24,7 @@ export function requireFreePorts(tables: Tables, asked: readonly NewEndpoint[]):
     requireGateway(node, field);
     ports.forEach((port, index) => {
       const one = { port, holder };
+      if (isForIpv6(port)) requireLevel(tables, IPV6_PORT, node, `${field}/${index}/hostAddress`);
       if (port.mode === "ingress") requireIngress(tables, one, node, `${field}/${index}`);
       const clash = [...publicationsOf(tables, port), ...earlier].find((other) =>
         conflict(one, other)
@@ -78,7 +79,7 @@ function requireIngress(
 ): void {
   const { facts } = node;
   const network = present(tables.networks.get(holder.networkId), "The network of an endpoint");
-  if (port.hostAddress !== null) {
+  if (port.hostAddress !== null && port.hostAddress !== ALL_OF_IPV6) {
     rejectValue(`${field}/hostAddress`, "A port of every host is published at all their addresses");
   }
   if (isClusterPort(tables, port)) {
@@ -118,6 +119,9 @@ function publicationsOf(tables: Tables, port: PublishedPort): readonly Publicati
 function conflict(one: Publication, other: Publication): boolean {
   const [left, right] = [one.port, other.port];
   if (left.protocol !== right.protocol || left.hostPort !== right.hostPort) return false;
+  if (one.holder.id === other.holder.id && isForIpv6(left) !== isForIpv6(right)) {
+    return left.mode !== right.mode || left.port !== right.port;
+  }
   if (left.mode === "ingress" && right.mode === "ingress") return !shareIngress(one, other);
   // The gateway tells ports apart by their number alone, so an address of the host makes no difference.
   return left.mode === "ingress" || right.mode === "ingress" ||

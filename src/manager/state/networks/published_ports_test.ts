@@ -43,7 +43,7 @@ Deno.test("a port of a host leads to one workload, whatever the addresses", () =
   `);
 });
 
-Deno.test("a published port is a port at an IPv4 address of a host", () => {
+Deno.test("a published port is a port at an address of a host", () => {
   new StateConversation().check(`${CLUSTER}
     > endpoint a/x@host1 ports=0:80
     invalid-value /endpoints/0/ports/0/hostPort: The value must be a whole number in 1 to 65535
@@ -53,8 +53,10 @@ Deno.test("a published port is a port at an IPv4 address of a host", () => {
     invalid-value /endpoints/0/ports/0/hostAddress: Give no address, and the port is published at all of them
     > endpoint a/x@host1 ports=224.0.0.1:80:80
     invalid-value /endpoints/0/ports/0/hostAddress: 224.0.0.1 is not an address that a host can have
-    > endpoint a/x@host1 ports=2001:db8::1:80:80
-    invalid-value /endpoints/0/ports/0/hostAddress: Ports are published at IPv4 addresses only
+    > endpoint a/x@host1 ports=::1:80:80
+    invalid-value /endpoints/0/ports/0/hostAddress: No port can be published at ::1: use 127.0.0.1
+    > endpoint a/x@host1 ports=fe80::1:80:80
+    invalid-value /endpoints/0/ports/0/hostAddress: No port can be published at fe80::1: it is link-local
   `);
 });
 

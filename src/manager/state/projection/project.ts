@@ -1,12 +1,12 @@
 import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
 import type { Endpoint, ProjectedEndpoint, Projection } from "../../../model/mod.ts";
-import { type PublishedPorts, siteOf } from "../../../protocol/mod.ts";
+import { siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import { enforces, EXTENSIONS } from "../levels.ts";
 import { areInSeveralSites, hostsOn, knowsSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
 import type { NetworkPiece, Tables } from "../tables.ts";
-import { projectIngress } from "./project_ingress.ts";
+import { projectIngress, projectPublished } from "./project_ingress.ts";
 import {
   encryptedPort,
   type InstalledSource,
@@ -86,10 +86,9 @@ export function project(
     ...(far.length > 0 && { farNetworks: namePieces(far) }),
     ...(routed.length > 0 && { routedNetworks: namePieces(routed) }),
     ...(extended.length > 0 && { extendedNetworks: namePieces(extended) }),
-    published: tables.nodeIndex(nodeId).endpoints.ordered()
-      .filter(({ ports }) => ports.length > 0)
-      .map(({ id, ports }): PublishedPorts => ({ endpointId: id, ports })),
+    ...projectPublished(tables.nodeIndex(nodeId).endpoints.ordered()),
     ingress: namePieces([ingress.ports]),
+    ...(ingress.ports6.length > 0 && { ingress6: namePieces(ingress.ports6) }),
     ingressHosts: namePieces(ingress.hosts),
     ...(sites !== null && { sites: sites.value }),
     ...(transit !== null && { transits: namePieces([transit]) }),
@@ -98,7 +97,14 @@ export function project(
     ...(absent.length > 0 && { absent: namePieces(absent) }),
     goneUpTo,
   };
-  const pieces = [...networks, ingress.ports, ...ingress.hosts, ...retained, ...installed];
+  const pieces = [
+    ...networks,
+    ingress.ports,
+    ...ingress.ports6,
+    ...ingress.hosts,
+    ...retained,
+    ...installed,
+  ];
   const common = [addresses, ...sites?.pieces ?? [], ...(transit === null ? [] : [transit])];
   return { ...makePiece([content], [...common, ...pieces, ...absent]), goneUpTo };
 }

@@ -1,6 +1,12 @@
 import { cutList, type Id, makePiece, present } from "../../../base/mod.ts";
-import type { Endpoint, IngressHost, IngressPort, Node } from "../../../model/mod.ts";
-import { overlayMtuBytes, siteOf } from "../../../protocol/mod.ts";
+import type {
+  Endpoint,
+  IngressHost,
+  IngressPort,
+  Node,
+  PublishedPort,
+} from "../../../model/mod.ts";
+import { isForIpv6, overlayMtuBytes, type PublishedPorts, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import type { ProjectedIngress } from "../networks/port_index.ts";
 import { hasTunnel, isEncryptedPort } from "../networks/published_ports.ts";
@@ -11,6 +17,24 @@ import type { Tables } from "../tables.ts";
 /** The endpoints behind ports of every host. */
 export function ingressEndpoints(state: ClusterState): readonly Endpoint[] {
   return [...new Set(internalsOf(state).tables.ports.ingress().flatMap(([, sharing]) => sharing))];
+}
+
+/** The ports that lead to a node's own endpoints. */
+export function projectPublished(
+  endpoints: readonly Endpoint[],
+): {
+  readonly published: readonly PublishedPorts[];
+  readonly published6?: readonly PublishedPorts[];
+} {
+  const publishing = endpoints.filter(({ ports }) => ports.length > 0);
+  const list = (isListed: (port: PublishedPort) => boolean) =>
+    publishing.map(({ id, ports }) => ({ endpointId: id, ports: ports.filter(isListed) }))
+      .filter(({ ports }) => ports.length > 0);
+  const published6 = list(isForIpv6);
+  return {
+    published: list((port) => !isForIpv6(port)),
+    ...(published6.length > 0 && { published6 }),
+  };
 }
 
 /** What a node learns about the ports of every host. It is made once for all nodes that learn the same. */
@@ -29,7 +53,12 @@ export function projectIngress(
   if (known !== undefined) return known;
   const ports = hasTunnel(node) ? listPorts(tables, audience, serving) : [];
   const hosts = ports.length === 0 ? [] : listHosts(tables, audience.site);
-  const projected = { ports: makePiece(ports), hosts: cutList(hosts, ({ nodeId }) => nodeId) };
+  const ports6 = ports.filter(({ isIpv6Only }) => isIpv6Only);
+  const projected = {
+    ports: makePiece(ports.filter(({ isIpv6Only }) => !isIpv6Only)),
+    ports6: ports6.length === 0 ? [] : [makePiece(ports6)],
+    hosts: cutList(hosts, ({ nodeId }) => nodeId),
+  };
   byAudience.set(key, projected);
   return projected;
 }
@@ -51,12 +80,38 @@ function listPorts(
       );
     const up = endpoints.filter(({ id }) => serving.has(id)).map(hostOf);
     const down = endpoints.filter(({ id }) => !serving.has(id)).map(hostOf);
-    const port = { protocol, hostPort, vtepAddresses: inClear(up), standby: inClear(down) };
+    const clients = clientsOf(tables, { protocol, hostPort }, endpoints);
+    const port = {
+      protocol,
+      hostPort,
+      vtepAddresses: inClear(up),
+      standby: inClear(down),
+      ...clients,
+    };
     if (!canEncrypt) return port.vtepAddresses.length + port.standby.length > 0 ? [port] : [];
     if (!isEncrypted && !tables.sites.areSeveral) return [port];
     const nodeIds = { serving: idsOf(up), standby: idsOf(down) };
     return [{ ...port, nodeIds, ...(isEncrypted && { isEncrypted }) }];
   });
+}
+
+/** A port is open for a family if one of the endpoints that share it has asked for that. They are on one network. */
+function clientsOf(
+  tables: Tables,
+  { protocol, hostPort }: Pick<IngressPort, "protocol" | "hostPort">,
+  sharing: readonly Endpoint[],
+): Pick<IngressPort, "ipv6" | "isIpv6Only"> {
+  const asked = sharing.flatMap(({ ports }) =>
+    ports.filter((one) => one.protocol === protocol && one.hostPort === hostPort)
+  );
+  if (!asked.some(isForIpv6)) return {};
+  const isRouted = sharing.some(({ networkId }) =>
+    tables.networks.get(networkId)?.subnet6 !== undefined
+  );
+  return {
+    ipv6: isRouted ? "routed" : "relayed",
+    ...(asked.every(isForIpv6) && { isIpv6Only: true }),
+  };
 }
 
 function listHosts(tables: Tables, site: string): readonly IngressHost[] {

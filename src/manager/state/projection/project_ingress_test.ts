@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { encodeNews, PieceReader } from "../../../base/mod.ts";
 import { idOf, StateConversation } from "../conversation_test.ts";
+import { NOTHING_INSTALLED, project } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 
 /** `host3` has an older program, and `host4` cannot encrypt. `host5` is in a different site, with the address of `host2`. */
@@ -113,4 +115,66 @@ Deno.test("over IPv6 an older host takes no part in ports of every host until it
   assert.deepEqual([listed("host1"), listed("host2"), inClear(c, "host2")], [[1], [], {}]);
   assert.match(c.say("describe host2 level=8 vtep=2001:db8::2"), /changed .*<host1>/);
   assert.deepEqual([listed("host1"), inClear(c, "host2")], [[1, 2], { 80: "2001:db8::1" }]);
+});
+
+function atLevel8(...lines: readonly string[]): StateConversation {
+  const c = new StateConversation();
+  const first = [
+    "init host1 level=8",
+    "token token",
+    "join host2 level=8",
+    "join host3 level=6",
+    "network shop",
+  ];
+  for (const line of [...first, ...lines]) assert.match(c.say(line), / rev /, line);
+  return c;
+}
+
+Deno.test("a port of every host is open for the families that its endpoints ask for", () => {
+  const c = atLevel8("endpoint shop/a@host1 aliases=web ports=:::8080:80/ingress");
+  const clients = () =>
+    projected(c, "host2").ingress.map(({ ipv6, isIpv6Only }) => [ipv6, isIpv6Only]);
+  assert.deepEqual(clients(), [["relayed", true]]);
+  c.say("endpoint shop/b@host1 aliases=web ports=8080:80/ingress");
+  assert.deepEqual(clients(), [["relayed", undefined]]);
+  c.say("change shop ipv6=yes");
+  assert.deepEqual(clients(), [["routed", undefined]]);
+  c.say("drop a");
+  assert.deepEqual(clients(), [[undefined, undefined]]);
+});
+
+Deno.test("ports for IPv6 clients are in fields that an older program ignores", () => {
+  const c = atLevel8("endpoint shop/a@host1 ports=:::8080:80/ingress,9000:90,2001:db8::1:9000:90");
+  const sent = project(c.state, idOf("host1"), NOTHING_INSTALLED);
+  assert.ok(sent !== null);
+  const [{ ingress, published }] = new PieceReader().read(encodeNews(sent, null), sent.digest);
+  assert.deepEqual(ingress, []);
+  assert.deepEqual(published[0].ports.map(({ hostAddress }) => hostAddress), [null]);
+  assert.equal(projected(c, "host1").networks[0]?.endpoints[0]?.ports.length, 3);
+});
+
+Deno.test("a port for IPv6 clients needs level 8, and leads to the same as its port of IPv4", () => {
+  const c = atLevel8("endpoint shop/a@host1 ports=8080:80");
+  assert.match(
+    c.say("endpoint shop/x@host3 ports=:::80:80"),
+    /^upgrade-needed.*IPv6 clients.*Upgrade host3/,
+  );
+  assert.match(
+    cluster(1).say("endpoint shop/x@host1 ports=:::80:80"),
+    /IPv6 clients is not valid at the level/,
+  );
+  for (
+    const ports of [
+      ":::8080:80",
+      "90:90,:::90:91",
+      "90:90,:::90:90/ingress",
+      ":::90:90,2001:db8::1:90:90",
+    ]
+  ) {
+    assert.match(c.say(`endpoint shop/x@host1 ports=${ports}`), /^port-taken/, ports);
+  }
+  assert.match(
+    c.say("endpoint shop/x@host1 ports=2001:db8::1:90:90/ingress"),
+    /at all their addresses/,
+  );
 });

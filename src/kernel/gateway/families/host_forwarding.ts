@@ -1,0 +1,106 @@
+/**
+ * Makes the host forward IPv6 for the gateway, and for nothing else. Pure.
+ *
+ * Since Linux 6.17, `force_forwarding` does that for single interfaces, as `forwarding` does in IPv4. Older kernels
+ * forward only if `all/forwarding` is 1. Writing that makes each interface a router's, which ignores router
+ * advertisements, and deletes the routes that came from them, unless `accept_ra` is 2. So the interfaces are shielded by
+ * that value, and get their former role back. The host's table then drops all that is not the gateway's.
+ *
+ * `default/forwarding` stays 0. A different program that switches forwarding on sets it to 1. Then the host is a router
+ * anyway, and the table drops nothing for that reason.
+ */
+import { planSettings } from "../compare.ts";
+import type { FoundNamespace } from "../found.ts";
+import { HOST_LINK } from "../names.ts";
+import { ipv6Setting, type Setting } from "../settings.ts";
+import type { Step } from "../step.ts";
+import { usableLinks } from "../ways_out.ts";
+
+/** Among the opened interfaces, it stands for all. The kernel gives no interface this name. */
+export const ALL_LINKS = "all";
+
+const forwardingOf = (link: string) => ipv6Setting(link, "forwarding");
+const forcedOf = (link: string) => ipv6Setting(link, "force_forwarding");
+const acceptRaOf = (link: string) => ipv6Setting(link, "accept_ra");
+
+/** Names of the host's settings that say whether it forwards. */
+export const FORWARDING_NAMES: readonly string[] = [ALL_LINKS, "default", HOST_LINK]
+  .flatMap((link) => [forwardingOf(link), forcedOf(link)]);
+
+/** Names of the settings to read for each interface. `known` has those of {@linkcode FORWARDING_NAMES}. */
+export function linkSettingNames(
+  known: ReadonlyMap<string, string>,
+  link: string,
+): readonly string[] {
+  return canForce(known) ? [forcedOf(link)] : [forwardingOf(link), acceptRaOf(link)];
+}
+
+function canForce(settings: ReadonlyMap<string, string>): boolean {
+  return settings.has(forcedOf(ALL_LINKS));
+}
+
+/**
+ * Names of the host's interfaces that forward IPv6 only for the gateway now.
+ *
+ * @param known those that the kernel's rules name; null when there are no such rules
+ */
+export function findOpened(
+  host: FoundNamespace,
+  known: readonly string[] | null,
+): readonly string[] {
+  const isOn = (name: string) => host.settings.get(name) === "1";
+  if (!canForce(host.settings)) {
+    const isOurs = known?.includes(ALL_LINKS) ?? isOn(forwardingOf(HOST_LINK));
+    return isOurs && isOn(forwardingOf(ALL_LINKS)) && !isOn(forwardingOf("default"))
+      ? [ALL_LINKS]
+      : [];
+  }
+  const ours = known ??
+    (isOn(forcedOf(HOST_LINK)) ? usableLinks(host).map(({ name }) => name) : []);
+  // An interface that loses its address goes on forwarding, so it stays among them.
+  return isOn(forwardingOf(ALL_LINKS)) ? [] : ours.filter((name) => isOn(forcedOf(name)));
+}
+
+/** Names of those that have to begin. A host that is a router has none, and so has one without an IPv6 address. */
+export function findClosed(host: FoundNamespace): readonly string[] {
+  const usable = usableLinks(host).map(({ name }) => name);
+  if (usable.length === 0 || host.settings.get(forwardingOf(ALL_LINKS)) === "1") return [];
+  if (!canForce(host.settings)) return [ALL_LINKS];
+  return usable.filter((name) => host.settings.get(forcedOf(name)) === "0");
+}
+
+/** Has these interfaces and the gateway's link forward (`1`), or no longer (`0`). */
+export function planForwarding(
+  host: FoundNamespace,
+  opened: readonly string[],
+  value: "0" | "1",
+): readonly Step[] {
+  const { links, settings } = host;
+  if (canForce(settings)) {
+    // Without rules, the gateway's link tells that the others are ours: it is the first to begin, and the last to stop.
+    const names = (value === "1" ? [HOST_LINK, ...opened] : [...opened, HOST_LINK]).map(forcedOf);
+    const wanted = names.filter((name) => value === "1" || settings.has(name));
+    return planSettings("host", host, wanted.map((name) => [name, value]));
+  }
+  const isRight = [ALL_LINKS, HOST_LINK].every((link) =>
+    settings.get(forwardingOf(link)) === value
+  );
+  if (!opened.includes(ALL_LINKS) || isRight) return [];
+  const others = [...links.values()].map(({ name }) => name).filter((name) => name !== HOST_LINK);
+  const shielded = others.map(acceptRaOf).filter((name) => settings.get(name) === "1");
+  const roles = others.map(forwardingOf).flatMap((name): Setting[] => {
+    const former = settings.get(name);
+    return former === undefined || former === value ? [] : [[name, former]];
+  });
+  return [{
+    kind: "host-settings",
+    summary: `${forwardingOf(ALL_LINKS)}=${value}, and each interface keeps its role`,
+    settings: [
+      ...shielded.map((name): Setting => [name, "2"]),
+      [forwardingOf(ALL_LINKS), value],
+      [forwardingOf("default"), "0"],
+      ...roles,
+      ...shielded.map((name): Setting => [name, "1"]),
+    ],
+  }];
+}

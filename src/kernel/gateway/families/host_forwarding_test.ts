@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { IpAddress } from "../../../base/mod.ts";
+import { LINK } from "../../../lib/netlink/testing/link.ts";
+import { type FoundNamespace, NOTHING } from "../found.ts";
+import { LINK_INDEX } from "../names.ts";
+import { findClosed, findOpened, planForwarding } from "./host_forwarding.ts";
+
+const PREFIX = "net/ipv6/conf/";
+
+/** A host whose `eth0` has an address. `settings`: `all/forwarding=0 …`. */
+function host(settings: string): FoundNamespace {
+  const links = [[2, "eth0"], [3, "eth1"], [LINK_INDEX, "agent0"]] as const;
+  const flags = { permanent: true, temporary: false, tentative: false, duplicate: false };
+  const address = IpAddress.parse("2001:db8::1");
+  return {
+    ...NOTHING,
+    links: new Map(links.map(([index, name]) => [index, { ...LINK, index, name, up: true }])),
+    addresses: [{ index: 2, address, prefixLength: 64, peer: null, scope: 0, ...flags }],
+    settings: new Map(
+      settings.split(/\s+/).map((one) => [PREFIX + one.slice(0, -2), one.slice(-1)]),
+    ),
+  };
+}
+
+function written(...args: Parameters<typeof planForwarding>): string {
+  return planForwarding(...args).flatMap((step) =>
+    step.kind === "setting"
+      ? [[step.name, step.value]]
+      : step.kind === "host-settings"
+      ? step.settings
+      : []
+  ).map(([name, value]) => `${name.slice(PREFIX.length)}=${value}`).join(" ");
+}
+
+Deno.test("an older kernel forwards at all interfaces, and each keeps its role and its routers", () => {
+  const links = "eth0/forwarding=0 eth0/accept_ra=1 eth1/forwarding=1 eth1/accept_ra=0";
+  const before = host(`all/forwarding=0 default/forwarding=0 agent0/forwarding=0 ${links}`);
+  assert.deepEqual(findClosed(before), ["all"]);
+  assert.equal(
+    written(before, ["all"], "1"),
+    "eth0/accept_ra=2 all/forwarding=1 default/forwarding=0 eth0/forwarding=0 eth0/accept_ra=1",
+  );
+  const after = host(`all/forwarding=1 default/forwarding=0 agent0/forwarding=1 ${links}`);
+  assert.deepEqual([findOpened(after, ["all"]), findOpened(after, null)], [["all"], ["all"]]);
+  assert.equal(written(after, ["all"], "1"), "");
+  assert.equal(
+    written(after, ["all"], "0"),
+    "eth0/accept_ra=2 all/forwarding=0 default/forwarding=0 eth1/forwarding=1 eth0/accept_ra=1",
+  );
+});
+
+Deno.test("forwarding that somebody else has switched on is neither limited nor switched off", () => {
+  const taken = host("all/forwarding=1 default/forwarding=1 agent0/forwarding=1");
+  const earlier = host("all/forwarding=1 default/forwarding=0 agent0/forwarding=0");
+  assert.deepEqual([findOpened(taken, ["all"]), findOpened(earlier, null), findClosed(taken)], [
+    [],
+    [],
+    [],
+  ]);
+  assert.equal(written(taken, [], "0"), "");
+  const forced = host(
+    "all/forwarding=0 all/force_forwarding=0 agent0/force_forwarding=0 eth0/force_forwarding=1",
+  );
+  assert.deepEqual([findOpened(forced, null), findClosed(forced)], [[], []]);
+});
+
+Deno.test("an interface that has lost its address stays guarded", () => {
+  const found = host(
+    "all/forwarding=0 all/force_forwarding=0 eth0/force_forwarding=0 eth1/force_forwarding=1",
+  );
+  assert.deepEqual([findOpened(found, ["eth1"]), findClosed(found)], [["eth1"], ["eth0"]]);
+});

@@ -1,0 +1,152 @@
+/**
+ * What the tables of IPv6 have in addition. In the gateway's namespace:
+ *
+ * ```
+ * set sources { type ifname . ipv6_addr }             # the addresses of each workload's link
+ * set closed { type ipv6_addr; flags interval }       # the networks' prefixes, and the gateway's addresses
+ * set relayed { type inet_proto . inet_service }      # ports at which the agent itself listens
+ * chain sources { type filter hook prerouting priority -450; policy drop
+ *   iifname . ip6 saddr @sources accept
+ *   ip6 saddr @closed drop
+ *   iifname "uplink0" accept                          # and each tunnel
+ *   ip6 saddr fe80::/10 accept }                      # neighbour discovery: the kernel never forwards it
+ * chain input { type filter hook input priority filter; policy drop
+ *   meta l4proto ipv6-icmp accept
+ *   iifname "uplink0" meta l4proto . th dport @relayed accept }
+ * ```
+ *
+ * The chain `sources` does what `rp_filter` does for IPv4. It comes before the kernel puts fragments together.
+ *
+ * In the host's namespace:
+ *
+ * ```
+ * chain to_gateway {
+ *   ip6 daddr ::1 accept                              # the kernel could not forward these
+ *   ip6 daddr fe80::/10 accept … }
+ * chain input {
+ *   meta l4proto . th dport @published ct state new jump refuse … }
+ * chain refuse { reject with tcp reset; reject }
+ * chain no_route { type filter hook prerouting priority filter
+ *   iifname "agent0" ct state new fib daddr type unreachable meta l4proto tcp reject with tcp reset }
+ * ```
+ */
+import { Cidr, IpAddress } from "../../../base/mod.ts";
+import {
+  conntrackState,
+  type NftChain,
+  type NftRule,
+  type NftSet,
+  type NftSetId,
+  packetField,
+  prefixSet,
+  RTN_UNREACHABLE,
+} from "../../../lib/netlink/mod.ts";
+import { type DesiredGateway, relayedPortsOf } from "../desired.ts";
+import { alone, type Family, IPV6, LINK_LOCAL6 } from "../families/family.ts";
+import { gatewayPort, HOST_LINK, TUNNELS, UPLINK } from "../names.ts";
+import { portElements, PROTOCOLS } from "../port_maps.ts";
+
+const { ctState, fibDaddrType, iifname, ip6Daddr, ip6Saddr, l4proto, thDport } = packetField;
+
+const IPPROTO_ICMPV6 = 58;
+
+/** Below `NF_IP6_PRI_CONNTRACK_DEFRAG`. */
+const BEFORE_FRAGMENTS = -450;
+
+/** The ports that the agent relays. */
+export const RELAYED: NftSetId = { name: "relayed", key: ["inet_proto", "inet_service"] };
+
+const IS_NEW = { field: ctState, hasAnyOf: conntrackState.new };
+const RESET = [{ field: l4proto, is: PROTOCOLS.tcp }, { reject: "tcp-reset" }] as const;
+
+/**
+ * The rules that refuse what has these matches. TCP over IPv6 gets a reset, so that a program tries IPv4 at once: Linux
+ * ignores an ICMP error that comes while `connect` still runs, and sends only a few of them in a second.
+ */
+export function refuse(
+  { version }: Family,
+  matches: NftRule,
+  reject: "admin-prohibited" | "port-unreachable",
+): readonly NftRule[] {
+  return [...(version === 6 ? [[...matches, ...RESET]] : []), [...matches, { reject }]];
+}
+
+/** Parts of the gateway's table; none in IPv4. */
+export function ipv6GatewayRules(
+  desired: DesiredGateway,
+): { readonly sets: readonly NftSet[]; readonly chains: readonly NftChain[] } {
+  const { family, workloads, tunnels, overlayPrefixes } = desired;
+  if (family !== 6) return { sets: [], chains: [] };
+  const sources: NftSet = {
+    name: "sources",
+    key: ["ifname", "ipv6_addr"],
+    counting: false,
+    elements: workloads.flatMap(({ id, addresses }) =>
+      addresses.map((address) => [gatewayPort(id), IpAddress.parse(address)])
+    ),
+  };
+  const closed = prefixSet("closed", [
+    alone(IPV6.gatewayAddress),
+    alone(IPV6.uplink.address),
+    ...overlayPrefixes.map((one) => Cidr.parse(one)),
+  ], 6);
+  const ofClients = [UPLINK, ...tunnels.map(({ way }) => TUNNELS[way].name)];
+  return {
+    sets: [sources, closed, {
+      ...RELAYED,
+      counting: false,
+      elements: portElements(relayedPortsOf(desired)),
+    }],
+    chains: [{
+      name: "sources",
+      hook: "prerouting",
+      priority: BEFORE_FRAGMENTS,
+      policy: "drop",
+      rules: [
+        [{ fields: [iifname, ip6Saddr], in: sources.name }, "accept"],
+        [{ fields: [ip6Saddr], in: closed.name }, "drop"],
+        ...ofClients.map((is): NftRule => [{ field: iifname, is }, "accept"]),
+        [{ field: ip6Saddr, is: LINK_LOCAL6 }, "accept"],
+      ],
+    }, {
+      name: "input",
+      hook: "input",
+      priority: 0,
+      policy: "drop",
+      rules: [
+        [{ field: l4proto, is: IPPROTO_ICMPV6 }, "accept"],
+        [
+          { field: iifname, is: UPLINK },
+          { fields: [l4proto, thDport], in: RELAYED.name },
+          "accept",
+        ],
+      ],
+    }],
+  };
+}
+
+/** Parts of the host's table. The rules come first in the chains of their names. */
+export interface Ipv6HostRules {
+  readonly toGateway: readonly NftRule[];
+  readonly input: readonly NftRule[];
+  readonly chains: readonly NftChain[];
+}
+
+/** All parts are empty in IPv4. */
+export function ipv6HostRules(family: Family): Ipv6HostRules {
+  if (family.version !== 6) return { toGateway: [], input: [], chains: [] };
+  const hasNoRoute = { field: fibDaddrType, is: RTN_UNREACHABLE };
+  return {
+    toGateway: [IpAddress.parse("::1"), LINK_LOCAL6].map((
+      is,
+    ) => [{ field: ip6Daddr, is }, "accept"]),
+    // The socket that holds the port answers nothing, and a client of `localhost` tries ::1 first.
+    input: [[{ fields: [l4proto, thDport], in: "published" }, IS_NEW, { jump: "refuse" }]],
+    chains: [{ name: "refuse", rules: refuse(family, [], "port-unreachable") }, {
+      name: "no_route",
+      hook: "prerouting",
+      priority: 0,
+      rules: [[{ field: iifname, is: HOST_LINK }, IS_NEW, hasNoRoute, ...RESET]],
+    }],
+  };
+}
