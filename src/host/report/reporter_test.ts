@@ -50,7 +50,7 @@ async function setUp(nextReportMs: number | undefined) {
     onTaken: () => scene.isChanged = false,
   });
   await reporter.send();
-  return scene;
+  return Object.assign(scene, { reporter });
 }
 
 Deno.test("an idle host sends unchanged reports, at the pace that the leader names", async () => {
@@ -58,6 +58,12 @@ Deno.test("an idle host sends unchanged reports, at the pace that the leader nam
   assert.deepEqual(await scene.pass(41), ["20 unchanged", "40 unchanged"]);
   scene.attached = ["web"];
   assert.deepEqual(await scene.pass(40), ["60 whole", "80 unchanged"]);
+});
+
+Deno.test("the first report on a new stream is whole: a new leader would refuse an unchanged one", async () => {
+  const scene = await setUp(20_000);
+  scene.reporter.forgetWhole();
+  assert.deepEqual(await scene.pass(41), ["20 whole", "40 unchanged"]);
 });
 
 Deno.test("a change that no event announces is reported within 3 s at any pace", async () => {

@@ -390,3 +390,18 @@ test("closing lets requests finish, but ends those that take too long", async ()
   assert.equal(await stuck?.rest(), "");
   await closed;
 });
+
+test("an answer that names its length is sent whole, and its connection goes on", async () => {
+  const headers = { "content-length": "5", "x-more": "1" };
+  const listener = await listen(cluster, manager.identity, {
+    handle: ({ method }) => new Response(method === "HEAD" ? null : "whole", { headers }),
+  });
+  const dialer = dial(worker);
+  for (const [method, text] of [["GET", "whole"], ["HEAD", ""], ["GET", "whole"]]) {
+    const answer = await dialer.request({ address: listener.address, method, path: "/" });
+    assert.deepEqual([answer.status, answer.text()], [200, text]);
+    for (const name in headers) assert.equal(answer.headers.get(name), headers[name]);
+  }
+  dialer.closeAll();
+  await listener.close();
+});
