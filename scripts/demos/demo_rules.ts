@@ -16,7 +16,8 @@ export async function rules({ demo, narrator, hosts: [one, two, three] }: Stage)
     return;
   }
   const on = (name: string) => ["agent", "exec", "office", "--name", name, "--"];
-  demo.start(two, ...on("wiki"), "python3", "-m", "http.server", "--directory", "docs", "80");
+  // Without --bind, the server first asks the outside for the name of its host.
+  demo.start(two, ...on("wiki"), ..."python3 -m http.server --bind wiki -d docs 80".split(" "));
   await demo.addressOf(one, "office", "wiki");
   narrator.say("The rule names workloads, and no address. The one called alice need not run yet.");
   await demo.must(one, ..."agent rule add office --from alice --to wiki --port 80".split(" "));

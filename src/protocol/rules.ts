@@ -84,10 +84,10 @@ export function spellRule(rule: RuleTerms, hostnameOf: (nodeId: Id) => string): 
 
 /** `from web to db port 5432/tcp`, as a file of rules has it. */
 export function formatRule(rule: SpelledRule): string {
-  // Editors and the reader of a file drop characters that have no width.
+  // The reader of a file takes these characters for damage.
   const escape = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   const word = (text: string) =>
-    PLAIN_WORD.test(text) ? text : JSON.stringify(text).replaceAll(/[\u200b\ufeff]/g, escape);
+    PLAIN_WORD.test(text) ? text : JSON.stringify(text).replaceAll(/[\u200b\ufeff\ufffd]/g, escape);
   return termsOf(rule).map(([key, value]) => `${key} ${word(value)}`).join(" ");
 }
 

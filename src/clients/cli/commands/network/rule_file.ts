@@ -84,6 +84,7 @@ function wordsOf(line: string): string[] {
   // Files that were joined have the mark of UTF-8 in their midst, and web pages have spaces without width.
   for (const word of line.replaceAll(/[\u200b\ufeff]/g, "").match(token) ?? []) {
     if (word.startsWith("#")) break;
+    if (word.includes("\ufffd")) throw new SyntaxError("It is not UTF-8: save the file as that");
     if (/["'\u2018-\u201f]/.test(word)) words.push(unquoted(word));
     else if (words.length > 0 && (isJoined || word.startsWith(","))) words.push(words.pop() + word);
     else words.push(word);

@@ -58,6 +58,7 @@ Deno.test("a wrong line is named, with its cause", () => {
       ["allow from web port 80", /needs `from` and `to`/],
       ["allow from \u201cweb\u201d to db", /straight double quotes/],
       ["allow from web to db node-label a=1 node-label a=2", /one value for "a"/],
+      ["allow from web to db node-label zone=Z\ufffdrich", /not UTF-8/],
       ["deny from web to db", /Rules only allow/],
       ["default allow", /An earlier line says `default deny`/],
       ["<<<<<<< HEAD", /conflict of a merge/],
@@ -90,7 +91,7 @@ Deno.test("an export has one order, and any label in it is read again", () => {
   };
   const exported = (...items: RuleView[]) => formatRuleFile({ defaultAction: "count", items });
   assert.equal(exported(rule("web"), rule("job")), exported(rule("job"), rule("web")));
-  const text = fc.string({ unit: fc.constantFrom(...'a,#" \\\n=\u200b\u2028\u00e9') });
+  const text = fc.string({ unit: fc.constantFrom(...'a,#" \\\n=\u200b\ufffd\u2028\u00e9') });
   fc.assert(fc.property(text, (value) => {
     const [read] = parseRuleFile(exported(rule("web", { zone: value, zz: "b" }))).rules;
     assert.deepEqual(read?.nodeLabels, { zone: value, zz: "b" });
