@@ -15,6 +15,7 @@ import { createLogger, systemClock, Watcher } from "../../../src/lib/sys/mod.ts"
 import type {
   KubernetesRanges,
   LocalEndpoint,
+  Multicast,
   ProjectedEncryption,
   ProjectedRoute,
   ProjectedRules,
@@ -41,6 +42,7 @@ export interface LabNetwork {
   readonly routes?: readonly (Omit<ProjectedRoute, "endpointId"> & { readonly via: number })[];
   readonly kubernetes?: KubernetesRanges;
   readonly rules?: ProjectedRules;
+  readonly multicast?: Multicast;
 }
 
 /** The encryption of a network. The slot decides the port. */
@@ -242,6 +244,7 @@ export class Lab {
           : slotPort(network.encryption.slot, FIRST_PORT),
         encryption: this.#encryption(network),
         endpoints,
+        ...(network.multicast && { multicast: network.multicast }),
         ...(network.rules && { rules: network.rules }),
         ...(network.kubernetes && { kubernetes: network.kubernetes }),
         ...(network.routes && {

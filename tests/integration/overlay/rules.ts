@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { ProjectedRule, ProjectedRules, RuleEnd } from "../../../src/model/mod.ts";
 import { UNTRIED } from "../../../src/protocol/mod.ts";
+import { UdpSocket } from "../../lab/traffic/sockets.ts";
 import { type Party, type TalkOptions, Talks } from "../../lab/traffic/talks.ts";
 import { id, type Lab, type LabEndpoint, type LabNetwork, nodeOf, until } from "./overlay_lab.ts";
 
@@ -261,6 +262,35 @@ async function counts(lab: Lab): Promise<void> {
   assert.doesNotMatch(await shop.nft(1, "list tables"), /agent_rules/);
 }
 
+async function groups(lab: Lab): Promise<void> {
+  using shop = await Shop.make(lab);
+  using stack = new DisposableStack();
+  shop.more = { multicast: { packetsPerSecond: 1000 } };
+  await shop.set("deny", [rule("web", "224.0.0.0/24", "5353/udp")]);
+  const socketOf = (name: string) =>
+    stack.use(UdpSocket.open(lab.path(name), { ip: "0.0.0.0", port: 5353 }));
+  const [web, job, db, cache] = Object.keys(ENDPOINTS).map(socketOf);
+  // Every interface is in this group. Each sender hears itself, too.
+  for (const sender of [db, web, web]) assert.ok(sender.send(new Uint8Array(1), "224.0.0.1", 5353));
+  assert.deepEqual([web.count(2), job.count(2), db.count(3), cache.count(2)], [2, 2, 3, 2]);
+  const [one, two] = [await shop.counts(1), await shop.counts(2)];
+  assert.deepEqual([Object.values(one.allowed), one.refusedCount], [[1], 0]);
+  assert.deepEqual([two.allowed, two.refusedCount], [{}, 1]);
+}
+
+async function scan(lab: Lab): Promise<void> {
+  using shop = await Shop.make(lab);
+  await shop.set("deny");
+  using scanner = UdpSocket.open(lab.path("job"));
+  for (let port = 1; port <= 3000; port++) scanner.send(new Uint8Array(1), "10.64.0.4", port);
+  const late = shop.talk("web", "db", 5432, UDP);
+  await until("there is room for a different source", async () => {
+    for (let times = 0; times < 2; times++) late.say();
+    return (await shop.refused(1)).includes("10.64.0.2 10.64.0.4 17 5432");
+  });
+  assert.ok((await shop.counts(1)).refusedCount > 2048);
+}
+
 async function damage(lab: Lab): Promise<void> {
   using shop = await Shop.make(lab);
   const rules = [rule("web", "job", "80")];
@@ -312,5 +342,7 @@ export const RULES_TESTS: Readonly<Record<string, (lab: Lab) => Promise<void>>> 
     kindsOfRules,
   "a connection lasts as long as a rule allows it, also one that is older than the rules": changes,
   "each connection counts once, and counts outlast changes and restarts": counts,
+  "multicast needs a rule to its group, and counts on the sender's host": groups,
+  "the set of refused connections gets room again after a scan of ports": scan,
   "a table of rules that was flushed or changed is restored, and ends what came through": damage,
 };
