@@ -151,6 +151,7 @@ export {
   conntrackDirection,
   conntrackState,
   conntrackStatus,
+  type ConntrackTuple,
   conntrackTuple,
   type NftField,
   type NftMark,

@@ -22,12 +22,31 @@ export type NftField =
     /** Metadata of the packet, by the kernel's names (`NFT_META_…`). */
     | {
       readonly from: "meta";
-      readonly key: keyof typeof META_KEYS;
+      readonly key:
+        | "IIF"
+        | "IIFNAME"
+        | "L4PROTO"
+        | "MARK"
+        | "NFPROTO"
+        | "OIFNAME"
+        | "PRIORITY"
+        | "PROTOCOL"
+        | "SECPATH";
     }
     /** What conntrack knows about the packet's connection (`NFT_CT_…`). */
     | {
       readonly from: "ct";
-      readonly key: keyof typeof CT_KEYS;
+      readonly key:
+        | "DIRECTION"
+        | "DST_IP"
+        | "DST_IP6"
+        | "MARK"
+        | "PROTOCOL"
+        | "PROTO_DST"
+        | "SRC_IP"
+        | "SRC_IP6"
+        | "STATE"
+        | "STATUS";
       /** For addresses and ports: as they are in the packets of this direction. */
       readonly direction?: keyof typeof conntrackDirection;
     }
@@ -165,20 +184,29 @@ export const conntrackDirection = { original: 0, reply: 1 } as const;
  */
 export const conntrackStatus = { confirmed: 8, snat: 16, dnat: 32 } as const;
 
+/** The fields of one direction of a connection. */
+export interface ConntrackTuple {
+  /** The source address, by family. */
+  readonly source: Readonly<Record<4 | 6, NftField>>;
+  /** The destination address, by family. */
+  readonly destination: Readonly<Record<4 | 6, NftField>>;
+  /** Of the destination. For ICMP it has the type and the code. */
+  readonly port: NftField;
+}
+
 /**
  * Fields of the packet's connection, as they are in the packets of one direction: `ct original ip saddr`. An address ends
  * the rule for a connection of the other family.
  */
-export function conntrackTuple(direction: keyof typeof conntrackDirection) {
+export function conntrackTuple(direction: keyof typeof conntrackDirection): ConntrackTuple {
   const field = (type: NftType, key: keyof typeof CT_KEYS): NftField => (
     { type, from: "ct", key, direction }
   );
   return {
     source: { 4: field("ipv4_addr", "SRC_IP"), 6: field("ipv6_addr", "SRC_IP6") },
     destination: { 4: field("ipv4_addr", "DST_IP"), 6: field("ipv6_addr", "DST_IP6") },
-    /** Of the destination. For ICMP it has the type and the code. */
     port: field("inet_service", "PROTO_DST"),
-  } as const;
+  };
 }
 
 /** Writes the expression that loads a field into a register. */
