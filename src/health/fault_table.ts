@@ -404,22 +404,23 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
   // Limits
 
   "arp-table-full": {
-    notice: ({ host, ssh }) => ({
+    notice: ({ host, subject, ssh }) => ({
       subject: "limits",
       tone: "bad",
-      title: `The ARP table of ${host} is full`,
+      title: `The ${neighbourTableOf(subject).name} of ${host} is full`,
       text:
         "Within the last 5 minutes, the kernel had no room for a neighbour, and dropped the packets to it. The host " +
         "and all its workloads share one limit. Raise it, and keep the setting in /etc/sysctl.d.",
-      command:
-        `${ssh}sysctl net.ipv4.neigh.default.gc_thresh2=32768 net.ipv4.neigh.default.gc_thresh3=65536`,
+      command: `${ssh}sysctl ${neighbourTableOf(subject).limit}2=32768 ${
+        neighbourTableOf(subject).limit
+      }3=65536`,
     }),
   },
   "arp-table-filling": {
     notice: (values) => ({
       ...FAULT_TABLE["arp-table-full"].notice(values),
       tone: "warn",
-      title: `The ARP table of ${values.host} is filling up`,
+      title: `The ${neighbourTableOf(values.subject).name} of ${values.host} is filling up`,
       text:
         "Within the last 5 minutes, the kernel had to evict neighbours. When the table is full, it drops the " +
         "packets to further ones. Raise the limit, and keep the setting in /etc/sysctl.d.",
@@ -467,3 +468,10 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
     }),
   },
 };
+
+/** A table of neighbours, by the subject of its fault. */
+function neighbourTableOf(subject: string | null) {
+  return subject === "IPv6"
+    ? { name: "table of IPv6 neighbours", limit: "net.ipv6.neigh.default.gc_thresh" }
+    : { name: "ARP table", limit: "net.ipv4.neigh.default.gc_thresh" };
+}

@@ -19,12 +19,11 @@ export interface DropPartOptions {
   readonly tablesOf: (sandbox: string) => Pick<PortTables, "count" | "hasDropped"> | undefined;
 }
 
-/** Finds packets of workloads that the kernel drops in silence: for a foreign source address, their rate, or a full ARP table. */
+/** Finds packets of workloads that the kernel drops in silence: for a foreign source address, their rate, or a full table of neighbours. */
 export class DropPart implements KernelPart {
   readonly #options: DropPartOptions;
-  readonly #tableFulls = new RisingCount();
-  /** The kernel begins to evict by force at `gc_thresh2`. Its count of entries would not do: it includes the permanent ones. */
-  readonly #evictions = new RisingCount();
+  readonly #arp = new NeighbourTable("stat/arp_cache", null);
+  readonly #ndisc = new NeighbourTable("stat/ndisc_cache", "IPv6");
   /** Index of the first endpoint that the next poll reads. */
   #turn = 0;
   #faults: readonly KnownFault[] = [];
@@ -40,7 +39,12 @@ export class DropPart implements KernelPart {
 
   poll(desired: Desired): readonly string[] {
     const nowMs = this.#options.clock.monotonicMs();
-    const faults = [...this.#findDroppingPorts(desired, nowMs), ...this.#findFullTable(nowMs)];
+    const hasIpv6 = desired.networks.some(({ subnet6 }) => subnet6 !== undefined);
+    const tables = hasIpv6 ? [this.#arp, this.#ndisc] : [this.#arp];
+    const faults = [
+      ...this.#findDroppingPorts(desired, nowMs),
+      ...tables.flatMap((table) => table.findFaults(this.#options.host, nowMs)),
+    ];
     this.#hasNews ||= !isDeepStrictEqual(faults, this.#faults);
     this.#faults = faults;
     return [];
@@ -69,26 +73,42 @@ export class DropPart implements KernelPart {
       ];
     });
   }
+}
 
-  #findFullTable(nowMs: number): KnownFault[] {
-    // The table is one for all namespaces. Only the machine's first namespace has this file.
-    const text = this.#options.host.readHostNetFile("stat/arp_cache");
+/** The kernel's table of neighbours of one family. It is one for all namespaces. */
+class NeighbourTable {
+  readonly #file: string;
+  readonly #subject: string | null;
+  readonly #fulls = new RisingCount();
+  /** The kernel begins to evict by force at `gc_thresh2`. Its count of entries would not do: it includes the permanent ones. */
+  readonly #evictions = new RisingCount();
+
+  /** @param file has its counters. Only the machine's first namespace has it. */
+  constructor(file: string, subject: string | null) {
+    this.#file = file;
+    this.#subject = subject;
+  }
+
+  findFaults(host: DropPartOptions["host"], nowMs: number): KnownFault[] {
+    const text = host.readHostNetFile(this.#file);
     if (text !== null) {
-      this.#tableFulls.note(sumOf("table_fulls", text), nowMs);
+      this.#fulls.note(sumOf("table_fulls", text), nowMs);
       this.#evictions.note(sumOf("forced_gc_runs", text), nowMs);
     }
-    const isFull = this.#tableFulls.hasRisen(nowMs);
+    const isFull = this.#fulls.hasRisen(nowMs);
     if (!isFull && !this.#evictions.hasRisen(nowMs)) return [];
-    return [{
-      code: isFull ? "arp-table-full" : "arp-table-filling",
-      subject: null,
-      arguments: {},
-    }];
+    const code = isFull ? "arp-table-full" : "arp-table-filling";
+    return [{ code, subject: this.#subject, arguments: {} }];
   }
 }
 
-function foreignSource({ id, ip, name }: DesiredEndpoint, network: string): KnownFault {
-  const values = { network, ip, sandbox: sandboxName(network), port: portName(id) };
+function foreignSource({ id, ip, ip6, name }: DesiredEndpoint, network: string): KnownFault {
+  const values = {
+    network,
+    ip: ip6 === undefined ? ip : `${ip}, ${ip6}`,
+    sandbox: sandboxName(network),
+    port: portName(id),
+  };
   return { code: "foreign-source", subject: name ?? ip, arguments: values };
 }
 
@@ -98,7 +118,7 @@ function overRate({ ip, name, multicast }: DesiredEndpoint, network: string): Kn
   return [{ code: "multicast-rate", subject: name ?? ip, arguments: values }];
 }
 
-/** A counter of the ARP table. After the titles, each processor has a line of hexadecimal figures. */
+/** A counter of a table of neighbours. After the titles, each processor has a line of hexadecimal figures. */
 function sumOf(title: string, text: string): bigint {
   const [titles = [], ...lines] = text.trim().split("\n").map((line) => line.trim().split(/\s+/));
   const column = titles.indexOf(title);

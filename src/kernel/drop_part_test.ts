@@ -77,3 +77,20 @@ Deno.test("many ports take turns, and each that drops is named", () => {
   assert.equal(new Set(counted).size, 70);
   assert.deepEqual(part.faults().map(({ subject }) => subject), ["10.64.0.69"]);
 });
+
+Deno.test("the table of IPv6 neighbours is watched on a host with such a network", () => {
+  let text = arpCache("00000009");
+  const host = { readHostNetFile: (file: string) => file === "stat/ndisc_cache" ? text : null };
+  const part = new DropPart({ host, clock: new HandClock(), tablesOf: () => undefined });
+  const plain = withEndpoints(0);
+  const dual = {
+    ...plain,
+    networks: plain.networks.map((one) => ({ ...one, subnet6: "fd00::/64" })),
+  };
+  part.poll(dual);
+  text = arpCache("0000000a");
+  part.poll(plain);
+  assert.deepEqual(part.faults(), []);
+  part.poll(dual);
+  assert.deepEqual(part.faults(), [{ code: "arp-table-full", subject: "IPv6", arguments: {} }]);
+});

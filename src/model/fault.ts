@@ -90,7 +90,7 @@ export interface FaultArguments {
   "few-descriptors": "share";
   /** The kernel has lately had no room for an ARP entry. */
   "arp-table-full": never;
-  /** The kernel has lately had to make room for ARP entries. */
+  /** The kernel has lately had to make room for ARP entries. For the neighbours of IPv6, both faults have the subject `IPv6`. */
   "arp-table-filling": never;
   /** The kernel tracks nearly as many connections as it may. */
   "connection-table-filling": "share";
