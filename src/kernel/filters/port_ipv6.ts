@@ -4,6 +4,7 @@
  *
  * ```
  * chain ipv6 {
+ *   ip6 nexthdr { tcp, udp } accept                                     # most packets are spared the rest
  *   ip6 nexthdr icmpv6 jump icmpv6
  *   ip6 nexthdr frag frag nexthdr icmpv6 frag frag-off != 0 accept      # it cannot change the type in the first fragment
  *   ip6 nexthdr frag frag nexthdr icmpv6 icmpv6 type < 133 accept       # such as a large ping
@@ -41,6 +42,8 @@ export const ICMPV6 = {
   redirect: 137,
 } as const;
 
+const IPPROTO_TCP = 6;
+const IPPROTO_UDP = 17;
 const FRAGMENT = 44;
 
 /** The headers behind which a receiver looks for more without a key: hop-by-hop, routing, fragment, AH, destination. */
@@ -65,6 +68,7 @@ export function ipv6Chains(own: readonly IpAddress[]): readonly NftChain[] {
   return [{
     name: IPV6_CHAIN,
     rules: [
+      ...[IPPROTO_TCP, IPPROTO_UDP].map((one): NftRule => [firstIs(one), "accept"]),
       [firstIs(IPPROTO_ICMPV6), { jump: "icmpv6" }],
       [...inFragment, { field: behind(2, "integer16"), hasAnyOf: 0xfff8 }, "accept"],
       [...inFragment, { field: behind(8, "icmpv6_type"), below: routerSolicitation }, "accept"],
