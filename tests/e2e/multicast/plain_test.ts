@@ -180,10 +180,10 @@ Deno.test("multicast on a plain network", (t) =>
       await one.killAgent();
       using sender = new Member(both, GROUP), far = new Member(c, GROUP);
       await sender.reachesOnce([far]);
+      // Not the kernel's own routes, which come when it has noticed a link's carrier.
       const state = () =>
-        one.sh(
-          "ip netns exec agent-lab nft -a -s list ruleset; ip -n both route; ip -n both -6 route show table local ff00::/8",
-        );
+        one.sh(`ip netns exec agent-lab nft -a -s list ruleset
+          ip -n both route show table all | grep -oE '^(224|255|ff00)[^ ]+ dev [^ ]+'`);
       const before = await state();
       await one.restartAgent();
       await copiesTo(one, two);
