@@ -29,6 +29,8 @@ export interface RecoveryReport {
     readonly tokens: number;
     /** Their names; absent if there were none. */
     readonly operators?: readonly string[];
+    /** Names of the networks whose rules have named one of those managers; absent if there were none. */
+    readonly rulesOf?: readonly string[];
   };
   /** Number of encrypted networks that get new keys. */
   readonly rekeyed: number;

@@ -89,6 +89,8 @@ export function beginAnew(
     "cluster.recover",
     doneOf(state.apply(decodeEntry(proposal.entry)).outcome),
   );
+  const rulesOf = [...state.networks.values()]
+    .filter(({ id }) => state.rules(id) !== before.rules.get(id)).map(({ name }) => name).sort();
   if (to !== null) {
     createStore({
       directory: to,
@@ -114,6 +116,7 @@ export function beginAnew(
       endpoints: removedEndpoints,
       tokens: removedTokens,
       ...(before.operators.length > 0 && { operators: before.operators }),
+      ...(rulesOf.length > 0 && { rulesOf }),
     },
     rekeyed,
     ...(state.autolock.lockKey !== null && { hasAutolock: true }),
@@ -125,6 +128,7 @@ function describe(state: ClusterState) {
     revision: state.revision,
     writtenAtMs: state.timeMs,
     operators: [...state.operators.values()].map(({ name }) => name).sort(),
+    rules: new Map([...state.networks.keys()].map((id) => [id, state.rules(id)])),
     hostnames: new Map([...state.nodes.values()].map(({ id, facts }) => [id, facts.hostname])),
   };
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { decodeUtf8 } from "../../../base/mod.ts";
 import { realClock } from "../../../base/testing/clock.ts";
+import { Level } from "../../../protocol/mod.ts";
 import { type Applied, NOTHING_INSTALLED, project } from "../../state/mod.ts";
 import { openStore, salvageStore, type StateMachine } from "../../store/mod.ts";
 import { restoreAtOnce } from "../../store/testing/store.ts";
@@ -48,7 +49,7 @@ Deno.test(
     const network = { id: networkId, name: "shop", labels: {}, allowedNodes: "any" } as const;
     await plane.leader().createNetwork({ ...origin, network: { ...network, encryption: {} } });
     for (const { id, facts } of [...plane.state.nodes.values()]) {
-      const able = { ...facts, encryption: "ok" };
+      const able = { ...facts, encryption: "ok", featureLevel: Level.rules };
       await commit(plane, principal, { kind: "node.describe", body: { id, facts: able } });
     }
     await commit(plane, principal, {
@@ -59,6 +60,18 @@ Deno.test(
     });
     const survivor = planes.all.find((one) => one !== leader);
     assert(survivor !== undefined);
+    await commit(plane, principal, { kind: "cluster.raise", body: { level: Level.rules } });
+    const allow = (nodeId: string) =>
+      ({
+        from: { kind: "host", nodeId },
+        to: { kind: "any" },
+        protocol: "any",
+        ports: [],
+      }) as const;
+    await commit(plane, principal, {
+      kind: "rules.change",
+      body: { networkId, add: planes.all.map(({ id }) => allow(id)), remove: [] },
+    });
     const secretOf = (state: typeof plane.state) =>
       wholeOf(project(state, survivor.id, NOTHING_INSTALLED) ?? assert.fail())
         .networks[0]?.encryption?.epochs[0];
@@ -76,7 +89,12 @@ Deno.test(
     assert.notEqual(looked.incarnation.id, made.incarnation.id);
     assert.deepEqual({ ...made, incarnation: null }, { ...looked, incarnation: null });
     const others = [1, 2, 3].filter((number) => number !== place).map((number) => `host${number}`);
-    assert.deepEqual(made.discarded, { managers: others, endpoints: 2, tokens: 2 });
+    assert.deepEqual(made.discarded, {
+      managers: others,
+      endpoints: 2,
+      tokens: 2,
+      rulesOf: ["shop"],
+    });
     assert.equal(made.kept.revision, old.revision);
     assert.deepEqual([made.kept.nodes, made.kept.networks, made.kept.endpoints], [1, 1, 1]);
     assert.equal(made.rekeyed, 1);

@@ -51,6 +51,10 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
         discarded.operators.join(", ")
       }: \`agent operator add\` lets each in again.`,
     ]),
+    ...(discarded.rulesOf === undefined ? [] : [
+      `${discards} what the rules of ${discarded.rulesOf.join(", ")} allow these managers: ` +
+      "run `agent rule apply` when they have joined again.",
+    ]),
     ...(report.hasAutolock
       ? [
         "Autolock stays on. If its key is lost, run `agent autolock rotate` before the agent stops.",
