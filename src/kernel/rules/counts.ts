@@ -91,21 +91,40 @@ export function surplusOf(kinds: readonly NftElement[]): readonly NftElement[] {
 
 /** Who has, or last had, each address of a network. Counts are by address, and must not pass to a different workload. */
 export class Holders {
-  /** The names of the endpoint, or its id if it has none, by its IPv4 address. */
-  readonly #byAddress = new Map<string, string>();
+  /** The id and the names of the endpoint, by its IPv4 address. */
+  readonly #byAddress = new Map<string, readonly string[]>();
+  /** Addresses that were counted before this agent started. Who had them is not known, unless they are still in use. */
+  #unknown: Set<string> | null = null;
 
-  /** Notes the present endpoints. @returns the addresses that have passed to other names */
-  note(network: DesiredRules): ReadonlySet<string> {
+  /**
+   * Notes the present endpoints. A workload stays the same if it keeps its endpoint or one name: a container gets its
+   * aliases only after it has started.
+   *
+   * @param readCounted the addresses that the kernel has counts of; asked only once
+   * @returns the addresses that have passed to a different workload
+   */
+  note(network: DesiredRules, readCounted: () => Iterable<string>): ReadonlySet<string> {
+    const isFirst = this.#unknown === null;
+    const unknown = this.#unknown ??= new Set(readCounted());
     const passed = new Set<string>();
     for (const endpoint of network.endpoints) {
-      const holder = namesOf(endpoint).join() || endpoint.id;
-      const before = this.#byAddress.get(endpoint.ip) ?? holder;
+      const holder = [endpoint.id, ...namesOf(endpoint)];
+      const before = this.#byAddress.get(endpoint.ip);
       this.#byAddress.set(endpoint.ip, holder);
-      if (before === holder) continue;
-      for (const address of addressesOf(network, endpoint)) passed.add(`${address}`);
+      if (before?.some((word) => holder.includes(word))) continue;
+      const addresses = addressesOf(network, endpoint).map(String);
+      const wasCounted = addresses.filter((address) => unknown.delete(address)).length > 0;
+      if (before === undefined && (isFirst || !wasCounted)) continue;
+      for (const address of addresses) passed.add(address);
     }
     return passed;
   }
+}
+
+/** The sources and destinations of the refused connections. @throws {NetlinkError} */
+export function readCountedAddresses(connection: Connection, table: NftTableId): string[] {
+  return Object.values(REFUSED_KINDS).flatMap((set) => readElements(connection, table, set))
+    .flatMap(({ key: [source, destination] }) => [`${source}`, `${destination}`]);
 }
 
 /** A hash table that the kernel resizes meanwhile may name an element twice. */

@@ -10,7 +10,14 @@ import {
 import type { RuleCounts } from "../../model/mod.ts";
 import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
-import { countRefused, forgetKinds, Holders, readCounts, surplusOf } from "./counts.ts";
+import {
+  countRefused,
+  forgetKinds,
+  Holders,
+  readCountedAddresses,
+  readCounts,
+  surplusOf,
+} from "./counts.ts";
 import { BRIDGE_NETFILTER, FAMILIES, FORMS, settingsOf, type TableForm } from "./forms.ts";
 import { ElementMemos } from "./lookups.ts";
 import { planRules, RULES_TABLE, type RulesContent } from "./table.ts";
@@ -168,13 +175,18 @@ export class LiveRules {
   }
 
   #forgetFormerHolders({ rules, content, form }: Installed): void {
-    const passed = this.#holders.note(rules);
-    if (passed.size === 0) return;
-    forgetKinds(
-      this.#tables.connection,
-      tableOf(form, content),
-      (kinds) => kinds.filter(({ key }) => passed.has(`${key[0]}`) || passed.has(`${key[1]}`)),
-    );
+    const [{ connection }, table] = [this.#tables, tableOf(form, content)];
+    try {
+      const passed = this.#holders.note(rules, () => readCountedAddresses(connection, table));
+      if (passed.size === 0) return;
+      forgetKinds(
+        connection,
+        table,
+        (kinds) => kinds.filter(({ key }) => passed.has(`${key[0]}`) || passed.has(`${key[1]}`)),
+      );
+    } catch {
+      // The rules hold, so wrong counts must not take the ports down. If the table was just deleted, a notification follows.
+    }
   }
 
   /** False: the kernel has refused, so it does not have what it was given. */

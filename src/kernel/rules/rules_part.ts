@@ -41,7 +41,8 @@ interface Closed {
 
 /**
  * The tables of this host's networks that are not open. It comes after the sandboxes and before the endpoints, so a port
- * opens only when the table knows its workload. Where the table cannot be made right, all ports go down.
+ * opens only when the table knows its workload. Where the table cannot be made right, all ports go down, unless it
+ * would only count.
  */
 export class RulesPart implements KernelPart {
   readonly #options: RulesPartOptions;
@@ -105,13 +106,14 @@ export class RulesPart implements KernelPart {
       if (network.rules === undefined && this.#open.has(live)) continue;
       if (sandboxes.owner(live) !== network.id) continue;
       // A failure is tried again only in a round over everything.
-      const hasFailed = this.#closed.get(live)?.table.form === null && round.problems.has(name);
-      if (hasFailed && !round.isOverAll) continue;
+      const wasDown = round.problems.isDown(name);
+      if (wasDown && this.#closed.get(live)?.table.form === null && !round.isOverAll) continue;
       try {
         if (network.rules === undefined) await this.#delete(live, network, round);
         else await this.#enforce(live, network, network.rules, round);
       } catch (error) {
-        const isSafe = network.rules === undefined ||
+        const onlyCounts = network.rules?.defaultAction === "count";
+        const isSafe = network.rules === undefined || onlyCounts ||
           this.#closed.get(live)?.table.wasGiven(network.rules);
         const failures = [
           messageOf(error),
@@ -119,6 +121,7 @@ export class RulesPart implements KernelPart {
         ];
         const subject = { networkId: network.id, endpointId: null };
         round.problems.set(name, `network ${network.name}`, failures, subject);
+        if (onlyCounts && !wasDown) round.problems.limitToPeers(name);
       }
     }
   }

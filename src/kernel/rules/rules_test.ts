@@ -115,10 +115,41 @@ Deno.test("a scan of ports does not push out the refused connections of other so
 
 Deno.test("an address has passed on when it comes back with other names", () => {
   const holders = new Holders();
-  const passed = (...endpoints: ProjectedEndpoint[]) => [...holders.note(network(endpoints))];
+  const passed = (
+    ...endpoints: ProjectedEndpoint[]
+  ) => [...holders.note(network(endpoints), () => [])];
   assert.deepEqual(passed(endpoint(2), endpoint(3)), []);
   assert.deepEqual(passed(), []);
-  assert.deepEqual(passed(endpoint(2, { id: "again" }), endpoint(3, { name: "other" })), [
-    "10.64.0.3",
-  ]);
+  assert.deepEqual(
+    passed(endpoint(2, { id: "again" }), endpoint(3, { id: "new", name: "other" })),
+    [
+      "10.64.0.3",
+    ],
+  );
+});
+
+Deno.test("a container that starts again keeps its counts, although its aliases come later", () => {
+  const holders = new Holders();
+  const passed = (
+    more: Partial<ProjectedEndpoint>,
+  ) => [...holders.note(network([endpoint(2, more)]), () => [])];
+  assert.deepEqual(passed({ name: null }), []);
+  assert.deepEqual(passed({ aliases: ["db"] }), []);
+  assert.deepEqual(passed({ id: "again" }), []);
+  assert.deepEqual(passed({ id: "again", aliases: ["db"] }), []);
+});
+
+Deno.test("what was counted before the agent started passes to no later workload", () => {
+  const holders = new Holders();
+  const passed = (
+    ...numbers: number[]
+  ) => [
+    ...holders.note(
+      network(numbers.map((number) => endpoint(number))),
+      () => ["10.64.0.2", "10.64.0.3"],
+    ),
+  ];
+  assert.deepEqual(passed(2), []);
+  assert.deepEqual(passed(2, 3, 4), ["10.64.0.3"]);
+  assert.deepEqual(passed(2, 3, 4), []);
 });

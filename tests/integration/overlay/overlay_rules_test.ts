@@ -44,6 +44,11 @@ overlayTest(
     ];
     await shop.talks.expect({ pass: talks });
 
+    // To count is no risk, also on such a host.
+    reconciler.setDesired(lab.desired(1, [shop.network("count", [])]));
+    assert.match((await reconciler.settled()).problems[0]?.message ?? "", /cannot enforce rules/);
+    await shop.talks.expect({ pass: [shop.talk("web", "job", 80)] });
+
     await lab.addWorkload("late");
     shop.endpoints = [...shop.endpoints, { host: 1, number: 9, workload: "late" }];
     const rules = [rule("web", "job", "80")];
