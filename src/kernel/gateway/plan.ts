@@ -194,6 +194,8 @@ function planWorkload(
 ): readonly Step[] {
   const { id } = workload;
   const near = findLink(gateway, found, index);
+  // A link that IPv6 made would lack the routes of IPv4.
+  if (family.version === 6 && near === undefined) return [];
   const peer = afterPair(gateway, found, index);
   const [source] = workload.addresses.map((address) => IpAddress.parse(address));
   const link = { name: gatewayPort(id), index, peerName: WORKLOAD_LINK, peerMac: WORKLOAD_MAC };
@@ -204,9 +206,7 @@ function planWorkload(
       alias: ALIAS,
       address: WORKLOAD_MAC,
     }),
-    ...(family.version === 6
-      ? planIpv6Link(workload, index, near === undefined ? NOTHING : gateway, peer)
-      : []),
+    ...(family.version === 6 ? planIpv6Link(workload, index, gateway, peer) : []),
     ...planNeighbours(workload, index, near === undefined ? NOTHING : gateway),
     ...planRoutes("gateway", near === undefined ? NOTHING : gateway, routesTo(workload, index)),
     ...(source === undefined ? [] : planWorkloadRoutes(id, peer, source)),

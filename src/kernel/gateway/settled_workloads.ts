@@ -88,6 +88,11 @@ export class SettledWorkloads {
     this.#changes.namespaceIds.add(namespaceId);
   }
 
+  /** These links of the gateway may just have been made, and the kernel's report is still to come. */
+  hearOfLinks(indexes: Iterable<number>): void {
+    for (const index of indexes) this.#changes.indexes.add(index);
+  }
+
   /** A change was reported from the gateway's namespace. */
   hearOfGateway(datagram: Uint8Array): void {
     const { indexes, destinations } = this.#changes;

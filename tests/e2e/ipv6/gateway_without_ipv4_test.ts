@@ -22,6 +22,7 @@ Deno.test(
       const scene = { entry, host, outside };
       await leadsIn(scene, { network: "legacy", first: 9100, isRelayed: true });
       const web = await leadsIn(scene, { network: "shop", first: 9000, isRelayed: false });
+      assert.doesNotMatch(host.log(1000), /repaired.*gateway/, "each link is made once");
       await carriesLarge(outside, ip6Of(entry), 9001);
       await serve(outside, "::");
       assert.equal(

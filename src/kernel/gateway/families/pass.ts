@@ -26,6 +26,8 @@ export interface PassResult {
 export class Pass {
   readonly settled: SettledWorkloads = new SettledWorkloads();
   readonly options: Omit<ApplyOptions, "onDone">;
+  /** Ifindexes of the workloads' links that its last plan was about. */
+  planned: readonly number[] = [];
 
   constructor(options: Omit<ApplyOptions, "onDone">) {
     this.options = options;
@@ -91,6 +93,7 @@ export class Pass {
       const planEnd = desired.family === 6 ? planIpv6Removal : planRemoval;
       const plan = isNeeded(desired) ? planGateway(desired, found) : planEnd(found);
       this.settled.end(found, plan);
+      this.planned = [...plan.ports.values()];
       return await work(plan);
     } finally {
       this.options.places.closeWorkloads();

@@ -51,6 +51,7 @@ export class Passes {
     for (const [pass, wanted] of this.#due(desired)) {
       const { hasCommon, problems: found } = await pass.apply(wanted, underlays, onDone);
       problems.push(...found.filter((one) => !problems.some((known) => isSameJson(known, one))));
+      if (pass === this.#ipv4) this.#ipv6?.settled.hearOfLinks(pass.planned);
       if (!hasCommon) break;
       if (pass === this.#ipv4) continue;
       if (isNeeded(wanted)) unrelayed = this.#relays.open(places.at("gateway").namespace, relayed);
