@@ -197,6 +197,17 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}ip route add ${subject} via ROUTER`,
     }),
   },
+  "no-ipv6": {
+    notice: ({ host, networks, ssh }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `The kernel of ${host} has no IPv6`,
+      text:
+        `Its workloads on ${networks} have only IPv4, and clients that try their IPv6 addresses get no answer. ` +
+        "Boot the host without ipv6.disable=1, or move the workloads.",
+      command: `${ssh}cat /proc/cmdline`,
+    }),
+  },
   "no-bridge-netfilter": {
     notice: ({ host, ssh }) => ({
       subject: "kernel",

@@ -110,6 +110,8 @@ export interface OverlayStatus {
   readonly gateway: string | null;
   /** The boot key of the SAs in `encryption`; null when no boot key was usable. */
   readonly bootKey: BootKeyPair | null;
+  /** The kernel has no IPv6, so no interface has an address of it. */
+  readonly lacksIpv6?: true;
 }
 
 /**

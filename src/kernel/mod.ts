@@ -78,4 +78,5 @@ export {
   underlayMtu,
   uplinkAddress,
 } from "./route.ts";
+export { hasIpv6 } from "./networks/ipv6.ts";
 export { type NetworkTraffic, readTraffic } from "./networks/traffic.ts";

@@ -50,6 +50,8 @@ export interface FaultArguments {
   "lan-unreachable": never;
   /** The host has pods, and its kernel has not loaded `br_netfilter`. */
   "no-bridge-netfilter": never;
+  /** The host's kernel has no IPv6, so its workloads on these networks have only IPv4. */
+  "no-ipv6": "networks";
   /** The plain network that is the subject runs from this host's public address to the public address `peer`, in one site. */
   "public-cleartext": "peer";
   /** The workload that is the subject forwards packets between its networks. */

@@ -10,6 +10,7 @@ import {
 import type { KnownFault, LocalEndpoint, Projection, RuleCounts } from "../../model/mod.ts";
 import type { Overlay, OverlayStatus } from "../mod.ts";
 import type { LastingNames } from "../names/mod.ts";
+import { lacksIpv6, reduceToIpv4 } from "./ipv4_only.ts";
 import type { LastingSubnets } from "./lasting_subnets.ts";
 
 const NOTHING: OverlayStatus = {
@@ -29,6 +30,8 @@ interface Origin {
   readonly digest: string;
   /** The boot key at that time. */
   readonly bootKey: KeyRing["pair"];
+  /** What the desired state lacks of the projection. */
+  readonly faults: readonly KnownFault[];
 }
 
 /** The reconciler as the node's data plane: remembers which projection a desired state came from. */
@@ -41,6 +44,7 @@ export class ReconciledOverlay implements Overlay {
   readonly #managers: (() => readonly string[]) | undefined;
   readonly #beforeChange: (() => void) | undefined;
   readonly #origins = new WeakMap<Desired, Origin>();
+  readonly #lacksIpv6: boolean;
   #status = NOTHING;
   /** The result that the status was made from. Each status causes a report. */
   #taken: ReconcileResult | null = null;
@@ -66,6 +70,7 @@ export class ReconciledOverlay implements Overlay {
     this.#subnets = options.subnets;
     this.#managers = options.managers;
     this.#beforeChange = options.beforeChange;
+    this.#lacksIpv6 = lacksIpv6(options.host);
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
   }
 
@@ -78,9 +83,12 @@ export class ReconciledOverlay implements Overlay {
   setDesired(projection: Projection, local: readonly LocalEndpoint[]): void {
     this.#beforeChange?.();
     this.#names?.update(projection, local);
-    const desired = buildDesired(projection, local, this.#managers?.());
+    const { possible, faults } = this.#lacksIpv6
+      ? reduceToIpv4(projection)
+      : { possible: projection, faults: [] };
+    const desired = buildDesired(possible, local, this.#managers?.());
     this.#subnets?.update(desired.subnets);
-    this.#origins.set(desired, { digest: projection.digest, bootKey: this.#keys.pair });
+    this.#origins.set(desired, { digest: projection.digest, bootKey: this.#keys.pair, faults });
     this.#reconciler.setDesired(desired);
     // A desired state that changes nothing in the kernel must be reported as applied, too.
     this.#reconciler.settled().then((result) => this.#take(result));
@@ -136,9 +144,10 @@ export class ReconciledOverlay implements Overlay {
       ),
       encryption,
       unguarded,
-      faults: [...problemFaults(problems, desired), ...result.faults],
+      faults: [...problemFaults(problems, desired), ...result.faults, ...origin?.faults ?? []],
       gateway: result.gateway,
       bootKey: origin?.bootKey ?? null,
+      ...(this.#lacksIpv6 && { lacksIpv6: true }),
     };
     this.#onStatus(this.#status);
   }

@@ -195,7 +195,7 @@ export class HostInterfaces {
     const network = this.#network(networkId);
     const endpoint = network && findOrdered(network.endpoints, ({ id }) => id, endpointId);
     const cidr = Cidr.parse(subnet);
-    const ip6 = network && ipv6AddressOf(network, ip);
+    const ip6 = overlay.status.lacksIpv6 ? undefined : network && ipv6AddressOf(network, ip);
     const view = {
       endpointId,
       networkId,

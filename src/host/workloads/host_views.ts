@@ -56,7 +56,8 @@ function viewInterface(
   { endpointId, interfaceName, network, endpoint }: Place,
   status: OverlayStatus,
 ): AttachmentInterface {
-  const ip6 = ipv6AddressOf(network, endpoint.ip);
+  // A runtime would fail to set the address.
+  const ip6 = status.lacksIpv6 ? undefined : ipv6AddressOf(network, endpoint.ip);
   return {
     endpointId,
     networkId: network.id,

@@ -43,6 +43,7 @@ export interface LabNetwork {
   readonly kubernetes?: KubernetesRanges;
   readonly rules?: ProjectedRules;
   readonly multicast?: Multicast;
+  readonly subnet6?: string;
 }
 
 /** The encryption of a network. The slot decides the port. */
@@ -205,6 +206,15 @@ export class Lab {
 
   /** The desired state of one host with these networks. `more` replaces parts of its projection. */
   desired(host: number, networks: readonly LabNetwork[], more: Partial<Projection> = {}): Desired {
+    return buildDesired(...this.inputs(host, networks, more));
+  }
+
+  /** What that state follows from. */
+  inputs(
+    host: number,
+    networks: readonly LabNetwork[],
+    more: Partial<Projection> = {},
+  ): [Projection, LocalEndpoint[]] {
     const attachments: LocalEndpoint[] = [];
     const projected = networks.map((network, place) => {
       const networkId = id(`network ${network.name}`);
@@ -244,6 +254,7 @@ export class Lab {
           : slotPort(network.encryption.slot, FIRST_PORT),
         encryption: this.#encryption(network),
         endpoints,
+        ...(network.subnet6 && { subnet6: network.subnet6 }),
         ...(network.multicast && { multicast: network.multicast }),
         ...(network.rules && { rules: network.rules }),
         ...(network.kubernetes && { kubernetes: network.kubernetes }),
@@ -308,7 +319,7 @@ export class Lab {
       digest: "",
       ...more,
     };
-    return buildDesired(projection, attachments);
+    return [projection, attachments];
   }
 
   #encryption({ name, encryption, endpoints }: LabNetwork): ProjectedEncryption | null {
