@@ -211,7 +211,10 @@ function buildPorts(
     const further = (shared === undefined ? [] : addressesOf(shared)).filter((hostAddress) =>
       !projected.ports.some((one) => isSame(one) && one.hostAddress === hostAddress)
     );
-    return [port, ...further.map((hostAddress) => ({ ...port, hostAddress }))];
+    return [
+      port,
+      ...further.map((hostAddress) => ({ ...port, hostAddress, isUnasked: true as const })),
+    ];
   });
   const target = { endpointId, ip: addressIn(family, joined) ?? ip };
   return opened.flatMap((port) =>

@@ -167,4 +167,11 @@ export interface WorkloadPort extends PublishedPort, Relayable {
   readonly endpointId: Id;
   /** Its address. */
   readonly ip: string;
+  /** Only a different endpoint that shares the port has asked for this family. */
+  readonly isUnasked?: true;
+}
+
+/** The endpoint that fails without this port; null: the host only does not publish it. */
+export function askerOf(port: GatewayPort): Id | null {
+  return "endpointId" in port && !port.isUnasked ? port.endpointId : null;
 }

@@ -3,6 +3,7 @@ import { type Connection, NetlinkError } from "../../lib/netlink/mod.ts";
 import { Ability, type Host, type HostPort, type Namespace, UNTRIED } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import {
+  askerOf,
   atHost,
   type DesiredGateway,
   filterPorts,
@@ -193,11 +194,12 @@ export class HostGateway {
       );
       const refused = [...unheld, ...result.unrelayed];
       for (const [port, reason] of refused) {
-        if ("endpointId" in port) problems.push({ endpointId: port.endpointId, reason });
+        const endpointId = askerOf(port);
+        if (endpointId !== null) problems.push({ endpointId, reason });
       }
       problems.push(...result.problems);
       this.#unpublished = describeUnpublished(
-        refused.flatMap(([port, reason]) => "endpointId" in port ? [] : reason),
+        refused.flatMap(([port, reason]) => askerOf(port) === null ? reason : []),
       );
     } else {
       // Without a way out, a workload still reaches its networks.

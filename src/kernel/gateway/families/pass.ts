@@ -1,6 +1,6 @@
 import { type Id, messageOf } from "../../../base/mod.ts";
 import { type ApplyOptions, applySteps } from "../apply.ts";
-import { type DesiredGateway, isNeeded } from "../desired.ts";
+import { askerOf, type DesiredGateway, isNeeded } from "../desired.ts";
 import { look, type LookOptions } from "../look.ts";
 import { type GatewayPlan, planGateway, planRemoval } from "../plan.ts";
 import { SettledWorkloads } from "../settled_workloads.ts";
@@ -40,7 +40,10 @@ export class Pass {
     onDone: (line: string) => void,
   ): Promise<PassResult> {
     const options = { ...this.options, onDone };
-    const needing = desired.workloads.flatMap(({ ports: [port] }) => port?.endpointId ?? []);
+    // No port of either family works without the pass of IPv4.
+    const needing = desired.workloads.flatMap(({ ports }) =>
+      ports.find((port) => desired.family !== 6 || askerOf(port) !== null)?.endpointId ?? []
+    );
     const failed = (reason: string) => ({
       hasCommon: false,
       problems: [null, ...needing].map((endpointId) => ({ endpointId, reason })),
