@@ -92,9 +92,6 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
     ports: portsOf(atHost(desired)),
     opened: aboutHost.opened,
     routedLinks: desired.routedLinks,
-    bridges: [...ofHost.links.values()].filter(({ info }) => info?.kind === "bridge").map((
-      { name },
-    ) => name),
   });
   // A host without an IPv6 address may not forward at all. Then the gateway refuses, so that no program waits.
   const possible = family === IPV6 && usableLinks(ofHost).length === 0

@@ -55,7 +55,7 @@ import {
   OPENED,
   PRIORITY,
 } from "../tables.ts";
-import { ipv6HostRules, refuse } from "./ipv6_rules.ts";
+import { BETWEEN_BRIDGES, ipv6HostRules, ONLY_BRIDGED, refuse } from "./ipv6_rules.ts";
 
 const { fibDaddrType, iifname, l4proto, oifname, thDport } = packetField;
 
@@ -68,14 +68,12 @@ export interface HostRules {
   readonly opened: readonly string[];
   /** Those for which a different table of the agent decides. */
   readonly routedLinks?: readonly string[] | undefined;
-  /** Names of the host's bridges. Bridge netfilter shows their frames to the table as forwarded packets. */
-  readonly bridges?: readonly string[];
 }
 
 /** The table in the host's namespace. */
 export function hostTable(
   family: Family,
-  { ports, opened, routedLinks = [], bridges = [] }: HostRules,
+  { ports, opened, routedLinks = [] }: HostRules,
 ): NftTable {
   const ipv6 = ipv6HostRules(family);
   const addressOf = ({ hostAddress }: HostPort) =>
@@ -161,19 +159,17 @@ export function hostTable(
           ...routedLinks.flatMap((
             is,
           ): NftRule[] => [[{ field: iifname, is }, "accept"], [{ field: oifname, is }, "accept"]]),
-          ...closingRules(opened, bridges),
+          ...closingRules(opened),
         ],
       },
+      ...(opened.includes(ALL_LINKS) ? [ONLY_BRIDGED] : []),
       ...countingChains("forward", COUNTERS, [[fromGateway], [toGateway]]),
     ],
   };
 }
 
 /** Drops all else that the opened interfaces would forward. */
-function closingRules(opened: readonly string[], bridges: readonly string[]): readonly NftRule[] {
+function closingRules(opened: readonly string[]): readonly NftRule[] {
   if (!opened.includes(ALL_LINKS)) return [[{ fields: [iifname], in: OPENED.name }, "drop"]];
-  const within = (
-    is: string,
-  ): NftRule => [{ field: iifname, is }, { field: oifname, is }, "accept"];
-  return [...bridges.map(within), ["drop"]];
+  return [[...BETWEEN_BRIDGES, "accept"], ["drop"]];
 }

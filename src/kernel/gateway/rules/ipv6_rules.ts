@@ -125,6 +125,27 @@ export function ipv6GatewayRules(
   };
 }
 
+/** Bridge netfilter shows the frames of a bridge to the hook `forward` as packets from that bridge to itself. */
+export const BETWEEN_BRIDGES: NftRule = [
+  { field: packetField.iifkind, is: "bridge" },
+  { field: packetField.oifkind, is: "bridge" },
+];
+
+/**
+ * Drops those packets between bridges that are routed. Only this hook can tell them apart: `br_nf_post_routing` names no
+ * incoming interface, and `ip6_output` does since Linux 5.5. It also names one for the host's own neighbour discovery and
+ * MLD. But a routed packet has lost a hop, and is for no group.
+ */
+export const ONLY_BRIDGED: NftChain = {
+  name: "only_bridged",
+  hook: "postrouting",
+  priority: 0,
+  rules: [
+    [{ field: ip6Daddr, is: Cidr.parse("ff00::/8") }, "accept"],
+    [...BETWEEN_BRIDGES, { field: packetField.ip6Hoplimit, isNot: 255 }, "drop"],
+  ],
+};
+
 /** Parts of the host's table. The rules come first in the chains of their names. */
 export interface Ipv6HostRules {
   readonly toGateway: readonly NftRule[];

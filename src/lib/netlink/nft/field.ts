@@ -24,10 +24,12 @@ export type NftField =
       readonly from: "meta";
       readonly key:
         | "IIF"
+        | "IIFKIND"
         | "IIFNAME"
         | "L4PROTO"
         | "MARK"
         | "NFPROTO"
+        | "OIFKIND"
         | "OIFNAME"
         | "PRIORITY"
         | "PROTOCOL"
@@ -75,6 +77,8 @@ const META_KEYS = {
   NFPROTO: 15,
   L4PROTO: 16,
   SECPATH: 25,
+  IIFKIND: 26,
+  OIFKIND: 27,
 } as const;
 const CT_KEYS = {
   STATE: 0,
@@ -98,6 +102,10 @@ export const packetField = {
   iifname: { type: "ifname", from: "meta", key: "IIFNAME" },
   /** Name of the interface that the packet leaves by, once it is routed. */
   oifname: { type: "ifname", from: "meta", key: "OIFNAME" },
+  /** Kind of the interface that received the packet, such as `bridge`. Without one, the rule ends. */
+  iifkind: { type: "ifname", from: "meta", key: "IIFKIND" },
+  /** The same for the interface that the packet leaves by. */
+  oifkind: { type: "ifname", from: "meta", key: "OIFKIND" },
   /** The packet's own mark. */
   metaMark: { type: "mark", from: "meta", key: "MARK" },
   /** The packet's class for queueing. */
@@ -143,6 +151,8 @@ export const packetField = {
   ip6Daddr: { type: "ipv6_addr", from: "network", offset: 24 },
   /** What follows the fixed header of IPv6, which may be an extension header. */
   ip6Nexthdr: { type: "inet_proto", from: "network", offset: 6 },
+  /** One byte, as a protocol is. */
+  ip6Hoplimit: { type: "inet_proto", from: "network", offset: 7 },
   /** The sender's MAC address, as an ARP packet for IPv4 claims it. */
   arpSaddrEther: { type: "ether_addr", from: "network", offset: 8 },
   /** The sender's IPv4 address, as an ARP packet claims it. */

@@ -1,0 +1,75 @@
+// needs: root vxlan nft
+import assert from "node:assert/strict";
+import { IPV6 } from "../../src/kernel/gateway/families/family.ts";
+import { ALL_LINKS } from "../../src/kernel/gateway/families/host_forwarding.ts";
+import { hostTable } from "../../src/kernel/gateway/rules/host_table.ts";
+import { RememberedTables } from "../../src/kernel/access/mod.ts";
+import { holdPort } from "../../src/lib/sys/mod.ts";
+import { attempt, id, overlayTest, run, until } from "./overlay/overlay_lab.ts";
+
+overlayTest(
+  "a host that forwards at all interfaces bridges IPv6, and routes none",
+  1,
+  async (lab) => {
+    const host = lab.testHost(1);
+    using namespace = host.openHostNamespace();
+    const tables = new RememberedTables(host, namespace, [IPV6.table], () => {});
+    try {
+      await tables.commit(tables.plan(hostTable(IPV6, { ports: [], opened: [ALL_LINKS] })));
+    } finally {
+      tables.close();
+    }
+    const inHost = (script: string) => lab.in(lab.host(1), `sh -ec '${script}'`);
+    // The bridge is younger than the table.
+    await inHost(`sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.accept_dad=0
+    ip link add br0 up type bridge mcast_snooping 0 nf_call_ip6tables 1`);
+    for (const [number, name] of [[1, "near"], [2, "far"]] as const) {
+      await lab.addWorkload(name);
+      await inHost(
+        `ip link add ${name} up master br0 type veth peer name eth0 netns ${lab.workload(name)}
+      ip address add 2001:db8:${number}::1/64 dev br0 nodad`,
+      );
+      await run(`ip -n ${lab.workload(name)} -batch - <<END
+      link set eth0 up
+      address add 2001:db8::${number}/64 dev eth0 nodad
+      address add 2001:db8:${number}::2/64 dev eth0 nodad
+      route add default via 2001:db8:${number}::1\nEND`);
+      await lab.in(lab.workload(name), "sysctl -qw net.ipv6.conf.eth0.accept_redirects=0");
+    }
+    await until("a bridged answer", () => lab.reaches("near", "2001:db8::2"));
+    await until("the host's own answer", () => lab.reaches("near", "2001:db8:1::1"));
+    await inHost("ip neigh flush dev br0; ping -c 1 -W 30 2001:db8:2::2");
+    const routed = `ip netns exec ${lab.workload("near")} ping -c 1 -W 0.5 2001:db8:2::2`;
+    assert(!(await attempt(routed)).success);
+    await inHost("nft list ruleset | nft -c -f -; nft delete chain ip6 agent_gateway only_bridged");
+    await until("a routed answer without the chain", async () => (await attempt(routed)).success);
+  },
+);
+
+overlayTest(
+  "a port for IPv6 clients fails only the replicas that have asked for it",
+  1,
+  async (lab) => {
+    const port = { protocol: "tcp", hostPort: 8080 } as const;
+    using namespace = lab.testHost(1).openHostNamespace();
+    const held = holdPort({ namespace, protocol: "tcp", address: "::", port: port.hostPort });
+    assert(typeof held !== "string");
+    try {
+      const endpoints = [null, "::"].map((hostAddress, at) => ({
+        host: 1,
+        number: 2 + at,
+        workload: `web${at}`,
+        ports: [{ ...port, mode: "ingress", hostAddress, port: 80 } as const],
+      }));
+      for (const { workload } of endpoints) await lab.addWorkload(workload);
+      lab.reconciler(1).setDesired(lab.desired(1, [{ name: "shop", endpoints }], {
+        ingress: [{ ...port, vtepAddresses: [], standby: [], ipv6: "relayed" }],
+      }));
+      const { problems, faults } = await lab.reconciler(1).settled();
+      assert.deepEqual(problems.map(({ endpointId }) => endpointId), [id("shop 3")]);
+      assert.deepEqual(faults.map(({ code }) => code), ["port-unpublished"]);
+    } finally {
+      held.close();
+    }
+  },
+);
