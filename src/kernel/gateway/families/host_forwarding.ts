@@ -6,8 +6,8 @@
  * advertisements, and deletes the routes that came from them, unless `accept_ra` is 2. So the interfaces are shielded by
  * that value, and get their former role back. The host's table then drops all that is not the gateway's.
  *
- * `default/forwarding` stays 0. A different program that switches forwarding on sets it to 1. Then the host is a router
- * anyway, and the table drops nothing for that reason.
+ * `lo/forwarding` stays 0. A different program that writes `all/forwarding` sets it to 1. Then the host is a router
+ * anyway, and the table drops nothing for that reason. `default/forwarding` cannot tell that: it is also written alone.
  */
 import { planSettings } from "../compare.ts";
 import type { FoundNamespace } from "../found.ts";
@@ -19,12 +19,15 @@ import { usableLinks } from "../ways_out.ts";
 /** Among the opened interfaces, it stands for all. The kernel gives no interface this name. */
 export const ALL_LINKS = "all";
 
+/** No program manages its settings, and its role changes nothing. */
+const WITNESS = "lo";
+
 const forwardingOf = (link: string) => ipv6Setting(link, "forwarding");
 const forcedOf = (link: string) => ipv6Setting(link, "force_forwarding");
 const acceptRaOf = (link: string) => ipv6Setting(link, "accept_ra");
 
 /** Names of the host's settings that say whether it forwards. */
-export const FORWARDING_NAMES: readonly string[] = [ALL_LINKS, "default", HOST_LINK]
+export const FORWARDING_NAMES: readonly string[] = [ALL_LINKS, "default", WITNESS, HOST_LINK]
   .flatMap((link) => [forwardingOf(link), forcedOf(link)]);
 
 /** Names of the settings to read for each interface. `known` has those of {@linkcode FORWARDING_NAMES}. */
@@ -50,8 +53,10 @@ export function findOpened(
 ): readonly string[] {
   const isOn = (name: string) => host.settings.get(name) === "1";
   if (!canForce(host.settings)) {
-    const isOurs = known?.includes(ALL_LINKS) ?? isOn(forwardingOf(HOST_LINK));
-    return isOurs && isOn(forwardingOf(ALL_LINKS)) && !isOn(forwardingOf("default"))
+    // The gateway's link may have its value from the default.
+    const isOurs = known?.includes(ALL_LINKS) ??
+      (isOn(forwardingOf(HOST_LINK)) && !isOn(forwardingOf("default")));
+    return isOurs && isOn(forwardingOf(ALL_LINKS)) && !isOn(forwardingOf(WITNESS))
       ? [ALL_LINKS]
       : [];
   }
@@ -86,7 +91,9 @@ export function planForwarding(
     settings.get(forwardingOf(link)) === value
   );
   if (!opened.includes(ALL_LINKS) || isRight) return [];
-  const others = [...links.values()].map(({ name }) => name).filter((name) => name !== HOST_LINK);
+  const others = [...links.values()].map(({ name }) => name).filter((name) =>
+    name !== HOST_LINK && name !== WITNESS
+  );
   const shielded = others.map(acceptRaOf).filter((name) => settings.get(name) === "1");
   const roles = others.map(forwardingOf).flatMap((name): Setting[] => {
     const former = settings.get(name);
@@ -98,7 +105,8 @@ export function planForwarding(
     settings: [
       ...shielded.map((name): Setting => [name, "2"]),
       [forwardingOf(ALL_LINKS), value],
-      [forwardingOf("default"), "0"],
+      [forwardingOf(WITNESS), "0"],
+      [forwardingOf("default"), value === "0" ? settings.get(forwardingOf("default")) ?? "0" : "0"],
       ...roles,
       ...shielded.map((name): Setting => [name, "1"]),
     ],

@@ -38,19 +38,19 @@ Deno.test("an older kernel forwards at all interfaces, and each keeps its role a
   assert.deepEqual(findClosed(before), ["all"]);
   assert.equal(
     written(before, ["all"], "1"),
-    "eth0/accept_ra=2 all/forwarding=1 default/forwarding=0 eth0/forwarding=0 eth0/accept_ra=1",
+    "eth0/accept_ra=2 all/forwarding=1 lo/forwarding=0 default/forwarding=0 eth0/forwarding=0 eth0/accept_ra=1",
   );
   const after = host(`all/forwarding=1 default/forwarding=0 agent0/forwarding=1 ${links}`);
   assert.deepEqual([findOpened(after, ["all"]), findOpened(after, null)], [["all"], ["all"]]);
   assert.equal(written(after, ["all"], "1"), "");
   assert.equal(
     written(after, ["all"], "0"),
-    "eth0/accept_ra=2 all/forwarding=0 default/forwarding=0 eth1/forwarding=1 eth0/accept_ra=1",
+    "eth0/accept_ra=2 all/forwarding=0 lo/forwarding=0 default/forwarding=0 eth1/forwarding=1 eth0/accept_ra=1",
   );
 });
 
 Deno.test("forwarding that somebody else has switched on is neither limited nor switched off", () => {
-  const taken = host("all/forwarding=1 default/forwarding=1 agent0/forwarding=1");
+  const taken = host("all/forwarding=1 default/forwarding=1 lo/forwarding=1 agent0/forwarding=1");
   const earlier = host("all/forwarding=1 default/forwarding=0 agent0/forwarding=0");
   assert.deepEqual([findOpened(taken, ["all"]), findOpened(earlier, null), findClosed(taken)], [
     [],
@@ -62,6 +62,17 @@ Deno.test("forwarding that somebody else has switched on is neither limited nor 
     "all/forwarding=0 all/force_forwarding=0 agent0/force_forwarding=0 eth0/force_forwarding=1",
   );
   assert.deepEqual([findOpened(forced, null), findClosed(forced)], [[], []]);
+});
+
+Deno.test("a default that is written alone does not make the host a router, and stays", () => {
+  const found = host("all/forwarding=1 default/forwarding=1 lo/forwarding=0 agent0/forwarding=1");
+  assert.deepEqual(findOpened(found, ["all"]), ["all"]);
+  assert.equal(written(found, ["all"], "1"), "");
+  assert.equal(
+    written(found, ["all"], "0"),
+    "all/forwarding=0 lo/forwarding=0 default/forwarding=1",
+  );
+  assert.deepEqual(findOpened(found, null), [], "without rules, it may be a router of its own");
 });
 
 Deno.test("an interface that has lost its address stays guarded", () => {
