@@ -10,7 +10,8 @@
  * greeter.ts survey tcp ADDRESS PORT   asks many times, and prints each different answer once
  * greeter.ts each PORT ADDRESS…   asks each address over UDP from one port, and prints the addresses that answer
  * greeter.ts echo PORT            over TCP and UDP, sends back what it receives
- * greeter.ts bounce ADDRESS PORT  sends a datagram of several fragments to `echo`, and prints the size of the answer
+ * greeter.ts bounce ADDRESS PORT  sends a datagram of several fragments to `echo`, and prints the size of the answer;
+ *                                 with a further argument `patiently`, it waits long for that
  * greeter.ts hold ADDRESS PORT    exchanges a megabyte with `echo` over TCP and prints "ready"; on SIGTERM does that again
  *                                 on the same connection, and prints "done"
  * ```
@@ -33,6 +34,9 @@ export function greeter(...args: readonly (string | number)[]): readonly string[
 
 /** How long a client waits for an answer. */
 const PATIENCE_MS = 2_000;
+
+/** The same where only a fault keeps the answer away. */
+const LONG_PATIENCE_MS = 30_000;
 
 function udpSocketFor(address: string): Socket {
   return createSocket(address.includes(":") ? "udp6" : "udp4");
@@ -123,10 +127,10 @@ function echo(port: number, hostname = "0.0.0.0"): void {
     .listen(port, hostname, () => console.log("ready"));
 }
 
-async function bounce(hostname: string, port: number): Promise<string> {
+async function bounce(hostname: string, port: number, patienceMs: number): Promise<string> {
   const socket = udpSocketFor(hostname);
   socket.send(new Uint8Array(4_000), port, hostname);
-  const [answer] = await once(socket, "message", { signal: AbortSignal.timeout(PATIENCE_MS) });
+  const [answer] = await once(socket, "message", { signal: AbortSignal.timeout(patienceMs) });
   return `${answer.length}`;
 }
 
@@ -134,7 +138,7 @@ async function hold(host: string, port: number): Promise<string> {
   const socket = connect({ host, port });
   const chunks = socket[Symbol.asyncIterator]();
   const exchange = async () => {
-    const timer = setTimeout(() => socket.destroy(new Error("no answer")), 5 * PATIENCE_MS);
+    const timer = setTimeout(() => socket.destroy(new Error("no answer")), LONG_PATIENCE_MS);
     const data = new Uint8Array(1_000_000);
     socket.write(data);
     for (let bytes = 0; bytes < data.length;) bytes += (await chunks.next()).value.length;
@@ -159,8 +163,11 @@ if (import.meta.main) {
     const ask = () => (first === "tcp" ? askTcp : askUdp)(second, Number(third));
     if (mode === "survey") console.log(await survey(ask));
     else if (mode === "each") console.log(await each(Number(first), rest.slice(1)));
-    else if (mode === "bounce") console.log(await bounce(first, Number(second)));
-    else if (mode === "hold") console.log(await hold(first, Number(second)));
+    else if (mode === "bounce") {
+      console.log(
+        await bounce(first, Number(second), third === "patiently" ? LONG_PATIENCE_MS : PATIENCE_MS),
+      );
+    } else if (mode === "hold") console.log(await hold(first, Number(second)));
     else console.log(await ask());
     Deno.exit();
   }

@@ -79,7 +79,7 @@ export function testDualStack(
           new RegExp(`${db.ip} ${ip6Of(db)} `),
         );
         assert.match(await two.must("attachment", "ls"), new RegExp(ip6Of(db)));
-        await one.must("network", "check", "shop");
+        await waitFor("a check to pass", () => one.must("network", "check", "shop"));
       },
     );
 

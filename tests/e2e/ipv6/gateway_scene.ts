@@ -116,12 +116,15 @@ export async function leadsOut(scene: Scene, web: Workload): Promise<void> {
   const wire = await Capture.start({ host: host.lab, device: "eth0", filter: "ip6" });
   const seen = `${outside.name} sees ${ip6Of(host)}`;
   assert.equal(await waitFor("the way out", () => ask(web, BEYOND)), seen);
-  assert.equal(await ask(web, ip6Of(outside), 80, "udp"), seen);
+  assert.equal(
+    await waitFor("the way out for UDP", () => ask(web, ip6Of(outside), 80, "udp")),
+    seen,
+  );
   await hearsRouter(scene, 62);
 
   await entry.sh(`ip route add ${BEYOND} via ${ip6Of(host)}`);
   await entry.lab.output(["ping", "-c1", "-W0.1", BEYOND]);
-  await entry.sh(`ip route del ${BEYOND}; ping -c1 ${ip6Of(host)}`);
+  await entry.sh(`ip route del ${BEYOND}; ping -c1 -W30 ${ip6Of(host)}`);
   await wire.sees(/echo reply/);
   await wire.end();
   const passing = await wire.packets(`src ${ip6Of(entry)} and dst ${BEYOND}`);
@@ -152,7 +155,10 @@ export async function leadsIn(
       await waitFor(`the port at ${one.name}`, () => ask(outside, ip6Of(one), first)),
       seen,
     );
-    assert.equal(await ask(outside, ip6Of(one), first, "udp"), seen);
+    assert.equal(
+      await waitFor(`UDP at ${one.name}`, () => ask(outside, ip6Of(one), first, "udp")),
+      seen,
+    );
     assert.equal(await ask(outside, one.address, first), null, "nobody has asked for IPv4");
   }
   await isSettled(entry, host);

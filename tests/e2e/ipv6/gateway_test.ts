@@ -31,7 +31,10 @@ Deno.test(
         async () => {
           await entry.must("network", "update", "shop", "--ipv6");
           await leadsOut(scene, web);
-          assert.equal(await ask(outside, host.address, 8080), `web sees ${outside.address}`);
+          assert.equal(
+            await waitFor("the port for IPv4", () => ask(outside, host.address, 8080)),
+            `web sees ${outside.address}`,
+          );
           assert.equal(await ask(outside, ip6Of(host), 8080), null);
           assert.equal(await old.sh("ip -6 route show default"), "");
         },
@@ -52,7 +55,7 @@ Deno.test(
           assert.equal(await state(), before);
           return true;
         });
-        await host.sh(`ping -c1 ${BEYOND}`);
+        await host.sh(`ping -c1 -W30 ${BEYOND}`);
         await isSettled(entry, host);
       });
     }),

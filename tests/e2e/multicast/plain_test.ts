@@ -157,7 +157,7 @@ Deno.test("multicast on a plain network", (t) =>
     await t.step("it can be switched off and on while workloads run", async () => {
       using sender = new Member(a, GROUP), near = new Member(b, GROUP), far = new Member(c, GROUP);
       await one.must("network", "update", "lab", "--no-multicast");
-      await copiesTo(one);
+      await Promise.all([copiesTo(one), copiesTo(two)]);
       assert.doesNotMatch(
         await a.sh("ip route; ip -6 route show table local"),
         /224\.0|metric 255/,
@@ -169,7 +169,8 @@ Deno.test("multicast on a plain network", (t) =>
       await finish(wire, one, two);
       assert(!await wire.contains(SECRET));
       await one.must("network", "update", "lab", "--multicast");
-      await copiesTo(one, two);
+      // The next step's member joins its group by a route that the second host has to restore.
+      await Promise.all([copiesTo(one, two), copiesTo(two, one)]);
       await sender.reachesOnce([near, far]);
       assert.deepEqual([near.count(SECRET), far.count(SECRET)], [0, 0]);
     });

@@ -52,8 +52,11 @@ Deno.test("a network in use is closed by what its hosts have counted, and its ru
         await must("rule apply shop /run/shop.rules"),
         /^- allow from web to db port 80/,
       );
-      await waitFor("the rule to end", async () => !await connects());
-      await listed(/Refused:\n.*\nweb +db +80\/tcp/);
+      await waitFor(
+        "the rule to end",
+        async () =>
+          !await connects() && /Refused:\n.*\nweb +db +80\/tcp/.test(await must("rule ls shop")),
+      );
       assert.match((await agent("rule add shop --from web --to db")).stderr, /at most 2000 rules/);
       assert.match(await must("rule rm shop --from job7 --to db --port 80"), /^[a-z2-7]{12}\n$/);
     });

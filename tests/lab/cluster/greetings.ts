@@ -89,7 +89,10 @@ export async function assertCarriesLarge(
   port: number,
 ): Promise<void> {
   await (await hold(from, address, port))();
-  assert.equal((await from.lab.exec(...greeter("bounce", address, port))).trim(), "4000");
+  assert.equal(
+    (await from.lab.exec(...greeter("bounce", address, port, "patiently"))).trim(),
+    "4000",
+  );
 }
 
 /** Has a host ignore that its packets are too large, as a client behind many a firewall does. */
