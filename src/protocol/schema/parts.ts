@@ -28,22 +28,28 @@ export function listOf<Item>(
   max: number,
   tooLong?: string,
 ): z.ZodType<Item[]> {
-  return z.preprocess((list) => {
-    if (!Array.isArray(list) || list.length <= SHORT_LIST) return list;
-    const fault = list.findIndex((one, at) => at === max || !item.safeParse(one).success);
-    return fault < 0 ? list : list.slice(0, fault + 1);
-  }, z.array(item).min(min).max(max, tooLong));
+  return z.preprocess(
+    (list) => Array.isArray(list) ? upToFault(list, item, max) : list,
+    z.array(item).min(min).max(max, tooLong),
+  );
 }
 
-/** An object with at most `max` members. Only one too many is read, for the reason that {@linkcode listOf} gives. */
+function upToFault<Given>(list: Given[], item: z.ZodType, max: number): Given[] {
+  if (list.length <= SHORT_LIST) return list;
+  const fault = list.findIndex((one, at) => at === max || !item.safeParse(one).success);
+  return fault < 0 ? list : list.slice(0, fault + 1);
+}
+
+/** An object with at most `max` members. A large one is read only up to its first fault, as in {@linkcode listOf}. */
 export function recordOf<Value>(
   key: z.ZodType<string>,
   value: z.ZodType<Value>,
   limit: { readonly max: number; readonly error: string },
 ): z.ZodType<Readonly<Record<string, Value>>> {
   const { max, error } = limit;
+  const member = z.tuple([key, value]);
   return z.preprocess(
-    (all) => isObject(all) ? Object.fromEntries(Object.entries(all).slice(0, max + 1)) : all,
+    (all) => isObject(all) ? Object.fromEntries(upToFault(Object.entries(all), member, max)) : all,
     z.record(key, value).refine((all) => Object.keys(all).length <= max, { error }),
   );
 }
