@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan by-name
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { DatabaseSync } from "node:sqlite";

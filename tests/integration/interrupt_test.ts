@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan by-name
 /**
  * `scripts/demo`, `scripts/build` and `scripts/test`, interrupted half way, leave the machine as it was.
  *

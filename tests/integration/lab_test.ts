@@ -1,4 +1,4 @@
-// needs: root
+// needs: root by-name
 /**
  * Tests of `scripts/lab`: a command in the guest works like one here, and nothing remains of either.
  *

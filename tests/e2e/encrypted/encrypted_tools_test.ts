@@ -1,4 +1,4 @@
-// needs: root netns vxlan esp nft
+// needs: root netns vxlan esp nft by-name
 /**
  * The attacks of the other `encrypted_*_test.ts` on networks that are made by hand and lack one guard. There each
  * attack must succeed. Otherwise its failure in the other tests would prove nothing.

@@ -3,7 +3,8 @@ import { realProgram } from "./program.ts";
 import { simulate } from "./simulation.ts";
 import { formatFailure } from "./summary.ts";
 
-const SEEDS = 500;
+/** `scripts/sim --seeds 500` runs more. */
+const SEEDS = 200;
 /** Seeds of one test: few enough that it shows progress and fails early. */
 const SEEDS_IN_A_TEST = 50;
 
