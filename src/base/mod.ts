@@ -38,6 +38,7 @@ export * from "./secret.ts";
 export * from "./shortage.ts";
 export * from "./timing/slicer.ts";
 export * from "./timing/turn_budget.ts";
+export * from "./addresses/published_at.ts";
 export * from "./addresses/socket_address.ts";
 export * from "./text/visible.ts";
 export { quote, truncate } from "./text/truncate.ts";

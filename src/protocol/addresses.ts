@@ -57,17 +57,6 @@ export function linkLocalOf(mac: MacText): string {
   return `${IpAddress.fromBytes(Uint8Array.of(...prefix, a ^ 2, b, c, 0xff, 0xfe, ...rest))}`;
 }
 
-/** The address of the host at which a port is published; null: all of IPv4, which Docker writes as `0.0.0.0`. */
-export function publishedAt(hostAddress: string | undefined): string | null {
-  if (hostAddress === undefined || hostAddress === "0.0.0.0") return null;
-  try {
-    return `${IpAddress.parse(hostAddress)}`;
-  } catch {
-    // The leader says what is wrong with it.
-    return hostAddress;
-  }
-}
-
 /** The gateways' own IPv6 addresses. The kernel forwards no link-local one, so they are unique local. None is seen outside. */
 export const GATEWAY_PREFIX6 = "fd61:6765:6e74::/48";
 

@@ -26,7 +26,6 @@ export {
   isSummaryRoute,
   linkLocalOf,
   nameServerIn,
-  publishedAt,
   sameAddresses,
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";

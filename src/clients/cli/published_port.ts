@@ -1,5 +1,6 @@
+import { publishedAt } from "../../base/mod.ts";
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
-import { isForIpv6, MAX_PUBLISHED_PORTS, publishedAt } from "../../protocol/mod.ts";
+import { isForIpv6, MAX_PUBLISHED_PORTS } from "../../protocol/mod.ts";
 import { map, type Parameter, repeatedOption, type Value } from "./command.ts";
 import { text } from "./options.ts";
 

@@ -3,7 +3,13 @@
  *
  * @module
  */
-import { containerNames, findJoinable, MAX_ALIASES, messageOf } from "../../base/mod.ts";
+import {
+  containerNames,
+  findJoinable,
+  MAX_ALIASES,
+  messageOf,
+  publishedAt,
+} from "../../base/mod.ts";
 import type {
   Attachment,
   AttachmentInterface,
@@ -138,7 +144,7 @@ export function parsePort(
       `Port ${ports.hostPort} has the protocol ${protocol}: only tcp and udp can be published`,
     );
   }
-  return { protocol, hostAddress: address === "0.0.0.0" ? undefined : address, ...ports };
+  return { protocol, hostAddress: publishedAt(address) ?? undefined, ...ports };
 }
 
 /**

@@ -137,9 +137,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   const ask = (sent: JoinRequest) => postWithTrial(sent, post, { ...options, dialer });
   try {
     const answer = await ask(request);
-    // With a name, no person has chosen the family.
-    const canChoose = async (family: IpFamily) =>
-      options.name === undefined && (await options.hasWayOut?.(family) ?? true);
+    const canChoose = async (family: IpFamily) => await options.hasWayOut?.(family) ?? true;
     const missed = place.site === undefined
       ? missedProbeIn(answer.json()) ?? await missedFamilyIn(answer.json(), canChoose)
       : null;

@@ -1,4 +1,4 @@
-import { type Id, newId, present, type Random } from "../../base/mod.ts";
+import { type Id, newId, present, publishedAt, type Random } from "../../base/mod.ts";
 import type {
   AttachmentNetworkRequest,
   AttachmentRequest,
@@ -7,7 +7,6 @@ import type {
   Projection,
   PublishRequest,
 } from "../../model/mod.ts";
-import { publishedAt } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
 import { type AttachedEndpoint, type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import { linkNameOf } from "./host_interface_rules.ts";

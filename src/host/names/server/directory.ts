@@ -204,14 +204,20 @@ export class NamedNetwork {
 
   /** Name of the endpoint with this address; null when there is none. */
   nameOf(ip: string): string | null {
-    const addressOf = (endpoint: NamedEndpoint) =>
-      ip.includes(":") ? ipv6AddressOf(this.#subnets, endpoint.ip) : endpoint.ip;
-    return this.#endpoints.find((endpoint) => addressOf(endpoint) === ip)?.name ?? null;
+    const wanted = ip.includes(":") ? this.#ipv4Of(IpAddress.parse(ip)) : ip;
+    return this.#endpoints.find((endpoint) => endpoint.ip === wanted)?.name ?? null;
   }
 
   /** Null when it is not on the network. */
   endpoint(endpointId: Id): NamedEndpoint | null {
     return findOrdered(this.#endpoints, ({ id }) => id, endpointId);
+  }
+
+  /** The address that has the same place in the IPv4 subnet; null: there is none. */
+  #ipv4Of(address: IpAddress): string | null {
+    if (this.#subnet6?.contains(address) !== true) return null;
+    const offset = address.value - this.#subnet6.address.value;
+    return offset < this.#subnet.size ? `${this.#subnet.at(offset)}` : null;
   }
 
   #indexNames(): ReadonlyMap<string, readonly NamedEndpoint[]> {

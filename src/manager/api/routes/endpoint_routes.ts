@@ -1,4 +1,4 @@
-import { type Id, jsonDigest } from "../../../base/mod.ts";
+import { type Id, jsonDigest, publishedAt } from "../../../base/mod.ts";
 import type { Endpoint, NewEndpoint, PublishedPort, PublishRequest } from "../../../model/mod.ts";
 import {
   type Answer,
@@ -7,7 +7,7 @@ import {
   callerOf,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { ipv6AddressOf, Level, publishedAt } from "../../../protocol/mod.ts";
+import { ipv6AddressOf, Level } from "../../../protocol/mod.ts";
 import {
   endpointPatch,
   endpointRequest,
