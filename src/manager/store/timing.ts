@@ -20,12 +20,15 @@ export const WIDE_AREA_TIMING: Timing = { ...LOCAL_TIMING, tickMs: 160 };
 
 /** Maximum number of members with which managers on one network use {@linkcode LOCAL_TIMING}. */
 const LOCAL_MEMBERS = 400;
+/** Maximum number of members with which they wait only twice as long. */
+const LARGE_MEMBERS = 2_000;
 
 /**
- * The timing of a cluster. A large one elects after 1.2 to 1.8 s: its leader has longer pauses, and a needless election costs
- * every host a new stream.
+ * The timing of a cluster. A large one elects after 1.2 to 1.8 s, and a very large one after 2.4 to 3.6 s. Its leader has longer
+ * pauses, and a needless election costs every host a new stream.
  */
 export function timingFor(cluster: { readonly isFar: boolean; readonly members: number }): Timing {
   if (cluster.isFar) return WIDE_AREA_TIMING;
+  if (cluster.members > LARGE_MEMBERS) return { ...LOCAL_TIMING, tickMs: 80 };
   return cluster.members > LOCAL_MEMBERS ? { ...LOCAL_TIMING, tickMs: 40 } : LOCAL_TIMING;
 }
