@@ -10,7 +10,7 @@ import {
   type NftTableId,
   type NftType,
 } from "../../lib/netlink/mod.ts";
-import type { RefusedConnections, RuleCounts } from "../../model/mod.ts";
+import type { ProjectedEndpoint, RefusedConnections, RuleCounts } from "../../model/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import { addressesOf, namesOf } from "./groups.ts";
 import { IPPROTO } from "./services.ts";
@@ -89,16 +89,15 @@ export function surplusOf(kinds: readonly NftElement[]): readonly NftElement[] {
   return ranked.sort((a, b) => a.rank - b.rank).slice(MAX_KINDS / 2).map(({ kind }) => kind);
 }
 
-/** Who has, or last had, each address of a network. Counts are by address, and must not pass to a different workload. */
+/** The last endpoint at each address of a network. Counts are by address, and must not pass to a different workload. */
 export class Holders {
-  /** The id and the names of the endpoint, by its IPv4 address. */
-  readonly #byAddress = new Map<string, readonly string[]>();
+  /** By IPv4 address. */
+  readonly #byAddress = new Map<string, ProjectedEndpoint>();
   /** Addresses that were counted before this agent started. Who had them is not known, unless they are still in use. */
   #unknown: Set<string> | null = null;
 
   /**
-   * Notes the present endpoints. A workload stays the same if it keeps its endpoint or one name: a container gets its
-   * aliases only after it has started.
+   * Notes the present endpoints.
    *
    * @param readCounted the addresses that the kernel has counts of; asked only once
    * @returns the addresses that have passed to a different workload
@@ -108,10 +107,9 @@ export class Holders {
     const unknown = this.#unknown ??= new Set(readCounted());
     const passed = new Set<string>();
     for (const endpoint of network.endpoints) {
-      const holder = [endpoint.id, ...namesOf(endpoint)];
       const before = this.#byAddress.get(endpoint.ip);
-      this.#byAddress.set(endpoint.ip, holder);
-      if (before?.some((word) => holder.includes(word))) continue;
+      this.#byAddress.set(endpoint.ip, endpoint);
+      if (before !== undefined && isSameWorkload(before, endpoint)) continue;
       const addresses = addressesOf(network, endpoint).map(String);
       const wasCounted = addresses.filter((address) => unknown.delete(address)).length > 0;
       if (before === undefined && (isFirst || !wasCounted)) continue;
@@ -119,6 +117,13 @@ export class Holders {
     }
     return passed;
   }
+}
+
+/** The name decides. Replicas share their aliases, and a container gets them only after its start. */
+function isSameWorkload(before: ProjectedEndpoint, now: ProjectedEndpoint): boolean {
+  if (before.name !== null) return before.name === now.name;
+  const names = namesOf(before).join();
+  return before.id === now.id || names !== "" && names === namesOf(now).join();
 }
 
 /** The sources and destinations of the refused connections. @throws {NetlinkError} */

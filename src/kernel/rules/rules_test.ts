@@ -121,7 +121,7 @@ Deno.test("an address has passed on when it comes back with other names", () => 
   assert.deepEqual(passed(endpoint(2), endpoint(3)), []);
   assert.deepEqual(passed(), []);
   assert.deepEqual(
-    passed(endpoint(2, { id: "again" }), endpoint(3, { id: "new", name: "other" })),
+    passed(endpoint(2, { id: "again" }), endpoint(3, { name: "other" })),
     [
       "10.64.0.3",
     ],
