@@ -1,5 +1,6 @@
-import { encodeUtf8, type Id, type Logger, messageOf } from "../../base/mod.ts";
+import { type Id, type Logger, messageOf } from "../../base/mod.ts";
 import type { CheckOrder, CheckReport, Projection } from "../../model/mod.ts";
+import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 
 /** How long to try to send a report. A busy leader may be slow; it waits 30 s for reports. */
@@ -50,14 +51,7 @@ export class Checker {
     try {
       const report = await check(order, projection());
       if (signal.aborted) return;
-      const { status } = await link.request({
-        method: "POST",
-        path: "/v1/self/check",
-        headers: { "content-type": "application/json" },
-        body: encodeUtf8(JSON.stringify(report)),
-        deadlineMs: DEADLINE_MS,
-      });
-      if (status !== 204) throw new Error(`the leader answered ${status}`);
+      await answerOrder(link, "/v1/self/check", report, DEADLINE_MS);
       this.#options.onReported();
     } catch (error) {
       if (signal.aborted) return;

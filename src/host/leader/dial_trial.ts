@@ -2,7 +2,6 @@
 import {
   type Cancel,
   type Clock,
-  encodeUtf8,
   type Id,
   isObject,
   type Logger,
@@ -13,6 +12,7 @@ import { showMark, type ShownMark, whither } from "../../lib/probe/mod.ts";
 import { type Dialer, resolveAddress, TlsDialError } from "../../lib/tls/mod.ts";
 import type { DialOrder, DialReport, DialResult, DialTarget } from "../../model/mod.ts";
 import { isDialable } from "../../protocol/mod.ts";
+import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 
 /** How long a target may take to answer. The trial must end before its client repeats the request. */
@@ -71,14 +71,7 @@ export class DialOrders {
     const listenFault = mark === null ? null : await this.#listen(mark).then(() => null, messageOf);
     const results = await dialTargets(targets, this.#options);
     const report: DialReport = { v: 1, orderId, listenFault, results };
-    const { status } = await this.#options.link.request({
-      method: "POST",
-      path: "/v1/self/dials",
-      headers: { "content-type": "application/json" },
-      body: encodeUtf8(JSON.stringify(report)),
-      deadlineMs: REPORT_MS,
-    });
-    if (status !== 204) throw new Error(`the leader answered ${status}`);
+    await answerOrder(this.#options.link, "/v1/self/dials", report, REPORT_MS);
   }
 
   async #listen(mark: string): Promise<void> {

@@ -1,7 +1,8 @@
-import { encodeUtf8, type Frame, type Logger, messageOf } from "../../base/mod.ts";
+import { type Frame, type Logger, messageOf } from "../../base/mod.ts";
 import type { CountReport } from "../../model/mod.ts";
 import { MAX_RULES } from "../../protocol/mod.ts";
 import type { Overlay } from "../ports.ts";
+import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 
 /** How long to try to send the counts. The leader does not wait longer. */
@@ -16,14 +17,8 @@ export async function reportRuleCounts(
   try {
     const all = await ports.overlay.ruleCounts(networkId);
     const counts = all && { ...all, refused: all.refused.slice(0, MAX_RULES.refusedKinds) };
-    const { status } = await ports.link.request({
-      method: "POST",
-      path: "/v1/self/counts",
-      headers: { "content-type": "application/json" },
-      body: encodeUtf8(JSON.stringify({ v: 1, orderId, counts } satisfies CountReport)),
-      deadlineMs: DEADLINE_MS,
-    });
-    if (status !== 204) throw new Error(`the leader answered ${status}`);
+    const report: CountReport = { v: 1, orderId, counts };
+    await answerOrder(ports.link, "/v1/self/counts", report, DEADLINE_MS);
   } catch (error) {
     ports.logger.warn("The leader was not told what the rules have counted", {
       network: networkId,

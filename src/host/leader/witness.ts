@@ -1,13 +1,7 @@
-import {
-  type Clock,
-  decodeBase64url,
-  encodeUtf8,
-  IpAddress,
-  type Logger,
-  messageOf,
-} from "../../base/mod.ts";
+import { type Clock, decodeBase64url, IpAddress, type Logger, messageOf } from "../../base/mod.ts";
 import { probeAddress } from "../../lib/probe/mod.ts";
 import type { ProbeOrder, ProbeReport } from "../../model/mod.ts";
+import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 
 /** How long to try to send the result. The leader does not wait longer. */
@@ -27,14 +21,8 @@ export async function witness(
       payload: decodeBase64url(payload),
       clock: ports.clock,
     });
-    const { status } = await ports.link.request({
-      method: "POST",
-      path: "/v1/self/probe",
-      headers: { "content-type": "application/json" },
-      body: encodeUtf8(JSON.stringify({ v: 1, probeId, result } satisfies ProbeReport)),
-      deadlineMs: DEADLINE_MS,
-    });
-    if (status !== 204) throw new Error(`the leader answered ${status}`);
+    const report: ProbeReport = { v: 1, probeId, result };
+    await answerOrder(ports.link, "/v1/self/probe", report, DEADLINE_MS);
   } catch (error) {
     ports.logger.warn("The leader was not told whether a joining host answers", {
       address,
