@@ -2,7 +2,7 @@
  * The limits of rules, and their text. The API, the command line, a file of rules and the events spell a rule in one way:
  * `from web to db port 5432/tcp`.
  */
-import { Cidr, type Id, IpAddress, isAlias, quote } from "../base/mod.ts";
+import { addressBits, Cidr, type Id, IpAddress, isAlias, quote } from "../base/mod.ts";
 import type { PortRange, RuleEnd, RuleTerms, SpelledRule } from "../model/mod.ts";
 
 /** Maximum sizes of rules. */
@@ -132,7 +132,7 @@ function parsePrefix(text: string): string {
   try {
     if (rest.length > 0 || !/^(0|[1-9][0-9]{0,2})$/.test(length ?? "0")) throw new TypeError(text);
     address = IpAddress.parse(host);
-    prefix = Cidr.containing(address, Number(length ?? (address.family === 4 ? 32 : 128)));
+    prefix = Cidr.containing(address, Number(length ?? addressBits(address.family)));
   } catch {
     throw new SyntaxError(`${quote(text)} is not an address, or a subnet such as 10.64.0.0/28`);
   }

@@ -24,13 +24,16 @@
  * has none but that of a fragment. Neighbour discovery needs neither (RFC 6980).
  */
 import type { IpAddress } from "../../base/mod.ts";
-import { type NftChain, type NftField, type NftRule, packetField } from "../../lib/netlink/mod.ts";
+import {
+  IPPROTO,
+  type NftChain,
+  type NftField,
+  type NftRule,
+  packetField,
+} from "../../lib/netlink/mod.ts";
 
 /** The chain that gives a verdict on each IPv6 packet. */
 export const IPV6_CHAIN = "ipv6";
-
-export const ETH_P_IPV6 = 0x86dd;
-export const IPPROTO_ICMPV6 = 58;
 
 /** Types of ICMPv6 (RFC 4443, RFC 4861). */
 export const ICMPV6 = {
@@ -42,8 +45,6 @@ export const ICMPV6 = {
   redirect: 137,
 } as const;
 
-const IPPROTO_TCP = 6;
-const IPPROTO_UDP = 17;
 const FRAGMENT = 44;
 
 /** The headers behind which a receiver looks for more without a key: hop-by-hop, routing, fragment, AH, destination. */
@@ -64,12 +65,12 @@ const typeIs = (is: number) => ({ field: behind(0, "icmpv6_type"), is });
 /** The chains for a workload with these addresses. Pure. */
 export function ipv6Chains(own: readonly IpAddress[]): readonly NftChain[] {
   const { routerSolicitation, routerAdvertisement, neighbourAdvertisement, redirect } = ICMPV6;
-  const inFragment = [firstIs(FRAGMENT), secondIs(IPPROTO_ICMPV6)];
+  const inFragment = [firstIs(FRAGMENT), secondIs(IPPROTO.icmpv6)];
   return [{
     name: IPV6_CHAIN,
     rules: [
-      ...[IPPROTO_TCP, IPPROTO_UDP].map((one): NftRule => [firstIs(one), "accept"]),
-      [firstIs(IPPROTO_ICMPV6), { jump: "icmpv6" }],
+      ...[IPPROTO.tcp, IPPROTO.udp].map((one): NftRule => [firstIs(one), "accept"]),
+      [firstIs(IPPROTO.icmpv6), { jump: "icmpv6" }],
       [...inFragment, { field: behind(2, "integer16"), hasAnyOf: 0xfff8 }, "accept"],
       [...inFragment, { field: behind(8, "icmpv6_type"), below: routerSolicitation }, "accept"],
       ...EXTENSIONS.map((one): NftRule => [firstIs(one), { jump: "extension" }]),
@@ -90,7 +91,7 @@ export function ipv6Chains(own: readonly IpAddress[]): readonly NftChain[] {
   }, {
     name: "extension",
     rules: [
-      ...[IPPROTO_ICMPV6, ...EXTENSIONS].map((one): NftRule => [secondIs(one), "drop"]),
+      ...[IPPROTO.icmpv6, ...EXTENSIONS].map((one): NftRule => [secondIs(one), "drop"]),
       ["accept"],
     ],
   }];

@@ -19,17 +19,17 @@
 import {
   type Connection,
   dumpNftCounters,
+  ETH_P,
+  IPPROTO,
   type NftChain,
   type NftRule,
   type NftTableId,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import { ETH_P_IPV6, ICMPV6, IPPROTO_ICMPV6 } from "./port_ipv6.ts";
+import { ICMPV6 } from "./port_ipv6.ts";
 
 const HOOKED = "groups";
 const LIMITING = "to_group";
-
-const ETH_P_ARP = 0x0806;
 
 const BROADCAST = "ff:ff:ff:ff:ff:ff";
 const GROUP_BIT = "01:00:00:00:00:00";
@@ -40,8 +40,8 @@ const IS_TO_GROUP = { field: { ...packetField.etherDaddr, mask: GROUP_BIT }, is:
  * target address. It would copy any other solicitation to all hosts. A load beyond the packet's end ends the rule.
  */
 const IS_SOLICITATION: NftRule = [
-  { field: packetField.etherType, is: ETH_P_IPV6 },
-  { field: packetField.ip6Nexthdr, is: IPPROTO_ICMPV6 },
+  { field: packetField.etherType, is: ETH_P.ipv6 },
+  { field: packetField.ip6Nexthdr, is: IPPROTO.icmpv6 },
   {
     field: { type: "integer16", from: "network", offset: 40 },
     is: ICMPV6.neighbourSolicitation << 8,
@@ -67,7 +67,7 @@ export function multicastChains(
   }, {
     name: LIMITING,
     rules: [
-      [{ field: packetField.etherType, is: ETH_P_ARP }, "accept"],
+      [{ field: packetField.etherType, is: ETH_P.arp }, "accept"],
       [...IS_SOLICITATION, "accept"],
       packetsPerSecond === null
         ? [{ field: packetField.etherDaddr, isNot: BROADCAST }, "drop"]

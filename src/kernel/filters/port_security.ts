@@ -32,6 +32,7 @@ import {
   compareNftContent,
   type Connection,
   dumpNftCounters,
+  ETH_P,
   type NftChain,
   type NftContent,
   type NftRule,
@@ -45,7 +46,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
-import { ETH_P_IPV6, IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
+import { IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
 import { multicastChains } from "./port_multicast.ts";
 
 /** The addresses with which a workload may send. */
@@ -88,8 +89,6 @@ export function isSameSender(one: Sender, other: Sender): boolean {
 /** The family of the tables. */
 export const PORT_TABLES = "netdev";
 
-const ETH_P_IP = 0x0800;
-const ETH_P_ARP = 0x0806;
 const UNSPECIFIED = IpAddress.parse("0.0.0.0");
 const UNSPECIFIED_6 = new IpAddress(6, 0n);
 const CHAIN = "ingress";
@@ -105,16 +104,16 @@ export function portTable(
   { mac, ip, ip6, prefixes = [], multicastRate }: Sender,
 ): NftTable {
   const own6 = ip6 === undefined ? [] : [ip6, linkLocalOf(mac)].map((one) => IpAddress.parse(one));
-  const isIpv6 = { field: etherType, is: ETH_P_IPV6 };
+  const isIpv6 = { field: etherType, is: ETH_P.ipv6 };
   const accept = (address: IpAddress | Cidr): readonly NftRule[] => [
     [
-      { field: etherType, is: ETH_P_IP },
+      { field: etherType, is: ETH_P.ip },
       { field: etherSaddr, is: mac },
       { field: ipSaddr, is: address },
       "accept",
     ],
     [
-      { field: etherType, is: ETH_P_ARP },
+      { field: etherType, is: ETH_P.arp },
       { field: etherSaddr, is: mac },
       { field: arpSaddrEther, is: mac },
       { field: arpSaddrIp, is: address },
@@ -133,8 +132,8 @@ export function portTable(
     ...ip6 === undefined
       ? []
       : [[isIpv6, { field: ip6Saddr, isNot: UNSPECIFIED_6 }, "counter"] as const],
-    [{ field: etherType, is: ETH_P_IP }, { field: ipSaddr, isNot: UNSPECIFIED }, "counter"],
-    [{ field: etherType, is: ETH_P_ARP }, { field: arpSaddrIp, isNot: UNSPECIFIED }, "counter"],
+    [{ field: etherType, is: ETH_P.ip }, { field: ipSaddr, isNot: UNSPECIFIED }, "counter"],
+    [{ field: etherType, is: ETH_P.arp }, { field: arpSaddrIp, isNot: UNSPECIFIED }, "counter"],
     ["drop"],
   ];
   const chain: NftChain = { name: CHAIN, hook: "ingress", device: port, priority: 0, rules };

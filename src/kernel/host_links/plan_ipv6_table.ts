@@ -27,13 +27,14 @@
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import {
+  IPPROTO,
   type NftChain,
   type NftRule,
   type NftTable,
   packetField,
   prefixSet,
 } from "../../lib/netlink/mod.ts";
-import { ICMPV6, IPPROTO_ICMPV6 } from "../filters/port_ipv6.ts";
+import { ICMPV6 } from "../filters/port_ipv6.ts";
 import { subtractPrefixes } from "../filters/prefixes.ts";
 import { HOST_LINK_TABLE } from "../gateway/mod.ts";
 import { POD_BRIDGE } from "../names.ts";
@@ -45,7 +46,7 @@ import { from, REFUSE, to, VXLAN_PORTS } from "./statements.ts";
 export const IPV6_TABLE = { ...HOST_LINK_TABLE, family: "ip6" } as const;
 
 const NEIGHBOUR_DISCOVERY: NftRule = [
-  { field: packetField.l4proto, is: IPPROTO_ICMPV6 },
+  { field: packetField.l4proto, is: IPPROTO.icmpv6 },
   {
     field: packetField.icmpv6Type,
     within: [ICMPV6.neighbourSolicitation, ICMPV6.neighbourAdvertisement],

@@ -33,6 +33,7 @@ import {
   addressField,
   conntrackDirection,
   conntrackState,
+  IPPROTO,
   type NftChain,
   type NftRule,
   type NftSet,
@@ -42,7 +43,7 @@ import {
   prefixSet,
 } from "../../lib/netlink/mod.ts";
 import type { OpenPorts } from "../../model/mod.ts";
-import { ICMPV6, IPPROTO_ICMPV6 } from "../filters/port_ipv6.ts";
+import { ICMPV6 } from "../filters/port_ipv6.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
 import { countingChains, HOST_LINK_TABLE, LINK_LOCAL, OPENED, PROTOCOLS } from "../gateway/mod.ts";
 import { POD_BRIDGE } from "../names.ts";
@@ -85,7 +86,6 @@ export const PRIORITY = {
 
 /** The set of the addresses that no other interface may carry in. */
 export const FENCED = "fenced";
-const IPPROTO_ICMP = 1;
 const ICMP_ECHO = 8;
 const LOOPBACK = Cidr.parse("127.0.0.0/8");
 
@@ -93,8 +93,8 @@ const { ctDirection, ctState, icmpType, icmpv6Type, ipDaddr, ipSaddr, l4proto, t
   packetField;
 
 const IS_PING: Readonly<Record<IpFamily, NftRule>> = {
-  4: [{ field: l4proto, is: IPPROTO_ICMP }, { field: icmpType, is: ICMP_ECHO }],
-  6: [{ field: l4proto, is: IPPROTO_ICMPV6 }, { field: icmpv6Type, is: ICMPV6.echoRequest }],
+  4: [{ field: l4proto, is: IPPROTO.icmp }, { field: icmpType, is: ICMP_ECHO }],
+  6: [{ field: l4proto, is: IPPROTO.icmpv6 }, { field: icmpv6Type, is: ICMPV6.echoRequest }],
 };
 
 /** By direction and not by state: a port that is closed again ends its connections. */

@@ -1,5 +1,6 @@
 import { type Bytes, IpAddress, type MacText, parseMac } from "../../base/mod.ts";
-import { ETH_P_IPV6, ICMPV6, IPPROTO_ICMPV6 } from "../filters/port_ipv6.ts";
+import { ETH_P, IPPROTO } from "../../lib/netlink/mod.ts";
+import { ICMPV6 } from "../filters/port_ipv6.ts";
 
 /** An IP address on a network, with the MAC address of its endpoint. */
 export interface Announced {
@@ -57,12 +58,12 @@ function encodeAdvertisement(ipBytes: Bytes, macBytes: Bytes): Bytes {
   const frame = new Uint8Array(54 + payloadBytes);
   const view = new DataView(frame.buffer);
   frame.set([0x33, 0x33, 0, 0, 0, 1, ...macBytes], 0);
-  view.setUint16(12, ETH_P_IPV6);
-  frame.set([0x60, 0, 0, 0, 0, payloadBytes, IPPROTO_ICMPV6, 255, ...ipBytes, 0xff, 2], 14);
+  view.setUint16(12, ETH_P.ipv6);
+  frame.set([0x60, 0, 0, 0, 0, payloadBytes, IPPROTO.icmpv6, 255, ...ipBytes, 0xff, 2], 14);
   frame.set([1, ICMPV6.neighbourAdvertisement, 0, 0, 0, 0x20, 0, 0, 0, ...ipBytes], 53);
   frame.set([2, 1, ...macBytes], 78);
   // It covers the addresses, the length and the protocol, too (RFC 8200 section 8.1).
-  let sum = payloadBytes + IPPROTO_ICMPV6;
+  let sum = payloadBytes + IPPROTO.icmpv6;
   for (let at = 22; at < frame.length; at += 2) sum += view.getUint16(at);
   while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
   view.setUint16(56, ~sum & 0xffff);

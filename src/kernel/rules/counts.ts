@@ -4,6 +4,7 @@ import {
   type Connection,
   deleteNftElements,
   dumpNftElements,
+  IPPROTO,
   type NftElement,
   type NftSet,
   type NftSetId,
@@ -13,7 +14,6 @@ import {
 import type { ProjectedEndpoint, RefusedConnections, RuleCounts } from "../../model/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import { addressesOf, namesOf } from "./groups.ts";
-import { IPPROTO } from "./services.ts";
 
 /** Maximum number of kinds of refused connections that the kernel keeps, for each family. */
 const MAX_KINDS = 2048;

@@ -2,11 +2,9 @@
  * Maps from two groups, a protocol and a port to the rule that allows them. All are hash tables, so their size costs a
  * packet nothing. A range of ports is cut into aligned blocks. Each size of block has a map, which is asked with the masked port.
  */
+import { IPPROTO } from "../../lib/netlink/mod.ts";
 import type { NftKey, NftType } from "../../lib/netlink/mod.ts";
 import type { PortRange, ProjectedRule } from "../../model/mod.ts";
-
-/** Numbers of IP protocols. */
-export const IPPROTO = { icmp: 1, igmp: 2, tcp: 6, udp: 17, icmpv6: 58 } as const;
 
 /** One of the maps. */
 export interface ServiceMap {

@@ -34,6 +34,8 @@ import {
   conntrackState,
   conntrackStatus,
   conntrackTuple,
+  ETH_P,
+  IPPROTO,
   type NftChain,
   type NftRule,
   type NftSet,
@@ -45,7 +47,6 @@ import {
 import type { DesiredRules } from "../round/desired.ts";
 import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
 import { type Direction, type ElementMemos, planLookups } from "./lookups.ts";
-import { IPPROTO } from "./services.ts";
 
 /** Its name in each family. */
 export const RULES_TABLE = "agent_rules";
@@ -62,7 +63,6 @@ const COUNTED = 2;
 /** Every generation has this bit, so a connection without a mark has none. */
 const JUDGED = 4;
 
-const ETH_P = { ip: 0x0800, arp: 0x0806, ipv6: 0x86dd } as const;
 const NEIGHBOUR_DISCOVERY = [135, 136] as const;
 const TCP_SYN = 2;
 /** Linux and others choose the port of a client from these. */

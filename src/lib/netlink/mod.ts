@@ -157,6 +157,7 @@ export {
   type NftMark,
   packetField,
 } from "./nft/field.ts";
+export { ETH_P, IPPROTO } from "./nft/protocols.ts";
 export {
   deleteForwardRule,
   dumpForwardChains,

@@ -1,5 +1,5 @@
 /** What differs between IPv4 and IPv6 in the gateway. All else is one code path, which runs once for each family. */
-import { Cidr, IpAddress, type IpFamily } from "../../../base/mod.ts";
+import { addressBits, Cidr, IpAddress, type IpFamily } from "../../../base/mod.ts";
 import {
   addressField,
   type NewAddress,
@@ -110,7 +110,7 @@ export function identityIn({ version }: Family, identity: string): IpAddress {
 
 /** The prefix that has only this address. */
 export function alone(address: IpAddress): Cidr {
-  return new Cidr(address, address.family === 4 ? 32 : 128);
+  return new Cidr(address, addressBits(address.family));
 }
 
 /** The gateway's address as that of one of its links. */

@@ -33,6 +33,7 @@
 import { Cidr, IpAddress } from "../../../base/mod.ts";
 import {
   conntrackState,
+  IPPROTO,
   type NftChain,
   type NftRule,
   type NftSet,
@@ -47,8 +48,6 @@ import { gatewayPort, HOST_LINK, TUNNELS, UPLINK } from "../names.ts";
 import { portElements, PROTOCOLS } from "../port_maps.ts";
 
 const { ctState, fibDaddrType, iifname, ip6Daddr, ip6Saddr, l4proto, thDport } = packetField;
-
-const IPPROTO_ICMPV6 = 58;
 
 /** Below `NF_IP6_PRI_CONNTRACK_DEFRAG`. */
 const BEFORE_FRAGMENTS = -450;
@@ -114,7 +113,7 @@ export function ipv6GatewayRules(
       priority: 0,
       policy: "drop",
       rules: [
-        [{ field: l4proto, is: IPPROTO_ICMPV6 }, "accept"],
+        [{ field: l4proto, is: IPPROTO.icmpv6 }, "accept"],
         [
           { field: iifname, is: UPLINK },
           { fields: [l4proto, thDport], in: RELAYED.name },

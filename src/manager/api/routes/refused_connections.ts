@@ -1,5 +1,5 @@
 /** Hosts count refused connections by address. Here they get names, and the rule that would allow them. */
-import { Cidr, type Id, IpAddress } from "../../../base/mod.ts";
+import { addressBits, Cidr, type Id, IpAddress } from "../../../base/mod.ts";
 import type {
   Endpoint,
   Network,
@@ -157,7 +157,7 @@ function partyFinder(state: View["state"], network: Network): (address: string) 
     const [name] = names;
     if (name !== undefined) return { address, endpoint, names, end: { kind: "name", name } };
     const isOfPool = isLinkLocal(address) || (subnet.contains(own) && !own.equals(subnet.last));
-    const prefix = `${address}/${address.family === 4 ? 32 : 128}`;
+    const prefix = `${address}/${addressBits(address.family)}`;
     return { address, endpoint, names, end: isOfPool ? null : { kind: "subnet", prefix } };
   };
 }
