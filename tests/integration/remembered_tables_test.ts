@@ -56,7 +56,7 @@ async function withTables(
   }
 }
 
-Deno.test("a table that nobody else has changed is not read again", () =>
+Deno.test("a table that no other program has changed is not read again", () =>
   withTables(async (tables, host) => {
     host.reads = 0;
     const next = tableOf(["10.0.0.1", "10.0.0.3"]);

@@ -3,7 +3,7 @@
  * what is measured is the packets' way and not the way into the kernel. Two programs in one:
  *
  * - `source ADDRESS SECONDS` sends, and ends;
- * - `sink [ADDRESS]` takes them, so that nobody answers that the port is closed, until it is ended.
+ * - `sink [ADDRESS]` takes them until it is ended. Otherwise the kernel would answer that the port is closed.
  *
  * @module
  */

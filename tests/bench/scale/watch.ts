@@ -1,4 +1,4 @@
-/** Watches the managers from outside: how long they are deaf, how often they elect, and who has the CPUs. */
+/** Watches the managers from outside: their pauses, their elections, and the CPU time of each process. */
 import { type ClusterHost, RUN_DIR } from "../../lab/cluster/cluster.ts";
 import { managerOf } from "../../lab/cluster/managers.ts";
 import { Socket } from "../../lab/cluster/socket.ts";

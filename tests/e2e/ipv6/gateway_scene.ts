@@ -110,7 +110,7 @@ export async function isSettled(...hosts: readonly ClusterHost[]): Promise<void>
   }
 }
 
-/** The workload reaches the outside with its host's address, and the host is no more of a router than before. */
+/** The workload reaches the outside with its host's address. The host forwards no other packets. */
 export async function leadsOut(scene: Scene, web: Workload): Promise<void> {
   const { entry, host, outside } = scene;
   const wire = await Capture.start({ host: host.lab, device: "eth0", filter: "ip6" });

@@ -18,7 +18,7 @@ async function startAvahi({ host, name }: Workload): Promise<void> {
   host.start(["ip", "netns", "exec", name, "sh", "-c", script, program], { output: "null" });
 }
 
-/** Asks a host's avahi as `libnss-mdns` does. Null: nobody has answered. */
+/** Asks a host's avahi as `libnss-mdns` does. Null: no responder has answered. */
 async function resolve({ lab }: ClusterHost, family: 4 | 6, name: string): Promise<string | null> {
   const socket = await Deno.connect({
     transport: "unix",

@@ -49,7 +49,7 @@ Deno.test("an older kernel forwards at all interfaces, and each keeps its role a
   );
 });
 
-Deno.test("forwarding that somebody else has switched on is neither limited nor switched off", () => {
+Deno.test("forwarding that a different program has switched on is neither limited nor switched off", () => {
   const taken = host("all/forwarding=1 default/forwarding=1 lo/forwarding=1 agent0/forwarding=1");
   const earlier = host("all/forwarding=1 default/forwarding=0 agent0/forwarding=0");
   assert.deepEqual([findOpened(taken, ["all"]), findOpened(earlier, null), findClosed(taken)], [

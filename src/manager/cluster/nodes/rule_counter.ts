@@ -8,7 +8,7 @@ import type {
 } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
-/** How long to wait for the hosts' counts: a base, more for each host, and at most so long that the client still waits. */
+/** How long to wait for the hosts' counts: a base, and more for each host. The maximum is below a client's timeout. */
 const PATIENCE_MS = { base: 2_000, perHost: 2, most: 8_000 };
 /** Minimum number of hosts at which one count also answers later requests. */
 const MANY_HOSTS = 32;
