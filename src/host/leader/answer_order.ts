@@ -3,7 +3,7 @@ import type { LeaderLink } from "./leader_link.ts";
 
 /** Sends the leader the result of one of its orders. @throws when the leader has not taken it */
 export async function answerOrder(
-  link: LeaderLink,
+  link: Pick<LeaderLink, "request">,
   path: string,
   report: object,
   deadlineMs: number,
