@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft all-cpus
 import assert from "node:assert/strict";
 import type { AttachmentRequest } from "../../../src/model/mod.ts";
 import { Cluster, type ClusterHost, withHosts, type Workload } from "../../lab/cluster/cluster.ts";
@@ -6,7 +6,7 @@ import { ask, serve, startLoad } from "../../lab/cluster/greetings.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { Capture } from "../../lab/traffic/capture.ts";
 
-/** How soon flushed rules are back. */
+/** How soon flushed rules are back. The file runs alone, so that no other test takes that time. */
 const REPAIR_MS = 1_000;
 
 const PORTS: AttachmentRequest["publish"] = [
