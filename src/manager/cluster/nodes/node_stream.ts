@@ -19,6 +19,7 @@ import type {
 import { type HostPace, QUICK_PACE, StreamFrame } from "../../../protocol/mod.ts";
 import { type PiecedProjection, project } from "../../state/mod.ts";
 import type { NodeStreamsOptions } from "./node_streams.ts";
+import { GROUP_MS } from "./paces.ts";
 
 /** Maximum size of a part: with its header it must fit into a frame. */
 const PART_BYTES = 512 * 1024;
@@ -218,9 +219,12 @@ export class NodeStream {
   /** Each heartbeat says when the next one comes. The node expects the first at the quick pace. */
   #scheduleHeartbeat(delayMs: number = QUICK_PACE.heartbeatMs): Cancel {
     const { clock } = this.#options;
-    // The few heartbeats of a small cluster share a wake-up. Those of a large one stay spread.
-    const isQuick = delayMs === QUICK_PACE.heartbeatMs;
-    return clock.schedule(isQuick ? untilBeatMs(clock, delayMs) : delayMs, () => {
+    // The few heartbeats of a small cluster share a wake-up. Those of a large one go with the nearest group.
+    const nowMs = clock.monotonicMs();
+    const waitMs = delayMs === QUICK_PACE.heartbeatMs
+      ? untilBeatMs(clock, delayMs)
+      : Math.ceil(Math.round((nowMs + delayMs) / GROUP_MS) * GROUP_MS - nowMs);
+    return clock.schedule(waitMs, () => {
       const nextMs = this.#isBehind() ? delayMs : this.#pace().heartbeatMs;
       this.#cancelHeartbeat = this.#scheduleHeartbeat(nextMs);
       this.#beat(nextMs === QUICK_PACE.heartbeatMs ? {} : { nextMs });

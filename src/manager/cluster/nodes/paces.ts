@@ -1,10 +1,16 @@
-import type { Clock, Id } from "../../../base/mod.ts";
+import { type Clock, type Id, untilBeatMs } from "../../../base/mod.ts";
 import type { Node, NodeFacts } from "../../../model/mod.ts";
 import { type HostPace, paceOf, QUICK_PACE, sameAddresses } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
 /** The fractions of its multiples are spread evenly, however many there are. */
 export const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+
+/**
+ * The time between two groups of slow nodes. The reports and heartbeats of a group share one wake-up of the leader. One that
+ * comes alone finds the CPU's caches cold, and costs several times as much.
+ */
+export const GROUP_MS = 500;
 
 /** The pace that this leader has named to each node. A node is judged by that, even if the cluster has changed since. */
 export class Paces {
@@ -25,7 +31,7 @@ export class Paces {
 
   /**
    * Names the pace of a node that has reported these facts, and returns the time until its next report. Each node has its
-   * own moment in the period. Otherwise nodes that have once answered the same change would report together for ever.
+   * own group in the period. Otherwise nodes that have once answered the same change would report together for ever.
    */
   name(node: Node, facts: NodeFacts): number {
     // Nodes that wait for each other's addresses have to ask at about the same time.
@@ -33,8 +39,10 @@ export class Paces {
     this.#named.set(node.id, pace);
     const { reportMs } = pace;
     if (pace === QUICK_PACE) return reportMs;
-    const phaseMs = node.index * GOLDEN_RATIO % 1 * reportMs;
-    return Math.ceil(reportMs - (this.#clock.monotonicMs() + phaseMs) % reportMs);
+    const groups = Math.floor(reportMs / GROUP_MS);
+    const phaseMs = Math.floor(node.index * GOLDEN_RATIO % 1 * groups) * GROUP_MS;
+    const monotonicMs = () => this.#clock.monotonicMs() + phaseMs;
+    return Math.min(reportMs, untilBeatMs({ monotonicMs }, groups * GROUP_MS));
   }
 
   forget(nodeId: Id): void {

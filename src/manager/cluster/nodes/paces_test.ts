@@ -90,16 +90,24 @@ Deno.test("a host that has gone back, or waits for an address, is quick at once"
   }
 });
 
-Deno.test("hosts that report together are spread over the period", () => {
+Deno.test("hosts that report together are spread over the period, in groups that stay", () => {
   const facts = factsOf("host", { featureLevel: Level.scale });
   const all = Array.from({ length: 1_000 }, (_, index) => (
     { id: `${index}`, index, role: "worker", labels: {}, facts } as Node
   ));
   const nodes = new Map(all.map((node) => [node.id, node]));
-  const paces = new Paces(new HandClock(), () => ({ nodes, level: Level.scale }));
-  const bySecond = Map.groupBy(all, (node) => Math.ceil(paces.name(node, facts) / 1000));
-  assert.equal(bySecond.size, 29);
-  for (const { length } of bySecond.values()) assert(length < 40, `${length} in one second`);
+  const clock = new HandClock();
+  const paces = new Paces(clock, () => ({ nodes, level: Level.scale }));
+  clock.pass(123);
+  const groups = Map.groupBy(all, (node) => paces.name(node, facts));
+  assert.equal(groups.size, 57);
+  for (const { length } of groups.values()) assert(length < 20, `${length} in one group`);
+  // A timer may fire a little early. That must not cost a second report.
+  const [waitMs, [early, late]] = present([...groups][0], "A group");
+  clock.pass(waitMs - 2);
+  assert.equal(paces.name(early, facts), 28_500);
+  clock.pass(102);
+  assert.equal(paces.name(late, facts), 28_400);
 });
 
 Deno.test("an unchanged report stands for the whole one that it names, and for no other", async () => {
