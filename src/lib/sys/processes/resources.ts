@@ -3,6 +3,8 @@ import { closeDescriptor, openDescriptor, readSmallFile } from "../descriptor.ts
 import { check } from "../errors.ts";
 import { libc, pinnedBytes } from "../libc.ts";
 
+const DESCRIPTORS = "/proc/self/fd";
+
 /** Bytes that any user may still write to the file system of a path. @throws {SyscallError} */
 export function freeBytes(path: string): number {
   const fd = openDescriptor(path, O_PATH);
@@ -20,7 +22,10 @@ export function freeBytes(path: string): number {
 /** How many descriptors this process has, and its soft `RLIMIT_NOFILE`. @throws when no descriptor is free */
 export function descriptorUse(): { readonly openFiles: number; readonly maxOpenFiles: number } {
   const [, limit] = /^Max open files +(\d+)/m.exec(readSmallFile("/proc/self/limits")) ?? [];
-  return { openFiles: [...Deno.readDirSync("/proc/self/fd")].length, maxOpenFiles: Number(limit) };
+  // From Linux 6.2 on, the directory's size is that number. A leader has too many to list for each report.
+  const { size } = Deno.statSync(DESCRIPTORS);
+  const openFiles = size > 0 ? size : [...Deno.readDirSync(DESCRIPTORS)].length;
+  return { openFiles, maxOpenFiles: Number(limit) };
 }
 
 /**
