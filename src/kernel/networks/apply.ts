@@ -4,6 +4,7 @@ import {
   type BatchResult,
   type Connection,
   deleteLink,
+  dumpAddresses,
   getLink,
   NetlinkError,
   replaceNeighbour,
@@ -17,7 +18,7 @@ import { type GuardSupport, supportedSender } from "../filters/guard_support.ts"
 import { quietSettings } from "../host_links/plan_settings.ts";
 import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { routeRequests } from "./endpoint_routes.ts";
-import { enableIpv6, ipv6AddressRequests } from "./ipv6.ts";
+import { enableIpv6, ipv6AddressRequests, staleLinkLocalRequests } from "./ipv6.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import {
   type AttachOperation,
@@ -189,8 +190,13 @@ async function applyOne(
       return enableIpv6(context.host, live.namespace, operation.device.name);
     case "add-ipv6":
       return void inTarget(context.host, operation.target, (inside, namespace) => {
-        enableIpv6(context.host, namespace, operation.device.name);
-        throwIfRefused(inside.batch(ipv6AddressRequests(operation, operation.device.index)));
+        const { name, index } = operation.device;
+        enableIpv6(context.host, namespace, name);
+        const found = inside.dump(dumpAddresses({ family: 6 }));
+        throwIfRefused(inside.batch([
+          ...ipv6AddressRequests(operation, index),
+          ...staleLinkLocalRequests(found, operation.mac, index),
+        ]));
       });
     case "set-sender":
       return setSender(live, operation);

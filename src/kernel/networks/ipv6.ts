@@ -2,8 +2,13 @@
  * IPv6 on the links of a network. Addresses are given, never found: there is no router advertisement, and no wait for
  * duplicate address detection, because the leader gives each address only once.
  */
-import { IpAddress, type MacText } from "../../base/mod.ts";
-import { replaceAddress, type Request } from "../../lib/netlink/mod.ts";
+import { Cidr, IpAddress, type MacText } from "../../base/mod.ts";
+import {
+  deleteAddress,
+  type InterfaceAddress,
+  replaceAddress,
+  type Request,
+} from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
 
@@ -46,4 +51,22 @@ export function ipv6AddressRequests(
   return ipv6AddressesOf(endpoint).map(({ ip, prefixLength }) =>
     replaceAddress({ index, address: IpAddress.parse(ip), prefixLength, noDad: true })
   );
+}
+
+/**
+ * The requests that delete all other link-local addresses of that link. The kernel makes one from the MAC address that a
+ * runtime has given to a copied container. It would ask for neighbours with it, and the port would drop that.
+ */
+export function staleLinkLocalRequests(
+  found: readonly InterfaceAddress[],
+  mac: MacText,
+  index: number,
+): Request[] {
+  const own = IpAddress.parse(linkLocalOf(mac));
+  const linkLocal = Cidr.containing(own, 64);
+  return found
+    .filter((one) =>
+      one.index === index && linkLocal.contains(one.address) && !own.equals(one.address)
+    )
+    .map(({ address, prefixLength }) => deleteAddress({ index, address, prefixLength }));
 }

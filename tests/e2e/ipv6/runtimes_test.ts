@@ -57,6 +57,18 @@ Deno.test("IPv6 in container runtimes", (t) =>
       },
     );
 
+    await t.step("a copy of a container keeps no link-local address of its original", async () => {
+      const format = "{{.NetworkSettings.Networks.shop.MacAddress}}";
+      const mac = (await one.sh(`docker inspect -f '${format}' web`)).trim();
+      await serve(one, "copy", `--network shop --mac-address ${mac}`);
+      await prints(one, `docker exec copy ${wget("[fd00:64::b]")}`, "db");
+      const linkLocal = async (name: string) =>
+        (await one.sh(`docker exec ${name} ip address show eth0`)).match(/fe80:\S+/g);
+      const own = await linkLocal("copy");
+      assert.equal(own?.length, 1, `${own}`);
+      assert.notDeepEqual(own, await linkLocal("web"));
+    });
+
     await t.step(
       "running containers follow a network that gets IPv6, and show it after their next start",
       async () => {
