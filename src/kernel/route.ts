@@ -12,7 +12,7 @@ import {
   type Route,
   RT_TABLE_MAIN,
 } from "../lib/netlink/mod.ts";
-import { isSummaryRoute } from "../protocol/mod.ts";
+import { GATEWAY_PREFIX6, isSummaryRoute } from "../protocol/mod.ts";
 import { type Host, isHostLink } from "./access/mod.ts";
 import { mergePrefixes } from "./filters/prefixes.ts";
 import {
@@ -50,7 +50,7 @@ export interface UnderlayInterface {
 }
 
 /** Maximum number of routes of a host: every node's are in the cluster's state, and more are of no use. */
-const MAX_HOST_ROUTES = 256;
+export const MAX_HOST_ROUTES = 256;
 
 /** `RT_SCOPE_UNIVERSE`: an address that is good beyond its link. */
 const SCOPE_UNIVERSE = 0;
@@ -118,6 +118,14 @@ export function hostRoutes(host: Host, pool: Cidr): readonly string[] {
     const prefixes = routes.map(({ destination }) => destination);
     return mergePrefixes(prefixes, MAX_HOST_ROUTES).map(String);
   });
+}
+
+/** The /64s of the host's own IPv6 addresses. A network with such a prefix would cut the cluster off from that LAN. */
+export function hostPrefixes6(host: Host): readonly string[] {
+  const addresses = inHost(host, globalAddresses).map(({ address }) => IpAddress.parse(address));
+  const gateways = Cidr.parse(GATEWAY_PREFIX6);
+  const own = addresses.filter((address) => address.family === 6 && !gateways.contains(address));
+  return [...new Set(own.map((address) => `${Cidr.containing(address, 64)}`))].sort();
 }
 
 /**

@@ -123,7 +123,7 @@ export interface NodeFacts {
   readonly vtepAddress: string;
   /** The largest packet that every route of its underlay carries, bytes. */
   readonly underlayMtuBytes: number;
-  /** Routes of the host that overlap the address pool or a chosen subnet, merged, at most 256. */
+  /** Routes of the host that overlap the address pool, merged, and the /64s of its IPv6 addresses; at most 256. */
   readonly hostRoutes: readonly string[];
   /** `ok`, or why this host cannot have encrypted networks and what to install. */
   readonly encryption: string;

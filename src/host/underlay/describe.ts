@@ -1,5 +1,12 @@
 import { Cidr } from "../../base/mod.ts";
-import { type Host, hostRoutes, missingAddresses, underlayMtu } from "../../kernel/mod.ts";
+import {
+  type Host,
+  hostPrefixes6,
+  hostRoutes,
+  MAX_HOST_ROUTES,
+  missingAddresses,
+  underlayMtu,
+} from "../../kernel/mod.ts";
 import { hostname } from "../../lib/sys/mod.ts";
 import type { NodeAddresses, NodeFacts } from "../../model/mod.ts";
 import { OWN_LEVEL } from "../../protocol/mod.ts";
@@ -58,7 +65,10 @@ export class HostDescription {
       controlAddress,
       vtepAddress,
       underlayMtuBytes: lastMtuBytes ?? underlayMtu(host, vtepAddress, []),
-      hostRoutes: hostRoutes(host, Cidr.parse(addressPool())),
+      hostRoutes: [...hostRoutes(host, Cidr.parse(addressPool())), ...hostPrefixes6(host)].slice(
+        0,
+        MAX_HOST_ROUTES,
+      ),
       agentVersion,
       featureLevel: OWN_LEVEL,
     };

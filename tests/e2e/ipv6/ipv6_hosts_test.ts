@@ -10,7 +10,8 @@ import { Talks } from "../../lab/traffic/talks.ts";
 Deno.test("hosts keep the IPv6 of networks guarded", (t) =>
   withHosts(2, async (_lab, [one, two]) => {
     assert(one !== undefined && two !== undefined);
-    await one.sh(nameServerScript(two.address));
+    await one.sh(`${nameServerScript(two.address)}
+      ip address add fd00:1a:2::7/64 dev eth0 nodad`);
     await two.sh(`${nameServerScript(one.address)}
       sysctl -qw net.ipv6.conf.all.disable_ipv6=1 net.ipv6.conf.default.disable_ipv6=1`);
     await Cluster.form([one, two]);
@@ -46,6 +47,7 @@ Deno.test("hosts keep the IPv6 of networks guarded", (t) =>
       for (
         const [words, cause] of [
           [`create b --ipv6-subnet ${subnet6}`, /is the prefix of the network shop/],
+          ["create b --ipv6-subnet fd00:1a:2::/64", /contains an address of the host host1/],
           ["create b --ipv6-subnet fd00::/48", /not a \/64/],
           ["create b --ipv6 --kubernetes", /not for pod networks/],
           ["update shop --mtu 1279", /at least 1280/],
@@ -58,6 +60,7 @@ Deno.test("hosts keep the IPv6 of networks guarded", (t) =>
         assert.match(stderr, cause);
       }
       assert.equal((await one.list("networks")).length, 1);
+      assert.deepEqual((await one.list("nodes")).flatMap(({ hostRoutes }) => hostRoutes), []);
     });
 
     await t.step("tables and routes come back", async () => {

@@ -248,7 +248,8 @@ function viewOf(node: Node, view: View): NodeView {
     publicAddresses: node.publicAddresses ?? [],
     relay: isRelay(node),
     underlayMtuBytes: facts.underlayMtuBytes,
-    hostRoutes: facts.hostRoutes,
+    // Programs expect only IPv4 here.
+    hostRoutes: facts.hostRoutes.filter((route) => !route.includes(":")),
     encryption: facts.encryption,
     gateway: facts.gateway,
     ...(unservedPorts.length > 0 && { unservedPorts }),

@@ -128,11 +128,14 @@ function chosenSubnet6(tables: Tables, prefix: Cidr): string {
   }
   for (const node of [...tables.nodes.values()].sort((one, other) => one.index - other.index)) {
     const address = ipv6AddressesOf(node).find((one) => prefix.contains(one));
-    if (address === undefined) continue;
+    if (address === undefined && !node.facts.hostRoutes.includes(`${prefix}`)) continue;
+    const [what, route] = address === undefined
+      ? ["an address", `${prefix}`]
+      : [`the address ${address}`, `${address}/128`];
     reject(
       "subnet-in-use-on-host",
-      `${prefix} contains the address ${address} of the host ${node.facts.hostname}: choose a different one`,
-      { field, details: { node: node.id, route: `${address}/128` } },
+      `${prefix} contains ${what} of the host ${node.facts.hostname}: choose a different one`,
+      { field, details: { node: node.id, route } },
     );
   }
   return `${prefix}`;
