@@ -171,7 +171,11 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       const pinging = one.start(["sh", "-c", `echo $$ >/run/ping.pid; exec ${ping}`]);
       const sent = "ip netns exec f nstat -asz IcmpOutEchos | grep -q 'Echos *[1-9][0-9]'";
       await waitFor("the pings", () => one.sh(sent));
-      await one.must("endpoint", "rm", "host1.inner");
+      await assert.rejects(
+        one.must("endpoint", "rm", "host1.inner"),
+        /node of Kubernetes.*--force/s,
+      );
+      await one.must("endpoint", "rm", "host1.inner", "--force");
       await waitFor("nothing to remain", async () => await remains(one) === "");
       await one.sh("kill -INT $(cat /run/ping.pid) || true");
       await pinging.status;

@@ -305,8 +305,8 @@ export class AgentClient extends ApiCaller {
   }
 
   /** `DELETE /v1/endpoints/{endpoint}` */
-  async deleteEndpoint(endpoint: string): Promise<void> {
-    await this.delete(`/v1/endpoints/${encodeURIComponent(endpoint)}`);
+  async deleteEndpoint(endpoint: string, { force = false } = {}): Promise<void> {
+    await this.delete(`/v1/endpoints/${encodeURIComponent(endpoint)}${force ? "?force=true" : ""}`);
   }
 
   /** All pages of `GET /v1/nodes`. */

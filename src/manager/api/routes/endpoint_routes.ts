@@ -15,6 +15,7 @@ import {
   endpointsRequest,
   endpointView,
 } from "../../../protocol/schema/endpoint.ts";
+import { disableQuery } from "../../../protocol/schema/kubernetes.ts";
 import type { EndpointRequest, EndpointView } from "../../../protocol/schema/mod.ts";
 import {
   formatTime,
@@ -225,9 +226,9 @@ const deleteEndpoint = clusterRoute({
   access: "operatorOrOwn",
   status: 204,
   conditional: "if-match",
-  problems: ["not-found", "revision-mismatch"],
+  problems: ["not-found", "revision-mismatch", "in-use"],
   body: nothing,
-  query: noQuery,
+  query: disableQuery,
   reply: nothing,
   handle: async (call) => {
     const view = await call.context.control.leader().read();
@@ -235,6 +236,13 @@ const deleteEndpoint = clusterRoute({
     const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
     if (object !== undefined) {
       assertOwn(call.context.principal, object.nodeId, "delete an endpoint");
+    }
+    if (object?.hasPods === true && call.query.force !== "true") {
+      throw new ApiProblem(
+        "in-use",
+        "The endpoint is a node of Kubernetes: run `agent kubernetes disable` on it, " +
+          "or cut its pods off with `agent endpoint rm --force`",
+      );
     }
     const value = await submit(call, {
       kind: "endpoints.delete",

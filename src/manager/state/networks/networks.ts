@@ -171,7 +171,7 @@ function isSame(left: Network, right: Network): boolean {
       canonicalJson(otherAllowed === "any" ? otherAllowed : { ...otherAllowed });
 }
 
-/** Names the hosts' own commands, because `agent endpoint rm` would cut running pods off without asking. */
+/** Names the hosts' own commands, which know whether pods still run. */
 function howHostsLeave({ name }: Network, interfaces: readonly Endpoint[]): string {
   const withPods = interfaces.filter(({ hasPods }) => hasPods === true).length;
   const others = interfaces.length - withPods;

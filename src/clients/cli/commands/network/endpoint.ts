@@ -5,6 +5,7 @@ import { clusterClient } from "../../api/cluster_client.ts";
 import {
   argument,
   command,
+  flag,
   group,
   option,
   optionalArgument,
@@ -109,14 +110,18 @@ const update = command("update", {
 const rm = command("rm", {
   brief: "Delete endpoints; a workload that is attached loses its interface.",
   examples: ["agent endpoint rm web.shop", "agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
-  parameters: { ...client, endpoints: severalArguments(reference("ENDPOINT"), `Each is ${BY}.`) },
-  run: async (ports, { runDir, format, endpoints }) => {
+  parameters: {
+    ...client,
+    endpoints: severalArguments(reference("ENDPOINT"), `Each is ${BY}.`),
+    force: flag("--force", "Also a node of Kubernetes. Its pods lose their interfaces."),
+  },
+  run: async (ports, { runDir, format, endpoints, force }) => {
     const agent = await clusterClient(ports, runDir);
     return removeEach(
       ports,
       format,
       endpoints,
-      async (endpoint) => agent.deleteEndpoint(await idOf(agent, endpoint)),
+      async (endpoint) => agent.deleteEndpoint(await idOf(agent, endpoint), { force }),
     );
   },
 });
