@@ -122,7 +122,7 @@ function termsOf(rule: SpelledRule): (readonly [key: string, value: string])[] {
 
 /** A mistyped address must not pass for a name that no workload has yet. */
 function isLikeAddress(text: string): boolean {
-  return /^[0-9]+\.[0-9.]*$|^[0-9.]+\/|^[0-9a-f]*:[0-9a-f]*:/.test(text);
+  return /^[0-9]+\.[0-9.]*(-[0-9.]+)?$|^[0-9.]+\/|^[0-9a-f]*:[0-9a-f]*:/.test(text);
 }
 
 function parsePrefix(text: string): string {

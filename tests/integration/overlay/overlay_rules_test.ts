@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Transport } from "../../../src/lib/netlink/mod.ts";
 import { TestHost } from "./overlay_host.ts";
-import { overlayTest } from "./overlay_lab.ts";
+import { overlayTest, until } from "./overlay_lab.ts";
 import { rule, RULES_TESTS, Shop } from "./rules.ts";
 
 for (const [name, test] of Object.entries(RULES_TESTS)) overlayTest(name, 2, test);
@@ -66,3 +66,29 @@ overlayTest(
     await shop.talks.expect({ pass: [shop.talk("web", "job", 80)], stop: talks });
   },
 );
+
+/** The limit of conntrack is one for the whole machine, so only its reading is changed. */
+class HostWithSmallTable extends TestHost {
+  maxConnections = "1000000";
+
+  override readSysctls(...args: Parameters<TestHost["readSysctls"]>) {
+    const values = new Map(super.readSysctls(...args));
+    const name = "net/netfilter/nf_conntrack_max";
+    return values.has(name) ? values.set(name, this.maxConnections) : values;
+  }
+}
+
+overlayTest("a host names a network whose connections fill their table", 2, async (lab) => {
+  using shop = await Shop.make(lab);
+  const host = new HostWithSmallTable(`/run/netns/${lab.host(1)}`, `${lab.prefix}-1-`, lab.watcher);
+  const reconciler = lab.start(1, host);
+  const faults = async () =>
+    (await reconciler.settled()).faults.map(({ code, subject }) => `${code} ${subject}`).join();
+  await shop.set("deny", [rule("web", "job", "80")]);
+  await shop.talks.expect({ pass: [shop.talk("web", "job", 80)] });
+  assert.equal(await faults(), "");
+  host.maxConnections = "1";
+  await until("the fault", async () => await faults() === "rules-table-filling shop");
+  host.maxConnections = "1000000";
+  await until("its end", async () => await faults() === "");
+});

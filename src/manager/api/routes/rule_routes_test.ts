@@ -32,6 +32,10 @@ Deno.test("a rule is read as people write it, and refused or warned of with the 
       [{ nodes: ["host3", "host2"] }, /^from web to db node host2,host3$/],
       [{ from: "name:any" }, /^from name:any to db \| No workload of shop is called any now\.$/],
       [{ from: "webb" }, /called webb now\. Did you mean web\?$/],
+      [{ from: "web.shop" }, /Did you mean web\?$/],
+      [{ to: "db.shop.agent.internal" }, /Did you mean db\?$/],
+      [{ from: "all" }, /write any\.$/],
+      [{ from: "10.64.0.2-10.64.0.9" }, /^invalid-value \/rules\/0\/from: .* is not an address/],
       [{ from: "gate" }, /No workload of shop is called gate now/],
       [{ from: "host2" }, /The host itself is host:host2\.$/],
       [{ from: "host:host2" }, /host2 has no interface on shop/],
@@ -89,4 +93,17 @@ Deno.test("a cluster below the level of rules refuses them, also in a dry run", 
   const body = { rules: [{ from: "web", to: "db" }] };
   const { json } = await client.ask("POST", `${RULES}?dryRun=true`, { body });
   assert.match(json.detail, /^A rule needs format level 8/);
+});
+
+Deno.test("a rule for TCP to a group is warned of", async () => {
+  const client = await shopWith();
+  await client.ask("PATCH", "/v1/networks/shop", { body: { multicast: {} } });
+  for (const [protocol, warnings] of [["tcp", 1], ["udp", 0]] as const) {
+    const rules = [{ from: "any", to: "224.0.0.251", protocol, ports: [port(5353)] }];
+    const { json } = await client.ask("PUT", RULES, { body: { rules } });
+    assert.deepEqual(
+      json.items[0].warnings,
+      Array(warnings).fill("No TCP goes to a group: write /udp after the port."),
+    );
+  }
 });

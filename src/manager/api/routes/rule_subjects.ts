@@ -9,6 +9,8 @@ import type { View } from "../control.ts";
 const MAX_GUESSES = 8;
 /** Multicast groups, and the limited broadcast. */
 const GROUPS = ["224.0.0.0/4", "255.255.255.255/32", "ff00::/8"].map(Cidr.parse);
+/** What people write for `any`. */
+const EVERYBODY = ["all", "anywhere", "everyone", "everything"];
 
 /** What the ends of a network's rules stand for at one moment. */
 export class RuleSubjects {
@@ -57,7 +59,7 @@ export class RuleSubjects {
     const end: RuleEnd = rule[side];
     const network = this.#network?.name;
     if (network === undefined || end.kind === "any") return null;
-    if (end.kind === "subnet") return this.#subnetWarning(end.prefix, side);
+    if (end.kind === "subnet") return this.#subnetWarning(end.prefix, side, rule.protocol);
     if (end.kind === "host") {
       if (this.#attachedHosts.has(end.nodeId)) return null;
       const hostname = this.hostnameOf(end.nodeId);
@@ -71,7 +73,7 @@ export class RuleSubjects {
     return `No workload that is called ${end.name} is on a host that the rule trusts.`;
   }
 
-  #subnetWarning(text: string, side: "from" | "to"): string | null {
+  #subnetWarning(text: string, side: "from" | "to", protocol: Rule["protocol"]): string | null {
     const prefix = Cidr.parse(text);
     const network = this.#network?.name;
     if (this.#prefixes.some((one) => one.overlaps(prefix)) || isLinkLocal(prefix.address)) {
@@ -81,12 +83,18 @@ export class RuleSubjects {
       return `${text} is neither in ${network} nor behind one of its routes. ` +
         "Rules do not govern the way out, or published ports.";
     }
-    if (this.#network?.multicast !== undefined) return null;
-    return `${network} carries no multicast: agent network update ${network} --multicast`;
+    if (this.#network?.multicast === undefined) {
+      return `${network} carries no multicast: agent network update ${network} --multicast`;
+    }
+    return protocol === "tcp" ? "No TCP goes to a group: write /udp after the port." : null;
   }
 
   #guess(name: string): string {
     if (this.#state.nodeByName(name) !== undefined) return ` The host itself is host:${name}.`;
+    if (EVERYBODY.includes(name)) return " For every address, write any.";
+    // In DNS, the network's name follows that of the workload.
+    const [short = name] = `${name}.`.split(`.${this.#network?.name}.`);
+    if (this.#workloads.has(short)) return ` Did you mean ${short}?`;
     const meant = this.#guessesLeft-- > 0
       ? closestTo(name, [...this.#workloads.keys()])
       : undefined;
