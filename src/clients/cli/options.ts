@@ -31,10 +31,12 @@ export function choice<const T extends string>(metavar: string, choices: readonl
 }
 
 /** A whole number. */
-export function integer(metavar: string, min: number): Value<number> {
+export function integer(metavar: string, min: number, max = Infinity): Value<number> {
   const read = (text: string) => {
-    if (/^[0-9]{1,15}$/.test(text) && Number(text) >= min) return Number(text);
-    throw new SyntaxError(`"${text}" is not a whole number of at least ${min}`);
+    const value = /^[0-9]{1,15}$/.test(text) ? Number(text) : NaN;
+    if (value >= min && value <= max) return value;
+    const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
+    throw new SyntaxError(`"${text}" is not a whole number ${range}`);
   };
   return { metavar, read };
 }

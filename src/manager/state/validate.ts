@@ -356,7 +356,8 @@ function parsePrefix(value: unknown, at: string): Cidr {
     host === undefined || length === undefined || rest.length > 0 ||
     !/^(0|[1-9][0-9]{0,2})$/.test(length)
   ) {
-    rejectValue(at, `${quote(value)} is not address/length, as 10.64.0.0/24`);
+    const example = value.includes(":") ? "fd12:3456:789a:1::/64" : "10.64.0.0/24";
+    rejectValue(at, `${quote(value)} is not address/length, as ${example}`);
   }
   const parsed = parseAddress(host, at);
   const bits = parsed.family === 4 ? 32 : 128;

@@ -44,6 +44,7 @@ Deno.test("the endpoint of a route is found as people name it, and never guessed
       [{ via: "gate" }, /^@host3$/],
       [{ via: "host3" }, /^@host3$/],
       [{ via: "host1" }, /^@host1$/],
+      [{ via: "host:host2" }, /^@host2$/],
       [{ node: "host2" }, /^@host2$/],
       [{ via: "host2", node: "host2" }, /^@host2$/],
       [{ via: "host2", node: "host3" }, /^host2@host3$/],

@@ -27,6 +27,9 @@ export function findRouteTarget(
 ): Pick<NetworkRoute, "nodeId" | "via"> {
   const text = given.toLowerCase();
   const isOnNode = (nodeId: string) => node === undefined || nodeId === node.id;
+  // Rules write a host's own interface like this.
+  const named = text.startsWith("host:") ? state.nodeByName(text.slice("host:".length)) : undefined;
+  if (named !== undefined && isOnNode(named.id)) return { nodeId: named.id, via: null };
   // A repeated request means what it meant at first, even while the workload is gone.
   const same = state.routes(network.id).find((one) => one.prefix === prefix && one.via === text);
   if (same !== undefined && isOnNode(same.nodeId)) return { nodeId: same.nodeId, via: same.via };

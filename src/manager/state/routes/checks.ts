@@ -13,6 +13,7 @@ export const routePrefix: Check<string> = (value, at) => {
       "A default route would lead the hosts' own packets into the network: name the subnets",
     );
   }
+  if (typeof value === "string" && value.includes(":")) rejectValue(at, "Routes are only for IPv4");
   return subnet(8, 32)(value, at);
 };
 

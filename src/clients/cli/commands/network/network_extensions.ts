@@ -14,7 +14,7 @@ export const extensionOptions = {
   multicast: flag("--multicast", "Have it carry multicast and broadcast."),
   packetsPerSecond: option(
     "--multicast-rate",
-    integer("N", MULTICAST_PACKETS_PER_SECOND.least),
+    integer("N", MULTICAST_PACKETS_PER_SECOND.least, MULTICAST_PACKETS_PER_SECOND.most),
     `The same with at most N packets a second from each workload; ${MULTICAST_PACKETS_PER_SECOND.usual} by default.`,
   ),
   defaultAction: option(
