@@ -166,3 +166,9 @@ Deno.test("a host that has lost the answer keeps its new site", async () => {
     /192\.0\.2\.9.*node update/,
   );
 });
+
+Deno.test("a host with both families that comes by the wrong one is refused", async () => {
+  await using scene = await Scene.start();
+  const facts = factsOf("both", { ...ABLE, controlAddress: "[::1]:7443", vtepAddress: "::1" });
+  await scene.refuses(/over IPv4.*--new-site/, { facts, hasWayOut: () => Promise.resolve(true) });
+});
