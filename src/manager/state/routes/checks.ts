@@ -13,7 +13,9 @@ export const routePrefix: Check<string> = (value, at) => {
       "A default route would lead the hosts' own packets into the network: name the subnets",
     );
   }
-  if (typeof value === "string" && value.includes(":")) rejectValue(at, "Routes are only for IPv4");
+  if (typeof value === "string" && value.includes(":")) {
+    rejectValue(at, "Routes are only for IPv4, and this prefix is of IPv6");
+  }
   return subnet(8, 32)(value, at);
 };
 
