@@ -43,7 +43,8 @@ const { values } = parseArgs({
   options: {
     members: { type: "string", default: "1000" },
     managers: { type: "string", default: "3" },
-    idle: { type: "string", default: "20" },
+    // Longer than the slowest pace, so that every member reports in it.
+    idle: { type: "string", default: "45" },
     limit: { type: "string", default: "300" },
     rows: { type: "string" },
   },
