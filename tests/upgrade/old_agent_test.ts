@@ -1,6 +1,7 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
 import { withHosts } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { releasedProgram } from "./rolling.ts";
 
 /** Commands that a1c3dc2 has. */
@@ -55,3 +56,18 @@ Deno.test("a command that an agent of c7976cd cannot serve says to restart the a
   const refused = await refusedBy("c7976cd");
   for (const line of ["events", "exec old -- true"]) assert.ok(refused.includes(line), line);
 });
+
+Deno.test("a leader of a1c3dc2 takes a host that reports the prefix of its IPv6 LAN", () =>
+  withHosts(2, async (_lab, [old, worker]) => {
+    await old.lab.exec(await releasedProgram("a1c3dc2"), "init");
+    await worker.sh("ip address add fd00:1a:2::7/64 dev eth0 nodad");
+    await worker.must("join", old.address, "--token", (await old.createToken()).token);
+    await old.createNetwork("shop");
+    const [web, db] = [
+      await old.addWorkload("web", ["shop"]),
+      await worker.addWorkload("db", ["shop"]),
+    ];
+    await waitFor("a reply", () => web.reaches(db.ip));
+    const routes = (await old.list("nodes")).flatMap(({ hostRoutes }) => hostRoutes);
+    assert.deepEqual(routes, ["fd00:1a:2::/64"]);
+  }));

@@ -44,6 +44,7 @@ Deno.test("an IPv6 prefix is a /64 for workloads that nothing else has, and it s
     const [prefix, why] of [
       ["fd00:1::/64", /subnet-taken.*network a/],
       ["fd00:2::/48", /not a \/64/],
+      ["fd00:2::", /as fd12:3456:789a:1::\/64/],
       ["fd00:2::/80", /not a \/64/],
       ["fd00:2::1/64", /host bits/],
       ["10.0.0.0/24", /must be an IPv6 prefix/],
