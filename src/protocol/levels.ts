@@ -46,6 +46,8 @@ export const Level = {
   scale: 7,
   /** A network can have IPv6, rules and multicast. A port can be published to IPv6 clients. */
   rules: 8,
+  /** Release 0.3.0. */
+  edge: 9,
 } as const;
 
 /** The highest level that this program understands. */
