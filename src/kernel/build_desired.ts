@@ -6,6 +6,7 @@ import {
   farAddressOf,
   ipv6AddressOf,
   nameServerIn,
+  projectedOptionsOf,
   reachIn,
   type ReachOf,
 } from "../protocol/mod.ts";
@@ -155,7 +156,7 @@ function buildNetwork(
   node: Projection["node"],
   network: ProjectedNetwork,
 ): Omit<DesiredNetwork, "remotes" | "encryption"> {
-  const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, multicast, rules } = network;
+  const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, rules } = network;
   const { subnet, endpoints } = network;
   return {
     id,
@@ -166,8 +167,7 @@ function buildNetwork(
     mayBeUnguarded: unguardedNodes.includes(node.id),
     vtepAddress: node.vtepAddress,
     nameServer: nameServerOf(network),
-    ...(subnet6 !== undefined && { subnet6 }),
-    ...(multicast !== undefined && { multicast }),
+    ...projectedOptionsOf(network),
     ...(rules && { rules: { ...rules, nodeId: node.id, subnet, subnet6, endpoints } }),
   };
 }

@@ -1,6 +1,6 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
+import type { NetworkOptions } from "./network_options.ts";
 import type { KubernetesRanges } from "./routes.ts";
-import type { DefaultAction } from "./rules.ts";
 import type { NodePlace } from "./sites.ts";
 
 /** Free text of a person about an object: at most 64 keys, with keys and values of at most 256 characters. */
@@ -249,7 +249,7 @@ export interface WaitingNumber {
 }
 
 /** An isolated overlay network. */
-export interface Network {
+export interface Network extends NetworkOptions {
   /** For its whole life. */
   readonly id: Id;
   /** Unique among networks. */
@@ -270,12 +270,6 @@ export interface Network {
   readonly internal: boolean;
   /** Null: packets between hosts are in the clear. Chosen when the network is made. */
   readonly keys: NetworkKeys | null;
-  /** Its IPv6 prefix, a /64. Absent: it has only IPv4. It can be added later, and then never changes. */
-  readonly subnet6?: string;
-  /** Absent: it carries no multicast and no broadcast. */
-  readonly multicast?: Multicast;
-  /** Absent: `allow`. */
-  readonly defaultAction?: DefaultAction;
   /** Absent: it is no pod network. Chosen when it is made. */
   readonly kubernetes?: KubernetesRanges;
   /** Which prefix of the pod range is tried next, counted from 0. Absent: 0. */
@@ -287,12 +281,6 @@ export interface Network {
    * count, so that they do not make a person's `If-Match` fail.
    */
   readonly revision: number;
-}
-
-/** How a network carries multicast and broadcast. */
-export interface Multicast {
-  /** Maximum rate of such packets from one workload. */
-  readonly packetsPerSecond: number;
 }
 
 /** A port of a host that leads to a port of a workload. */

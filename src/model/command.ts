@@ -6,11 +6,11 @@ import type {
   BootKey,
   CertificateRecord,
   Labels,
-  Multicast,
   NodeFacts,
   PublishedPort,
   Settings,
 } from "./cluster.ts";
+import type { NetworkOptionChanges, NetworkOptions } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
 import type { DefaultAction, RuleTerms } from "./rules.ts";
@@ -145,7 +145,7 @@ export interface CommandBodies extends AuthorityCommands {
     readonly ifRevision?: number;
   };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
-  readonly "network.create": {
+  readonly "network.create": NetworkOptions & {
     readonly id: Id;
     readonly name: string;
     readonly subnet?: string;
@@ -160,9 +160,6 @@ export interface CommandBodies extends AuthorityCommands {
     readonly kubernetes?: KubernetesRanges;
     /** True: it gets the lowest free /64 of the cluster's prefix, unless `subnet6` names one. */
     readonly ipv6?: boolean;
-    readonly subnet6?: string;
-    readonly multicast?: Multicast;
-    readonly defaultAction?: DefaultAction;
     /** Encrypts the network from its first packet on. Absent: it is plain. The secret is that of epoch 1. */
     readonly encryption?: {
       readonly secret: string;
@@ -170,7 +167,7 @@ export interface CommandBodies extends AuthorityCommands {
     };
   };
   /** Absent fields do not change. Attached nodes must stay allowed. */
-  readonly "network.update": {
+  readonly "network.update": NetworkOptionChanges & {
     readonly id: Id;
     readonly labels?: Labels;
     readonly mtuBytes?: number | null;
@@ -179,9 +176,6 @@ export interface CommandBodies extends AuthorityCommands {
     readonly rotationIntervalMs?: number | null;
     /** IPv6 can be added, and then stays as it is. */
     readonly ipv6?: boolean;
-    readonly subnet6?: string;
-    readonly multicast?: Multicast | null;
-    readonly defaultAction?: DefaultAction;
     readonly ifRevision?: number;
   };
   /**

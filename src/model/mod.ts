@@ -11,6 +11,7 @@
  * - `projection.ts`: the part of the state that one node gets
  * - `protocol.ts`: requests and reports of nodes, and the leader's answers
  * - `leader.ts`: requests to the leader, and what it knows of nodes and managers
+ * - `network_options.ts`: what a network can have beyond open IPv4 unicast
  * - `operator.ts`: people and programs that use the API without root on a host
  * - `pair_check.ts`: whether packets pass between two hosts
  * - `recovery.ts`: what a recovery or a restore has kept and discarded
@@ -38,6 +39,7 @@ export type * from "./host.ts";
 export type * from "./host_interface.ts";
 export type * from "./kubernetes.ts";
 export type * from "./leader.ts";
+export type * from "./network_options.ts";
 export type * from "./operator.ts";
 export type * from "./pair_check.ts";
 export type * from "./projection.ts";

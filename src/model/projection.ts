@@ -1,5 +1,6 @@
 import type { Id, MacText } from "../base/mod.ts";
-import type { Multicast, PublishedPort } from "./cluster.ts";
+import type { PublishedPort } from "./cluster.ts";
+import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute } from "./routes.ts";
 import type { ProjectedRules } from "./rules.ts";
 import type { ProjectedSites } from "./sites.ts";
@@ -156,7 +157,7 @@ export interface AbsentEndpoint {
 }
 
 /** A network as a member sees it. */
-export interface ProjectedNetwork {
+export interface ProjectedNetwork extends ProjectedOptions {
   /** The network's own. */
   readonly id: Id;
   /** For people. */
@@ -179,10 +180,6 @@ export interface ProjectedNetwork {
   readonly endpoints: readonly ProjectedEndpoint[];
   /** The prefixes behind its endpoints, ascending. Absent: none. */
   readonly routes?: readonly ProjectedRoute[];
-  /** `fd12:3456:789a:1::/64`. Absent: it has only IPv4. */
-  readonly subnet6?: string;
-  /** Absent: it carries no multicast and no broadcast. */
-  readonly multicast?: Multicast;
   /** Absent: the network is open. */
   readonly rules?: ProjectedRules;
   /** Absent: it is no pod network. */

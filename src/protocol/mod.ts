@@ -57,6 +57,16 @@ export { scopeOf } from "./address_scope.ts";
 export { Level, OWN_LEVEL, UNNAMED_LEVEL } from "./levels.ts";
 export { isDialable, isManagerList } from "./manager_list.ts";
 export {
+  NETWORK_OPTIONS,
+  type NetworkOption,
+  OPTION_NAMES,
+  optionChangesOf,
+  optionsOf,
+  projectedOptionsOf,
+  type WithOptions,
+  withoutOptions,
+} from "./network_options.ts";
+export {
   isPublicCandidate,
   MAX_PUBLIC_ADDRESSES,
   MAX_SITE_NAME,

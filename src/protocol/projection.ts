@@ -48,7 +48,10 @@ interface SentProjection extends Omit<Projection, "digest" | "transit" | "instal
   readonly farNetworks?: readonly ProjectedNetwork[];
   /** The networks with routes, and pod networks. For the same reason, they are in a field of their own. */
   readonly routedNetworks?: readonly ProjectedNetwork[];
-  /** The networks with IPv6, multicast or rules. The programs that know routes ignore this field, too. */
+  /**
+   * The networks with IPv6, multicast or rules. The programs that know routes ignore this field, too. A later restriction
+   * gets no field of its own: it begins one list in which each network names the level that it needs.
+   */
   readonly extendedNetworks?: readonly ProjectedNetwork[];
   /** Packed, if the receiver has named its pieces and the leader knows what that means. */
   readonly installed?: readonly (InstalledNetwork | PackedInstalled)[];

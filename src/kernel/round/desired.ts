@@ -3,6 +3,7 @@ import type {
   Multicast,
   OpenPorts,
   ProjectedEndpoint,
+  ProjectedOptions,
   ProjectedRoute,
   ProjectedRules,
   WorkloadTarget,
@@ -78,7 +79,7 @@ export interface DesiredSubnets {
 }
 
 /** A network on which this host has an endpoint. */
-export interface DesiredNetwork extends IpsecNetwork {
+export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   /** VXLAN network identifier. */
   readonly vni: number;
   /** Underlay address of this host. */
@@ -87,10 +88,6 @@ export interface DesiredNetwork extends IpsecNetwork {
   readonly mtuBytes: number;
   /** Where this host's agent answers the names that the network's workloads ask for. */
   readonly nameServer: NameServerAddress;
-  /** Its IPv6 prefix, a /64. Absent: it has only IPv4. */
-  readonly subnet6?: string;
-  /** Absent: it carries no multicast and no broadcast. */
-  readonly multicast?: Multicast;
   /** Absent: it is open. */
   readonly rules?: DesiredRules;
   /** Endpoints on other hosts of this site, ordered by id. */

@@ -2,7 +2,8 @@ import { SLOTS } from "../../lib/esp/mod.ts";
 import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../model/mod.ts";
 import { DURATIONS_MS, Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
-import { subnet, subnet6 } from "./networks/subnet.ts";
+import { optionChangeChecks, optionChecks } from "./networks/options.ts";
+import { subnet } from "./networks/subnet.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
@@ -11,7 +12,6 @@ import {
   allowedNodes,
   authority,
   certificateRecord,
-  defaultAction,
   der,
   endpointName,
   id,
@@ -20,7 +20,6 @@ import {
   labels,
   mac,
   mtuBytes,
-  multicast,
   name,
   nodeFacts,
   nodeIds,
@@ -102,9 +101,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       internal: flag,
       kubernetes: kubernetesRanges,
       ipv6: flag,
-      subnet6,
-      multicast,
-      defaultAction,
+      ...optionChecks,
       encryption: object({ secret: key32 }, { rotationIntervalMs }),
     },
   ),
@@ -117,9 +114,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       unguardedNodes: nodeIds,
       rotationIntervalMs: nullable(rotationIntervalMs),
       ipv6: flag,
-      subnet6,
-      multicast: nullable(multicast),
-      defaultAction,
+      ...optionChangeChecks,
       ifRevision: revision,
     },
   ),

@@ -12,7 +12,15 @@ import type {
   Settings,
   SilentNodes,
 } from "../../model/mod.ts";
-import { isForIpv6, Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import {
+  isForIpv6,
+  Level,
+  NETWORK_OPTIONS,
+  type NetworkOption,
+  OPTION_NAMES,
+  UNNAMED_LEVEL,
+  type WithOptions,
+} from "../../protocol/mod.ts";
 import type { Decide } from "./decision.ts";
 import { reject, Rejected } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
@@ -65,27 +73,18 @@ const POD_RANGE: FeatureOf<Pick<Network, "kubernetes">> = {
   isIn: ({ kubernetes }) => kubernetes !== undefined,
 };
 
-const IPV6: FeatureOf<{ readonly ipv6?: boolean; readonly subnet6?: string }> = {
-  level: Level.rules,
-  what: "IPv6",
-  isIn: ({ ipv6, subnet6 }) => ipv6 !== undefined || subnet6 !== undefined,
-};
+/** The options of a network. A command can also ask for IPv6 without naming the prefix. */
+export const OPTIONS: readonly (
+  & NetworkOption
+  & FeatureOf<WithOptions & { readonly ipv6?: boolean }>
+)[] = OPTION_NAMES.map((name) => ({
+  ...NETWORK_OPTIONS[name],
+  isIn: (subject) =>
+    subject[name] !== undefined || (name === "subnet6" && subject.ipv6 !== undefined),
+}));
 
-const MULTICAST: FeatureOf<{ readonly multicast?: unknown }> = {
-  level: Level.rules,
-  what: "Multicast",
-  isIn: ({ multicast }) => multicast !== undefined,
-};
-
-/** A network that is open has no such field. */
-const DEFAULT_ACTION: FeatureOf<Pick<Network, "defaultAction">> = {
-  level: Level.rules,
-  what: "The default action",
-  isIn: ({ defaultAction }) => defaultAction !== undefined,
-};
-
-/** What a network can have beyond open IPv4 unicast. */
-export const EXTENSIONS = [IPV6, MULTICAST, DEFAULT_ACTION] as const;
+/** Those that an older host must not ignore. */
+export const RESTRICTING_OPTIONS = OPTIONS.filter(({ isRestriction }) => isRestriction);
 
 function isAboutHost({ isHost, hasPods }: Pick<NewEndpoint, "isHost" | "hasPods">): boolean {
   return isHost !== undefined || hasPods !== undefined;
@@ -137,8 +136,8 @@ const COMMAND_FEATURES: {
   "transit.close": TRANSIT,
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
-  "network.create": [POD_RANGE, ...EXTENSIONS],
-  "network.update": EXTENSIONS,
+  "network.create": [POD_RANGE, ...OPTIONS],
+  "network.update": OPTIONS,
   "route.add": [{ ...ROUTES, isIn: () => true }],
   "route.delete": [{ ...ROUTES, isIn: () => true }],
   "rules.change": [{ level: Level.rules, what: "A rule", isIn: () => true }],
@@ -183,7 +182,7 @@ export interface Restriction extends Feature {
 }
 
 /** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
-export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, ...EXTENSIONS, {
+export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, ...RESTRICTING_OPTIONS, {
   ...ROUTES,
   isIn: ({ id }, { routes }) => routes.countOf(id) > 0,
 }];

@@ -1,5 +1,5 @@
 import * as z from "zod";
-import type { AllowedNodes, JoinableNetwork } from "../../model/mod.ts";
+import type { AllowedNodes, JoinableNetwork, NetworkOptions } from "../../model/mod.ts";
 import { DEFAULT_KUBERNETES_RANGES, MULTICAST_PACKETS_PER_SECOND } from "../mod.ts";
 import {
   addressText,
@@ -44,8 +44,15 @@ const multicastRequest = shape({
   ],
 });
 
-/** What a request and a patch say in the same way. */
-const features = {
+/** A field for each option. The compiler asks for it. */
+type OptionFields = Readonly<Record<keyof NetworkOptions, readonly [z.ZodType, string]>>;
+
+/** The options in a request and in a patch. */
+const askedOptions = {
+  multicast: [
+    multicastRequest.optional(),
+    "Has it carry multicast and broadcast, also if it is empty.",
+  ],
   ipv6: [
     z.boolean().optional(),
     "Gives it a /64 of the cluster's unique local prefix, beside IPv4. That cannot be undone.",
@@ -55,7 +62,23 @@ const features = {
     defaultAction.optional(),
     "What happens to a connection within it that no rule allows; `allow` at first. `count` lets it pass, and counts it.",
   ],
-} as const;
+} as const satisfies OptionFields & { readonly ipv6: unknown };
+
+/** The options in an answer. */
+const shownOptions = {
+  subnet6: [
+    addressText.optional(),
+    "The IPv6 addresses of its workloads, a /64. Absent: it has only IPv4.",
+  ],
+  multicast: [
+    modelShape("Multicast", { packetsPerSecond }).optional(),
+    "Absent: it carries no multicast and no broadcast.",
+  ],
+  defaultAction: [
+    defaultAction.optional(),
+    "What happens to a connection within it that no rule allows. Absent: `allow`.",
+  ],
+} as const satisfies OptionFields;
 
 const changeable = {
   labels: [labels.optional(), "Chosen by operators; none by default."],
@@ -104,11 +127,7 @@ export const networkRequest = named(
       kubernetesRequest.optional(),
       "Makes it a pod network of Kubernetes, also if it is empty.",
     ],
-    multicast: [
-      multicastRequest.optional(),
-      "Has it carry multicast and broadcast, also if it is empty.",
-    ],
-    ...features,
+    ...askedOptions,
     ...changeable,
   }),
 );
@@ -138,11 +157,11 @@ export const networkPatch = named(
       rotationIntervalMs.nullish(),
       "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
     ],
+    ...askedOptions,
     multicast: [
       multicastRequest.nullish(),
       "Has it carry multicast and broadcast, also if it is empty. Null: no longer.",
     ],
-    ...features,
   }),
 );
 export type NetworkPatch = z.output<typeof networkPatch>;
@@ -192,7 +211,6 @@ export const networkView = named(
     name: [name, "Unique among networks."],
     vni: [wholeNumber, "VXLAN network identifier."],
     subnet: [addressText, "The addresses of its workloads: `10.64.0.0/24`."],
-    subnet6: [addressText.optional(), "Their IPv6 addresses, a /64. Absent: it has only IPv4."],
     labels: [labels, "Chosen by operators."],
     mtuBytes: [
       mtuBytes.nullable(),
@@ -210,14 +228,7 @@ export const networkView = named(
       "Null when it is not encrypted. State at the time of the answer; answers to a `POST` list no members.",
     ],
     kubernetes: [kubernetesRanges.optional(), "Absent: it is no pod network."],
-    multicast: [
-      modelShape("Multicast", { packetsPerSecond }).optional(),
-      "Absent: it carries no multicast and no broadcast.",
-    ],
-    defaultAction: [
-      defaultAction.optional(),
-      "What happens to a connection within it that no rule allows. Absent: `allow`.",
-    ],
+    ...shownOptions,
     routeCount: [
       wholeNumber.optional(),
       "Number of its routes. Absent: none, or this is no answer to a `GET`.",

@@ -10,6 +10,9 @@ import {
   DEFAULT_KUBERNETES_RANGES,
   joinableOf,
   MULTICAST_PACKETS_PER_SECOND,
+  optionChangesOf,
+  optionsOf,
+  withoutOptions,
 } from "../../../protocol/mod.ts";
 import type {
   AllowedNodesRequest,
@@ -87,7 +90,7 @@ const createNetwork = clusterRoute({
         internal: internal ?? false,
         ...encryptionOf(call.body),
         ...kubernetesOf(call.body),
-        ...extensionsOf(call.body),
+        ...newOptionsOf(call.body),
       },
     });
     const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
@@ -185,7 +188,7 @@ const updateNetwork = clusterRoute({
       labels: object.labels,
       allowedNodes: object.allowedNodes,
     };
-    const { ipv6, subnet6, multicast, defaultAction, ...merged } = body;
+    const { ipv6, ...merged } = withoutOptions(body);
     const after = checkBody(patchedNetwork, mergePatch(asJson(before), asJson(merged)));
     const value = await submit(call, {
       kind: "network.update",
@@ -203,9 +206,10 @@ const updateNetwork = clusterRoute({
           ? {}
           : { rotationIntervalMs: after.rotationIntervalMs ?? null }),
         ...(ipv6 !== undefined && { ipv6 }),
-        ...(subnet6 !== undefined && { subnet6 }),
-        ...(multicast !== undefined && { multicast: multicast && multicastOf(multicast, object) }),
-        ...(defaultAction !== undefined && { defaultAction }),
+        ...optionChangesOf({
+          ...body,
+          multicast: body.multicast && multicastOf(body.multicast, object),
+        }),
         ...found.revisionFor(object),
       },
     }, { found, fieldOf: idFromPath });
@@ -296,14 +300,12 @@ function viewOf(
   members: readonly MemberReport[],
 ): NetworkView {
   const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
-  const { internal, kubernetes, subnet6, multicast, defaultAction, createdAtMs, revision } =
-    network;
+  const { internal, kubernetes, createdAtMs, revision } = network;
   return {
     id,
     name,
     vni,
     subnet,
-    ...(subnet6 !== undefined && { subnet6 }),
     labels,
     mtuBytes,
     allowedNodes: allowedNodesOf(allowedNodes),
@@ -312,8 +314,7 @@ function viewOf(
     encrypted: keys !== null,
     encryption: keys === null ? null : encryptionView(keys, state, members),
     ...(kubernetes !== undefined && { kubernetes }),
-    ...(multicast !== undefined && { multicast }),
-    ...(defaultAction !== undefined && { defaultAction }),
+    ...optionsOf(network),
     createdAt: formatTime(createdAtMs),
     revision,
   };
@@ -339,12 +340,11 @@ function kubernetesOf({ kubernetes }: NetworkRequest) {
 }
 
 /** What only repeats a default is left out, so that it needs no format level. */
-function extensionsOf({ ipv6, subnet6, multicast, defaultAction = "allow" }: NetworkRequest) {
+function newOptionsOf(request: NetworkRequest) {
+  const { ipv6, subnet6, multicast } = request;
   return {
     ...(ipv6 !== undefined && (ipv6 || subnet6 !== undefined) && { ipv6 }),
-    ...(subnet6 !== undefined && { subnet6 }),
-    ...(multicast !== undefined && { multicast: multicastOf(multicast) }),
-    ...(defaultAction !== "allow" && { defaultAction }),
+    ...optionsOf({ ...request, multicast: multicast && multicastOf(multicast) }),
   };
 }
 

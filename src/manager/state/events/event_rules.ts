@@ -1,6 +1,6 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
-import { isLan } from "../../../protocol/mod.ts";
+import { isLan, optionsOf } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 import { showRules } from "./show_rules.ts";
 
@@ -166,15 +166,16 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
   const network = tables.networks.get(id);
   if (network === undefined) return undefined;
   const { name, subnet, keys, mtuBytes, allowedNodes: allowed } = network;
+  const { subnet6, multicast, ...otherOptions } = optionsOf(network);
   const fields = {
     subnet,
     encrypted: keys !== null,
     internal: network.internal || null,
     podRange: network.kubernetes?.podRange,
     serviceRange: network.kubernetes?.serviceRange,
-    subnet6: network.subnet6,
-    multicastRate: network.multicast?.packetsPerSecond,
-    defaultAction: network.defaultAction,
+    subnet6,
+    multicastRate: multicast?.packetsPerSecond,
+    ...otherOptions,
     allowedNodes: allowed === "any" ? allowed : hostnames(tables, allowed.ids),
     allowedLabels: allowed === "any" ? null : pairs(allowed.labels),
     unguardedNodes: hostnames(tables, network.unguardedNodes),

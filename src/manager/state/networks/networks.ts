@@ -1,5 +1,6 @@
 import { canonicalJson, type Id, quote } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkKeys } from "../../../model/mod.ts";
+import { withoutOptions } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { everyHolder, firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
@@ -8,9 +9,9 @@ import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
 import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
-import { extensionsAfter, isSameExtensions } from "./extensions.ts";
 import { automaticSubnet, chosenSubnet } from "./free_subnets.ts";
 import { requireChosenIpv6Mtu, requireIpv6Mtu } from "./ipv6.ts";
+import { isSameOptions, optionsAfter } from "./options.ts";
 
 export const createNetwork: Decide<"network.create"> = (tables, body) => {
   if (tables.networks.has(body.id) || tables.transit?.id === body.id) {
@@ -29,12 +30,12 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
     ? automaticSubnet(tables, kubernetes)
     : chosenSubnet(tables, body.subnet);
   if (kubernetes !== undefined) requireFreeRanges(tables, kubernetes, subnet);
-  const extensions = extensionsAfter(
+  const options = optionsAfter(
     tables,
     { name: body.name, ...(kubernetes && { kubernetes }) },
     body,
   );
-  requireChosenIpv6Mtu({ ...extensions, name: body.name, mtuBytes: body.mtuBytes ?? null });
+  requireChosenIpv6Mtu({ ...options, name: body.name, mtuBytes: body.mtuBytes ?? null });
   const vni = tables.vnis.peek();
   if (vni === null) reject("vnis-exhausted", "All VNIs from 4096 to 16777215 are in use");
   const { encryption } = body;
@@ -56,7 +57,7 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
           rotationIntervalMs: encryption?.rotationIntervalMs ?? null,
         },
         ...(kubernetes !== undefined && { kubernetes }),
-        ...extensions,
+        ...options,
         createdAtMs: tables.timeMs,
         revision,
       };
@@ -74,10 +75,9 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
 export const updateNetwork: Decide<"network.update"> = (tables, body) => {
   const network = findNetwork(tables, body.id);
   requireRevision(network.revision, body.ifRevision);
-  const { multicast: _, defaultAction: __, ...kept } = network;
   const updated: Network = {
-    ...kept,
-    ...extensionsAfter(tables, network, body),
+    ...withoutOptions(network),
+    ...optionsAfter(tables, network, body),
     labels: body.labels ?? network.labels,
     mtuBytes: body.mtuBytes === undefined ? network.mtuBytes : body.mtuBytes,
     allowedNodes: body.allowedNodes ?? network.allowedNodes,
@@ -112,7 +112,7 @@ export const updateNetwork: Decide<"network.update"> = (tables, body) => {
     commit: (revision) => {
       const next: Network = { ...updated, revision };
       tables.putNetwork(next);
-      const projected = next.mtuBytes !== network.mtuBytes || !isSameExtensions(next, network) ||
+      const projected = next.mtuBytes !== network.mtuBytes || !isSameOptions(next, network) ||
         !isSameIds(next.unguardedNodes, network.unguardedNodes);
       const members = tables.networkIndex(network.id).nodes;
       return {
@@ -164,7 +164,7 @@ function isSame(left: Network, right: Network): boolean {
   const { allowedNodes: allowed } = left;
   const { allowedNodes: otherAllowed } = right;
   return left.mtuBytes === right.mtuBytes && left.keys === right.keys &&
-    isSameExtensions(left, right) &&
+    isSameOptions(left, right) &&
     isSameIds(left.unguardedNodes, right.unguardedNodes) &&
     canonicalJson(left.labels) === canonicalJson(right.labels) &&
     canonicalJson(allowed === "any" ? allowed : { ...allowed }) ===

@@ -1,8 +1,8 @@
 import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
 import type { Endpoint, ProjectedEndpoint, Projection } from "../../../model/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
+import { projectedOptionsOf, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
-import { enforces, EXTENSIONS } from "../levels.ts";
+import { enforces, RESTRICTING_OPTIONS } from "../levels.ts";
 import { areInSeveralSites, hostsOn, knowsSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
 import type { NetworkPiece, Tables } from "../tables.ts";
@@ -129,7 +129,6 @@ function projectNetwork(tables: Tables, networkId: Id): NetworkPiece {
 function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
   const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes } = network;
-  const { subnet6, multicast } = network;
   const index = tables.networkIndex(networkId);
   const nodes = hostsOn(tables, networkId);
   const vteps = new Map(nodes.map(({ id, facts }) => [id, facts.vtepAddress]));
@@ -168,8 +167,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     endpoints: namePieces(endpoints),
     ...(routes.length > 0 && { routes: namePieces(routes) }),
     ...(kubernetes !== undefined && { kubernetes }),
-    ...(subnet6 !== undefined && { subnet6 }),
-    ...(multicast !== undefined && { multicast }),
+    ...projectedOptionsOf(network),
     ...(rules !== null && { rules: rules.value }),
   };
   const piece = makePiece([seen], [
@@ -179,6 +177,6 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     ...encryption?.pieces ?? [],
   ]);
   const isRouted = routes.length > 0 || kubernetes !== undefined;
-  const isExtended = EXTENSIONS.some((one) => one.isIn(network));
+  const isExtended = RESTRICTING_OPTIONS.some((one) => one.isIn(network));
   return { ...piece, isFar: areInSeveralSites(nodes), isRouted, isExtended };
 }

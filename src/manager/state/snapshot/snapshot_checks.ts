@@ -13,7 +13,8 @@ import { OWN_LEVEL, UNNAMED_LEVEL } from "../../../protocol/mod.ts";
 import { rootHistory } from "../authority/root_history.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "../check.ts";
 import type { RoundRobinState } from "../networks/round_robin.ts";
-import { subnet, subnet6 } from "../networks/subnet.ts";
+import { optionChecks } from "../networks/options.ts";
+import { subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
 import { kubernetesRanges } from "../routes/checks.ts";
 import { settings } from "../settings.ts";
@@ -23,7 +24,6 @@ import {
   allowedNodes,
   authority,
   certificateRecord,
-  defaultAction,
   endpointName,
   id,
   key32,
@@ -32,7 +32,6 @@ import {
   mac,
   moment,
   mtuBytes,
-  multicast,
   name,
   nodeFacts,
   nodeIds,
@@ -91,9 +90,7 @@ export const network: Check<Network> = object({
 }, {
   kubernetes: kubernetesRanges,
   nextPodPrefix: integer(0, 65535),
-  subnet6,
-  multicast,
-  defaultAction,
+  ...optionChecks,
 });
 
 export const endpoint: Check<Endpoint> = object({

@@ -1,0 +1,42 @@
+/** How commands change the options of a network. */
+import { isSameJson } from "../../../base/mod.ts";
+import type { CommandBodies, Network, NetworkOptions } from "../../../model/mod.ts";
+import { optionChangesOf, optionsOf } from "../../../protocol/mod.ts";
+import { type Check, nullable } from "../check.ts";
+import { OPTIONS } from "../levels.ts";
+import { rejectValue } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { defaultAction, multicast } from "../validate.ts";
+import { subnet6After } from "./ipv6.ts";
+import { subnet6 } from "./subnet.ts";
+
+/** The check of each option, in a new network and in a snapshot. */
+export const optionChecks: {
+  readonly [Name in keyof NetworkOptions]-?: Check<NonNullable<NetworkOptions[Name]>>;
+} = { subnet6, multicast, defaultAction };
+
+/** The same in a change. */
+export const optionChangeChecks = { ...optionChecks, multicast: nullable(multicast) };
+
+/** What a network has after a command. @throws {Rejected} when it cannot have that */
+export function optionsAfter(
+  tables: Tables,
+  before: NetworkOptions & Pick<Network, "name" | "kubernetes">,
+  body: Pick<CommandBodies["network.update"], "ipv6" | keyof NetworkOptions>,
+): NetworkOptions {
+  const after = optionsOf({
+    ...before,
+    ...optionChangesOf(body),
+    subnet6: subnet6After(tables, before, body),
+  });
+  const asked = OPTIONS.find((one) => one.isIn(after));
+  if (asked !== undefined && before.kubernetes !== undefined) {
+    rejectValue("", `${asked.what} is not for pod networks, and ${before.name} is one`);
+  }
+  return after;
+}
+
+/** Whether two networks have the same. */
+export function isSameOptions(one: NetworkOptions, other: NetworkOptions): boolean {
+  return isSameJson(optionsOf(one), optionsOf(other));
+}

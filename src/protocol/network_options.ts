@@ -1,0 +1,65 @@
+/** The options of a network pass from a request to a host by these functions, so no step on the way names them. */
+import type { NetworkOptionChanges, NetworkOptions, ProjectedOptions } from "../model/mod.ts";
+import { Level } from "./levels.ts";
+
+/** What all sides must know of one option. */
+export interface NetworkOption {
+  /** The format level that has brought it. */
+  readonly level: number;
+  /** For people, as the subject of a sentence. */
+  readonly what: string;
+  /** Whether a host below that level must not get the network, because it would let more pass than it should. */
+  readonly isRestriction: boolean;
+  /** The value that means the same as none. It is not stored, so it needs no format level. */
+  readonly absent?: string | number;
+}
+
+/** Each option. The compiler asks for a row. */
+export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: NetworkOption } = {
+  subnet6: { level: Level.rules, what: "IPv6", isRestriction: true },
+  multicast: { level: Level.rules, what: "Multicast", isRestriction: true },
+  defaultAction: {
+    level: Level.rules,
+    what: "The default action",
+    isRestriction: true,
+    absent: "allow",
+  },
+};
+
+/** Their names, in that order. */
+export const OPTION_NAMES: readonly (keyof NetworkOptions)[] = Object.keys(NETWORK_OPTIONS)
+  .filter((name): name is keyof NetworkOptions => name in NETWORK_OPTIONS);
+
+/** A network, a command or a request. */
+export type WithOptions = {
+  readonly [Name in keyof NetworkOptionChanges]?: NetworkOptionChanges[Name] | undefined;
+};
+
+/** The options that the source names, also those that it takes away. */
+export function optionChangesOf(source: WithOptions): NetworkOptionChanges {
+  const named = OPTION_NAMES.filter((name) => source[name] !== undefined);
+  return Object.fromEntries(named.map((name) => [name, source[name]]));
+}
+
+/** The options that the source has. */
+export function optionsOf(source: WithOptions): NetworkOptions {
+  const present = OPTION_NAMES.filter((name) =>
+    (source[name] ?? null) !== null && source[name] !== NETWORK_OPTIONS[name].absent
+  );
+  return Object.fromEntries(present.map((name) => [name, source[name]]));
+}
+
+/** Those of them that hosts get as they are. */
+export function projectedOptionsOf(source: WithOptions): ProjectedOptions {
+  const { defaultAction: _, ...projected } = optionsOf(source);
+  return projected;
+}
+
+/** A copy with all other fields. */
+export function withoutOptions<Source extends { [Name in keyof NetworkOptions]?: unknown }>(
+  source: Source,
+): Omit<Source, keyof NetworkOptions> {
+  const rest = { ...source };
+  for (const name of OPTION_NAMES) delete rest[name];
+  return rest;
+}
