@@ -12,7 +12,9 @@ import type {
 } from "../../kernel/mod.ts";
 import type { Transport } from "../../lib/netlink/mod.ts";
 import {
+  captureSent,
   createNamedNamespace,
+  createNamespace,
   deleteNamedNamespace,
   holdPort,
   hostname,
@@ -54,6 +56,11 @@ export class MachineHost implements Host {
     return hostname();
   }
 
+  /** What `uname -r` prints. */
+  kernelRelease(): string {
+    return Deno.osRelease();
+  }
+
   /** The namespace whose routes are the underlay. */
   openHostNamespace(): Namespace {
     return openCurrentNamespace();
@@ -72,6 +79,11 @@ export class MachineHost implements Host {
   /** Makes a namespace that exists until its name is deleted. It gets the name last, after `prepare`. */
   createNamed(name: string, prepare: (namespace: Namespace) => void): NetworkNamespace {
     return createNamedNamespace(name, prepare);
+  }
+
+  /** Makes a namespace that ends when it and its sockets are closed. */
+  createUnnamed(): NetworkNamespace {
+    return createNamespace();
   }
 
   /** Deletes a namespace by its name; does nothing when there is none. */
@@ -106,6 +118,15 @@ export class MachineHost implements Host {
     listener: FrameListener,
   ): FrameChannel {
     return this.#watcher.openFrames({ ...what, namespace: own(namespace) }, listener);
+  }
+
+  /** The frames of one EtherType that an interface without a queue sends during `action`. */
+  captureSent(
+    namespace: Namespace,
+    what: { readonly interfaceIndex: number; readonly etherType: number },
+    action: () => void,
+  ): readonly Uint8Array[] {
+    return captureSent({ ...what, namespace: own(namespace) }, action);
   }
 
   /** Numbers of the processors from which frames can be sent. */

@@ -88,6 +88,8 @@ export interface ProcessName {
 export interface Host {
   /** The name of this host for people and for the cluster. */
   hostname(): string;
+  /** What `uname -r` prints, for a message about what this kernel lacks. */
+  kernelRelease(): string;
 
   /** The namespace whose routes are the underlay. */
   openHostNamespace(): Namespace;
@@ -98,6 +100,8 @@ export interface Host {
    * @throws when the name is taken
    */
   createNamed(name: string, prepare: (namespace: Namespace) => void): Namespace;
+  /** Makes a namespace that ends when it and its sockets are closed. */
+  createUnnamed(): Namespace;
   /** Does nothing when the name is gone already. */
   deleteNamed(name: string): void;
   /** Null when there is no namespace of this name. */
@@ -166,6 +170,12 @@ export interface Host {
     what: { readonly interfaceIndex: number; readonly etherType: number },
     listener: FrameListener,
   ): FrameChannel;
+  /** The frames of one EtherType that an interface without a queue sends during `action`. Takes some ms. */
+  captureSent(
+    namespace: Namespace,
+    what: { readonly interfaceIndex: number; readonly etherType: number },
+    action: () => void,
+  ): readonly Uint8Array[];
   /** Numbers of the processors from which frames can be sent. */
   processors(): readonly number[];
   /** Runs a synchronous action on one of the processors. */

@@ -37,5 +37,28 @@ export type {
 } from "./host.ts";
 export { KeptTables, type TableSelector } from "./kept_tables.ts";
 export { createOwned, deleteOwnLinks, hasName, LINK_GROUP, readMark } from "./owned_namespace.ts";
+export {
+  ANY_SOURCE_PORT,
+  findRangeEnd,
+  followsNamespace,
+  isOnlyFromOwnPort,
+  LOCAL_PORT_RANGE,
+  onlyFrom,
+  type RangeEnd,
+  sourcePortSettings,
+} from "./source_port.ts";
+export {
+  createTrialUnderlay,
+  createTrialVxlan,
+  sendTrialFlows,
+  TRIAL_FLOWS,
+  TRIAL_PORT,
+  TRIAL_RECEIVER,
+  TRIAL_SENDER,
+  TRIAL_VXLAN_INDEX,
+  type TrialEnd,
+  trialUnderlayRequests,
+  trialVxlanRequests,
+} from "./trial_tunnel.ts";
 export { RememberedTables } from "./remembered_tables.ts";
 export { isHostLink } from "./host_link.ts";

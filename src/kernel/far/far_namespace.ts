@@ -7,7 +7,14 @@ import {
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
 import { CARRIER_PORT } from "../../protocol/mod.ts";
-import { createOwned, deleteOwnLinks, hasName, type Host, readMark } from "../access/mod.ts";
+import {
+  createOwned,
+  deleteOwnLinks,
+  findRangeEnd,
+  hasName,
+  type Host,
+  readMark,
+} from "../access/mod.ts";
 import type { FarSide, OpenFarSide } from "./far_side.ts";
 import { farTable } from "./guards.ts";
 import { LiveFar } from "./live_far.ts";
@@ -91,7 +98,11 @@ export class FarNamespace implements FarSide {
         `there is a network namespace ${FAR_NAMESPACE} that is not the agent's: delete it`,
       );
     }
-    const plan = planFar(desired, this.#live?.read(desired) ?? null);
+    const plan = planFar(
+      desired,
+      this.#live?.read(desired) ?? null,
+      findRangeEnd(this.#options.host),
+    );
     if (plan.guards.length === 0) this.#isGuarded = true;
     return plan;
   }

@@ -21,7 +21,14 @@ import {
   setLink,
 } from "../../lib/netlink/mod.ts";
 import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
-import { LINK_GROUP } from "../access/mod.ts";
+import {
+  isOnlyFromOwnPort,
+  LINK_GROUP,
+  LOCAL_PORT_RANGE,
+  onlyFrom,
+  type RangeEnd,
+  sourcePortSettings,
+} from "../access/mod.ts";
 import { BLOCKS, FAR_ADDRESSES, FAR_TABLE, isAsMade, RELAY_POLICIES } from "./guards.ts";
 import { CARRIER_VNI, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 
@@ -91,7 +98,11 @@ const FORWARDING = [
 ];
 
 /** Names of the settings that a plan has to know. */
-export const SETTING_NAMES: readonly string[] = [...SETTINGS.map(([name]) => name), ...FORWARDING];
+export const SETTING_NAMES: readonly string[] = [
+  ...SETTINGS.map(([name]) => name),
+  ...FORWARDING,
+  LOCAL_PORT_RANGE,
+];
 
 const NOTHING: FoundFar = {
   settings: new Map(),
@@ -107,7 +118,7 @@ const NOTHING: FoundFar = {
  *
  * @param there null when there is no namespace. Its settings are not known then, so plan again after it is made.
  */
-export function planFar(desired: DesiredCarrier, there: FoundFar | null): FarPlan {
+export function planFar(desired: DesiredCarrier, there: FoundFar | null, end: RangeEnd): FarPlan {
   const found = there ?? NOTHING;
   const forwarding = FORWARDING.map((name): Setting => [name, desired.isRelay ? "1" : "0"]);
   const relay = desired.isRelay
@@ -119,7 +130,7 @@ export function planFar(desired: DesiredCarrier, there: FoundFar | null): FarPla
       .map((policy): FarStep => ({ kind: "policy", request: deletePolicy(policy) })),
   ];
   const overIpv6 = desired.hasIpv6 && (there?.settings.has(OF_IPV6) ?? true)
-    ? planCarrier(6, desired, found)
+    ? planCarrier(6, desired, found, end)
     : linksInPlace(6, found).map(({ index }): FarStep => ({
       kind: "request",
       request: deleteLink(index),
@@ -127,13 +138,13 @@ export function planFar(desired: DesiredCarrier, there: FoundFar | null): FarPla
   return {
     guards: [
       ...(there === null ? [{ kind: "make-namespace" } as const] : []),
-      ...planSettings(SETTINGS, found),
+      ...planSettings([...SETTINGS, ...sourcePortSettings(CARRIER_PORT, end)], found),
       ...planPolicies(BLOCKS, found),
       ...(found.isGuarded ? [] : [{ kind: "set-guard" } as const]),
       ...noRelay,
     ],
     // A failure of the device for IPv6 must not stop the paths over IPv4.
-    carrier: [...planCarrier(4, desired, found), ...relay, ...overIpv6],
+    carrier: [...planCarrier(4, desired, found, end), ...relay, ...overIpv6],
   };
 }
 
@@ -177,11 +188,12 @@ function planCarrier(
   family: IpFamily,
   desired: DesiredCarrier,
   found: FoundFar,
+  end: RangeEnd,
 ): readonly FarStep[] {
   const { name, index } = CARRIERS[family];
   const { mtuBytes } = desired;
   const inPlace = linksInPlace(family, found);
-  const link = inPlace.find((one) => isCarrier(one, family, desired));
+  const link = inPlace.find((one) => isCarrier(one, family, desired, end));
   const address = IpAddress.parse(farAddressOf(desired.index));
   const addresses = link === undefined ? [] : found.addresses.filter((one) => one.index === index);
   const isOwn = (one: InterfaceAddress): boolean =>
@@ -193,8 +205,9 @@ function planCarrier(
   const steps: FarStep[] = [];
   const ask = (request: Request): number => steps.push({ kind: "request", request });
   for (const other of inPlace) if (other !== link) ask(deleteLink(other.index));
-  if (link === undefined) steps.push({ kind: "make-carrier", link: newCarrier(family, desired) });
-  else if (link.mtuBytes !== mtuBytes) ask(setLink(index, { mtuBytes }));
+  if (link === undefined) {
+    steps.push({ kind: "make-carrier", link: newCarrier(family, desired, end) });
+  } else if (link.mtuBytes !== mtuBytes) ask(setLink(index, { mtuBytes }));
   // With the length of the prefix, the last node's address would be the broadcast address.
   if (!addresses.some(isOwn)) ask(addAddress({ index, address, prefixLength: 32 }));
   for (const { peer, ...other } of addresses.filter((one) => !isOwn(one))) {
@@ -209,7 +222,7 @@ function planCarrier(
 }
 
 /** It has no `local` address, so its packets follow the host's routes wherever the host moves. */
-function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier): NewLink {
+function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier, end: RangeEnd): NewLink {
   return {
     ...CARRIERS[family],
     address: carrierMacOf(index),
@@ -220,7 +233,7 @@ function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier): NewL
       vni: CARRIER_VNI,
       port: CARRIER_PORT,
       // A NAT lets answers in only at the port that packets came from.
-      sourcePorts: { low: CARRIER_PORT, high: CARRIER_PORT + 1 },
+      sourcePorts: onlyFrom(CARRIER_PORT, end),
       learning: false,
       udpChecksum: false,
       // This only chooses the family. Over IPv6 packets have a checksum: firewalls may drop others.
@@ -229,12 +242,12 @@ function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier): NewL
   };
 }
 
-function isCarrier(link: Link, family: IpFamily, desired: DesiredCarrier): boolean {
+function isCarrier(link: Link, family: IpFamily, desired: DesiredCarrier, end: RangeEnd): boolean {
   const { name, index, address, group, info } = link;
   return name === CARRIERS[family].name && index === CARRIERS[family].index &&
     address === carrierMacOf(desired.index) &&
     group === LINK_GROUP && info?.kind === "vxlan" && info.vni === CARRIER_VNI &&
-    info.port === CARRIER_PORT && info.sourcePorts.low === CARRIER_PORT &&
-    info.sourcePorts.high === CARRIER_PORT + 1 && !info.learning && info.local === null &&
+    info.port === CARRIER_PORT && isOnlyFromOwnPort(info, end) && !info.learning &&
+    info.local === null &&
     info.remote === null;
 }

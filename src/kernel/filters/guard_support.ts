@@ -1,7 +1,14 @@
 import { present, type Slicer } from "../../base/mod.ts";
 import type { NftTable } from "../../lib/netlink/mod.ts";
 import type { UnguardedNetworks } from "../../model/mod.ts";
-import { Ability, findTableLack, type Host, type Namespace } from "../access/mod.ts";
+import {
+  Ability,
+  findRangeEnd,
+  findTableLack,
+  type Host,
+  type Namespace,
+  type RangeEnd,
+} from "../access/mod.ts";
 import { planArpTable } from "../host_links/plan_arp.ts";
 import { guardTable } from "../ipsec/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/desired.ts";
@@ -113,6 +120,11 @@ export class GuardSupport implements KernelPart {
   /** Whether the kernel does not support this guard. */
   lacks(guard: GuardKind["name"]): boolean {
     return this.#reasonOf(guard) !== null;
+  }
+
+  /** How the kernel reads a range of source ports. @throws when that cannot be found out */
+  get rangeEnd(): RangeEnd {
+    return findRangeEnd(this.#host);
   }
 
   /** Why the network must not be on this host; null when it may. */

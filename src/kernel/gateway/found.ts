@@ -21,7 +21,7 @@ import {
   type Route,
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
-import { isLack } from "../access/mod.ts";
+import { isLack, type RangeEnd } from "../access/mod.ts";
 import type { TunnelWay } from "./desired.ts";
 import type { FirewalldChange } from "./firewalld.ts";
 import type { ForeignChange } from "./firewalls.ts";
@@ -94,6 +94,8 @@ export interface FoundGateway {
   readonly gateway: FoundNamespace | null;
   readonly tunnels: FoundTunnels;
   readonly underlays: Underlays;
+  /** Absent: no encrypted tunnel is desired. */
+  readonly rangeEnd?: RangeEnd;
   readonly host: FoundPeer;
   /** By id; without those that are gone, or not there yet. */
   readonly workloads: ReadonlyMap<Id, FoundPeer>;

@@ -7,7 +7,7 @@ import {
   replaceNftTable,
   type Request,
 } from "../../lib/netlink/mod.ts";
-import type { Host, KeptTables, Namespace } from "../access/mod.ts";
+import { findRangeEnd, type Host, type KeptTables, type Namespace } from "../access/mod.ts";
 import { atHost, type DesiredGateway, isNeeded, portsOf, type TunnelWay } from "./desired.ts";
 import { familyOf, IPV4, IPV6 } from "./families/family.ts";
 import {
@@ -109,6 +109,7 @@ export async function look(desired: DesiredGateway, options: LookOptions): Promi
     ...readOwn(host, gateway, desired, settled),
     // After the links: the kernel gives a namespace its id when it describes a link that leads there.
     underlays: new Map([...underlays].map(([way, one]) => [way, { namespaceId: idOf(one) }])),
+    ...(desired.tunnels.some(({ way }) => way !== "plain") && { rangeEnd: findRangeEnd(host) }),
     host: asPeer(places.host, ofHost),
     workloads: peers,
     settled: settled.workloads,

@@ -1,3 +1,4 @@
+import { LOCAL_PORT_RANGE } from "../access/mod.ts";
 import type { TunnelWay } from "./desired.ts";
 import { HOST_LINK, TUNNEL_WAYS, TUNNELS } from "./names.ts";
 
@@ -48,6 +49,7 @@ export const HOST_LINK_SETTINGS: readonly Setting[] = [
 export const GATEWAY_SETTING_NAMES = [
   ...[...GATEWAY_SETTINGS, ...TUNNEL_WAYS.flatMap(tunnelSettings)].map(([name]) => name),
   IP_FORWARD,
+  LOCAL_PORT_RANGE,
 ];
 
 /** Names of the settings to read in the host's; {@linkcode forwardingOf} has one more for each interface. */

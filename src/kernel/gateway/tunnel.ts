@@ -48,7 +48,16 @@ import {
   type Request,
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
-import { encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
+import {
+  ANY_SOURCE_PORT,
+  encryptedVxlan,
+  followsNamespace,
+  isOnlyFromOwnPort,
+  LINK_GROUP,
+  onlyFrom,
+  type RangeEnd,
+  sourcePortSettings,
+} from "../access/mod.ts";
 import {
   deletion,
   hasAddress,
@@ -82,7 +91,7 @@ import type { Step } from "./step.ts";
 const UNMARKED = { priority: 1, mark: 0, table: RT_TABLE_MAIN };
 
 /** What the tunnels are compared with. */
-type Found = Pick<FoundGateway, "family" | "gateway" | "tunnels" | "underlays">;
+type Found = Pick<FoundGateway, "family" | "gateway" | "tunnels" | "underlays" | "rangeEnd">;
 
 /** Deletes the encrypted devices that must not exist now. Their connections wait: no other device takes their marks. */
 export function planUnprotected({ gateway, underlays }: Found): readonly Step[] {
@@ -143,16 +152,23 @@ function planDevice(desired: DesiredTunnel, found: Found): readonly Step[] {
   const { index } = TUNNELS[way];
   const gateway = found.gateway ?? NOTHING;
   const link = gateway.links.get(index);
+  const { rangeEnd = "excluded" } = found;
   // A device that was made from a former `agent_far` still has its socket there.
-  const stays = link !== undefined && isRight(link, desired) &&
+  const stays = link !== undefined && isRight(link, desired, rangeEnd) &&
     link.linkNamespaceId === found.underlays.get(way)?.namespaceId;
   const kept = stays ? gateway : NOTHING;
   const make: Step = {
     kind: "make-tunnel",
     from: way === "far" ? "far" : "host",
-    link: newLink(desired),
+    link: newLink(desired, rangeEnd),
   };
   return [
+    // Both encrypted devices have the port of the transit keys.
+    ...planSettings(
+      "gateway",
+      gateway,
+      way === "plain" ? [] : sourcePortSettings(desired.port, rangeEnd),
+    ),
     ...(stays ? [] : [...planDeletion(way, gateway), make]),
     ...planSettings("gateway", kept, tunnelSettings(way)),
     // On a link without an address, a loose `rp_filter` acts as a strict one.
@@ -166,7 +182,7 @@ function macOf(identity: string): MacText {
   return formatMac(Uint8Array.of(2, 0, ...IpAddress.parse(identity).toBytes()));
 }
 
-function newLink({ way, local, port, mtuBytes }: DesiredTunnel): NewLink {
+function newLink({ way, local, port, mtuBytes }: DesiredTunnel, end: RangeEnd): NewLink {
   return {
     ...TUNNELS[way],
     address: macOf(local.identity),
@@ -179,17 +195,23 @@ function newLink({ way, local, port, mtuBytes }: DesiredTunnel): NewLink {
       local: IpAddress.parse(local.vtepAddress),
       learning: false,
       udpChecksum: false,
-      ...(way === "plain" ? {} : encryptedVxlan(port)),
+      ...(way === "plain" ? { sourcePorts: ANY_SOURCE_PORT } : encryptedVxlan(onlyFrom(port, end))),
     },
   };
 }
 
-function isRight({ name, address, mtuBytes, info }: Link, desired: DesiredTunnel): boolean {
+function isRight(
+  { name, address, mtuBytes, info }: Link,
+  desired: DesiredTunnel,
+  end: RangeEnd,
+): boolean {
   const { way, local, port } = desired;
   return name === TUNNELS[way].name && address === macOf(local.identity) &&
     mtuBytes === desired.mtuBytes && info?.kind === "vxlan" && info.port === port &&
     `${info.local}` === local.vtepAddress && !info.learning &&
-    (way === "plain" || info.sourcePorts.low === port && info.sourcePorts.high === port + 1);
+    (way === "plain"
+      ? end === "excluded" || !followsNamespace(info.sourcePorts)
+      : isOnlyFromOwnPort(info, end));
 }
 
 function planPeers(

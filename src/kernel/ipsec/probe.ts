@@ -1,203 +1,158 @@
-import { assert, IpAddress, type MacText, messageOf, SecretBytes } from "../../base/mod.ts";
+import { messageOf, present, SecretBytes } from "../../base/mod.ts";
 import { encodeSpi, SA_KEY_BYTES } from "../../lib/esp/mod.ts";
 import {
-  addAddress,
   Connection,
-  createLink,
-  getSa,
-  replaceNeighbour,
+  findLinkAt,
   type Request,
   setLink,
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
-import type { Host, Namespace } from "../access/mod.ts";
+import {
+  createTrialUnderlay,
+  createTrialVxlan,
+  encryptedVxlan,
+  findRangeEnd,
+  type Host,
+  type Namespace,
+  onlyFrom,
+  sendTrialFlows,
+  sourcePortSettings,
+  TRIAL_FLOWS,
+  TRIAL_PORT,
+  TRIAL_RECEIVER,
+  TRIAL_SENDER,
+  TRIAL_VXLAN_INDEX,
+  type TrialEnd,
+  trialUnderlayRequests,
+  trialVxlanRequests,
+} from "../access/mod.ts";
 import { blocksOf, type SaToMake } from "./operation.ts";
 import { saRequest, xfrmRequest } from "./requests.ts";
 
 const SLOT = 0;
-const PORT = 20_000;
-/** Far above the indexes of links that the kernel itself adds to a new namespace. */
-const UNDERLAY_INDEX = 0x41474e54;
-const VXLAN_INDEX = UNDERLAY_INDEX + 1;
 
 /**
- * Maximum number of looks at the SA's packet counter. The packet arrives before the first look, except with
- * asynchronous ciphers.
+ * Maximum number of looks at the receiver's counter. The packets arrive before the first look, unless the kernel has
+ * left them to a thread of its own, as asynchronous ciphers do.
  */
-const LOOKS = 200;
-
-type ProbeEnd = { readonly address: IpAddress; readonly mac: MacText };
-
-const ENDS: readonly [ProbeEnd, ProbeEnd] = [
-  { address: IpAddress.parse("192.0.2.1"), mac: "02:00:00:00:00:01" },
-  { address: IpAddress.parse("192.0.2.2"), mac: "02:00:00:00:00:02" },
-];
+const LOOKS = 1_000;
 
 /**
- * Tests whether the kernel can carry encrypted networks. It makes the exact SAs and policies in two temporary
- * namespaces, sends a packet through them, and removes everything again. `GuardSupport` tests whether the
- * kernel can also guard them.
+ * Tests whether the kernel can carry encrypted networks. It makes the exact SAs, policies and devices in temporary
+ * namespaces, and sends many flows through them. `GuardSupport` tests whether the kernel can also guard them.
  *
- * It takes a few ms, or a few hundred when modules have to be loaded, off the thread.
+ * It takes some tens of ms, or a few hundred when modules have to be loaded, mostly off the thread.
  *
  * @returns `ok`, or why it cannot and what to do about it
  */
 export async function probeEncryption(host: Host): Promise<string> {
-  const own = host.openHostNamespace();
-  const { device, inode } = own.identity;
-  own.close();
-  // The names identify this host's namespace, so that agents that share a machine do not collide.
-  const names = [1, 2].map((end) => `agentprobe-${device}-${inode}-${end}`);
-  // A killed probe may have left these.
-  for (const name of names) host.deleteNamed(name);
-  const ends: End[] = [];
+  const refusal = (reason: string, remedy: string): string =>
+    `this kernel cannot encrypt networks: ${reason} (Linux ${host.kernelRelease()}). ${remedy}, ` +
+    "or create networks without encryption";
   try {
-    const [one, two] = names.map((name) => {
-      const end = new End(host, name);
-      ends.push(end);
-      return end;
-    });
-    assert(one !== undefined && two !== undefined, "there are two names");
-    return await probe(host, [one, two]);
+    const arrived = await countArrivals(host);
+    return arrived === TRIAL_FLOWS ? "ok" : refusal(
+      `${arrived} of ${TRIAL_FLOWS} flows came through ESP`,
+      "Upgrade the agent, boot a different kernel",
+    );
   } catch (error) {
-    const reason = messageOf(error);
-    return `this kernel cannot encrypt networks: ${reason}. Install its modules xfrm_user, esp4, gcm, ` +
-      "ctr, ghash-generic and seqiv (on Ubuntu: the package linux-modules-extra of this kernel), or create networks " +
-      "without encryption";
-  } finally {
-    for (const end of ends) end.close();
-    for (const name of names) host.deleteNamed(name);
-  }
-}
-
-/** One of two hosts. */
-class End {
-  readonly namespace: Namespace;
-  readonly route: Connection;
-  readonly xfrm: Connection;
-
-  constructor(host: Host, name: string) {
-    this.namespace = host.createNamed(name, () => {});
-    this.route = new Connection(host.openTransport(this.namespace));
-    this.xfrm = new Connection(host.openXfrmTransport(this.namespace));
-  }
-
-  close(): void {
-    this.route.close();
-    this.xfrm.close();
-    this.namespace.close();
-  }
-}
-
-async function probe(host: Host, [one, two]: readonly [End, End]): Promise<string> {
-  await joinUnderlay(one, two);
-  for (const [place, end] of [one, two].entries()) {
-    throwIfRefused(await end.xfrm.batchOffThread([...blockRequests(), ...pairRequests(place)]));
-  }
-  await addVxlan(two, 1);
-  // The kernel itself sends the test packet: an ARP announcement of the address, when the device goes up.
-  await addVxlan(one, 0, () => {
-    host.writeSysctl(one.namespace, "net/ipv4/conf/vxlan0/arp_notify", "1");
-  });
-  for (let look = 0; look < LOOKS; look++) {
-    if (two.xfrm.get(getSa(saFrom(0))).use.packets > 0n) return "ok";
-  }
-  throw new Error("a packet in ESP did not come through");
-}
-
-async function joinUnderlay(one: End, two: End): Promise<void> {
-  const [left, right] = ENDS;
-  const peer = {
-    name: "under0",
-    index: UNDERLAY_INDEX,
-    address: right.mac,
-    namespaceFd: two.namespace.fd,
-  };
-  throwIfRefused(
-    await one.route.batchOffThread([
-      createLink({
-        name: "under0",
-        index: UNDERLAY_INDEX,
-        address: left.mac,
-        kind: { kind: "veth", peer },
-      }),
-    ]),
-  );
-  for (const [place, end] of [one, two].entries()) {
-    const [own, other] = place === 0 ? [left, right] : [right, left];
-    const index = UNDERLAY_INDEX;
-    throwIfRefused(
-      await end.route.batchOffThread([
-        setLink(index, { up: true }),
-        addAddress({ index, address: own.address, prefixLength: 24 }),
-        replaceNeighbour({ index, address: other.address, mac: other.mac, state: "permanent" }),
-      ]),
+    return refusal(
+      messageOf(error),
+      "Install its modules xfrm_user, esp4, gcm, ctr, ghash-generic and seqiv " +
+        "(on Ubuntu: the package linux-modules-extra of this kernel)",
     );
   }
 }
 
-/** A VXLAN device like those of encrypted networks, except that it floods. */
-async function addVxlan({ route }: End, place: 0 | 1, beforeUp = () => {}): Promise<void> {
-  const [own, other] = place === 0 ? ENDS : [ENDS[1], ENDS[0]];
-  const index = VXLAN_INDEX;
-  throwIfRefused(
-    await route.batchOffThread([
-      createLink({
-        name: "vxlan0",
-        index,
-        mtuBytes: 1416,
-        kind: {
-          kind: "vxlan",
-          vni: 4096,
-          port: PORT,
-          sourcePorts: { low: PORT, high: PORT + 1 },
-          local: own.address,
-          remote: other.address,
-          learning: false,
-          udpChecksum: false,
-        },
-      }),
-      addAddress({ index, address: IpAddress.parse("198.51.100.1"), prefixLength: 24 }),
-    ]),
-  );
-  beforeUp();
-  throwIfRefused(await route.batchOffThread([setLink(index, { up: true })]));
+/** One of two hosts. As on a real one, the device is in a sandbox, and its socket is outside. */
+interface ProbeHost {
+  readonly own: TrialEnd;
+  readonly other: TrialEnd;
+  readonly namespace: Namespace;
+  readonly sandbox: Namespace;
+  readonly route: Connection;
+  readonly xfrm: Connection;
+  readonly inSandbox: Connection;
 }
 
-function blockRequests(): readonly Request[] {
-  return blocksOf(4, SLOT, PORT).map((block) => xfrmRequest({ kind: "set-block", block }));
-}
-
-/** SAs and policies of one end, for both ways. */
-function pairRequests(place: number): readonly Request[] {
-  return ([0, 1] as const).flatMap((sender) => {
-    const sa = saFrom(sender);
-    const { source, destination } = sa;
-    const direction = sender === place ? "out" : "in";
-    const spi = direction === "out" ? sa.spi : null;
-    return [
-      saRequest(sa, STAND_IN_KEY, "add"),
-      xfrmRequest({
-        kind: "set-policy",
-        policy: { slot: SLOT, port: PORT, direction, source, destination, spi },
-      }),
-    ];
-  });
-}
-
-function saFrom(sender: 0 | 1): SaToMake {
-  const [source, destination] = sender === 0 ? ENDS : [ENDS[1], ENDS[0]];
+function openHost(host: Host, own: TrialEnd, other: TrialEnd, opened: DisposableStack): ProbeHost {
+  const keep = <One extends { close(): void }>(one: One): One =>
+    opened.adopt(one, () => one.close());
+  const [namespace, sandbox] = [keep(host.createUnnamed()), keep(host.createUnnamed())];
   return {
-    slot: SLOT,
-    port: PORT,
-    epoch: 1,
-    peer: "",
-    direction: "out",
-    source: source.address,
-    destination: destination.address,
-    spi: encodeSpi({ epoch: 1, slot: SLOT, sender: sender + 1 }),
+    own,
+    other,
+    namespace,
+    sandbox,
+    route: keep(new Connection(host.openTransport(namespace))),
+    xfrm: keep(new Connection(host.openXfrmTransport(namespace))),
+    inSandbox: keep(new Connection(host.openTransport(sandbox))),
   };
 }
 
-/** It need not be secret: it only protects one ARP announcement between two temporary namespaces. */
+/** Counts at the receiver's device. Its SA would also count the packets that the selector then refuses. */
+async function countArrivals(host: Host): Promise<number> {
+  using opened = new DisposableStack();
+  const sender = openHost(host, TRIAL_SENDER, TRIAL_RECEIVER, opened);
+  const receiver = openHost(host, TRIAL_RECEIVER, TRIAL_SENDER, opened);
+  await ask(sender.route, [createTrialUnderlay(receiver.namespace)]);
+  for (const end of [receiver, sender]) await setUp(host, end);
+  sendTrialFlows(host, sender.sandbox);
+  for (let look = 1;; look++) {
+    const counters = findLinkAt(receiver.inSandbox, TRIAL_VXLAN_INDEX)?.statistics;
+    const arrived = Number(present(counters, "The counters of the device").receivedPackets);
+    if (arrived >= TRIAL_FLOWS || look === LOOKS) return arrived;
+    // This changes nothing, and lets other threads run.
+    await ask(receiver.inSandbox, [setLink(TRIAL_VXLAN_INDEX, { up: true })]);
+  }
+}
+
+async function setUp(host: Host, end: ProbeHost): Promise<void> {
+  const { own, other, sandbox } = end;
+  await ask(end.route, trialUnderlayRequests(own, other));
+  await ask(end.xfrm, ipsecRequests(own));
+  const rangeEnd = findRangeEnd(host);
+  for (const [name, value] of sourcePortSettings(TRIAL_PORT, rangeEnd)) {
+    host.writeSysctl(sandbox, name, value);
+  }
+  const options = encryptedVxlan(onlyFrom(TRIAL_PORT, rangeEnd));
+  await ask(end.route, [createTrialVxlan(own, sandbox, options)]);
+  await ask(end.inSandbox, trialVxlanRequests(other));
+}
+
+async function ask(connection: Connection, requests: readonly Request[]): Promise<void> {
+  throwIfRefused(await connection.batchOffThread(requests));
+}
+
+/** The blocks of one end, and its SAs and policies for both ways. */
+function ipsecRequests(own: TrialEnd): readonly Request[] {
+  const port = TRIAL_PORT;
+  const blocks = blocksOf(4, SLOT, port).map((block) => xfrmRequest({ kind: "set-block", block }));
+  const ways = [saOf(TRIAL_SENDER, TRIAL_RECEIVER, 1), saOf(TRIAL_RECEIVER, TRIAL_SENDER, 2)];
+  return [
+    ...blocks,
+    ...ways.flatMap((sa) => {
+      const { source, destination } = sa;
+      const direction = source === own.address ? "out" : "in";
+      const spi = direction === "out" ? sa.spi : null;
+      const policy = { slot: SLOT, port, direction, source, destination, spi } as const;
+      return [saRequest(sa, STAND_IN_KEY, "add"), xfrmRequest({ kind: "set-policy", policy })];
+    }),
+  ];
+}
+
+function saOf(from: TrialEnd, to: TrialEnd, sender: number): SaToMake {
+  return {
+    slot: SLOT,
+    port: TRIAL_PORT,
+    epoch: 1,
+    peer: "",
+    direction: "out",
+    source: from.address,
+    destination: to.address,
+    spi: encodeSpi({ epoch: 1, slot: SLOT, sender }),
+  };
+}
+
+/** It need not be secret: it only protects empty datagrams between temporary namespaces. */
 const STAND_IN_KEY = new SecretBytes(new Uint8Array(SA_KEY_BYTES));

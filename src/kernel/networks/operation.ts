@@ -1,4 +1,5 @@
 import { type Id, type MacText, unreachable } from "../../base/mod.ts";
+import type { SourcePorts } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
 import { formatSender, PORT_TABLES, type Sender } from "../filters/port_security.ts";
 import type { DesiredRoute, NameServerAddress } from "../round/desired.ts";
@@ -53,8 +54,8 @@ export type Operation =
     readonly port: number;
     readonly local: string;
     readonly mtuBytes: number;
-    /** Whether it sends only from `port`, so that IPsec policies can match its packets. */
-    readonly encrypted: boolean;
+    /** The range with which it sends only from `port`, so that IPsec policies can match its packets. Null: it is plain. */
+    readonly encryptedFrom: SourcePorts | null;
   }
   | { readonly kind: "set-link"; readonly device: Device; readonly changes: DeviceChanges }
   /** Sets learning and flooding at a port of our bridge. */
@@ -183,8 +184,8 @@ export function formatOperation(operation: Operation): string {
     case "add-bridge-address":
       return `address add ${operation.ip}/${operation.prefixLength} dev ${operation.device.name}`;
     case "make-vxlan": {
-      const { device, vni, local, port, mtuBytes, encrypted } = operation;
-      const sourcePort = encrypted ? ` srcport ${port} ${port + 1}` : "";
+      const { device, vni, local, port, mtuBytes, encryptedFrom: range } = operation;
+      const sourcePort = range === null ? "" : ` srcport ${range.low} ${range.high}`;
       return `link add ${device.name} type vxlan id ${vni} local ${local} dstport ${port}${sourcePort} ` +
         `mtu ${mtuBytes}`;
     }

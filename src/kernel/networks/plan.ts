@@ -1,6 +1,13 @@
 import { IpAddress } from "../../base/mod.ts";
-import type { Link, VxlanInfo } from "../../lib/netlink/mod.ts";
-import { LINK_GROUP } from "../access/mod.ts";
+import type { Link, SourcePorts, VxlanInfo } from "../../lib/netlink/mod.ts";
+import {
+  followsNamespace,
+  isOnlyFromOwnPort,
+  LINK_GROUP,
+  LOCAL_PORT_RANGE,
+  onlyFrom,
+  sourcePortSettings,
+} from "../access/mod.ts";
 import { type GuardSupport, supportedSender } from "../filters/guard_support.ts";
 import { isSameSender, senderOf } from "../filters/port_security.ts";
 import {
@@ -61,7 +68,11 @@ export const SETTINGS: readonly (readonly [string, string])[] = [
 export const SETTING_NAMES: readonly string[] = [
   ...SETTINGS.map(([name]) => name),
   ipv6SwitchOf(VXLAN),
+  LOCAL_PORT_RANGE,
 ];
+
+/** What a plan has to know of the kernel. */
+type Support = Pick<GuardSupport, "lacks" | "rangeEnd">;
 
 /**
  * Compares a network's sandbox with what it should be. Pure.
@@ -75,7 +86,7 @@ export function planSandbox(
   network: DesiredNetwork | null,
   endpoints: readonly DesiredEndpoint[],
   found: Sandbox | null,
-  support: Pick<GuardSupport, "lacks"> = FULL_SUPPORT,
+  support: Support = FULL_SUPPORT,
 ): SandboxPlan {
   const owner = found === null ? null : networkOf(found);
   if (found !== null && (owner === null || isElsewhere(found))) {
@@ -93,7 +104,7 @@ export function planSandbox(
   return planner.plan(endpoints);
 }
 
-const FULL_SUPPORT: Pick<GuardSupport, "lacks"> = { lacks: () => false };
+const FULL_SUPPORT: Support = { lacks: () => false, rangeEnd: "excluded" };
 
 /** An encrypted network's entries for peers are removed before its device. */
 function planEnd(found: Sandbox): readonly Operation[] {
@@ -110,8 +121,9 @@ function planEnd(found: Sandbox): readonly Operation[] {
 export function encryptedPort({ links }: Sandbox): number | null {
   const info = linkNamed(links, VXLAN)?.info;
   if (info?.kind !== "vxlan") return null;
-  const { sourcePorts: { low, high }, port } = info;
-  return low === port && high === port + 1 ? port : null;
+  // A device of an earlier release may have the range that is wrong for this kernel.
+  const isEncrypted = isOnlyFromOwnPort(info, "excluded") || isOnlyFromOwnPort(info, "included");
+  return isEncrypted ? info.port : null;
 }
 
 const NOTHING: SandboxPlan = {
@@ -138,12 +150,12 @@ type WantedVxlan = Omit<Extract<Operation, { kind: "make-vxlan" }>, "kind" | "mt
 class Planner {
   readonly #network: DesiredNetwork;
   readonly #alias: string;
-  readonly #support: Pick<GuardSupport, "lacks">;
+  readonly #support: Support;
   readonly #removals: Operation[] = [];
   readonly #devices: Operation[] = [];
   #sandbox = EMPTY_SANDBOX;
 
-  constructor(network: DesiredNetwork, support: Pick<GuardSupport, "lacks">) {
+  constructor(network: DesiredNetwork, support: Support) {
     this.#support = support;
     this.#network = network;
     this.#alias = networkAlias(network.id);
@@ -179,6 +191,7 @@ class Planner {
         return refuse(`its namespace has a link ${name} that is not ours: rename or delete it`);
       }
     }
+    this.#planSourcePort();
     const bridge = this.#planBridge();
     const vxlan = this.#planNear(bridge);
     this.#planIpv6(vxlan);
@@ -220,6 +233,20 @@ class Planner {
     }
   }
 
+  /** Both devices of an encrypted network have one port. A plain device beside the far one must not get that port. */
+  #planSourcePort(): void {
+    const { encryption, far } = this.#network;
+    const port = encryption === null ? far?.port : this.#network.port;
+    if (port === undefined) return;
+    for (const [name, value] of sourcePortSettings(port, this.#support.rangeEnd)) {
+      const near = linkNamed(this.#sandbox.links, VXLAN);
+      const isAffected = near?.info?.kind === "vxlan" && followsNamespace(near.info.sourcePorts);
+      if (isAffected && encryption === null) this.#delete(near);
+      if (this.#sandbox.settings.get(name) === value) continue;
+      this.#devices.push({ kind: "set-setting", name, value });
+    }
+  }
+
   #planBridge(): Device {
     const { mtuBytes, nameServer: { ip, prefixLength, mac } } = this.#network;
     const found = linkNamed(this.#sandbox.links, BRIDGE);
@@ -248,7 +275,8 @@ class Planner {
   #planNear(bridge: Device): Device {
     const { vni, port, vtepAddress: local, encryption } = this.#network;
     const device = { index: VXLAN_INDEX, name: VXLAN };
-    return this.#planVxlan(bridge, { device, vni, port, local, encrypted: encryption !== null });
+    const encryptedFrom = encryption === null ? null : onlyFrom(port, this.#support.rangeEnd);
+    return this.#planVxlan(bridge, { device, vni, port, local, encryptedFrom });
   }
 
   /** The kernel takes IPv6 neighbours only for a device with IPv6. A new device has none, and the switch of all links sets its own. */
@@ -269,7 +297,8 @@ class Planner {
     if (far === undefined) return null;
     const device = { index: FAR_VXLAN_INDEX, name: FAR_VXLAN };
     const { port, vtepAddress: local } = far;
-    return this.#planVxlan(bridge, { device, vni, port, local, encrypted: true });
+    const encryptedFrom = onlyFrom(port, this.#support.rangeEnd);
+    return this.#planVxlan(bridge, { device, vni, port, local, encryptedFrom });
   }
 
   /** The device goes up last, so that no packet comes in earlier. */
@@ -363,13 +392,16 @@ function isRightBridge({ info }: Link): boolean {
 }
 
 /** A changed VTEP address needs a new device too, because newer kernels bind the UDP socket to it. */
-function isRightVxlan({ info }: Link, { vni, port, local, encrypted }: WantedVxlan): boolean {
+function isRightVxlan({ info }: Link, { vni, port, local, encryptedFrom }: WantedVxlan): boolean {
   return info?.kind === "vxlan" && info.vni === vni && info.port === port &&
     info.local !== null && info.local.equals(IpAddress.parse(local)) &&
     info.remote === null && info.underlayIndex === null && !info.learning && info.proxy &&
-    (!encrypted || isRightEncryptedVxlan(info));
+    (encryptedFrom === null || isRightEncryptedVxlan(info, encryptedFrom));
 }
 
-function isRightEncryptedVxlan({ sourcePorts, port, udpChecksum }: VxlanInfo): boolean {
-  return sourcePorts.low === port && sourcePorts.high === port + 1 && !udpChecksum;
+function isRightEncryptedVxlan(
+  { sourcePorts, udpChecksum }: VxlanInfo,
+  { low, high }: SourcePorts,
+): boolean {
+  return sourcePorts.low === low && sourcePorts.high === high && !udpChecksum;
 }

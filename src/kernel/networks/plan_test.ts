@@ -365,6 +365,36 @@ Deno.test("plan: an encrypted network sends from its own port alone", () => {
   }
 });
 
+const NEWER_KERNEL = { lacks: () => false, rangeEnd: "included" } as const;
+
+Deno.test("plan: where a range includes its end, the sandbox has the port before the device", () => {
+  const kernel = new SimulatedKernel(SHOP.id);
+  reconcile(kernel, BANK, []);
+  const { removals, devices } = planSandbox(BANK, [], kernel.sandbox, NEWER_KERNEL);
+  assert.match(text(removals), /link delete vxlan0/);
+  assert.match(
+    text(devices),
+    /^sysctl \S+port_range=20001\t20001\nlink add vxlan0 .* srcport 20001 20001 /m,
+  );
+});
+
+Deno.test("plan: a plain device without a range goes before its sandbox gets the far device's port", () => {
+  const kernel = new SimulatedKernel(SHOP.id);
+  reconcile(kernel, SHOP, []);
+  const removals = (network, support) =>
+    text(planSandbox(network, [], kernel.sandbox, support).removals);
+  assert.doesNotMatch(removals(WIDE_SHOP, NEWER_KERNEL), /link delete/);
+  const vxlan = linkNamed(kernel.broken.links, VXLAN);
+  const info = { ...vxlan.info, sourcePorts: { low: 0, high: 0 } };
+  kernel.broken.links.set(vxlan.index, { ...vxlan, info });
+  assert.match(removals(WIDE_SHOP, NEWER_KERNEL), /link delete vxlan0/);
+  assert.doesNotMatch(removals(SHOP, NEWER_KERNEL), /link delete/);
+  assert.doesNotMatch(
+    removals(WIDE_SHOP, { ...NEWER_KERNEL, rangeEnd: "excluded" }),
+    /link delete/,
+  );
+});
+
 Deno.test("plan: of an encrypted network nothing leads to peers when its device goes", () => {
   const kernel = new SimulatedKernel(SHOP.id);
   reconcile(kernel, BANK, []);

@@ -13,7 +13,7 @@ import {
   setBridgePort,
   setLink,
 } from "../../lib/netlink/mod.ts";
-import { encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
+import { ANY_SOURCE_PORT, encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
 import { endpointAlias } from "../names.ts";
 import type { AttachOperation, DeviceChanges, Operation, PortOptions } from "./operation.ts";
 
@@ -87,7 +87,7 @@ function bridgeRequests(
  * was made, so that is its underlay. (Moving the device there later would block the kernel for 16 ms.)
  */
 export function vxlanRequest(
-  { device, vni, port, local, mtuBytes, encrypted }: Extract<Operation, { kind: "make-vxlan" }>,
+  { device, vni, port, local, mtuBytes, encryptedFrom }: Extract<Operation, { kind: "make-vxlan" }>,
   sandboxFd: number,
 ): Request {
   return createLink({
@@ -105,7 +105,9 @@ export function vxlanRequest(
       proxy: true,
       // RFC 7348 section 5: the checksum should be zero. Encrypted packets have a better one.
       udpChecksum: false,
-      ...(encrypted ? encryptedVxlan(port) : {}),
+      ...(encryptedFrom === null
+        ? { sourcePorts: ANY_SOURCE_PORT }
+        : encryptedVxlan(encryptedFrom)),
     },
   });
 }

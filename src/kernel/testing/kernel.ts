@@ -2,7 +2,7 @@ import { assert, type Id, IpAddress } from "../../base/mod.ts";
 import type { BridgePort, InterfaceAddress, Link, VxlanInfo } from "../../lib/netlink/mod.ts";
 import { LINK } from "../../lib/netlink/testing/link.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
-import { LINK_GROUP } from "../access/mod.ts";
+import { ANY_SOURCE_PORT, LINK_GROUP } from "../access/mod.ts";
 import type { Sender } from "../filters/port_security.ts";
 import { endpointAlias, FAR_VXLAN, networkAlias } from "../names.ts";
 import { ipv6AddressesOf, ipv6SwitchOf } from "../networks/ipv6.ts";
@@ -121,8 +121,8 @@ export class SimulatedKernel {
         box.addresses.push(addressOf(operation));
         return;
       case "make-vxlan": {
-        const { device, vni, port, mtuBytes, encrypted } = operation;
-        const sourcePorts = encrypted ? { low: port, high: port + 1 } : VXLAN.sourcePorts;
+        const { device, vni, port, mtuBytes, encryptedFrom } = operation;
+        const sourcePorts = encryptedFrom ?? ANY_SOURCE_PORT;
         const local = IpAddress.parse(operation.local);
         const info = { ...VXLAN, vni, port, local, sourcePorts };
         const linkNamespaceId = device.name === FAR_VXLAN ? FAR_NAMESPACE_ID : 0;

@@ -33,7 +33,12 @@ export {
   writeFileDurably,
 } from "./file.ts";
 export { descriptorUse, freeBytes, raiseOpenFileLimit } from "./processes/resources.ts";
-export type { FrameChannel, FrameFilter, FrameListener } from "./sockets/frame_socket.ts";
+export {
+  captureSent,
+  type FrameChannel,
+  type FrameFilter,
+  type FrameListener,
+} from "./sockets/frame_socket.ts";
 export {
   connectTcp,
   type DatagramChannel,
@@ -53,6 +58,7 @@ export {
   namedNamespacePath,
 } from "./namespaces/named_namespace.ts";
 export {
+  createNamespace,
   inNamespace,
   NetworkNamespace,
   openCurrentNamespace,

@@ -22,7 +22,10 @@ export const BANK_ID = id("network bank");
 export const TRANSIT_ID = id("transit");
 
 /** Workload `bankN` has 10.64.0.(N+1) on the encrypted network, and `shopN` has 10.64.1.(N+1) on the plain one. */
-function networksOf({ hosts }: Lab, { epochs, received = epochs }: Scene): readonly LabNetwork[] {
+export function networksOf(
+  { hosts }: Lab,
+  { epochs, received = epochs }: Scene,
+): readonly LabNetwork[] {
   const endpoints = (name: string) =>
     hosts.map((host) => ({ host, number: host + 1, workload: `${name}${host}` }));
   const receives = new Map(hosts.map((host) => [host, received]));

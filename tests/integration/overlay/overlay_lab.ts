@@ -375,8 +375,8 @@ export class Lab {
     last: RegExp,
     action: () => Promise<void>,
   ): Promise<string> {
-    // tcpdump does not recognise VXLAN by this port.
-    const tcpdump = "tcpdump --immediate-mode -l -n -i under0 -T vxlan";
+    // tcpdump does not recognise VXLAN by this port. With its default size of packets, its buffer would lose a burst.
+    const tcpdump = "tcpdump --immediate-mode -l -n -s 2048 -i under0 -T vxlan";
     const process = new Deno.Command("ip", {
       args: ["netns", "exec", this.host(host), ...tcpdump.split(" "), filter],
       stdin: "null",

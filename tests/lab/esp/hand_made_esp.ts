@@ -102,7 +102,9 @@ export class HandMadePair {
     const self = this.#workload(network, number, own);
     const peer = this.#workload(network, 3 - number, other);
     const reqid = 0x41470000 | (guards.ownSas ? slot : 0xffff);
-    const source = guards.fixedSourcePort ? `srcport ${port} ${port + 1}` : "";
+    const source = guards.fixedSourcePort ? `srcport ${port} ${port}` : "";
+    // Equal ends mean the range of the device's namespace, on every kernel.
+    const range = `ip netns exec ${box} sysctl -qw net.ipv4.ip_local_port_range='${port} ${port}'`;
     const vxlan = `vxlan${slot}`;
     // Starting a program takes long in the lab, so each is started only once.
     return `
@@ -116,6 +118,7 @@ link add ${vxlan} type vxlan id ${vni} local ${own.address} dstport ${port} ${so
 link set ${vxlan} netns ${box}
 ${this.#sas(network, number, own, other, reqid)}
 BATCH
+${guards.fixedSourcePort ? range : ""}
 ip -n ${box} -batch - <<BATCH
 link add name bridge0 type bridge
 link set ${vxlan} master bridge0

@@ -21,10 +21,7 @@ export interface Vxlan {
   readonly underlayIndex?: number;
   /** UDP destination port. It cannot be changed later. */
   readonly port?: number;
-  /**
-   * UDP source ports, `high` excluded: `{low: P, high: P + 1}` is P alone. The kernel reads equal ends as
-   * "the default range".
-   */
+  /** UDP source ports. The kernel reads equal ends as "the range of the device's namespace". */
   readonly sourcePorts?: SourcePorts;
   /** Time to live of the outer packet; 0 inherits the inner one's. */
   readonly ttl?: number;
@@ -42,11 +39,11 @@ export interface Vxlan {
   readonly udpZeroChecksum6Receive?: boolean;
 }
 
-/** Ports from `low` to `high`, `high` excluded. */
+/** Ports from `low` to `high`. */
 export interface SourcePorts {
   /** The first one. */
   readonly low: number;
-  /** The one after the last. */
+  /** The last one in newer kernels, and the one after the last up to Linux 6.18. */
   readonly high: number;
 }
 
@@ -67,7 +64,7 @@ export interface VxlanInfo {
   readonly underlayIndex: number | null;
   /** UDP destination port. */
   readonly port: number;
-  /** UDP source ports, `high` excluded; both 0 for the default range. */
+  /** UDP source ports; both 0 for the default range. */
   readonly sourcePorts: SourcePorts;
   /** Time to live of the outer packet; 0 inherits the inner one's. */
   readonly ttl: number;
@@ -134,7 +131,7 @@ function writeFlag(writer: AttributeWriter, type: number, value: boolean | undef
 /** `struct ifla_vxlan_port_range`: low and high, each `__be16`. */
 function writePortRange(writer: AttributeWriter, { low, high }: SourcePorts): void {
   checkRange("lowest source port", low, 1, 0xffff);
-  checkRange("end of source ports", high, low + 1, 0xffff);
+  checkRange("end of source ports", high, low, 0xffff);
   writer.bytes(
     c.IFLA_VXLAN_PORT_RANGE,
     Uint8Array.of(low >> 8, low & 0xff, high >> 8, high & 0xff),

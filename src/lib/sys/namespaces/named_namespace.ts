@@ -13,7 +13,7 @@ import { closeDescriptor, openDescriptor } from "../descriptor.ts";
 import { check, checkUninterrupted, isErrno, SyscallError } from "../errors.ts";
 import { cString, libc } from "../libc.ts";
 import { mount } from "./mount.ts";
-import { inNewNamespace, type NetworkNamespace, openCurrentNamespace } from "./namespace.ts";
+import { createNamespace, type NetworkNamespace } from "./namespace.ts";
 
 /** Directory of named namespaces. It is iproute2's, so that `ip netns` shows ours too. */
 const DIRECTORY = "/run/netns";
@@ -46,7 +46,7 @@ export function createNamedNamespace(
   const path = namedNamespacePath(name);
   shareDirectory();
   refuseIfTaken(path);
-  const namespace = inNewNamespace(openCurrentNamespace);
+  const namespace = createNamespace();
   try {
     prepare(namespace);
     refuseIfTaken(path);

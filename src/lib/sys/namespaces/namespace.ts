@@ -116,6 +116,11 @@ export function inNamespace<T>(namespace: NetworkNamespace, action: () => T): T 
   return andReturn(() => enterNamespace(namespace.fd), action);
 }
 
+/** Makes a namespace without a name. It ends when it and its sockets are closed. @throws {SyscallError} */
+export function createNamespace(): NetworkNamespace {
+  return inNewNamespace(openCurrentNamespace);
+}
+
 /** Like {@linkcode inNamespace}, in a new namespace. */
 export function inNewNamespace<T>(action: () => T): T {
   return andReturn(() => check(libc.unshare(CLONE_NEWNET), "unshare"), action);

@@ -45,6 +45,26 @@ export interface FrameChannel {
   close(): void;
 }
 
+/**
+ * The frames that an interface sends during `action`, and those that it receives. If the interface has no queue, the
+ * kernel has copied a frame when the call that sent it returns.
+ *
+ * @throws {SyscallError}
+ */
+export function captureSent(filter: FrameFilter, action: () => void): readonly Bytes[] {
+  const socket = new FrameSocket(filter, "all");
+  try {
+    action();
+    const frames: Bytes[] = [];
+    for (let got = socket.receive(); got !== null && got !== "lost"; got = socket.receive()) {
+      frames.push(got);
+    }
+    return frames;
+  } finally {
+    closeDescriptor(socket.fd);
+  }
+}
+
 /** struct sockaddr_ll, see `packet_socket.ts`. */
 const SOCKADDR_LL_BYTES = 20;
 const ETHER_TYPE_OFFSET = 12;
@@ -60,7 +80,10 @@ export class FrameSocket {
   readonly fd: number;
 
   /** @throws {SyscallError} `ENODEV` when there is no such interface */
-  constructor({ namespace, interfaceIndex, etherType }: FrameFilter) {
+  constructor(
+    { namespace, interfaceIndex, etherType }: FrameFilter,
+    frames: "received" | "all" = "received",
+  ) {
     const what = `interface ${interfaceIndex}`;
     // Protocol 0: the socket receives nothing before the filter is installed.
     this.fd = inNamespace(
@@ -73,7 +96,7 @@ export class FrameSocket {
         this.fd,
         SOL_PACKET,
         PACKET_IGNORE_OUTGOING,
-        1,
+        frames === "received" ? 1 : 0,
         "PACKET_IGNORE_OUTGOING",
       );
       const address = new Uint8Array(SOCKADDR_LL_BYTES);
