@@ -1,21 +1,6 @@
 /**
- * The two guards of the far side. Each alone lets nothing but ESP out or in. They do not depend on networks or peers.
- *
- * ```
- * ip xfrm policy:  src 0.0.0.0/0 dst 0.0.0.0/0 dir in|out|fwd priority 2000 action block
- *                  src 240.65.0.0/16 dst 240.65.0.0/16 proto esp dir fwd|out priority 500     # on a relay
- *
- * table inet agent_far {
- *   chain egress { type filter hook postrouting priority 2147483647; policy drop
- *     rt ipsec exists accept
- *     meta l4proto esp accept }
- *   chain ingress { type filter hook input priority 2147483647; policy drop
- *     meta ipsec exists accept
- *     meta l4proto esp accept }
- *   chain forward { type filter hook forward priority 2147483647; policy drop
- *     ip saddr 240.65.0.0/16 ip daddr 240.65.0.0/16 meta l4proto esp accept }                   # on a relay
- * }
- * ```
+ * The two guards of the far side: blocking policies, and a table. Each alone lets nothing but ESP out or in. They do not depend
+ * on networks or peers. A relay also forwards ESP between far addresses.
  */
 import { Cidr } from "../../base/mod.ts";
 import {

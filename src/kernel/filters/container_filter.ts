@@ -1,35 +1,9 @@
 /**
  * A container can have a default route over its runtime's own bridge. If it loses its overlay interface, packets for its
  * peers take that route, and would leave the host in the clear. It can also send there with its overlay address, which
- * the runtime does not translate. So a host with containers has this table:
+ * the runtime does not translate. So a host with containers forwards no packet with an address of their networks.
  *
- * ```
- * table ip agent_containers {
- *   set overlay { type ipv4_addr; flags interval }           # the subnets of all networks
- *   chain forward {
- *     type filter hook forward priority -220
- *     ip saddr 10.64.0.0/24 drop                             # each network that has a container here
- *     ip daddr 10.64.0.0/24 reject
- *     iifname "docker_gwbridge" ip daddr @overlay reject     # also networks that the container has left
- *   }
- *   chain prerouting {
- *     type filter hook prerouting priority -220
- *     iifname "docker_gwbridge" udp dport 19999 drop         # Docker lets containers forge a member's address
- *   }
- * }
- * ```
- *
- * Unlike `subnet_guard.ts`, it also closes what the host has a route to: a container means its peer by such an address.
- *
- * While a container of Docker is on a network with routes to LANs, the table also has:
- *
- * ```
- * set lans { type ipv4_addr; flags interval }
- * chain forward {
- *   iifname "docker_gwbridge" ip daddr @lans ct state new reject }    # only the network's router leads there
- * chain postrouting { type nat hook postrouting priority srcnat
- *   oifname "docker_gwbridge" ip saddr @lans masquerade }             # or the container would answer by that router
- * ```
+ * Unlike `subnet_guard.ts`, this also closes what the host has a route to: a container means its peer by such an address.
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import {
@@ -88,9 +62,11 @@ function containerTable(desired: Desired): NftTable | null {
       { field: ipDaddr, is: subnet },
       REJECT,
     ]]),
+    // Also networks that the container has left.
     [FROM_DOCKER, { fields: [ipDaddr], in: overlay.name }, REJECT],
     ...lans.forward,
   ];
+  // Docker lets containers forge a member's address.
   const vxlan = gateway.vxlanPorts.map((port): NftRule => [
     FROM_DOCKER,
     { field: l4proto, is: IPPROTO_UDP },
@@ -108,6 +84,7 @@ function containerTable(desired: Desired): NftTable | null {
   };
 }
 
+/** Only the network's router leads to a LAN. A client there gets the bridge's address, or the answer would take that router. */
 function lanParts(
   { networks, endpoints }: Desired,
 ): Pick<NftTable, "sets" | "chains"> & { forward: readonly NftRule[] } {

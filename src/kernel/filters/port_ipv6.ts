@@ -1,23 +1,6 @@
 /**
  * What a workload may send in IPv6, once its source addresses have passed. It can pose neither as a router nor as a
- * neighbour:
- *
- * ```
- * chain ipv6 {
- *   ip6 nexthdr { tcp, udp } accept                                     # most packets are spared the rest
- *   ip6 nexthdr icmpv6 jump icmpv6
- *   ip6 nexthdr frag frag nexthdr icmpv6 frag frag-off != 0 accept      # it cannot change the type in the first fragment
- *   ip6 nexthdr frag frag nexthdr icmpv6 icmpv6 type < 133 accept       # such as a large ping
- *   ip6 nexthdr { hbh, route, frag, ah, dst } jump extension
- *   accept }
- * chain icmpv6 {
- *   icmpv6 type nd-neighbor-advert icmpv6 taddr { fd12:…::2, fe80::… } accept
- *   icmpv6 type { nd-router-advert, nd-neighbor-advert, nd-redirect } drop
- *   accept }
- * chain extension {
- *   NEXT HEADER { icmpv6, hbh, route, frag, ah, dst } drop
- *   accept }
- * ```
+ * neighbour. TCP and UDP pass first. A later fragment passes, because it cannot change the type in the first one.
  *
  * Every field is read at a fixed place, so nothing depends on two parsers agreeing about a chain of headers, which is how
  * filters of router advertisements are evaded (RFC 7113). The price: a packet has at most one extension header, and ICMPv6

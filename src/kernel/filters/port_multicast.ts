@@ -1,18 +1,6 @@
 /**
  * The limit on a workload's multicast and broadcast. On a network that carries them, the table of each port has two more
- * chains. They see what port security has accepted:
- *
- * ```
- * chain groups {
- *   type filter hook ingress device "epabcdefghijklm" priority 1
- *   ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00 jump to_group
- * }
- * chain to_group {
- *   ether type arp accept
- *   ip6 nexthdr icmpv6 icmpv6 type nd-neighbor-solicit icmpv6 code 0 accept
- *   limit rate over 1000/second burst 1000 packets counter drop
- * }
- * ```
+ * chains. They see what port security has accepted.
  *
  * ARP and neighbour solicitations are exempt, so a workload at its limit still finds its peers. They never leave the host.
  */

@@ -1,22 +1,9 @@
 /**
  * Port security: a workload can send only with its own addresses. Each port of a sandbox's bridge that leads to a
- * workload has an nftables table of its own for that. `nft list ruleset` shows it in the sandbox, with numbers in
- * the place of some names:
+ * workload has an nftables table of its own for that. It accepts IP and ARP from the workload's addresses, and counts
+ * foreign sources. It does not count 0.0.0.0, from which DHCP, IGMP and probes of ARP send.
  *
- * ```
- * table netdev epabcdefghijklm {                             # named like the port
- *   chain ingress {
- *     type filter hook ingress device "epabcdefghijklm" priority 0
- *     ether type ip ether saddr 02:… ip saddr 10.64.0.2 accept
- *     ether type arp ether saddr 02:… arp saddr ether 02:… arp saddr ip 10.64.0.2 accept
- *     ether type ip ip saddr != 0.0.0.0 counter              # a foreign source address
- *     ether type arp arp saddr ip != 0.0.0.0 counter         # DHCP, IGMP and probes of ARP send from 0.0.0.0
- *     drop
- *   }
- * }
- * ```
- *
- * The port of a router has the first two rules again for each prefix behind it. That for ARP is needed because the
+ * The port of a router has the accepting rules again for each prefix behind it. That for ARP is needed because the
  * kernel asks with the source address of the packet that waits, if that is one of its own.
  *
  * So each frame of a workload is checked once, when it comes in. Frames of other hosts are not checked, because

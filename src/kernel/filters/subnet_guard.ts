@@ -1,26 +1,10 @@
 /**
  * A host has no route into a network. What its own programs send to a workload's address would take the default route,
- * in the clear. So every host closes the subnets of all networks, in two ways:
- *
- * ```
- * unreachable 10.64.0.0/23 metric 4282468174
- *
- * table ip agent_subnets {
- *   set closed { type ipv4_addr; flags interval; elements = { 10.64.0.0/23 } }
- *   chain postrouting {                         # after address translation
- *     type filter hook postrouting priority 2147483646
- *     oifname "lo" accept
- *     ip daddr @closed drop
- *     ip saddr @closed drop
- *   }
- * }
- * ```
+ * in the clear. So every host closes the subnets of all networks, with an `unreachable` route and with a table.
  *
  * The route gives a program its error at once, and outlasts `nft flush ruleset`. The table stops what goes round the
  * main routing table, such as routing rules of a VPN and sockets that are bound to a device. An interface on a network
  * has an `accept` beside that of `lo`, and its own routes have a lower metric: see `host_links`.
- *
- * The IPv6 prefixes have the same routes, and the table `ip6 agent_subnets`.
  *
  * Two kinds of addresses stay open, because closing them could cut the host off from its cluster: those of members, and
  * those to which the host has a route of its own. Managers give no new network such addresses.

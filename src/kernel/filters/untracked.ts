@@ -1,16 +1,7 @@
 /**
  * Each connection of a workload has its own outer source port. If conntrack followed these packets, they would fill its
- * table, and the host would drop new flows of all its programs. So the table of `vxlan_filter.ts` also has:
- *
- * ```
- * chain untrack_in { type filter hook prerouting priority raw
- *   udp dport 19999 ip saddr . @th,96,24 @members counter notrack
- *   icmp type destination-unreachable … notrack }           # about such a packet; else it would count as invalid
- * chain untrack_out { type filter hook output priority raw
- *   udp dport 19999 @th,96,24 @networks counter notrack }
- * chain passed_in { type filter hook input priority 200; udp dport 19999 counter }
- * chain passed_out { type filter hook postrouting priority 200; udp dport 19999 counter }
- * ```
+ * table, and the host would drop new flows of all its programs. So the table of `vxlan_filter.ts` exempts them. It
+ * also exempts ICMP errors about them, which would count as invalid.
  *
  * A firewall that opens the port only for `ct state new` drops untracked packets. The counters show that. Then the table
  * goes without these chains. An agent that finds it so leaves it so, also after an upgrade, which thus loses no packet.

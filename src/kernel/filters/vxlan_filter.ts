@@ -1,25 +1,6 @@
 /**
- * Which hosts may send packets of plain networks to this one, as `nft list table inet agent_vxlan` shows it:
- *
- * ```
- * table inet agent_vxlan {
- *   set members {                                           # VTEP and VNI of the other hosts on each network
- *     typeof ip saddr . @th,96,24
- *     elements = { 192.0.2.2 . 0x1000, … }
- *   }
- *   set networks { typeof @th,96,24 }                       # VNIs of the networks that this host is on
- *   chain input {
- *     type filter hook input priority 0
- *     udp dport 19999 ip saddr . @th,96,24 @members accept
- *     udp dport 19999 drop
- *   }
- *   chain forward {                                         # NAT would give a container this host's address
- *     type filter hook forward priority 0
- *     udp dport 19999 ip saddr . @th,96,24 @members accept
- *     udp dport 19999 @th,96,24 @networks drop
- *   }
- * }
- * ```
+ * Which hosts may send packets of plain networks to this one. Forwarded packets are checked, too: NAT would give a
+ * container this host's address.
  *
  * One set has all networks. With a rule for each network, packets of the tenth would take 12 % longer.
  * The plain tunnel between the gateways counts as one more network. `untracked.ts` adds to this table.

@@ -1,34 +1,8 @@
 /**
- * The rules of the gateway, as `nft list ruleset` shows them. In the gateway's namespace:
- *
- * ```
- * table ip agent_gateway {
- *   map published { type inet_proto . inet_service : ipv4_addr . inet_service }  # port of the host : of a workload
- *   map ingress { type inet_proto . inet_service . mark : ipv4_addr . inet_service }  # the same, with a place
- *   set with_way_out { type ipv4_addr }             # workloads that may begin connections to the outside
- *   set with_other_way_out { type ifname }          # links to workloads that keep a default route of their own
- *   chain prerouting { type nat hook prerouting priority dstnat
- *     iifname "uplink0" dnat ip to meta l4proto . th dport map @published
- *     iifname "uplink0" meta mark set numgen random mod 60 \
- *       dnat ip to meta l4proto . th dport . meta mark map @ingress }
- *   set vxlan { type inet_service }                 # ports of VXLAN devices, which trust the address of this host
- *   chain forward { type filter hook forward priority filter; policy drop
- *     oifname "uplink0" meta l4proto udp th dport @vxlan drop
- *     ct state established,related accept
- *     ct state invalid drop
- *     iifname "uplink0" ct status dnat accept
- *     oifname "uplink0" ip saddr @with_way_out accept
- *     iifname != "uplink0" reject with icmp type admin-prohibited }
- *   chain postrouting { type nat hook postrouting priority srcnat
- *     oifname "uplink0" masquerade
- *     oifname @with_other_way_out snat to 169.254.1.1 }
- * }
- * ```
+ * The table in the gateway's namespace. It translates addresses, and drops what it does not accept. The files in `rules` add to it.
  *
  * No workload can pose as another one: the namespace has a route to each workload's addresses, and its kernel drops
- * packets that come from elsewhere (`rp_filter`). The files in `rules` add to this table.
- *
- * The tables of IPv6 have the same rules, and those of `rules/ipv6_rules.ts`. `rules/host_table.ts` has the host's.
+ * packets that come from elsewhere (`rp_filter`).
  */
 import { IpAddress } from "../../base/mod.ts";
 import {
@@ -110,6 +84,7 @@ export function gatewayTable(
       ...tunnel.sets,
       ...lans.sets,
       ...ipv6.sets,
+      // VXLAN devices trust the address of this host.
       {
         name: "vxlan",
         key: ["inet_service"],

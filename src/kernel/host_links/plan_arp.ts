@@ -1,13 +1,6 @@
 /**
  * Linux answers ARP for any of its addresses on any interface. So the underlay would learn the host's addresses on
  * networks, and a neighbour that has such an address would lose it. The setting against that belongs to the administrator.
- *
- * ```
- * table arp agent_host {
- *   chain input { type filter hook input priority filter
- *     arp daddr ip 10.64.0.2 iifname != "ag-shop" drop }
- * }
- * ```
  */
 import { IpAddress } from "../../base/mod.ts";
 import { type NftRule, type NftTable, packetField } from "../../lib/netlink/mod.ts";

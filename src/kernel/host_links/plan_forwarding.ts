@@ -1,24 +1,4 @@
-/**
- * What passes through the host to and from its links. Pure. For pods, and for a LAN at `eth1`:
- *
- * ```
- * chain forward {
- *   iifname "cni0" oifname "ag-pods" accept          # first, because most packets are these
- *   iifname "ag-pods" oifname "cni0" accept
- *   iifname "cni0" oifname "cni0" accept
- *   iifname "ag-pods" jump out_of_ag-pods
- *   iifname "cni0" jump out_of_cni0
- *   oifname "ag-pods" jump into_ag-pods
- *   oifname "cni0" jump into_cni0
- *   oifname "agent0" accept; iifname "agent0" accept # the gateway's table decides
- *   iifname @opened drop }
- * chain postrouting { type nat hook postrouting priority srcnat + 1
- *   iifname "ag-pods" oifname "eth1" ip daddr 192.168.7.0/24 masquerade
- *   … ip saddr 10.244.1.0/24 masquerade }            # the pods' way out
- * ```
- *
- * Each chain that is jumped to ends with a verdict.
- */
+/** What passes through the host to and from its links. Each chain that is jumped to ends with a verdict. Pure. */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import {
   conntrackState,

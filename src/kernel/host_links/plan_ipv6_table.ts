@@ -1,25 +1,5 @@
 /**
- * The guard of the host's own interfaces for IPv6. It does what `plan_table.ts` does for a link without LANs:
- *
- * ```
- * table ip6 agent_host {
- *   set fenced { type ipv6_addr; flags interval }    # the prefixes of the links' networks
- *   chain arriving { type filter hook prerouting priority raw
- *     iifname "cni0" drop                            # on a node of Kubernetes
- *     iifname "ag-shop" accept
- *     iifname "lo" accept
- *     ip6 saddr @fenced drop
- *     ip6 daddr @fenced drop }
- *   chain input { type filter hook input priority -210
- *     iifname "ag-shop" jump from_ag-shop }
- *   chain from_ag-shop {
- *     icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
- *     … }                                            # as for IPv4
- *   chain forward { type filter hook forward priority -230
- *     iifname "ag-shop" reject
- *     oifname "ag-shop" reject }
- * }
- * ```
+ * The guard of the host's own interfaces for IPv6. It does what `plan_table.ts` does for a link without LANs.
  *
  * Pods have only IPv4, but a pod can send IPv6 by itself. With the source address of a member it would pass for that host at
  * VXLAN devices, and a node that forwards IPv6 would send it on. The setting `disable_ipv6` would come too late: a plugin

@@ -1,33 +1,4 @@
-/**
- * The guard of the host's own interfaces. For a link without LANs and pods, `nft` shows:
- *
- * ```
- * table ip agent_host {
- *   set fenced { type ipv4_addr; flags interval }    # the subnets and routes of the links' networks
- *   chain arriving { type filter hook prerouting priority raw
- *     iifname "ag-shop" accept                       # port security has checked the source
- *     iifname "lo" accept
- *     ip saddr @fenced drop
- *     ip daddr @fenced drop }
- *   chain input { type filter hook input priority -210
- *     iifname "ag-shop" jump from_ag-shop }
- *   chain from_ag-shop {
- *     ct direction reply accept
- *     ct state related accept
- *     ip daddr != 10.64.0.2 drop                     # the kernel takes any address of the host on any link
- *     udp dport @vxlan drop
- *     icmp type echo-request accept
- *     tcp dport 5432 accept
- *     ct state invalid drop
- *     reject }
- *   chain forward { type filter hook forward priority -230
- *     iifname "ag-shop" reject
- *     oifname "ag-shop" reject }
- * }
- * ```
- *
- * `plan_forwarding.ts` adds to it. What leaves the host is checked by `filters/subnet_guard.ts`.
- */
+/** The guard of the host's own interfaces. What leaves the host is checked by `filters/subnet_guard.ts`. */
 import { Cidr, IpAddress, type IpFamily } from "../../base/mod.ts";
 import {
   addressField,
@@ -157,6 +128,7 @@ function arriving({ links, guard }: HostLinkFacts): readonly NftRule[] {
     )
   );
   return [
+    // Port security has checked the source.
     ...links.map(({ name }): NftRule => [from(name), "accept"]),
     ...ofPods,
     [from("lo"), "accept"],
@@ -194,7 +166,7 @@ export function fromLink(
   const own = IpAddress.parse(ip);
   return [
     ...ANSWERS,
-    // A rejection would come from that address, and port security would report it.
+    // The kernel takes any address of the host on any link. A rejection would come from that address, and port security would report it.
     [{ field: addressField[own.family].daddr, isNot: own }, "drop"],
     [...TO_VXLAN, "drop"],
     [...IS_PING[own.family], "accept"],

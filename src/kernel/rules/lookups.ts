@@ -1,16 +1,6 @@
 /**
- * The part of the table that finds the rule for a connection. For rules between names of one layer, in IPv4:
- *
- * ```
- * map from_names0_ip4 { type ipv4_addr : mark }                                  # address : group
- * map to_names0_ip4 { type ipv4_addr : classid }
- * map ports { type mark . classid . inet_proto . inet_service : mark }           # two groups and a port : rule
- * chain ends_original {
- *   meta mark set ct original ip saddr map @from_names0_ip4 \
- *     meta priority set ct original ip daddr map @to_names0_ip4 jump services_original }
- * chain services_original {
- *   meta mark set meta mark . meta priority . ct protocol . ct original proto-dst map @ports jump allowed_original }
- * ```
+ * The part of the table that finds the rule for a connection. The chain `ends_…` maps both addresses to groups. The chain
+ * `services_…` maps two groups and a port to a rule.
  *
  * Each pair of layers that a rule joins has a line in the first chain. The packet's mark and priority only hold the two
  * groups meanwhile. A rule has the same elements however many workloads its ends stand for.

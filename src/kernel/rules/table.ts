@@ -1,22 +1,6 @@
 /**
- * The table of a network that is not open, in the network's namespace. Without its counters, for the default `deny`:
- *
- * ```
- * table bridge agent_rules {
- *   chain forward { type filter hook forward priority 0; policy drop
- *     ct mark GENERATION accept                                # all but the first packet of a connection
- *     meta protocol arp accept
- *     icmpv6 type nd-neighbor-solicit-nd-neighbor-advert accept
- *     ct state invalid,untracked drop
- *     ct status & confirmed == 0 tcp flags & syn == 0 tcp dport >= 32768 ct mark set FROM_SERVER
- *     jump ends_original                                       # see lookups.ts
- *     ct mark & FROM_SERVER != 0 tcp flags & syn == 0 jump ends_reply
- *     ct direction reply meta l4proto != { tcp, icmp, icmpv6 } jump ends_reply
- *     drop }
- *   chain allowed_original { ct mark set GENERATION accept }
- *   chain allowed_reply { ct protocol != tcp ct mark set GENERATION; accept }
- * }
- * ```
+ * The table of a network that is not open, in the network's namespace. A connection that a rule allows gets the generation
+ * as its mark, and its later packets pass by that mark. `lookups.ts` finds the rule.
  *
  * The generation is a digest of the rules and of the endpoints that they name. After a change, no connection has it. So the
  * next packet of each is judged again, by the tuple of the connection's first packet. ICMP errors belong to the connection

@@ -36,7 +36,8 @@ export function networksOf(
   ];
 }
 
-function projected(lab: Lab, host: number, scene: Scene): Partial<Projection> {
+/** What the projection of a host says about sites. */
+export function projected(lab: Lab, host: number, scene: Scene): Partial<Projection> {
   const { sites, relay, epochs, received = epochs } = scene;
   const members = lab.hosts.map((index) => ({
     nodeId: nodeOf(index),

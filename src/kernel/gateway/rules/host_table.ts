@@ -1,37 +1,4 @@
-/**
- * The gateway's table in the host's namespace, as `nft list ruleset` shows it for IPv4:
- *
- * ```
- * table ip agent_gateway {
- *   set published { type inet_proto . inet_service }                  # on every address of the host
- *   set published_on { type ipv4_addr . inet_proto . inet_service }   # on one address
- *   set opened { type ifname }                                        # interfaces that forward only for the gateway
- *   chain to_gateway {
- *     fib daddr type local meta l4proto . th dport @published dnat to 169.254.71.2
- *     ip daddr . meta l4proto . th dport @published_on dnat to 169.254.71.2 }
- *   chain prerouting { type nat hook prerouting priority dstnat; jump to_gateway }
- *   chain output { type nat hook output priority -100; jump to_gateway }
- *   chain postrouting { type nat hook postrouting priority srcnat
- *     iifname "agent0" masquerade
- *     oifname "agent0" ip saddr 127.0.0.0/8 masquerade }
- *   chain input { type filter hook input priority filter
- *     iifname "agent0" ct state new reject }
- *   chain forward { type filter hook forward priority -210
- *     oifname "agent0" ct state established,related accept
- *     oifname "agent0" ct status dnat accept
- *     oifname "agent0" drop
- *     iifname "agent0" ip saddr != 169.254.71.2 drop
- *     iifname "agent0" accept
- *     iifname @opened drop }
- *   chain before_others { type filter hook forward priority -200
- *     iifname "agent0" ct state new counter
- *     oifname "agent0" ct state new counter }
- *   chain after_others { type filter hook forward priority 200; … the same }
- * }
- * ```
- *
- * A connection that only `before_others` has counted was dropped by a different program's rules.
- */
+/** The gateway's rules in the host's namespace. They lead published ports to the gateway, and translate what it sends. */
 import { Cidr, IpAddress } from "../../../base/mod.ts";
 import {
   conntrackState,

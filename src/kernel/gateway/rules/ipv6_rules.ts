@@ -1,34 +1,6 @@
 /**
- * What the tables of IPv6 have in addition. In the gateway's namespace:
- *
- * ```
- * set sources { type ifname . ipv6_addr }             # the addresses of each workload's link
- * set closed { type ipv6_addr; flags interval }       # the networks' prefixes, and the gateway's addresses
- * set relayed { type inet_proto . inet_service }      # ports at which the agent itself listens
- * chain sources { type filter hook prerouting priority -450; policy drop
- *   iifname . ip6 saddr @sources accept
- *   ip6 saddr @closed drop
- *   iifname "uplink0" accept                          # and each tunnel
- *   ip6 saddr fe80::/10 accept }                      # neighbour discovery: the kernel never forwards it
- * chain input { type filter hook input priority filter; policy drop
- *   meta l4proto ipv6-icmp accept
- *   iifname "uplink0" meta l4proto . th dport @relayed accept }
- * ```
- *
- * The chain `sources` does what `rp_filter` does for IPv4. It comes before the kernel puts fragments together.
- *
- * In the host's namespace:
- *
- * ```
- * chain to_gateway {
- *   ip6 daddr ::1 accept                              # the kernel could not forward these
- *   ip6 daddr fe80::/10 accept … }
- * chain input {
- *   meta l4proto . th dport @published ct state new jump refuse … }
- * chain refuse { reject with tcp reset; reject }
- * chain no_route { type filter hook prerouting priority filter
- *   iifname "agent0" ct state new fib daddr type unreachable meta l4proto tcp reject with tcp reset }
- * ```
+ * What the rules of IPv6 have in addition. In the gateway's namespace, the chain `sources` does what `rp_filter` does for IPv4.
+ * It accepts link-local sources for neighbour discovery: the kernel never forwards them.
  */
 import { Cidr, IpAddress } from "../../../base/mod.ts";
 import {
@@ -157,6 +129,7 @@ export function ipv6HostRules(family: Family): Ipv6HostRules {
   if (family.version !== 6) return { toGateway: [], input: [], chains: [] };
   const hasNoRoute = { field: fibDaddrType, is: RTN_UNREACHABLE };
   return {
+    // The kernel could not forward these.
     toGateway: [IpAddress.parse("::1"), LINK_LOCAL6].map((
       is,
     ) => [{ field: ip6Daddr, is }, "accept"]),

@@ -1,14 +1,5 @@
 /**
- * What the gateway's table has in addition for each network with a route to a LAN, here for VNI 4096:
- *
- * ```
- * set lans_4096 { type ipv4_addr; flags interval }
- * set on_4096 { type ifname }                      # links to the network's workloads
- * chain forward {
- *   iifname @on_4096 ip daddr @lans_4096 reject with icmp type admin-prohibited }
- * chain postrouting {
- *   oifname @on_4096 ip saddr @lans_4096 snat to 169.254.1.1 }
- * ```
+ * What the gateway's table has in addition for each network with a route to a LAN.
  *
  * The gateway has no `unreachable` route for a LAN: its host may stand on it, and then its machines are clients of
  * published ports, and servers for the workloads of other networks.

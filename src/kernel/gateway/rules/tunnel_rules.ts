@@ -1,41 +1,9 @@
 /**
- * What the gateway's table has in addition while there is a tunnel, here on the host 192.0.2.1. `tunnel.ts` explains the
- * marks.
+ * What the gateway's table has in addition while there is a tunnel. `tunnel.ts` explains the marks. The encrypted tunnels have
+ * the same rules as the plain one, with maps of their own and this host's far address.
  *
- * ```
- * map forwarded { type inet_proto . inet_service . mark : mark }   # port of the host and place : peer
- * map peers { type ipv4_addr : mark }
- * set workloads { type ipv4_addr }
- * chain prerouting {
- *   iifname "uplink0" meta mark set numgen random mod 60 \
- *     ct mark set meta l4proto . th dport . meta mark map @forwarded dnat to 192.0.2.1
- *   iifname "agent_tunnel" ct mark set ip daddr map @peers meta mark set numgen random mod 60 \
- *     dnat ip to meta l4proto . th dport . meta mark map @ingress }
- * chain before_routing { type filter hook prerouting priority filter
- *   iifname != "agent_tunnel" meta mark set ct mark accept
- *   ip saddr @workloads drop
- *   ct mark != 0 ct status dnat meta mark set 0 accept
- *   drop }
- * chain forward {
- *   meta mark != 0 oifname != "agent_tunnel" drop
- *   oifname "agent_tunnel" meta mark set 0 meta l4proto tcp tcp option maxseg size set 1410
- *   iifname "agent_tunnel" accept }
- * ```
- *
- * The encrypted tunnels have the same rules, with the maps `forwarded_in_esp` and `peers_in_esp`, and this host's far address.
- *
- * The maps choose a way only for the first packet of a connection. These rules hold for every packet, so also for
- * a connection that began when its port led to a plain network:
- *
- * ```
- * set encrypted_ports { type inet_proto . inet_service }
- * set encrypted_workloads { type ipv4_addr }
- * chain forward {
- *   iifname "uplink0" oifname "agent_tunnel" meta l4proto . th dport @encrypted_ports drop
- *   iifname "agent_tunnel" ip daddr @encrypted_workloads drop
- *   oifname "agent_tunnel" ip saddr @encrypted_workloads drop
- *   iifname "agent_tunnel" ip saddr 240.65.0.1 drop }       # an answer to a connection that went on in ESP
- * ```
+ * The maps choose a way only for the first packet of a connection. The rules that keep encrypted networks off the plain tunnel
+ * hold for every packet. So they also stop a connection that began when its port led to a plain network.
  */
 import { IpAddress } from "../../../base/mod.ts";
 import {

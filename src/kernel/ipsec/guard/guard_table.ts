@@ -1,25 +1,7 @@
 /**
- * The second guard as one nftables table for the whole host, as `nft list table inet agent_guard` shows it:
- *
- * ```
- * table inet agent_guard {
- *   set egress { type inet_service; counter }     # ports of the encrypted networks of this host
- *   set ingress { type inet_service; counter }    # the same
- *   set quoted { typeof @th,240,16; counter }     # the same, as an ICMP error quotes them
- *   chain egress {                                # just before a packet is cut into fragments
- *     type filter hook postrouting priority 2147483646
- *     rt ipsec exists accept                      # its route ends in an SA
- *     udp dport @egress drop
- *     udp sport @egress drop
- *     …                                           # ICMP errors that quote a decrypted packet
- *   }
- *   chain ingress {                               # just before a socket, after reassembly
- *     type filter hook input priority 2147483646
- *     meta ipsec exists accept                    # it came in through an SA
- *     udp dport @ingress drop
- *   }
- * }
- * ```
+ * The second guard as one nftables table for the whole host. Its sets have the ports of the encrypted networks. It sees
+ * a packet just before it is cut into fragments, and just before a socket gets it. It also drops ICMP errors that quote a
+ * decrypted packet.
  *
  * The rules check the packet's own route and history, so they depend on no device, peer, route or policy. Each
  * element counts the packets that were dropped because of it.
