@@ -21,6 +21,7 @@ export * from "./addresses/ip.ts";
 export * from "./json.ts";
 export * from "./addresses/mac.ts";
 export * from "./ordered.ts";
+export * from "./timing/backoff.ts";
 export * from "./timing/beat.ts";
 export * from "./timing/pace.ts";
 export * from "./timing/pause.ts";

@@ -1,5 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import {
+  Backoff,
   type Bytes,
   decodeBase64url,
   encodeBase64url,
@@ -32,8 +33,7 @@ import { reclaim, type RestoredLeader } from "./reclaim.ts";
 
 /** Maximum number of roots that unconfirmed leaders can pile up. */
 const MAX_ROOTS = 64;
-const RETRY_FIRST_MS = 1_000;
-const RETRY_LONGEST_MS = 60_000;
+const RETRY_PAUSES = { firstMs: 1_000, longestMs: 60_000 };
 /**
  * How often to compare the certificate's dates with the wall clock. The clock may be set at any time, and no
  * timer notices that.
@@ -68,7 +68,7 @@ export class Renewal {
   #validity: Validity = { notBeforeMs: 0, notAfterMs: 0 };
   #credentials: ReportedCredentials = { serial: "", rootsDigest: "" };
   #renewAtMs = 0;
-  #retryMs = RETRY_FIRST_MS;
+  readonly #pauses = new Backoff(RETRY_PAUSES);
   /** Earliest monotonic time of the next try after a failure. */
   #retryAtMs = 0;
   #isLeader = false;
@@ -200,14 +200,14 @@ export class Renewal {
         this.#retry();
       } else {
         logger.info("The certificate was renewed", this.#dates());
-        this.#retryMs = RETRY_FIRST_MS;
+        this.#pauses.reset();
         this.#lookLater();
       }
       return membership;
     } catch (error) {
       logger.warn("The certificate was not renewed; trying again", {
         reason: messageOf(error),
-        retryMs: this.#retryMs,
+        retryMs: this.#pauses.ms,
       });
       this.#retry();
       return "unknown";
@@ -223,8 +223,7 @@ export class Renewal {
   }
 
   #retry(): void {
-    this.#retryAtMs = this.#options.clock.monotonicMs() + this.#retryMs;
-    this.#retryMs = Math.min(this.#retryMs * 2, RETRY_LONGEST_MS);
+    this.#retryAtMs = this.#options.clock.monotonicMs() + this.#pauses.next();
     this.#lookLater();
   }
 

@@ -1,4 +1,4 @@
-import { pause, type Random } from "../../base/mod.ts";
+import { Backoff, pause, type Random } from "../../base/mod.ts";
 import type { PeerIdentity } from "../../lib/ca/mod.ts";
 import {
   type Dialer,
@@ -233,7 +233,7 @@ export class LeaderLink {
     const slowEndMs = clock.monotonicMs() + slowDeadlineMs;
     let endMs = clock.monotonicMs() + deadlineMs + slackMs;
     let longestTryMs = TRY_TIMEOUT_MS + slackMs;
-    let pauseMs = FIRST_PAUSE_MS;
+    const pauses = new Backoff({ firstMs: FIRST_PAUSE_MS, longestMs: longestPauseMs });
     let isRedirected = false;
     /** Why a claim to lead was not accepted: the most useful error if no leader is found. */
     let rejection: Error | null = null;
@@ -302,14 +302,13 @@ export class LeaderLink {
         }
         const isBusy = isSlow || (error.code === "timeout" && this.#watch.isBusy(address));
         if (this.#leader === address && !isBusy) this.#leader = null;
-        else if (this.#leader !== null) pauseMs = FIRST_PAUSE_MS;
+        else if (this.#leader !== null) pauses.reset();
         failure = error;
         isRedirected = false;
       }
       this.#pace.failure = failure;
-      if (clock.monotonicMs() + pauseMs >= endMs) throw noLeader(rejection ?? failure);
-      await pause(clock, pauseMs / 2 + random.below(Math.ceil(pauseMs / 2)), signal);
-      pauseMs = Math.min(pauseMs * 2, longestPauseMs);
+      if (clock.monotonicMs() + pauses.ms >= endMs) throw noLeader(rejection ?? failure);
+      await pause(clock, pauses.nextJittered(random), signal);
     }
   }
 

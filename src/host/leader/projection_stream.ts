@@ -1,14 +1,4 @@
-import {
-  type Cancel,
-  type Clock,
-  decodeUtf8,
-  type Frame,
-  isObject,
-  type Logger,
-  messageOf,
-  pause,
-  type Random,
-} from "../../base/mod.ts";
+import { Backoff, type Cancel, type Clock, decodeUtf8, type Frame, isObject, type Logger, messageOf, pause, type Random } from "../../base/mod.ts";
 import { type PeerIdentity, renewalTime } from "../../lib/ca/mod.ts";
 import type { DialStream } from "../../lib/tls/mod.ts";
 import type { CheckOrder, ProbeOrder, Projection } from "../../model/mod.ts";
@@ -21,8 +11,7 @@ import { StreamSession } from "./stream_session.ts";
 import { probeOrderOf } from "./witness.ts";
 
 const OPEN_DEADLINE_MS = 10_000;
-const FIRST_PAUSE_MS = 50;
-const LONGEST_PAUSE_MS = 3_000;
+const PAUSES = { firstMs: 50, longestMs: 3_000 };
 /** Fraction of a certificate's life after which it has normally been renewed. */
 const LATEST_RENEWAL = 0.8;
 const LOOK_INTERVAL_MS = 30_000;
@@ -174,7 +163,7 @@ export class ProjectionStream {
   async #keepListening(): Promise<void> {
     const { clock, random, logger, link } = this.#options;
     const { signal } = this.#closing;
-    let pauseMs = FIRST_PAUSE_MS;
+    const pauses = new Backoff(PAUSES);
     let refusals = 0;
     while (!signal.aborted) {
       const beganMs = clock.monotonicMs();
@@ -198,9 +187,9 @@ export class ProjectionStream {
         if (refusals >= REMOVED_AFTER) return this.#options.onRemoved();
         link.forgetLeader();
       }
-      if (clock.monotonicMs() - beganMs >= GOOD_MS) pauseMs = FIRST_PAUSE_MS;
-      await pause(clock, pauseMs / 2 + random.below(pauseMs), signal);
-      pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS);
+      if (clock.monotonicMs() - beganMs >= GOOD_MS) pauses.reset();
+      // All hosts lose a leader at the same moment, so their range is wide.
+      await pause(clock, pauses.nextJittered(random, 1), signal);
     }
   }
 

@@ -1,10 +1,11 @@
 import { isIP } from "node:net";
-import { type Clock, IpAddress } from "../../base/mod.ts";
+import { Backoff, type Clock, IpAddress } from "../../base/mod.ts";
 
-/** How long the addresses of a name are used before it is looked up again, if its host does not answer. */
-const AGAIN_MS = 5_000;
-/** Maximum of that time, which doubles while the answer stays the same. */
-const LONGEST_MS = 60_000;
+/**
+ * How long the addresses of a name are used before it is looked up again, if its host does not answer. The time doubles
+ * while the answer stays the same.
+ */
+const PAUSES = { firstMs: 5_000, longestMs: 60_000 };
 /** Maximum number of addresses that are tried for one name, in each family. */
 const MAX_PER_NAME = 4;
 
@@ -26,7 +27,7 @@ export interface PublicNamesOptions {
 
 interface Known {
   addresses: readonly string[];
-  pauseMs: number;
+  readonly pauses: Backoff;
   /** `Infinity` while a question is under way. */
   againAtMs: number;
 }
@@ -50,7 +51,8 @@ export class PublicNames {
   /** The host of this name does not answer directly: it may have moved. */
   doubt(name: string): void {
     const { clock, lookUp, onChange } = this.#options;
-    const known = this.#known.get(name) ?? { addresses: [], pauseMs: AGAIN_MS, againAtMs: 0 };
+    const known = this.#known.get(name) ??
+      { addresses: [], pauses: new Backoff(PAUSES), againAtMs: 0 };
     if (isIP(name) !== 0 || clock.monotonicMs() < known.againAtMs) return;
     this.#known.set(name, known);
     known.againAtMs = Infinity;
@@ -62,9 +64,9 @@ export class PublicNames {
         return fresh.length > 0 ? fresh : among(known.addresses);
       });
       const isNews = addresses.join() !== known.addresses.join();
-      known.againAtMs = clock.monotonicMs() + known.pauseMs;
-      known.pauseMs = isNews ? AGAIN_MS : Math.min(LONGEST_MS, 2 * known.pauseMs);
+      known.againAtMs = clock.monotonicMs() + known.pauses.next();
       if (!isNews) return;
+      known.pauses.reset();
       known.addresses = addresses;
       onChange();
     });

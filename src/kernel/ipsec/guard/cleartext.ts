@@ -1,4 +1,4 @@
-import type { Clock } from "../../../base/mod.ts";
+import { Backoff, type Clock } from "../../../base/mod.ts";
 
 /** How long dropped cleartext is remembered after its last packet. */
 const REMEMBERED_MS = 60_000;
@@ -16,7 +16,7 @@ export class OfferedCleartext {
    */
   #counted: ReadonlyMap<number, bigint> | null = null;
   readonly #lastAtMs = new Map<number, number>();
-  #pauseMs = FIRST_PAUSE_MS;
+  readonly #pauses = new Backoff({ firstMs: FIRST_PAUSE_MS, longestMs: MAX_PAUSE_MS });
   #repairAtMs = -Infinity;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
@@ -42,11 +42,10 @@ export class OfferedCleartext {
     );
     if (grown.length === 0) return false;
     const nowMs = this.#clock.monotonicMs();
-    if (![...this.#lastAtMs.keys()].some((port) => this.has(port))) this.#pauseMs = FIRST_PAUSE_MS;
+    if (![...this.#lastAtMs.keys()].some((port) => this.has(port))) this.#pauses.reset();
     for (const [port] of grown) this.#lastAtMs.set(port, nowMs);
     if (nowMs < this.#repairAtMs) return false;
-    this.#repairAtMs = nowMs + this.#pauseMs;
-    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+    this.#repairAtMs = nowMs + this.#pauses.next();
     return true;
   }
 }

@@ -1,4 +1,5 @@
 import {
+  Backoff,
   type Bytes,
   type Cancel,
   type Clock,
@@ -49,6 +50,7 @@ export class OutgoingStream {
   #dialling: AbortController | null = null;
   #cancelRetry: Cancel | null = null;
   #failures = 0;
+  readonly #pauses: Backoff;
   #queue: Bytes[] = [];
   #queuedBytes = 0;
   #droppedFrames = 0;
@@ -60,6 +62,8 @@ export class OutgoingStream {
 
   constructor(options: OutgoingStreamOptions) {
     this.#options = options;
+    const { firstRetryMs: firstMs, lastRetryMs: longestMs } = options.limits;
+    this.#pauses = new Backoff({ firstMs, longestMs });
     this.#usedAtMs = options.clock.monotonicMs();
   }
 
@@ -108,6 +112,7 @@ export class OutgoingStream {
   /** Connects without further waiting, because the other end is known to be up. */
   connectNow(): void {
     this.#failures = 0;
+    this.#pauses.reset();
     this.#cancelRetry?.();
     this.#cancelRetry = null;
     this.connect();
@@ -188,6 +193,7 @@ export class OutgoingStream {
     const { clock, logger, to } = this.#options;
     if (this.#failures > 1) logger.info("A manager can be reached again", { manager: to });
     this.#failures = 0;
+    this.#pauses.reset();
     const replaced = this.#current;
     if (replaced !== null) {
       replaced.replacedAtMs = clock.monotonicMs();
@@ -210,16 +216,15 @@ export class OutgoingStream {
   }
 
   #failed(error: unknown, address: string | null): void {
-    const { clock, limits, logger, random, to } = this.#options;
+    const { clock, logger, random, to } = this.#options;
     this.#failures++;
     // The first failure is the end of a connection. Warn only when the next attempt fails too.
     if (this.#failures === 2) {
       const reason = messageOf(error);
       logger.warn("A manager cannot be reached", { manager: to, address, reason });
     }
-    const longestMs = Math.min(limits.lastRetryMs, limits.firstRetryMs * 2 ** (this.#failures - 1));
     // Spread the attempts, so that managers do not all connect at once when this one is back.
-    const delayMs = longestMs / 2 + random.below(Math.ceil(longestMs / 2) + 1);
+    const delayMs = this.#pauses.nextJittered(random);
     this.#cancelRetry?.();
     this.#cancelRetry = clock.schedule(delayMs, () => {
       this.#cancelRetry = null;
