@@ -357,6 +357,7 @@ export class HostAgent {
 
   #openStream(): ProjectionStream {
     const { clock, random, logger, onRemoved } = this.#options;
+    const ports = { ...this.#options, link: this.#contact.link };
     return new ProjectionStream({
       link: this.#contact.link,
       clock,
@@ -379,17 +380,13 @@ export class HostAgent {
       check: (projection) => this.#contact.incarnation.check(projection),
       onManagers: (received) => this.#contact.take(received),
       onStateTime: (stateTimeMs) => this.#condition.setStateTime(stateTimeMs),
-      onCheck: (order) => this.#checker.take(order),
-      onProbe: (order) =>
-        void witness(order, this.#options.facts().vtepAddress, {
-          link: this.#contact.link,
-          clock,
-          logger,
-        }),
+      onOrder: {
+        check: (header) => this.#checker.take(header),
+        probe: (header) => void witness(header, this.#options.facts().vtepAddress, ports),
+        dial: (header) => this.#contact.dialOrders.take(header),
+        count: (header) => void reportRuleCounts(header, ports),
+      },
       onReportWanted: () => void this.#reporter.send(),
-      onDials: (header) => this.#contact.dialOrders.take(header),
-      onCount: (header) =>
-        void reportRuleCounts(header, { ...this.#options, link: this.#contact.link }),
       onConnected: (link) => {
         if (link !== "up") return;
         this.#condition.streamOpened();

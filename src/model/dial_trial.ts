@@ -1,14 +1,14 @@
 import type { Id } from "../base/mod.ts";
 
 /** A host that a different one tries to reach at its control port. */
-export interface DialTarget {
+export type DialTarget = {
   /** Its node. */
   readonly id: Id;
   /** IP addresses or names, with a port. One that leads to it is enough. */
   readonly addresses: readonly string[];
   /** What it sends to each caller, because it is no manager yet. Absent: its certificate tells it. */
   readonly mark?: string;
-}
+};
 
 /** What has come of a {@linkcode DialTarget}. */
 export interface DialResult {

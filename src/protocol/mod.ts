@@ -118,5 +118,6 @@ export {
   spreadMsOf,
   streamTimes,
 } from "./pace.ts";
+export { questionIn, QUESTIONS, type QuestionWay } from "./questions.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { formatPiecesHeader, Header, NOT_LEADING, parsePiecesHeader, StreamFrame } from "./wire.ts";

@@ -68,7 +68,7 @@ for (let run = 1; run <= RUNS; run++) {
   console.log(`endpoint ${run}: ${ms.toFixed(0)} ms, ${mb.toFixed(2)} MB`);
   runs.push({ ms, mb });
 }
-streams.closeAll();
+streams.close();
 console.log(JSON.stringify({
   bench: "fan_out",
   members: readers.size,

@@ -1,10 +1,7 @@
-import { type Id, type Logger, messageOf } from "../../base/mod.ts";
+import { type Frame, type Id, type Logger, messageOf } from "../../base/mod.ts";
 import type { CheckOrder, CheckReport, Projection } from "../../model/mod.ts";
 import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
-
-/** How long to try to send a report. A busy leader may be slow; it waits 30 s for reports. */
-const DEADLINE_MS = 20_000;
 
 /** Ports of {@linkcode Checker}. */
 export interface CheckerOptions {
@@ -29,7 +26,9 @@ export class Checker {
   }
 
   /** Runs the check when earlier ones of the same network are done. */
-  take(order: CheckOrder): void {
+  take(header: Frame["header"]): void {
+    const order = orderOf(header);
+    if (order === null) return;
     const { networkId } = order;
     const turn = (this.#turns.get(networkId) ?? Promise.resolve()).then(() => this.#run(order));
     this.#turns.set(networkId, turn);
@@ -51,7 +50,7 @@ export class Checker {
     try {
       const report = await check(order, projection());
       if (signal.aborted) return;
-      await answerOrder(link, "/v1/self/check", report, DEADLINE_MS);
+      await answerOrder(link, "check", report);
       this.#options.onReported();
     } catch (error) {
       if (signal.aborted) return;
@@ -64,7 +63,7 @@ export class Checker {
 }
 
 /** @returns null when the frame's header is not an order */
-export function orderOf(header: Readonly<Record<string, unknown>>): CheckOrder | null {
+function orderOf(header: Readonly<Record<string, unknown>>): CheckOrder | null {
   const { networkId, checkId, nodeIds, farPeers } = header;
   if (typeof networkId !== "string" || typeof checkId !== "string") return null;
   if (nodeIds !== null && !isIdList(nodeIds)) return null;

@@ -19,8 +19,6 @@ import type { LeaderLink } from "./leader_link.ts";
 const DIAL_MS = 2_500;
 /** How long to listen if no next order comes: the leader may have died. */
 const LISTEN_MS = 10_000;
-/** How long to try to send the results. The leader does not wait longer. */
-const REPORT_MS = 3_000;
 /** Maximum length of a reason. */
 const MAX_REASON = 1_000;
 
@@ -71,7 +69,7 @@ export class DialOrders {
     const listenFault = mark === null ? null : await this.#listen(mark).then(() => null, messageOf);
     const results = await dialTargets(targets, this.#options);
     const report: DialReport = { v: 1, orderId, listenFault, results };
-    await answerOrder(this.#options.link, "/v1/self/dials", report, REPORT_MS);
+    await answerOrder(this.#options.link, "dial", report);
   }
 
   async #listen(mark: string): Promise<void> {

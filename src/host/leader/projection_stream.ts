@@ -1,14 +1,24 @@
-import { Backoff, type Cancel, type Clock, decodeUtf8, type Frame, isObject, type Logger, messageOf, pause, type Random } from "../../base/mod.ts";
+import {
+  Backoff,
+  type Cancel,
+  type Clock,
+  decodeUtf8,
+  type Frame,
+  isObject,
+  type Logger,
+  messageOf,
+  pause,
+  type Random,
+} from "../../base/mod.ts";
 import { type PeerIdentity, renewalTime } from "../../lib/ca/mod.ts";
 import type { DialStream } from "../../lib/tls/mod.ts";
-import type { CheckOrder, ProbeOrder, Projection } from "../../model/mod.ts";
-import { StreamFrame } from "../../protocol/mod.ts";
+import type { Projection } from "../../model/mod.ts";
+import { questionIn, StreamFrame } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
-import { orderOf } from "./checker.ts";
+import type { OrderHandlers } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 import { ProjectionAssembly, type ReceivedProjection } from "./projection_assembly.ts";
 import { StreamSession } from "./stream_session.ts";
-import { probeOrderOf } from "./witness.ts";
 
 const OPEN_DEADLINE_MS = 10_000;
 const PAUSES = { firstMs: 50, longestMs: 3_000 };
@@ -48,14 +58,7 @@ export interface ProjectionStreamOptions {
   /** A projection is taken; called before `onProjection`. */
   readonly onManagers: (received: ReceivedProjection) => void;
   readonly onStateTime: (stateTimeMs: number) => void;
-  /** The leader has ordered a check. */
-  readonly onCheck: (order: CheckOrder) => void;
-  /** The leader asks whether this host reaches one that wants to join its site. */
-  readonly onProbe?: (order: ProbeOrder) => void;
-  /** The leader asks which managers this host reaches. The header is not checked yet. */
-  readonly onDials?: (header: Frame["header"]) => void;
-  /** The leader asks what the rules of a network have counted. The header is not checked yet. */
-  readonly onCount?: (header: Frame["header"]) => void;
+  readonly onOrder: OrderHandlers;
   /** The leader wants a report now. */
   readonly onReportWanted?: () => void;
   /** The stream is up, or is down. */
@@ -269,13 +272,9 @@ export class ProjectionStream {
   #take(address: string, frame: Frame, assembly: ProjectionAssembly): Projection | null {
     const { stateTimeMs } = frame.header;
     if (typeof stateTimeMs === "number") this.#options.onStateTime(stateTimeMs);
-    const order = frame.kind === StreamFrame.check ? orderOf(frame.header) : null;
-    if (order !== null) this.#options.onCheck(order);
-    const probe = frame.kind === StreamFrame.probe ? probeOrderOf(frame.header) : null;
-    if (probe !== null) this.#options.onProbe?.(probe);
     if (frame.header.wantsReport === true) this.#options.onReportWanted?.();
-    if (frame.kind === StreamFrame.dial) this.#options.onDials?.(frame.header);
-    if (frame.kind === StreamFrame.count) this.#options.onCount?.(frame.header);
+    const question = questionIn(frame.kind);
+    if (question !== undefined) this.#options.onOrder[question](frame.header);
     if (frame.kind !== StreamFrame.projection) return null;
     this.#assembly = assembly;
     const received = assembly.add(frame);

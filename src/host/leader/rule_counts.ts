@@ -5,9 +5,6 @@ import type { Overlay } from "../ports.ts";
 import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 
-/** How long to try to send the counts. The leader does not wait longer. */
-const DEADLINE_MS = 8_000;
-
 /** Tells the leader what the rules of a network have counted, as a frame has ordered. Never rejects. */
 export async function reportRuleCounts(
   { orderId, networkId }: Frame["header"],
@@ -18,7 +15,7 @@ export async function reportRuleCounts(
     const all = await ports.overlay.ruleCounts(networkId);
     const counts = all && { ...all, refused: all.refused.slice(0, MAX_RULES.refusedKinds) };
     const report: CountReport = { v: 1, orderId, counts };
-    await answerOrder(ports.link, "/v1/self/counts", report, DEADLINE_MS);
+    await answerOrder(ports.link, "count", report);
   } catch (error) {
     ports.logger.warn("The leader was not told what the rules have counted", {
       network: networkId,

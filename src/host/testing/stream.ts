@@ -96,7 +96,7 @@ export function listen(
     check: (projection) => check(projection),
     onManagers: () => {},
     onStateTime: () => {},
-    onCheck: () => {},
+    onOrder: {},
     onConnected: (state) => void heard[state]++,
     askMembership: () => {
       heard.asked++;

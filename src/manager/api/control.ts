@@ -3,9 +3,6 @@ import type {
   Backup,
   CertifyReply,
   CertifyRequest,
-  CheckReport,
-  CountReport,
-  DialReport,
   DirectionVerdict,
   ExternalRoot,
   JoinReply,
@@ -24,9 +21,10 @@ import type {
   NodeReport,
   Outcome,
   PeerFault,
-  ProbeReport,
+  QuestionKind,
   Quorum,
   ReclaimRequest,
+  ReportOf,
   ReportReply,
   RequestOrigin,
   RootFacts,
@@ -104,14 +102,8 @@ export interface LeaderControl {
   checkNetwork(networkId: Id): Promise<NetworkCheck>;
   /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
   countRules(networkId: Id): Promise<NetworkCounts>;
-  /** Receives the answer of one of them. */
-  counted(nodeId: Id, report: CountReport): void;
-  /** Receives what a node has found out about a host that wants to join its site. */
-  probed(nodeId: Id, report: ProbeReport): void;
-  /** Receives which managers a node reaches. */
-  dialled(nodeId: Id, report: DialReport): void;
-  /** Receives a node's results of a check. */
-  checked(nodeId: Id, report: CheckReport): void;
+  /** Receives a node's answer to a question of the leader. */
+  answered<Kind extends QuestionKind>(nodeId: Id, kind: Kind, report: ReportOf<Kind>): void;
   /**
    * Receives a node's report: what it has applied, which endpoints are gone, and its host's facts. When this
    * resolves, these endpoints are deleted.

@@ -12,9 +12,6 @@ import type {
   Backup,
   CertifyReply,
   CertifyRequest,
-  CheckReport,
-  CountReport,
-  DialReport,
   ExternalRoot,
   JoinReply,
   JoinRequest,
@@ -27,8 +24,9 @@ import type {
   NodePrincipal,
   NodeReport,
   Outcome,
-  ProbeReport,
+  QuestionKind,
   ReclaimRequest,
+  ReportOf,
   ReportReply,
   RequestOrigin,
   RotateRequest,
@@ -54,12 +52,12 @@ import { OperatorAdmission } from "./join/operator_admission.ts";
 import { Witnesses } from "./join/witnesses.ts";
 import { EncryptionKeys } from "./keys/encryption_keys.ts";
 import { LeaderLog } from "./leader_log.ts";
-import { DialQuestions } from "./managers/dial_questions.ts";
 import { DialTrials } from "./managers/dial_trials.ts";
 import { LevelRaise } from "./managers/level_raise.ts";
 import { requireNoVote } from "./managers/role_changes.ts";
 import { Voters } from "./managers/voters.ts";
 import { Copies } from "./nodes/copies.ts";
+import { HostQuestions } from "./nodes/host_questions.ts";
 import { IncarnationCheck } from "./nodes/incarnation_check.ts";
 import { NetworkLists } from "./nodes/network_lists.ts";
 import { NodeReports } from "./nodes/node_reports.ts";
@@ -85,6 +83,14 @@ export interface LeaderOptions {
   readonly logger: Logger;
 }
 
+/** A part of the leader. It has only the functions that it needs. */
+interface LeaderPart {
+  /** The node is no longer a member. */
+  forget?(nodeId: Id): void;
+  /** The leadership has ended. The part stops at once, and may name work that is still to end. */
+  close?(): void | Promise<void>;
+}
+
 /** What a manager does and knows as the leader of one term. A new leader begins without this knowledge. */
 export class Leader implements LeaderControl {
   readonly operators: OperatorAdmission;
@@ -100,8 +106,7 @@ export class Leader implements LeaderControl {
   readonly #serving: ServingEndpoints;
   readonly #absent: AbsentEndpoints;
   readonly #streams: NodeStreams;
-  readonly #witnesses: Witnesses;
-  readonly #dials: DialQuestions;
+  readonly #questions: HostQuestions;
   readonly #ruleCounter: RuleCounter;
   readonly #trials: DialTrials;
   readonly #admission: MemberAdmission;
@@ -114,106 +119,132 @@ export class Leader implements LeaderControl {
   readonly #schedule: CheckSchedule;
   readonly #voters: Voters;
   readonly #levelRaise: LevelRaise;
+  /** In the order in which they were made. */
+  readonly #parts: LeaderPart[] = [];
 
   /** Begins to serve; {@linkcode Leader.close} ends it. */
   constructor(options: LeaderOptions) {
     this.#options = options;
     const { clock, random, state } = options;
-    this.#voters = new Voters(options);
-    const log = new LeaderLog({ ...options, voters: this.#voters });
+    this.#voters = this.#add(new Voters(options));
+    const log = this.#add(new LeaderLog({ ...options, voters: this.#voters }));
     this.#log = log;
-    this.#paces = new Paces(clock, state);
+    this.#paces = this.#add(new Paces(clock, state));
     const paceOf = (nodeId: Id) => this.#paces.of(nodeId);
-    this.#networkLists = new NetworkLists(state);
-    this.#presence = new Presence(clock, state().nodes.keys(), paceOf);
-    this.#traffic = new TrafficWatch(clock);
-    this.#timekeeper = new Timekeeper({
-      ...options,
-      log,
-      skewOf: (id) => this.#presence.skewOf(id),
-    });
-    this.#serving = new ServingEndpoints({
-      clock,
-      presence: this.#presence,
-      endpoints: () => ingressEndpoints(state()),
-      onChange: () => this.#streams.refreshAll(),
-    });
-    this.#absent = new AbsentEndpoints({
-      clock,
-      presence: this.#presence,
-      state,
-      onChange: () => this.#streams.refreshAll(),
-    });
-    this.#streams = new NodeStreams({
-      clock,
-      state,
-      paceOf,
-      stateTimeMs: () => log.stateTimeMs(),
-      installed: (form) => this.#keys.installed(form),
-      serving: () => this.#serving.ids,
-      absent: (networkId) => this.#absent.on(networkId),
-      onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
-    });
+    this.#networkLists = this.#add(new NetworkLists(state));
+    this.#presence = this.#add(new Presence(clock, state().nodes.keys(), paceOf));
+    this.#traffic = this.#add(new TrafficWatch(clock));
+    this.#timekeeper = this.#add(
+      new Timekeeper({
+        ...options,
+        log,
+        skewOf: (id) => this.#presence.skewOf(id),
+      }),
+    );
+    this.#serving = this.#add(
+      new ServingEndpoints({
+        clock,
+        presence: this.#presence,
+        endpoints: () => ingressEndpoints(state()),
+        onChange: () => this.#streams.refreshAll(),
+      }),
+    );
+    this.#absent = this.#add(
+      new AbsentEndpoints({
+        clock,
+        presence: this.#presence,
+        state,
+        onChange: () => this.#streams.refreshAll(),
+      }),
+    );
+    this.#streams = this.#add(
+      new NodeStreams({
+        clock,
+        state,
+        paceOf,
+        stateTimeMs: () => log.stateTimeMs(),
+        installed: (form) => this.#keys.installed(form),
+        serving: () => this.#serving.ids,
+        absent: (networkId) => this.#absent.on(networkId),
+        onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
+      }),
+    );
     const isConnected = (nodeId: Id) => this.#streams.isConnected(nodeId);
-    this.#incarnations = new IncarnationCheck(options);
-    this.#copies = new Copies({
-      ...options,
-      isConnected,
-      paceOf,
-      askForReport: (nodeId) => this.#streams.askForReport(nodeId),
-      onReplaced: (nodeId) => this.#streams.drop(nodeId),
-    });
-    this.#keys = new EncryptionKeys(log, (nodeIds) => this.#streams.refresh(nodeIds), options);
-    this.#checks = new NetworkChecks({
-      ...options,
-      newId: () => newId(random),
-      isConnected,
-      hostFaults: (nodeId) => this.#presence.of(nodeId, true).hostFaults,
-      order: (nodeIds, order) => this.#streams.order(nodeIds, order),
-    });
-    this.#schedule = new CheckSchedule({
-      ...options,
-      checks: this.#checks,
-      isConnected,
-      pathsOf: (nodeId) => this.#presence.pathsOf(nodeId),
-      isUpToDate: (nodeId) => !this.#streams.isWaiting(nodeId) && this.#presence.hasApplied(nodeId),
-    });
+    const questions = this.#add(
+      new HostQuestions({
+        clock,
+        send: (nodeId, kind, order) => this.#streams.order(nodeId, kind, order),
+      }),
+    );
+    this.#questions = questions;
+    this.#incarnations = this.#add(new IncarnationCheck(options));
+    this.#copies = this.#add(
+      new Copies({
+        ...options,
+        isConnected,
+        paceOf,
+        askForReport: (nodeId) => this.#streams.askForReport(nodeId),
+        onReplaced: (nodeId) => this.#streams.drop(nodeId),
+      }),
+    );
+    this.#keys = this.#add(
+      new EncryptionKeys(log, (nodeIds) => this.#streams.refresh(nodeIds), options),
+    );
+    this.#checks = this.#add(
+      new NetworkChecks({
+        ...options,
+        newId: () => newId(random),
+        isConnected,
+        hostFaults: (nodeId) => this.#presence.of(nodeId, true).hostFaults,
+        questions,
+      }),
+    );
+    this.#schedule = this.#add(
+      new CheckSchedule({
+        ...options,
+        checks: this.#checks,
+        isConnected,
+        pathsOf: (nodeId) => this.#presence.pathsOf(nodeId),
+        isUpToDate: (nodeId) =>
+          !this.#streams.isWaiting(nodeId) && this.#presence.hasApplied(nodeId),
+      }),
+    );
     this.#schedule.begin();
-    this.#witnesses = new Witnesses({
-      ...options,
-      isConnected,
-      order: (nodeId, order) => this.#streams.orderProbe(nodeId, order),
-    });
-    this.#dials = new DialQuestions({
-      ...options,
-      order: (nodeId, order) => this.#streams.orderDials(nodeId, order),
-    });
-    this.#ruleCounter = new RuleCounter({
-      ...options,
-      isReachable: (nodeId) => isConnected(nodeId) && !this.#presence.isSilent(nodeId),
-      order: (nodeId, order) => this.#streams.orderCount(nodeId, order),
-    });
-    this.#trials = new DialTrials({
-      ...options,
-      questions: this.#dials,
-      isConnected,
-      isSilent: (nodeId) => this.#presence.isSilent(nodeId),
-      isHeard: (nodeId) => {
-        const { id, members } = options.store.status();
-        return nodeId === id || members.some((one) => one.id === nodeId && one.isHeard);
-      },
-    });
-    const issuer = new Issuer(clock, random);
-    this.#admission = new MemberAdmission(log, issuer, this.#witnesses, {
-      ...options,
-      trials: this.#trials,
-    });
-    this.#certifier = new Certifier(log, issuer, clock);
-    this.operators = new OperatorAdmission(log, issuer, random, () => this.#rotation.begun());
-    this.#renewals = new Renewals(log, clock);
-    this.#rotation = new RootRotation(log, options);
-    this.#reports = new NodeReports(log, options);
-    this.#levelRaise = new LevelRaise(log, options);
+    const witnesses = this.#add(new Witnesses({ random, isConnected, questions }));
+    this.#ruleCounter = this.#add(
+      new RuleCounter({
+        ...options,
+        isReachable: (nodeId) => isConnected(nodeId) && !this.#presence.isSilent(nodeId),
+        questions,
+      }),
+    );
+    this.#trials = this.#add(
+      new DialTrials({
+        ...options,
+        questions,
+        isConnected,
+        isSilent: (nodeId) => this.#presence.isSilent(nodeId),
+        isHeard: (nodeId) => {
+          const { id, members } = options.store.status();
+          return nodeId === id || members.some((one) => one.id === nodeId && one.isHeard);
+        },
+      }),
+    );
+    const issuer = this.#add(new Issuer(clock, random));
+    this.#admission = this.#add(
+      new MemberAdmission(log, issuer, witnesses, {
+        ...options,
+        trials: this.#trials,
+      }),
+    );
+    this.#certifier = this.#add(new Certifier(log, issuer, clock));
+    this.operators = this.#add(
+      new OperatorAdmission(log, issuer, random, () => this.#rotation.begun()),
+    );
+    this.#renewals = this.#add(new Renewals(log, clock));
+    this.#rotation = this.#add(new RootRotation(log, options));
+    this.#reports = this.#add(new NodeReports(log, options));
+    this.#levelRaise = this.#add(new LevelRaise(log, options));
   }
 
   /** @throws {UnavailableError | RejectedError} when the node must get no answer */
@@ -305,12 +336,9 @@ export class Leader implements LeaderControl {
     return await this.#admission.join(request, peerAddress, this.#member(id));
   }
 
-  dialled(nodeId: Id, report: DialReport): void {
-    this.#dials.take(nodeId, report);
-  }
-
-  probed(nodeId: Id, report: ProbeReport): void {
-    this.#witnesses.take(nodeId, report);
+  answered<Kind extends QuestionKind>(nodeId: Id, kind: Kind, report: ReportOf<Kind>): void {
+    this.#member(nodeId);
+    this.#questions.take(nodeId, kind, report);
   }
 
   async certify(principal: NodePrincipal, request: CertifyRequest): Promise<CertifyReply> {
@@ -331,17 +359,8 @@ export class Leader implements LeaderControl {
     return this.#checks.start(networkId, "asked", null);
   }
 
-  checked(nodeId: Id, report: CheckReport): void {
-    this.#member(nodeId);
-    this.#checks.take(nodeId, report);
-  }
-
   countRules(networkId: Id): Promise<NetworkCounts> {
     return this.#ruleCounter.count(networkId);
-  }
-
-  counted(nodeId: Id, report: CountReport): void {
-    this.#ruleCounter.take(nodeId, report);
   }
 
   async openStream(
@@ -418,12 +437,7 @@ export class Leader implements LeaderControl {
       else void this.#streams.refresh(changed.nodes);
       for (const nodeId of changed.removedNodes) {
         this.#streams.drop(nodeId);
-        this.#presence.forget(nodeId);
-        this.#paces.forget(nodeId);
-        this.#reports.forget(nodeId);
-        this.#copies.forget(nodeId);
-        this.#renewals.forget(nodeId);
-        this.#certifier.forget(nodeId);
+        for (const part of this.#parts) part.forget?.(nodeId);
       }
       // The node connects again, and is told to ask for a certificate of its new role.
       for (const nodeId of changed.reroledNodes) {
@@ -435,18 +449,14 @@ export class Leader implements LeaderControl {
   }
 
   /** Ends every stream and every duty at once. Resolves when no root is being made any more. */
-  close(): Promise<void> {
-    this.#log.close();
-    this.#voters.close();
-    this.#dials.close();
-    this.#ruleCounter.close();
-    this.#keys.close();
-    this.#schedule.close();
-    this.#checks.close();
-    this.#serving.close();
-    this.#absent.close();
-    this.#streams.closeAll();
-    return this.#rotation.close();
+  async close(): Promise<void> {
+    await Promise.all(this.#parts.map((part) => part.close?.()));
+  }
+
+  /** Every part passes here, so none is left out when a node is removed or the leadership ends. */
+  #add<Part extends object & LeaderPart>(part: Part): Part {
+    this.#parts.push(part);
+    return part;
   }
 
   /** @throws {RejectedError} when the node is not a member */

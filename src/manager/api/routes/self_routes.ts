@@ -1,7 +1,8 @@
+import type * as z from "zod";
 import { assert, type Id, type Principal } from "../../../base/mod.ts";
-import type { NodePrincipal } from "../../../model/mod.ts";
+import type { NodePrincipal, QuestionKind, ReportOf } from "../../../model/mod.ts";
 import type { Route } from "../../../protocol/http/mod.ts";
-import { Header, parsePiecesHeader } from "../../../protocol/mod.ts";
+import { Header, parsePiecesHeader, QUESTIONS } from "../../../protocol/mod.ts";
 import { checkReport } from "../../../protocol/schema/check.ts";
 import {
   certifyReply,
@@ -86,87 +87,59 @@ const unchanged = clusterRoute({
   }),
 });
 
-const check = clusterRoute({
-  method: "POST",
-  path: "/v1/self/check",
-  isPrompt: true,
-  operationId: "reportCheck",
-  repeats: "by-content",
-  summary: "What the calling node has found in a check that the leader ordered",
-  access: "node",
-  status: 204,
-  audit: "never",
-  bodyLimitBytes: MAX_REPORT_BYTES,
-  problems: [],
-  body: checkReport,
-  query: noQuery,
-  reply: nothing,
-  handle: async ({ context, body }) => {
-    await context.control.leader().checked(nodeOf(context.principal).id, body);
-    return { body: undefined };
+/** The route by which nodes answer one kind of question. */
+function answerRoute<Kind extends QuestionKind>(
+  kind: Kind,
+  described: {
+    readonly operationId: string;
+    readonly summary: string;
+    readonly body: z.ZodType<ReportOf<Kind>>;
+    readonly bodyLimitBytes?: number;
   },
-});
+): Route<ClusterContext> {
+  return clusterRoute({
+    ...described,
+    method: "POST",
+    path: QUESTIONS[kind].path,
+    isPrompt: true,
+    repeats: "by-content",
+    access: "node",
+    status: 204,
+    audit: "never",
+    problems: [],
+    query: noQuery,
+    reply: nothing,
+    handle: ({ context, body }) => {
+      context.control.leader().answered(nodeOf(context.principal).id, kind, body);
+      return { body: undefined };
+    },
+  });
+}
 
-const probe = clusterRoute({
-  method: "POST",
-  path: "/v1/self/probe",
-  isPrompt: true,
-  operationId: "reportProbe",
-  repeats: "by-content",
-  summary: "Whether the calling node reaches a host that wants to join its site",
-  access: "node",
-  status: 204,
-  audit: "never",
-  problems: [],
-  body: probeReport,
-  query: noQuery,
-  reply: nothing,
-  handle: ({ context, body }) => {
-    context.control.leader().probed(nodeOf(context.principal).id, body);
-    return { body: undefined };
-  },
-});
-
-const dials = clusterRoute({
-  method: "POST",
-  path: "/v1/self/dials",
-  isPrompt: true,
-  operationId: "reportDials",
-  repeats: "by-content",
-  summary: "Which managers, present or future, the calling node reaches",
-  access: "node",
-  status: 204,
-  audit: "never",
-  problems: [],
-  body: dialReport,
-  query: noQuery,
-  reply: nothing,
-  handle: ({ context, body }) => {
-    context.control.leader().dialled(nodeOf(context.principal).id, body);
-    return { body: undefined };
-  },
-});
-
-const counts = clusterRoute({
-  method: "POST",
-  path: "/v1/self/counts",
-  isPrompt: true,
-  operationId: "reportCounts",
-  repeats: "by-content",
-  summary: "What the rules of a network have counted on the calling node",
-  access: "node",
-  status: 204,
-  audit: "never",
-  bodyLimitBytes: MAX_REPORT_BYTES,
-  problems: [],
-  body: countReport,
-  query: noQuery,
-  reply: nothing,
-  handle: ({ context, body }) => {
-    context.control.leader().counted(nodeOf(context.principal).id, body);
-    return { body: undefined };
-  },
-});
+const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
+  check: answerRoute("check", {
+    operationId: "reportCheck",
+    summary: "What the calling node has found in a check that the leader ordered",
+    body: checkReport,
+    bodyLimitBytes: MAX_REPORT_BYTES,
+  }),
+  probe: answerRoute("probe", {
+    operationId: "reportProbe",
+    summary: "Whether the calling node reaches a host that wants to join its site",
+    body: probeReport,
+  }),
+  dial: answerRoute("dial", {
+    operationId: "reportDials",
+    summary: "Which managers, present or future, the calling node reaches",
+    body: dialReport,
+  }),
+  count: answerRoute("count", {
+    operationId: "reportCounts",
+    summary: "What the rules of a network have counted on the calling node",
+    body: countReport,
+    bodyLimitBytes: MAX_REPORT_BYTES,
+  }),
+};
 
 const certify = clusterRoute({
   method: "POST",
@@ -190,10 +163,7 @@ export const selfRoutes: readonly Route<ClusterContext>[] = [
   openStream,
   report,
   unchanged,
-  check,
-  probe,
-  dials,
-  counts,
+  ...Object.values(answers),
   certify,
 ];
 

@@ -12,7 +12,6 @@ import type {
   Backup,
   CertifyReply,
   CertifyRequest,
-  CheckReport,
   Command,
   CommandEntry,
   DirectionVerdict,
@@ -29,8 +28,10 @@ import type {
   NodePrincipal,
   NodeReport,
   Outcome,
+  QuestionKind,
   Quorum,
   ReclaimRequest,
+  ReportOf,
   ReportReply,
   RequestOrigin,
   RotateRequest,
@@ -76,7 +77,7 @@ export class TestControl implements Control, LeaderControl {
   followers: Quorum["members"] = [];
   readonly checks = new Map<Id, NetworkCheck>();
   readonly faults: DirectionVerdict[] = [];
-  readonly checkReports: (readonly [Id, CheckReport])[] = [];
+  readonly checkReports: (readonly [Id, ReportOf<QuestionKind>])[] = [];
   counts: NetworkCounts = { allowed: {}, refused: [], refusedCount: 0, uncounted: [] };
   /** Secrets that were drawn. */
   readonly secrets: string[] = [];
@@ -308,14 +309,8 @@ export class TestControl implements Control, LeaderControl {
     return Promise.resolve(this.counts);
   }
 
-  counted(): void {}
-
-  probed(): void {}
-
-  dialled(): void {}
-
-  checked(nodeId: Id, report: CheckReport): void {
-    this.checkReports.push([nodeId, report]);
+  answered(nodeId: Id, kind: QuestionKind, report: ReportOf<QuestionKind>): void {
+    if (kind === "check") this.checkReports.push([nodeId, report]);
   }
 
   async report(nodeId: Id, report: NodeReport): Promise<ReportReply> {

@@ -15,6 +15,7 @@ import type {
   NetworkCheck,
 } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
+import type { HostQuestions } from "../nodes/host_questions.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { GOLDEN_RATIO } from "../nodes/paces.ts";
 import { CheckScope, type FarScope, NO_FAR_PAIRS } from "./check_scope.ts";
@@ -42,8 +43,7 @@ export interface NetworkChecksOptions {
   readonly isConnected: (nodeId: Id) => boolean;
   /** The faults in a node's last report. */
   readonly hostFaults: (nodeId: Id) => readonly Fault[];
-  /** Sends an order to those of the nodes that have a stream. */
-  readonly order: (nodeIds: readonly Id[], order: CheckOrder) => void;
+  readonly questions: HostQuestions;
 }
 
 interface ReceivedReport {
@@ -52,13 +52,11 @@ interface ReceivedReport {
 }
 
 interface Running {
-  readonly order: CheckOrder;
   readonly scope: CheckScope;
   readonly participants: readonly Id[];
   readonly reports: Map<Id, ReceivedReport>;
   /** Hosts that have opened a stream since the order was sent. It may have been lost with their old one. */
   readonly reconnected: Set<Id>;
-  readonly done: () => void;
 }
 
 /**
@@ -130,14 +128,6 @@ export class NetworkChecks {
     return begun;
   }
 
-  /** Takes what a node has found. Ignores it when it is not of a running check. */
-  take(nodeId: Id, report: CheckReport): void {
-    const running = this.#running.get(report.networkId);
-    if (running?.order.checkId !== report.checkId || !running.participants.includes(nodeId)) return;
-    running.reports.set(nodeId, { report, atMs: this.#options.clock.monotonicMs() });
-    this.#look(running);
-  }
-
   /** A node has opened a stream. A firewall that is loaded often cuts the old one without a word. */
   connected(nodeId: Id): void {
     for (const { reconnected } of this.#running.values()) reconnected.add(nodeId);
@@ -150,10 +140,9 @@ export class NetworkChecks {
     this.faults.prune();
   }
 
-  /** Ends running checks without a result. */
+  /** Checks that end from now on have no result. */
   close(): void {
     this.#closed = true;
-    for (const { done } of this.#running.values()) done();
   }
 
   async #run(begun: NetworkCheck, nodeIds: readonly Id[] | null, far: FarScope): Promise<void> {
@@ -171,7 +160,7 @@ export class NetworkChecks {
 
   /** Sends the order, and waits for the reports. */
   async #collect(order: CheckOrder, far: FarScope): Promise<Running> {
-    const { clock, state, isConnected } = this.#options;
+    const { clock, state, isConnected, questions } = this.#options;
     const { networkId } = order;
     const scope = new CheckScope(state(), networkId, order.nodeIds, far, {
       start: this.#collected++ * GOLDEN_RATIO % 1,
@@ -179,35 +168,36 @@ export class NetworkChecks {
       isConnected,
     });
     const { participants } = scope;
-    const { promise, resolve: done } = Promise.withResolvers<void>();
     const reports = new Map<Id, ReceivedReport>();
-    const running = { order, scope, participants, reports, reconnected: new Set<Id>(), done };
-    if (participants.length < 2) done();
-    else {
-      this.#running.set(networkId, running);
-      for (const id of participants) {
-        this.#options.order([id], { ...order, ...scope.partOf(id) });
+    const reconnected = new Set<Id>();
+    const running = { scope, participants, reports, reconnected };
+    if (participants.length < 2) return running;
+    const enough = new AbortController();
+    // The check ends when all hosts have reported whose stream has lasted.
+    const look = () => {
+      if (participants.every((id) => reports.has(id) || reconnected.has(id) || !isConnected(id))) {
+        enough.abort();
       }
-    }
-    const cancel = clock.schedule(REPORTS_WITHIN_MS, done);
+    };
     const looks = new RepeatingTask(clock, () => {
       looks.later(LOOK_MS);
-      this.#look(running);
+      look();
     });
     looks.later(LOOK_MS);
-    await promise;
-    cancel();
+    this.#running.set(networkId, running);
+    await questions.ask("check", {
+      nodeIds: participants,
+      orderFor: (nodeId) => ({ ...order, ...scope.partOf(nodeId) }),
+      patienceMs: REPORTS_WITHIN_MS,
+      signal: enough.signal,
+      onReport: (nodeId, report) => {
+        reports.set(nodeId, { report, atMs: clock.monotonicMs() });
+        look();
+      },
+    });
     looks.close();
     this.#running.delete(networkId);
     return running;
-  }
-
-  /** Ends the check when all hosts have reported whose stream has lasted. */
-  #look({ participants, reports, reconnected, done }: Running): void {
-    const { isConnected } = this.#options;
-    if (participants.every((id) => reports.has(id) || reconnected.has(id) || !isConnected(id))) {
-      done();
-    }
   }
 
   async #judge(begun: NetworkCheck, { scope, participants, reports }: Running) {

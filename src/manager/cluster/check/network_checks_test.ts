@@ -86,11 +86,14 @@ Deno.test("a check asks all hosts, and compares the reports of both ends", sanit
   // A second request meanwhile gets the same check.
   assert.equal((await cluster.plane.leader().checkNetwork(id)).checkId, begun.checkId);
   // Reports of a different check, or from a node that takes no part, are ignored.
-  await cluster.plane.leader().checked(one.id, { ...reportOn(order, [two.id]), checkId: id });
-  await cluster.plane.leader().checked(cluster.founded.nodeId, reportOn(order, [two.id]));
-  await cluster.plane.leader().checked(one.id, reportOn(order, [two.id]));
+  await cluster.plane.leader().answered(one.id, "check", {
+    ...reportOn(order, [two.id]),
+    checkId: id,
+  });
+  await cluster.plane.leader().answered(cluster.founded.nodeId, "check", reportOn(order, [two.id]));
+  await cluster.plane.leader().answered(one.id, "check", reportOn(order, [two.id]));
   assert.equal((await of())?.finishedAtMs, null);
-  await cluster.plane.leader().checked(two.id, reportOn(order, [one.id], "none"));
+  await cluster.plane.leader().answered(two.id, "check", reportOn(order, [one.id], "none"));
   await finished(clock, of);
   const check = await of();
   assert.deepEqual([check?.directions, check?.passed], [2, 1]);
@@ -111,8 +114,8 @@ Deno.test("a check asks all hosts, and compares the reports of both ends", sanit
   // All is well when it is tried again.
   await cluster.plane.leader().checkNetwork(id);
   const again = await orderOn(first);
-  await cluster.plane.leader().checked(one.id, reportOn(again, [two.id]));
-  await cluster.plane.leader().checked(two.id, reportOn(again, [one.id]));
+  await cluster.plane.leader().answered(one.id, "check", reportOn(again, [two.id]));
+  await cluster.plane.leader().answered(two.id, "check", reportOn(again, [one.id]));
   await finished(clock, of);
   assert.deepEqual(logged().slice(1), [["info", "host1", "host2", undefined]]);
   assert.deepEqual([await faultsOf(one), await faultsOf(two)], [[], []]);
@@ -131,7 +134,11 @@ Deno.test(
     };
     const startedAtMs = clock.monotonicMs();
     await cluster.plane.leader().checkNetwork(id);
-    await cluster.plane.leader().checked(one.id, reportOn(await orderOn(first), [two.id], "none"));
+    await cluster.plane.leader().answered(
+      one.id,
+      "check",
+      reportOn(await orderOn(first), [two.id], "none"),
+    );
     clock.pass(25_000);
     assert.equal((await of())?.finishedAtMs, null);
     const { digest: received } = await second.projection();
@@ -142,7 +149,11 @@ Deno.test(
     const againAtMs = clock.monotonicMs();
     const newer = await TestReader.open(cluster, one.id);
     await cluster.plane.leader().checkNetwork(id);
-    await cluster.plane.leader().checked(one.id, reportOn(await orderOn(newer), [two.id], "none"));
+    await cluster.plane.leader().answered(
+      one.id,
+      "check",
+      reportOn(await orderOn(newer), [two.id], "none"),
+    );
     second.goAway();
     const [gone = ""] = await reasons();
     assert.match(gone, /^not-checked: host2 did not take part: it is off, its agent does not run/);
@@ -161,9 +172,9 @@ Deno.test(
     const { checkId } = await leader.checkNetwork(id);
     const lost = await orderOn(first);
     const newer = await TestReader.open(cluster, two.id);
-    await leader.checked(one.id, reportOn(lost, [two.id], "none"));
-    await leader.checked(one.id, reportOn(await orderOn(first), [two.id]));
-    await leader.checked(two.id, reportOn(await orderOn(newer), [one.id]));
+    await leader.answered(one.id, "check", reportOn(lost, [two.id], "none"));
+    await leader.answered(one.id, "check", reportOn(await orderOn(first), [two.id]));
+    await leader.answered(two.id, "check", reportOn(await orderOn(newer), [one.id]));
     await finished(clock, of);
     assert.deepEqual([(await of())?.checkId, (await of())?.passed], [checkId, 2]);
   },

@@ -1,6 +1,7 @@
-import { type Clock, type Id, newId, type Random } from "../../../base/mod.ts";
-import type { Node, ProbeOrder, ProbeReport, ProbeResult } from "../../../model/mod.ts";
+import { type Id, newId, present, type Random } from "../../../base/mod.ts";
+import type { Node, ProbeOrder, ProbeResult } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
+import type { HostQuestions } from "../nodes/host_questions.ts";
 
 /** Maximum number of hosts of a site that probe one joiner. */
 const MAX_WITNESSES = 3;
@@ -9,11 +10,10 @@ const PATIENCE_MS = 6_000;
 
 /** What {@linkcode Witnesses} needs. */
 export interface WitnessesOptions {
-  readonly clock: Clock;
   readonly random: Random;
   /** Whether the node has a stream to this leader. */
   readonly isConnected: (nodeId: Id) => boolean;
-  readonly order: (nodeId: Id, order: ProbeOrder) => void;
+  readonly questions: HostQuestions;
 }
 
 /** What a member has found. */
@@ -28,8 +28,6 @@ export interface Testimony {
  */
 export class Witnesses {
   readonly #options: WitnessesOptions;
-  /** Open orders by their ids. */
-  readonly #waiting = new Map<Id, (nodeId: Id, result: ProbeResult) => void>();
 
   constructor(options: WitnessesOptions) {
     this.#options = options;
@@ -40,34 +38,24 @@ export class Witnesses {
     members: readonly Node[],
     probe: Omit<ProbeOrder, "probeId">,
   ): Promise<Testimony | null> {
-    const { clock, random, isConnected, order } = this.#options;
+    const { random, isConnected, questions } = this.#options;
     const able = members.filter(({ id, facts }) =>
       facts.featureLevel >= Level.sites && isConnected(id)
     );
     const asked = new Map(able.slice(0, MAX_WITNESSES).map((node) => [node.id, node]));
-    if (asked.size === 0) return null;
-    const probeId = newId(random);
-    const { promise, resolve } = Promise.withResolvers<Testimony | null>();
+    const order = { probeId: newId(random), ...probe };
+    const enough = new AbortController();
     let last: Testimony | null = null;
-    this.#waiting.set(probeId, (nodeId, result) => {
-      const witness = asked.get(nodeId);
-      if (witness === undefined) return;
-      asked.delete(nodeId);
-      last = { witness, result };
-      if (result === "answered" || asked.size === 0) resolve(last);
+    await questions.ask("probe", {
+      nodeIds: [...asked.keys()],
+      orderFor: () => order,
+      patienceMs: PATIENCE_MS,
+      signal: enough.signal,
+      onReport: (nodeId, { result }) => {
+        last = { witness: present(asked.get(nodeId), "A witness"), result };
+        if (result === "answered") enough.abort();
+      },
     });
-    const cancel = clock.schedule(PATIENCE_MS, () => resolve(last));
-    try {
-      for (const nodeId of asked.keys()) order(nodeId, { probeId, ...probe });
-      return await promise;
-    } finally {
-      cancel();
-      this.#waiting.delete(probeId);
-    }
-  }
-
-  /** Ignores a report unless the leader has asked this node for it. */
-  take(nodeId: Id, { probeId, result }: ProbeReport): void {
-    this.#waiting.get(probeId)?.(nodeId, result);
+    return last;
   }
 }

@@ -1,6 +1,8 @@
 import { type Clock, type Id, newId, type Random } from "../../../base/mod.ts";
 import type {
   CommandBodies,
+  DialOrder,
+  DialReport,
   DialResult,
   DialTarget,
   JoinRequest,
@@ -8,17 +10,19 @@ import type {
 } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
+import type { HostQuestions } from "../nodes/host_questions.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { UnavailableError } from "../unavailable_error.ts";
-import type { DialQuestions } from "./dial_questions.ts";
 
 /** How long a host that has joined as a manager may take to start, before it counts as switched off. */
 const START_MS = 30_000;
+/** How long to wait for a report: the dials take up to 2.5 s. A joining host's connection lasts only 5 s. */
+const PATIENCE_MS = 4_000;
 
 /** What {@linkcode DialTrials} needs. */
 export interface DialTrialsOptions {
   readonly state: () => Pick<ClusterState, "nodes" | "sites">;
-  readonly questions: Pick<DialQuestions, "ask">;
+  readonly questions: Pick<HostQuestions, "askOne">;
   readonly clock: Clock;
   readonly random: Random;
   /** Whether the node has a stream to this leader. */
@@ -118,17 +122,17 @@ export class DialTrials {
   }
 
   async #tryPromotion(node: Node): Promise<void> {
-    const { questions, random, isSilent, isConnected } = this.#options;
+    const { random, isSilent, isConnected } = this.#options;
     const { hostname } = node.facts;
     if (isSilent(node.id) && !isConnected(node.id)) {
       throw refusal(node, "it does not report, so nobody can try to reach it. Start its agent");
     }
     const managers = this.#runningManagers();
     const mark = newId(random);
-    const stop = () => questions.ask(node.id, { mark: null, targets: [] });
+    const stop = () => this.#ask(node.id, { mark: null, targets: [] });
     try {
       const targets = managers.map((one) => targetOf(one));
-      const report = await questions.ask(node.id, { mark, targets });
+      const report = await this.#ask(node.id, { mark, targets });
       if (report === null) throw takesNoPart(node);
       if (report.listenFault !== null) {
         throw refusal(node, `it cannot listen on its control port: ${report.listenFault}`);
@@ -151,10 +155,10 @@ export class DialTrials {
     managers: readonly Node[],
     remedy: string,
   ): Promise<void> {
-    const { questions, random } = this.#options;
+    const { random } = this.#options;
     const targets = [{ id: newId(random), addresses: addressesOf(host), mark }];
     await Promise.all(managers.map(async (manager) => {
-      const [result] = (await questions.ask(manager.id, { mark: null, targets }))?.results ?? [];
+      const [result] = (await this.#ask(manager.id, { mark: null, targets }))?.results ?? [];
       if (result === undefined) throw takesNoPart(manager);
       if (result.outcome === "reached") return;
       throw refusal(
@@ -167,7 +171,7 @@ export class DialTrials {
 
   /** Refuses only what makes things worse: a person may be mending a manager that nobody reaches. */
   async #tryAddresses(before: Node, after: Node): Promise<void> {
-    const { questions, isConnected } = this.#options;
+    const { isConnected } = this.#options;
     const { id, facts: { hostname } } = before;
     const added = after.publicAddresses?.filter((one) => !addressesOf(before).includes(one)) ?? [];
     const targets = [
@@ -178,7 +182,7 @@ export class DialTrials {
     const asked = this.#managers().filter((one) => isConnected(one.id));
     const findings = await Promise.all(asked.map(async (manager) => {
       const [old, fresh, ...each] =
-        (await questions.ask(manager.id, { mark: null, targets }))?.results ?? [];
+        (await this.#ask(manager.id, { mark: null, targets }))?.results ?? [];
       return { manager, old, fresh, each };
     }));
     for (const [index, address] of added.entries()) {
@@ -198,6 +202,14 @@ export class DialTrials {
           `${fresh.reason}. Keep a public address that works, or demote ${hostname} first`,
       );
     }
+  }
+
+  /** Null: no complete report has come in time. */
+  async #ask(nodeId: Id, question: Omit<DialOrder, "orderId">): Promise<DialReport | null> {
+    const { questions, random } = this.#options;
+    const order = { orderId: newId(random), ...question };
+    const report = await questions.askOne(nodeId, "dial", order, PATIENCE_MS);
+    return report?.results.length === question.targets.length ? report : null;
   }
 
   #managers(): readonly Node[] {

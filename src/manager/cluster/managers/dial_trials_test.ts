@@ -22,7 +22,7 @@ class Scene {
       nodes: this.nodes,
       sites: new Map([...this.nodes.values()].map(({ site = "" }) => [site, new Set<string>()])),
     }),
-    questions: { ask: (id, order) => Promise.resolve(this.#carryOut(id, order)) },
+    questions: { askOne: (id, _kind, order) => Promise.resolve(this.#carryOut(id, order)) },
     clock: { nowMs: () => 3_600_000, monotonicMs: () => 0, schedule: () => () => {} },
     random: systemRandom,
     isConnected: (id) => !this.off.has(id),

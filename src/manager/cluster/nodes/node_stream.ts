@@ -9,14 +9,12 @@ import {
   untilBeatMs,
 } from "../../../base/mod.ts";
 import type {
-  CheckOrder,
-  CountOrder,
-  DialOrder,
   HeartbeatHeader,
-  ProbeOrder,
+  OrderOf,
   ProjectionHeader,
+  QuestionKind,
 } from "../../../model/mod.ts";
-import { type HostPace, QUICK_PACE, StreamFrame } from "../../../protocol/mod.ts";
+import { type HostPace, QUESTIONS, QUICK_PACE, StreamFrame } from "../../../protocol/mod.ts";
 import { type PiecedProjection, project } from "../../state/mod.ts";
 import type { NodeStreamsOptions } from "./node_streams.ts";
 import { GROUP_MS } from "./paces.ts";
@@ -46,8 +44,8 @@ export class NodeStream {
   readonly #onSent: (projection: PiecedProjection) => void;
   readonly #onClose: () => void;
   #controller: ReadableStreamDefaultController<Bytes> | null = null;
-  /** By kind of frame and network. */
-  readonly #orders = new Map<string, readonly [kind: number, order: CheckOrder | CountOrder]>();
+  /** The orders that wait until the node has read the earlier frames, by kind and subject. */
+  readonly #orders = new Map<string, readonly [frame: number, order: OrderOf<QuestionKind>]>();
   /** The last projection that was sent. The node has its pieces, so they are not sent again. */
   #sent: PiecedProjection | null = null;
   #sentAbout: AboutManagers | null = null;
@@ -140,38 +138,15 @@ export class NodeStream {
     this.#sendIfDue();
   }
 
-  /** Sends an order for a check once, when all earlier frames have been read. */
-  order(order: CheckOrder): void {
-    this.#queue(StreamFrame.check, order);
-  }
-
-  /** The same for an order to report the counts of rules. */
-  orderCount(order: CountOrder): void {
-    this.#queue(StreamFrame.count, order);
-  }
-
-  #queue(kind: number, order: CheckOrder | CountOrder): void {
-    // Only the latest order for a network is sent: the leader no longer waits for an earlier one.
-    this.#orders.set(`${kind} ${order.networkId}`, [kind, order]);
-    this.#sendOrders();
-  }
-
-  /** Dropped if the node is behind: the joining host asks again. */
-  orderProbe(order: ProbeOrder): void {
-    if (this.#closed || this.#isBehind()) return;
-    const header = { stateTimeMs: this.#options.stateTimeMs(), ...order };
-    this.#controller?.enqueue(
-      encodeFrame({ kind: StreamFrame.probe, header, body: new Uint8Array() }),
-    );
-  }
-
-  /** Also while the node is behind: trials take turns, and only those who may make managers cause them. */
-  orderDials({ targets, ...order }: DialOrder): void {
-    if (this.#closed) return;
-    const header = { ...order, targets: targets.map((one) => ({ ...one })) };
-    this.#controller?.enqueue(
-      encodeFrame({ kind: StreamFrame.dial, header, body: new Uint8Array() }),
-    );
+  /** Sends an order at most once. */
+  order<Kind extends QuestionKind>(kind: Kind, order: OrderOf<Kind>): void {
+    const { frame, whileBehind } = QUESTIONS[kind];
+    if (typeof whileBehind === "object") {
+      this.#orders.set(`${kind} ${whileBehind.subjectOf(order)}`, [frame, order]);
+      this.#sendOrders();
+    } else if (!this.#closed && (whileBehind === "send" || !this.#isBehind())) {
+      this.#sendOrder(frame, order);
+    }
   }
 
   /** A quick node reports soon enough. */
@@ -183,10 +158,15 @@ export class NodeStream {
     for (const [key, [kind, order]] of this.#orders) {
       if (this.#closed || this.#isBehind()) return;
       this.#orders.delete(key);
-      const header = { stateTimeMs: this.#options.stateTimeMs(), ...order };
-      const frame = { kind, header, body: new Uint8Array() };
-      this.#controller?.enqueue(encodeFrame(frame));
+      this.#sendOrder(kind, order);
     }
+  }
+
+  #sendOrder(kind: number, order: OrderOf<QuestionKind>): void {
+    // Behind other frames, the time would be old when it is read.
+    const time = !this.#isBehind() && { stateTimeMs: this.#options.stateTimeMs() };
+    const header = { ...time, ...order };
+    this.#controller?.enqueue(encodeFrame({ kind, header, body: new Uint8Array() }));
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
-import type { CheckOrder, CountOrder, DialOrder, ProbeOrder } from "../../../model/mod.ts";
+import type { OrderOf, QuestionKind } from "../../../model/mod.ts";
 import type { HostPace } from "../../../protocol/mod.ts";
 import type {
   ClusterState,
@@ -105,31 +105,14 @@ export class NodeStreams {
     return this.#refreshed;
   }
 
-  /** Sends an order for a check to those of the nodes that have a stream. */
-  order(nodeIds: Iterable<Id>, order: CheckOrder): void {
-    for (const nodeId of nodeIds) {
-      for (const stream of this.#streams.get(nodeId) ?? []) stream.order(order);
-    }
-  }
-
-  /** Asks a node to probe a joining host. */
-  orderProbe(nodeId: Id, order: ProbeOrder): void {
-    for (const stream of this.#streams.get(nodeId) ?? []) stream.orderProbe(order);
+  /** Sends an order to a node, if it has a stream. */
+  order<Kind extends QuestionKind>(nodeId: Id, kind: Kind, order: OrderOf<Kind>): void {
+    for (const stream of this.#streams.get(nodeId) ?? []) stream.order(kind, order);
   }
 
   /** Asks a node to report now. If its machine has rebooted, the answer of its kernel ends the stream. */
   askForReport(nodeId: Id): void {
     for (const stream of this.#streams.get(nodeId) ?? []) stream.askForReport();
-  }
-
-  /** Asks a node to dial managers. */
-  orderDials(nodeId: Id, order: DialOrder): void {
-    for (const stream of this.#streams.get(nodeId) ?? []) stream.orderDials(order);
-  }
-
-  /** Asks a node what the rules of a network have counted. */
-  orderCount(nodeId: Id, order: CountOrder): void {
-    for (const stream of this.#streams.get(nodeId) ?? []) stream.orderCount(order);
   }
 
   /** Something has changed that concerns all nodes. */
@@ -196,7 +179,7 @@ export class NodeStreams {
     this.#sends.delete(nodeId);
   }
 
-  closeAll(): void {
+  close(): void {
     for (const nodeId of [...this.#streams.keys()]) this.drop(nodeId);
   }
 }

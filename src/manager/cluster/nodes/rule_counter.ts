@@ -1,12 +1,7 @@
 import { type Clock, type Id, newId, type Random } from "../../../base/mod.ts";
-import type {
-  CountOrder,
-  CountReport,
-  NetworkCounts,
-  RefusedConnections,
-  RuleCounts,
-} from "../../../model/mod.ts";
+import type { NetworkCounts, RefusedConnections, RuleCounts } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
+import type { HostQuestions } from "./host_questions.ts";
 
 /** How long to wait for the hosts' counts: a base, and more for each host. The maximum is below a client's timeout. */
 const PATIENCE_MS = { base: 2_000, perHost: 2, most: 8_000 };
@@ -24,7 +19,7 @@ export interface RuleCounterOptions {
   readonly state: () => Pick<ClusterState, "networks" | "nodesOfNetwork" | "rules">;
   /** Whether an order would reach the node. */
   readonly isReachable: (nodeId: Id) => boolean;
-  readonly order: (nodeId: Id, order: CountOrder) => void;
+  readonly questions: HostQuestions;
 }
 
 /** Asks the hosts of a network what its rules have counted. Hosts send nothing unasked, and nothing is in the log. */
@@ -32,8 +27,6 @@ export class RuleCounter {
   readonly #options: RuleCounterOptions;
   /** By network: the count that runs, or that still answers. */
   readonly #newest = new Map<Id, Promise<NetworkCounts>>();
-  /** By order. */
-  readonly #running = new Map<Id, Tally>();
   readonly #timers = new Set<() => void>();
 
   constructor(options: RuleCounterOptions) {
@@ -57,73 +50,48 @@ export class RuleCounter {
     return counts;
   }
 
-  /** Ignores a report unless the leader waits for it from this node. */
-  take(nodeId: Id, { orderId, counts }: CountReport): void {
-    this.#running.get(orderId)?.add(nodeId, counts);
-  }
-
-  /** Ends all waits. */
+  /** Ends the timers. */
   close(): void {
-    for (const tally of this.#running.values()) tally.end();
     for (const cancel of this.#timers) cancel();
   }
 
   async #ask(networkId: Id, hosts: readonly Id[]): Promise<NetworkCounts> {
-    const { random, state, isReachable, order } = this.#options;
-    const asked = hosts.filter(isReachable);
-    const tally = new Tally(state().rules(networkId).map(({ id }) => id), hosts, asked);
-    const orderId = newId(random);
-    this.#running.set(orderId, tally);
+    const { random, state, isReachable, questions } = this.#options;
+    const nodeIds = hosts.filter(isReachable);
+    const tally = new Tally(state().rules(networkId).map(({ id }) => id), hosts);
+    const order = { orderId: newId(random), networkId };
     const { base, perHost, most } = PATIENCE_MS;
-    const cancel = this.#schedule(Math.min(base + perHost * asked.length, most), () => tally.end());
-    for (const nodeId of asked) order(nodeId, { orderId, networkId });
-    await tally.ended;
-    cancel();
-    this.#running.delete(orderId);
+    await questions.ask("count", {
+      nodeIds,
+      orderFor: () => order,
+      patienceMs: Math.min(base + perHost * nodeIds.length, most),
+      onReport: (nodeId, { counts }) => tally.add(nodeId, counts),
+    });
     return tally.sum();
   }
 
-  #schedule(delayMs: number, action: () => void): () => void {
-    const cancel = () => {
-      stop();
-      this.#timers.delete(cancel);
-    };
-    const stop = this.#options.clock.schedule(delayMs, () => {
+  #schedule(delayMs: number, action: () => void): void {
+    const cancel = this.#options.clock.schedule(delayMs, () => {
       this.#timers.delete(cancel);
       action();
     });
     this.#timers.add(cancel);
-    return cancel;
   }
 }
 
 /** Adds up the reports of one count as they come, so its size does not grow with the number of hosts. */
 class Tally {
-  readonly #end = Promise.withResolvers<void>();
-  readonly #awaited: Set<Id>;
   readonly #uncounted: Set<Id>;
   readonly #allowed: Map<string, number>;
   readonly #refused = new Map<string, RefusedConnections>();
   #refusedCount = 0;
 
-  constructor(ruleIds: readonly string[], hosts: readonly Id[], asked: readonly Id[]) {
+  constructor(ruleIds: readonly string[], hosts: readonly Id[]) {
     this.#allowed = new Map(ruleIds.map((id) => [id, 0]));
     this.#uncounted = new Set(hosts);
-    this.#awaited = new Set(asked);
-    if (asked.length === 0) this.end();
-  }
-
-  get ended(): Promise<void> {
-    return this.#end.promise;
-  }
-
-  end(): void {
-    this.#end.resolve();
   }
 
   add(nodeId: Id, counts: RuleCounts | null): void {
-    if (!this.#awaited.delete(nodeId)) return;
-    if (this.#awaited.size === 0) this.end();
     if (counts === null) return;
     this.#uncounted.delete(nodeId);
     for (const [id, count] of Object.entries(counts.allowed)) {

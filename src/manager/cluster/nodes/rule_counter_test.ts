@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { HandClock } from "../../../base/testing/clock.ts";
 import { systemRandom } from "../../../lib/sys/mod.ts";
 import type { CountOrder, RuleCounts } from "../../../model/mod.ts";
+import { HostQuestions } from "./host_questions.ts";
 import { RuleCounter } from "./rule_counter.ts";
 
 const KIND = { source: "10.64.0.2", destination: "10.64.0.3", protocol: 6, port: 22, count: 2 };
@@ -10,6 +11,10 @@ const COUNTS: RuleCounts = { allowed: { rule: 5, removed: 9 }, refused: [KIND], 
 function scene(hosts: readonly string[]) {
   const clock = new HandClock();
   const orders = new Map<string, CountOrder>();
+  const questions = new HostQuestions({
+    clock,
+    send: (nodeId, _kind, order) => void orders.set(nodeId, order),
+  });
   const counter = new RuleCounter({
     clock,
     random: systemRandom,
@@ -19,11 +24,15 @@ function scene(hosts: readonly string[]) {
       rules: () => [{ id: "rule" }],
     }),
     isReachable: (nodeId) => nodeId !== "off",
-    order: (nodeId, order) => void orders.set(nodeId, order),
+    questions,
   });
   const answer = (nodeId: string, counts: RuleCounts | null = COUNTS) =>
-    counter.take(nodeId, { v: 1, orderId: [...orders.values()].at(-1)?.orderId ?? "", counts });
-  return { clock, orders, counter, answer };
+    questions.take(nodeId, "count", {
+      v: 1,
+      orderId: [...orders.values()].at(-1)?.orderId ?? "",
+      counts,
+    });
+  return { clock, orders, questions, counter, answer };
 }
 
 Deno.test("counts are summed, once for each host that was asked, and the others are named", async () => {
@@ -43,7 +52,7 @@ Deno.test("counts are summed, once for each host that was asked, and the others 
 
 Deno.test("hosts of an open network are not asked, and those of a large one not for each request", async () => {
   const hosts = Array.from({ length: 1000 }, (_, at) => `host${at}`);
-  const { clock, orders, counter, answer } = scene(hosts);
+  const { clock, orders, questions, counter, answer } = scene(hosts);
   await counter.count("open");
   assert.equal(orders.size, 0);
   const counting = counter.count("shop");
@@ -55,6 +64,7 @@ Deno.test("hosts of an open network are not asked, and those of a large one not 
   clock.pass(2000);
   const again = counter.count("shop");
   assert.equal(orders.size, 1000);
+  questions.close();
   counter.close();
   assert.equal((await again).uncounted.length, 1000);
 });

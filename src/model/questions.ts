@@ -1,0 +1,23 @@
+import type { DialOrder, DialReport } from "./dial_trial.ts";
+import type { CheckOrder, CheckReport } from "./pair_check.ts";
+import type { CountOrder, CountReport } from "./rules.ts";
+import type { ProbeOrder, ProbeReport } from "./sites.ts";
+
+/** What the leader can ask a host: the order on the host's stream, and the report with which the host answers. */
+export interface Questions {
+  /** Whether packets of a network pass to its other hosts. */
+  readonly check: { readonly order: CheckOrder; readonly report: CheckReport };
+  /** Whether an address answers that wants to be in the host's site. */
+  readonly probe: { readonly order: ProbeOrder; readonly report: ProbeReport };
+  /** Which managers the host reaches. */
+  readonly dial: { readonly order: DialOrder; readonly report: DialReport };
+  /** What the rules of a network have counted. */
+  readonly count: { readonly order: CountOrder; readonly report: CountReport };
+}
+
+/** Names a question. */
+export type QuestionKind = keyof Questions;
+/** The order of a question. */
+export type OrderOf<Kind extends QuestionKind> = Questions[Kind]["order"];
+/** The report that answers it. */
+export type ReportOf<Kind extends QuestionKind> = Questions[Kind]["report"];

@@ -1,0 +1,60 @@
+/** How the leader's questions and the hosts' answers travel. A host ignores a frame that it does not know. */
+import type { OrderOf, QuestionKind, ReportOf } from "../model/mod.ts";
+import { StreamFrame } from "./wire.ts";
+
+/** The way of one kind of question. */
+export interface QuestionWay<Kind extends QuestionKind> {
+  /** The frame whose header is the order. It is sent once. */
+  readonly frame: number;
+  /** The route that takes the report. */
+  readonly path: `/v1/self/${string}`;
+  /** How long a host tries to send its report. The leader does not wait much longer. */
+  readonly reportMs: number;
+  /**
+   * What happens to the order while the host has not read the earlier frames. It is dropped, or sent nevertheless. Or it
+   * waits, and replaces a waiting one of the same subject: the leader no longer expects that one's report.
+   */
+  readonly whileBehind: "drop" | "send" | { subjectOf(order: OrderOf<Kind>): string };
+  /** What an order and its report have in common. */
+  idOf(message: OrderOf<Kind> | ReportOf<Kind>): string;
+}
+
+/** Each question. */
+export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } = {
+  check: {
+    frame: StreamFrame.check,
+    path: "/v1/self/check",
+    reportMs: 20_000,
+    whileBehind: { subjectOf: ({ networkId }) => networkId },
+    idOf: ({ networkId, checkId }) => `${networkId} ${checkId}`,
+  },
+  probe: {
+    frame: StreamFrame.probe,
+    path: "/v1/self/probe",
+    reportMs: 5_000,
+    // Strangers with a token cause these, and they ask again.
+    whileBehind: "drop",
+    idOf: ({ probeId }) => probeId,
+  },
+  dial: {
+    frame: StreamFrame.dial,
+    path: "/v1/self/dials",
+    reportMs: 3_000,
+    // Trials take turns, and only those who may make managers cause them.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
+  count: {
+    frame: StreamFrame.count,
+    path: "/v1/self/counts",
+    reportMs: 8_000,
+    whileBehind: { subjectOf: ({ networkId }) => networkId },
+    idOf: ({ orderId }) => orderId,
+  },
+};
+
+/** The question that a frame asks; undefined: none. */
+export function questionIn(frame: number): QuestionKind | undefined {
+  return Object.keys(QUESTIONS).filter((kind): kind is QuestionKind => kind in QUESTIONS)
+    .find((kind) => QUESTIONS[kind].frame === frame);
+}
