@@ -3,7 +3,7 @@ import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
 import type { BootKey, Incarnation, Labels, NodeFacts } from "./cluster.ts";
 import type { DialResult } from "./dial_trial.ts";
 import type { Fault } from "./fault.ts";
-import type { CheckOrder, PeerFault } from "./pair_check.ts";
+import type { PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
 import type { PeerPath } from "./sites.ts";
 import type { HostRate, PeerRate } from "./traffic.ts";
@@ -331,9 +331,6 @@ export interface HeartbeatHeader extends StreamHeader {
   /** True: the node should report now. */
   readonly wantsReport?: boolean;
 }
-
-/** Header of a frame that orders a check. */
-export interface CheckHeader extends StreamHeader, CheckOrder {}
 
 /** Header of a projection's frame. */
 export interface ProjectionHeader extends StreamHeader {

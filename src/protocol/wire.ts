@@ -7,7 +7,7 @@ export const StreamFrame = {
   projection: 1,
   /** Header {@linkcode HeartbeatHeader}; no body. At the node's pace: silence means a dead link. */
   heartbeat: 2,
-  /** Header {@linkcode CheckHeader}; no body. Sent once: a node that misses it does not take part. */
+  /** Header {@linkcode CheckOrder}; no body. Sent once: a node that misses it does not take part. */
   check: 3,
   /** Header {@linkcode ProbeOrder}; no body. Sent once, and only to nodes of the format level of sites. */
   probe: 4,

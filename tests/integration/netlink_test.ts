@@ -16,7 +16,6 @@ import {
   dumpAddresses,
   dumpFdb,
   dumpLinks,
-  dumpNamespaceIds,
   dumpNeighbours,
   dumpRoutes,
   getLink,
@@ -25,7 +24,6 @@ import {
   NetlinkError,
   type NewLink,
   type Notification,
-  renameLink,
   replaceAddress,
   replaceFdbEntry,
   replaceNeighbour,
@@ -237,16 +235,15 @@ Deno.test("links are renamed, changed, moved and deleted", sanitized, async () =
   assert.equal(info.port, 20001);
 
   connection.request(setLink(102, { master: null, mtuBytes: 1300, up: false, alias: "" }));
-  connection.request(renameLink(102, "port9"));
-  const port = connection.get(getLink("port9"));
+  const port = connection.get(getLink("port0"));
   assert.deepEqual(
     [port.index, port.master, port.mtuBytes, port.up, port.alias, port.bridgePort],
     [102, null, 1300, false, null, null],
   );
 
   await connection.requestOffThread(setLink(102, { namespaceFd: there.namespace.fd }));
-  assert.equal(there.connection.get(getLink("port9")).mtuBytes, 1300);
-  await there.connection.requestOffThread(deleteLink("port9"));
+  assert.equal(there.connection.get(getLink("port0")).mtuBytes, 1300);
+  await there.connection.requestOffThread(deleteLink("port0"));
   assert.throws(() => there.connection.get(getLink("eth0")), refusedWith("ENODEV"));
   await connection.requestOffThread(deleteLinkGroup(7));
   assert.throws(() => connection.get(getLink("vxlan0")), refusedWith("ENODEV"));
@@ -469,7 +466,7 @@ Deno.test(
     using here = new Sandbox();
     using there = new Sandbox();
     here.connection.request(setNamespaceId({ fd: there.namespace.fd }, 77));
-    assert.deepEqual(here.connection.dump(dumpNamespaceIds()), [77]);
+    assert.equal(here.connection.get(getNamespaceId({ fd: there.namespace.fd })), 77);
     assert.throws(
       () => here.connection.request(setNamespaceId({ fd: there.namespace.fd }, 78)),
       refusedWith("EEXIST"),

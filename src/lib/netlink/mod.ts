@@ -66,7 +66,6 @@ export {
   RTNLGRP_IPV6_RULE,
   RTNLGRP_LINK,
   RTNLGRP_NEIGH,
-  RTNLGRP_NSID,
 } from "./rtnl/constants.ts";
 export {
   addAddress,
@@ -100,7 +99,6 @@ export {
   type LinkFilter,
   type LinkRef,
   type NewLink,
-  renameLink,
   setLink,
 } from "./rtnl/link.ts";
 export { findLinkAt, MAX_SINGLE_LINKS } from "./rtnl/find_link.ts";
@@ -116,12 +114,7 @@ export {
   replaceNeighbour,
 } from "./rtnl/neighbour.ts";
 export { type Change, decodeNotifications, type Notification } from "./rtnl/notification.ts";
-export {
-  dumpNamespaceIds,
-  getNamespaceId,
-  type NamespaceRef,
-  setNamespaceId,
-} from "./rtnl/nsid.ts";
+export { getNamespaceId, type NamespaceRef, setNamespaceId } from "./rtnl/nsid.ts";
 export {
   addRoute,
   appendRoute,
@@ -204,7 +197,6 @@ export type { Aead, AeadInfo } from "./xfrm/aead.ts";
 export {
   IPPROTO_ESP,
   XFRMNLGRP_ACQUIRE,
-  XFRMNLGRP_AEVENTS,
   XFRMNLGRP_EXPIRE,
   XFRMNLGRP_POLICY,
   XFRMNLGRP_SA,

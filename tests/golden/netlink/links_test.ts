@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../../src/base/mod.ts";
-import { createLink, deleteLink, deleteLinkGroup, dumpLinks, getLink, NetlinkError, renameLink, setBridgePort, setLink } from "../../../src/lib/netlink/mod.ts";
+import { createLink, deleteLink, deleteLinkGroup, dumpLinks, getLink, NetlinkError, setBridgePort, setLink } from "../../../src/lib/netlink/mod.ts";
 import { replayDump, replayQuery, testRequests } from "./golden.ts";
 
 const VXLAN0 =
@@ -159,10 +159,6 @@ testRequests("links", [
   {
     command: "ip link set dev port2 netns golden-two",
     request: setLink(33, { namespaceFd: 4 }),
-  },
-  {
-    command: "ip link set dev port1 name port9",
-    request: renameLink(32, "port9"),
   },
   {
     command: "bridge link set dev port0 learning off flood off mcast_flood off bcast_flood off " +

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { Connection, DecodeError, decodeNftNotifications, decodeNotifications, decodeXfrmNotifications, dumpAddresses, dumpFdb, dumpFlows, dumpLinks, dumpNamespaceIds, dumpNeighbours, dumpNftCounters, dumpNftElements, dumpPolicies, dumpRoutes, dumpSas, NetlinkError } from "../../../src/lib/netlink/mod.ts";
+import { Connection, DecodeError, decodeNftNotifications, decodeNotifications, decodeXfrmNotifications, dumpAddresses, dumpFdb, dumpFlows, dumpLinks, dumpNeighbours, dumpNftCounters, dumpNftElements, dumpPolicies, dumpRoutes, dumpSas, NetlinkError } from "../../../src/lib/netlink/mod.ts";
 import { readRecording, ReplayTransport } from "./replay.ts";
 import type { Conversation } from "./transcript.ts";
 
@@ -68,7 +68,6 @@ Deno.test("a damaged conversation ends, with objects or with a typed error", () 
     dumpRoutes(),
     dumpNeighbours(),
     dumpFdb(),
-    dumpNamespaceIds(),
     dumpSas(),
     dumpPolicies(),
     dumpNftElements({ family: "inet", name: "guard" }, { name: "ports", key: ["inet_service"] }),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { dumpNamespaceIds, getNamespaceId, setNamespaceId } from "../../../src/lib/netlink/mod.ts";
-import { replayDump, replayQuery, testRequests } from "./golden.ts";
+import { getNamespaceId, setNamespaceId } from "../../../src/lib/netlink/mod.ts";
+import { replayQuery, testRequests } from "./golden.ts";
 
 // The descriptors are those that iproute2 happened to get.
 testRequests("namespaces", [
@@ -19,9 +19,4 @@ testRequests("namespaces", [
 Deno.test("golden: ip netns list", () => {
   const id = replayQuery("namespaces", "ip netns list", getNamespaceId({ fd: 6 }));
   assert.ok(id === null || id >= 0);
-});
-
-Deno.test("golden: ip netns list-id", () => {
-  const ids = replayDump("namespaces", "ip netns list-id", dumpNamespaceIds());
-  assert.deepEqual(ids.toSorted((left, right) => left - right), [0, 70]);
 });

@@ -39,8 +39,6 @@ export const RTNLGRP_IPV6_IFADDR = 9;
 export const RTNLGRP_IPV6_ROUTE = 11;
 /** Group of notifications: rules that choose routing tables for IPv6. */
 export const RTNLGRP_IPV6_RULE = 19;
-/** Group of notifications: ids of network namespaces, assigned and removed. */
-export const RTNLGRP_NSID = 28;
 
 export const IFF_UP = 0x1;
 export const IFF_LOOPBACK = 0x8;

@@ -120,23 +120,6 @@ export function setLink(link: LinkRef, changes: LinkChanges): Request {
 }
 
 /**
- * Renames a link. The link is identified by its index, because a message has room for only one name.
- *
- * @throws {RangeError}
- */
-export function renameLink(index: number, name: string): Request {
-  checkLinkName(name);
-  const writer = new AttributeWriter(encodeIfinfomsg({ index }));
-  writer.string(c.IFLA_IFNAME, name);
-  return {
-    describe: () => `rename ${describeLink(index)} to ${name}`,
-    type: c.RTM_NEWLINK,
-    flags: NLM_F_REQUEST | NLM_F_ACK,
-    payload: writer.finish(),
-  };
-}
-
-/**
  * Deletes a link, and the peer of a veth with it. The kernel takes 16 ms or more.
  *
  * @throws {RangeError}

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../../base/mod.ts";
-import { createLink, deleteLink, deleteLinkGroup, getLink, renameLink, setLink } from "./link.ts";
+import { createLink, deleteLink, deleteLinkGroup, getLink, setLink } from "./link.ts";
 import type { Vxlan } from "./vxlan.ts";
 
 function vxlan(options: Partial<Vxlan>): () => unknown {
@@ -31,8 +31,6 @@ Deno.test("what the kernel could not take is refused by name", () => {
     [vxlan({ local: v4, remote: v6 }), /different families/],
     [() => setLink(1, { alias: "a".repeat(256) }), /length of alias: 256/],
     [() => setLink("", { up: true }), /link name/],
-    [() => renameLink(0, "a"), /ifindex/],
-    [() => renameLink(1, "a/b"), /link name/],
     [() => deleteLinkGroup(0), /link group: 0 is not in 1/],
     [() => deleteLink(-1), /ifindex/],
     [() => getLink("\0"), /link name/],
@@ -46,6 +44,5 @@ Deno.test("errors will name what was asked", () => {
   const kind = { kind: "vxlan", vni: 1 } as const;
   assert.equal(createLink({ name: "v0", kind }).describe(), "create vxlan link v0");
   assert.equal(setLink(7, { up: true }).describe(), "change link with ifindex 7");
-  assert.equal(renameLink(7, "eth0").describe(), "rename link with ifindex 7 to eth0");
   assert.equal(deleteLink("v0").describe(), "delete link v0");
 });

@@ -1,8 +1,8 @@
 import { AttributeReader, headView } from "../attribute_reader.ts";
 import { AttributeWriter, checkRange } from "../attribute_writer.ts";
-import { NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
+import { NLM_F_ACK, NLM_F_REQUEST } from "../constants.ts";
 import type { Message } from "../message.ts";
-import type { Dump, Query, Request } from "../request.ts";
+import type { Query, Request } from "../request.ts";
 import * as c from "./constants.ts";
 
 /**
@@ -44,18 +44,6 @@ export function getNamespaceId(namespace: NamespaceRef): Query<number | null> {
     type: c.RTM_GETNSID,
     flags: NLM_F_REQUEST,
     payload: writer.finish(),
-    decode: decodeNamespaceId,
-  };
-}
-
-/** Asks for all ids that are assigned in this namespace. */
-export function dumpNamespaceIds(): Dump<number> {
-  return {
-    answer: "many",
-    describe: () => "dump ids of network namespaces",
-    type: c.RTM_GETNSID,
-    flags: NLM_F_REQUEST | NLM_F_DUMP,
-    payload: new Uint8Array(RTGENMSG_BYTES),
     decode: decodeNamespaceId,
   };
 }

@@ -26,8 +26,6 @@ export const XFRMNLGRP_EXPIRE = 2;
 export const XFRMNLGRP_SA = 3;
 /** Group of notifications: policies made, changed, deleted, flushed. */
 export const XFRMNLGRP_POLICY = 4;
-/** Group of notifications: sequence numbers of SAs, at intervals of packets and when they are set. */
-export const XFRMNLGRP_AEVENTS = 5;
 
 export const XFRMA_ALG_AUTH = 1;
 export const XFRMA_ALG_CRYPT = 2;

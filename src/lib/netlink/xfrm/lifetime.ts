@@ -33,17 +33,15 @@ export interface LifetimeUse {
   readonly usedSeconds: bigint | null;
 }
 
-/**
- * `struct xfrm_lifetime_cfg`: eight u64, in the order of {@linkcode Lifetimes}.
- *
- * For bytes and packets, `XFRM_INF` means no limit: 0 expires with the first packet. For seconds, 0 means no
- * limit: the kernel adds them to the time as they are, where `XFRM_INF` is −1 and expires at once.
- */
-export const LIFETIMES_BYTES = 64;
-
 /** `struct xfrm_lifetime_cur`: bytes, packets, time added, time used; each u64. */
 export const LIFETIME_USE_BYTES = 32;
 
+/**
+ * `struct xfrm_lifetime_cfg` is eight u64, in the order of {@linkcode Lifetimes}.
+ *
+ * For bytes and packets, this value means no limit: 0 expires with the first packet. For seconds, 0 means no
+ * limit: the kernel adds them to the time as they are, where this value is −1 and expires at once.
+ */
 const XFRM_INF = 0xffffffffffffffffn;
 
 const COUNTS = ["softBytes", "hardBytes", "softPackets", "hardPackets"] as const;

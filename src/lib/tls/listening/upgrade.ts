@@ -71,11 +71,6 @@ export class ByteStream {
     if (this.#isClosed) receiver.onClose();
   }
 
-  /** Number of written bytes that the kernel does not have yet. */
-  get bufferedBytes(): number {
-    return this.#socket.writableLength;
-  }
-
   /** Writes bytes. After the end it does nothing. */
   write(bytes: Uint8Array): void {
     if (!this.#isClosed && !this.#socket.destroyed) this.#socket.write(bytes);
