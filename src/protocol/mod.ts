@@ -96,14 +96,17 @@ export {
 } from "./sites.ts";
 export { DEFAULT_KUBERNETES_RANGES, isLan, MAX_ROUTES, podPrefixesOf } from "./routes.ts";
 export {
+  CLIENT_PORTS,
   formatRule,
   formatRuleCommand,
   formatRuleEnd,
   formatRulePorts,
   MAX_RULES,
   type NamedEnd,
+  oneOffAliasOf,
   parseRuleEnd,
   RULE_ID,
+  ruleNamesOf,
   spellRule,
 } from "./rules.ts";
 export { ingressPeersOf } from "./ingress.ts";

@@ -3,7 +3,7 @@
  * `from web to db port 5432/tcp`.
  */
 import { addressBits, Cidr, type Id, IpAddress, isAlias, quote } from "../base/mod.ts";
-import type { PortRange, RuleEnd, RuleTerms, SpelledRule } from "../model/mod.ts";
+import type { EndpointNames, PortRange, RuleEnd, RuleTerms, SpelledRule } from "../model/mod.ts";
 
 /** Maximum sizes of rules. */
 export const MAX_RULES = {
@@ -23,11 +23,32 @@ export const MAX_RULES = {
   refusedKinds: 1024,
 } as const;
 
+/** Linux and others choose the port of a client from these. */
+export const CLIENT_PORTS: PortRange = { first: 32_768, last: 65_535 };
+
 /** What the id of a rule looks like. */
 export const RULE_ID = /^[a-z2-7]{12}$/;
 
 /** Needs no quotes. After a last comma, a file of rules would join the next word to it. */
 const PLAIN_WORD = /^[\w.,:/=@-]*[\w.:/=@-]$/;
+
+/** No public name ends like this (`.internal` is reserved). */
+const ONE_OFF_SUFFIX = ".one-off.internal";
+
+/**
+ * The alias of a workload that does one job for a service, as `compose run` starts it. It has the service's rules. It
+ * does not have the service's name in DNS, because it must not get the service's clients.
+ */
+export function oneOffAliasOf(service: string): string {
+  return service + ONE_OFF_SUFFIX;
+}
+
+/** The names by which rules know a workload, its own one first. */
+export function ruleNamesOf({ name, aliases }: EndpointNames): string[] {
+  const services = aliases.filter((alias) => alias.endsWith(ONE_OFF_SUFFIX))
+    .map((alias) => alias.slice(0, -ONE_OFF_SUFFIX.length));
+  return [...new Set([...name === null ? [] : [name], ...services, ...aliases])];
+}
 
 /** An end of a rule as people name it: a host by its hostname or id. */
 export type NamedEnd =

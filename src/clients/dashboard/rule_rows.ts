@@ -1,5 +1,5 @@
 import { listed } from "../../health/mod.ts";
-import { formatRule } from "../../protocol/mod.ts";
+import { formatRule, formatRulePorts } from "../../protocol/mod.ts";
 import type {
   NetworkView,
   RefusedView,
@@ -48,8 +48,8 @@ export function cardRules(
   };
 }
 
-function formatRefused({ from, to, protocol, port }: RefusedView): string {
-  return `from ${from} to ${to} ${
-    port === null ? `protocol ${protocol}` : `port ${port}/${protocol}`
-  }`;
+function formatRefused({ from, to, protocol, port, lastPort }: RefusedView): string {
+  const ports = port === null ? [] : [{ first: port, last: lastPort ?? port }];
+  const key = port === null ? "protocol" : "port";
+  return `from ${from} to ${to} ${key} ${formatRulePorts({ protocol, ports })}`;
 }

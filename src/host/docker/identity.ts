@@ -1,10 +1,15 @@
 /** The names of a container's endpoint. They decide about its address, too: the leader remembers that by the name. */
 import { containerNames } from "../../base/mod.ts";
 import type { EndpointNames } from "../../model/mod.ts";
+import { oneOffAliasOf } from "../../protocol/mod.ts";
 import type { DockerContainer, DockerEndpoint } from "./engine.ts";
 
 /** Compose gives it to each container of a service. */
 export const COMPOSE_LABEL = "com.docker.compose.service";
+/** `True` for `compose run`, else `False`. An image that Compose has built has the first label, but not this one. */
+const ONE_OFF_LABEL = "com.docker.compose.oneoff";
+
+type DockerLabels = DockerContainer["Config"]["Labels"];
 
 /** What is known of a container before it has started. */
 export interface KnownContainer {
@@ -12,6 +17,15 @@ export interface KnownContainer {
   readonly name: string;
   /** Whether containers of other hosts may have the same name. False also when that is not known yet. */
   readonly isShared: boolean;
+  /** The alias that gives it the rules of its Compose service. */
+  readonly serviceAlias?: string | undefined;
+}
+
+/** The alias that a container's labels promise. dockerd lists these before the start. */
+export function serviceAliasOf(labels: DockerLabels): Pick<KnownContainer, "serviceAlias"> {
+  const { [COMPOSE_LABEL]: service, [ONE_OFF_LABEL]: oneOff } = labels ?? {};
+  if (service === undefined || oneOff === undefined) return {};
+  return { serviceAlias: oneOff === "True" ? oneOffAliasOf(service) : service };
 }
 
 /** All names of a running container on one network. One compose file gives the same name on each host, so that is shared. */
@@ -20,8 +34,12 @@ export function endpointNames(
   { Config }: DockerContainer,
   { Aliases, DNSNames }: DockerEndpoint,
 ): EndpointNames {
+  const { serviceAlias } = Config.Labels?.[ONE_OFF_LABEL] === "True"
+    ? serviceAliasOf(Config.Labels)
+    : {};
   return containerNames(name, [
     ...COMPOSE_LABEL in (Config.Labels ?? {}) ? [name] : [],
+    ...serviceAlias === undefined ? [] : [serviceAlias],
     ...Aliases ?? [],
     ...DNSNames?.filter((one) => one !== name) ?? [],
   ]);
@@ -29,11 +47,14 @@ export function endpointNames(
 
 /**
  * The names with which to ask for the endpoint of a starting container, in turn while they are taken. dockerd tells
- * aliases only after the start. So a name that others share is tried as a shared one.
+ * aliases only after the start. So a name that others share is tried as a shared one. The alias of a Compose service
+ * is known earlier, and its rules then hold for the first packet.
  */
 export function firstNames(container: KnownContainer | null): readonly EndpointNames[] {
   const { name } = containerNames(container?.name, []);
   if (container === null || name === null) return [];
   const shared = { name, aliases: [name] };
-  return container.isShared ? [shared] : [{ name, aliases: [] }, shared];
+  if (!container.isShared) return [{ name, aliases: [] }, shared];
+  if (container.serviceAlias === undefined) return [shared];
+  return [containerNames(name, [name, container.serviceAlias]), shared];
 }

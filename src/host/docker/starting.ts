@@ -10,7 +10,7 @@
  */
 import { type Clock, type Logger, pause } from "../../base/mod.ts";
 import { type DockerNetwork, type engine, type ListedContainer } from "./engine.ts";
-import { COMPOSE_LABEL, type KnownContainer } from "./identity.ts";
+import { COMPOSE_LABEL, type KnownContainer, serviceAliasOf } from "./identity.ts";
 import { type ClusterNetwork, leadsTo } from "./networks.ts";
 import type { RestartingContainers } from "./restarting.ts";
 
@@ -83,6 +83,7 @@ export class StartingContainers {
     return found.map((one) => ({
       name: nameOf(one),
       isShared: COMPOSE_LABEL in (one.Labels ?? {}),
+      ...serviceAliasOf(one.Labels),
     }));
   }
 

@@ -8,7 +8,7 @@
 import { Cidr, type Id, IpAddress, type IpFamily } from "../../base/mod.ts";
 import { netmask } from "../../lib/netlink/mod.ts";
 import type { ProjectedEndpoint, RuleEnd } from "../../model/mod.ts";
-import { ipv6AddressOf, linkLocalOf } from "../../protocol/mod.ts";
+import { ipv6AddressOf, linkLocalOf, ruleNamesOf } from "../../protocol/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import type { Memo } from "./memo.ts";
 import { Numbers } from "./numbers.ts";
@@ -49,9 +49,8 @@ export function addressesOf(
 }
 
 /** The names by which rules know an endpoint. */
-export function namesOf({ name, aliases, isHost, nodeId }: ProjectedEndpoint): readonly string[] {
-  if (isHost) return [hostName(nodeId)];
-  return [...new Set(name === null ? aliases : [name, ...aliases])];
+export function namesOf(endpoint: ProjectedEndpoint): readonly string[] {
+  return endpoint.isHost ? [hostName(endpoint.nodeId)] : ruleNamesOf(endpoint);
 }
 
 /** No workload can have a name with a colon. */

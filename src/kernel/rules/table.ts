@@ -28,6 +28,7 @@ import {
   type NftVerdict,
   packetField,
 } from "../../lib/netlink/mod.ts";
+import { CLIENT_PORTS } from "../../protocol/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
 import { type Direction, type ElementMemos, planLookups } from "./lookups.ts";
@@ -49,8 +50,6 @@ const JUDGED = 4;
 
 const NEIGHBOUR_DISCOVERY = [135, 136] as const;
 const TCP_SYN = 2;
-/** Linux and others choose the port of a client from these. */
-const CLIENT_PORTS = [32_768, 65_535] as const;
 const GROUP_BIT = "01:00:00:00:00:00";
 /** The MAC addresses of this host's endpoints. */
 const LOCAL = "local";
@@ -133,7 +132,7 @@ function forwardChain(generation: number, otherwise: NftVerdict): NftChain {
     [
       IS_FIRST,
       ...IS_NO_SYN,
-      { field: thDport, within: CLIENT_PORTS },
+      { field: thDport, within: [CLIENT_PORTS.first, CLIENT_PORTS.last] },
       { set: ctMark, to: FROM_SERVER },
     ],
     [{ jump: "ends_original" }],

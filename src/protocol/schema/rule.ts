@@ -104,11 +104,15 @@ const refusedView = named(
   shape({
     from: [
       z.string(),
-      "Who began them: the name of the workload that has the address, or had it last; else `host:HOSTNAME`, or the address.",
+      "Who began them: the name of the workload that has the address, or had it last, or its service's alias; else `host:HOSTNAME`, or the address.",
     ],
     to: [z.string(), TO],
     protocol: [z.string(), "`tcp`, `udp`, `icmp`, or the number of a different protocol."],
     port: [wholeNumber.nullable(), "Of the destination; null: the protocol has none."],
+    lastPort: [
+      wholeNumber.optional(),
+      "They went to several ports from `port` to this one, as answers to a client do.",
+    ],
     count: [wholeNumber, "First packets; one that is sent again counts again."],
     command: [z.string().nullable(), "Adds the rule that would allow them. Null: see `advice`."],
     advice: [z.string().nullable(), "Why no command is offered, for people; null: one is."],

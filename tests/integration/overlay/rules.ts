@@ -215,6 +215,24 @@ async function changes(lab: Lab): Promise<void> {
   assert.deepEqual(await lab.reconciler(1).plan(), []);
 }
 
+async function halfClosed(lab: Lab): Promise<void> {
+  using shop = await Shop.make(lab);
+  await shop.set("deny", [rule("web", "db", "7000")]);
+  const talk = shop.talk("web", "db", 7000);
+  await shop.talks.expect({ pass: [talk] });
+  talk.closeHalf();
+  for (const host of [1, 2]) {
+    // Until the server acknowledges the FIN, a shorter timeout holds.
+    await until(
+      `host${host} keeps the connection for an hour`,
+      async () =>
+        / 3[56]\d\d CLOSE_WAIT/.test(
+          await lab.in(lab.sandbox(host, "shop"), "conntrack -L -p tcp"),
+        ),
+    );
+  }
+}
+
 async function counts(lab: Lab): Promise<void> {
   using shop = await Shop.make(lab);
   const rules = [rule("web", "db", "5432"), rule("web", "job", "80")];
@@ -341,6 +359,7 @@ export const RULES_TESTS: Readonly<Record<string, (lab: Lab) => Promise<void>>> 
   "rules allow names, aliases, subnets, ranges of ports and related ICMP, and nothing else":
     kindsOfRules,
   "a connection lasts as long as a rule allows it, also one that is older than the rules": changes,
+  "a client that has closed its half may wait an hour for the answer": halfClosed,
   "each connection counts once, and counts outlast changes and restarts": counts,
   "multicast needs a rule to its group, and counts on the sender's host": groups,
   "the set of refused connections gets room again after a scan of ports": scan,

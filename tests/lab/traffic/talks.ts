@@ -25,6 +25,7 @@ const { symbols: libc } = Deno.dlopen("libc.so.6", {
   recvfrom: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "buffer"], result: "i32" },
   sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
+  shutdown: { parameters: ["i32", "i32"], result: "i32" },
   socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
 });
 
@@ -60,6 +61,8 @@ export interface Talk {
   say(): void;
   /** Sends a message from the server, unasked. One of the client must have arrived before. */
   sayBack(): void;
+  /** The client sends its FIN, and goes on listening. */
+  closeHalf(): void;
 }
 
 interface OpenTalk extends Talk {
@@ -69,6 +72,7 @@ interface OpenTalk extends Talk {
 }
 
 const ECONNREFUSED = 111;
+const SHUT_WR = 1;
 
 /** Closes all its sockets when it is disposed. */
 export class Talks implements Disposable {
@@ -93,6 +97,7 @@ export class Talks implements Disposable {
       ...{ fd, message, arrived: 0, heard: 0, isRefused: false, isWaiting: false },
       say: () => void (talk.isWaiting = !send(fd, message)),
       sayBack: () => assert.fail(`nothing has arrived of ${talk.name}`),
+      closeHalf: () => void libc.shutdown(fd, SHUT_WR),
     };
     this.#talks.push(talk);
     return talk;

@@ -4,13 +4,21 @@ import type {
   Endpoint,
   Network,
   NetworkCounts,
+  PortRange,
   RefusedConnections,
   Rule,
   RuleEnd,
 } from "../../../model/mod.ts";
-import { formatRuleCommand, formatRuleEnd, linkLocalOf, spellRule } from "../../../protocol/mod.ts";
+import {
+  CLIENT_PORTS,
+  formatRuleCommand,
+  formatRuleEnd,
+  linkLocalOf,
+  spellRule,
+} from "../../../protocol/mod.ts";
 import type { RefusedView, RuleCountsView } from "../../../protocol/schema/mod.ts";
 import type { View } from "../control.ts";
+import { lastingNameOf } from "./lasting_name.ts";
 import { isLinkLocal, namesOf, RuleSubjects } from "./rule_subjects.ts";
 
 /** Maximum number of kinds that are compared with all rules, and of those in an answer. */
@@ -33,16 +41,25 @@ interface Party {
   readonly end: RuleEnd | null;
 }
 
+/** Connections of one kind that no rule allows. */
+interface Try {
+  readonly kind: RefusedConnections;
+  readonly from: Party;
+  readonly to: Party;
+  /** A rule that fits, but for its trusted hosts. */
+  readonly distrusting: Rule | undefined;
+}
+
 /** The counts of a network for people. Connections that a rule allows by now are left out. */
 export function viewOfCounts(
   state: View["state"],
   network: Network,
   counts: NetworkCounts,
 ): RuleCountsView {
-  const subjects = new RuleSubjects(state, network.id);
-  const partyOf = partyFinder(state, network);
+  const subjects = new RuleSubjects(state, network.id, state.rules(network.id));
+  const partyOf = partyFinder(state, network, subjects);
   const rules = state.rules(network.id).map((rule) => ({ rule, fits: matcherOf(rule) }));
-  const refused = new Map<string, RefusedView>();
+  const tries: Try[] = [];
   let { refusedCount } = counts;
   for (const kind of counts.refused.slice(0, MAX_KINDS.compared)) {
     const [from, to] = [partyOf(kind.source), partyOf(kind.destination)];
@@ -50,21 +67,17 @@ export function viewOfCounts(
     const trusts = (rule: Rule) =>
       (rule.from.kind !== "name" || subjects.isTrusted(rule, from.endpoint?.nodeId)) &&
       (rule.to.kind !== "name" || subjects.isTrusted(rule, to.endpoint?.nodeId));
-    if (fitting.some(trusts)) {
-      refusedCount -= kind.count;
-      continue;
-    }
-    const named = {
-      from: labelOf(from, subjects.hostnameOf),
-      to: labelOf(to, subjects.hostnameOf),
-      protocol: PROTOCOLS.get(kind.protocol) ?? `${kind.protocol}`,
-      port: kind.port,
-      ...remedyOf(network, { kind, from, to, distrusting: fitting[0] }, subjects.hostnameOf),
-    };
-    // Both families of a pair are one line.
-    const key = JSON.stringify(named);
-    const count = Math.min((refused.get(key)?.count ?? 0) + kind.count, Number.MAX_SAFE_INTEGER);
-    refused.set(key, { ...named, count });
+    if (fitting.some(trusts)) refusedCount -= kind.count;
+    else tries.push({ kind, from, to, distrusting: fitting[0] });
+  }
+  const answers = answersAmong(tries);
+  const refused = new Map<string, RefusedView>();
+  for (const one of tries) {
+    const line = lineOf(network, one, answers.has(one) ? CLIENT_PORTS : null, subjects.hostnameOf);
+    // Both families of a pair are one line, and so are the replicas of a service.
+    const key = JSON.stringify(line);
+    const count = (refused.get(key)?.count ?? 0) + one.kind.count;
+    refused.set(key, { ...line, count: Math.min(count, Number.MAX_SAFE_INTEGER) });
   }
   return {
     networkId: network.id,
@@ -76,20 +89,55 @@ export function viewOfCounts(
   };
 }
 
-function labelOf({ end, address }: Party, hostnameOf: (nodeId: Id) => string): string {
-  return end === null || end.kind === "subnet" ? `${address}` : formatRuleEnd(end, hostnameOf);
+/**
+ * Datagrams of one pair to several of the ports that clients choose. They answer a question to a group, which conntrack
+ * cannot pair them with. The next question comes from a different port.
+ */
+function answersAmong(tries: readonly Try[]): ReadonlySet<Try> {
+  const high = tries.filter(({ kind, distrusting }) =>
+    PROTOCOLS.get(kind.protocol) === "udp" && (kind.port ?? 0) >= CLIENT_PORTS.first &&
+    distrusting === undefined
+  );
+  const pairs = Map.groupBy(
+    high,
+    ({ from, to }) => JSON.stringify([from, to].map(({ end, address }) => end ?? `${address}`)),
+  );
+  return new Set(
+    [...pairs.values()].filter((some) => new Set(some.map(({ kind }) => kind.port)).size > 1)
+      .flat(),
+  );
 }
 
-/** No command is offered that would undo a limit to trusted hosts, or give rights to an address of the pool. */
+/** A line with a command names the ends as the command does. Any other names the workloads themselves. */
+function lineOf(
+  network: Network,
+  one: Try,
+  range: PortRange | null,
+  hostnameOf: (nodeId: Id) => string,
+): Omit<RefusedView, "count"> {
+  const { kind: { protocol, port }, from, to } = one;
+  const ports = range ?? (port === null ? null : { first: port, last: port });
+  const remedy = remedyOf(network, one, ports, hostnameOf);
+  const labelOf = ({ end, address, names: [own] }: Party) => {
+    if (end === null || end.kind === "subnet") return `${address}`;
+    const isOwn = remedy.command === null && own !== undefined;
+    return formatRuleEnd(isOwn ? { kind: "name", name: own } : end, hostnameOf);
+  };
+  return {
+    from: labelOf(from),
+    to: labelOf(to),
+    protocol: PROTOCOLS.get(protocol) ?? `${protocol}`,
+    port: ports?.first ?? null,
+    ...(range !== null && { lastPort: range.last }),
+    ...remedy,
+  };
+}
+
+/** No command is offered that would undo a limit to trusted hosts, give rights to an address of the pool, or allow everything. */
 function remedyOf(
   { name }: Network,
-  { kind, from, to, distrusting }: {
-    readonly kind: RefusedConnections;
-    readonly from: Party;
-    readonly to: Party;
-    /** A rule that fits, but for its trusted hosts. */
-    readonly distrusting: Rule | undefined;
-  },
+  { kind, from, to, distrusting }: Try,
+  range: PortRange | null,
   hostnameOf: (nodeId: Id) => string,
 ): Pick<RefusedView, "command" | "advice"> {
   const advise = (advice: string) => ({ command: null, advice });
@@ -101,9 +149,11 @@ function remedyOf(
     return advise(`No workload with a name has ${address}, and a rule needs the name`);
   }
   if (kind.port === 0) return advise("No rule can name the port 0");
-  const protocol = PROTOCOLS.get(kind.protocol) ?? "any";
-  const hasPort = kind.port !== null && (protocol === "tcp" || protocol === "udp");
-  const ports = hasPort ? [{ first: kind.port, last: kind.port }] : [];
+  const protocol = PROTOCOLS.get(kind.protocol);
+  if (protocol === undefined) {
+    return advise("Only a rule for every protocol and port allows this protocol");
+  }
+  const ports = range === null || protocol === "icmp" ? [] : [range];
   const rule = spellRule({ from: from.end, to: to.end, protocol, ports }, hostnameOf);
   return { command: formatRuleCommand(name, rule), advice: null };
 }
@@ -135,7 +185,11 @@ function endMatcherOf(end: RuleEnd): (party: Party) => boolean {
 }
 
 /** An address without an endpoint has the name of its last one, so a job that has ended is still known. */
-function partyFinder(state: View["state"], network: Network): (address: string) => Party {
+function partyFinder(
+  state: View["state"],
+  network: Network,
+  subjects: RuleSubjects,
+): (address: string) => Party {
   const subnet = Cidr.parse(network.subnet);
   const subnet6 = network.subnet6 === undefined ? null : Cidr.parse(network.subnet6);
   const endpoints = state.endpointsOf(network.id);
@@ -154,7 +208,9 @@ function partyFinder(state: View["state"], network: Network): (address: string) 
     }
     const former = subnet.contains(own) ? state.formerNameAt(network.id, `${own}`) : undefined;
     const names = endpoint === undefined ? former === undefined ? [] : [former] : namesOf(endpoint);
-    const [name] = names;
+    const name = endpoint === undefined
+      ? former
+      : lastingNameOf(endpoint, (one) => subjects.countOf(one));
     if (name !== undefined) return { address, endpoint, names, end: { kind: "name", name } };
     const isOfPool = isLinkLocal(address) || (subnet.contains(own) && !own.equals(subnet.last));
     const prefix = `${address}/${addressBits(address.family)}`;

@@ -34,26 +34,32 @@ Deno.test("refused connections get names, and a command only where it widens no 
     ["10.64.0.7", "10.64.0.2", 17, 5432],
     ["192.168.7.20", "10.64.0.2", 132, null],
     ["10.64.0.2", "10.64.0.255", 17, 137],
+    ["10.64.0.4", "10.64.0.2", 6, 22],
+    ["10.64.0.2", "10.64.0.3", 17, 44423],
+    ["10.64.0.2", "10.64.0.4", 17, 39001],
+    ["10.64.0.3", "10.64.0.2", 17, 51820],
   ] as const;
   client.control.counts = {
     allowed: {},
     refused: kinds.map(([source, destination, protocol, port]) => (
       { source, destination, protocol, port, count: 1 }
     )),
-    refusedCount: 10,
+    refusedCount: 14,
     uncounted: [client.control.otherWorkerId],
   };
   const { json } = await client.ask("GET", "/v1/networks/shop/rules/counts");
   const lineOf = ({ from, count, command, advice }: RefusedView) =>
     `${count} ${from}: ${command?.replace("agent rule add shop ", "") ?? advice}`;
   assert.deepEqual(json.refused.map(lineOf), [
-    "2 web-1: --from web-1 --to db --port 22/tcp",
+    "3 web: --from web --to db --port 22/tcp",
+    "2 db: --from db --to web --port 32768-65535/udp",
     `1 web-2: The rule ${added[0]} allows it, but only on the hosts that it trusts`,
     "1 10.64.0.5: No workload with a name has 10.64.0.5, and a rule needs the name",
     "1 host:host2: --from host:host2 --to db --protocol icmp",
     "1 job: --from job --to db --port 5432/udp",
-    "1 192.168.7.20: --from 192.168.7.20/32 --to db",
+    "1 192.168.7.20: Only a rule for every protocol and port allows this protocol",
     "1 db: --from db --to 10.64.0.255/32 --port 137/udp",
+    "1 web: --from web --to db --port 51820/udp",
   ]);
-  assert.deepEqual([json.refusedCount, json.uncountedNodes], [9, ["host3"]]);
+  assert.deepEqual([json.refusedCount, json.uncountedNodes], [13, ["host3"]]);
 });

@@ -71,8 +71,9 @@ const listRules = clusterRoute({
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const network = found.must(found.network(call.param, IN_PATH).object);
-    const subjects = new RuleSubjects(view.state, network.id);
-    const items = view.state.rules(network.id).map((rule) => subjects.viewOf(rule));
+    const rules = view.state.rules(network.id);
+    const subjects = new RuleSubjects(view.state, network.id, rules);
+    const items = rules.map((rule) => subjects.viewOf(rule));
     return { body: { defaultAction: network.defaultAction ?? "allow", items } };
   },
 });
@@ -151,7 +152,8 @@ async function change(
   const done = call.query.dryRun === "true"
     ? doneOf(view.state.tryRuleChange(body), { found, fieldOf })
     : await submit(call, { kind: "rules.change", body }, { found, fieldOf });
-  const subjects = new RuleSubjects(view.state, networkId);
+  const kept = others.removesOthers ? [] : view.state.rules(networkId);
+  const subjects = new RuleSubjects(view.state, networkId, [...kept, ...add.map(canonicalTerms)]);
   const { ids, ...changed } = valueOf("rules.change", done);
   // A repeated request may name a host that has gone since. Its rule still gets the id of the first answer.
   const items = add.map((terms, at) =>

@@ -107,3 +107,21 @@ Deno.test("a rule for TCP to a group is warned of", async () => {
     );
   }
 });
+
+Deno.test("a rule for IPv4 addresses of a network with IPv6 is warned of, until it has its twin", async () => {
+  const client = await shopWith({ node: "host2", name: "db" });
+  const warningsOf = async (...froms: readonly string[]) => {
+    const rules = froms.map((from) => ({ from, to: "db", ports: [port(5432)] }));
+    const { json } = await client.ask("PUT", RULES, { body: { rules } });
+    const listed = (await client.ask("GET", RULES)).json.items;
+    const { id, warnings } = json.items[0];
+    assert.deepEqual(listed.find((one: { id: string }) => one.id === id).warnings, warnings);
+    return warnings.join();
+  };
+  assert.equal(await warningsOf("10.64.0.16/28"), "");
+  await client.ask("PATCH", "/v1/networks/shop", { body: { subnet6: "fd00:1::/64" } });
+  assert.match(await warningsOf("10.64.0.16/28"), /only IPv4.* rule from fd00:1::10\/124 to db\.$/);
+  assert.match(await warningsOf("10.0.0.0/8"), /only IPv4.* rule from fd00:1::\/64 to db\.$/);
+  assert.equal(await warningsOf("10.64.0.16/28", "fd00:1::10/124"), "");
+  assert.equal(await warningsOf("any"), "");
+});

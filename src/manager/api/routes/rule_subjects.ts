@@ -1,6 +1,12 @@
 import { Cidr, closestTo, type Id, IpAddress } from "../../../base/mod.ts";
-import type { Endpoint, Network, Rule, RuleEnd } from "../../../model/mod.ts";
-import { spellRule } from "../../../protocol/mod.ts";
+import type { Endpoint, Network, Rule, RuleEnd, RuleTerms } from "../../../model/mod.ts";
+import {
+  formatRuleEnd,
+  formatRulePorts,
+  ipv6AddressOf,
+  ruleNamesOf,
+  spellRule,
+} from "../../../protocol/mod.ts";
 import type { RuleView } from "../../../protocol/schema/mod.ts";
 import { isAllowed } from "../../state/mod.ts";
 import type { View } from "../control.ts";
@@ -21,9 +27,12 @@ export class RuleSubjects {
   readonly #attachedHosts = new Set<Id>();
   /** All that packets of the network come from or go to, but groups. */
   readonly #prefixes: readonly Cidr[];
+  readonly #ruleKeys: ReadonlySet<string>;
   #guessesLeft = MAX_GUESSES;
 
-  constructor(state: View["state"], networkId: Id) {
+  /** @param rules all that the network has, or will have after a change */
+  constructor(state: View["state"], networkId: Id, rules: readonly RuleTerms[]) {
+    this.#ruleKeys = new Set(rules.map(keyOf));
     this.#state = state;
     this.#network = state.networks.get(networkId);
     for (const endpoint of state.endpointsOf(networkId)) {
@@ -44,9 +53,18 @@ export class RuleSubjects {
     this.#state.nodes.get(nodeId)?.facts.hostname ?? nodeId;
 
   viewOf(rule: Rule): RuleView {
-    const warnings = [this.#warningOf(rule, "from"), this.#warningOf(rule, "to")]
+    const warnings = [
+      this.#warningOf(rule, "from"),
+      this.#warningOf(rule, "to"),
+      this.#familyWarning(rule),
+    ]
       .flatMap((warning) => warning ?? []);
     return { id: rule.id, ...spellRule(rule, this.hostnameOf), warnings: [...new Set(warnings)] };
+  }
+
+  /** Number of workloads that have a name now. */
+  countOf(name: string): number {
+    return this.#workloads.get(name)?.length ?? 0;
   }
 
   /** Whether the names of a rule count on a node. */
@@ -89,6 +107,33 @@ export class RuleSubjects {
     return protocol === "tcp" ? "No TCP goes to a group: write /udp after the port." : null;
   }
 
+  /** Clients try IPv6 first, and many wait for their whole timeout before they try IPv4. */
+  #familyWarning(rule: Rule): string | null {
+    const [from, to] = [this.#inIpv6(rule.from), this.#inIpv6(rule.to)];
+    if (from === null || to === null || (from === rule.from && to === rule.to)) return null;
+    if (this.#ruleKeys.has(keyOf({ ...rule, from, to }))) return null;
+    const [before, after] = [rule, { from, to }].map((ends) =>
+      `from ${formatRuleEnd(ends.from, this.hostnameOf)} to ${
+        formatRuleEnd(ends.to, this.hostnameOf)
+      }`
+    );
+    return `The rule ${before} covers only IPv4, and clients try IPv6 first. Add the same rule ${after}.`;
+  }
+
+  /** The end that stands for the same workloads in IPv6; null: there is none. */
+  #inIpv6(end: RuleEnd): RuleEnd | null {
+    if (end.kind !== "subnet") return end;
+    if (this.#network?.subnet6 === undefined) return null;
+    const [prefix, subnet] = [Cidr.parse(end.prefix), Cidr.parse(this.#network.subnet)];
+    // The last address is that of broadcasts.
+    if (!subnet.overlaps(prefix) || prefix.address.equals(subnet.last)) return null;
+    if (prefix.prefixLength <= subnet.prefixLength) {
+      return { kind: "subnet", prefix: this.#network.subnet6 };
+    }
+    const first = ipv6AddressOf(this.#network, `${prefix.address}`);
+    return { kind: "subnet", prefix: `${first}/${96 + prefix.prefixLength}` };
+  }
+
   #guess(name: string): string {
     if (this.#state.nodeByName(name) !== undefined) return ` The host itself is host:${name}.`;
     if (EVERYBODY.includes(name)) return " For every address, write any.";
@@ -103,8 +148,14 @@ export class RuleSubjects {
 }
 
 /** The names by which rules know an endpoint, its own one first. A host's interface has none. */
-export function namesOf({ name, aliases, isHost }: Endpoint): string[] {
-  return isHost === true ? [] : [...new Set([...(name === null ? [] : [name]), ...aliases])];
+export function namesOf(endpoint: Endpoint): string[] {
+  return endpoint.isHost === true ? [] : ruleNamesOf(endpoint);
+}
+
+/** Equal for rules that differ at most in their trusted hosts. */
+function keyOf({ from, to, protocol, ports }: RuleTerms): string {
+  const ends = [from, to].map((end) => formatRuleEnd(end, String));
+  return [...ends, formatRulePorts({ protocol, ports })].join(" ");
 }
 
 /** Whether an address is in fe80::/10. */

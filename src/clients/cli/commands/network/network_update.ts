@@ -18,6 +18,7 @@ import { print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { formatNetwork } from "./network_text.ts";
+import { warnOfRules } from "./rule.ts";
 
 /** `--allow-unguarded NODE`, for creating and updating networks. */
 export const allowUnguarded = repeatedOption(
@@ -119,6 +120,9 @@ export const update = command("update", {
     });
     const nodes = format === "json" ? [] : await agent.nodes();
     print(ports, format, view, () => formatNetwork(view, namesOf([], nodes)));
+    if ((extensions.ipv6 ?? extensions.subnet6) !== undefined && (view.ruleCount ?? 0) > 0) {
+      warnOfRules(ports, (await agent.rules(view.id)).items.flatMap(({ warnings }) => warnings));
+    }
     return EXIT_CODES.ok;
   },
 });

@@ -65,7 +65,7 @@ const add = command("add", {
     const rules = requestsFrom(given);
     const change = await (await clusterClient(ports, runDir)).addRules(network, rules);
     print(ports, format, change, () => formatRules(change.items));
-    warn(ports, change.items.flatMap(({ warnings }) => warnings));
+    warnOfRules(ports, change.items.flatMap(({ warnings }) => warnings));
     warnIfOpen(ports, network, change);
     return EXIT_CODES.ok;
   },
@@ -126,7 +126,7 @@ const ls = command("ls", {
         `The counts lack those of ${listed(counts.uncountedNodes)}: see \`agent doctor\`.`,
       );
     }
-    warn(ports, rules.items.flatMap(({ warnings }) => warnings));
+    warnOfRules(ports, rules.items.flatMap(({ warnings }) => warnings));
     warnIfOpen(ports, network, rules);
     return EXIT_CODES.ok;
   },
@@ -167,7 +167,7 @@ const apply = command("apply", {
     print(ports, format, change, () => formatChange(before, change));
     const placed = ({ warnings }: RuleView, at: number) =>
       warnings.map((warning) => `${placeOf(path, lines[at])}: ${warning}`);
-    warn(ports, change.items.flatMap(placed));
+    warnOfRules(ports, change.items.flatMap(placed));
     warnIfOpen(ports, network, change);
     if (isDryRun) note(ports, "This was a dry run: nothing has changed.");
     return EXIT_CODES.ok;
@@ -220,7 +220,8 @@ function placeOf(path: string, line: number | null | undefined): string {
   return (path === "-" ? "standard input" : path) + (line ? `, line ${line}` : "");
 }
 
-function warn(ports: Ports, warnings: readonly string[]): void {
+/** Prints each warning about rules once. */
+export function warnOfRules(ports: Ports, warnings: readonly string[]): void {
   const all = [...new Set(warnings)];
   for (const warning of all.slice(0, MAX_WARNINGS)) note(ports, warning);
   const more = all.length - MAX_WARNINGS;

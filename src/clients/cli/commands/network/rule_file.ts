@@ -95,12 +95,16 @@ function wordsOf(line: string): string[] {
 
 function unquoted(word: string): string {
   try {
-    return String(JSON.parse(word));
+    const value: unknown = JSON.parse(word);
+    if (typeof value === "string") return value;
   } catch {
-    throw new SyntaxError(
-      `The quotes of ${word} are wrong: put straight double quotes around a whole value`,
-    );
+    // It is refused below.
   }
+  throw new SyntaxError(
+    /^[[{]/.test(word)
+      ? `${word} looks like JSON. A rule looks like this: ${EXAMPLE}`
+      : `The quotes of ${word} are wrong: put straight double quotes around a whole value`,
+  );
 }
 
 function defaultOf(words: readonly string[], before: DefaultAction | undefined): DefaultAction {
@@ -140,6 +144,7 @@ function rulesOf(words: readonly string[]): RuleRequest[] {
   if (from === undefined || to === undefined) {
     throw new SyntaxError(`A rule needs \`from\` and \`to\`, as in: ${EXAMPLE}`);
   }
+  requireOneReading(words.filter((_, at) => at % 2 === 0).map((key) => key.toLowerCase()));
   return requestsOf({
     from,
     to,
@@ -148,6 +153,25 @@ function rulesOf(words: readonly string[]): RuleRequest[] {
     nodes: all("node", ruleNodes),
     nodeLabels: all("node-label", label),
   });
+}
+
+/**
+ * In ufw and pf, a word belongs to the end before it. Here ports are the server's, and hosts limit both ends. So a line
+ * that those would read differently is refused. Options with dashes have no order.
+ */
+function requireOneReading(keys: readonly string[]): void {
+  const ends: string[] = [];
+  for (const key of keys) {
+    ends.push(...key.match(/(from|to)$/g) ?? []);
+    if (key === "port" && ends.at(-1) === "from") {
+      throw new SyntaxError(
+        `\`port\` after \`from\` reads as the client's, and a rule has only the server's: ${EXAMPLE}`,
+      );
+    }
+    if (key.startsWith("node") && ends.length === 1) {
+      throw new SyntaxError(`\`${key}\` limits both ends of a rule: write it after both`);
+    }
+  }
 }
 
 function unknownVerb(verb: string): SyntaxError {

@@ -28,6 +28,7 @@ Deno.test("a file of rules means the same as people save and type it", () => {
       FILE.replaceAll("\n", " # it's a \"comment\n"),
       FILE.replaceAll(",", ", ").replaceAll("/tcp", ""),
       FILE.replaceAll(",", " , ").replaceAll("tcp", "TCP").replace("allow from", "Allow FROM"),
+      "default deny\n\nallow to db port 80,8000-8100 from web node host1,host2",
       "default deny\n\nallow --to db --from web --port 80 --port 8000-8100 --node host1 --node host2",
     ]
   ) assert.deepEqual(parseRuleFile(text), expected, JSON.stringify(text));
@@ -59,6 +60,12 @@ Deno.test("a wrong line is named, with its cause", () => {
       ["allow from \u201cweb\u201d to db", /straight double quotes/],
       ["allow from web to db node-label a=1 node-label a=2", /one value for "a"/],
       ["allow from web to db node-label zone=Z\ufffdrich", /not UTF-8/],
+      ["allow from web port 1024-65535 to db port 5432", /reads as the client's/],
+      ["allow to db from web PORT 80", /reads as the client's/],
+      ["allow from web node host1 to db node host2", /`node` limits both ends/],
+      ["allow to db node-label a=1 from web", /`node-label` limits both ends/],
+      ['{"default":"deny"}', /^{"default":"deny"} looks like JSON/],
+      ['allow from ["web"] to db', /looks like JSON/],
       ["deny from web to db", /Rules only allow/],
       ["default allow", /An earlier line says `default deny`/],
       ["<<<<<<< HEAD", /conflict of a merge/],

@@ -79,7 +79,9 @@ function formatHosts({ nodes, nodeLabels }: RuleView): string {
   return [...(nodes.length === 0 ? [] : [nodes.join(",")]), ...labelled].join(" or ") || "all";
 }
 
-function formatRefusedPort({ protocol, port }: RefusedView): string {
-  if (port !== null) return `${port}/${protocol}`;
+function formatRefusedPort({ protocol, port, lastPort }: RefusedView): string {
+  if (port !== null) {
+    return formatRulePorts({ protocol, ports: [{ first: port, last: lastPort ?? port }] });
+  }
   return /^[0-9]/.test(protocol) ? `protocol ${protocol}` : protocol;
 }
