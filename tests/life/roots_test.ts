@@ -159,7 +159,9 @@ Deno.test(
     withOldBackup(["ca", "rotate", "--wait"], async (worker, address, said) => {
       const roots = readFile(worker, ROOTS);
       assert.match((await worker.agent("follow", address)).stderr, /--root PIN/);
-      assert.notEqual((await worker.agent("follow", address, "--root", "a".repeat(52))).status, 0);
+      const wrong = await worker.agent("follow", address, "--root", "a".repeat(52));
+      assert.notEqual(wrong.status, 0);
+      assert.match(wrong.stderr, /take the first one of `agent ca status`/);
       assert.equal(readFile(worker, ROOTS), roots);
       await worker.must("follow", address, "--root", /Root 0 +(\w+)/.exec(said)?.[1] ?? "");
     }),

@@ -19,7 +19,7 @@ import { type Claimant, LeaderCheck } from "./leader_check.ts";
 import { LeaderChoice } from "./leader_choice.ts";
 import { LeaderWatch } from "./leader_watch.ts";
 import { ManagerList, type ManagerListOptions } from "./manager_list.ts";
-import { noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
+import { DialFailures, noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
 import { ReturnPace } from "./return_pace.ts";
 import { SearchPace } from "./search_pace.ts";
 
@@ -93,6 +93,7 @@ export class LeaderLink {
   readonly #managers: ManagerList;
   #leader: string | null = null;
   readonly #pace: SearchPace;
+  readonly #dialFailures = new DialFailures();
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
   /** The stream that was opened last, until it is closed. */
@@ -257,6 +258,7 @@ export class LeaderLink {
         const headers = { ...request.headers, ...this.#headers() };
         const dialled = { ...whole, headers, address, signal, timeoutMs };
         const answer = await this.#watch.during(dialled, patienceMs, ask);
+        this.#dialFailures.forget();
         keys.hear(answer);
         // A connection shows the key of its handshake for ever. The manager may have retired that key since.
         if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) {
@@ -303,7 +305,7 @@ export class LeaderLink {
         const isBusy = isSlow || (error.code === "timeout" && this.#watch.isBusy(address));
         if (this.#leader === address && !isBusy) this.#leader = null;
         else if (this.#leader !== null) pauses.reset();
-        failure = error;
+        failure = this.#dialFailures.mostTelling(error);
         isRedirected = false;
       }
       this.#pace.failure = failure;

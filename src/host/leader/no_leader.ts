@@ -1,4 +1,5 @@
 /** The words for a search that has found no leader. */
+import { isUnknownRoot, type TlsDialError } from "../../lib/tls/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 
 export function rejectionOf(address: string, { refuses }: { readonly refuses: boolean }): Error {
@@ -17,6 +18,30 @@ export function otherIncarnation(address: string): Error {
     `${address} comes from a different restore or recovery than this host. If it is the manager that ` +
       `counts: agent follow ${address}`,
   );
+}
+
+/** A manager that this host cannot trust says more than those that are dead, whichever was asked last. */
+export class DialFailures {
+  #untrusted: TlsDialError | null = null;
+
+  /** What to report after this failure. */
+  mostTelling(error: TlsDialError): Error {
+    if (error.code === "peer-rejected") this.#untrusted = error;
+    else if (error.address === this.#untrusted?.address) this.forget();
+    const told = error.code === "clock" ? error : this.#untrusted ?? error;
+    if (!isUnknownRoot(told)) return told;
+    // A host never goes back to a replaced root by itself.
+    return new Error(
+      `${told.message} If a backup from before a root rotation was restored there: agent follow ` +
+        `${told.address} --root PIN, with the first pin of \`agent ca status\` there`,
+      { cause: told },
+    );
+  }
+
+  /** A manager has answered. */
+  forget(): void {
+    this.#untrusted = null;
+  }
 }
 
 export function noLeader(cause: Error): NodeError {

@@ -23,8 +23,11 @@ const LOOK_MS = 1_000;
 const PAUSE_MS = 10_000;
 /** How long `resolvectl` may take. */
 const COMMAND_MS = 10_000;
-/** resolved makes this socket at each start. */
+/** resolved makes this socket at each start. Newer versions of systemd hold it, and start resolved for a connection. */
 const SOCKET = `${RESOLVED_DIRECTORY}/io.systemd.Resolve`;
+/** systemd has a link here for each unit that runs, and makes it anew at each start. */
+const UNITS = "/run/systemd/units";
+const INVOCATION = `${UNITS}/invocation:systemd-resolved.service`;
 
 type Link = Pick<HostInterface, "interface" | "networkName" | "nameServer">;
 
@@ -107,7 +110,7 @@ export class Resolved implements HostNames {
 
 async function tell(link: Link, index: string): Promise<Told> {
   // Taken first, so that a start of resolved from now on is noticed.
-  const start = identify(SOCKET);
+  const start = identifyStart();
   const outcome = await configure(link, index).catch((error) => ({ refusal: messageOf(error) }));
   const stamp = stampOf(index, start);
   // The stamp does not show a loss that came just before it.
@@ -132,8 +135,9 @@ async function configure(
   return isStrict ? "long-names" : "all-names";
 }
 
-/** `resolvectl` would start a resolved that was stopped. And one in a different namespace has other links at our indexes. */
+/** `resolvectl` and the socket would start a resolved that was stopped. And one in a different namespace has other links at our indexes. */
 async function isRunning(): Promise<boolean> {
+  if (identify(UNITS) !== NONE && identify(INVOCATION) === NONE) return false;
   try {
     (await Deno.connect({ transport: "unix", path: SOCKET })).close();
     using own = openCurrentNamespace();
@@ -169,15 +173,21 @@ function readIndex(link: string): string | null {
 }
 
 /** resolved replaces a link's file whenever its settings change. The content is private, so it is not read. */
-function stampOf(index: string, start = identify(SOCKET)): string {
+function stampOf(index: string, start = identifyStart()): string {
   return `${index} ${start} ${identify(`${RESOLVED_DIRECTORY}/netif/${index}`)}`;
 }
 
+function identifyStart(): string {
+  return `${identify(SOCKET)} ${identify(INVOCATION)}`;
+}
+
+const NONE = "none";
+
 function identify(path: string): string {
   try {
-    const { ino, mtime } = Deno.statSync(path);
+    const { ino, mtime } = Deno.lstatSync(path);
     return `${ino}@${mtime?.getTime()}`;
   } catch {
-    return "none";
+    return NONE;
   }
 }

@@ -3,6 +3,7 @@ import {
   addAddress,
   type BatchResult,
   type Connection,
+  deleteAddress,
   deleteLink,
   dumpAddresses,
   getLink,
@@ -212,6 +213,7 @@ async function applyOne(
       });
     case "set-interface":
     case "set-routes":
+    case "delete-ipv6":
     case "add-address": {
       const requests = interfaceRequests(operation);
       const results = inTarget(context.host, operation.target, (inside) => inside.batch(requests));
@@ -223,13 +225,19 @@ async function applyOne(
 }
 
 function interfaceRequests(
-  operation: Extract<Operation, { kind: "set-interface" | "set-routes" | "add-address" }>,
+  operation: Extract<
+    Operation,
+    { kind: "set-interface" | "set-routes" | "delete-ipv6" | "add-address" }
+  >,
 ): Request[] {
   const { index } = operation.device;
   if (operation.kind === "set-interface") {
     return [setLink(index, linkChangesOf(operation.changes))];
   }
   if (operation.kind === "set-routes") return routeRequests(operation.changes, index);
+  if (operation.kind === "delete-ipv6") {
+    return [deleteAddress({ index, address: IpAddress.parse(operation.ip6), prefixLength: 64 })];
+  }
   const address = IpAddress.parse(operation.ip);
   return [addAddress({ index, address, prefixLength: operation.prefixLength })];
 }

@@ -11,6 +11,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
+import type { DesiredEndpoint } from "../round/desired.ts";
 
 /** The setting that is 0 while a link has IPv6. */
 export function ipv6SwitchOf(link: string): string {
@@ -43,7 +44,24 @@ export function ipv6AddressesOf(
   return ip6 === undefined ? [] : [ip6, linkLocalOf(mac)].map((ip) => ({ ip, prefixLength: 64 }));
 }
 
-/** The requests that give them to the link with this ifindex. It may have one already. */
+/**
+ * The addresses that an endpoint got from a former prefix of its network. A restore can take IPv6 away, and give the prefix
+ * to a different network. Ours are those that end as the IPv4 address does.
+ */
+export function formerIpv6Addresses(
+  { ip, prefixLength, ip6 }: Pick<DesiredEndpoint, "ip" | "prefixLength" | "ip6">,
+  found: readonly InterfaceAddress[],
+  index: number,
+): string[] {
+  return found.filter((one) =>
+    one.index === index && one.address.family === 6 && one.prefixLength === 64 && one.scope === 0 &&
+    one.permanent &&
+    BigInt.asUintN(64, one.address.value) ===
+      BigInt.asUintN(32 - prefixLength, IpAddress.parse(ip).value)
+  ).map(({ address }) => `${address}`).filter((address) => address !== ip6);
+}
+
+/** The requests that give its addresses to the link with this ifindex. It may have one already. */
 export function ipv6AddressRequests(
   endpoint: Parameters<typeof ipv6AddressesOf>[0],
   index: number,

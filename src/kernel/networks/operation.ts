@@ -113,6 +113,13 @@ export type Operation =
     readonly ip6: string;
     readonly mac: MacText;
   }
+  /** Takes the address of a prefix that the network no longer has from the workload's end of a veth. */
+  | {
+    readonly kind: "delete-ipv6";
+    readonly target: WorkloadTarget;
+    readonly device: Device;
+    readonly ip6: string;
+  }
   | {
     readonly kind: "set-routes";
     readonly target: WorkloadTarget;
@@ -225,6 +232,10 @@ export function formatOperation(operation: Operation): string {
       }`;
     case "add-ipv6":
       return `address add ${operation.ip6}/64 dev ${operation.device.name} nodad in ${
+        formatTarget(operation.target)
+      }`;
+    case "delete-ipv6":
+      return `address delete ${operation.ip6}/64 dev ${operation.device.name} in ${
         formatTarget(operation.target)
       }`;
     case "set-routes":

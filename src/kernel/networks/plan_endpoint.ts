@@ -3,7 +3,7 @@ import { senderOf } from "../filters/port_security.ts";
 import { endpointAlias, endpointOfAlias, portName } from "../names.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
 import { planRouteChanges } from "./endpoint_routes.ts";
-import { ipv6AddressesOf } from "./ipv6.ts";
+import { formerIpv6Addresses, ipv6AddressesOf } from "./ipv6.ts";
 import {
   freeIndex,
   hasAddress,
@@ -114,6 +114,7 @@ function planHandover(
       operations.push(
         ...planIpv6(endpoint, workload, inside),
         ...planRoutes(endpoint, workload, inside),
+        ...planFormerIpv6(endpoint, workload, inside),
       );
     }
     return attached(operations);
@@ -214,6 +215,7 @@ function planInterface(
     ...operations,
     ...planIpv6(endpoint, workload, inside),
     ...planRoutes(endpoint, workload, inside),
+    ...planFormerIpv6(endpoint, workload, inside),
   ];
 }
 
@@ -228,6 +230,21 @@ function planIpv6(
   );
   if (ip6 === undefined || isRight) return [];
   return [{ kind: "add-ipv6", target, device: deviceOf(inside), ip6, mac }];
+}
+
+/** It comes last: the routes of IPv6 are read only while the interface has such an address. */
+function planFormerIpv6(
+  endpoint: DesiredEndpoint,
+  workload: WorkloadNamespace,
+  inside: Link,
+): Operation[] {
+  return formerIpv6Addresses(endpoint, workload.addresses, inside.index)
+    .map((ip6) => ({
+      kind: "delete-ipv6",
+      target: endpoint.target,
+      device: deviceOf(inside),
+      ip6,
+    }));
 }
 
 function planRoutes(

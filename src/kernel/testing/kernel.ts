@@ -86,6 +86,11 @@ export class SimulatedKernel {
           this.#apply({ ...operation, ...one, kind: "add-address" });
         }
         return;
+      case "delete-ipv6": {
+        const { addresses } = this.workload(pathOf(operation.target));
+        addresses.splice(addresses.findIndex(({ address }) => `${address}` === operation.ip6), 1);
+        return;
+      }
       default:
         this.#applyInside(this.broken, operation);
     }

@@ -70,8 +70,19 @@ Deno.test(
           assert.deepEqual([status, await files()], [0, before]);
         },
       );
+      await t.step("the socket by which systemd would start resolved is left alone", async () => {
+        await one.sh("mkdir -p /run/systemd/units /run/systemd/resolve");
+        const path = one.lab.path("/run/systemd/resolve/io.systemd.Resolve");
+        const listener = Deno.listen({ transport: "unix", path });
+        const wasAsked = listener.accept().then((one) => (one.close(), true), () => false);
+        assert.match((await attachHost(one, "shop")).names, /resolved does not run/);
+        listener.close();
+        assert.equal(await wasAsked, false);
+        await one.sh("rm -rf /run/systemd/resolve");
+      });
       await t.step("a resolved that starts later is told", async () => {
         resolved = await startResolved(one);
+        await one.sh("ln -s 1 /run/systemd/units/invocation:systemd-resolved.service");
         await finds("far.shop.agent.internal");
         assert.equal((await attachHost(one, "shop")).names, "ok");
         assert.equal(await lookUp(one, "far.shop"), far.ip);
