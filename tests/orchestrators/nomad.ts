@@ -6,9 +6,10 @@
 import assert from "node:assert/strict";
 import { startDocker } from "../containers/runtimes.ts";
 import type { Cluster, ClusterHost } from "../lab/cluster/cluster.ts";
+import { startDockerd } from "../lab/cluster/programs.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
-import type { TestProcess } from "../lab/hosts.ts";
-import { IMAGE_ROOT, programs, SERVE, startDaemon, writeFile } from "./lab.ts";
+import type { TestLab, TestProcess } from "../lab/hosts.ts";
+import { IMAGE_ROOT, programs, reboot, SERVE, startDaemon, writeFile } from "./lab.ts";
 
 /** Nomad pulls an image whose tag is `latest`. */
 const IMAGE = "lab/nomad:1";
@@ -88,6 +89,14 @@ export class Nomad {
     await daemon?.kill("SIGINT");
     await daemon?.status;
     await action();
+    this.#startOn(host);
+  }
+
+  /** Cuts a client's power, and starts its agent, Docker and Nomad again. */
+  async reboot(lab: TestLab, host: ClusterHost): Promise<void> {
+    await reboot(lab, host);
+    await host.restartAgent();
+    await startDockerd(host);
     this.#startOn(host);
   }
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { EndpointView, Page } from "../../src/protocol/schema/mod.ts";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
+import { startDockerd, stopDocker } from "../lab/cluster/programs.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { Capture } from "../lab/traffic/capture.ts";
 import { askFromHost, askFromImage, OUTSIDE, WHO_PATH, withOrchestratorLab } from "./lab.ts";
@@ -187,6 +188,14 @@ Deno.test("Nomad runs its groups on a network of the agent", (test) =>
         `shop/web ${OUTSIDE}`,
       );
     };
+    const isServed = async () => {
+      const port = () => outside.sh(askFromHost(`${two.address}:${STATIC_PORT}`));
+      assert.equal((await waitFor("the port", port, 120_000)).trim(), `shop/web ${OUTSIDE}`);
+      await answers(
+        () => one.must("exec", "shop", "--", "sh", "-c", askFromHost("shop-web")),
+        /^shop\/web /,
+      );
+    };
     await step("the name and the static port follow a drain", async () => {
       await nomad.command("node drain -self -enable -deadline 5s -detach -yes", one);
       await follows();
@@ -195,6 +204,22 @@ Deno.test("Nomad runs its groups on a network of the agent", (test) =>
     await step("the name and the static port follow a crash", async () => {
       await web.host.sh(`docker kill server-${web.id}`);
       await follows();
+    });
+
+    await step("an allocation has its name and its port after a reboot of its client", async () => {
+      // Nomad saves the state of an allocation's network only after a minute, or when it ends.
+      await nomad.without(two, async () => {});
+      await waitFor(
+        "Nomad to have its task",
+        () => nomad.get(`client/allocation/${web.id}/stats`, two),
+      );
+      await nomad.reboot(lab, two);
+      await isServed();
+    });
+    await step("and after a restart of Docker", async () => {
+      await stopDocker(two, "TERM");
+      await startDockerd(two);
+      await isServed();
     });
 
     await step("stopped jobs leave no endpoint", async () => {

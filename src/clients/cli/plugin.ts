@@ -22,7 +22,8 @@ export async function pluginMain(
   }
   const { runPlugin } = await import("../cni/mod.ts");
   const input = args[0] === "info" ? "" : process.readText("-");
-  const host = { agent: new AgentClient(runDir), version, isTransient, isNameTaken };
+  const warn = (text: string) => void process.stderr.write(`agent: ${text}\n`);
+  const host = { agent: new AgentClient(runDir), version, isTransient, isNameTaken, warn };
   const { exitCode, output } = await runPlugin({ args, env: process.environment(), input }, host);
   if (output !== null) process.stdout.write(`${JSON.stringify(output)}\n`);
   return exitCode;

@@ -18,6 +18,7 @@ import {
 } from "./container.ts";
 import { ERROR_CODES, PluginError } from "./errors.ts";
 import { Fields } from "./fields.ts";
+import { clearRestartPolicy, nomadSandboxOf } from "./nomad_sandbox.ts";
 import type { PluginCall, PluginHost, PluginReply } from "./ports.ts";
 import { qualifiedAliases } from "./scheduler_names.ts";
 
@@ -105,6 +106,13 @@ async function add(call: CniCall): Promise<object> {
   const [nameservers, options] = [dns.texts("nameservers"), dns.texts("options")];
   const search = dns.texts("search");
   const made = await connect(host, parseWanted(call));
+  const sandbox = nomadSandboxOf(env);
+  // The allocation works now, so a dockerd with a different socket must not keep it from starting.
+  if (sandbox !== null) {
+    await clearRestartPolicy(sandbox).catch((error) =>
+      host.warn(`${sandbox} will have no network after a restart of Docker: ${messageOf(error)}`)
+    );
+  }
   const servers = [...new Set([...made.dns.nameservers, ...nameservers])];
   const domains = made.dns.search ?? [];
   return {

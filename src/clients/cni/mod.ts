@@ -4,7 +4,7 @@
  *
  * Contract:
  * - one interface of a container is one attachment, which the plugin finds again by its `container`;
- * - the plugin has no state, and changes nothing in the kernel;
+ * - the plugin has no state, and changes nothing in the kernel. In Docker, it changes only Nomad's restart policy;
  * - results and errors go to stdout, in the form of the protocol;
  * - {@linkcode CniFiles} replaces and removes only files that it has written.
  *

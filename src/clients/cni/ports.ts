@@ -47,4 +47,6 @@ export interface PluginHost {
   isTransient(error: unknown): boolean;
   /** Whether an error of `agent` says that a name or an alias belongs to a different endpoint. */
   isNameTaken(error: unknown): boolean;
+  /** Writes a line to standard error, which runtimes pass on to their own. */
+  warn(text: string): void;
 }
