@@ -1,4 +1,4 @@
-// needs: root vxlan nft rules
+// needs: root vxlan nft rules by-name
 import assert from "node:assert/strict";
 import { MARK_TABLE } from "../../src/kernel/gateway/names.ts";
 import { AGENT, type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
