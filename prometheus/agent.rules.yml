@@ -18,7 +18,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance | stripPort }} has no contact to the leader"
-          description: "Changes do not reach this host. After a reboot, it has no networks until contact returns."
+          description: "Changes do not reach this host. New workloads and new keys wait until contact returns."
       - alert: AgentNotReady
         expr: agent_ready == 0 and agent_connected == 1
         for: 5m

@@ -31,7 +31,7 @@ export interface DaemonOptions extends Directories {
   readonly metrics?: string | undefined;
   /** Called once, when the kernel has the newest projection for the first time. */
   readonly onReady: () => void;
-  /** Called when readiness depends on a person, who has to unlock this manager or others. */
+  /** Called when readiness depends on a person who has to unlock a manager, or on a leader that does not answer. */
   readonly onWaiting?: (reason: string) => void;
 }
 
@@ -106,6 +106,9 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   agent.addFaults(() => faultIf("no-metrics", scrapes?.fault()));
   started.resolve({ host, app });
   host.agent.ready.then(options.onReady);
+  host.agent.startedAlone.then(() => {
+    if (host.agent.worksAlone) options.onWaiting?.("Works alone, and waits for a manager");
+  });
 
   const onSignal = () => stop.resolve(0);
   for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.addSignalListener(signal, onSignal);

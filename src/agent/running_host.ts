@@ -186,6 +186,7 @@ export async function startHost(
   const resolved = new Resolved(() => agent.interfaces.list());
   const agent: HostAgent = new HostAgent({
     files,
+    runFiles,
     attachmentsPath: pathsOf(options).attachments,
     hostDns: readResolverSettings,
     hostNames: resolved,

@@ -31,6 +31,11 @@ export function isEndpointName(text: string): boolean {
   return isName(text.replaceAll("_", "-"));
 }
 
+/** Whether an alias is the short id that runtimes give each container. */
+export function isContainerId(alias: string): boolean {
+  return /^[0-9a-f]{12}$/.test(alias);
+}
+
 /** Maximum length of a domain name as text (RFC 1035 section 2.3.4). */
 const MAX_DOMAIN_CHARACTERS = 253;
 
@@ -61,7 +66,7 @@ export function containerNames(
 ): { readonly name: string | null; readonly aliases: string[] } {
   const own = name?.toLowerCase() ?? "";
   const others = [...new Set(aliases.map((alias) => alias.toLowerCase()))];
-  const shortId = others.findIndex((alias) => /^[0-9a-f]{12}$/.test(alias));
+  const shortId = others.findIndex(isContainerId);
   const kept = others.filter((alias, at) => alias !== own || shortId < 0 || at < shortId);
   if (own.includes(".") && !kept.includes(own)) kept.push(own);
   const all = kept.filter(isAlias);

@@ -43,6 +43,26 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
     hides: ["no-contact", "objection"],
     notice: ({ host, reason }) => noContact(host, reason),
   },
+  "works-alone": {
+    notice: ({ host, since, held }) => ({
+      subject: "managers",
+      tone: "warn",
+      title: `${host} works alone since ${since}`,
+      text:
+        "Workloads that ran here can start again. New workloads, different names or ports, and " +
+        `all changes wait for a leader. Ended workloads whose addresses are held: ${held}.`,
+    }),
+  },
+  "keys-wait": {
+    notice: ({ host, subject }) => ({
+      subject: "keys",
+      tone: "bad",
+      title: `${host} has no keys for ${subject}`,
+      text:
+        "It has booted, and only a leader passes its new key on. Until one answers, its workloads " +
+        "there reach no host that needs encryption. Nothing is sent in the clear.",
+    }),
+  },
 
   // Hosts
 
@@ -393,6 +413,14 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       subject: "disk",
       tone: "bad",
       title: `The manager ${host} cannot use its store`,
+      text: sentence(reason),
+    }),
+  },
+  "projection-not-kept": {
+    notice: ({ host, reason }) => ({
+      subject: "disk",
+      tone: "warn",
+      title: `${host} may need a leader to bring its networks back`,
       text: sentence(reason),
     }),
   },

@@ -29,7 +29,7 @@ export const noContact = (host: string, reason: string | null): Notice => ({
   title: `${host} has no contact to the leader`,
   text: `${
     reason === null ? "" : `${sentence(reason)} `
-  }Changes do not reach this host. After a reboot, it has no networks until contact returns.`,
+  }Changes do not reach this host. New workloads and new keys wait until contact returns.`,
 });
 
 export const noLeader = (voters: string): Notice => ({

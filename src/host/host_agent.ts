@@ -3,6 +3,7 @@ import type { Trust } from "../lib/ca/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
   Attachment,
+  AttachmentRequest,
   AttachRequest,
   EndpointNames,
   FollowOptions,
@@ -12,8 +13,11 @@ import type {
   ManagerAddress,
   Projection,
 } from "../model/mod.ts";
-import { DEFAULT_SETTINGS, joiningFaults } from "../protocol/mod.ts";
+import { DEFAULT_SETTINGS, faultIf, joiningFaults } from "../protocol/mod.ts";
+import { KeptProjection } from "./alone/kept_projection.ts";
+import { TimeAlone } from "./alone/time_alone.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
+import { HostError } from "./host_error.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
 import { ManagerContact } from "./identity/manager_contact.ts";
 import { greetNamedManager } from "./identity/named_manager.ts";
@@ -34,6 +38,7 @@ import type { OpenLease } from "./workloads/attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore, isOfHost } from "./workloads/attachment_store.ts";
 import { Attachments } from "./workloads/attachments.ts";
 import { hasNames, possibleAliases } from "./workloads/aliases.ts";
+import { projectedEndpoints } from "./workloads/held_endpoints.ts";
 import { HostInterfaces } from "./workloads/host_interfaces.ts";
 import { viewAttachment } from "./workloads/host_views.ts";
 import { lostNameFaults } from "./workloads/lost_names.ts";
@@ -57,9 +62,13 @@ export class HostAgent {
   readonly #stream: ProjectionStream;
   readonly #renewal: Renewal;
   readonly #projection: NewestProjection;
+  readonly #kept: KeptProjection;
+  readonly #alone: TimeAlone;
   readonly #condition: HostCondition;
   readonly #faultSources: FaultSources;
   #role: NodeRecord["role"];
+  /** As `connected`, but also there while the parts are made. */
+  #hasStream = false;
 
   /** Reads the node's identity from disk, and begins to work. */
   constructor(options: HostAgentOptions) {
@@ -97,7 +106,11 @@ export class HostAgent {
       // The leader's verdict comes with the answer to a report.
       onReported: () => this.#reporter.sendSoon(),
     });
-    this.#attachments = this.#openAttachments();
+    const store = new AttachmentStore(options.attachmentsPath);
+    const bootId = options.boot.kernel;
+    this.#kept = new KeptProjection({ ...options, record: this.record, bootId, store });
+    this.#attachments = this.#openAttachments(store);
+    this.#alone = this.#openTimeAlone();
     this.interfaces = new HostInterfaces(options, {
       attachments: this.#attachments,
       projection: this.#projection,
@@ -124,11 +137,14 @@ export class HostAgent {
     this.#faultSources = new FaultSources(clock);
     this.addFaults(() => joiningFaults(this.#joining()));
     this.addFaults(() => lostNameFaults(this.#attachments.list(), this.#projection.value));
+    this.addFaults(() => faultIf("projection-not-kept", this.#kept.fault));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
       requests: this.#requests,
       projection: this.#projection,
       attachments: this.#attachments,
+      kept: this.#kept,
+      alone: this.#alone,
       renewal: this.#renewal,
       stream: this.#stream,
       reporter: this.#reporter,
@@ -145,6 +161,16 @@ export class HostAgent {
   /** Resolves when the kernel first has the newest projection, and the leader has accepted a report. */
   get ready(): Promise<void> {
     return this.#condition.ready;
+  }
+
+  /** Resolves when the kernel has the projection that an earlier process has kept; never if a leader comes first. */
+  get startedAlone(): Promise<void> {
+    return this.#alone.applied;
+  }
+
+  /** Whether the host has had no leader for some seconds, and goes on with its last projection. */
+  get worksAlone(): boolean {
+    return this.#alone.sinceMs !== null;
   }
 
   /** The cluster's pool of addresses, as far as this node knows. */
@@ -224,12 +250,29 @@ export class HostAgent {
   /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
   async attach(request: AttachRequest): Promise<Attachment> {
     this.#contact.link.returns.hurry();
-    let asked = request.request;
-    if (asked.container !== undefined && asked.aliases?.some((alias) => alias.includes("."))) {
-      asked = { ...asked, aliases: await possibleAliases(asked.aliases, this.#reporter) };
+    try {
+      if (this.#attachments.held().length > 0) await this.#alone.untilDecided(request.signal);
+      const asked = await this.#withPossibleAliases(request.request);
+      return this.#view(await this.#attachments.attach(asked, request));
+    } catch (cause) {
+      const lacksLeader = cause instanceof HostError && cause.code === "unavailable";
+      if (!lacksLeader || !this.worksAlone) throw cause;
+      const message = `${cause.message}. Until a leader answers, only a workload that ran here ` +
+        "starts, with the same name, networks, aliases and ports";
+      throw new HostError("unavailable", message, { cause });
     }
-    const record = await this.#attachments.attach(asked, request);
-    return this.#view(record);
+  }
+
+  /** The names of the containers on a network whose endpoints are held for their runtime. */
+  async heldNames(networkId: Id | null, signal: AbortSignal): Promise<readonly string[]> {
+    if (this.#attachments.held().length > 0) await this.#alone.untilDecided(signal);
+    const projection = this.#projection.value;
+    if (projection === null) return [];
+    return this.#attachments.held().filter(({ workload }) => workload.target.kind === "handover")
+      .flatMap((record) => projectedEndpoints(record, projection))
+      .flatMap(({ network, own }) =>
+        (networkId ?? network.id) === network.id ? own.name ?? [] : []
+      );
   }
 
   /** Opens a lease of an attachment. Closing it only triggers a check of the workload. */
@@ -286,6 +329,11 @@ export class HostAgent {
     return this.#projection.value;
   }
 
+  /** The newest projection, unless an earlier process has kept it. */
+  receivedProjection(): Projection | null {
+    return this.#projection.received;
+  }
+
   /** Sends a request to the leader with the node's own certificate. */
   forward(request: Request): Promise<Response> {
     const isOwnRemoval = request.method === "DELETE" &&
@@ -334,15 +382,46 @@ export class HostAgent {
     this.#renewal.close();
     this.#reporter.close();
     this.#checker.close();
+    this.#alone.close();
+    this.#kept.close();
     this.#attachments.close();
     this.#contact.close();
   }
 
-  #openAttachments(): Attachments {
+  async #withPossibleAliases(asked: AttachmentRequest): Promise<AttachmentRequest> {
+    const { container, aliases = [] } = asked;
+    if (container === undefined || !aliases.some((alias) => alias.includes("."))) return asked;
+    // The predecessor has them, so the cluster's level allows them.
+    if (this.#attachments.predecessorOf(asked) !== null) return asked;
+    return { ...asked, aliases: await possibleAliases(aliases, this.#reporter) };
+  }
+
+  #openTimeAlone(): TimeAlone {
+    const { addresses, overlay, clock, logger } = this.#options;
+    return new TimeAlone({
+      kept: this.#kept,
+      projection: this.#projection,
+      isConnected: () => this.connected,
+      machine: () =>
+        this.refusalAsCopy !== null
+          ? "refused"
+          : addresses.change === "foreign"
+          ? "foreign"
+          : "own",
+      apply: () => {
+        this.#attachments.projectionChanged();
+        return overlay.settled();
+      },
+      clock,
+      logger,
+    });
+  }
+
+  #openAttachments(store: AttachmentStore): Attachments {
     const { workloads, overlay, clock, random } = this.#options;
     return new Attachments({
       requireResources: (attachments) => this.#options.requireResources?.(attachments),
-      store: new AttachmentStore(this.#options.attachmentsPath),
+      store,
       projection: this.#projection,
       workloads,
       overlay,
@@ -350,6 +429,7 @@ export class HostAgent {
       random,
       createEndpoints: (wanted, signal) => this.#requests.createEndpoints(wanted, signal),
       isConnected: () => this.#stream.connected,
+      holdsEndpoints: () => !this.#hasStream && this.#kept.isInUse,
       onChange: () => void this.#reporter.send(),
       tellLeader: () => this.#reporter.send(),
     });
@@ -369,14 +449,19 @@ export class HostAgent {
           this.#identity.writeRecord({ ...this.#identity.readRecord(), addressPool });
         }
         this.place.take(projection);
+        this.#kept.keep(projection);
         this.#projection.set(projection);
+        this.#alone.projected();
         this.#options.bootKeys.projected(projection);
         this.#attachments.projectionChanged();
       },
       onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),
       // A change is reported once, when the kernel has it, unless that takes long.
-      onReceived: (news) =>
-        news === "changed" ? this.#reporter.sendSoon() : void this.#reporter.send(),
+      onReceived: (news) => {
+        this.#attachments.release();
+        if (news === "changed") this.#reporter.sendSoon();
+        else void this.#reporter.send();
+      },
       check: (projection) => this.#contact.incarnation.check(projection),
       onManagers: (received) => this.#contact.take(received),
       onStateTime: (stateTimeMs) => this.#condition.setStateTime(stateTimeMs),
@@ -388,7 +473,8 @@ export class HostAgent {
       },
       onReportWanted: () => void this.#reporter.send(),
       onConnected: (link) => {
-        if (link !== "up") return;
+        this.#hasStream = link === "up";
+        if (link !== "up") return this.#alone.streamEnded();
         this.#condition.streamOpened();
         // Usually the stream's first projection is answered before that.
         this.#reporter.sendSoon();
@@ -396,6 +482,7 @@ export class HostAgent {
       askMembership: () => this.#renewal.renew(),
       onRemoved: () => {
         this.#requests.removed();
+        this.#kept.discard();
         onRemoved();
       },
     });

@@ -19,6 +19,7 @@ import type {
   NodeFiles,
   Overlay,
   OwnLeader,
+  RunFiles,
   Workloads,
 } from "./ports.ts";
 import type { PeerCounts } from "./report/rate_meter.ts";
@@ -27,6 +28,8 @@ import type { PeerCounts } from "./report/rate_meter.ts";
 export interface HostAgentOptions {
   /** Small files of the state directory. */
   readonly files: NodeFiles;
+  /** Files that a reboot removes; absent: the host keeps no projection. */
+  readonly runFiles?: RunFiles;
   /** Path of the file in which attachments are kept. */
   readonly attachmentsPath: string;
   /** Called before each attachment; throws when the host cannot hold this many. */

@@ -4,7 +4,8 @@
  * certificate, forwards requests of the host's root to the leader, and attaches workloads. It hands the
  * projection to the {@linkcode Overlay}, a port that this folder declares.
  *
- * Losing the leader changes nothing on the host: workloads stay attached, and packets flow.
+ * Losing the leader changes nothing on the host: workloads stay attached, and packets flow. The host keeps its last
+ * projection, so what ran comes back without a leader.
  *
  * ```ts
  * import { HostAgent, type HostAgentOptions } from "./mod.ts";

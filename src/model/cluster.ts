@@ -29,6 +29,8 @@ export interface Settings {
   readonly minUnderlayMtuBytes: number;
   /** Maximum size of a packet on the way between two sites, 712 … 65535 bytes. Absent: 1400. */
   readonly siteMtuBytes?: number | undefined;
+  /** Whether hosts keep their last projection, and start workloads again without a leader. Absent: `on`. */
+  readonly workAlone?: "on" | "off" | undefined;
   /** TCP port of every manager. */
   readonly controlPort: number;
   /** UDP port of the VXLAN devices of plain networks. */

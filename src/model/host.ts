@@ -254,6 +254,8 @@ export interface HostStatus extends ClockSkew {
   readonly datesRefused?: true;
   /** Whether a second manager confirms the leader, if this host knows one. Absent without contact. */
   readonly leaderConfirmed?: boolean | undefined;
+  /** Since when the host goes on with its last projection, at the earliest since the agent's start. Absent: it does not. */
+  readonly aloneSince?: Timestamp | undefined;
   /** When the certificate expires; it is renewed before that. */
   readonly certificateNotAfter: Timestamp;
   /** Digest of the projection that the kernel has; null before the first one. */

@@ -216,6 +216,8 @@ export interface Projection {
   readonly membersInSubnets?: readonly string[];
   /** UDP port of all plain networks. */
   readonly plainVxlanPort: number;
+  /** Present when hosts must keep no projection. */
+  readonly workAlone?: "off";
   /** The receiver, as the cluster knows it. */
   readonly node: {
     /** Its node id. */

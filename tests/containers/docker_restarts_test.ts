@@ -165,11 +165,22 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     assert.deepEqual((await endpointsOf(cluster, "shop")).map(({ id }) => id), before);
   },
 
-  async "after a reboot a container with a restart policy comes up, although the manager comes later"(
+  async "after a reboot a container with a restart policy comes up before the manager does"(
     { lab, cluster, host },
   ) {
     await serve(host, "stopped", "--network shop --restart unless-stopped");
     await host.sh("docker stop stopped && docker start brief");
+    await cluster.manager.killAgent();
+    await reboot(lab, host);
+    host.startAgent();
+    await startDocker(host);
+    await prints(host, RUNNING, "web");
+    await cluster.manager.restartAgent();
+  },
+
+  async "with work-alone=off, it comes up when the manager does"({ lab, cluster, host }) {
+    await cluster.manager.must("settings", "set", "work-alone=off");
+    await waitFor("the file to go", () => host.sh(`[ ! -e ${STATE_DIR}/projection.json ]`));
     await cluster.manager.killAgent();
     await reboot(lab, host);
     host.startAgent();

@@ -142,7 +142,11 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
     claim: (id, claim) => agent.claim(id, claim),
     detach: (id) => agent.detach(id),
     attachments: () => agent.attachments(),
-    started: () => inTime(agent.ready, systemClock),
+    started: () => inTime(Promise.race([agent.ready, agent.startedAlone]), systemClock),
+    worksAlone: () => agent.worksAlone,
+    heldNames: (networkId) => agent.heldNames(networkId, closing),
+    networkName: (networkId) =>
+      agent.projection()?.networks.find(({ id }) => id === networkId)?.name,
     hasWayOut: (networkId) =>
       agent.projection()?.networks.find(({ id }) => id === networkId)?.internal === false,
     hasMulticast: (networkId) =>

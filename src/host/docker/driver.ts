@@ -69,6 +69,8 @@ export interface DriverListener {
   onDeleted(dockerId: string): Promise<void>;
   /** The container that waits for an address of this network, if it can be found. `told` is the name that dockerd sent. */
   findStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;
+  /** The same, but null where that would guess. */
+  identifyStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;
 }
 
 /** The methods of both drivers. */
@@ -156,9 +158,15 @@ async function requestAddress(
   }
   const networks = [{ network: PoolID, ip: Address === "" ? undefined : Address }];
   const request = { handover: true, container: CONTAINER_PREFIX, networks } as const;
-  const container = Address === ""
-    ? await listener.findStarting(PoolID, Options?.[NAME_OPTION])
-    : null;
+  const told = Options?.[NAME_OPTION];
+  let container: KnownContainer | null = null;
+  if ((await host.heldNames(PoolID)).length > 0) {
+    container = await listener.identifyStarting(PoolID, told);
+    if (container === null && host.worksAlone()) {
+      listener.onStranded();
+      throw new Error(`${PASSING.unnamed}: start it again, by itself`);
+    }
+  } else if (Address === "") container = await listener.findStarting(PoolID, told);
   for (const { name, aliases } of firstNames(container)) {
     try {
       return addressOf(await host.attach({ ...request, name: name ?? undefined, aliases }, signal));

@@ -94,7 +94,7 @@ export const engine = {
   /** The cheapest question. */
   ping: () => call("HEAD", "/_ping"),
   start: (id: string) => call("POST", `/containers/${id}/start`),
-  async containers(filter: { readonly status: ["exited"] } | { readonly network: [string] }) {
+  async containers(filter: { readonly network: [string] }) {
     const filters = encodeURIComponent(JSON.stringify(filter));
     return z.array(z.object({ Id: z.string() })).parse(
       await call("GET", `/containers/json?all=1&filters=${filters}`),

@@ -19,6 +19,12 @@ export interface DockerHost {
   attachments(): readonly Attachment[];
   /** Resolves when attachments have their interfaces again after a restart, or that takes too long. */
   started(): Promise<unknown>;
+  /** Whether the host has had no leader for some seconds. */
+  worksAlone(): boolean;
+  /** The names of the containers that can start again without a leader: on this network, or on any. */
+  heldNames(networkId: Id | null): Promise<readonly string[]>;
+  /** The name of a network on which this host has an endpoint. */
+  networkName(networkId: Id): string | undefined;
   /** Whether workloads of a network may reach the outside; false when this host does not know the network. */
   hasWayOut(networkId: Id): boolean;
   /** Whether a network carries multicast, as far as this host knows. */

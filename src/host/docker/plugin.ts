@@ -1,5 +1,6 @@
 import {
   type Clock,
+  type Id,
   keepServing,
   type LastingServer,
   type Logger,
@@ -13,7 +14,7 @@ import { Containers } from "./containers.ts";
 import { driverMethods } from "./driver.ts";
 import { dockerdRuns, engine } from "./engine.ts";
 import { type ContainerResolvers, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
-import { applyNetworks, deleteAllNetworks, planNetworks } from "./networks.ts";
+import { applyNetworks, type ClusterNetwork, deleteAllNetworks, planNetworks } from "./networks.ts";
 import { IDLE_METHODS, removePluginSocket, servePlugin } from "./protocol.ts";
 import { reconnectStopped } from "./pruned.ts";
 import { RestartingContainers } from "./restarting.ts";
@@ -24,6 +25,8 @@ import { startStranded } from "./stranded.ts";
 const INTERVAL_MS = 3_000;
 /** How often to ask for the names of a container that is starting. */
 const STARTING_MS = 50;
+/** How long dockerd gets to note a failed start, before the agent looks for it. */
+const STRANDED_MS = 500;
 /** How long a deletion in Docker waits for the successor of its network. */
 const SUCCESSOR_MS = 5_000;
 
@@ -51,8 +54,8 @@ export class DockerPlugin {
   readonly #server: LastingServer;
   readonly #containers: Containers;
   readonly #restarting: RestartingContainers;
-  /** Two tasks, because the first waits for the leader, and the second for containers that start. */
-  readonly #tasks: { readonly networks: RepeatingTask; readonly containers: RepeatingTask };
+  /** Tasks of their own, because each may wait: for the leader, or for containers that start. */
+  readonly #tasks: Readonly<Record<"networks" | "containers" | "held", RepeatingTask>>;
   readonly #problems = new Map<RepeatingTask, readonly string[]>();
   #networks: readonly string[] = [];
   #joinable: readonly JoinableNetwork[] = [];
@@ -73,16 +76,20 @@ export class DockerPlugin {
     this.#tasks = {
       networks: this.#repeat(() => this.#keepNetworks()),
       containers: this.#repeat(() => this.#keepContainers()),
+      held: new RepeatingTask(options.clock, () => this.#startHeld()),
     };
     const methods = driverMethods(options.host, {
       onChange: () => {
         this.#keepResolvers();
         this.#tasks.containers.later(STARTING_MS);
       },
-      onStranded: () => this.#mayHaveStranded = true,
+      onStranded: () => {
+        this.#mayHaveStranded = true;
+        this.#tasks.held.later(STRANDED_MS);
+      },
       onDeleted: (dockerId) => this.#replace(dockerId),
-      findStarting: (id, told) =>
-        starting.find(this.#joinable.find((one) => one.id === id) ?? { id, name: id }, told),
+      findStarting: (id, told) => starting.find(this.#network(id), told),
+      identifyStarting: (id, told) => starting.identify(this.#network(id), told),
     });
     this.#server = keepServing(options.clock, () => servePlugin(methods));
     this.#keepResolvers();
@@ -120,6 +127,24 @@ export class DockerPlugin {
       task.later(INTERVAL_MS);
     });
     return task;
+  }
+
+  #network(id: Id): ClusterNetwork {
+    return this.#joinable.find((one) => one.id === id) ??
+      { id, name: this.#options.host.networkName(id) ?? id };
+  }
+
+  /** Starts the stranded containers that need no leader. It looks again for as long as an endpoint is held. */
+  async #startHeld(): Promise<void> {
+    const { host, logger } = this.#options;
+    try {
+      const names = await host.heldNames(null);
+      if (names.length === 0) return;
+      if (dockerdRuns()) await startStranded(logger, names);
+    } catch (error) {
+      logger.debug("The stranded containers were not started", { reason: messageOf(error) });
+    }
+    this.#tasks.held.later(INTERVAL_MS);
   }
 
   /** Makes a deleted network again before dockerd answers its client, whose next command may need it. */
@@ -173,7 +198,7 @@ export class DockerPlugin {
 
 function describeFailure(error: unknown): readonly string[] {
   return hasCode(error, "unavailable")
-    ? ["No container can start until this host reaches its leader"]
+    ? ["No new container can start until this host reaches its leader"]
     : [`Docker could not be compared with the cluster (${messageOf(error)}): see \`docker info\``];
 }
 

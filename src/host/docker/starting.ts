@@ -68,6 +68,16 @@ export class StartingContainers {
     return null;
   }
 
+  /** As {@linkcode StartingContainers.find}, but never a guess: without a leader, a wrong name cannot be corrected. */
+  async identify(
+    network: ClusterNetwork,
+    told: string | undefined,
+  ): Promise<KnownContainer | null> {
+    if (told !== undefined) return await this.find(network, told);
+    const [found = null, ...others] = await this.#ask(network, told).catch(() => []);
+    return others.length === 0 ? found : null;
+  }
+
   /** @throws when dockerd does not answer */
   async #ask(
     network: ClusterNetwork,
@@ -161,7 +171,7 @@ export class StartingContainers {
 }
 
 /** The list also has the names under which old-style links lead to the container, such as `/web/db`. */
-function nameOf({ Names }: ListedContainer): string {
+export function nameOf({ Names }: ListedContainer): string {
   return Names?.find((name) => name.lastIndexOf("/") === 0)?.slice(1) ?? "";
 }
 

@@ -1,27 +1,35 @@
 /**
- * After a reboot, dockerd tries once to start each container that has a restart policy. If the agent or its leader
- * is away then, the container stays down. The driver cannot simply wait, because dockerd answers no client until it
+ * After a reboot, dockerd tries once to start each container that has a restart policy. If the agent is away then, or
+ * needs its leader, the container stays down. The driver cannot simply wait, because dockerd answers no client until it
  * has tried them all. So the driver refuses, and the agent starts these containers later.
  */
 import { type Logger, messageOf } from "../../base/mod.ts";
 import { engine, hasRestartPolicy } from "./engine.ts";
 import { DRIVER } from "./host.ts";
 import { PLUGIN_SOCKET } from "./protocol.ts";
+import { nameOf } from "./starting.ts";
 
 /** How the driver's refusals begin if their cause can pass. */
 export const PASSING = {
   noLeader: "The agent needs its cluster's leader to start a container",
   /** The attachment that has it may be left from a call that was cut off. */
   addressTaken: "The container's address is not free",
+  unnamed: "No leader answers, and Docker does not say which of its containers starts",
   interrupted: "The agent restarted during this call",
 } as const;
 
 /** dockerd keeps the reason of a failed start until the container runs. */
 const OUR_REASONS = [...Object.values(PASSING), PLUGIN_SOCKET, `plugin "${DRIVER}" not found`];
 
-/** Starts the containers with a restart policy that have failed to start because of the agent. */
-export async function startStranded(logger: Logger): Promise<void> {
-  for (const { Id } of await engine.containers({ status: ["exited"] })) {
+/**
+ * Starts the containers with a restart policy that have failed to start because of the agent, one after the other.
+ *
+ * @param only the names of their endpoints; absent: all
+ */
+export async function startStranded(logger: Logger, only?: readonly string[]): Promise<void> {
+  for (const listed of await engine.all()) {
+    const { Id, State } = listed;
+    if (State !== "exited" || only?.includes(nameOf(listed).toLowerCase()) === false) continue;
     const found = await engine.container(Id);
     if (found === null || !hasRestartPolicy(found)) continue;
     if (!OUR_REASONS.some((reason) => found.State.Error.includes(reason))) continue;

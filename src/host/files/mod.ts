@@ -17,6 +17,7 @@ export {
   NAMES_FILE,
   PATHS_FILE,
   pathsOf,
+  PROJECTION_FILE,
   readIfThere,
   removeIfEmpty,
   removeIfThere,

@@ -20,6 +20,9 @@ export function pathsOf({ stateDir, runDir }: Directories) {
 /** The file of the state directory with the subnets that this host closes. */
 export const SUBNETS_FILE = "subnets.json";
 
+/** The file of both directories with the last projection. */
+export const PROJECTION_FILE = "projection.json";
+
 /** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
@@ -35,6 +38,8 @@ export const MEMBERSHIP_ENTRIES = [
   "agent.log",
   "encryption",
   SUBNETS_FILE,
+  PROJECTION_FILE,
+  `${PROJECTION_FILE}.new`,
 ] as const;
 
 /** The file of the run directory with the names of workloads. */
@@ -44,7 +49,14 @@ export const NAMES_FILE = "names.json";
 export const PATHS_FILE = "paths.json";
 
 /** Files of the run directory that belong to a membership, except the socket. */
-export const RUN_ENTRIES = ["boot.id", "boot.key", "journal", NAMES_FILE, PATHS_FILE] as const;
+export const RUN_ENTRIES = [
+  "boot.id",
+  "boot.key",
+  "journal",
+  NAMES_FILE,
+  PATHS_FILE,
+  PROJECTION_FILE,
+] as const;
 
 /** The text of a file; null when it does not exist. */
 export function readIfThere(path: string): string | null {

@@ -35,6 +35,11 @@ export class BootId {
     return this.#text;
   }
 
+  /** The kernel's own id, which only a boot changes. */
+  get kernel(): string {
+    return this.#kernel;
+  }
+
   /** Draws a new id, because a copy of this machine has the same one. */
   renew(): void {
     this.#text = this.#draw();

@@ -119,6 +119,11 @@ export class BootKeys {
     return mayInstall(current.published, { key, bootId, incarnation }) ? current.pair : null;
   }
 
+  /** Whether the present key has this public half, in base64url. Then the journal has all SAs of that key. */
+  has(publicKey: string): boolean {
+    return this.#current !== null && encodeBase64url(this.#current.pair.publicKey) === publicKey;
+  }
+
   /** Why the last try to make a key has failed, with what helps; null if it has not. Each report tries again. */
   get fault(): string | null {
     return this.#fault;

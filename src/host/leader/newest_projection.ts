@@ -5,6 +5,7 @@ import type { Projection } from "../../model/mod.ts";
 export class NewestProjection {
   readonly #clock: Clock;
   #value: Projection | null = null;
+  #isKept = false;
   readonly #waiters = new Set<() => void>();
 
   /** Begins without a projection. */
@@ -17,8 +18,25 @@ export class NewestProjection {
     return this.#value;
   }
 
+  /** Whether an earlier process has received it. It may then have endpoints that are deleted, and lack some that exist. */
+  get isKept(): boolean {
+    return this.#isKept;
+  }
+
+  /** The projection, if this process has received it. */
+  get received(): Projection | null {
+    return this.#isKept ? null : this.#value;
+  }
+
+  /** Takes the projection that an earlier process has kept. */
+  setKept(projection: Projection): void {
+    this.#value = projection;
+    this.#isKept = true;
+  }
+
   /** Replaces the projection. */
   set(projection: Projection): void {
+    this.#isKept = false;
     this.#value = projection;
     for (const wake of [...this.#waiters]) wake();
   }

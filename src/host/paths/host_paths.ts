@@ -21,8 +21,8 @@ const RECONNECT_MS = 5_000;
 
 /** What the paths need of the host's agent. */
 export interface PathsAgent {
-  /** The newest projection. */
-  projection(): Projection | null;
+  /** The newest projection from a leader. A kept one comes without a usable boot key, and would end the kernel's paths. */
+  receivedProjection(): Projection | null;
   /** Whether the stream from the leader is up. */
   readonly connected: boolean;
   /** The IP address at which each manager has last answered. */
@@ -71,7 +71,7 @@ export class HostPaths implements FarPaths {
   /** The projection, the boot key or the kernel may have changed. */
   update(): void {
     const { agent, keys: { pair } } = this.#options;
-    const projection = agent().projection();
+    const projection = agent().receivedProjection();
     if (projection === null) return;
     if (projection === this.#taken?.projection && pair === this.#taken.pair) {
       return this.#running?.lookNow();

@@ -10,6 +10,8 @@ import type {
 } from "../../model/mod.ts";
 import { clockSkew, faultIf, Level, limitFaults, singleFaultsOf } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
+import type { KeptProjection } from "../alone/kept_projection.ts";
+import type { TimeAlone } from "../alone/time_alone.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { ManagerContact } from "../identity/manager_contact.ts";
 import type { Renewal } from "../identity/renewal.ts";
@@ -40,6 +42,8 @@ interface Parts {
   readonly requests: LeaderRequests;
   readonly projection: NewestProjection;
   readonly attachments: Attachments;
+  readonly kept: KeptProjection;
+  readonly alone: TimeAlone;
   readonly renewal: Renewal;
   readonly stream: ProjectionStream;
   readonly reporter: Reporter;
@@ -105,7 +109,10 @@ export class HostCondition {
   report(): NodeReport {
     this.#reportedOffsetMs = this.#clockOffsetMs();
     const paths = this.#parts.level() >= Level.sites ? this.#pathNews.next() : {};
-    return { ...this.#describe(this.#options.bootKeys), ...paths };
+    const report = { ...this.#describe(this.#options.bootKeys), ...paths };
+    // With a kept projection, the next process would hand out an endpoint that this report deletes.
+    if (report.gone.length > 0 && !this.#parts.attachments.isSaved) this.#parts.kept.discard();
+    return report;
   }
 
   /** Whether the leader should get a report before one is due. */
@@ -173,6 +180,7 @@ export class HostCondition {
       .#options.facts();
     const { status } = this.#options.overlay;
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
+    const { sinceMs: aloneSinceMs } = this.#parts.alone;
     const faults = [
       ...this.#contactFaults(),
       ...this.#ownFaults(this.#options.addresses.fault()),
@@ -195,6 +203,7 @@ export class HostCondition {
       ...this.skew,
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
+      ...(aloneSinceMs !== null && { aloneSince: new Date(aloneSinceMs).toISOString() }),
       applied: status.applied,
       ready: this.#isApplied(status) && !faults.some(({ code }) => NOT_READY.includes(code)) &&
         !isLeftOut && this.#peerFaults.length === 0,
@@ -219,7 +228,7 @@ export class HostCondition {
 
   /** The faults between this host and the leader. No report has them: the leader knows them, or gets no report. */
   #contactFaults(): readonly KnownFault[] {
-    const { stream: { connected, failure }, reporter } = this.#parts;
+    const { stream: { connected, failure }, reporter, alone, attachments } = this.#parts;
     // Only without contact: an address on a dead interface can be reachable through a different one.
     const name = connected ? null : this.#options.addresses.deadInterface();
     return [
@@ -230,11 +239,12 @@ export class HostCondition {
       ),
       ...faultIf("reports-refused", reporter.refusal),
       ...faultIf("no-contact", connected ? null : failure?.message ?? ""),
+      ...alone.faults(attachments.held().length),
       ...faultIf("objection", this.#objection),
     ];
   }
 
   #isApplied({ applied }: OverlayStatus): boolean {
-    return applied === this.#parts.projection.value?.digest;
+    return applied === this.#parts.projection.received?.digest;
   }
 }

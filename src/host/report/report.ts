@@ -12,6 +12,8 @@ import type { OverlayStatus } from "../ports.ts";
 
 /** Maximum length of `lastError` in characters: the leader refuses a report with a longer one. */
 const MAX_ERROR_LENGTH = 1024;
+/** Maximum number of endpoints that one report calls gone. Each failed start of a long time without a leader leaves one. */
+const MAX_GONE = 10_000;
 
 /** Inputs of a report. */
 export interface ReportParts {
@@ -43,7 +45,7 @@ export function reportOf(parts: ReportParts): NodeReport {
     received,
     applied: status.applied,
     attached: [...status.attached],
-    gone,
+    gone: gone.slice(0, MAX_GONE),
     lastError: lastErrorOf(faults)?.slice(0, MAX_ERROR_LENGTH) ?? null,
     ...(level >= Level.faults && { hostFaults: limitFaults(faults) }),
     ...bootKeys.nextReport(),

@@ -3,16 +3,17 @@ import { HandClock } from "../../base/testing/clock.ts";
 import { factsOf } from "../../manager/api/testing/control.ts";
 import type { NodeReport } from "../../model/mod.ts";
 import { faultIf, Level } from "../../protocol/mod.ts";
+import { nodeReport } from "../../protocol/schema/node.ts";
 import { SimulatedOverlay } from "../testing/overlay.ts";
 import { FaultSources } from "./fault_sources.ts";
 import { reportOf } from "./report.ts";
 
 const FAULTS = [...faultIf("docker", "no dockerd"), ...faultIf("host-incomplete", "EPERM")];
 
-function reportAt(level: number): NodeReport {
+function reportAt(level: number, gone: readonly string[] = []): NodeReport {
   const bootKeys = { pair: null, nextReport: () => ({ number: 1, bootKey: null }) };
   const { status } = new SimulatedOverlay(bootKeys, () => true);
-  const nothing = { received: null, gone: [], ipsec: null, pathRevision: 0 };
+  const nothing = { received: null, gone, ipsec: null, pathRevision: 0 };
   return reportOf({ ...nothing, status, bootKeys, facts: factsOf("a", 1), faults: FAULTS, level });
 }
 
@@ -21,6 +22,11 @@ Deno.test("a report has the list of faults only at a level that has it", () => {
   assert.equal("hostFaults" in older, false);
   assert.deepEqual(newer.hostFaults, FAULTS);
   assert.deepEqual([older.lastError, newer.lastError], ["EPERM", "EPERM"]);
+});
+
+Deno.test("after a week of failed starts, a report is still one that the leader takes", () => {
+  const gone = Array.from({ length: 60_000 }, () => "aaaaaaaaaaaaaaaaaaaaaaaaam");
+  assert(nodeReport.safeParse(reportAt(Level.faults, gone)).success);
 });
 
 Deno.test("a part that cannot look for its faults does not hide those of the others", () => {

@@ -167,6 +167,7 @@ export class TestHost {
     if (plane !== null) this.#closeDataPlane = () => plane.close();
     const agent = new HostAgent({
       files: new StateFiles(this.directory),
+      runFiles: new RunDirectory(this.runDirectory),
       attachmentsPath: `${this.directory}/attachments.db`,
       workloads,
       overlay: plane ?? overlay,

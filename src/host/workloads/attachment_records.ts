@@ -35,6 +35,16 @@ export class AttachmentRecords {
     return this.all().filter(isPresent).sort((left, right) => (left.id < right.id ? -1 : 1));
   }
 
+  /** Those whose endpoints wait for a successor, oldest first. */
+  held(): AttachmentRecord[] {
+    return this.all().filter(({ isHeld }) => isHeld === true);
+  }
+
+  /** Whether the disk has every change. */
+  get isSaved(): boolean {
+    return this.#unsaved.size === 0;
+  }
+
   /** Those of one workload that are attached, or about to be. */
   ofWorkload(workload: LocatedWorkload): AttachmentRecord[] {
     return this.all().filter((one) => !isGoing(one) && isSameWorkload(one.workload, workload));
@@ -78,6 +88,13 @@ export class AttachmentRecords {
     this.#byId.set(record.id, record);
   }
 
+  /** Adds a record that has the endpoints of a held one, and deletes that. As {@linkcode AttachmentRecords.put}. */
+  succeed(heldId: Id, record: AttachmentRecord): void {
+    this.#store.replace(heldId, record);
+    this.#byId.delete(heldId);
+    this.#byId.set(record.id, record);
+  }
+
   /**
    * Replaces a record after a change that has happened, whether the disk takes it or not: a workload or an endpoint has
    * gone. If the process ends before the disk has it, the next one finds the same change.
@@ -112,7 +129,7 @@ export class AttachmentRecords {
 
   /** Endpoints that the leader should delete. */
   gone(): Id[] {
-    return this.all().filter(isGoing)
+    return this.all().filter(isGivenUp)
       .flatMap(({ endpoints }) => endpoints)
       .filter(({ reserved }) => !reserved)
       .map(({ endpointId }) => endpointId);
@@ -121,7 +138,7 @@ export class AttachmentRecords {
   /** Records that can be deleted, now that the leader no longer has these endpoints. */
   finished(told: readonly Id[], nowMs: number): AttachmentRecord[] {
     const ids = new Set(told);
-    return this.all().filter(isGoing).filter(({ phase, createdAtMs, endpoints }) => {
+    return this.all().filter(isGivenUp).filter(({ phase, createdAtMs, endpoints }) => {
       // The clock may have been set back meanwhile.
       if (phase === "abandoned" && Math.abs(nowMs - createdAtMs) < ABANDONED_MS) return false;
       return endpoints.every(({ endpointId, reserved }) => reserved || ids.has(endpointId));
@@ -141,6 +158,10 @@ function isPresent({ phase }: AttachmentRecord): boolean {
 /** Whether the attachment is being removed. Its workload is released by then. */
 export function isGoing({ phase }: AttachmentRecord): boolean {
   return phase === "leaving" || phase === "abandoned";
+}
+
+function isGivenUp(record: AttachmentRecord): boolean {
+  return isGoing(record) && record.isHeld !== true;
 }
 
 /** Two records of the same workload have one of these in common. */

@@ -20,6 +20,23 @@ const VERSION = 1;
 const HOST_TABLE = "host_interface";
 const COLUMNS = "(id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT";
 
+/**
+ * A row that is no attachment. A release that keeps no projection takes it for an interrupted request, and changes it at
+ * its start. So while it is unchanged, no such release has run.
+ */
+const MARK: AttachmentRecord = {
+  v: 1,
+  id: "mark",
+  phase: "asking",
+  requestId: "",
+  bodyHash: "",
+  workload: { target: { kind: "handover", path: null }, namespace: "" },
+  name: null,
+  lease: false,
+  endpoints: [],
+  createdAtMs: 0,
+};
+
 /** One interface of an attachment. */
 export interface AttachedEndpoint {
   readonly endpointId: Id;
@@ -46,6 +63,8 @@ export interface AttachmentRecord {
   readonly v: 1;
   readonly id: Id;
   readonly phase: AttachmentPhase;
+  /** With `leaving`: no report has called its endpoints gone, so a successor may take them over. Older agents ignore it. */
+  readonly isHeld?: boolean;
   readonly requestId: string;
   readonly bodyHash: string;
   readonly workload: LocatedWorkload;
@@ -83,6 +102,7 @@ export function lostAttachmentsAdvice(path: string): string {
 export class AttachmentStore {
   readonly #path: string;
   readonly #database: DatabaseSync;
+  #isMarked: boolean;
 
   /** Opens the file, or makes it. */
   constructor(path: string) {
@@ -104,13 +124,30 @@ export class AttachmentStore {
         CREATE TABLE IF NOT EXISTS attachment ${COLUMNS};
       `);
     });
+    this.#isMarked = this.#use(() =>
+      this.#database.prepare("SELECT 1 FROM attachment WHERE id = ? AND record = ?")
+        .get(MARK.id, JSON.stringify(MARK)) !== undefined
+    );
+  }
+
+  /** Whether the file is the one that was marked, and no older release has used it since. */
+  get isMarked(): boolean {
+    return this.#isMarked;
+  }
+
+  /** Writes only if the mark is missing. */
+  mark(): void {
+    if (!this.#isMarked) this.write(MARK);
+    this.#isMarked = true;
   }
 
   /** Those of workloads, then those of the host, each oldest first. */
   readAll(): AttachmentRecord[] {
     return this.#use(() => {
       const rows = this.#tables().flatMap((table) =>
-        this.#database.prepare(`SELECT record FROM ${table} ORDER BY rowid`).all()
+        this.#database.prepare(`SELECT record FROM ${table} WHERE id != ? ORDER BY rowid`).all(
+          MARK.id,
+        )
       );
       return rows.map((row) => {
         const record: unknown = JSON.parse(String(row.record));
@@ -134,6 +171,14 @@ export class AttachmentStore {
     const sql = `INSERT INTO ${table} (id, record) VALUES (?, ?) ` +
       "ON CONFLICT (id) DO UPDATE SET record = excluded.record";
     this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(record)));
+  }
+
+  /** Adds the record of a workload in the place of a different one. A crash leaves exactly one of the two. */
+  replace(earlierId: Id, record: AttachmentRecord): void {
+    // The row becomes the newest one, as that of any new attachment.
+    const sql = "UPDATE attachment SET rowid = (SELECT max(rowid) + 1 FROM attachment), " +
+      "id = ?, record = ? WHERE id = ?";
+    this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(record), earlierId));
   }
 
   /** Does nothing if there is no such record. */

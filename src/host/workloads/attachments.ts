@@ -1,4 +1,4 @@
-import { assert, type Id, newId, shortageOf } from "../../base/mod.ts";
+import { assert, type Id, newId, present, shortageOf } from "../../base/mod.ts";
 import type { AttachmentRequest, HandoverClaim, HostTarget } from "../../model/mod.ts";
 import { unlessAborted } from "../abort.ts";
 import { HostError } from "../host_error.ts";
@@ -14,6 +14,7 @@ import { AttachmentLives, type OpenLease } from "./attachment_lives.ts";
 import { AttachmentRecords, isGoing, withNetworks } from "./attachment_records.ts";
 import { type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
+import { findPredecessor } from "./held_endpoints.ts";
 import { OnceByRequest, type RequestKey } from "./once_by_request.ts";
 
 /** How long to wait until a new endpoint is in a projection, unless the leader is only slow. */
@@ -46,6 +47,29 @@ export class Attachments {
     return this.#records.gone();
   }
 
+  /** Whether the disk knows of all endpoints that are gone. If not, a later process could take one over. */
+  get isSaved(): boolean {
+    return this.#records.isSaved;
+  }
+
+  /** The attachments whose workloads have ended while no leader answered. */
+  held(): AttachmentRecord[] {
+    return this.#records.held();
+  }
+
+  /** A leader answers, so the held endpoints go. */
+  release(): void {
+    const held = this.held();
+    for (const record of held) this.#letGo({ ...record, isHeld: false });
+    if (held.length > 0) this.#options.onChange();
+  }
+
+  /** The held attachment whose endpoints this request would take over, or null. */
+  predecessorOf(request: AttachmentRequest): AttachmentRecord | null {
+    const { value } = this.#options.projection;
+    return value && findPredecessor(request, this.held(), value);
+  }
+
   /** Deletes the records of removed attachments, now that the leader no longer has these endpoints. */
   forget(endpointIds: readonly Id[]): void {
     const nowMs = this.#options.clock.nowMs();
@@ -61,7 +85,7 @@ export class Attachments {
       if (projection.value !== null && !projection.has(id)) this.#deleted.delete(id);
     }
     for (const record of this.#records.all()) {
-      if (record.phase !== "present") continue;
+      if (record.phase !== "present" || projection.isKept) continue;
       const left = record.endpoints.filter(({ endpointId }) => projection.has(endpointId));
       if (left.length === record.endpoints.length) continue;
       // An endpoint was deleted at the leader.
@@ -107,7 +131,7 @@ export class Attachments {
    */
   async detach(id: Id): Promise<void> {
     // The workload lives on, so without this on disk the next process could attach it again.
-    this.#options.store.write({ ...this.#require(id), phase: "leaving" });
+    this.#options.store.write(this.#going(this.#require(id), "leaving"));
     this.#leave(id);
     await this.#options.overlay.settled();
   }
@@ -170,7 +194,7 @@ export class Attachments {
     // After a reboot, a runtime attaches its containers again, in new namespaces.
     const hasEnded = record.container !== undefined && !workloads.isOfThisBoot(record.workload);
     const workload = hasEnded ? null : workloads.adopt(record.workload);
-    if (workload === null) return this.#letGo(record, "leaving");
+    if (workload === null) return this.#letGo(this.#going(record, "leaving"));
     const adopted = { ...record, workload };
     this.#records.note(adopted);
     this.#lives.resume(adopted);
@@ -192,6 +216,8 @@ export class Attachments {
 
   async #attach(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
     const { signal } = origin;
+    const successor = await this.#takeOver(request, origin);
+    if (successor !== null) return successor;
     await this.#finishLeaving(signal);
     this.#options.requireResources(this.#records.all().length + 1);
     const record = this.#newRecord(request, origin);
@@ -201,17 +227,51 @@ export class Attachments {
       const made = await this.#createEndpoints(record, request, signal);
       phase = "leaving";
       await this.#awaitProjection(made, signal);
-      const present = withPlace({ ...made, phase: "present" }, this.#options.projection.value);
-      this.#records.put(present);
-      this.#lives.begin(present);
-      this.#refresh();
-      await this.#awaitKernel(present, signal);
-      return present;
+      const placed = withPlace({ ...made, phase: "present" }, this.#options.projection.value);
+      this.#records.put(placed);
+      return await this.#bringUp(placed, signal);
     } catch (error) {
       // After `close` the record stays as it is, and the next start removes the attachment.
       if (!this.#closing.signal.aborted) this.#leave(record.id, phase);
       throw error;
     }
+  }
+
+  /** Attaches a workload to held endpoints, without the leader. Null: none fit. */
+  async #takeOver(
+    request: AttachmentRequest,
+    origin: AttachOrigin,
+  ): Promise<AttachmentRecord | null> {
+    if (origin.host !== undefined || this.predecessorOf(request) === null) return null;
+    // The kernel must have let go of the predecessor, or its end would count as that of the successor.
+    await unlessAborted(this.#options.overlay.settled(), origin.signal);
+    const held = this.predecessorOf(request);
+    if (held === null) return null;
+    const draft = this.#newRecord(request, origin);
+    const endpoints = held.endpoints.map((endpoint, place) => ({
+      ...endpoint,
+      interfaceName: present(draft.endpoints[place], "an endpoint for each network").interfaceName,
+    }));
+    const record: AttachmentRecord = { ...draft, phase: "present", endpoints };
+    try {
+      this.#records.succeed(held.id, record);
+    } catch (error) {
+      this.#options.workloads.release(record.workload);
+      throw error;
+    }
+    try {
+      return await this.#bringUp(record, origin.signal);
+    } catch (error) {
+      if (!this.#closing.signal.aborted) this.#leave(record.id);
+      throw error;
+    }
+  }
+
+  async #bringUp(record: AttachmentRecord, signal: AbortSignal): Promise<AttachmentRecord> {
+    this.#lives.begin(record);
+    this.#refresh();
+    await this.#awaitKernel(record, signal);
+    return record;
   }
 
   /** Waits for attachments that are leaving: they may still hold the wanted name, address or interface. */
@@ -255,7 +315,7 @@ export class Attachments {
         lease: request.lease ?? false,
         endpoints: draftEndpoints(request, {
           interfaceNames: [...workloads.interfaceNames(workload), ...promised],
-          projection: origin.ignoresReserved === true ? null : projection.value,
+          projection: origin.ignoresReserved === true ? null : projection.received,
           taken: new Set([...taken, ...this.#deleted]),
           random,
         }),
@@ -274,7 +334,8 @@ export class Attachments {
   ): Promise<AttachmentRecord> {
     const { wanted, places } = wantedEndpoints(record, request);
     if (wanted.length === 0) return record;
-    const gone = this.gone();
+    const held = this.held().flatMap(({ endpoints }) => endpoints.map((one) => one.endpointId));
+    const gone = [...this.gone(), ...held];
     try {
       const networkIds = await this.#options.createEndpoints(wanted, signal);
       return withNetworks(record, new Map(wanted.map(({ id }, at) => [id, networkIds[at]])));
@@ -323,16 +384,23 @@ export class Attachments {
     const record = this.#records.get(id);
     if (record === undefined || isGoing(record)) return;
     this.#options.workloads.release(record.workload);
-    this.#letGo(record, phase);
+    this.#letGo(this.#going(record, phase));
     this.#refresh();
     this.#options.onChange();
   }
 
-  #letGo(record: AttachmentRecord, phase: "leaving" | "abandoned"): void {
-    this.#lives.end(record.id);
-    const going: AttachmentRecord = { ...record, phase };
+  /** A host's interface ends only by a command, so nothing waits to take its place. */
+  #going(record: AttachmentRecord, phase: "leaving" | "abandoned"): AttachmentRecord {
+    const isHeld = record.phase === "present" && !isOfHost(record) &&
+      this.#options.holdsEndpoints?.() === true;
+    return { ...record, phase, ...(isHeld && { isHeld }) };
+  }
+
+  #letGo(going: AttachmentRecord): void {
+    this.#lives.end(going.id);
     this.#records.note(going);
-    if (record.endpoints.every((endpoint) => endpoint.reserved)) this.#remove(going);
+    const isDone = going.isHeld !== true && going.endpoints.every(({ reserved }) => reserved);
+    if (isDone) this.#remove(going);
   }
 
   #remove(record: AttachmentRecord): void {

@@ -27,6 +27,8 @@ export interface AttachmentsOptions {
   ) => Promise<readonly Id[]>;
   /** Whether the stream from the leader is up. Then a late projection is waited for; absent: it is not. */
   readonly isConnected?: () => boolean;
+  /** Whether a workload that ends now has its endpoints held; absent: never. */
+  readonly holdsEndpoints?: () => boolean;
   /** Something has changed that the leader should know. */
   readonly onChange: () => void;
   /** Sends a report now; resolves when it was accepted or has failed. */

@@ -77,7 +77,7 @@ test("an interface outlasts a reboot, in no row that an older agent reads", asyn
   const { ip } = await attach("shop", { openPorts: DATABASE });
   await host.stop();
   const database = new DatabaseSync(`${host.directory}/attachments.db`);
-  assert.deepEqual(database.prepare("SELECT id FROM attachment").all(), []);
+  assert.deepEqual(database.prepare("SELECT id FROM attachment WHERE id != 'mark'").all(), []);
   database.close();
   await host.reboot();
   // No projection has come yet.

@@ -65,6 +65,7 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
       const projected = settings.plainVxlanPort !== cluster.settings.plainVxlanPort ||
         settings.addressPool !== cluster.settings.addressPool ||
         settings.minUnderlayMtuBytes !== cluster.settings.minUnderlayMtuBytes ||
+        settings.workAlone !== cluster.settings.workAlone ||
         settings.siteMtuBytes !== cluster.settings.siteMtuBytes;
       return {
         value: { settings, settingsRevision: revision },

@@ -61,6 +61,12 @@ const SITE_MTU: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   isIn: ({ settings }) => settings.siteMtuBytes !== undefined,
 };
 
+const WORK_ALONE: FeatureOf<{ readonly settings: Partial<Settings> }> = {
+  level: Level.edge,
+  what: "The setting work-alone",
+  isIn: ({ settings }) => settings.workAlone !== undefined,
+};
+
 /** An endpoint with `isHost`. */
 export const HOST_INTERFACE: Feature = { level: Level.routes, what: "A host's interface" };
 
@@ -110,8 +116,9 @@ const COMMAND_FEATURES: {
     },
     { ...PLACE, isIn: ({ node }) => hasPlace(node) },
     SITE_MTU,
+    WORK_ALONE,
   ],
-  "cluster.update": [SITE_MTU],
+  "cluster.update": [SITE_MTU, WORK_ALONE],
   "cluster.recover": [{ ...PLACE, isIn: ({ node }) => hasPlace(node) }],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
   "node.join": [{

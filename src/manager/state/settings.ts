@@ -23,6 +23,7 @@ const fields = {
   minUnderlayMtuBytes: integer(576, 65535),
   // The minimum leaves 576 bytes for workloads.
   siteMtuBytes: integer(712, 65535),
+  workAlone: oneOf("on", "off"),
   controlPort: integer(1, 65535),
   plainVxlanPort: integer(1, 65535),
   encryptedVxlanPortBase: integer(1024, 65536 - SLOTS),

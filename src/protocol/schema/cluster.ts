@@ -23,6 +23,7 @@ const settingFields = {
   workerSubnetPercent: wholeNumber,
   minUnderlayMtuBytes: wholeNumber,
   siteMtuBytes: wholeNumber.optional(),
+  workAlone: z.enum(["on", "off"]).optional(),
   controlPort: wholeNumber,
   plainVxlanPort: wholeNumber,
   encryptedVxlanPortBase: wholeNumber,

@@ -156,6 +156,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     clockAheadMs: z.number().exactOptional(),
     datesRefused: z.literal(true).exactOptional(),
     leaderConfirmed: z.boolean().optional(),
+    aloneSince: timestamp.optional(),
     certificateNotAfter: timestamp,
     applied: z.string().nullable(),
     ready: z.boolean(),
@@ -221,6 +222,7 @@ export const projection = named(
     subnets6: z.array(addressText).exactOptional(),
     membersInSubnets: z.array(addressText).exactOptional(),
     plainVxlanPort: wholeNumber,
+    workAlone: z.literal("off").exactOptional(),
     node: modelShape("Projection.node", {
       id,
       index: wholeNumber,

@@ -1,5 +1,6 @@
 import type { NameClient, NamedEndpoint, NamedNetwork } from "./directory.ts";
-import { isContainerId, type RuntimeContainer } from "./runtime_names.ts";
+import { isContainerId } from "../../../base/mod.ts";
+import type { RuntimeContainer } from "./runtime_names.ts";
 
 /** A name that stands for different workloads on two networks of a client. */
 export interface Clash {

@@ -1,6 +1,5 @@
-import type { Clock, Id } from "../../../base/mod.ts";
+import { type Clock, type Id, isContainerId } from "../../../base/mod.ts";
 import type { NetworkNames } from "./directory.ts";
-import { isContainerId } from "./runtime_names.ts";
 
 /** How long a name stays the cluster's after its workload has ended. */
 const KEPT_MS = 24 * 60 * 60 * 1000;

@@ -26,8 +26,3 @@ export function runtimeHas(runtime: RuntimeNames, name: string): boolean {
     names.some((one) => name === one || name === `${one}.${network.toLowerCase()}`)
   );
 }
-
-/** Whether an alias is the short id that runtimes give each container. */
-export function isContainerId(alias: string): boolean {
-  return /^[0-9a-f]{12}$/.test(alias);
-}

@@ -28,6 +28,7 @@ const UNSET: ReadonlyMap<string, string> = new Map([
   ["hasPods", "no"],
   ["defaultAction", "allow"],
   ["siteMtuBytes", "default"],
+  ["workAlone", "on"],
 ]);
 
 /** An event as one line for people, without its time. */

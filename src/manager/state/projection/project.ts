@@ -75,6 +75,7 @@ export function project(
     addressPool: settings.addressPool,
     addresses: namePieces([addresses]),
     plainVxlanPort: settings.plainVxlanPort,
+    ...(settings.workAlone === "off" && { workAlone: "off" }),
     node: {
       id: node.id,
       index: node.index,

@@ -24,9 +24,14 @@ const SETTINGS: {
   plainVxlanPort: ["plain-vxlan-port", integer("PORT", 1)],
   encryptedVxlanPortBase: ["encrypted-vxlan-port-base", integer("PORT", 1)],
   controlPort: ["control-port", integer("PORT", 1)],
+  workAlone: ["work-alone", choice("SWITCH", ["on", "off"])],
 };
 
-const DEFAULTS: Settings = { ...DEFAULT_SETTINGS, siteMtuBytes: siteMtuBytesOf({}) };
+const DEFAULTS: Settings = {
+  ...DEFAULT_SETTINGS,
+  siteMtuBytes: siteMtuBytesOf({}),
+  workAlone: "on",
+};
 
 const KEYS = Object.keys(SETTINGS) as readonly (keyof Settings)[];
 

@@ -90,7 +90,8 @@ function formatManagers(managers: ManagersView | null): string {
     `Term ${term}. ${mayLose} of the managers may fail.\n`;
 }
 
-function formatLeader({ connected, leaderAddress }: HostStatus): string {
+function formatLeader({ connected, leaderAddress, aloneSince }: HostStatus): string {
   const address = leaderAddress ?? "unknown";
-  return connected ? `${address}, connected` : `${address}, no contact`;
+  const alone = aloneSince === undefined ? "" : `; works alone since ${aloneSince}`;
+  return connected ? `${address}, connected` : `${address}, no contact${alone}`;
 }

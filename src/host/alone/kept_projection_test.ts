@@ -1,0 +1,180 @@
+import assert from "node:assert/strict";
+import { type Bytes, decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
+import { HandClock } from "../../base/testing/clock.ts";
+import { keepingLogger } from "../../base/testing/logger.ts";
+import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { KeptProjection, type KeptProjectionOptions } from "./kept_projection.ts";
+
+/** A directory with one file. */
+class Directory {
+  bytes: Bytes | null = null;
+  writes = 0;
+  isFull = false;
+  read = () => this.bytes;
+  remove = () => void (this.bytes = null);
+  write = (_name: string, bytes: Uint8Array) => {
+    if (this.isFull) throw new Error("no room");
+    this.bytes = new Uint8Array(bytes);
+    this.writes++;
+  };
+  replace = this.write;
+  size = () => assert.fail();
+  append = () => assert.fail();
+  get text(): string {
+    return decodeUtf8(this.bytes ?? new Uint8Array());
+  }
+}
+
+function projectionWith(
+  peers: readonly string[],
+  more: Partial<ProjectedNetwork> = {},
+): Projection {
+  const endpoints = ["here", ...peers].map((nodeId, at) => {
+    const addresses = { ip: `10.64.0.${at + 2}`, mac: "", vtepAddress: nodeId };
+    return { id: `e${at}`, name: null, aliases: [], ports: [], nodeId, ...addresses };
+  });
+  const basics = { id: "n", name: "shop", vni: 1, subnet: "10.64.0.0/24", mtuBytes: 1400, port: 1 };
+  return {
+    ...{ v: 2, clusterId: "c", incarnation: "i", generation: 0, addressPool: "", goneUpTo: 0 },
+    ...{ plainVxlanPort: 1, ingress: [], ingressHosts: [], retained: [], installed: [] },
+    node: { id: "here", index: 1, vtepAddress: "here", bootKey: "key" },
+    networks: [
+      { ...basics, unguardedNodes: [], internal: false, encryption: null, endpoints, ...more },
+    ],
+    digest: "d",
+  };
+}
+
+function keysOf(epoch: number): Pick<ProjectedNetwork, "encryption"> {
+  const place = { nodeId: "a", index: 2, vtepAddress: "a", state: "attached" } as const;
+  const holders = [{ ...place, bootKey: `key${epoch}`, revision: epoch }];
+  return { encryption: { slot: 0, epochs: [{ epoch, secret: "hush" }], holders, upTo: epoch } };
+}
+
+/** A host whose copies both have this projection. */
+function hostWith(projection: Projection) {
+  const [disk, run, clock] = [new Directory(), new Directory(), new HandClock()];
+  const start = (more: Partial<KeptProjectionOptions> = {}) =>
+    new KeptProjection({
+      files: disk,
+      runFiles: run,
+      record: { clusterId: "c", nodeId: "here", incarnation: { generation: 0, id: "i" } },
+      bootId: "first",
+      bootKeys: { has: (key) => key === "key" },
+      store: { isMarked: true, mark() {} },
+      clock,
+      logger: keepingLogger(),
+      ...more,
+    });
+  const boot = (more: Partial<KeptProjectionOptions> = {}) => {
+    run.remove();
+    return start({ bootId: "second", ...more });
+  };
+  const kept = start();
+  kept.keep(projection);
+  clock.pass(1_000);
+  return { disk, run, clock, kept, start, boot };
+}
+
+Deno.test("a restart finds the newest projection, and a boot finds it without keys", () => {
+  const { kept, start, boot, disk } = hostWith(projectionWith(["a"], keysOf(1)));
+  const newest = projectionWith(["a", "b"], keysOf(2));
+  kept.keep(newest);
+  assert.deepEqual(start().found, { projection: newest, from: "run" });
+  const { projection, from } = boot().found ?? assert.fail();
+  assert.deepEqual([from, projection.node.bootKey], ["disk", null]);
+  assert.doesNotMatch(disk.text, /hush|key\d/);
+});
+
+Deno.test("no copy is used that may know less than the kernel", () => {
+  const { start, run } = hostWith(projectionWith(["a"]));
+  assert.equal(start({ bootKeys: { has: () => false } }).found, null, "the journal is lost");
+  run.remove();
+  assert.equal(start().found, null, "the disk may lag");
+});
+
+Deno.test("the first projection of a boot ends the use of the earlier boot's copy", () => {
+  const { boot } = hostWith(projectionWith(["a"]));
+  boot().keep(projectionWith(["a"]));
+  assert.equal(boot().found, null);
+});
+
+Deno.test("a large copy in the run directory is absent until it is the newest", () => {
+  const peers = Array.from({ length: 1000 }, (_, at) => `peer${at}`);
+  const { kept, start, clock } = hostWith(projectionWith(peers));
+  const newest = projectionWith([...peers, "b"]);
+  kept.keep(newest);
+  assert.equal(start().found, null);
+  clock.pass(1_000);
+  assert.deepEqual(start().found?.projection, newest);
+});
+
+Deno.test("a lost member or right is on the disk at once, and a new peer soon", () => {
+  const route = { prefix: "192.168.7.0/24", endpointId: "e1" };
+  const before = { routes: [route] } as Partial<ProjectedNetwork>;
+  const cases: readonly (readonly [Projection, number])[] = [
+    [projectionWith([], before), 2],
+    [projectionWith(["a"]), 2],
+    [projectionWith(["a"], { ...before, rules: { defaultAction: "deny", rules: [] } }), 2],
+    [projectionWith(["a"], { ...before, internal: true }), 2],
+    [{ ...projectionWith([]), networks: [] }, 2],
+    [projectionWith(["a", "b"], before), 1],
+  ];
+  for (const [next, writes] of cases) {
+    const { kept, disk, clock } = hostWith(projectionWith(["a"], before));
+    kept.keep(next);
+    assert.equal(disk.writes, writes);
+    clock.pass(1_000);
+    assert.equal(disk.writes, 2);
+  }
+});
+
+Deno.test("new keys, reports and restarts of the agent write nothing to the disk", () => {
+  const { kept, start, disk, clock } = hostWith(projectionWith(["a"], keysOf(1)));
+  const later = { ...projectionWith(["a"], keysOf(2)), absent: [{ id: "e1" }], digest: "e" };
+  for (const one of [kept, start()]) one.keep(later);
+  clock.pass(3_600_000);
+  assert.equal(disk.writes, 1);
+});
+
+Deno.test("a full disk has no copy until there is room, and the host says so", () => {
+  const { kept, disk, clock } = hostWith(projectionWith(["a"]));
+  disk.isFull = true;
+  kept.keep(projectionWith([]));
+  assert.equal(disk.bytes, null);
+  assert.match(kept.fault ?? "", /state directory cannot be written: no room/);
+  disk.isFull = false;
+  clock.pass(5_000);
+  assert.deepEqual([disk.writes, kept.fault], [2, null]);
+});
+
+Deno.test("a file that is cut off or changed at any byte is not used", () => {
+  const { disk, boot } = hostWith(projectionWith(["a"]));
+  const whole = disk.bytes ?? assert.fail();
+  for (let at = 0; at < whole.length - 1; at++) {
+    for (const bytes of [whole.slice(0, at), whole.with(at, 0x37 ^ (whole[at] ?? 0))]) {
+      disk.bytes = bytes;
+      const { found, fault } = boot();
+      assert.equal(found, null);
+      assert.match(fault ?? "", /is damaged/);
+    }
+  }
+});
+
+Deno.test("a foreign file is deleted, and the host says whose it is", () => {
+  const record = { clusterId: "c", nodeId: "here", incarnation: { generation: 1, id: "i" } };
+  const cases: readonly (readonly [Partial<KeptProjectionOptions>, RegExp])[] = [
+    [{ record: { ...record, nodeId: "a" } }, /different host/],
+    [{ record: { ...record, clusterId: "d" } }, /different host/],
+    [{ record: { ...record, incarnation: { generation: 1, id: "j" } } }, /before a restore/],
+    [{ store: { isMarked: false, mark() {} } }, /older agent/],
+    [{}, /different version/],
+  ];
+  for (const [more, words] of cases) {
+    const { disk, boot } = hostWith(projectionWith(["a"]));
+    if (Object.keys(more).length === 0) disk.bytes = encodeUtf8(disk.text.replace(":1,", ":2,"));
+    const { found, fault } = boot(more);
+    assert.deepEqual([found, disk.bytes], [null, null]);
+    assert.match(fault ?? "", words);
+  }
+});

@@ -1,0 +1,53 @@
+import {
+  type Bytes,
+  decodeUtf8,
+  encodeBase64url,
+  encodeUtf8,
+  FormatError,
+  isObject,
+  requireFormat,
+  sha256,
+} from "../../base/mod.ts";
+import type { Projection } from "../../model/mod.ts";
+import { PROJECTION_FILE } from "../files/mod.ts";
+
+const VERSION = 1;
+
+/** Content of the file: a line with the format and a checksum, then this as a line. */
+export interface ProjectionFile {
+  /** The kernel's boot id when it was written. */
+  readonly bootId: string;
+  readonly projection: Projection;
+}
+
+/** A file must not be used. The message continues "The file …", and quotes nothing: the file may have secrets. */
+export class VoidFileError extends Error {
+  override readonly name = "VoidFileError";
+}
+
+/** Equal contents give equal bytes. */
+export function encodeProjectionFile(content: ProjectionFile): Bytes {
+  const body = JSON.stringify(content);
+  return encodeUtf8(`${JSON.stringify({ v: VERSION, sha256: checksumOf(body) })}\n${body}\n`);
+}
+
+/** @throws {VoidFileError} */
+export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
+  try {
+    const [head = "", body = ""] = decodeUtf8(bytes).split("\n");
+    const header: unknown = JSON.parse(head);
+    if (isObject(header)) {
+      requireFormat(PROJECTION_FILE, header.v, VERSION);
+      if (header.v === VERSION && header.sha256 === checksumOf(body)) return JSON.parse(body);
+    }
+  } catch (error) {
+    if (error instanceof FormatError) {
+      throw new VoidFileError("is from a different version of agent");
+    }
+  }
+  throw new VoidFileError("is damaged");
+}
+
+function checksumOf(body: string): string {
+  return encodeBase64url(sha256(encodeUtf8(body)));
+}

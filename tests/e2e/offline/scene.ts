@@ -1,0 +1,44 @@
+/** What the tests of hosts without a leader have in common. */
+import assert from "node:assert/strict";
+import type { Attachment, HostStatus } from "../../../src/model/mod.ts";
+import { type ClusterHost, STATE_DIR, Workload } from "../../lab/cluster/cluster.ts";
+import { waitFor } from "../../lab/cluster/wait.ts";
+
+/** The copy of the projection that outlasts a boot. */
+export const KEPT = `${STATE_DIR}/projection.json`;
+
+/** Waits until the disk of each host has all these texts. It may lag behind a new endpoint. */
+export async function onDisk(hosts: readonly ClusterHost[], ...texts: readonly string[]) {
+  for (const host of hosts) {
+    await waitFor(`the disk of ${host.name} to have ${texts}`, () => {
+      const kept = Deno.readTextFileSync(host.lab.path(KEPT));
+      return texts.every((text) => kept.includes(`"${text}"`));
+    });
+  }
+}
+
+/** Waits until each host says that it works alone. */
+export async function alone(...hosts: readonly ClusterHost[]): Promise<void> {
+  for (const host of hosts) {
+    await waitFor(
+      `${host.name} to work alone`,
+      async () => (await host.socket.get<HostStatus>("/v1/self")).aloneSince,
+    );
+  }
+}
+
+/** `agent netns add`, as a unit runs it at each boot. */
+export async function addNamespace(
+  host: ClusterHost,
+  name: string,
+  ...words: readonly string[]
+): Promise<Workload> {
+  const made: Attachment = JSON.parse(await host.must("netns", "add", name, ...words, "--json"));
+  return new Workload(host, name, made);
+}
+
+/** Asserts that each workload has the addresses of its predecessor. */
+export function assertSameAddresses(now: readonly Workload[], before: readonly Workload[]): void {
+  const addresses = (all: readonly Workload[]) => all.map(({ ip, mac }) => [ip, mac]);
+  assert.deepEqual(addresses(now), addresses(before));
+}
