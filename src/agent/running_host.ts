@@ -200,6 +200,7 @@ export async function startHost(
     facts: () => ({ ...description.facts(), autolockRevision: files.revision || undefined }),
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
+    tapPort: (port, listener) => watcher.tapPort(port, listener),
     ipsec: () => ipsec.summary(agent.projection()),
     peerCounts: () => ipsec.peerCounts,
     plainRates: () => plainRates.take(agent.projection()?.networks ?? []),

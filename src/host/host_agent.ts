@@ -24,6 +24,7 @@ import { greetNamedManager } from "./identity/named_manager.ts";
 import { Renewal } from "./identity/renewal.ts";
 import { OwnPlace } from "./identity/own_place.ts";
 import { Checker } from "./leader/checker.ts";
+import { Echoes } from "./leader/echo.ts";
 import { witness } from "./leader/witness.ts";
 import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
 import { LeaderRequests } from "./leader/leader_requests.ts";
@@ -59,6 +60,7 @@ export class HostAgent {
   readonly #attachments: Attachments;
   readonly #reporter: Reporter;
   readonly #checker: Checker;
+  readonly #echoes: Echoes;
   readonly #stream: ProjectionStream;
   readonly #renewal: Renewal;
   readonly #projection: NewestProjection;
@@ -98,6 +100,7 @@ export class HostAgent {
       plainRates: options.plainRates,
       onTaken: (report, reply) => this.#condition.answered(report, reply),
     });
+    this.#echoes = new Echoes({ ...options, link: this.#contact.link });
     this.#checker = new Checker({
       link,
       logger,
@@ -384,6 +387,7 @@ export class HostAgent {
     this.#checker.close();
     this.#alone.close();
     this.#kept.close();
+    this.#echoes.close();
     this.#attachments.close();
     this.#contact.close();
   }
@@ -468,6 +472,7 @@ export class HostAgent {
       onOrder: {
         check: (header) => this.#checker.take(header),
         probe: (header) => void witness(header, this.#options.facts().vtepAddress, ports),
+        echo: (header) => void this.#echoes.take(header),
         dial: (header) => this.#contact.dialOrders.take(header),
         count: (header) => void reportRuleCounts(header, ports),
       },

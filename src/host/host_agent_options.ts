@@ -12,6 +12,7 @@ import type {
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
 import type { BootKeys } from "./keys/boot_keys.ts";
+import type { TapPort } from "./leader/echo.ts";
 import type {
   AddressState,
   HostDns,
@@ -70,6 +71,8 @@ export interface HostAgentOptions {
   readonly pathRevision: () => number;
   /** Probes the peers of a network. */
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
+  /** By it the host answers the probes that prove its site. */
+  readonly tapPort: TapPort;
   /** Called with a renewed certificate or different roots, for other connections of this process. */
   readonly onIdentity: (identity: TlsIdentity, trust: Trust) => void;
   /**

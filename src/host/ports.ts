@@ -166,7 +166,7 @@ export interface AddressState {
   /** The leader has answered a report with these addresses. */
   answered(
     reported: NodeAddresses,
-    reply: Pick<ReportReply, "keepsOldAddresses" | "objection">,
+    reply: Pick<ReportReply, "keepsOldAddresses" | "awaitsProof" | "objection">,
   ): void;
 }
 

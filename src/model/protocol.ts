@@ -243,6 +243,8 @@ export interface ReportReply {
   readonly objection?: string | undefined;
   /** True when the cluster has not taken the addresses in the report's facts. */
   readonly keepsOldAddresses?: boolean | undefined;
+  /** True when that is only because no host of the site has reached the new VTEP address yet. The leader goes on trying. */
+  readonly awaitsProof?: boolean | undefined;
   /** True while a client watches the traffic: the next report should have `peerRates`. */
   readonly wantsRates?: boolean | undefined;
   /** The format level of the cluster: the node sends nothing newer. Absent: 2. */

@@ -1,7 +1,7 @@
 import type { DialOrder, DialReport } from "./dial_trial.ts";
 import type { CheckOrder, CheckReport } from "./pair_check.ts";
 import type { CountOrder, CountReport } from "./rules.ts";
-import type { ProbeOrder, ProbeReport } from "./sites.ts";
+import type { EchoReport, ProbeOrder, ProbeReport } from "./sites.ts";
 
 /** What the leader can ask a host: the order on the host's stream, and the report with which the host answers. */
 export interface Questions {
@@ -9,6 +9,8 @@ export interface Questions {
   readonly check: { readonly order: CheckOrder; readonly report: CheckReport };
   /** Whether an address answers that wants to be in the host's site. */
   readonly probe: { readonly order: ProbeOrder; readonly report: ProbeReport };
+  /** Whether the host answers such a probe of its own address now. */
+  readonly echo: { readonly order: ProbeOrder; readonly report: EchoReport };
   /** Which managers the host reaches. */
   readonly dial: { readonly order: DialOrder; readonly report: DialReport };
   /** What the rules of a network have counted. */

@@ -68,7 +68,7 @@ export type ProbeResult = "answered" | "silent" | "translated";
 export interface ProbeOrder {
   /** Drawn by the leader. */
   readonly probeId: Id;
-  /** The joining host's VTEP address. */
+  /** The VTEP address of the host that wants to be in the site. */
   readonly address: string;
   /** The UDP port at which it answers. */
   readonly port: number;
@@ -84,6 +84,16 @@ export interface ProbeReport {
   readonly probeId: Id;
   /** What the member has found. */
   readonly result: ProbeResult;
+}
+
+/** `POST /v1/self/echo`: the answer of the host that is to be probed. It gets the same order as the others. */
+export interface EchoReport {
+  /** Version of the format. */
+  readonly v: 1;
+  /** From the order. */
+  readonly probeId: Id;
+  /** Why it cannot answer probes; null: it does now. */
+  readonly fault: string | null;
 }
 
 /** A {@linkcode PeerPath} as a host shows it. */

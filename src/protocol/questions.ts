@@ -36,6 +36,14 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: "drop",
     idOf: ({ probeId }) => probeId,
   },
+  echo: {
+    frame: StreamFrame.echo,
+    path: "/v1/self/echo",
+    reportMs: 3_000,
+    // A new stream is behind while it brings the first projection. Only the newest order counts on the host.
+    whileBehind: { subjectOf: () => "" },
+    idOf: ({ probeId }) => probeId,
+  },
   dial: {
     frame: StreamFrame.dial,
     path: "/v1/self/dials",

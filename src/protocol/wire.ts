@@ -15,6 +15,8 @@ export const StreamFrame = {
   dial: 5,
   /** Header {@linkcode CountOrder}; no body. Sent once; an older node ignores it. */
   count: 6,
+  /** Header {@linkcode ProbeOrder}; no body. Sent once, and only to nodes of the format level `edge`. */
+  echo: 7,
 } as const;
 
 /** Headers between nodes and managers. */

@@ -1,12 +1,6 @@
 import { createSocket, type Socket } from "node:dgram";
-import {
-  concatBytes,
-  encodeUtf8,
-  equalBytes,
-  hostOf,
-  IpAddress,
-  messageOf,
-} from "../../base/mod.ts";
+import { equalBytes, hostOf, IpAddress, messageOf } from "../../base/mod.ts";
+import { answerToProbe } from "../../lib/probe/mod.ts";
 import type { NodeFacts } from "../../model/mod.ts";
 import { JoinError } from "../../protocol/trust/mod.ts";
 
@@ -22,7 +16,7 @@ export class ProbeResponder {
   }
 
   /**
-   * Answers only datagrams that equal `probe`. Appends their source address, by which the manager finds a NAT.
+   * Answers only datagrams that equal `probe`.
    *
    * @throws {JoinError} `port-busy` or `not-our-address`
    */
@@ -35,8 +29,7 @@ export class ProbeResponder {
       sockets.push(socket);
       socket.on("message", (message: Uint8Array, sender) => {
         if (!equalBytes(message, probe)) return;
-        const seen = encodeUtf8(`${IpAddress.parse(sender.address)}`);
-        socket.send(concatBytes(message, seen), sender.port, sender.address, () => {});
+        socket.send(answerToProbe(message, sender.address), sender.port, sender.address, () => {});
       });
       try {
         await bind(socket, port, text);

@@ -282,6 +282,7 @@ function replyOf(value: unknown): ReportReply {
     faults,
     objection: typeof reply?.objection === "string" ? reply.objection : undefined,
     keepsOldAddresses: reply?.keepsOldAddresses === true,
+    awaitsProof: reply?.awaitsProof === true,
     wantsRates,
     level: typeof reply?.level === "number" ? reply.level : undefined,
     credentials: credentialsOf(reply?.credentials),

@@ -184,6 +184,7 @@ export class TestHost {
       plainRates: () => [],
       pathRevision: () => 0,
       check: (order) => Promise.resolve(this.checked(order)),
+      tapPort: (port, listener) => this.#watcher.tapPort(port, listener),
       onIdentity,
       onAccepted: () => {},
       onManagers: () => {},

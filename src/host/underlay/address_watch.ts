@@ -7,7 +7,7 @@
  *    A worker draws a new boot id instead: the leader refuses that while it hears the old one. One that is alone
  *    in its site draws an id for the move, which has the same effect, and keeps its boot key.
  * 3. The node reports the new address. A manager also announces it, because the others cannot ask.
- * 4. The leader commits it, unless a different member keeps it. Projections bring it to all kernels.
+ * 4. The leader commits it when a host of its site has reached it, unless a different member keeps it. Projections bring it to all kernels.
  * 5. The node writes it into its record.
  *
  * @module
@@ -99,9 +99,9 @@ export class AddressWatch implements AddressState {
     if (!sameAddresses(reported, addresses.current)) return;
     if (reply.keepsOldAddresses === true) {
       this.#objection = reply.objection ?? null;
-      if (this.#objection !== null) {
-        this.#asked?.resolve(new HostError("invalid-value", this.#objection));
-      }
+      if (this.#objection === null) return;
+      // A person who moves a site to a new underlay moves one host first. Its choice stays until the others follow.
+      this.#asked?.resolve(!reply.awaitsProof && new HostError("invalid-value", this.#objection));
       return;
     }
     const { move } = addresses;

@@ -107,7 +107,7 @@ export class OwnAddresses {
     this.#isSaved &&= this.move === null &&
       JSON.stringify(interfaces) === JSON.stringify(this.#known.interfaces);
     if (this.roams) {
-      this.#roaming.confirm(present, this.move === null ? [] : this.#known.interfaces ?? []);
+      this.#roaming.confirm(this.move === null ? [] : this.#known.interfaces ?? []);
     }
     this.#hasMoved = this.hasMoved;
     this.#known = { ...this.current, interfaces };

@@ -192,10 +192,16 @@ Deno.test("a host whose adapter is unplugged is no copy, also after a reboot", (
   assert.equal(change(CABLE, "192.0.2.2", "starts"), "192.0.2.2");
 });
 
+Deno.test("a host that roams is the same with new hardware while its agent runs", () => {
+  const { change } = laptop(CABLE);
+  assert.equal(change("eth0 dd 192.0.2.22/24", "192.0.2.22"), "192.0.2.22");
+  assert.equal(change("usb0 ee 10.7.0.2/32", "10.7.0.2"), "10.7.0.2");
+});
+
 Deno.test("a copy of a host that roams takes no address", () => {
   const { change } = laptop(CABLE);
-  assert.equal(change("eth0 dd 192.0.2.22/24", "192.0.2.22"), "foreign");
   assert.equal(change("eth0 dd 192.0.2.22/24", "192.0.2.22", "starts"), "foreign");
+  assert.equal(change("eth0 dd 192.0.2.22/24", "192.0.2.22"), "foreign");
   const refused = laptop(`${CABLE}, ${MOBILE}`);
   refused.disown();
   assert.equal(refused.change(`eth0 aa, ${MOBILE}`, "10.9.0.2"), "foreign");

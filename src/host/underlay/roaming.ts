@@ -21,8 +21,11 @@ export class Roaming {
   #followed: string | null = null;
   /** The way out that was last offered as the new address. */
   #offered: string | null = null;
-  /** The interfaces that this process has seen while the machine was the node. */
-  #seen: readonly Hardware[] = [];
+  /**
+   * Whether this process has run on the node. Its machine is then the same, whatever MAC addresses it gets. A copy of a
+   * running machine thinks so, too: the leader refuses that one while it hears the original.
+   */
+  #wasNode = false;
   #earlier: readonly Hardware[];
 
   /** @param earlier from the record */
@@ -49,19 +52,19 @@ export class Roaming {
     const own = current.vtepAddress;
     // A person has chosen two addresses.
     if (hostOf(current.controlAddress) !== own || typeof found !== "string") return found;
-    if (uplink === null) return found === "foreign" && this.#seen.length > 0 ? "lost" : found;
+    if (uplink === null) return found === "foreign" && this.#wasNode ? "lost" : found;
     if (uplink === own || this.#offered === own) this.#followed = own;
     // An address that never was the way out is a person's choice, too.
     if (found === "home" && (uplink === own || this.#followed !== own)) return found;
-    if (found === "foreign" && !this.#knows(uplink, interfaces())) return found;
+    if (found === "foreign" && !this.#wasNode && !this.#knows(uplink, interfaces())) return found;
     this.#offered = uplink;
     const { port } = parseSocketAddress(current.controlAddress);
     return { controlAddress: socketAddress(uplink, port).address, vtepAddress: uplink };
   }
 
   /** This machine is the node. Its address was on the interfaces `left` before. */
-  confirm(present: readonly UnderlayInterface[], left: readonly Hardware[]): void {
-    this.#seen = present;
+  confirm(left: readonly Hardware[]): void {
+    this.#wasNode = true;
     const others = this.#earlier.filter((one) => !left.some((other) => isSame(one, other)));
     this.#earlier = [...left.map(({ name, mac }) => ({ name, mac })), ...others]
       .slice(0, MAX_EARLIER);
@@ -69,7 +72,7 @@ export class Roaming {
 
   /** This machine is a copy. */
   disown(): void {
-    this.#seen = [];
+    this.#wasNode = false;
     this.#earlier = [];
   }
 
@@ -79,7 +82,7 @@ export class Roaming {
       addresses.some((one) => one.address === address)
     );
     return holder !== undefined && holder.mac !== null &&
-      [...this.#seen, ...this.#earlier].some((known) => isSame(known, holder));
+      this.#earlier.some((known) => isSame(known, holder));
   }
 }
 

@@ -1,5 +1,12 @@
 import { createSocket } from "node:dgram";
-import { type Clock, equalBytes, type IpAddress } from "../../base/mod.ts";
+import {
+  type Bytes,
+  type Clock,
+  concatBytes,
+  encodeUtf8,
+  equalBytes,
+  IpAddress,
+} from "../../base/mod.ts";
 import type { ProbeResult } from "../../model/mod.ts";
 
 /**
@@ -54,4 +61,9 @@ export async function probeAddress(
     for (const cancel of cancels) cancel();
     socket.close();
   }
+}
+
+/** What a host sends back: the probe and its source address, by which the sender finds a NAT. */
+export function answerToProbe(probe: Uint8Array, source: string): Bytes {
+  return concatBytes(probe, encodeUtf8(`${IpAddress.parse(source)}`));
 }

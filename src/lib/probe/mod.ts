@@ -9,7 +9,7 @@
  *
  * @module
  */
-export { probeAddress } from "./address_probe.ts";
+export { answerToProbe, probeAddress } from "./address_probe.ts";
 export {
   knock,
   leadsHere,

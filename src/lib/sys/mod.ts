@@ -48,6 +48,7 @@ export {
 } from "./sockets/inet_socket.ts";
 export { holdPort, type PortSocket, type PortToHold } from "./sockets/port_socket.ts";
 export type { SharedPort } from "./sockets/raw_udp_socket.ts";
+export type { TappedPort } from "./sockets/udp_tap.ts";
 export { createLogger, type LoggerOptions } from "./logger.ts";
 export { returnFreeMemory } from "./processes/memory.ts";
 export {

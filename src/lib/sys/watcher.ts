@@ -22,6 +22,7 @@ import {
   type SubscriptionOptions,
 } from "./sockets/notification_socket.ts";
 import { RawUdpSocket, type SharedPort } from "./sockets/raw_udp_socket.ts";
+import { type TappedPort, UdpTap } from "./sockets/udp_tap.ts";
 
 /** struct pollfd: i32 fd, i16 events, i16 revents. */
 const POLLFD_BYTES = 8;
@@ -137,7 +138,30 @@ export class Watcher implements AsyncDisposable {
    */
   openSharedPort(port: SharedPort, listener: DatagramListener): DatagramChannel {
     this.#assertOpen();
-    const socket = new RawUdpSocket(port);
+    return this.#watchCopies(new RawUdpSocket(port), listener);
+  }
+
+  /**
+   * The same at one address, and before the firewall.
+   *
+   * @throws {SyscallError} `EPERM` without `CAP_NET_RAW`, `EADDRNOTAVAIL` if the host lacks the address
+   */
+  tapPort(port: TappedPort, listener: DatagramListener): DatagramChannel {
+    this.#assertOpen();
+    const tap = new UdpTap(port);
+    const { send, close } = this.#watchCopies(tap, listener);
+    let isOpen = true;
+    return {
+      send,
+      close: () => {
+        close();
+        if (isOpen) tap.closeSender();
+        isOpen = false;
+      },
+    };
+  }
+
+  #watchCopies(socket: RawUdpSocket | UdpTap, listener: DatagramListener): DatagramChannel {
     const watched: Watched = {
       fd: socket.fd,
       onReadable: () => {

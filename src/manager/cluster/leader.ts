@@ -68,6 +68,7 @@ import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
 import { AbsentEndpoints } from "./nodes/absent_endpoints.ts";
 import { RuleCounter } from "./nodes/rule_counter.ts";
 import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
+import { SiteProofs } from "./nodes/site_proofs.ts";
 import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
 import { RejectedError } from "./rejected_error.ts";
@@ -107,6 +108,7 @@ export class Leader implements LeaderControl {
   readonly #absent: AbsentEndpoints;
   readonly #streams: NodeStreams;
   readonly #questions: HostQuestions;
+  readonly #proofs: SiteProofs;
   readonly #ruleCounter: RuleCounter;
   readonly #trials: DialTrials;
   readonly #admission: MemberAdmission;
@@ -211,6 +213,16 @@ export class Leader implements LeaderControl {
     );
     this.#schedule.begin();
     const witnesses = this.#add(new Witnesses({ random, isConnected, questions }));
+    this.#proofs = this.#add(
+      new SiteProofs({
+        ...options,
+        questions,
+        witnesses,
+        isConnected,
+        lacksAddress: (nodeId) =>
+          this.#presence.of(nodeId, true).hostFaults.some(({ code }) => code === "wrong-address"),
+      }),
+    );
     this.#ruleCounter = this.#add(
       new RuleCounter({
         ...options,
@@ -243,7 +255,7 @@ export class Leader implements LeaderControl {
     );
     this.#renewals = this.#add(new Renewals(log, clock));
     this.#rotation = this.#add(new RootRotation(log, options));
-    this.#reports = this.#add(new NodeReports(log, options));
+    this.#reports = this.#add(new NodeReports(log, { ...options, proofs: this.#proofs }));
     this.#levelRaise = this.#add(new LevelRaise(log, options));
   }
 
@@ -308,6 +320,7 @@ export class Leader implements LeaderControl {
     }
     const write = () => this.#log.write(request);
     const isUpdate = command.kind === "node.update" && request.answered === undefined;
+    if (isUpdate) await this.#proofs.requireForUpdate(command.body);
     return await (isUpdate ? this.#trials.update(command.body, write) : write());
   }
 
@@ -419,6 +432,7 @@ export class Leader implements LeaderControl {
       ...(spreadMs > 0 && { spreadMs }),
       ...(objection !== null && { objection }),
       ...(!sameAddresses(facts, report.facts) && { keepsOldAddresses: true }),
+      ...(this.#reports.awaitsProof(nodeId) && { awaitsProof: true }),
       ...(credentials && { credentials }),
       ...(this.#traffic.isWatched && { wantsRates: true }),
     };

@@ -5,6 +5,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   DialReport,
+  EchoReport,
   JoinReply,
   JoinRequest,
   NodeFacts,
@@ -342,6 +343,12 @@ export const probeReport: z.ZodType<ProbeReport> = modelShape("ProbeReport", {
   result: z.enum(["answered", "silent", "translated"]),
 });
 
+export const echoReport: z.ZodType<EchoReport> = modelShape("EchoReport", {
+  v: z.literal(1),
+  probeId: id,
+  fault: lineOfText(0, 1_000).nullable(),
+});
+
 export const certifyRequest: z.ZodType<CertifyRequest> = named(
   "CertifyRequest",
   modelShape("CertifyRequest", { v: z.literal(1), csr }),
@@ -438,6 +445,7 @@ export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   faults: peerFaults,
   objection: z.string().optional(),
   keepsOldAddresses: z.boolean().optional(),
+  awaitsProof: z.boolean().optional(),
   wantsRates: z.boolean().optional(),
   level: wholeNumber.optional(),
   nextReportMs: wholeNumber.optional(),

@@ -209,6 +209,18 @@ export class Site {
     return address;
   }
 
+  /** A host is carried here, perhaps with a new MAC address, and DHCP gives it an address. Returns that. */
+  async takeIn(host: ClusterHost, { mac }: { readonly mac?: string } = {}): Promise<string> {
+    assert(this.#sharesAddress, "a guest is behind a NAT with one address");
+    const newMac = mac === undefined ? [] : [`link set eth0 address ${mac}`];
+    await host.sh(batch("link set eth0 down", "address flush dev eth0", ...newMac));
+    await this.#lab.underlay.exec("ip", "link", "set", host.lab.port, "master", this.bridge);
+    const address = this.#lease();
+    this.#addresses.set(host, address);
+    await this.setCable(host, "in");
+    return address;
+  }
+
   /** Takes the cable of one of its hosts out or puts it in, with what a network manager then does. */
   async setCable(host: ClusterHost, state: "in" | "out"): Promise<void> {
     const address = this.#addresses.get(host) ?? host.address;

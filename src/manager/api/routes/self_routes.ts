@@ -8,6 +8,7 @@ import {
   certifyReply,
   certifyRequest,
   dialReport,
+  echoReport,
   nodeReport,
   probeReport,
   reportReply,
@@ -127,6 +128,11 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     operationId: "reportProbe",
     summary: "Whether the calling node reaches a host that wants to join its site",
     body: probeReport,
+  }),
+  echo: answerRoute("echo", {
+    operationId: "reportEcho",
+    summary: "Whether the calling node answers probes, which show that it belongs in a site",
+    body: echoReport,
   }),
   dial: answerRoute("dial", {
     operationId: "reportDials",

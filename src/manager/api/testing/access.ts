@@ -70,6 +70,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/self/unchanged": "worker manager",
   "POST /v1/self/probe": "worker manager",
   "POST /v1/self/dials": "worker manager",
+  "POST /v1/self/echo": "worker manager",
   "POST /v1/self/counts": "worker manager",
   "POST /v1/self/check": "worker manager",
   "POST /v1/self/certificate": "worker manager recovering",
@@ -169,6 +170,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
       peers: [],
     },
     "POST /v1/self/probe": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", result: "silent" },
+    "POST /v1/self/echo": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", fault: null },
     "POST /v1/self/counts": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", counts: null },
     "POST /v1/self/dials": {
       v: 1,

@@ -29,14 +29,18 @@ export function ownSiteProposer(
     const forFirst = balance(other) - balance(one) || isWorker(first) - isWorker(second) ||
       first.index - second.index;
     const node = forFirst > 0 ? first : second;
-    const { hostname } = node.facts;
-    taken ??= [DEFAULT_SITE, ...new Set([...state.nodes.values()].map(siteOf))];
-    const name = PLAIN_HOSTNAME.test(hostname) ? hostname : node.id;
-    return {
-      hostname,
-      command: `agent node update ${name} --new-site ${ownSiteName(hostname, taken)}`,
-    };
+    taken ??= [...new Set([...state.nodes.values()].map(siteOf))];
+    return { hostname: node.facts.hostname, command: ownSiteCommand(node, taken) };
   };
+}
+
+/** The command that gives a node a site of its own, beside these sites. */
+export function ownSiteCommand(
+  { id, facts: { hostname } }: Node,
+  sites: readonly string[],
+): string {
+  const name = PLAIN_HOSTNAME.test(hostname) ? hostname : id;
+  return `agent node update ${name} --new-site ${ownSiteName(hostname, [DEFAULT_SITE, ...sites])}`;
 }
 
 /** Peers of its site that answer a host, less those that do not. */

@@ -21,10 +21,10 @@ import { managerAddresses } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
 import type { Issuer } from "./issuer.ts";
 import { Placement } from "./placement.ts";
+import { PROBE_BYTES } from "./site_probe.ts";
 import type { Witnesses } from "./witnesses.ts";
 
 const MAX_CLOCK_SKEW_MS = 5 * 60_000;
-const PROBE_BYTES = 16;
 
 /** What the leader has found out about a request. */
 interface Admitted extends Pick<Token, "role" | "secretHash"> {
@@ -159,7 +159,6 @@ export class MemberAdmission {
   }
 }
 
-/** A short probe could be guessed, and so answered by a host that did not receive it. */
 function decodeProbe(text: string): Bytes {
   let probe: Bytes;
   try {

@@ -5,8 +5,10 @@ import type { Node, NodeAddresses } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { UnavailableError } from "../unavailable_error.ts";
-import type { Witnesses } from "./witnesses.ts";
+import type { Testimony, Witnesses } from "./witnesses.ts";
 
+/** Length of a probe. A short one could be guessed, and so answered by a host that did not receive it. */
+export const PROBE_BYTES = 16;
 /** How long to probe a host that calls from an address that it has not named. It is very likely behind a NAT. */
 const HIDDEN_PATIENCE_MS = 1_000;
 
@@ -80,17 +82,27 @@ export async function requireNearMembers(
         "Start one, or join without --site",
     );
   }
-  if (testimony.result === "answered") return;
-  const { hostname, vtepAddress } = testimony.witness.facts;
-  const reason = testimony.result === "translated"
-    ? `A NAT is between ${hostname} of the site ${site} and ${vtep}`
-    : `${hostname} of the site ${site} cannot reach ${vtep} by UDP on port ${port} from its address ${vtepAddress}`;
+  const reason = missOf(testimony, site, probe);
+  if (reason === null) return;
   throw new RejectedError({
     code: "address-unreachable",
     message:
       `${reason}. Hosts of one site have to reach each other at their own addresses: give a different ` +
       "one (--advertise, --vtep), open that port, or join without --site",
   });
+}
+
+/** What has gone wrong with a probe, for people; null: nothing. */
+export function missOf(
+  { witness, result }: Testimony,
+  site: string,
+  { address, port }: { readonly address: string; readonly port: number },
+): string | null {
+  if (result === "answered") return null;
+  const { hostname, vtepAddress } = witness.facts;
+  return result === "translated"
+    ? `A NAT is between ${hostname} of the site ${site} and ${address}`
+    : `${hostname} of the site ${site} cannot reach ${address} by UDP on port ${port} from its address ${vtepAddress}`;
 }
 
 function controlHost({ controlAddress }: Pick<NodeAddresses, "controlAddress">): IpAddress {

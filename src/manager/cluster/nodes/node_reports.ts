@@ -16,6 +16,7 @@ import type {
 } from "../../../model/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
+import type { SiteProofs } from "./site_proofs.ts";
 import { WantedMoves } from "./wanted_moves.ts";
 
 /** Maximum number of ids in one command. */
@@ -43,6 +44,9 @@ export class NodeReports {
   readonly #logger: Logger;
   readonly #pace: Pace;
   readonly #moves: WantedMoves;
+  readonly #proofs: SiteProofs;
+  /** The nodes whose new VTEP address is not proved, each with the reason if there is one yet. */
+  readonly #unproved = new Map<Id, string | null>();
   readonly #refused = new Map<Id, RefusedFacts>();
   /** The last whole report of each node. */
   readonly #whole = new Map<Id, NodeReport>();
@@ -51,11 +55,12 @@ export class NodeReports {
 
   constructor(
     log: LeaderLog,
-    ports: { readonly clock: Clock; readonly logger: Logger },
+    ports: { readonly clock: Clock; readonly logger: Logger; readonly proofs: SiteProofs },
   ) {
     this.#log = log;
     this.#clock = ports.clock;
     this.#logger = ports.logger;
+    this.#proofs = ports.proofs;
     this.#moves = new WantedMoves(ports.clock);
     this.#pace = new Pace(ports.clock, (CHANGE_BURST - 1) * CHANGE_MS);
   }
@@ -64,7 +69,7 @@ export class NodeReports {
   async take(node: Node, report: NodeReport): Promise<void> {
     const principal: Principal = { kind: "node", id: node.id, role: node.role };
     if (this.#equalFacts.get(report.facts) !== node.facts) {
-      await this.#describe(node, report.facts, principal);
+      await this.#describeProved(node, report.facts, principal);
     }
     const { endpoints } = this.#log.state;
     // A node deletes no endpoint but its own, whatever it reports.
@@ -90,12 +95,18 @@ export class NodeReports {
 
   /** Why the facts that the node reports are refused, for people; null: they are not. */
   refusalOf(nodeId: Id): string | null {
-    return this.#refused.get(nodeId)?.message ?? null;
+    return this.#unproved.get(nodeId) ?? this.#refused.get(nodeId)?.message ?? null;
+  }
+
+  /** Whether the node reports a VTEP address that no host of its site has reached yet. */
+  awaitsProof(nodeId: Id): boolean {
+    return this.#unproved.has(nodeId);
   }
 
   /** The node is no longer a member. */
   forget(nodeId: Id): void {
     this.#whole.delete(nodeId);
+    this.#unproved.delete(nodeId);
     this.#settle(nodeId);
   }
 
@@ -103,6 +114,23 @@ export class NodeReports {
   #settle(nodeId: Id): void {
     this.#refused.delete(nodeId);
     this.#moves.forget(nodeId);
+  }
+
+  /** All other facts do not wait for the proof of a VTEP address: hosts need a manager's new control address to make it. */
+  async #describeProved(before: Node, reported: NodeFacts, principal: Principal): Promise<void> {
+    const verdict = await this.#proofs.judge(before, reported);
+    const node = this.#log.state.nodes.get(before.id);
+    // The verdict is about the site before. And a newer report may have come meanwhile.
+    if (node === undefined || node.site !== before.site) return;
+    if (this.#whole.get(node.id)?.facts !== reported) return;
+    if (verdict.isProved) this.#unproved.delete(node.id);
+    else this.#unproved.set(node.id, verdict.objection);
+    const { vtepAddress } = node.facts;
+    await this.#describe(
+      node,
+      verdict.isProved ? reported : { ...reported, vtepAddress },
+      principal,
+    );
   }
 
   /**
