@@ -6,6 +6,11 @@ import { Backoff, type Clock, IpAddress } from "../../base/mod.ts";
  * while the answer stays the same.
  */
 const PAUSES = { firstMs: 5_000, longestMs: 60_000 };
+/**
+ * Maximum number of names that are looked up at once. With a dead name server, each holds one of the runtime's 32 threads
+ * for seconds, and netlink and timers need them, too.
+ */
+const MAX_AT_ONCE = 8;
 /** Maximum number of addresses that are tried for one name, in each family. */
 const MAX_PER_NAME = 4;
 
@@ -28,7 +33,7 @@ export interface PublicNamesOptions {
 interface Known {
   addresses: readonly string[];
   readonly pauses: Backoff;
-  /** `Infinity` while a question is under way. */
+  /** `Infinity` while a question waits or is under way. */
   againAtMs: number;
 }
 
@@ -36,6 +41,9 @@ interface Known {
 export class PublicNames {
   readonly #options: PublicNamesOptions;
   readonly #known = new Map<string, Known>();
+  /** The names that wait for their turn, oldest first. */
+  readonly #waiting = new Map<string, Known>();
+  #asking = 0;
 
   constructor(options: PublicNamesOptions) {
     this.#options = options;
@@ -50,30 +58,50 @@ export class PublicNames {
 
   /** The host of this name does not answer directly: it may have moved. */
   doubt(name: string): void {
-    const { clock, lookUp, onChange } = this.#options;
+    const { clock } = this.#options;
     const known = this.#known.get(name) ??
       { addresses: [], pauses: new Backoff(PAUSES), againAtMs: 0 };
     if (isIP(name) !== 0 || clock.monotonicMs() < known.againAtMs) return;
     this.#known.set(name, known);
     known.againAtMs = Infinity;
-    void lookUp(name).then((found) => {
-      const addresses = [4, 6].flatMap((family) => {
-        const among = (all: readonly string[]) =>
-          ipsAmong(all).filter((one) => one.family === family).map(String);
-        const fresh = among(found).sort().slice(0, MAX_PER_NAME);
-        return fresh.length > 0 ? fresh : among(known.addresses);
-      });
-      const isNews = addresses.join() !== known.addresses.join();
-      known.againAtMs = clock.monotonicMs() + known.pauses.next();
-      if (!isNews) return;
-      known.pauses.reset();
-      known.addresses = addresses;
-      onChange();
-    });
+    this.#waiting.set(name, known);
+    this.#askNext();
   }
 
   /** Forgets all other names. */
   keep(names: ReadonlySet<string>): void {
-    for (const name of this.#known.keys()) if (!names.has(name)) this.#known.delete(name);
+    for (const name of this.#known.keys()) {
+      if (names.has(name)) continue;
+      this.#known.delete(name);
+      this.#waiting.delete(name);
+    }
+  }
+
+  #askNext(): void {
+    const [next] = this.#waiting;
+    if (next === undefined || this.#asking >= MAX_AT_ONCE) return;
+    const [name, known] = next;
+    this.#waiting.delete(name);
+    this.#asking++;
+    void this.#options.lookUp(name).then((found) => {
+      this.#asking--;
+      this.#askNext();
+      this.#take(known, found);
+    });
+  }
+
+  #take(known: Known, found: readonly string[]): void {
+    const { clock, onChange } = this.#options;
+    const addresses = [4, 6].flatMap((family) => {
+      const among = (all: readonly string[]) =>
+        ipsAmong(all).filter((one) => one.family === family).map(String);
+      const fresh = among(found).sort().slice(0, MAX_PER_NAME);
+      return fresh.length > 0 ? fresh : among(known.addresses);
+    });
+    known.againAtMs = clock.monotonicMs() + known.pauses.next();
+    if (addresses.join() === known.addresses.join()) return;
+    known.pauses.reset();
+    known.addresses = addresses;
+    onChange();
   }
 }

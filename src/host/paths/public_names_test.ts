@@ -47,3 +47,20 @@ Deno.test("a name keeps its addresses of one family while the name server gives 
   assert.deepEqual(names.addressesOf("relay.example"), ["192.0.2.1", "2001:db8::2"]);
   assert.deepEqual(names.addressesOf("2001:db8::7"), ["2001:db8::7"]);
 });
+
+Deno.test("a dead name server holds only a few look-ups, and the other names get their turn", async () => {
+  const asked: ((addresses: readonly string[]) => void)[] = [];
+  const names = new PublicNames({
+    clock: new HandClock(),
+    lookUp: () => new Promise((resolve) => asked.push(resolve)),
+    onChange: () => {},
+  });
+  const all = Array.from({ length: 40 }, (_, at) => `host${at}.example`);
+  for (const name of all) names.doubt(name);
+  assert.equal(asked.length, 8);
+  for (const answer of asked) {
+    answer(["192.0.2.1"]);
+    await Promise.resolve();
+  }
+  assert.deepEqual(all.flatMap((name) => names.addressesOf(name)), all.map(() => "192.0.2.1"));
+});
