@@ -5,12 +5,15 @@
  */
 import process from "node:process";
 import { features, missingFeatures } from "../guests/kernel_probe.ts";
+import { type StockKernel, stockKernels } from "../guests/stock_kernels.ts";
+import { mustRun } from "../packing/commands.ts";
 import { availableCpus, Child, onInterrupt } from "./child.ts";
 import { RunDirectory } from "./run_directory.ts";
 import {
   casesOf,
   filesOf,
   namedOnly,
+  planKernelRuns,
   planRuns,
   readReport,
   runsByName,
@@ -23,7 +26,8 @@ const usage = `Usage: scripts/test [SUITE] [FILTER] [--release trixie|sid]
 
 Runs the tests of all suites, or of one: static (format, lint, types, documentation, layers), unit (beside the
 code in src and scripts), or a folder of tests. Some suites run only when they are named; the output lists
-them. FILTER is a part of a file's path, or else of a test's name.
+them. FILTER is a part of a file's path, or else of a test's name. In the suite kernels it can also be
+one of ${stockKernels.join(", ")}.
 
 The first line of a test file names its needs ("// needs: root esp netem"). If this kernel lacks one of them,
 the file runs in a User Mode Linux guest. Files with "by-name" run only when their suite is named. Then
@@ -119,6 +123,7 @@ function testJob(deno: string, work: string, run: TestRun, filter: string | unde
   Deno.writeTextFileSync(entry, imports.join(""));
   // A host keeps only two programs unpacked. A third one would delete what the other tests are using.
   const runtime = `${work}/runtime${run.suite === "upgrade" ? `-${name}` : ""}`;
+  const options = filter === undefined ? [] : [`--filter=${filter}`];
   const command = [
     deno,
     "test",
@@ -126,7 +131,7 @@ function testJob(deno: string, work: string, run: TestRun, filter: string | unde
     "--no-check",
     `--config=${Deno.cwd()}/deno.json`,
     `--junit-path=${report}`,
-    ...(filter === undefined ? [] : [`--filter=${filter}`]),
+    ...options,
     entry,
   ];
   return {
@@ -135,7 +140,10 @@ function testJob(deno: string, work: string, run: TestRun, filter: string | unde
     run: async (cpu) => {
       const lab = ["scripts/lab", "--kernel", "guest", "--cpu", `${cpu}`, "--share", work, "--"];
       const env = { AGENT_LAB_HOSTS: run.hostKind };
-      const ended = run.place === "guest"
+      const stockGuest = [deno, "run", "-A", "--no-check", "scripts/guests/stock_guest.ts"];
+      const ended = run.kernel !== undefined
+        ? await capture([...stockGuest, run.kernel, entry, report, ...options], { cpu })
+        : run.place === "guest"
         ? await capture([...lab, ...command], { env })
         // Temporary files go to a directory that is removed even if the test is killed.
         : await capture(command, {
@@ -258,12 +266,27 @@ async function planJobs(work: string): Promise<Job[]> {
   }
   const ofSuite = filesOf(all, suite);
   const byPath = filter === undefined ? [] : ofSuite.filter(({ path }) => path.includes(filter));
+  if (suite === "kernels") {
+    const named = stockKernels.find((kernel) => kernel === filter);
+    const jobs: Job[] = [];
+    for (const run of planKernelRuns(byPath.length > 0 ? byPath : ofSuite, named)) {
+      const job = testJob(deno, work, run, byPath.length > 0 || named ? undefined : filter);
+      jobs.push({ ...job, title: `${job.title}, Linux ${await releaseOf(run.kernel)}` });
+    }
+    return jobs;
+  }
   const missing = new Set(await missingFeatures(features));
   const runs = planRuns(byPath.length > 0 ? byPath : ofSuite, missing)
     .filter(({ hostKind }) => suite !== undefined || hostKind === "bare");
   const tests = runs.map((run) => testJob(deno, work, run, byPath.length > 0 ? undefined : filter));
   const checks = suite === undefined || suite === "static" ? staticJobs(deno) : [];
   return [...checks, ...tests];
+}
+
+/** Looks the kernel up, and fetches it if it is missing. */
+async function releaseOf(kernel: StockKernel): Promise<string> {
+  const files = await mustRun(["scripts/setup", "--stock-kernel", kernel]);
+  return Deno.readTextFileSync(`${files.trim()}/release`).trim();
 }
 
 function allTestFiles(): TestFile[] {
@@ -289,7 +312,8 @@ async function main(): Promise<number> {
   Deno.chmodSync(work, 0o711);
   try {
     const jobs = await planJobs(work);
-    const build = await runJobs([checkJob("build", ["scripts/build"])]);
+    const targets = Deno.args[0] === "kernels" ? ["--target", "all"] : [];
+    const build = await runJobs([checkJob("build", ["scripts/build", ...targets])]);
     const rest = await runJobs(jobs);
     if (interrupted !== undefined) return interrupted;
     const passed = build.passed + rest.passed;

@@ -5,6 +5,7 @@
  */
 import type { HostKind } from "../../tests/lab/hosts.ts";
 import { type Feature, parseNeeds } from "../guests/kernel_probe.ts";
+import { type StockKernel, stockKernels } from "../guests/stock_kernels.ts";
 
 /** A test file and its first line, which names its needs. */
 export interface TestFile {
@@ -19,6 +20,8 @@ export type Place = "host" | "guest" | "whole-host";
 export interface TestRun {
   readonly suite: string;
   readonly place: Place;
+  /** The kernel of its guest. Absent: that of the lab. */
+  readonly kernel?: StockKernel;
   /** The kind of the hosts in its labs. */
   readonly hostKind: HostKind;
   /** Different for each run; also shown to the reader. */
@@ -51,6 +54,8 @@ export const namedOnly: Readonly<Record<string, string>> = {
   service: "servers with systemd; needs 2 GB of memory, both CPUs and some minutes",
   package: "the .deb, the .rpm and the installation by npm; installs rpm, and builds three times",
   life: "years in the life of a cluster: addresses, clocks, clones, power cuts; takes many minutes",
+  kernels:
+    "Debian's oldest, stable and newest kernels, and ARM; installs QEMU, and takes many minutes",
   orchestrators: "the real Nomad and Kubernetes; needs micromamba, which fetches 250 MB",
 };
 
@@ -105,6 +110,21 @@ export function planRuns(files: readonly TestFile[], missingHere: ReadonlySet<Fe
   }
   const rank = ({ suite }: TestRun) => order.includes(suite) ? order.indexOf(suite) : order.length;
   return [...runs.values()].sort((a, b) => rank(a) - rank(b) || (a.title < b.title ? -1 : 1));
+}
+
+/** The runs of the suite `kernels`: all its files on each kernel, or on the one that is named. */
+export function planKernelRuns(
+  files: readonly TestFile[],
+  named: StockKernel | undefined,
+): Required<TestRun>[] {
+  return (named === undefined ? stockKernels : [named]).map((kernel) => ({
+    suite: "kernels",
+    place: "guest",
+    kernel,
+    hostKind: "bare",
+    title: `kernels ${kernel}`,
+    files: files.map(({ path }) => path),
+  }));
 }
 
 /** The result of a run. `problems` are failures that no test reports; each counts as one failure. */
