@@ -135,7 +135,7 @@ agent_unpack() {
   tail -c +@PROGRAM_AT@ "$AGENT_EXECUTABLE" | head -c @PROGRAM_SIZE@ | gzip -dc >"$tmp/modules"
   tail -c +@RUNTIME_AT@ "$AGENT_EXECUTABLE" | gzip -dc >"$tmp/agent"
   printf '%s\n' '@PROGRAM_HASH@  modules' '@RUNTIME_HASH@  agent' |
-    (cd "$tmp" && sha256sum -c --status 2>/dev/null) || agent_fail "$failure"
+    (cd "$tmp" && sha256sum -c >/dev/null 2>&1) || agent_fail "$failure"
   mkdir "$tmp/program" || agent_fail "$failure"
   # Each module follows a line with its size and name. Minimal systems have no tar.
   while read -r size name; do

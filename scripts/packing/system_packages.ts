@@ -112,6 +112,9 @@ ${AFTER_INSTALL}
 %preun
 [ "$1" = 0 ] || exit 0
 ${BEFORE_REMOVAL}
+%postun
+[ "$1" = 0 ] || exit 0
+${PURGE}
 %files
 %dir /usr/share/doc/agent
 ${[...files.keys()].map((path) => `/${path}`).join("\n")}

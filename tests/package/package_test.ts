@@ -132,6 +132,12 @@ async function takesOver(host: ClusterHost, made: string): Promise<void> {
   // The plugin's script has the path of a download, which is gone later.
   await host.sh(`set -e; ${old} install; agent init; agent network create shop
     agent netns add web shop --name web; cp ${old} /run/download; /run/download cni install; rm /run/download`);
+  const [running, policy] = [host.agentPid(), "/usr/sbin/policy-rc.d"];
+  await host.sh(`echo 'exit 101' >${policy} && chmod 755 ${policy}`);
+  const said = await host.sh(`${RPM} --install --nodeps ${rpm(made)} 2>&1; rm ${policy}`);
+  assert.match(said, /policy-rc.d forbids a restart/);
+  assert.equal(host.agentPid(), running);
+  await host.sh(`${RPM} --erase agent && test ! -L /usr/local/bin/agent && ${old} install`);
   // The second time is an upgrade of the package.
   for (const options of ["--install", "--upgrade --force"]) {
     const former = host.agentPid();

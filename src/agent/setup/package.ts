@@ -1,7 +1,14 @@
 import { DEFAULT_PREFIX, type Say } from "../../clients/cli/mod.ts";
 import { CniFiles } from "../../clients/cni/mod.ts";
 import { isThere } from "../../host/files/mod.ts";
-import { InstalledService, isSameFile, RunningAgent, systemd } from "../../host/service/mod.ts";
+import {
+  InstalledService,
+  isSameFile,
+  mayRestart,
+  POLICY_PATH,
+  RunningAgent,
+  systemd,
+} from "../../host/service/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { findInstallation, ownProgram } from "./install.ts";
 
@@ -10,7 +17,7 @@ import { findInstallation, ownProgram } from "./install.ts";
  *
  * 1. The program of `agent install` becomes a link to it. That one is first in `PATH`, and users' units name it.
  * 2. The unit and the plugins' scripts are written again.
- * 3. An agent that runs is restarted.
+ * 3. An agent that runs is restarted, unless `policy-rc.d` forbids it.
  *
  * @param usual the directories of an agent that is not a service
  */
@@ -30,6 +37,9 @@ export async function usePackage(usual: Directories, say: Say): Promise<void> {
   new CniFiles(directories).refresh([program]);
   const isWanted = await service?.isWanted();
   await service?.refresh(program);
+  if ((isWanted || RunningAgent.find(directories) !== null) && !await mayRestart()) {
+    return say(`${POLICY_PATH} forbids a restart. Restart the agent, so that it runs this program`);
+  }
   if (service === null || !isWanted) return await restartProcess(directories, say);
   say("Restarting agent.service");
   const waiting = await service.restart();

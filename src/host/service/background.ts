@@ -5,6 +5,7 @@ import process from "node:process";
 import { Readable } from "node:stream";
 import type { Directories } from "../../model/mod.ts";
 import { pathsOf } from "../files/mod.ts";
+import { readyDeadlineMs } from "./ready_deadline.ts";
 
 /** Descriptor on which the child reports that it is ready, or why it has failed. */
 export const READY_FD = 3;
@@ -15,7 +16,6 @@ export const WAITING_OPTIONS: readonly string[] = [
   "--begin-on",
   "stdin",
 ];
-const DEADLINE_MS = 30_000;
 
 /** The agent in the background did not become ready. */
 export class StartError extends Error {
@@ -135,7 +135,7 @@ function firstWords(child: ChildProcess): Promise<string | null> {
 
 function withDeadline(said: Promise<string | null>): Promise<string | null> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve("waits"), DEADLINE_MS);
+    const timer = setTimeout(() => resolve("waits"), readyDeadlineMs());
     void said.then((line) => {
       clearTimeout(timer);
       resolve(line);

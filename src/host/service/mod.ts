@@ -11,3 +11,4 @@ export { RunningAgent } from "./running_agent.ts";
 export { Service } from "./service.ts";
 export { READY_STATUS } from "./service_unit.ts";
 export { systemd, UNIT_PATH } from "./systemd.ts";
+export { mayRestart, POLICY_PATH } from "./restart_policy.ts";

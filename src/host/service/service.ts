@@ -2,7 +2,6 @@ import { resolve } from "node:path";
 import type { Directories } from "../../model/mod.ts";
 import { isUnitOf, READY_STATUS, UNIT, unitText } from "./service_unit.ts";
 
-const READY_DEADLINE_MS = 30_000;
 const LOOK_AGAIN_MS = 50;
 
 /** Result of a command. */
@@ -32,6 +31,8 @@ export interface ServiceMachine {
   setSuspension(text: string | null): void;
   /** Runs `systemctl`. */
   systemctl(...args: readonly string[]): Promise<CommandResult>;
+  /** How long an agent may take here to become ready. */
+  readyDeadlineMs(): number;
   /** Waits. */
   pause(ms: number): Promise<void>;
 }
@@ -104,6 +105,7 @@ export class Service {
   }
 
   async #startAndWait(): Promise<void> {
+    const deadlineMs = this.#machine.readyDeadlineMs();
     const started = await this.#machine.systemctl("start", UNIT);
     if (started.status !== 0) throw await this.#notStarted();
     for (
@@ -111,7 +113,7 @@ export class Service {
       await statusText(this.#machine) !== READY_STATUS;
       waitedMs += LOOK_AGAIN_MS
     ) {
-      if (waitedMs >= READY_DEADLINE_MS) throw await this.#notStarted();
+      if (waitedMs >= deadlineMs) throw await this.#notStarted();
       await this.#machine.pause(LOOK_AGAIN_MS);
     }
   }

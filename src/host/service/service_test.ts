@@ -54,6 +54,10 @@ class NotedSystemd implements ServiceMachine {
     return Promise.resolve(this.#answers[args[0] ?? ""] ?? { status: 0, text: "" });
   }
 
+  readyDeadlineMs(): number {
+    return 30_000;
+  }
+
   pause(): Promise<void> {
     return Promise.resolve();
   }

@@ -6,6 +6,7 @@ import {
   writeFileDurably,
 } from "../../lib/sys/mod.ts";
 import { isThere, readIfThere, removeIfEmpty, removeIfThere } from "../files/mod.ts";
+import { readyDeadlineMs } from "./ready_deadline.ts";
 import type { CommandResult, ServiceMachine } from "./service.ts";
 import { UNIT } from "./service_unit.ts";
 
@@ -42,6 +43,7 @@ export const systemd: ServiceMachine = {
     const decoder = new TextDecoder();
     return { status: code, text: decoder.decode(stdout) + decoder.decode(stderr) };
   },
+  readyDeadlineMs,
   pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
 };
 
