@@ -39,7 +39,7 @@ const PROBLEM = "far side";
 const TITLE = "the way to other sites";
 
 const NO_GUARD = "the host's kernel does not support the nftables rules that guard it. " +
-  "Install nf_tables for this kernel (Linux 5.10 or newer)";
+  "Boot a kernel with all of nf_tables (Linux 5.10 or newer)";
 
 /** No device keeps a block alive: those of the whole namespace never go. */
 const NO_PORTS: ReadonlySet<number> = new Set();

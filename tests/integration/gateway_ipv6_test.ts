@@ -73,3 +73,20 @@ overlayTest(
     }
   },
 );
+
+overlayTest("a host's first IPv6 address is no damage, and a deleted table is", 1, async (lab) => {
+  await lab.addWorkload("web");
+  const ports = [
+    { mode: "host", protocol: "tcp", hostAddress: "::", hostPort: 8080, port: 80 } as const,
+  ];
+  const endpoints = [{ host: 1, number: 2, workload: "web", ports }];
+  await lab.apply([1], [{ name: "shop", internal: false, subnet6: "fd00:64::/64", endpoints }]);
+  const reconciler = lab.reconciler(1);
+  const { repairs } = reconciler.stats;
+  await lab.in(lab.host(1), "ip address add 2001:db8::1/64 dev under0 nodad");
+  const isRight = async () => (await reconciler.plan()).length === 0;
+  await until("the gateway to follow", isRight);
+  assert.equal(reconciler.stats.repairs, repairs);
+  await lab.in(lab.host(1), "nft delete table ip6 agent_gateway");
+  await until("a repair", async () => await isRight() && reconciler.stats.repairs > repairs);
+});

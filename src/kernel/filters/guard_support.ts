@@ -132,7 +132,7 @@ export class GuardSupport implements KernelPart {
     const lack = network.mayBeUnguarded ? null : this.#describeLack(network);
     return lack === null
       ? null
-      : `${lack}. Install nf_tables for this kernel (Linux 5.10 or newer), or allow it: ` +
+      : `${lack}. Boot a kernel with all of nf_tables (Linux 5.10 or newer), or allow it: ` +
         `agent network update ${network.name} --allow-unguarded ${this.#host.hostname()}`;
   }
 

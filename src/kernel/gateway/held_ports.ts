@@ -1,4 +1,5 @@
 import type { HeldPort, Host, HostPort } from "../access/mod.ts";
+import { IPV6 } from "./families/family.ts";
 
 /** The ports of the host that this agent holds, so that no other program begins to use them. */
 export class HeldPorts {
@@ -41,9 +42,22 @@ export class HeldPorts {
     if (this.#held.has(keyOf(port))) return null;
     const held = this.#host.holdPort(port);
     if (held === "taken") return `port ${port.hostPort} is taken by ${this.#describeHolder(port)}`;
-    if (held === "no-address") return `this host does not have the address ${port.hostAddress}`;
+    if (held === "no-address") {
+      return port.hostAddress?.includes(":") && !this.#hasIpv6()
+        ? `the kernel of this host has no IPv6, so it cannot have the address ${port.hostAddress}`
+        : `this host does not have the address ${port.hostAddress}`;
+    }
     this.#held.set(keyOf(port), held);
     return null;
+  }
+
+  #hasIpv6(): boolean {
+    const namespace = this.#host.openHostNamespace();
+    try {
+      return this.#host.readSysctls(namespace, [IPV6.forwarding]).size > 0;
+    } finally {
+      namespace.close();
+    }
   }
 }
 

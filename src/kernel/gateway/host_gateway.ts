@@ -1,5 +1,5 @@
 import { type Cancel, type Clock, isSameJson, type Slicer } from "../../base/mod.ts";
-import { type Connection, NetlinkError } from "../../lib/netlink/mod.ts";
+import { type Connection, dumpAddresses, NetlinkError } from "../../lib/netlink/mod.ts";
 import { Ability, type Host, type HostPort, type Namespace, UNTRIED } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import {
@@ -18,6 +18,7 @@ import { Passes } from "./families/passes.ts";
 import { Firewalls } from "./firewalls.ts";
 import { readSealedPorts } from "./found.ts";
 import { HeldPorts } from "./held_ports.ts";
+import { LINK_INDEX } from "./names.ts";
 import { Places } from "./places.ts";
 import { HOST_SETTING_NAMES } from "./settings.ts";
 import { probeGateway } from "./support.ts";
@@ -72,6 +73,8 @@ export class HostGateway {
   #stale = true;
   /** Why a port of every host is not published here; null: all are. */
   #unpublished: string | null = null;
+  /** The links with addresses when the last round began. */
+  #addressed = "";
   /** What was desired when all was found right, with the underlays. */
   #right: object | null = null;
   /** What {@linkcode poll} has last seen, as text. */
@@ -179,6 +182,8 @@ export class HostGateway {
     this.#stale = false;
     this.#cancelEcho();
     this.#right = null;
+    const addressedBefore = this.#addressed;
+    this.#addressed = this.#addressedLinks();
     const problems: GatewayProblem[] = [];
     const done: string[] = [];
     if (this.#canPlan(desired)) {
@@ -212,7 +217,9 @@ export class HostGateway {
       );
     }
     if (problems.length === 0) this.#right = aim;
-    return { done, wasRight, problems };
+    // What follows from a link that has got or lost its addresses is no repair.
+    const isRepair = wasRight && (done.length === 0 || addressedBefore === this.#addressedLinks());
+    return { done, wasRight: isRepair, problems };
   }
 
   /** What {@linkcode apply} would do, one line for each change. */
@@ -228,6 +235,15 @@ export class HostGateway {
     this.#passes.close();
     this.#places.close();
     this.#cancelEcho();
+  }
+
+  /** The host's own links that have a global address, with its family, as a text to compare. */
+  #addressedLinks(): string {
+    const { connection } = this.#places.host;
+    const links = ([4, 6] as const).flatMap((family) => connection.dump(dumpAddresses({ family })))
+      .filter(({ index, scope }) => scope === 0 && index !== LINK_INDEX)
+      .map(({ index, address }) => `${index} ${address.family}`);
+    return [...new Set(links)].sort().join();
   }
 
   #hearLinks(): void {

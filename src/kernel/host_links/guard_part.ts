@@ -102,7 +102,7 @@ export class HostGuardPart implements KernelPart {
     if (endpoint.target.kind !== "host") return null;
     const { support } = this.#options;
     if (support.lacks("members") || support.lacks("senders")) {
-      return "the host's kernel cannot guard an interface of the host. Install nf_tables for it (Linux 5.10 or newer)";
+      return "the host's kernel cannot guard an interface of the host. Boot a kernel with all of nf_tables (Linux 5.10 or newer)";
     }
     return this.#failure ?? this.#table.refusal(endpoint, network) ??
       this.#ipv6Table.refusal(endpoint, network);

@@ -218,8 +218,8 @@ export class LiveRules {
     throw new Error(
       `the host's kernel cannot enforce rules (${
         messageOf(lack)
-      }). Install the modules nft_ct and ` +
-        "nf_conntrack_bridge for this kernel, or load br_netfilter",
+      }). It needs nft_ct, and nf_conntrack_bridge or a loaded br_netfilter. ` +
+        "Run: modprobe br_netfilter && echo br_netfilter >/etc/modules-load.d/agent.conf",
     );
   }
 

@@ -150,7 +150,7 @@ export class RulesPart implements KernelPart {
     if (this.#options.support.lacks("senders")) {
       throw new Error(
         "the host's kernel cannot enforce rules, because it cannot check the addresses with which " +
-          "workloads send. Install nf_tables for this kernel (Linux 5.10 or newer)",
+          "workloads send. Boot a kernel with all of nf_tables (Linux 5.10 or newer)",
       );
     }
     if (table.isRight(rules)) return;

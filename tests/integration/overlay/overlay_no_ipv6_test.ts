@@ -11,6 +11,10 @@ class HostWithoutIpv6 extends TestHost {
   override readSysctls(namespace: Namespace, names: readonly string[]) {
     return super.readSysctls(namespace, names.filter((name) => !name.startsWith("net/ipv6/")));
   }
+
+  override holdPort(port: Parameters<TestHost["holdPort"]>[0]) {
+    return port.hostAddress?.includes(":") ? "no-address" : super.holdPort(port);
+  }
 }
 
 overlayTest("a host without IPv6 goes on with IPv4 when its network gets IPv6", 2, async (lab) => {
@@ -34,6 +38,17 @@ overlayTest("a host without IPv6 goes on with IPv4 when its network gets IPv6", 
     assert.deepEqual([attached.size, lacksIpv6], [2, true]);
     await until("a new workload to reach a new peer", () => lab.reaches("cart", "10.64.0.4"));
     assert.deepEqual(await overlay.plan(), []);
+
+    const ports = [
+      { mode: "host", protocol: "tcp", hostAddress: "::", hostPort: 8080, port: 80 } as const,
+    ];
+    overlay.setDesired(
+      ...lab.inputs(1, [{ ...dual[0], endpoints: [{ ...SHOP.endpoints[0], ports }] }], more),
+    );
+    assert.match(
+      JSON.stringify((await overlay.settled()).problems),
+      /the kernel of this host has no IPv6/,
+    );
   } finally {
     await overlay.close();
   }
