@@ -80,8 +80,10 @@ overlayTest("a host's first IPv6 address is no damage, and a deleted table is", 
     { mode: "host", protocol: "tcp", hostAddress: "::", hostPort: 8080, port: 80 } as const,
   ];
   const endpoints = [{ host: 1, number: 2, workload: "web", ports }];
-  await lab.apply([1], [{ name: "shop", internal: false, subnet6: "fd00:64::/64", endpoints }]);
+  const shop = { name: "shop", internal: false, subnet6: "fd00:64::/64", endpoints };
   const reconciler = lab.reconciler(1);
+  reconciler.setDesired(lab.desired(1, [shop], { subnets6: [shop.subnet6] }));
+  assert.deepEqual((await reconciler.settled()).problems, []);
   const { repairs } = reconciler.stats;
   await lab.in(lab.host(1), "ip address add 2001:db8::1/64 dev under0 nodad");
   const isRight = async () => (await reconciler.plan()).length === 0;

@@ -46,7 +46,7 @@ overlayTest("a host without IPv6 goes on with IPv4 when its network gets IPv6", 
       ...lab.inputs(1, [{ ...dual[0], endpoints: [{ ...SHOP.endpoints[0], ports }] }], more),
     );
     assert.match(
-      JSON.stringify((await overlay.settled()).problems),
+      JSON.stringify([...(await overlay.settled()).problems]),
       /the kernel of this host has no IPv6/,
     );
   } finally {
