@@ -270,6 +270,23 @@ Deno.test("it prints why it cannot unpack or run", sanitized, async (t) => {
   });
 });
 
+Deno.test("it unpacks with the sha256sum of BusyBox", sanitized, async () => {
+  using place = await Place.make();
+  const tree = await run([`${root}/scripts/setup`, "--host-programs"], Deno.env.toObject());
+  const script = `mount --bind ${tree.stdout.trim()}/bin/busybox /usr/bin/sha256sum && exec "$@"`;
+  await start([
+    "/usr/bin/unshare",
+    "--mount",
+    "sh",
+    "-c",
+    script,
+    "sh",
+    place.agent,
+    "--state-dir",
+    place.state,
+  ], { PATH: "/usr/bin" });
+});
+
 Deno.test("a plain user's runtime is in the user's own cache", sanitized, async () => {
   using place = await Place.make();
   const cache = `${place.path}/cache`;

@@ -3,6 +3,7 @@
 import "../integration/guard_test.ts";
 import "../integration/nftables_test.ts";
 import "../integration/notifications_test.ts";
+import "../integration/overlay/overlay_probe_test.ts";
 import "../integration/overlay/overlay_source_port_test.ts";
 import "../integration/port_security_test.ts";
 import "../integration/xfrm_test.ts";

@@ -1,6 +1,5 @@
 // needs: root netns esp nft by-name
 import assert from "node:assert/strict";
-import { probeEncryption } from "../../../src/kernel/ipsec/mod.ts";
 import { MortalHost } from "./overlay_kill.ts";
 import { id, Lab, type LabEncryption, type LabNetwork, run, until } from "./overlay_lab.ts";
 import { Sender, Wire } from "./overlay_wire.ts";
@@ -213,11 +212,3 @@ lifeTest(
     }
   },
 );
-
-lifeTest("this kernel can encrypt, and the probe leaves nothing", 1, async (lab) => {
-  const names = await run("ip netns");
-  const started = performance.now();
-  assert.equal(await probeEncryption(lab.testHost(1)), "ok");
-  console.log(`probe: ${Math.round(performance.now() - started)} ms`);
-  assert.equal(await run("ip netns"), names);
-});
