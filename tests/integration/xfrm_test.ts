@@ -154,11 +154,13 @@ function policyTo({ templates = [] }: NewPolicy, spi: number): Pick<NewPolicy, "
 }
 
 Deno.test(
-  "packets do not change the digest of a table, and every other change does",
+  "packets after the first do not change the digest of a table, and every other change does",
   sanitized,
   async () => {
     using pair = new Pair();
     protect(pair, 4);
+    // Newer kernels add `XFRMA_LASTUSED` to an SA with its first packet. The agent then reads the table once more.
+    await ping(pair, 4, 1);
     const noPause = () => Promise.resolve();
     const [{ xfrm }] = pair.hosts;
     const sas = new TableDigest();
@@ -171,7 +173,7 @@ Deno.test(
     ];
     await ping(pair, 4, 5);
     const outbound = sa(4, 0, spiOf(0));
-    assert.equal(xfrm.get(getSa(outbound)).use.packets, 5n);
+    assert.equal(xfrm.get(getSa(outbound)).use.packets, 6n);
     assert.deepEqual(await areAsNoted(), [true, true]);
     const held = policy(4, 0, 0, spiOf(0));
     xfrm.request(replacePolicy({ ...held, ...policyTo(held, spiOf(1)) }));
