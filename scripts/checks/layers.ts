@@ -51,11 +51,13 @@ export const allowed: Readonly<Record<string, string>> = {
   "manager/api": "manager/state protocol protocol/http protocol/schema",
   "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
 
-  "kernel": "kernel/access kernel/far kernel/ipsec kernel/gateway protocol lib/netlink lib/esp",
+  "kernel":
+    "kernel/access kernel/far kernel/ipsec kernel/gateway kernel/host_namespace protocol lib/netlink lib/esp",
   "kernel/access": "protocol lib/netlink",
   "kernel/ipsec": "kernel/access lib/netlink lib/esp",
   "kernel/far": "kernel/access kernel/ipsec protocol lib/netlink lib/paths:type",
-  "kernel/gateway": "kernel/access kernel/far:type protocol lib/netlink",
+  "kernel/host_namespace": "kernel/access lib/netlink",
+  "kernel/gateway": "kernel/access kernel/host_namespace kernel/far:type protocol lib/netlink",
 
   "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/tls",
   "host/files": "host:type lib/sys",

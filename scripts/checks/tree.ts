@@ -21,7 +21,9 @@ export function checkTree(files: readonly SourceFile[]): string[] {
 
 function* idleRules(paths: readonly string[]): Generator<string> {
   const entries = paths.flatMap((path) => path.match(/^src\/(.+)\/mod\.ts$/)?.[1] ?? []);
-  const named = new Set(Object.entries(allowed).flat().join(" ").match(/(?<!:)\b[a-z][a-z0-9/]*/g));
+  const named = new Set(
+    Object.entries(allowed).flat().join(" ").match(/(?<!:)\b[a-z][a-z0-9_/]*/g),
+  );
   for (const folder of named.difference(new Set(entries))) {
     yield `the table of layers names ${folder}, and there is no src/${folder}/mod.ts`;
   }

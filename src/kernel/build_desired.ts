@@ -13,7 +13,7 @@ import {
 import { buildGateway, lansOf } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
-import { buildHostLinks, forwards, guardedNames } from "./host_links/desired.ts";
+import { buildHostInterfaces } from "./host_interfaces/desired.ts";
 import { multicastRoutes } from "./networks/endpoint_routes.ts";
 import type {
   Desired,
@@ -49,8 +49,7 @@ export function buildDesired(
   });
   const { encryptions, ...ipsec } = buildIpsec(projection, reachOf);
   const subnets = buildSubnets(projection, managers);
-  const hostLinks = buildHostLinks(projection, endpoints);
-  const routedLinks = guardedNames(hostLinks.filter(forwards));
+  const hostInterfaces = buildHostInterfaces(projection, endpoints);
   return {
     ...ipsec,
     networks: projection.networks.map((network) => ({
@@ -60,11 +59,8 @@ export function buildDesired(
       ...lansOf(projection, network),
     })),
     endpoints,
-    ...(hostLinks.length === 0 ? {} : { hostLinks }),
-    gateway: {
-      ...buildGateway(projection, endpoints),
-      ...(routedLinks.length === 0 ? {} : { routedLinks }),
-    },
+    ...(hostInterfaces.length === 0 ? {} : { hostInterfaces }),
+    gateway: buildGateway(projection, endpoints),
     subnets: ipsec.far === undefined ? subnets : withFarPrefix(subnets),
   };
 }

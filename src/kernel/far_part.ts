@@ -7,7 +7,6 @@ import {
   FarNamespace,
   type FarNamespaceOptions,
   type FarSide,
-  formatFarStep,
   type OpenFarSide,
 } from "./far/mod.ts";
 import type { GuardSupport } from "./filters/guard_support.ts";
@@ -50,8 +49,8 @@ export class FarPart implements KernelPart, FarSide {
   readonly #namespace: FarNamespace;
   /** Lives as long as the namespace is open. */
   #ipsec: HostIpsec | null = null;
-  /** What the namespace was last made right for, as text; null: it has failed. */
-  #rightFor: string | null = null;
+  /** Whether the namespace was made right, and nothing has failed since. */
+  #wasRight = false;
   #preview: IpsecPreview | null = null;
 
   constructor(options: FarPartOptions) {
@@ -68,7 +67,7 @@ export class FarPart implements KernelPart, FarSide {
 
   /** After a failure the namespace waits for the next round over everything. */
   get hasWork(): boolean {
-    return (this.#rightFor !== null && this.#namespace.isStale) || this.#ipsec?.hasWork === true;
+    return (this.#wasRight && this.#namespace.isStale) || this.#ipsec?.hasWork === true;
   }
 
   readAgain(): void {
@@ -97,20 +96,19 @@ export class FarPart implements KernelPart, FarSide {
     try {
       if (far !== undefined) {
         if (this.#options.support.lacks("cleartext")) throw new Error(NO_GUARD);
-        const { guards, carrier } = this.#namespace.plan(carrierOf(far));
-        lines.push(...[...guards, ...carrier].map(formatFarStep));
+        lines.push(...this.#namespace.preview(carrierOf(far)));
       }
     } catch (error) {
-      lines.push(`refused: ${messageOf(error)}`);
+      lines.push(placed(`refused: ${messageOf(error)}`));
     }
     // What was found is only planned here, so the next round has to do it.
     this.#namespace.readAgain();
-    lines.push(...this.#preview?.host() ?? []);
+    const ofIpsec = [...this.#preview?.host() ?? []];
     for (const network of far?.networks ?? []) {
       const next = this.#preview?.network(network) ?? (() => []);
-      lines.push(...next(), ...next());
+      ofIpsec.push(...next(), ...next());
     }
-    return Promise.resolve(lines.map(placed));
+    return Promise.resolve([...lines, ...ofIpsec.map(placed)]);
   }
 
   async apply(round: Round): Promise<void> {
@@ -190,22 +188,14 @@ export class FarPart implements KernelPart, FarSide {
 
   async #correct(far: DesiredFar, round: Round): Promise<void> {
     const carrier = carrierOf(far);
-    const text = JSON.stringify(carrier);
-    const wasRight = text === this.#rightFor;
-    if (wasRight ? !this.#namespace.isStale : round.problems.has(PROBLEM)) return;
-    const failures: string[] = [];
-    try {
-      if (this.#options.support.lacks("cleartext")) throw new Error(NO_GUARD);
+    if (this.#wasRight ? this.#namespace.isRightFor(carrier) : round.problems.has(PROBLEM)) return;
+    const failure = await Promise.try(async () => {
+      if (this.#options.support.lacks("cleartext")) return NO_GUARD;
       if (this.#namespace.isLost) await this.#remove();
-      await this.#namespace.apply(
-        carrier,
-        (step) => round.note(FAR_NAMESPACE, 1, wasRight ? [formatFarStep(step)] : []),
-      );
-    } catch (error) {
-      failures.push(messageOf(error));
-    }
-    this.#rightFor = failures.length === 0 ? text : null;
-    round.problems.set(PROBLEM, TITLE, failures);
+      return await this.#namespace.apply(carrier, round);
+    }).catch(messageOf);
+    this.#wasRight = failure === null;
+    round.problems.set(PROBLEM, TITLE, failure === null ? [] : [failure]);
     if (this.#ipsec === null) await this.#lookAtIpsec(round);
   }
 
@@ -228,7 +218,7 @@ export class FarPart implements KernelPart, FarSide {
 
   async #remove(): Promise<void> {
     this.#closeIpsec();
-    this.#rightFor = null;
+    this.#wasRight = false;
     await this.#namespace.remove();
   }
 

@@ -28,8 +28,8 @@ export class GatewayPart implements KernelPart {
     return [];
   }
 
-  look(): Promise<void> {
-    this.#gateway.look();
+  look({ desired }: Round): Promise<void> {
+    this.#gateway.look(desired.gateway);
     return Promise.resolve();
   }
 
@@ -60,8 +60,7 @@ export class GatewayPart implements KernelPart {
   }
 
   faults(): readonly KnownFault[] {
-    const { unpublished, drops } = this.#gateway.alarms;
-    return [...faultIf("port-unpublished", unpublished), ...faultIf("firewall-drops", drops)];
+    return faultIf("port-unpublished", this.#gateway.unpublished);
   }
 
   close(): void {

@@ -3,15 +3,14 @@ import type { Host } from "./access/mod.ts";
 import { DropPart } from "./drop_part.ts";
 import { EndpointPart } from "./endpoint_part.ts";
 import type { FarSide } from "./far/mod.ts";
-import { CONTAINER_FILTER } from "./filters/container_filter.ts";
 import { GuardSupport } from "./filters/guard_support.ts";
-import { HostTable } from "./filters/host_table.ts";
 import { HostGateway } from "./gateway/mod.ts";
 import { FarMembersPart } from "./far_members_part.ts";
 import { FarPart } from "./far_part.ts";
 import { GatewayPart } from "./gateway_part.ts";
-import { HostGuardPart } from "./host_links/guard_part.ts";
-import { HostLinkPart } from "./host_links/link_part.ts";
+import { HostInterfacePart } from "./host_interfaces/interface_part.ts";
+import { HostNamespace } from "./host_namespace/mod.ts";
+import { HostNamespacePart } from "./host_namespace_part.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { IpsecPart } from "./ipsec_part.ts";
 import { NamePart, type NameService } from "./name_part.ts";
@@ -83,18 +82,23 @@ export class HostKernel {
     );
     const far: FarPart = new FarPart({ ...ofHost, connection, clock, keys, support, near: ipsec });
     const tracking = new TrackingPart({ ...ofHost, support });
-    const tables = [
-      tracking.table,
-      new HostTable(CONTAINER_FILTER, { ...ofHost, support }),
-    ];
     const subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
     const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
-    const ofLinks = { ...ofHost, connection, clock, support, subnets, subnets6 };
-    const hostGuard = new HostGuardPart(ofLinks);
+    const hostNamespace = new HostNamespace({ ...ofHost, connection, clock });
+    const hostRules = new HostNamespacePart(hostNamespace, support);
+    const interfaces = new HostInterfacePart({
+      ...ofHost,
+      connection,
+      support,
+      hostNamespace,
+      subnets,
+      subnets6,
+    });
     const gateway: HostGateway = new HostGateway({
       ...ofHost,
       connection,
       clock,
+      hostNamespace,
       far: farSide,
       isSealed: (port) => ipsec.isSealed(port),
       firstProbe: gatewayProbe,
@@ -108,10 +112,12 @@ export class HostKernel {
       subnets.table,
       subnets6,
       subnets6.table,
-      hostGuard,
-      hostGuard.arpTable,
+      interfaces.beforeTable,
+      hostRules,
+      interfaces.afterTable,
+      interfaces.arpTable,
       tracking,
-      ...tables,
+      tracking.table,
       ipsec,
       far,
       new FarMembersPart(farSide, { ...ofHost, support }),
@@ -124,10 +130,10 @@ export class HostKernel {
         applier,
         slicer,
         endpoints,
-        tables: [...tables, hostGuard],
+        tables: [tracking.table, hostRules, interfaces],
         expect,
       }),
-      new HostLinkPart(hostGuard, ofLinks),
+      interfaces,
       new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
       new GatewayPart(gateway),
     ];
@@ -195,7 +201,11 @@ export class HostKernel {
       // What was found is only planned here, so the next round has to do it.
       this.expectAll();
       const lines: string[] = [];
-      for (const part of this.#parts) lines.push(...await part.plan?.(round) ?? []);
+      for (const part of this.#parts) {
+        // The gateway's plan has all that is due in the host's namespace, too.
+        const known = new Set(lines);
+        lines.push(...(await part.plan?.(round) ?? []).filter((line) => !known.has(line)));
+      }
       for (const part of this.#parts.toReversed()) lines.push(...part.planSweep?.(round) ?? []);
       return lines;
     });

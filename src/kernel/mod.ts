@@ -61,7 +61,7 @@ export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pa
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
 export { pathDigest } from "./check/path_digest.ts";
 export { endpointOfAlias, POD_BRIDGE, SANDBOX_PREFIX, sandboxName } from "./names.ts";
-export { deleteUnguardedLinks } from "./host_links/unguarded.ts";
+export { deleteUnguardedLinks } from "./host_interfaces/unguarded.ts";
 export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
@@ -80,5 +80,5 @@ export {
   underlayMtu,
   uplinkAddress,
 } from "./route.ts";
-export { hasIpv6 } from "./networks/ipv6.ts";
+export { hasIpv6 } from "./access/mod.ts";
 export { type NetworkTraffic, readTraffic } from "./networks/traffic.ts";

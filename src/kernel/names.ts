@@ -74,5 +74,4 @@ export function maybePortName(name: string): boolean {
   return /^ep[a-z2-7]{13}$/.test(name);
 }
 
-/** Name of the host's bridge for the pods of Kubernetes. The CNI plugin `bridge` makes it. */
-export const POD_BRIDGE = "cni0";
+export { POD_BRIDGE } from "./access/mod.ts";

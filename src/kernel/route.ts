@@ -13,7 +13,7 @@ import {
   RT_TABLE_MAIN,
 } from "../lib/netlink/mod.ts";
 import { GATEWAY_PREFIX6, isSummaryRoute } from "../protocol/mod.ts";
-import { type Host, isHostLink } from "./access/mod.ts";
+import { type Host, isHostInterface } from "./access/mod.ts";
 import { mergePrefixes } from "./filters/prefixes.ts";
 import {
   dumpRoutesInSubnets,
@@ -220,7 +220,7 @@ export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
 
 /** Such a link is never the underlay, and its address is not one of the node. */
 function leadsInside(link: Link): boolean {
-  return isHostLink(link) || link.name === POD_BRIDGE;
+  return isHostInterface(link) || link.name === POD_BRIDGE;
 }
 
 function inHost<T>(

@@ -1,10 +1,9 @@
-import { type Cancel, Cidr, type IpFamily, messageOf } from "../base/mod.ts";
+import { Cidr, type IpFamily, messageOf } from "../base/mod.ts";
 import {
   addRoute,
-  type Connection,
-  decodeNotifications,
   deleteRoute,
   dumpLinks,
+  type NewRoute,
   type NftTable,
   type Notification,
   type Request,
@@ -15,6 +14,15 @@ import {
   RTNLGRP_LINK,
 } from "../lib/netlink/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
+import {
+  batch,
+  formatStep,
+  hasIpv6,
+  HOST,
+  KeptNamespace,
+  type KeptNamespaceOptions,
+  type Step,
+} from "./access/mod.ts";
 import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
 import { prefixFinder } from "./filters/prefixes.ts";
 import {
@@ -28,22 +36,16 @@ import {
   subnetsOfFamily,
   subnetTable,
 } from "./filters/subnet_guard.ts";
-import { planPassing } from "./host_links/plan_ways.ts";
+import { planPassing } from "./host_interfaces/plan_ways.ts";
 import { isEndpointRoute } from "./networks/endpoint_routes.ts";
-import { hasIpv6 } from "./networks/ipv6.ts";
-import type { DesiredSubnets, HostLink } from "./round/desired.ts";
+import type { DesiredInterface, DesiredSubnets } from "./round/desired.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
 
 /** What a {@linkcode SubnetPart} works with. */
-export interface SubnetPartOptions extends HostTableOptions {
-  /** An rtnetlink connection in the host's namespace. */
-  readonly connection: Connection;
+export interface SubnetPartOptions extends HostTableOptions, KeptNamespaceOptions {
   /** Each family has a part of its own. */
   readonly family: IpFamily;
 }
-
-/** Prefixes by their text. */
-type Prefixes = Map<string, Cidr>;
 
 /** For each family: the part's title, the key of its problem, and the notifications that it follows. */
 const FAMILIES = {
@@ -64,20 +66,19 @@ export class SubnetPart implements KernelPart {
   /** The part that keeps the table. It closes what this part has found, so it comes after it. */
   readonly table: HostTable;
   readonly #options: SubnetPartOptions;
-  #cancelWatch: Cancel | null = null;
-  #isStale = true;
-  /** The desired subnets at the last reading, as text; null: it has failed. */
-  #readFor: string | null = null;
-  #isRepair = false;
+  readonly #kept: KeptNamespace;
   #isInSubnets: (prefix: Cidr) => boolean = () => false;
   #guard: SubnetGuard | null = null;
   #wantedTable: NftTable | null = null;
-  #wanted: Prefixes = new Map();
-  #installed: Prefixes = new Map();
+  /** The closed prefixes, as text. */
+  #wanted: ReadonlySet<string> = new Set();
+  #due: Record<"apply" | "sweep", readonly Step[]> = { apply: [], sweep: [] };
 
   constructor(options: SubnetPartOptions) {
     this.#options = options;
     const { family } = options;
+    const { groups } = FAMILIES[family];
+    this.#kept = new KeptNamespace(options, { groups, isNews: (one) => this.#isNews(one) });
     this.table = new HostTable(
       {
         table: SUBNET_TABLES[family],
@@ -95,30 +96,28 @@ export class SubnetPart implements KernelPart {
   }
 
   get hasWork(): boolean {
-    return this.#isStale;
+    return this.#kept.isStale;
   }
 
   readAgain(): void {
-    this.#isStale = true;
+    this.#kept.readAgain();
   }
 
   async look({ desired, problems }: Round): Promise<void> {
     const { family } = this.#options;
     const subnets = subnetsOfFamily(desired.subnets, family);
-    const hostLinks = linksOfFamily(desired.hostLinks ?? [], family);
-    const text = JSON.stringify([
+    const hostInterfaces = linksOfFamily(desired.hostInterfaces ?? [], family);
+    const aim = JSON.stringify([
       subnets,
-      hostLinks.map(({ name, lans, pods }) => [name, lans, pods]),
+      hostInterfaces.map(({ name, lans, pods }) => [name, lans, pods]),
     ]);
-    this.#isRepair = text === this.#readFor;
-    if (this.#isRepair && !this.#isStale) return;
-    // Reset before the routes are read, so that no later change is missed.
-    this.#isStale = false;
-    this.#readFor = null;
+    if (this.#kept.isRightFor(aim)) return;
+    this.#kept.begin(aim);
+    this.#due = { apply: [], sweep: [] };
     const failures: string[] = [];
     try {
-      await this.#read(subnets, hostLinks);
-      this.#readFor = text;
+      await this.#read(subnets, hostInterfaces);
+      this.#kept.complete();
     } catch (error) {
       this.#guard = null;
       failures.push(messageOf(error));
@@ -127,25 +126,19 @@ export class SubnetPart implements KernelPart {
   }
 
   plan(): Promise<readonly string[]> {
-    return Promise.resolve(without(this.#wanted, this.#installed).map(close).map(format));
+    return Promise.resolve(this.#due.apply.flatMap(formatStep));
   }
 
-  async apply(round: Round): Promise<void> {
-    const missing = without(this.#wanted, this.#installed);
-    for (const prefix of await this.#change(round, missing, close)) {
-      this.#installed.set(`${prefix}`, prefix);
-    }
+  apply(round: Round): Promise<void> {
+    return this.#run("apply", round);
   }
 
   planSweep(): readonly string[] {
-    return without(this.#installed, this.#wanted).map(open).map(format);
+    return this.#due.sweep.flatMap(formatStep);
   }
 
-  async sweep(round: Round): Promise<void> {
-    const surplus = without(this.#installed, this.#wanted);
-    for (const prefix of await this.#change(round, surplus, open)) {
-      this.#installed.delete(`${prefix}`);
-    }
+  sweep(round: Round): Promise<void> {
+    return this.#run("sweep", round);
   }
 
   faults(): readonly KnownFault[] {
@@ -157,22 +150,21 @@ export class SubnetPart implements KernelPart {
   }
 
   close(): void {
-    this.#cancelWatch?.();
-    this.#cancelWatch = null;
+    this.#kept.close();
   }
 
-  async #read(desired: DesiredSubnets, hostLinks: readonly HostLink[]): Promise<void> {
-    const { connection, slicer, family, host, namespace } = this.#options;
+  async #read(desired: DesiredSubnets, hostInterfaces: readonly DesiredInterface[]): Promise<void> {
+    const { connection, slicer, family, host } = this.#options;
     // A cluster without IPv6 follows none of its notifications, and a kernel without it has nothing to close.
-    const isIdle = family === 6 && (desired.prefixes.length === 0 || !hasIpv6(host, namespace));
+    const isIdle = family === 6 && (desired.prefixes.length === 0 || !hasIpv6(host));
     const subnets = isIdle ? { ...desired, prefixes: [] } : desired;
     if (isIdle) this.close();
-    else this.#cancelWatch ??= this.#watch();
+    else this.#kept.watch();
     this.#isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
     const asked = dumpRoutesInSubnets(subnets, family);
     const routes = await connection.dumpInParts(asked, () => slicer.pause());
     const links = routes.every(isGuardRoute) ? [] : connection.dump(dumpLinks());
-    const pods = hostLinks.flatMap((link) => link.pods ?? []);
+    const pods = hostInterfaces.flatMap((link) => link.pods ?? []);
     const guard = this.#guard = planSubnetGuard(
       subnets,
       routes,
@@ -182,57 +174,21 @@ export class SubnetPart implements KernelPart {
     const { closed } = guard;
     // A range of Services gets no route: the host looks for one before kube-proxy translates.
     const services = pods.map(({ serviceRange }) => Cidr.parse(serviceRange));
-    this.#wanted = byText(closed);
-    this.#installed = byText(routes.filter(isGuardRoute).map(({ destination }) => destination));
-    this.#wantedTable = subnetTable([...closed, ...services], planPassing(hostLinks, guard));
+    const installed = routes.filter(isGuardRoute).map(({ destination }) => destination);
+    this.#wanted = new Set(closed.map(String));
+    this.#due = {
+      apply: planChange(closed, installed, addRoute),
+      sweep: planChange(installed, closed, deleteRoute),
+    };
+    this.#wantedTable = subnetTable([...closed, ...services], planPassing(hostInterfaces, guard));
     this.table.readAgain();
   }
 
-  /** Sends a request for each prefix. @returns those for which it has succeeded */
-  async #change(
-    round: Round,
-    prefixes: readonly Cidr[],
-    requestOf: (prefix: Cidr) => Request,
-  ): Promise<readonly Cidr[]> {
-    const { connection, slicer, family } = this.#options;
-    const { title, problem } = FAMILIES[family];
-    const requests = prefixes.map(requestOf);
-    const errors = requests.length === 0
-      ? []
-      : await slicer.offThread(() => connection.batchOffThread(requests))
-        .catch((error: unknown) => requests.map(() => ({ message: messageOf(error) })));
-    const done = prefixes.filter((_, place) => errors[place] === null);
-    round.note("host", done.length, this.#isRepair && done.length > 0 ? [title] : []);
-    const failures = [...new Set(errors.flatMap((error) => error?.message ?? []))];
-    if (failures.length > 0) {
-      round.problems.set(problem, title, failures);
-      // The next round reads again, and tries again.
-      this.#readFor = null;
-    }
-    return done;
-  }
-
-  #watch(): Cancel {
-    const { host, namespace, onNews, family } = this.#options;
-    const hear = (): void => {
-      this.readAgain();
-      onNews();
-    };
-    return host.watch(namespace, FAMILIES[family].groups, {
-      onDatagram: (datagram, namespaceId) => {
-        if (namespaceId === null && this.#hasNews(datagram)) hear();
-      },
-      onOverrun: hear,
-    });
-  }
-
-  #hasNews(datagram: Uint8Array): boolean {
-    try {
-      return decodeNotifications(datagram).some((one) => this.#isNews(one));
-    } catch {
-      // A notification that cannot be decoded may be about anything.
-      return true;
-    }
+  async #run(phase: "apply" | "sweep", round: Round): Promise<void> {
+    const { title, problem } = FAMILIES[this.#options.family];
+    const failure = await this.#kept.apply(this.#due[phase], round);
+    this.#due[phase] = [];
+    if (failure !== null) round.problems.set(problem, title, [failure]);
   }
 
   #isNews(notification: Notification): boolean {
@@ -246,27 +202,21 @@ export class SubnetPart implements KernelPart {
 }
 
 /** LANs and pods have only IPv4. */
-function linksOfFamily(links: readonly HostLink[], family: IpFamily): readonly HostLink[] {
+function linksOfFamily(
+  links: readonly DesiredInterface[],
+  family: IpFamily,
+): readonly DesiredInterface[] {
   if (family === 4) return links;
   return links.filter(({ ipv6 }) => ipv6).map((link) => ({ ...link, lans: [], pods: null }));
 }
 
-function close(prefix: Cidr): Request {
-  return addRoute(guardRoute(prefix));
-}
-
-function open(prefix: Cidr): Request {
-  return deleteRoute(guardRoute(prefix));
-}
-
-function format(request: Request): string {
-  return `host: ${request.describe()}`;
-}
-
-function byText(prefixes: readonly Cidr[]): Prefixes {
-  return new Map(prefixes.map((prefix) => [`${prefix}`, prefix]));
-}
-
-function without(these: Prefixes, those: Prefixes): readonly Cidr[] {
-  return [...these].filter(([text]) => !those.has(text)).map(([, prefix]) => prefix);
+/** One step with a request for each of these prefixes that is not among those. There may be thousands. */
+function planChange(
+  these: readonly Cidr[],
+  those: readonly Cidr[],
+  change: (route: NewRoute) => Request,
+): readonly Step[] {
+  const known = new Set(those.map(String));
+  const requests = these.filter((one) => !known.has(`${one}`)).map(guardRoute).map(change);
+  return requests.length === 0 ? [] : [batch(HOST, requests)];
 }

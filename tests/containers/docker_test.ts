@@ -238,7 +238,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
   },
 
   "a saved ruleset of a host with containers can be loaded again": ({ two }) =>
-    assertTablesLoad(two, "agent_containers"),
+    assertTablesLoad(two, "agent_gateway"),
 
   async "a container cannot pose as a host to VXLAN devices"({ one, two }) {
     const to = { toIp: "10.64.0.80", toMac: "02:00:0a:40:00:50" };
@@ -323,7 +323,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await two.must("leave", "--force");
     for (const host of [one, two]) {
       assert.equal(await host.sh(`${OUR_NETWORKS}; ls /run/docker/plugins`), "\n");
-      assert.doesNotMatch(await host.sh("nft list tables"), /agent_containers/);
+      assert.doesNotMatch(await host.sh("nft list tables"), /agent_gateway/);
     }
     assert.equal(await client.sh(wget("cache")), "cache\n");
   },

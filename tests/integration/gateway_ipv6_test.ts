@@ -1,8 +1,10 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
 import { IPV6 } from "../../src/kernel/gateway/families/family.ts";
-import { ALL_LINKS } from "../../src/kernel/gateway/families/host_forwarding.ts";
-import { hostTable } from "../../src/kernel/gateway/rules/host_table.ts";
+import { withoutIpv6Addresses } from "../../src/kernel/gateway/desired.ts";
+import { gatewayShare } from "../../src/kernel/gateway/rules/host_share.ts";
+import { ALL_LINKS } from "../../src/kernel/host_namespace/plan_ipv6_forwarding.ts";
+import { planTable } from "../../src/kernel/host_namespace/plan_table.ts";
 import { RememberedTables } from "../../src/kernel/access/mod.ts";
 import { holdPort } from "../../src/lib/sys/mod.ts";
 import { attempt, id, overlayTest, run, until } from "./overlay/overlay_lab.ts";
@@ -15,7 +17,8 @@ overlayTest(
     using namespace = host.openHostNamespace();
     const tables = new RememberedTables(host, namespace, [IPV6.table], () => {});
     try {
-      await tables.commit(tables.plan(hostTable(IPV6, { ports: [], opened: [ALL_LINKS] })));
+      const gateway = gatewayShare(withoutIpv6Addresses([]));
+      await tables.commit(tables.plan(planTable(6, { gateway }, [ALL_LINKS])));
     } finally {
       tables.close();
     }

@@ -94,7 +94,7 @@ overlayTest("a plain network accepts packets only from its own members", 3, asyn
   await run("rm /run/saved");
 });
 
-for (const table of ["inet agent_vxlan", "ip agent_containers"]) {
+for (const table of ["inet agent_vxlan", "ip agent_gateway"]) {
   overlayTest(`no workload is attached while the kernel refuses ${table}`, 1, async (lab) => {
     // The kernel lets no other program change a table that has an owner.
     const owner = new Deno.Command("ip", {

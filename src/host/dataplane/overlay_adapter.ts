@@ -3,6 +3,7 @@ import type { KeyRing } from "../../kernel/ipsec/mod.ts";
 import {
   buildDesired,
   type Desired,
+  hasIpv6,
   Reconciler,
   type ReconcileResult,
   type ReconcilerOptions,
@@ -10,7 +11,7 @@ import {
 import type { KnownFault, LocalEndpoint, Projection, RuleCounts } from "../../model/mod.ts";
 import type { Overlay, OverlayStatus } from "../mod.ts";
 import type { LastingNames } from "../names/mod.ts";
-import { lacksIpv6, reduceToIpv4 } from "./ipv4_only.ts";
+import { reduceToIpv4 } from "./ipv4_only.ts";
 import type { LastingSubnets } from "./lasting_subnets.ts";
 
 const NOTHING: OverlayStatus = {
@@ -70,7 +71,7 @@ export class ReconciledOverlay implements Overlay {
     this.#subnets = options.subnets;
     this.#managers = options.managers;
     this.#beforeChange = options.beforeChange;
-    this.#lacksIpv6 = lacksIpv6(options.host);
+    this.#lacksIpv6 = !hasIpv6(options.host);
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
   }
 

@@ -11,6 +11,7 @@ import {
   type Request,
 } from "../../lib/netlink/mod.ts";
 import type { Host, Namespace } from "./host.ts";
+import { hasNews } from "./kept_namespace.ts";
 
 /** One table, or without a name all tables of a family. */
 export type TableSelector = Pick<NftTableId, "family"> & Partial<NftTableId>;
@@ -103,15 +104,9 @@ export class KeptTables {
 }
 
 function isAbout(tables: readonly TableSelector[], datagram: Uint8Array): boolean {
-  try {
-    return decodeNftNotifications(datagram).some((one) =>
-      one.kind === "table" &&
-      tables.some(({ family, name }) =>
-        one.table.family === family && (name === undefined || one.table.name === name)
-      )
-    );
-  } catch {
-    // A notification that cannot be decoded may be about anything.
-    return true;
-  }
+  return hasNews(() => decodeNftNotifications(datagram), (one) =>
+    one.kind === "table" &&
+    tables.some(({ family, name }) =>
+      one.table.family === family && (name === undefined || one.table.name === name)
+    ));
 }

@@ -3,6 +3,9 @@
  * that are watched ({@linkcode KeptTables}), namespaces that are marked as ours ({@linkcode createOwned}), and tests of
  * what the kernel can do ({@linkcode Ability}).
  *
+ * A planner of links, addresses, routes and settings compares an {@linkcode ObservedNamespace} with what it wants, and
+ * returns a list of {@linkcode Step}. {@linkcode KeptNamespace} knows when that is due, and runs the steps.
+ *
  * Contract:
  * - Nothing here knows of networks or decides when something changes. The planners above do.
  * - Closing changes nothing in the kernel.
@@ -61,4 +64,53 @@ export {
   trialVxlanRequests,
 } from "./trial_tunnel.ts";
 export { RememberedTables } from "./remembered_tables.ts";
-export { isHostLink } from "./host_link.ts";
+export {
+  byDestination,
+  hasAddress,
+  IPV6_LINK,
+  ipv6Setting,
+  isRoute,
+  planAddress,
+  planLink,
+  planPresentSettings,
+  planRoutes,
+  planSettings,
+  withoutIpv6,
+} from "./compare.ts";
+export { HOOKS } from "./hooks.ts";
+export {
+  hasNews,
+  KeptNamespace,
+  type KeptNamespaceOptions,
+  type StepLog,
+} from "./kept_namespace.ts";
+export {
+  byIndex,
+  findRoute,
+  hasIpv6,
+  NOTHING,
+  type ObservedNamespace,
+  observeLinks,
+  readElements,
+} from "./observed.ts";
+export {
+  GATEWAY_LINK,
+  GATEWAY_LINK_INDEX,
+  isGatewayLink,
+  isHostInterface,
+  POD_BRIDGE,
+} from "./own_links.ts";
+export {
+  applySteps,
+  batch,
+  deletion,
+  formatStep,
+  HOST,
+  type OpenNamespace,
+  refusal,
+  request,
+  type Setting,
+  type Step,
+  type StepContext,
+  sysctl,
+} from "./step.ts";

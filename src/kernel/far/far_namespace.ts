@@ -1,39 +1,23 @@
-import { messageOf, present, type Slicer } from "../../base/mod.ts";
 import {
-  type Connection,
-  createLink,
-  NetlinkError,
-  type Request,
-  throwIfRefused,
-} from "../../lib/netlink/mod.ts";
-import { CARRIER_PORT } from "../../protocol/mod.ts";
-import {
+  applySteps,
   createOwned,
   deleteOwnLinks,
   findRangeEnd,
+  formatStep,
   hasName,
-  type Host,
+  HOST,
+  type KeptNamespaceOptions,
   readMark,
+  type StepLog,
 } from "../access/mod.ts";
 import type { FarSide, OpenFarSide } from "./far_side.ts";
-import { farTable } from "./guards.ts";
 import { LiveFar } from "./live_far.ts";
 import { FAR_MARK, FAR_NAMESPACE } from "./names.ts";
-import { type DesiredCarrier, type FarPlan, type FarStep, formatFarStep, planFar } from "./plan.ts";
+import { type DesiredCarrier, type FarPlan, planFar, SETTING_NAMES } from "./plan.ts";
+import type { FarContext, FarStep } from "./steps.ts";
 
-/** What a {@linkcode FarNamespace} works with. */
-export interface FarNamespaceOptions {
-  /** The machine. */
-  readonly host: Host;
-  /** rtnetlink in the host's namespace. */
-  readonly connection: Connection;
-  /** Cuts a round into short slices. */
-  readonly slicer: Slicer;
-  /** Called when a change in the kernel makes a round necessary. */
-  readonly onNews: () => void;
-  /** Names the programs that have a UDP port of the host. */
-  readonly describeHolder: (port: number) => string;
-}
+/** What a {@linkcode FarNamespace} works with. The namespace is the host's. */
+export type FarNamespaceOptions = KeptNamespaceOptions & Pick<FarContext, "describeHolder">;
 
 /** Makes, repairs and removes `agent_far` with its guards and its carrier. It opens nothing while there is none. */
 export class FarNamespace implements FarSide {
@@ -69,21 +53,20 @@ export class FarNamespace implements FarSide {
 
   /** Makes the namespace count as changed. */
   readAgain(): void {
-    this.#live?.readAgain();
+    this.#live?.kept.readAgain();
   }
 
   /** Looks at what the kernel does not notify of. To be called every second. */
   poll(): void {
     if (this.isLost) this.readAgain();
-    else this.#live?.poll();
+    else this.#live?.kept.poll();
   }
 
   /** Opens the namespace that an earlier agent has left, if there is one and it is ours. */
   find(): void {
-    const { host, onNews } = this.#options;
-    const named = this.#live === null ? host.openNamed(FAR_NAMESPACE) : null;
+    const named = this.#live === null ? this.#options.host.openNamed(FAR_NAMESPACE) : null;
     if (named === null) return;
-    const live = new LiveFar(host, named, onNews);
+    const live = new LiveFar(this.#options, named);
     try {
       if (readMark(live.connection) === FAR_MARK) this.#live = live;
     } finally {
@@ -91,49 +74,43 @@ export class FarNamespace implements FarSide {
     }
   }
 
-  /** Reads the kernel, and returns what is due. @throws when a foreign namespace has the name */
-  plan(desired: DesiredCarrier): FarPlan {
-    if (this.#live === null && this.#options.host.identifyNamed(FAR_NAMESPACE) !== null) {
-      throw new Error(
-        `there is a network namespace ${FAR_NAMESPACE} that is not the agent's: delete it`,
-      );
-    }
-    const plan = planFar(
-      desired,
-      this.#live?.read(desired) ?? null,
-      findRangeEnd(this.#options.host),
-    );
-    if (plan.guards.length === 0) this.#isGuarded = true;
-    return plan;
+  /** Whether the last {@linkcode apply} was completed for this, and nothing has changed since. */
+  isRightFor(desired: DesiredCarrier): boolean {
+    return !this.isStale && this.#live?.kept.isRightFor(JSON.stringify(desired)) === true;
+  }
+
+  /** What {@linkcode apply} would do, one line for each change. @throws when a foreign namespace has the name */
+  preview(desired: DesiredCarrier): readonly string[] {
+    this.#requireName();
+    const { guards, carrier } = this.#plan(desired);
+    const made = this.#live === null ? [`${FAR_NAMESPACE}: netns add ${FAR_NAMESPACE}`] : [];
+    return [...made, ...[...guards, ...carrier].flatMap(formatStep)];
   }
 
   /**
    * Sets up what is missing. If a guard cannot be made, the carrier is deleted.
    *
-   * @param onDone gets each step that was done
-   * @throws why a step has failed; the later ones were not tried
+   * @returns why a step has failed, and the later ones were not tried; null: all were done
    */
-  async apply(desired: DesiredCarrier, onDone: (step: FarStep) => void): Promise<void> {
-    const run = async (steps: readonly FarStep[]): Promise<void> => {
-      for (const step of steps) {
-        await this.#do(step, desired).catch((error) => this.#explain(step, error));
-        onDone(step);
-      }
-    };
-    let plan = this.plan(desired);
-    try {
-      if (this.#live === null) {
-        await run(plan.guards.slice(0, 1));
-        plan = this.plan(desired);
-      }
-      await run(plan.guards);
-    } catch (error) {
-      this.#isGuarded = false;
-      await this.#deleteCarrier();
-      throw error;
-    }
-    this.#isGuarded = true;
-    await run(plan.carrier);
+  async apply(desired: DesiredCarrier, log: StepLog): Promise<string | null> {
+    this.#requireName();
+    const options = this.#options;
+    if (this.#live === null) log.note(FAR_NAMESPACE, 1, []);
+    const live = this.#live ??= new LiveFar(
+      options,
+      createOwned(options.host, FAR_NAMESPACE, FAR_MARK),
+    );
+    const open = (where: string) => where === HOST ? options : live;
+    const run = (steps: readonly FarStep[]): Promise<string | null> =>
+      applySteps(steps, { ...options, live, open }, (step) => live.kept.note(step, log));
+    live.kept.begin(JSON.stringify(desired));
+    const { guards, carrier } = this.#plan(desired);
+    const unguarded = await run(guards);
+    this.#isGuarded = unguarded === null;
+    if (unguarded !== null) await this.#deleteCarrier();
+    const failure = unguarded ?? await run(carrier);
+    if (failure === null) live.kept.complete(SETTING_NAMES);
+    return failure;
   }
 
   /** Deletes the carrier, which frees its port at once, and then the namespace. */
@@ -156,43 +133,17 @@ export class FarNamespace implements FarSide {
     if (live !== null) await this.#options.slicer.offThread(() => deleteOwnLinks(live.connection));
   }
 
-  /** Requests are sent off the thread: the first of a kind may make the kernel load a module. */
-  async #do(step: FarStep, desired: DesiredCarrier): Promise<void> {
-    const { host, connection, slicer, onNews } = this.#options;
-    if (step.kind === "make-namespace") {
-      this.#live = new LiveFar(host, createOwned(host, FAR_NAMESPACE, FAR_MARK), onNews);
-      return;
-    }
-    const live = present(this.#live, "The namespace of the far side");
-    const send = async (by: Connection, request: Request): Promise<void> =>
-      throwIfRefused(await slicer.offThread(() => by.batchOffThread([request])));
-    switch (step.kind) {
-      case "setting":
-        return host.writeSysctl(live.namespace, step.name, step.value);
-      case "policy":
-        return await send(live.xfrm, step.request);
-      case "set-guard": {
-        const requests = live.tables.plan(farTable(desired));
-        if (requests.length === 0) return;
-        return await slicer.offThread(() => live.tables.connection.transactOffThread(requests));
-      }
-      case "make-carrier":
-        return await send(connection, createLink({ ...step.link, namespaceFd: live.namespace.fd }));
-      case "request":
-      case "set-up":
-        return await send(live.connection, step.request);
-    }
+  #requireName(): void {
+    if (this.#live !== null || this.#options.host.identifyNamed(FAR_NAMESPACE) === null) return;
+    throw new Error(
+      `there is a network namespace ${FAR_NAMESPACE} that is not the agent's: delete it`,
+    );
   }
 
-  #explain(step: FarStep, error: unknown): never {
-    const code = error instanceof NetlinkError ? error.code : null;
-    if (step.kind === "set-up" && code === "EADDRINUSE") {
-      const holder = this.#options.describeHolder(CARRIER_PORT);
-      throw new Error(`UDP port ${CARRIER_PORT} is held by ${holder}: stop that`, { cause: error });
-    }
-    const hint = step.kind === "make-carrier" && code === "EEXIST"
-      ? `; a different VXLAN device has its VNI on UDP port ${CARRIER_PORT}: delete that`
-      : "";
-    throw new Error(`${formatFarStep(step)} failed: ${messageOf(error)}${hint}`, { cause: error });
+  #plan(desired: DesiredCarrier): FarPlan {
+    const observed = this.#live?.read(desired) ?? null;
+    const plan = planFar(desired, observed, findRangeEnd(this.#options.host));
+    if (plan.guards.length === 0) this.#isGuarded = true;
+    return plan;
   }
 }

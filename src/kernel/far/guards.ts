@@ -13,15 +13,13 @@ import {
   type Selector,
 } from "../../lib/netlink/mod.ts";
 import { FAR_PREFIX } from "../../protocol/mod.ts";
+import { HOOKS } from "../access/mod.ts";
 
 /** Family and name of the table. */
 export const FAR_TABLE = { family: "inet", name: "agent_far" } as const;
 
 /** All far addresses. */
 export const FAR_ADDRESSES: Cidr = Cidr.parse(FAR_PREFIX);
-
-/** Priority of the chains: after those of `agent_guard`, which counts the cleartext of each network. */
-const LAST = 0x7fffffff;
 
 const NFPROTO_IPV4 = 2;
 
@@ -64,24 +62,14 @@ export function farTable({ isRelay }: { readonly isRelay: boolean }): NftTable {
     { field: ipDaddr, is: FAR_ADDRESSES },
     ...acceptEsp,
   ];
-  const closed = { priority: LAST, policy: "drop" } as const;
+  const { egress, ingress, forward } = HOOKS.far;
   return {
     ...FAR_TABLE,
     sets: [],
     chains: [
-      {
-        name: "egress",
-        hook: "postrouting",
-        ...closed,
-        rules: [[{ field: rtIpsec, is: 1 }, "accept"], acceptEsp],
-      },
-      {
-        name: "ingress",
-        hook: "input",
-        ...closed,
-        rules: [[{ field: metaIpsec, is: 1 }, "accept"], acceptEsp],
-      },
-      { name: "forward", hook: "forward", ...closed, rules: isRelay ? [passOn] : [] },
+      { ...egress, rules: [[{ field: rtIpsec, is: 1 }, "accept"], acceptEsp] },
+      { ...ingress, rules: [[{ field: metaIpsec, is: 1 }, "accept"], acceptEsp] },
+      { ...forward, rules: isRelay ? [passOn] : [] },
     ],
   };
 }

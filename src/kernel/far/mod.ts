@@ -22,4 +22,4 @@ export {
 export { FarNamespace, type FarNamespaceOptions } from "./far_namespace.ts";
 export type { FarSide, OpenFarSide } from "./far_side.ts";
 export { CARRIER_FAMILIES, CARRIER_VNI, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
-export { type DesiredCarrier, formatFarStep } from "./plan.ts";
+export type { DesiredCarrier } from "./plan.ts";

@@ -1,5 +1,5 @@
 /**
- * What the far side needs, in its order: the namespace, its settings, the blocks and the guard; then the carrier; last
+ * What the far side needs, in its order: its settings, the blocks and the guard; then the carrier; last
  * what makes it a relay. Pure.
  */
 import { IpAddress, type IpFamily } from "../../base/mod.ts";
@@ -17,20 +17,26 @@ import {
   replacePolicy,
   replaceRoute,
   type Request,
-  type Route,
   setLink,
 } from "../../lib/netlink/mod.ts";
 import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
 import {
+  batch,
+  deletion,
   isOnlyFromOwnPort,
   LINK_GROUP,
   LOCAL_PORT_RANGE,
+  NOTHING,
+  type ObservedNamespace,
   onlyFrom,
+  planPresentSettings,
   type RangeEnd,
+  type Setting,
   sourcePortSettings,
 } from "../access/mod.ts";
-import { BLOCKS, FAR_ADDRESSES, FAR_TABLE, isAsMade, RELAY_POLICIES } from "./guards.ts";
+import { BLOCKS, FAR_ADDRESSES, isAsMade, RELAY_POLICIES } from "./guards.ts";
 import { CARRIER_VNI, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
+import { type FarStep, makeCarrier, setGuard, setUp, toXfrm } from "./steps.ts";
 
 /** What the far side depends on. */
 export interface DesiredCarrier {
@@ -44,29 +50,13 @@ export interface DesiredCarrier {
   readonly isRelay: boolean;
 }
 
-/** What the kernel has in the namespace. */
-export interface FoundFar {
-  /** Those of {@linkcode SETTING_NAMES} that exist. */
-  readonly settings: ReadonlyMap<string, string>;
+/** What the kernel has in the namespace. Its routes are of the main table, its settings of {@linkcode SETTING_NAMES}. */
+export interface ObservedFar extends ObservedNamespace {
   /** The kernel's policies in the places of the blocks and of a relay's policies. */
   readonly policies: ReadonlyMap<NewPolicy, Policy>;
-  /** Whether the guard's table is as desired. */
-  readonly isGuarded: boolean;
-  readonly links: readonly Link[];
-  readonly addresses: readonly InterfaceAddress[];
-  /** Of the main table. */
-  readonly routes: readonly Route[];
+  /** The transaction that makes the guard's table as desired. */
+  readonly guard: readonly Request[];
 }
-
-/** One change. */
-export type FarStep =
-  | { readonly kind: "make-namespace" | "set-guard" }
-  | { readonly kind: "setting"; readonly name: string; readonly value: string }
-  /** `policy` goes to xfrm, the others to rtnetlink. */
-  | { readonly kind: "policy" | "request"; readonly request: Request }
-  | { readonly kind: "set-up"; readonly name: string; readonly request: Request }
-  /** It is made from the host's namespace, where its socket then stays. */
-  | { readonly kind: "make-carrier"; readonly link: NewLink };
 
 /** The changes that are due. */
 export interface FarPlan {
@@ -75,8 +65,6 @@ export interface FarPlan {
   /** The carrier, and what makes the host a relay. */
   readonly carrier: readonly FarStep[];
 }
-
-type Setting = readonly [name: string, value: string];
 
 const DEVICES = Object.values(CARRIERS).map(({ name }) => name);
 
@@ -104,117 +92,84 @@ export const SETTING_NAMES: readonly string[] = [
   LOCAL_PORT_RANGE,
 ];
 
-const NOTHING: FoundFar = {
-  settings: new Map(),
-  policies: new Map(),
-  isGuarded: false,
-  links: [],
-  addresses: [],
-  routes: [],
-};
-
 /**
  * Compares the far side with what it should be.
  *
  * @param there null when there is no namespace. Its settings are not known then, so plan again after it is made.
  */
-export function planFar(desired: DesiredCarrier, there: FoundFar | null, end: RangeEnd): FarPlan {
-  const found = there ?? NOTHING;
-  const forwarding = FORWARDING.map((name): Setting => [name, desired.isRelay ? "1" : "0"]);
-  const relay = desired.isRelay
-    ? [...planPolicies(RELAY_POLICIES, found), ...planSettings(forwarding, found)]
-    : [];
+export function planFar(
+  desired: DesiredCarrier,
+  there: ObservedFar | null,
+  end: RangeEnd,
+): FarPlan {
+  const observed = there ?? { ...NOTHING, policies: new Map(), guard: [] };
+  const set = (wanted: readonly Setting[]): readonly FarStep[] =>
+    planPresentSettings(FAR_NAMESPACE, observed, wanted);
+  const forwarding = set(FORWARDING.map((name) => [name, desired.isRelay ? "1" : "0"]));
+  const relay = desired.isRelay ? [...planPolicies(RELAY_POLICIES, observed), ...forwarding] : [];
   const noRelay = desired.isRelay ? [] : [
-    ...planSettings(forwarding, found),
-    ...RELAY_POLICIES.filter((policy) => found.policies.has(policy))
-      .map((policy): FarStep => ({ kind: "policy", request: deletePolicy(policy) })),
+    ...forwarding,
+    ...RELAY_POLICIES.filter((one) => observed.policies.has(one)).map(deletePolicy).map(toXfrm),
   ];
   const overIpv6 = desired.hasIpv6 && (there?.settings.has(OF_IPV6) ?? true)
-    ? planCarrier(6, desired, found, end)
-    : linksInPlace(6, found).map(({ index }): FarStep => ({
-      kind: "request",
-      request: deleteLink(index),
-    }));
+    ? planCarrier(6, desired, observed, end)
+    : linksInPlace(6, observed).map(({ index }) => deletion(FAR_NAMESPACE, deleteLink(index)));
   return {
     guards: [
-      ...(there === null ? [{ kind: "make-namespace" } as const] : []),
-      ...planSettings([...SETTINGS, ...sourcePortSettings(CARRIER_PORT, end)], found),
-      ...planPolicies(BLOCKS, found),
-      ...(found.isGuarded ? [] : [{ kind: "set-guard" } as const]),
+      ...set([...SETTINGS, ...sourcePortSettings(CARRIER_PORT, end)]),
+      ...planPolicies(BLOCKS, observed),
+      ...(there !== null && there.guard.length === 0 ? [] : [setGuard(observed.guard)]),
       ...noRelay,
     ],
     // A failure of the device for IPv6 must not stop the paths over IPv4.
-    carrier: [...planCarrier(4, desired, found, end), ...relay, ...overIpv6],
+    carrier: [...planCarrier(4, desired, observed, end), ...relay, ...overIpv6],
   };
 }
 
-/** One line for a person. */
-export function formatFarStep(step: FarStep): string {
-  switch (step.kind) {
-    case "make-namespace":
-      return `netns add ${FAR_NAMESPACE}`;
-    case "set-guard":
-      return `nft table ${FAR_TABLE.family} ${FAR_TABLE.name}`;
-    case "setting":
-      return `sysctl ${step.name}=${step.value}`;
-    case "make-carrier":
-      return `link add ${step.link.name} type vxlan id ${CARRIER_VNI} dstport ${CARRIER_PORT}`;
-    case "set-up":
-      return `link set ${step.name} arp off up`;
-    default:
-      return step.request.describe();
-  }
+function planPolicies(wanted: readonly NewPolicy[], { policies }: ObservedFar): readonly FarStep[] {
+  return wanted.filter((policy) => {
+    const observed = policies.get(policy);
+    return observed === undefined || !isAsMade(observed, policy);
+  }).map(replacePolicy).map(toXfrm);
 }
 
-function planSettings(wanted: readonly Setting[], { settings }: FoundFar): readonly FarStep[] {
-  return wanted.filter(([name, value]) => (settings.get(name) ?? value) !== value)
-    .map(([name, value]) => ({ kind: "setting", name, value }));
-}
-
-function planPolicies(wanted: readonly NewPolicy[], { policies }: FoundFar): readonly FarStep[] {
-  return wanted.flatMap((policy): FarStep[] => {
-    const found = policies.get(policy);
-    const isRight = found !== undefined && isAsMade(found, policy);
-    return isRight ? [] : [{ kind: "policy", request: replacePolicy(policy) }];
-  });
-}
-
-function linksInPlace(family: IpFamily, { links }: FoundFar): readonly Link[] {
+function linksInPlace(family: IpFamily, { links }: ObservedFar): readonly Link[] {
   const { name, index } = CARRIERS[family];
-  return links.filter((link) => link.index === index || link.name === name);
+  return [...links.values()].filter((link) => link.index === index || link.name === name);
 }
 
 function planCarrier(
   family: IpFamily,
   desired: DesiredCarrier,
-  found: FoundFar,
+  observed: ObservedFar,
   end: RangeEnd,
 ): readonly FarStep[] {
   const { name, index } = CARRIERS[family];
   const { mtuBytes } = desired;
-  const inPlace = linksInPlace(family, found);
+  const inPlace = linksInPlace(family, observed);
   const link = inPlace.find((one) => isCarrier(one, family, desired, end));
   const address = IpAddress.parse(farAddressOf(desired.index));
-  const addresses = link === undefined ? [] : found.addresses.filter((one) => one.index === index);
+  const addresses = link === undefined
+    ? []
+    : observed.addresses.filter((one) => one.index === index);
   const isOwn = (one: InterfaceAddress): boolean =>
     one.address.equals(address) && one.prefixLength === 32;
   const hasRoute = link !== undefined && link.up &&
-    found.routes.some(({ destination, nextHops: [hop] }) =>
+    observed.routes.some(({ destination, nextHops: [hop] }) =>
       destination.equals(FAR_ADDRESSES) && hop?.index === index && hop.gateway === null
     );
   const steps: FarStep[] = [];
-  const ask = (request: Request): number => steps.push({ kind: "request", request });
+  const ask = (request: Request): number => steps.push(batch(FAR_NAMESPACE, [request]));
   for (const other of inPlace) if (other !== link) ask(deleteLink(other.index));
-  if (link === undefined) {
-    steps.push({ kind: "make-carrier", link: newCarrier(family, desired, end) });
-  } else if (link.mtuBytes !== mtuBytes) ask(setLink(index, { mtuBytes }));
+  if (link === undefined) steps.push(makeCarrier(newCarrier(family, desired, end)));
+  else if (link.mtuBytes !== mtuBytes) ask(setLink(index, { mtuBytes }));
   // With the length of the prefix, the last node's address would be the broadcast address.
   if (!addresses.some(isOwn)) ask(addAddress({ index, address, prefixLength: 32 }));
   for (const { peer, ...other } of addresses.filter((one) => !isOwn(one))) {
     ask(deleteAddress({ ...other, ...(peer !== null && { peer }) }));
   }
   if (link === undefined || !link.up || (link.flags & IFF_NOARP) === 0) {
-    steps.push({ kind: "set-up", name, request: setLink(index, { arp: false, up: true }) });
+    steps.push(setUp(name, index));
   }
   // A path over IPv6 has a route of its own: see `carrier_tables.ts`.
   if (family === 4 && !hasRoute) ask(replaceRoute({ destination: FAR_ADDRESSES, index }));

@@ -6,42 +6,25 @@
  * Unlike `subnet_guard.ts`, this also closes what the host has a route to: a container means its peer by such an address.
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
+import { type NftRule, packetField, prefixSet } from "../../lib/netlink/mod.ts";
 import {
-  conntrackState,
-  type NftChain,
-  type NftRule,
-  type NftTable,
-  packetField,
-  prefixSet,
-} from "../../lib/netlink/mod.ts";
-import { IPPROTO_UDP } from "../ipsec/mod.ts";
+  from,
+  type HostShare,
+  IS_NEW,
+  REFUSE,
+  to,
+  TO_VXLAN,
+  vxlanPortSet,
+} from "../host_namespace/mod.ts";
 import type { Desired } from "../round/desired.ts";
-import type { HostFilter } from "./host_table.ts";
-
-const TABLE = { family: "ip", name: "agent_containers" } as const;
 
 /** Docker connects a container to this bridge when none of its networks has a gateway. */
 const DOCKER_WAY_OUT = "docker_gwbridge";
 
-/** Before the chains with which the gateway counts what other programs drop. */
-const PRIORITY = -220;
+const { ipDaddr, ipSaddr } = packetField;
 
-/** `NF_IP_PRI_NAT_SRC`. */
-const SRCNAT = 100;
-
-const { ctState, iifname, ipDaddr, ipSaddr, l4proto, oifname, thDport } = packetField;
-const FROM_DOCKER = { field: iifname, is: DOCKER_WAY_OUT };
-const REJECT = { reject: "admin-prohibited" } as const;
-
-/** No packet with an overlay address leaves by the bridge of a container runtime. */
-export const CONTAINER_FILTER: HostFilter = {
-  table: TABLE,
-  title: "the filter of containers' packets",
-  build: containerTable,
-  guards: ({ isContainer }) => isContainer === true,
-};
-
-function containerTable(desired: Desired): NftTable | null {
+/** No packet with an overlay address leaves by the bridge of a container runtime. Null: the host has no container. Pure. */
+export function containerShare(desired: Desired): HostShare | null {
   const { networks, endpoints, gateway } = desired;
   const used = new Set(endpoints.filter((one) => one.isContainer).map((one) => one.networkId));
   if (used.size === 0) return null;
@@ -50,65 +33,38 @@ function containerTable(desired: Desired): NftTable | null {
       Cidr.containing(IpAddress.parse(ip), prefixLength)
     );
   const overlay = prefixSet("overlay", gateway.overlayPrefixes.map((one) => Cidr.parse(one)));
-  const lans = lanParts(desired);
-  const rules: readonly NftRule[] = [
-    // The table of the host's links has decided on these.
-    ...(gateway.routedLinks ?? []).flatMap((
-      is,
-    ): NftRule[] => [[{ field: iifname, is }, "accept"], [{ field: oifname, is }, "accept"]]),
-    ...subnets.flatMap((
-      subnet,
-    ): NftRule[] => [[{ field: ipSaddr, is: subnet }, "drop"], [
-      { field: ipDaddr, is: subnet },
-      REJECT,
-    ]]),
-    // Also networks that the container has left.
-    [FROM_DOCKER, { fields: [ipDaddr], in: overlay.name }, REJECT],
-    ...lans.forward,
-  ];
-  // Docker lets containers forge a member's address.
-  const vxlan = gateway.vxlanPorts.map((port): NftRule => [
-    FROM_DOCKER,
-    { field: l4proto, is: IPPROTO_UDP },
-    { field: thDport, is: port },
-    "drop",
-  ]);
+  const lans = lanShare(desired);
   return {
-    ...TABLE,
-    sets: [overlay, ...lans.sets],
-    chains: [
-      { name: "forward", hook: "forward", priority: PRIORITY, rules },
-      { name: "prerouting", hook: "prerouting", priority: PRIORITY, rules: vxlan },
-      ...lans.chains,
-    ],
+    sets: [overlay, vxlanPortSet(gateway.vxlanPorts), ...lans.sets ?? []],
+    // Docker lets containers forge a member's address.
+    first: { arriving: [[from(DOCKER_WAY_OUT), ...TO_VXLAN, "drop"]] },
+    rules: {
+      ...lans.rules,
+      forward: [
+        ...subnets.flatMap((
+          is,
+        ): NftRule[] => [[{ field: ipSaddr, is }, "drop"], [{ field: ipDaddr, is }, REFUSE]]),
+        // Also networks that the container has left.
+        [from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: overlay.name }, REFUSE],
+        ...lans.rules.forward ?? [],
+      ],
+    },
   };
 }
 
 /** Only the network's router leads to a LAN. A client there gets the bridge's address, or the answer would take that router. */
-function lanParts(
-  { networks, endpoints }: Desired,
-): Pick<NftTable, "sets" | "chains"> & { forward: readonly NftRule[] } {
+function lanShare({ networks, endpoints }: Desired): HostShare {
   const ofDocker = new Set(
     endpoints.filter(({ target }) => target.kind === "handover").map(({ networkId }) => networkId),
   );
   const prefixes = networks.filter(({ id }) => ofDocker.has(id)).flatMap(({ lans = [] }) => lans);
-  if (prefixes.length === 0) return { sets: [], chains: [], forward: [] };
+  if (prefixes.length === 0) return { rules: {} };
   const lans = prefixSet("lans", prefixes.map((prefix) => Cidr.parse(prefix)));
-  const isNew = { field: ctState, hasAnyOf: conntrackState.new };
-  const postrouting: NftChain = {
-    name: "postrouting",
-    type: "nat",
-    hook: "postrouting",
-    priority: SRCNAT,
-    rules: [[
-      { field: oifname, is: DOCKER_WAY_OUT },
-      { fields: [ipSaddr], in: lans.name },
-      "masquerade",
-    ]],
-  };
   return {
     sets: [lans],
-    chains: [postrouting],
-    forward: [[FROM_DOCKER, { fields: [ipDaddr], in: lans.name }, isNew, REJECT]],
+    rules: {
+      forward: [[from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: lans.name }, IS_NEW, REFUSE]],
+      postrouting: [[to(DOCKER_WAY_OUT), { fields: [ipSaddr], in: lans.name }, "masquerade"]],
+    },
   };
 }

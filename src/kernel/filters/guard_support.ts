@@ -9,7 +9,7 @@ import {
   type Namespace,
   type RangeEnd,
 } from "../access/mod.ts";
-import { planArpTable } from "../host_links/plan_arp.ts";
+import { planArpTable } from "../host_interfaces/plan_arp.ts";
 import { guardTable } from "../ipsec/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart } from "../round/kernel_part.ts";

@@ -9,7 +9,7 @@ import type { GuardSupport } from "./guard_support.ts";
 export interface HostFilter {
   readonly table: NftTableId;
   /** The namespace, for messages. Absent: `host`. */
-  readonly place?: string;
+  readonly where?: string;
   /** Names it in messages. */
   readonly title: string;
   /** Null when nothing needs it. It changes nothing. */
@@ -83,7 +83,7 @@ export class HostTable implements KernelPart {
   /** What would be done, one line each. @throws {NetlinkError} */
   plan({ desired }: Round): Promise<readonly string[]> {
     const requests = this.#plan(this.#tableOf(desired));
-    return Promise.resolve(requests.map((request) => `${this.#place}: ${request.describe()}`));
+    return Promise.resolve(requests.map((request) => `${this.#where}: ${request.describe()}`));
   }
 
   /** Makes the table right, before later parts make the interfaces that need it. */
@@ -114,7 +114,7 @@ export class HostTable implements KernelPart {
       const requests = this.#plan(this.#tableOf(round.desired));
       if (requests.length > 0) {
         await this.#options.slicer.offThread(() => this.#tables.commit(requests));
-        round.note(this.#place, 1, isSame ? [title] : []);
+        round.note(this.#where, 1, isSame ? [title] : []);
       }
       this.#desired = round.desired;
     } catch (error) {
@@ -122,14 +122,14 @@ export class HostTable implements KernelPart {
     }
     this.#failure = failures[0] ?? null;
     round.problems.set(
-      `${this.#place} ${table.family} ${table.name}`,
+      `${this.#where} ${table.family} ${table.name}`,
       title,
       failures,
     );
   }
 
-  get #place(): string {
-    return this.#filter.place ?? "host";
+  get #where(): string {
+    return this.#filter.where ?? "host";
   }
 
   /** Null when nothing needs the table, or the kernel does not support such tables. */

@@ -14,9 +14,9 @@ import {
   type NftTableId,
   packetField,
 } from "../../lib/netlink/mod.ts";
+import { HOOKS } from "../access/mod.ts";
 import { ICMPV6 } from "./port_ipv6.ts";
 
-const HOOKED = "groups";
 const LIMITING = "to_group";
 
 const BROADCAST = "ff:ff:ff:ff:ff:ff";
@@ -47,10 +47,8 @@ export function multicastChains(
   packetsPerSecond: number | null,
 ): readonly NftChain[] {
   return [{
-    name: HOOKED,
-    hook: "ingress",
+    ...HOOKS.network.portMulticast,
     device: port,
-    priority: 1,
     rules: [[IS_TO_GROUP, { jump: LIMITING }]],
   }, {
     name: LIMITING,

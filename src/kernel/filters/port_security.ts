@@ -32,6 +32,7 @@ import {
   selectNftChain,
 } from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
+import { HOOKS } from "../access/mod.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
 import { IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
 import { multicastChains } from "./port_multicast.ts";
@@ -78,7 +79,7 @@ export const PORT_TABLES = "netdev";
 
 const UNSPECIFIED = IpAddress.parse("0.0.0.0");
 const UNSPECIFIED_6 = new IpAddress(6, 0n);
-const CHAIN = "ingress";
+const CHAIN = HOOKS.network.portSecurity.name;
 
 /** Number of values that the two rules for an address or a prefix compare with. The third is that address. */
 const VALUES_PER_SOURCE = 7;
@@ -123,7 +124,7 @@ export function portTable(
     [{ field: etherType, is: ETH_P.arp }, { field: arpSaddrIp, isNot: UNSPECIFIED }, "counter"],
     ["drop"],
   ];
-  const chain: NftChain = { name: CHAIN, hook: "ingress", device: port, priority: 0, rules };
+  const chain: NftChain = { ...HOOKS.network.portSecurity, device: port, rules };
   const limits = (multicastRate ?? ip6) === undefined
     ? []
     : multicastChains(port, multicastRate ?? null);

@@ -4,7 +4,7 @@
  *
  * The route gives a program its error at once, and outlasts `nft flush ruleset`. The table stops what goes round the
  * main routing table, such as routing rules of a VPN and sockets that are bound to a device. An interface on a network
- * has an `accept` beside that of `lo`, and its own routes have a lower metric: see `host_links`.
+ * has an `accept` beside that of `lo`, and its own routes have a lower metric: see `host_interfaces`.
  *
  * Two kinds of addresses stay open, because closing them could cut the host off from its cluster: those of members, and
  * those to which the host has a route of its own. Managers give no new network such addresses.
@@ -26,7 +26,7 @@ import {
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../../protocol/mod.ts";
-import { isHostLink } from "../access/mod.ts";
+import { HOOKS, isHostInterface } from "../access/mod.ts";
 import { POD_BRIDGE } from "../names.ts";
 import type { DesiredSubnets } from "../round/desired.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
@@ -39,9 +39,6 @@ export const SUBNET_TABLES: Readonly<Record<IpFamily, NftTableId>> = {
 
 /** Marks the routes as ours. Every other route to the same prefix goes first. */
 const METRIC = 0xff41474e;
-
-/** Only the kernel's own hooks come later. */
-const LAST = 0x7ffffffe;
 
 /** What a host closes. */
 export interface SubnetGuard {
@@ -101,7 +98,7 @@ export function planSubnetGuard(
   const isOurs = ({ destination, nextHops }: Route) =>
     nextHops.some(({ index }) => {
       const link = byIndex.get(index);
-      return link === undefined || isHostLink(link) ||
+      return link === undefined || isHostInterface(link) ||
         link.name === POD_BRIDGE && isOfPods(destination);
     });
   const foreign = routes.filter((route) =>
@@ -156,9 +153,7 @@ export function subnetTable(
     ...SUBNET_TABLES[family],
     sets: [set],
     chains: [{
-      name: "postrouting",
-      hook: "postrouting",
-      priority: LAST,
+      ...HOOKS.host.subnets,
       rules: [
         [{ field: packetField.oifname, is: "lo" }, "accept"],
         ...passing.map((rule): NftRule => [...rule, "accept"]),

@@ -10,19 +10,19 @@
  */
 import type { IpFamily } from "../../base/mod.ts";
 import { type NftChain, type NftRule, packetField } from "../../lib/netlink/mod.ts";
+import { HOOKS } from "../access/mod.ts";
 import { quotedPort, quotesUdp } from "../ipsec/mod.ts";
+
+const { untrackIn, untrackOut, passedIn, passedOut } = HOOKS.host;
 
 /** Whether conntrack follows the packets of plain networks. */
 export type Tracking = "tracked" | "untracked";
 
 /** For each direction, the chains that count before and after other programs' filters. */
 export const UNTRACKED_COUNTERS = [
-  { before: "untrack_in", after: "passed_in" },
-  { before: "untrack_out", after: "passed_out" },
+  { before: untrackIn.name, after: passedIn.name },
+  { before: untrackOut.name, after: passedOut.name },
 ] as const;
-
-/** `NF_IP_PRI_RAW`, which is before conntrack; and a priority after which other programs have no filters. */
-const PRIORITY = { raw: -300, afterOthers: 200 } as const;
 
 /** The errors that teach a path's MTU: RFC 1191, section 4; RFC 4443, section 3.2. */
 const TOO_BIG: Readonly<Record<IpFamily, NftRule>> = {
@@ -43,7 +43,6 @@ export function untrackingChains(
   family: IpFamily,
   all: readonly VxlanPackets[],
 ): readonly NftChain[] {
-  const [inward, outward] = UNTRACKED_COUNTERS;
   const counted = all.map(({ toPort }): NftRule => [...toPort, "counter"]);
   const received = all.flatMap(({ port, fromMember }): NftRule[] => [
     [...fromMember, "counter", "notrack"],
@@ -51,9 +50,9 @@ export function untrackingChains(
   ]);
   const sent = all.map(({ ofOwnNetwork }): NftRule => [...ofOwnNetwork, "counter", "notrack"]);
   return [
-    { name: inward.before, hook: "prerouting", priority: PRIORITY.raw, rules: received },
-    { name: outward.before, hook: "output", priority: PRIORITY.raw, rules: sent },
-    { name: inward.after, hook: "input", priority: PRIORITY.afterOthers, rules: counted },
-    { name: outward.after, hook: "postrouting", priority: PRIORITY.afterOthers, rules: counted },
+    { ...untrackIn, rules: received },
+    { ...untrackOut, rules: sent },
+    { ...passedIn, rules: counted },
+    { ...passedOut, rules: counted },
   ];
 }

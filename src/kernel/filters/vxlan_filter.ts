@@ -16,6 +16,7 @@ import {
   type NftTable,
   packetField,
 } from "../../lib/netlink/mod.ts";
+import { HOOKS } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
 import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
@@ -92,8 +93,8 @@ export function vxlanTable(
   const rulesWith = (refused: "toPort" | "ofOwnNetwork") =>
     packets.flatMap((one): NftRule[] => [[...one.fromMember, "accept"], [...one[refused], "drop"]]);
   const chains: NftChain[] = [
-    { name: "input", hook: "input", priority: 0, rules: rulesWith("toPort") },
-    { name: "forward", hook: "forward", priority: 0, rules: rulesWith("ofOwnNetwork") },
+    { ...HOOKS.host.vxlanInput, rules: rulesWith("toPort") },
+    { ...HOOKS.host.vxlanForward, rules: rulesWith("ofOwnNetwork") },
   ];
   if (tracking === "untracked") chains.push(...untrackingChains(family, packets));
   return { ...VXLAN_TABLE, sets: [members, own], chains };
@@ -119,7 +120,7 @@ export function vxlanFilter(tracking: () => Tracking): HostFilter {
  */
 export const FAR_VXLAN_FILTER: HostFilter = {
   table: VXLAN_TABLE,
-  place: FAR_NAMESPACE,
+  where: FAR_NAMESPACE,
   title: "the filter of plain networks' packets from other sites",
   build: ({ networks }) => {
     const table = vxlanTable(
@@ -128,7 +129,7 @@ export const FAR_VXLAN_FILTER: HostFilter = {
       ),
     );
     const rules = table?.chains.find(({ hook }) => hook === "forward")?.rules ?? [];
-    return table && { ...table, chains: [{ name: "input", hook: "input", priority: 0, rules }] };
+    return table && { ...table, chains: [{ ...HOOKS.host.vxlanInput, rules }] };
   },
   guards: () => false,
 };

@@ -20,8 +20,6 @@ export interface DesiredGateway {
   readonly overlayPrefixes: readonly string[];
   /** Absent: no workload of the gateway is on a network with a route to a LAN. */
   readonly lans?: readonly RoutedLans[];
-  /** Interfaces of the host for which a different table of the agent decides what is forwarded. Absent: none. */
-  readonly routedLinks?: readonly string[];
   /** UDP ports to which workloads may not send: other hosts would take their packets for those of this host's VXLAN devices. */
   readonly vxlanPorts: readonly number[];
 }

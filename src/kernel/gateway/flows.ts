@@ -4,9 +4,9 @@
  */
 import { IpAddress } from "../../base/mod.ts";
 import type { Connection, Flow, NftKey, NftSetId } from "../../lib/netlink/mod.ts";
+import { readElements } from "../access/mod.ts";
 import { type DesiredGateway, portsOf, relayedPortsOf, translated } from "./desired.ts";
 import { familyOf, setIn } from "./families/family.ts";
-import { type FoundGateway, readElements } from "./found.ts";
 import { markOf } from "./names.ts";
 import {
   FORWARDED,
@@ -21,9 +21,35 @@ import {
   publishedElements,
 } from "./port_maps.ts";
 import { RELAYED } from "./rules/ipv6_rules.ts";
-import type { EndedFlows, UntranslatedFlows } from "./step.ts";
 
-type Ended = FoundGateway["ended"];
+/** Flows that have to meet the rules again. */
+export type EndedFlows = MisledFlows | UntranslatedFlows;
+
+/** Flows that began while a rule was missing: those to these ports, and those that leave with the gateway's own address. */
+export interface UntranslatedFlows {
+  /** 17 for UDP. */
+  readonly protocol: number;
+  readonly ports: readonly number[];
+  /** The addresses of the namespace. A flow to a different one only passes through. */
+  readonly addresses: readonly IpAddress[];
+}
+
+/** Flows to a port of the host that leads elsewhere now, or nowhere. */
+export interface MisledFlows {
+  /** 6 for TCP, 17 for UDP. */
+  readonly protocol: number;
+  readonly hostPort: number;
+  /** Only those to this address: the port still leads to others. Null: all of them. */
+  readonly target: IpAddress | null;
+  /** Only those with this mark: they go on to that peer. */
+  readonly mark?: number;
+}
+
+/** The flows to end in each namespace. */
+export interface Ended {
+  readonly gateway: readonly EndedFlows[];
+  readonly host: readonly EndedFlows[];
+}
 
 /** Reads the elements of a set of the gateway's table. */
 type ReadSet = (set: NftSetId) => readonly NftKey[];
@@ -55,7 +81,7 @@ export function findEnded(desired: DesiredGateway, installed: InstalledRules): E
   const read: ReadSet = (set) =>
     set === RELAYED && family.version === 4
       ? []
-      : readElements(gateway, setIn(family, set), family.table) ?? [];
+      : readElements(gateway, family.table, setIn(family, set)) ?? [];
   const known = udpPortsOf(
     [PUBLISHED, INGRESS, FORWARDED, FORWARDED_IN_ESP, RELAYED].flatMap(read),
   );

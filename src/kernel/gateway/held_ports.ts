@@ -1,5 +1,4 @@
-import type { HeldPort, Host, HostPort } from "../access/mod.ts";
-import { IPV6 } from "./families/family.ts";
+import { hasIpv6, type HeldPort, type Host, type HostPort } from "../access/mod.ts";
 
 /** The ports of the host that this agent holds, so that no other program begins to use them. */
 export class HeldPorts {
@@ -43,21 +42,12 @@ export class HeldPorts {
     const held = this.#host.holdPort(port);
     if (held === "taken") return `port ${port.hostPort} is taken by ${this.#describeHolder(port)}`;
     if (held === "no-address") {
-      return port.hostAddress?.includes(":") && !this.#hasIpv6()
+      return port.hostAddress?.includes(":") && !hasIpv6(this.#host)
         ? `the kernel of this host has no IPv6, so it cannot have the address ${port.hostAddress}`
         : `this host does not have the address ${port.hostAddress}`;
     }
     this.#held.set(keyOf(port), held);
     return null;
-  }
-
-  #hasIpv6(): boolean {
-    const namespace = this.#host.openHostNamespace();
-    try {
-      return this.#host.readSysctls(namespace, [IPV6.forwarding]).size > 0;
-    } finally {
-      namespace.close();
-    }
   }
 }
 

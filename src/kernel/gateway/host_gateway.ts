@@ -1,7 +1,15 @@
 import { type Cancel, type Clock, isSameJson, type Slicer } from "../../base/mod.ts";
-import { type Connection, dumpAddresses, NetlinkError } from "../../lib/netlink/mod.ts";
-import { Ability, type Host, type HostPort, type Namespace, UNTRIED } from "../access/mod.ts";
+import { type Connection, findLinkAt } from "../../lib/netlink/mod.ts";
+import {
+  Ability,
+  type Host,
+  type HostPort,
+  isGatewayLink,
+  type Namespace,
+  UNTRIED,
+} from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
+import { type HostNamespace } from "../host_namespace/mod.ts";
 import {
   askerOf,
   atHost,
@@ -11,15 +19,15 @@ import {
   isNeeded,
   portsOf,
   type TunnelWay,
+  withoutIpv6Addresses,
 } from "./desired.ts";
-import { FORWARDING_NAMES } from "./families/host_forwarding.ts";
 import type { GatewayProblem } from "./families/pass.ts";
 import { Passes } from "./families/passes.ts";
-import { Firewalls } from "./firewalls.ts";
-import { readSealedPorts } from "./found.ts";
+import { readSealedPorts } from "./observed.ts";
 import { HeldPorts } from "./held_ports.ts";
-import { LINK_INDEX } from "./names.ts";
-import { Places } from "./places.ts";
+import { GATEWAY, LINK_INDEX } from "./names.ts";
+import { GatewayNamespaces } from "./namespaces.ts";
+import { gatewayShare, PUBLISHED_AT_HOST } from "./rules/host_share.ts";
 import { HOST_SETTING_NAMES } from "./settings.ts";
 import { probeGateway } from "./support.ts";
 
@@ -37,6 +45,8 @@ export interface HostGatewayOptions {
   readonly namespace: Namespace;
   /** An rtnetlink connection in it. */
   readonly connection: Connection;
+  /** The owner of the host's rules and forwarding. */
+  readonly hostNamespace: HostNamespace;
   /** Where the tunnel to other sites has its socket. */
   readonly far: FarSide;
   /** Whether this UDP port of the host is blocked and guarded, so that nothing passes it but in ESP. */
@@ -66,14 +76,15 @@ export interface GatewayReport {
 /** The gateway in a host's kernel: looks, plans and applies. */
 export class HostGateway {
   readonly #options: HostGatewayOptions;
-  readonly #places: Places;
+  readonly #namespaces: GatewayNamespaces;
   readonly #ports: HeldPorts;
   readonly #passes: Passes;
   readonly #support: Ability;
   #stale = true;
+  #hasOffered = false;
   /** Why a port of every host is not published here; null: all are. */
   #unpublished: string | null = null;
-  /** The links with addresses when the last round began. */
+  /** The links with addresses in the last round. */
   #addressed = "";
   /** What was desired when all was found right, with the underlays. */
   #right: object | null = null;
@@ -86,16 +97,16 @@ export class HostGateway {
   /** Does nothing before the first {@linkcode look}. */
   constructor(options: HostGatewayOptions) {
     this.#options = options;
-    const { host, clock, describeHolder, onNews, firstProbe, far, slicer } = options;
+    const { host, describeHolder, onNews, firstProbe, far, slicer, hostNamespace } = options;
     this.#support = new Ability(
       () => this.#support.answer === null && firstProbe ? firstProbe : probeGateway(host),
       () => this.#wantRound(),
     );
-    this.#places = new Places(host, options, {
-      onLinks: (place, datagram) => {
+    this.#namespaces = new GatewayNamespaces(host, options, {
+      onLinks: (where, datagram) => {
         for (const { settled } of this.#passes.all) {
-          if (place === "gateway") settled.hearOfGateway(datagram);
-          else if (place !== "host") settled.hearOfWorkload(place.namespaceId);
+          if (where === "gateway") settled.hearOfGateway(datagram);
+          else if (where !== "host") settled.hearOfWorkload(where.namespaceId);
         }
         this.#hearLinks();
       },
@@ -106,8 +117,15 @@ export class HostGateway {
       },
     });
     this.#ports = new HeldPorts(host, describeHolder);
-    const firewalls = new Firewalls(clock, host);
-    this.#passes = new Passes({ host, slicer, far, places: this.#places, firewalls });
+    const namespaces = this.#namespaces;
+    this.#passes = new Passes({
+      host,
+      slicer,
+      far,
+      hostNamespace,
+      namespaces,
+      open: namespaces.open,
+    });
   }
 
   /** `ok`, or why this host cannot have a gateway, and what to do; null before the first look. */
@@ -115,18 +133,16 @@ export class HostGateway {
     return this.#support.answer;
   }
 
-  /**
-   * Why this host does not lead a port of every host to workloads, and which program's rules have dropped connections
-   * within the last minute; null: all is well. It is no problem of {@linkcode apply}: the host has all that it needs.
-   */
-  get alarms(): { readonly unpublished: string | null; readonly drops: string | null } {
-    const [drops = null] = this.#passes.all.flatMap(({ options }) => options.firewalls.alarm ?? []);
-    return { unpublished: this.#unpublished, drops };
+  /** Why this host does not lead a port of every host to workloads. It is no problem of {@linkcode apply}. */
+  get unpublished(): string | null {
+    return this.#unpublished;
   }
 
   /** The port of the sealed tunnel, if its device exists. The port's blocks have to stay that long. */
   get sealedPorts(): readonly number[] {
-    return this.#places.hasGateway ? readSealedPorts(this.#places.at("gateway").connection) : [];
+    return this.#namespaces.hasGateway
+      ? readSealedPorts(this.#namespaces.open(GATEWAY).connection)
+      : [];
   }
 
   /** Whether something may have been changed. */
@@ -137,29 +153,18 @@ export class HostGateway {
   /** Has the next round read everything again. */
   readAgain(): void {
     for (const { settled } of this.#passes.all) settled.readAllAgain();
-    this.#places.readRulesAgain();
+    this.#namespaces.readRulesAgain();
     this.#support.readAgain();
     this.#stale = true;
   }
 
-  /** Looks at what the kernel does not notify of: names, settings and dropped connections. */
+  /** Looks at what the kernel does not notify of: names and settings. */
   poll(): void {
-    if (!this.#places.hasGateway) return;
+    if (!this.#namespaces.hasGateway) return;
     const { host, namespace } = this.#options;
-    let dropped = false;
-    try {
-      for (const { options: { firewalls } } of this.#passes.all) {
-        dropped = firewalls.count(this.#places.rulesAt("host")) || dropped;
-      }
-    } catch (error) {
-      // The table was just deleted, and a notification is about to say so.
-      if (!(error instanceof NetlinkError)) throw error;
-    }
-    const names = [...HOST_SETTING_NAMES, ...(this.#passes.all.length > 1 ? FORWARDING_NAMES : [])];
-    const settings = [...host.readSysctls(namespace, names)];
-    const polled = JSON.stringify([settings, this.alarms]);
-    const isRenamed = !this.#places.isGatewayNamed();
-    if (dropped || isRenamed || polled !== this.#polled) this.#stale = true;
+    const polled = JSON.stringify([...host.readSysctls(namespace, HOST_SETTING_NAMES)]);
+    const isRenamed = !this.#namespaces.isGatewayNamed();
+    if (isRenamed || polled !== this.#polled) this.#stale = true;
     this.#polled = polled;
   }
 
@@ -167,8 +172,10 @@ export class HostGateway {
    * Begins to find out whether the kernel supports the gateway, unless that is known. Only a host that needs the
    * gateway waits for it: a slow kernel takes half a minute to load its modules.
    */
-  look(): void {
+  look(desired: DesiredGateway): void {
     void this.#support.look();
+    if (!this.#hasOffered) this.#offerRemains(desired);
+    this.#hasOffered = true;
   }
 
   /** Makes the gateway as desired, or removes it when no workload needs it. Does nothing when all is right. */
@@ -177,13 +184,12 @@ export class HostGateway {
     const underlays = [...this.#underlays(desired)].map(([way, { identity }]) => [way, identity]);
     const aim = { desired, underlays };
     const wasRight = isSameJson(this.#right, aim);
+    this.#stale ||= this.#options.hostNamespace.hasLostGatewayRules;
     if (!this.#stale && wasRight) return { done: [], wasRight, problems: [] };
     // Reset before anything is read, so that no later change is missed.
     this.#stale = false;
     this.#cancelEcho();
     this.#right = null;
-    const addressedBefore = this.#addressed;
-    this.#addressed = this.#addressedLinks();
     const problems: GatewayProblem[] = [];
     const done: string[] = [];
     if (this.#canPlan(desired)) {
@@ -217,8 +223,9 @@ export class HostGateway {
       );
     }
     if (problems.length === 0) this.#right = aim;
-    // What follows from a link that has got or lost its addresses is no repair.
-    const isRepair = wasRight && (done.length === 0 || addressedBefore === this.#addressedLinks());
+    const { addressed } = this.#options.hostNamespace;
+    const isRepair = wasRight && addressed === this.#addressed;
+    this.#addressed = addressed;
     return { done, wasRight: isRepair, problems };
   }
 
@@ -233,17 +240,8 @@ export class HostGateway {
   close(): void {
     this.#ports.keep([]);
     this.#passes.close();
-    this.#places.close();
+    this.#namespaces.close();
     this.#cancelEcho();
-  }
-
-  /** The host's own links that have a global address, with its family, as a text to compare. */
-  #addressedLinks(): string {
-    const { connection } = this.#places.host;
-    const links = ([4, 6] as const).flatMap((family) => connection.dump(dumpAddresses({ family })))
-      .filter(({ index, scope }) => scope === 0 && index !== LINK_INDEX)
-      .map(({ index, address }) => `${index} ${address.family}`);
-    return [...new Set(links)].sort().join();
   }
 
   #hearLinks(): void {
@@ -269,7 +267,30 @@ export class HostGateway {
 
   /** To remove a gateway needs no answer of the probe, for which a host that leaves does not wait. */
   #canPlan(desired: DesiredGateway): boolean {
-    return this.#support.answer === "ok" || !isNeeded(desired) && this.#places.hasRemains();
+    return this.#support.answer === "ok" ||
+      !isNeeded(desired) &&
+        (this.#options.host.identifyNamed(GATEWAY) !== null || this.#isInHost());
+  }
+
+  /** Whether the host has the gateway's rules, or its link. */
+  #isInHost(): boolean {
+    const { connection, hostNamespace } = this.#options;
+    const link = findLinkAt(connection, LINK_INDEX);
+    return !!link && isGatewayLink(link) || hostNamespace.hasSet(4, PUBLISHED_AT_HOST);
+  }
+
+  /** The host's table is written long before the gateway's turn. What an earlier agent has left must keep its rules meanwhile. */
+  #offerRemains(desired: DesiredGateway): void {
+    const { hostNamespace } = this.#options;
+    const [hasIpv4, hasIpv6] = [this.#isInHost(), this.#passes.hasIpv6Remains()];
+    if (hasIpv4 || hasIpv6) this.#hold(desired);
+    const possible = this.#possible(desired);
+    hostNamespace.offer("gateway", 4, hasIpv4 ? gatewayShare(possible) : null);
+    hostNamespace.offer(
+      "gateway",
+      6,
+      hasIpv6 ? gatewayShare(possible.ipv6 ?? withoutIpv6Addresses([])) : null,
+    );
   }
 
   /** The desired ways whose device may exist now, each with the namespace for its socket. */

@@ -39,14 +39,8 @@ export type {
   WorkloadPort,
 } from "./desired.ts";
 export { isNeeded } from "./desired.ts";
-export { FIREWALLD, formatFirewalldChange } from "./firewalld.ts";
-export { Firewalls, type FirewallWish } from "./firewalls.ts";
-export { readHost, readNames } from "./found.ts";
-export { GATEWAY, HOST_LINK, LINK_LOCAL, TUNNEL_VNI } from "./names.ts";
+export { GATEWAY, LINK_LOCAL, TUNNEL_VNI } from "./names.ts";
 export { PROTOCOLS } from "./port_maps.ts";
-export { forwardingOf, IP_FORWARD, type Setting } from "./settings.ts";
-export { countingChains, HOST_LINK_TABLE, OPENED, TABLE as GATEWAY_TABLE } from "./tables.ts";
-export { findDefaultLink, findWaysOut, interfacesToOpen } from "./ways_out.ts";
 export type { GatewayProblem } from "./families/pass.ts";
 export { type GatewayReport, HostGateway, type HostGatewayOptions } from "./host_gateway.ts";
 export { probeGateway } from "./support.ts";

@@ -1,4 +1,5 @@
 import { Cidr, type Id, IpAddress, type MacText } from "../../base/mod.ts";
+import { GATEWAY_LINK_INDEX } from "../access/mod.ts";
 import type { TunnelWay } from "./desired.ts";
 
 /** Name of the gateway's namespace. No network's namespace has it: their names begin with `agent-`. */
@@ -7,18 +8,13 @@ export const GATEWAY = "agent_gateway";
 /** Alias of the gateway's `lo`, which marks the namespace as ours, and of the links that lead to it. */
 export const ALIAS = "agent gateway";
 
-/** The host's end of the link to the gateway. */
-export const HOST_LINK = "agent0";
-/** The gateway's end of that link. */
+/** The gateway's end of its link to the host. */
 export const UPLINK = "uplink0";
 /** A workload's end of its link to the gateway. */
 export const WORKLOAD_LINK = "gw0";
 
-/**
- * Ifindex of these three links, each in its own namespace. It is far above those that the kernel chooses, and
- * different from the ifindex of VXLAN devices, which must be free in the host's namespace.
- */
-export const LINK_INDEX = 0x41474e55;
+/** Ifindex of these two links and of the host's end, each in its own namespace. */
+export const LINK_INDEX = GATEWAY_LINK_INDEX;
 
 /**
  * The VXLAN devices to the other gateways. Each is made from the namespace that is to have its socket, where name and
@@ -60,7 +56,7 @@ export const GATEWAY_ADDRESS = IpAddress.parse("169.254.1.1");
 export const WORKLOAD_MAC: MacText = "02:00:a9:fe:01:02";
 
 /**
- * MAC address of {@linkcode HOST_LINK}. udev replaces a random one some time after the link appears, and the gateway
+ * MAC address of the host's end. udev replaces a random one some time after the link appears, and the gateway
  * would go on sending to the former.
  */
 export const HOST_MAC: MacText = "02:00:a9:fe:47:01";
@@ -77,4 +73,9 @@ export const LINK_LOCAL = Cidr.parse("169.254.0.0/16");
 /** Name of the gateway's end of a workload's link. A link's name has at most 15 bytes. */
 export function gatewayPort(workloadId: Id): string {
   return `gw${workloadId.slice(0, 13)}`;
+}
+
+/** What steps call a workload's namespace. */
+export function inWorkload(workloadId: Id): string {
+  return `workload of endpoint ${workloadId}`;
 }

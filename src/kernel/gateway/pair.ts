@@ -1,10 +1,17 @@
 import type { MacText } from "../../base/mod.ts";
 import { createLink, deleteLink, type Link } from "../../lib/netlink/mod.ts";
-import { LINK_GROUP } from "../access/mod.ts";
-import { deletion, request } from "./compare.ts";
-import type { FoundNamespace, FoundPeer } from "./found.ts";
-import { ALIAS, HOST_LINK, LINK_INDEX } from "./names.ts";
-import type { Step, StepPlace } from "./step.ts";
+import {
+  deletion,
+  GATEWAY_LINK,
+  HOST,
+  LINK_GROUP,
+  type ObservedNamespace,
+  refusal,
+  request,
+  type Step,
+} from "../access/mod.ts";
+import { ALIAS, GATEWAY, LINK_INDEX } from "./names.ts";
+import type { ObservedPeer } from "./observed.ts";
 
 /** A link from the gateway to the host or to a workload. */
 export interface Pair {
@@ -20,8 +27,8 @@ export interface Pair {
 
 /** The gateway's end of a link, if it leads to this peer. */
 export function findLink(
-  { links }: FoundNamespace,
-  { namespaceId }: FoundPeer,
+  { links }: ObservedNamespace,
+  { namespaceId }: ObservedPeer,
   index: number,
 ): Link | undefined {
   const near = links.get(index);
@@ -32,9 +39,9 @@ export function findLink(
 
 /** Makes the link, unless it exists. What is left of a former one goes first. */
 export function planPair(
-  place: StepPlace,
-  gateway: FoundNamespace,
-  peer: FoundPeer,
+  where: string,
+  gateway: ObservedNamespace,
+  peer: ObservedPeer,
   { name, index, peerName, peerMac }: Pair,
 ): readonly Step[] {
   if (findLink(gateway, peer, index) !== undefined) return [];
@@ -43,23 +50,27 @@ export function planPair(
   );
   const foreign = there.find(({ alias }) => alias !== ALIAS);
   if (foreign !== undefined) {
-    const where = place === "host" ? "this host" : "the workload";
-    const reason = `${where} has an interface ${foreign.name} that is not the agent's: rename it`;
-    return [{ kind: "refuse", reason }];
+    const owner = where === HOST ? "this host" : "the workload";
+    const reason = `${owner} has an interface ${foreign.name} that is not the agent's: rename it`;
+    return [refusal(GATEWAY, reason)];
   }
   const other = { name: peerName, index: LINK_INDEX, namespaceFd: peer.fd, address: peerMac };
   return [
-    ...(gateway.links.has(index) ? [deletion("gateway", deleteLink(index))] : []),
-    ...there.map((link) => deletion(place, deleteLink(link.index))),
+    ...(gateway.links.has(index) ? [deletion(GATEWAY, deleteLink(index))] : []),
+    ...there.map((link) => deletion(where, deleteLink(link.index))),
     request(
-      "gateway",
+      GATEWAY,
       createLink({ name, index, group: LINK_GROUP, kind: { kind: "veth", peer: other } }),
     ),
   ];
 }
 
 /** The peer after {@linkcode planPair}: if the link is made anew, nothing of the former one is left. */
-export function afterPair(gateway: FoundNamespace, peer: FoundPeer, index: number): FoundPeer {
+export function afterPair(
+  gateway: ObservedNamespace,
+  peer: ObservedPeer,
+  index: number,
+): ObservedPeer {
   if (findLink(gateway, peer, index) !== undefined) return peer;
   return {
     ...peer,
@@ -67,6 +78,6 @@ export function afterPair(gateway: FoundNamespace, peer: FoundPeer, index: numbe
     addresses: peer.addresses.filter((one) => one.index !== LINK_INDEX),
     routes: peer.routes.filter(({ nextHops }) => nextHops[0]?.index !== LINK_INDEX),
     marks: peer.marks.filter(({ nextHops }) => nextHops[0]?.index !== LINK_INDEX),
-    settings: new Map([...peer.settings].filter(([name]) => !name.includes(`/${HOST_LINK}/`))),
+    settings: new Map([...peer.settings].filter(([name]) => !name.includes(`/${GATEWAY_LINK}/`))),
   };
 }

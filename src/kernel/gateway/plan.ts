@@ -5,8 +5,8 @@
  * 2. Its rules, which drop all that they do not accept.
  * 3. Routes that refuse overlay addresses: packets to them never leave, whatever the rules say.
  * 4. The link to the host, still down.
- * 5. The host's rules.
- * 6. The link goes up, and both sides begin to forward.
+ * 5. The gateway's share in the host's namespace: rules, forwarding and other firewalls.
+ * 6. The link goes up, and both its ends begin to forward.
  * 7. Each workload's link and routes: see `plan_workload_routes.ts`.
  * 8. The tunnels to the other gateways. They are last because the rest works without them.
  *
@@ -20,19 +20,24 @@ import {
   replaceNeighbour,
   RT_SCOPE_LINK,
 } from "../../lib/netlink/mod.ts";
-import { LINK_GROUP } from "../access/mod.ts";
 import {
   byDestination,
   deletion,
+  GATEWAY_LINK,
   hasAddress,
+  HOST,
+  isGatewayLink,
   isRoute,
+  LINK_GROUP,
+  NOTHING,
+  type ObservedNamespace,
   planAddress,
   planLink,
   planRoutes,
   planSettings,
   request,
   withoutIpv6,
-} from "./compare.ts";
+} from "../access/mod.ts";
 import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
 import {
   alone,
@@ -43,12 +48,13 @@ import {
   SOLICITING,
 } from "./families/family.ts";
 import { planIpv4Workload, planIpv6Host } from "./families/plan_ipv6.ts";
-import { type FoundGateway, type FoundNamespace, type FoundPeer, NOTHING } from "./found.ts";
+import { type ObservedGateway, type ObservedPeer } from "./observed.ts";
 import {
   ALIAS,
+  GATEWAY,
   gatewayPort,
-  HOST_LINK,
   HOST_MAC,
+  inWorkload,
   isTunnel,
   LINK_INDEX,
   UPLINK,
@@ -57,8 +63,8 @@ import {
 } from "./names.ts";
 import { afterPair, findLink, planPair } from "./pair.ts";
 import { planWorkloadRoutes } from "./plan_workload_routes.ts";
-import { forwardingOf, GATEWAY_SETTINGS, HOST_LINK_SETTINGS } from "./settings.ts";
-import { planHostRules, planRules, type Step } from "./step.ts";
+import { GATEWAY_LINK_SETTINGS, GATEWAY_SETTINGS } from "./settings.ts";
+import { type GatewayStep, MAKE_GATEWAY, planHost, planRules, REMOVE_GATEWAY } from "./steps.ts";
 import { planTunnels, planUnprotected } from "./tunnel.ts";
 
 /** Ifindex of `lo` in every namespace. */
@@ -70,24 +76,24 @@ const RTPROT_KERNEL = 2;
 /** The due changes. */
 export interface GatewayPlan {
   /** Those that all workloads need. */
-  readonly common: readonly Step[];
+  readonly common: readonly GatewayStep[];
   /** Then those for each workload that has some. */
-  readonly workloads: ReadonlyMap<Id, readonly Step[]>;
+  readonly workloads: ReadonlyMap<Id, readonly GatewayStep[]>;
   /** Then those for each tunnel. One that fails does not hold back the others. */
-  readonly tunnels: readonly (readonly Step[])[];
+  readonly tunnels: readonly (readonly GatewayStep[])[];
   /** The workloads that are not settled, each with the ifindex of its link in the gateway. */
   readonly ports: ReadonlyMap<GatewayWorkload, number>;
 }
 
 /** Compares the gateway with what it should be. If all is right, there are no steps. */
-export function planGateway(desired: DesiredGateway, found: FoundGateway): GatewayPlan {
-  const gateway = found.gateway ?? NOTHING;
-  const ports = numberPorts(desired.workloads, found);
-  const workloads = new Map<Id, readonly Step[]>();
+export function planGateway(desired: DesiredGateway, observed: ObservedGateway): GatewayPlan {
+  const gateway = observed.gateway ?? NOTHING;
+  const ports = numberPorts(desired.workloads, observed);
+  const workloads = new Map<Id, readonly GatewayStep[]>();
   const routesBy = Map.groupBy(gateway.routes, ({ nextHops }) => nextHops[0]?.index);
   const neighboursOn = Map.groupBy(gateway.neighbours, ({ index }) => index);
   for (const [workload, index] of ports) {
-    const peer = found.workloads.get(workload.id);
+    const peer = observed.workloads.get(workload.id);
     const [routes = [], neighbours = []] = [routesBy.get(index), neighboursOn.get(index)];
     const atPort = { ...gateway, routes, neighbours };
     const steps = peer === undefined
@@ -95,21 +101,19 @@ export function planGateway(desired: DesiredGateway, found: FoundGateway): Gatew
       : planWorkload(familyOf(desired), workload, index, atPort, peer);
     if (steps.length > 0) workloads.set(workload.id, steps);
   }
-  const common = [...planUnprotected(found), ...planCommon(desired, found, ports)];
-  return { common, workloads, tunnels: planTunnels(desired.tunnels, found), ports };
+  const common = [...planUnprotected(observed), ...planCommon(desired, observed, ports)];
+  return { common, workloads, tunnels: planTunnels(desired.tunnels, observed), ports };
 }
 
 /** Ends the gateway: the host's part first, so that no interface forwards without the host's rules. */
-export function planRemoval(found: FoundGateway): GatewayPlan {
-  const { gateway, host, shared = [] } = found;
-  const opened = found.opened.filter((name) => !shared.includes(name));
+export function planRemoval(observed: ObservedGateway): GatewayPlan {
+  const { gateway, host } = observed;
   const link = host.links.get(LINK_INDEX);
-  const common: readonly Step[] = [
-    ...planUnprotected(found),
-    ...planSettings("host", host, opened.map((name) => [forwardingOf(name), "0"])),
-    ...planHostRules(found),
-    ...(link?.name === HOST_LINK ? [deletion("host", deleteLink(LINK_INDEX))] : []),
-    ...(gateway === null ? [] : [{ kind: "remove-gateway" } as const]),
+  const common: readonly GatewayStep[] = [
+    ...planUnprotected(observed),
+    ...planHost(observed),
+    ...(link && isGatewayLink(link) ? [deletion(HOST, deleteLink(LINK_INDEX))] : []),
+    ...(gateway === null ? [] : [REMOVE_GATEWAY]),
   ];
   return { common, workloads: new Map(), tunnels: [], ports: new Map() };
 }
@@ -117,7 +121,7 @@ export function planRemoval(found: FoundGateway): GatewayPlan {
 /** Ifindexes of the gateway's ends of the workloads' links, also of those that are still to be made. */
 function numberPorts(
   workloads: readonly GatewayWorkload[],
-  { gateway, settled = new Map() }: FoundGateway,
+  { gateway, settled = new Map() }: ObservedGateway,
 ): ReadonlyMap<GatewayWorkload, number> {
   const { links } = gateway ?? NOTHING;
   const byName = new Map([...links.values()].map(({ name, index }) => [name, index]));
@@ -131,14 +135,14 @@ function numberPorts(
 
 function planCommon(
   desired: DesiredGateway,
-  found: FoundGateway,
+  observed: ObservedGateway,
   ports: ReadonlyMap<GatewayWorkload, number>,
-): readonly Step[] {
+): readonly GatewayStep[] {
   const family = familyOf(desired);
   const isIpv4 = family.version === 4;
-  const gateway = found.gateway ?? NOTHING;
-  const host = afterPair(gateway, found.host, LINK_INDEX);
-  const uplink = { name: UPLINK, index: LINK_INDEX, peerName: HOST_LINK, peerMac: HOST_MAC };
+  const gateway = observed.gateway ?? NOTHING;
+  const host = afterPair(gateway, observed.host, LINK_INDEX);
+  const uplink = { name: UPLINK, index: LINK_INDEX, peerName: GATEWAY_LINK, peerMac: HOST_MAC };
   const refused = [
     ...family.barred,
     ...desired.overlayPrefixes.map((prefix) => Cidr.parse(prefix)),
@@ -154,34 +158,29 @@ function planCommon(
   // The scope keeps programs from taking it for an address of the host.
   const hostAddress = { index, ...family.host, scope: RT_SCOPE_LINK };
   return [
-    ...(found.gateway === null ? [{ kind: "make-gateway" } as const] : []),
+    ...(observed.gateway === null ? [MAKE_GATEWAY] : []),
     // A kernel without IPv6 has no settings of it.
     ...planSettings(
-      "gateway",
+      GATEWAY,
       gateway,
-      GATEWAY_SETTINGS.filter(([name]) => found.gateway === null || gateway.settings.has(name)),
+      GATEWAY_SETTINGS.filter(([name]) => observed.gateway === null || gateway.settings.has(name)),
     ),
-    ...planLink("gateway", gateway.links.get(LOOPBACK_INDEX), LOOPBACK_INDEX),
-    ...planAddress("gateway", gateway, gatewayAddressAt(family, LOOPBACK_INDEX), "lo"),
-    ...planRules("gateway", found.rules.gateway),
-    ...planRoutes("gateway", gateway, barriers),
+    ...planLink(GATEWAY, gateway.links.get(LOOPBACK_INDEX), LOOPBACK_INDEX),
+    ...planAddress(GATEWAY, gateway, gatewayAddressAt(family, LOOPBACK_INDEX), "lo"),
+    ...planRules(observed.rules),
+    ...planRoutes(GATEWAY, gateway, barriers),
     ...removeOthers(gateway, new Set(ports.values()), [...barriers, wayOut, ...toWorkloads]),
-    ...planPair("host", gateway, found.host, uplink),
-    ...planAddress("gateway", gateway, { index, ...family.uplink }, UPLINK),
+    ...planPair(HOST, gateway, observed.host, uplink),
+    ...planAddress(GATEWAY, gateway, { index, ...family.uplink }, UPLINK),
     ...(isIpv4
-      ? planAddress("host", host, hostAddress, HOST_LINK)
-      : planAddress("gateway", gateway, { index, ...SOLICITING }, UPLINK)),
-    ...planHostRules(found),
-    ...planLink("gateway", findLink(gateway, found.host, index), index),
-    ...planLink("host", host.links.get(index), index, { alias: ALIAS }),
-    ...planRoutes("gateway", gateway, [wayOut]),
-    ...planSettings("gateway", gateway, [[family.forwarding, "1"]]),
-    ...(isIpv4
-      ? planSettings("host", host, [
-        ...HOST_LINK_SETTINGS,
-        ...found.opened.map((name) => [forwardingOf(name), "1"] as const),
-      ])
-      : planIpv6Host(host, found.opened)),
+      ? planAddress(HOST, host, hostAddress, GATEWAY_LINK)
+      : planAddress(GATEWAY, gateway, { index, ...SOLICITING }, UPLINK)),
+    ...planHost(observed),
+    ...planLink(GATEWAY, findLink(gateway, observed.host, index), index),
+    ...planLink(HOST, host.links.get(index), index, { alias: ALIAS }),
+    ...planRoutes(GATEWAY, gateway, [wayOut]),
+    ...planSettings(GATEWAY, gateway, [[family.forwarding, "1"]]),
+    ...(isIpv4 ? planSettings(HOST, host, GATEWAY_LINK_SETTINGS) : planIpv6Host(host)),
   ];
 }
 
@@ -189,26 +188,26 @@ function planWorkload(
   family: Family,
   workload: GatewayWorkload,
   index: number,
-  gateway: FoundNamespace,
-  found: FoundPeer,
-): readonly Step[] {
+  gateway: ObservedNamespace,
+  observed: ObservedPeer,
+): readonly GatewayStep[] {
   const { id } = workload;
-  const near = findLink(gateway, found, index);
+  const near = findLink(gateway, observed, index);
   // A link that IPv6 made would lack the routes of IPv4.
   if (family.version === 6 && near === undefined) return [];
-  const peer = afterPair(gateway, found, index);
+  const peer = afterPair(gateway, observed, index);
   const [source] = workload.addresses.map((address) => IpAddress.parse(address));
   const link = { name: gatewayPort(id), index, peerName: WORKLOAD_LINK, peerMac: WORKLOAD_MAC };
   return [
-    ...planPair(id, gateway, found, link),
-    ...planLink("gateway", near, index),
-    ...planLink(id, peer.links.get(LINK_INDEX), LINK_INDEX, {
+    ...planPair(inWorkload(id), gateway, observed, link),
+    ...planLink(GATEWAY, near, index),
+    ...planLink(inWorkload(id), peer.links.get(LINK_INDEX), LINK_INDEX, {
       alias: ALIAS,
       address: WORKLOAD_MAC,
     }),
     ...(family.version === 6 ? planIpv6Link(workload, index, gateway, peer) : []),
     ...planNeighbours(workload, index, near === undefined ? NOTHING : gateway),
-    ...planRoutes("gateway", near === undefined ? NOTHING : gateway, routesTo(workload, index)),
+    ...planRoutes(GATEWAY, near === undefined ? NOTHING : gateway, routesTo(workload, index)),
     ...(source === undefined ? [] : planWorkloadRoutes(id, peer, source)),
   ];
 }
@@ -217,17 +216,17 @@ function planWorkload(
 function planIpv6Link(
   { id, addresses }: GatewayWorkload,
   index: number,
-  gateway: FoundNamespace,
-  peer: FoundNamespace,
-): readonly Step[] {
+  gateway: ObservedNamespace,
+  peer: ObservedNamespace,
+): readonly GatewayStep[] {
   const [near, name] = [gatewayAddressAt(IPV6, index), gatewayPort(id)];
   if (addresses.length === 0) {
     const hasIpv6 = hasAddress(gateway, near.address, index);
-    return [...(hasIpv6 ? [withoutIpv6("gateway", name)] : []), ...planIpv4Workload(id, peer)];
+    return [...(hasIpv6 ? [withoutIpv6(GATEWAY, name)] : []), ...planIpv4Workload(id, peer)];
   }
   return [
-    ...planAddress("gateway", gateway, near, name),
-    ...planAddress(id, peer, { index: LINK_INDEX, ...SOLICITING }, WORKLOAD_LINK),
+    ...planAddress(GATEWAY, gateway, near, name),
+    ...planAddress(inWorkload(id), peer, { index: LINK_INDEX, ...SOLICITING }, WORKLOAD_LINK),
   ];
 }
 
@@ -235,8 +234,8 @@ function planIpv6Link(
 function planNeighbours(
   { addresses }: GatewayWorkload,
   index: number,
-  { neighbours }: FoundNamespace,
-): readonly Step[] {
+  { neighbours }: ObservedNamespace,
+): readonly GatewayStep[] {
   const mac = WORKLOAD_MAC;
   const known = new Set(
     neighbours.filter((one) => one.index === index && one.mac === mac && one.state === "permanent")
@@ -244,7 +243,7 @@ function planNeighbours(
   );
   return addresses.filter((address) => !known.has(address)).map((address) =>
     request(
-      "gateway",
+      GATEWAY,
       replaceNeighbour({ index, address: IpAddress.parse(address), mac, state: "permanent" }),
     )
   );
@@ -252,10 +251,10 @@ function planNeighbours(
 
 /** Links and routes in the gateway that nothing needs any more. */
 function removeOthers(
-  { links, routes }: FoundNamespace,
+  { links, routes }: ObservedNamespace,
   ports: ReadonlySet<number>,
   wanted: readonly NewRoute[],
-): readonly Step[] {
+): readonly GatewayStep[] {
   const gone = [...links.values()].filter(({ index, group }) =>
     group === LINK_GROUP && index !== LINK_INDEX && !isTunnel(index) && !ports.has(index)
   ).map(({ index }) => index);
@@ -265,9 +264,9 @@ function removeOthers(
     !route.nextHops.some(({ index }) => gone.includes(index))
   );
   return [
-    ...gone.map((index) => deletion("gateway", deleteLink(index))),
+    ...gone.map((index) => deletion(GATEWAY, deleteLink(index))),
     ...left.map(({ destination, metric }) =>
-      deletion("gateway", deleteRoute({ destination, metric }))
+      deletion(GATEWAY, deleteRoute({ destination, metric }))
     ),
   ];
 }

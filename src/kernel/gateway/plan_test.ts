@@ -2,12 +2,11 @@ import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import type { Link, Route } from "../../lib/netlink/mod.ts";
 import { LINK } from "../../lib/netlink/testing/link.ts";
+import { formatStep, HOST, NOTHING, sysctl } from "../access/mod.ts";
 import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
-import { type FoundGateway, type FoundPeer, NO_TUNNELS, NOTHING } from "./found.ts";
+import { NO_TUNNELS, type ObservedGateway, type ObservedPeer } from "./observed.ts";
 import { ALIAS, LINK_INDEX } from "./names.ts";
 import { planGateway, planRemoval } from "./plan.ts";
-import { formatStep } from "./step.ts";
-import { interfacesToOpen } from "./ways_out.ts";
 
 const WEB: GatewayWorkload = {
   id: "webwebwebwebwebwebwebwebwe",
@@ -42,24 +41,27 @@ function address(index: number, text: string, scope = 0) {
   };
 }
 
-const peer = (more: Partial<FoundPeer> = {}): FoundPeer => ({
+const peer = (more: Partial<ObservedPeer> = {}): ObservedPeer => ({
   ...NOTHING,
+  marks: [],
   fd: 9,
   namespaceId: null,
   ...more,
 });
 
-const EMPTY: FoundGateway = {
+const EMPTY: ObservedGateway = {
   gateway: null,
   tunnels: NO_TUNNELS,
   underlays: new Map(),
   host: peer({ addresses: [address(2, "192.0.2.1")], links: new Map([[2, link(2, "eth0")]]) }),
   workloads: new Map([[WEB.id, peer({ addresses: [address(5, "10.64.0.2")] })]]),
-  rules: { gateway: [], host: [] },
-  foreignRules: [],
-  firewalld: null,
+  rules: [],
+  inHost: {
+    rules: [],
+    openings: [sysctl(HOST, ["net/ipv4/conf/eth0/forwarding", "1"])],
+    wereRulesMissing: false,
+  },
   ended: { gateway: [], host: [] },
-  opened: ["eth0"],
 };
 
 Deno.test("no interface forwards before the routes that refuse overlay addresses", () => {
@@ -82,22 +84,22 @@ Deno.test("no interface forwards before the routes that refuse overlay addresses
 Deno.test("a foreign interface with a name of ours is left alone, and named", () => {
   const links = new Map([[3, link(3, "agent0")]]);
   const { common } = planGateway(DESIRED, { ...EMPTY, host: { ...EMPTY.host, links } });
-  const refusal = common.find(({ kind }) => kind === "refuse");
-  assert.ok(refusal?.kind === "refuse");
-  assert.match(refusal.reason, /this host has an interface agent0 that is not the agent's/);
+  assert.match(
+    common.flatMap(formatStep).join("\n"),
+    /refused: this host has an interface agent0 that is not the agent's/,
+  );
 });
 
-Deno.test("the host's interfaces stop forwarding before the host's rules go", () => {
-  const rule = { describe: () => "delete table", type: 0, flags: 0, payload: new Uint8Array() };
-  const found: FoundGateway = {
+Deno.test("the gateway's share in the host's namespace goes before its link", () => {
+  const rules = [sysctl(HOST, ["net/ipv4/conf/eth0/forwarding", "0"])];
+  const found: ObservedGateway = {
     ...EMPTY,
     gateway: NOTHING,
     host: peer({ links: new Map([[LINK_INDEX, link(LINK_INDEX, "agent0", { alias: ALIAS })]]) }),
-    rules: { gateway: [], host: [rule] },
+    inHost: { rules, openings: [], wereRulesMissing: false },
   };
   assert.deepEqual(planRemoval(found).common.flatMap(formatStep), [
     "host: sysctl net/ipv4/conf/eth0/forwarding=0",
-    "host: delete table",
     `host: delete link with ifindex ${LINK_INDEX}`,
     "agent_gateway: netns delete",
   ]);
@@ -123,17 +125,4 @@ Deno.test("a workload keeps a default route of its own", () => {
   const lines = workloads.get(WEB.id)?.flatMap(formatStep).join("\n") ?? "";
   assert.match(lines, /replace route to 169\.254\.1\.1\/32/);
   assert.doesNotMatch(lines, /0\.0\.0\.0\/0/);
-});
-
-Deno.test("only interfaces that did not forward before are opened for the gateway", () => {
-  const forwarding = (name: string) => `net/ipv4/conf/${name}/forwarding`;
-  const host = (forwards: string, router: string) => ({
-    ...EMPTY.host,
-    settings: new Map([["net/ipv4/ip_forward", router], [forwarding("eth0"), forwards]]),
-  });
-  assert.deepEqual(interfacesToOpen(host("0", "0"), null), ["eth0"]);
-  // An administrator's, and one that an earlier agent has opened.
-  assert.deepEqual(interfacesToOpen(host("1", "0"), new Set()), []);
-  assert.deepEqual(interfacesToOpen(host("1", "0"), new Set(["eth0"])), ["eth0"]);
-  assert.deepEqual(interfacesToOpen(host("1", "1"), new Set(["eth0"])), []);
 });

@@ -20,11 +20,10 @@
  */
 import type { Cidr, Id, IpAddress } from "../../base/mod.ts";
 import { deleteRoute, type NewRoute, replaceRoute, type Route } from "../../lib/netlink/mod.ts";
-import { deletion, isRoute, request } from "./compare.ts";
+import { deletion, isRoute, type ObservedNamespace, request, type Step } from "../access/mod.ts";
 import { alone, familyOf } from "./families/family.ts";
-import type { FoundNamespace } from "./found.ts";
-import { LINK_INDEX, MARK_TABLE } from "./names.ts";
-import type { Step } from "./step.ts";
+import { type ObservedPeer } from "./observed.ts";
+import { inWorkload, LINK_INDEX, MARK_TABLE } from "./names.ts";
 
 /** Metric of a workload's default route: every other default route goes first. */
 const LAST_METRIC = 0x41474e;
@@ -32,7 +31,7 @@ const LAST_METRIC = 0x41474e;
 /** Compares a workload's routes with what the agent owes it. The marks come last, so an interrupted plan is made again. */
 export function planWorkloadRoutes(
   id: Id,
-  workload: FoundNamespace,
+  workload: ObservedPeer,
   preferredSource: IpAddress,
 ): readonly Step[] {
   const { addresses, links, routes, marks } = workload;
@@ -71,25 +70,25 @@ export function planWorkloadRoutes(
   // The kernel refuses a route by a link that is down. `gw0` is up by then.
   const isPossible = ({ index = LINK_INDEX }: NewRoute) =>
     index === LINK_INDEX || links.get(index)?.up === true;
-  const add = (route: NewRoute) => request(id, replaceRoute(route));
+  const add = (route: NewRoute) => request(inWorkload(id), replaceRoute(route));
   return [
     ...(isDue || lacksSource(routes, ownDefault) && others.length === 0 ? [add(ownDefault)] : []),
     ...(isNew || lacksSource(routes, toGateway) ? [add(toGateway)] : []),
     ...wanted.filter((one) => !has(marks, one) && isPossible(one)).map(add),
-    ...(givesWay ? [deletion(id, deleteRoute(ownDefault))] : []),
+    ...(givesWay ? [deletion(inWorkload(id), deleteRoute(ownDefault))] : []),
     ...marks.filter((found) => !wanted.some((one) => isRoute(found, one)) && !isAwaited(found))
       .map(({ destination, metric }) =>
-        deletion(id, deleteRoute({ destination, metric, table: MARK_TABLE }))
+        deletion(inWorkload(id), deleteRoute({ destination, metric, table: MARK_TABLE }))
       ),
   ];
 }
 
 /** Whether a workload has a default route that does not lead to the gateway. */
-export function hasOtherWayOut(workload: FoundNamespace): boolean {
+export function hasOtherWayOut(workload: ObservedNamespace): boolean {
   return otherDefaults(workload).length > 0;
 }
 
-function otherDefaults({ routes }: FoundNamespace): readonly Route[] {
+function otherDefaults({ routes }: ObservedNamespace): readonly Route[] {
   return routes.filter(({ destination, type, nextHops }) =>
     destination.prefixLength === 0 && type === "unicast" &&
     nextHops.every(({ index }) => index !== LINK_INDEX)

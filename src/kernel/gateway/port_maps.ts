@@ -23,18 +23,18 @@ export const PUBLISHED: NftSetId = {
 };
 
 /** Maximum number of targets of a port. It is a multiple of each number from 1 to 6: up to six targets get equal shares. */
-const PLACES = 60;
+const BUCKETS = 60;
 
-/** Puts a random place into the packet's mark. */
-export const CHOOSE_PLACE: NftStatement = {
+/** Puts a random bucket into the packet's mark. */
+export const CHOOSE_BUCKET: NftStatement = {
   set: packetField.metaMark,
-  to: { randomBelow: PLACES },
+  to: { randomBelow: BUCKETS },
 };
 
-/** The key of the next three maps. Each port in mode `ingress` has {@linkcode PLACES} places, which its targets share. */
-export const PORT_AND_PLACE = [packetField.l4proto, packetField.thDport, packetField.metaMark];
+/** The key of the next three maps. Each port in mode `ingress` has {@linkcode BUCKETS} buckets, which its targets share. */
+export const PORT_AND_BUCKET = [packetField.l4proto, packetField.thDport, packetField.metaMark];
 
-/** The map to the marks of peers on the plain way. It lacks the places that are the share of this host's own workloads. */
+/** The map to the marks of peers on the plain way. It lacks the buckets that are the share of this host's own workloads. */
 export const FORWARDED: NftSetId = {
   name: "forwarded",
   key: ["inet_proto", "inet_service", "mark"],
@@ -66,10 +66,10 @@ export function publishedElements(workloads: readonly GatewayWorkload[]): readon
 /** The elements of {@linkcode INGRESS}. */
 export function ingressElements(workloads: readonly GatewayWorkload[]): readonly NftKey[] {
   return [...groupByPort(workloads).values()].flatMap((sharing) =>
-    sharePlaces(sharing).map((
+    shareBuckets(sharing).map((
       { protocol, hostPort, ip, port },
-      place,
-    ) => [PROTOCOLS[protocol], hostPort, place, IpAddress.parse(ip), port])
+      bucket,
+    ) => [PROTOCOLS[protocol], hostPort, bucket, IpAddress.parse(ip), port])
   );
 }
 
@@ -112,19 +112,19 @@ export function forwardedElements(
 ): readonly NftKey[] {
   const own = groupByPort(workloads);
   return once(forwarded).filter(({ hosts }) => hosts.length > 0).flatMap((port) =>
-    sharePlaces([...own.get(keyOf(port)) ?? [], ...port.hosts]).flatMap((target, place) =>
+    shareBuckets([...own.get(keyOf(port)) ?? [], ...port.hosts]).flatMap((target, bucket) =>
       typeof target === "string" && peers.has(target)
-        ? [[PROTOCOLS[port.protocol], port.hostPort, place, markOf(target)]]
+        ? [[PROTOCOLS[port.protocol], port.hostPort, bucket, markOf(target)]]
         : []
     )
   );
 }
 
-/** The target of each place. */
-function sharePlaces<Target>(targets: readonly Target[]): readonly Target[] {
+/** The target of each bucket. */
+function shareBuckets<Target>(targets: readonly Target[]): readonly Target[] {
   return Array.from(
-    { length: PLACES },
-    (_, place) => present(targets[place % targets.length], "A target"),
+    { length: BUCKETS },
+    (_, bucket) => present(targets[bucket % targets.length], "A target"),
   );
 }
 

@@ -16,7 +16,7 @@ function workload(ip: string, mode: PublishedPort["mode"], hostPort: number): Ga
   };
 }
 
-Deno.test("the targets of a port of every host share its places equally", () => {
+Deno.test("the targets of a port of every host share its buckets equally", () => {
   const workloads = [
     workload("10.64.0.2", "ingress", 8080),
     workload("10.64.0.3", "ingress", 8080),
@@ -30,7 +30,7 @@ Deno.test("the targets of a port of every host share its places equally", () => 
     [...Map.groupBy(elements, (element) => element.toSpliced(2, 1).join(" "))].map((
       [target, { length }],
     ) => [target, length]);
-  // The other 24 places are those of the two workloads of this host.
+  // The other 24 buckets are those of the two workloads of this host.
   assert.deepEqual(shares(forwardedElements({ workloads, forwarded }, new Set(hosts))), [[
     `6 8080 ${0xc0000201}`,
     24,

@@ -1,22 +1,7 @@
-import { LOCAL_PORT_RANGE } from "../access/mod.ts";
+import { GATEWAY_LINK, LOCAL_PORT_RANGE, type Setting } from "../access/mod.ts";
+import { forwardingOf, IP_FORWARD } from "../host_namespace/mod.ts";
 import type { TunnelWay } from "./desired.ts";
-import { HOST_LINK, TUNNEL_WAYS, TUNNELS } from "./names.ts";
-
-/** Name of a setting below `/proc/sys`, and its value. */
-export type Setting = readonly [name: string, value: string];
-
-/** Whether a namespace forwards packets at all its interfaces. */
-export const IP_FORWARD = "net/ipv4/ip_forward";
-
-/** Name of the setting that says whether an interface forwards packets. */
-export function forwardingOf(interfaceName: string): string {
-  return `net/ipv4/conf/${interfaceName}/forwarding`;
-}
-
-/** Name of a setting of IPv6 at an interface. */
-export function ipv6Setting(interfaceName: string, name: string): string {
-  return `net/ipv6/conf/${interfaceName}/${name}`;
-}
+import { TUNNEL_WAYS, TUNNELS } from "./names.ts";
 
 /**
  * Settings of the gateway's namespace. A new link takes those of `default`.
@@ -39,10 +24,10 @@ export function tunnelSettings(way: TunnelWay): readonly Setting[] {
 }
 
 /** Settings of the host's link to the gateway. */
-export const HOST_LINK_SETTINGS: readonly Setting[] = [
+export const GATEWAY_LINK_SETTINGS: readonly Setting[] = [
   // For connections from the host to a port that is published on 127.0.0.1.
-  [`net/ipv4/conf/${HOST_LINK}/route_localnet`, "1"],
-  [forwardingOf(HOST_LINK), "1"],
+  [`net/ipv4/conf/${GATEWAY_LINK}/route_localnet`, "1"],
+  [forwardingOf(GATEWAY_LINK), "1"],
 ];
 
 /** Names of the settings to read in the gateway's namespace. */
@@ -52,5 +37,5 @@ export const GATEWAY_SETTING_NAMES = [
   LOCAL_PORT_RANGE,
 ];
 
-/** Names of the settings to read in the host's; {@linkcode forwardingOf} has one more for each interface. */
-export const HOST_SETTING_NAMES = [...HOST_LINK_SETTINGS.map(([name]) => name), IP_FORWARD];
+/** Names of the settings to read in the host's. */
+export const HOST_SETTING_NAMES = GATEWAY_LINK_SETTINGS.map(([name]) => name);

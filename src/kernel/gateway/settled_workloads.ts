@@ -1,7 +1,7 @@
 import { type Id, isSameJson } from "../../base/mod.ts";
 import { decodeNotifications, MAX_SINGLE_LINKS } from "../../lib/netlink/mod.ts";
 import type { GatewayWorkload } from "./desired.ts";
-import type { FoundGateway, Settled, SettledWorkload } from "./found.ts";
+import type { ObservedGateway, Settled, SettledWorkload } from "./observed.ts";
 import { LINK_INDEX, TUNNELS } from "./names.ts";
 import type { GatewayPlan } from "./plan.ts";
 import { hasOtherWayOut } from "./plan_workload_routes.ts";
@@ -69,10 +69,14 @@ export class SettledWorkloads {
   }
 
   /** Keeps the workloads for which nothing is to do, and notes the other links that exist or are about to. */
-  end(found: FoundGateway, { ports, workloads }: GatewayPlan): void {
-    const others = new Set([...found.gateway?.links.keys() ?? [], ...ports.values(), ...OWN_LINKS]);
+  end(observed: ObservedGateway, { ports, workloads }: GatewayPlan): void {
+    const others = new Set([
+      ...observed.gateway?.links.keys() ?? [],
+      ...ports.values(),
+      ...OWN_LINKS,
+    ]);
     for (const [desired, index] of ports) {
-      const peer = found.workloads.get(desired.id);
+      const peer = observed.workloads.get(desired.id);
       if (peer === undefined || peer.namespaceId === null || workloads.has(desired.id)) continue;
       const { namespaceId } = peer;
       const kept = { desired, index, namespaceId, hasOtherWayOut: hasOtherWayOut(peer) };

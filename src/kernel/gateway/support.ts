@@ -1,16 +1,16 @@
 import { findTableLack, type Host } from "../access/mod.ts";
-import { IPV4 } from "./families/family.ts";
-import { hostTable } from "./rules/host_table.ts";
+import { planTable } from "../host_namespace/mod.ts";
+import { gatewayShare } from "./rules/host_share.ts";
 import { gatewayTable } from "./tables.ts";
+
+const EMPTY = { workloads: [], forwarded: [], tunnels: [], overlayPrefixes: [], vxlanPorts: [] };
 
 /** Tables that need every module. The tunnels' rules need no further one. */
 const EXAMPLES = [
-  gatewayTable(
-    { workloads: [], forwarded: [], tunnels: [], overlayPrefixes: [], vxlanPorts: [] },
-    new Set(),
-  ),
-  hostTable(IPV4, { ports: [], opened: [] }),
-];
+  gatewayTable(EMPTY, new Set()),
+  planTable(4, { gateway: gatewayShare(EMPTY) }, []),
+]
+  .filter((table) => table !== null);
 
 /**
  * Tests whether the kernel supports the gateway's rules, without changing anything. The first time, it may have to load

@@ -5,59 +5,25 @@
  * packets that come from elsewhere (`rp_filter`).
  */
 import { IpAddress } from "../../base/mod.ts";
-import {
-  conntrackState,
-  conntrackStatus,
-  type NftChain,
-  type NftRule,
-  type NftSetId,
-  type NftStatement,
-  type NftTable,
-  packetField,
-} from "../../lib/netlink/mod.ts";
+import { conntrackState, type NftTable, packetField } from "../../lib/netlink/mod.ts";
+import { HOOKS } from "../access/mod.ts";
+import { IS_ANSWER, IS_TRANSLATED, TO_VXLAN, vxlanPortSet } from "../host_namespace/mod.ts";
 import { type DesiredGateway, translated } from "./desired.ts";
-import { type Family, familyOf, IPV4, setIn } from "./families/family.ts";
+import { familyOf, setIn } from "./families/family.ts";
 import { ipv6GatewayRules, refuse } from "./rules/ipv6_rules.ts";
 import { lanRules } from "./rules/lan_rules.ts";
 import { gatewayPort, UPLINK } from "./names.ts";
 import {
-  CHOOSE_PLACE,
+  CHOOSE_BUCKET,
   INGRESS,
   ingressElements,
-  PORT_AND_PLACE,
-  PROTOCOLS,
+  PORT_AND_BUCKET,
   PUBLISHED,
   publishedElements,
 } from "./port_maps.ts";
 import { tunnelRules } from "./rules/tunnel_rules.ts";
 
-/** The table of IPv4, in the gateway and in the host. */
-export const TABLE: Family["table"] = IPV4.table;
-
-/** The table of the host's own interfaces on networks. It has a set {@linkcode OPENED}, too. */
-export const HOST_LINK_TABLE = { family: "ip", name: "agent_host" } as const;
-
-/** The chains that count new connections between workloads and the outside. */
-export const COUNTERS = { before: "before_others", after: "after_others" } as const;
-
-/** Names of the interfaces that forward packets only because of the agent. */
-export const OPENED: NftSetId = { name: "opened", key: ["ifname"] };
-
-/** `NF_IP_PRI_NAT_DST`, `NF_IP_PRI_FILTER`, `NF_IP_PRI_NAT_SRC`. */
-export const PRIORITY = { dstnat: -100, filter: 0, srcnat: 100 } as const;
-
 const { iifname, l4proto, oifname, thDport } = packetField;
-
-/** Matches the later packets of a connection. */
-export const isAnswer: NftStatement = {
-  field: packetField.ctState,
-  hasAnyOf: conntrackState.established | conntrackState.related,
-};
-/** Matches connections to published ports. */
-export const isPublished: NftStatement = {
-  field: packetField.ctStatus,
-  hasAnyOf: conntrackStatus.dnat,
-};
 
 /** The table in the gateway's namespace. `withOtherWayOut`: ids of workloads that keep their default route. */
 export function gatewayTable(
@@ -84,13 +50,7 @@ export function gatewayTable(
       ...tunnel.sets,
       ...lans.sets,
       ...ipv6.sets,
-      // VXLAN devices trust the address of this host.
-      {
-        name: "vxlan",
-        key: ["inet_service"],
-        counting: false,
-        elements: vxlanPorts.map((port) => [port]),
-      },
+      vxlanPortSet(vxlanPorts),
       {
         name: "with_way_out",
         key: [family.addressType],
@@ -112,43 +72,29 @@ export function gatewayTable(
       ...ipv6.chains,
       ...tunnel.chains,
       {
-        name: "prerouting",
-        type: "nat",
-        hook: "prerouting",
-        priority: PRIORITY.dstnat,
+        ...HOOKS.gateway.prerouting,
         rules: [
           ...tunnel.prerouting,
           [fromUplink, { dnat: { fields: [l4proto, thDport], map: published } }],
-          [fromUplink, CHOOSE_PLACE, { dnat: { fields: PORT_AND_PLACE, map: ingress } }],
+          [fromUplink, CHOOSE_BUCKET, { dnat: { fields: PORT_AND_BUCKET, map: ingress } }],
         ],
       },
       {
-        name: "forward",
-        hook: "forward",
-        priority: PRIORITY.filter,
-        policy: "drop",
+        ...HOOKS.gateway.forward,
         rules: [
           ...tunnel.forward,
-          [
-            toUplink,
-            { field: l4proto, is: PROTOCOLS.udp },
-            { fields: [thDport], in: "vxlan" },
-            "drop",
-          ],
-          [isAnswer, "accept"],
+          [toUplink, ...TO_VXLAN, "drop"],
+          [IS_ANSWER, "accept"],
           // The kernel does not translate such a packet: it would leave with the workload's address.
           [{ field: packetField.ctState, hasAnyOf: untranslated }, "drop"],
-          [fromUplink, isPublished, "accept"],
+          [fromUplink, IS_TRANSLATED, "accept"],
           ...lans.forward,
           [toUplink, { fields: [family.saddr], in: "with_way_out" }, "accept"],
           ...refuse(family, [{ field: iifname, isNot: UPLINK }], "admin-prohibited"),
         ],
       },
       {
-        name: "postrouting",
-        type: "nat",
-        hook: "postrouting",
-        priority: PRIORITY.srcnat,
+        ...HOOKS.gateway.postrouting,
         rules: [
           [toUplink, "masquerade"],
           ...lans.postrouting,
@@ -160,29 +106,4 @@ export function gatewayTable(
       },
     ],
   };
-}
-
-/** Before this priority and after its opposite, other programs have no filters. */
-export const BEFORE_OTHERS = -200;
-
-/** Names of two chains that count the same connections, before and after other programs' filters. */
-export interface CounterPair {
-  readonly before: string;
-  readonly after: string;
-  /** Whether a loss counts only as long as no connection at all has passed. */
-  readonly isAllOrNothing?: boolean;
-}
-
-/** The chains that count new connections which have one of these matches. */
-export function countingChains(
-  hook: "input" | "forward",
-  { before, after }: CounterPair,
-  matches: readonly NftRule[],
-): readonly NftChain[] {
-  const isNew = { field: packetField.ctState, hasAnyOf: conntrackState.new };
-  const rules = matches.map((match): NftRule => [...match, isNew, "counter"]);
-  return [
-    { name: before, hook, priority: BEFORE_OTHERS, rules },
-    { name: after, hook, priority: -BEFORE_OTHERS, rules },
-  ];
 }

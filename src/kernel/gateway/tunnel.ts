@@ -50,23 +50,23 @@ import {
 } from "../../lib/netlink/mod.ts";
 import {
   ANY_SOURCE_PORT,
+  deletion,
   encryptedVxlan,
   followsNamespace,
+  hasAddress,
   isOnlyFromOwnPort,
   LINK_GROUP,
+  NOTHING,
+  type ObservedNamespace,
   onlyFrom,
-  type RangeEnd,
-  sourcePortSettings,
-} from "../access/mod.ts";
-import {
-  deletion,
-  hasAddress,
   planAddress,
   planLink,
   planSettings,
+  type RangeEnd,
   request,
+  sourcePortSettings,
   withoutIpv6,
-} from "./compare.ts";
+} from "../access/mod.ts";
 import type { DesiredTunnel, TunnelWay } from "./desired.ts";
 import {
   type Family,
@@ -76,25 +76,19 @@ import {
   IPV4,
   IPV6,
 } from "./families/family.ts";
-import {
-  type FoundGateway,
-  type FoundNamespace,
-  type FoundTunnels,
-  NO_TUNNELS,
-  NOTHING,
-} from "./found.ts";
-import { markOf, TUNNEL_VNI, TUNNEL_WAYS, TUNNELS } from "./names.ts";
+import { NO_TUNNELS, type ObservedGateway, type ObservedTunnels } from "./observed.ts";
+import { GATEWAY, markOf, TUNNEL_VNI, TUNNEL_WAYS, TUNNELS } from "./names.ts";
 import { tunnelSettings } from "./settings.ts";
-import type { Step } from "./step.ts";
+import { type GatewayStep, makeTunnel } from "./steps.ts";
 
 /** The kernel tries rules one by one. With this first, packets without a mark skip the rules of all peers. */
 const UNMARKED = { priority: 1, mark: 0, table: RT_TABLE_MAIN };
 
 /** What the tunnels are compared with. */
-type Found = Pick<FoundGateway, "family" | "gateway" | "tunnels" | "underlays" | "rangeEnd">;
+type Observed = Pick<ObservedGateway, "family" | "gateway" | "tunnels" | "underlays" | "rangeEnd">;
 
 /** Deletes the encrypted devices that must not exist now. Their connections wait: no other device takes their marks. */
-export function planUnprotected({ gateway, underlays }: Found): readonly Step[] {
+export function planUnprotected({ gateway, underlays }: Observed): readonly GatewayStep[] {
   return TUNNEL_WAYS.filter((way) => way !== "plain" && !underlays.has(way))
     .flatMap((way) => planDeletion(way, gateway ?? NOTHING));
 }
@@ -102,16 +96,16 @@ export function planUnprotected({ gateway, underlays }: Found): readonly Step[] 
 /** Compares the tunnels with what they should be: the steps for each device, and then those for the routing rules. */
 export function planTunnels(
   desired: readonly DesiredTunnel[],
-  found: Found,
-): readonly (readonly Step[])[] {
-  const family = familyOf(found).version;
+  observed: Observed,
+): readonly (readonly GatewayStep[])[] {
+  const family = familyOf(observed).version;
   const devices = TUNNEL_WAYS.map((way) => {
     const tunnel = desired.find((one) => one.way === way);
-    if (!found.underlays.has(way) && way !== "plain") return [];
-    if (family === 6) return planIpv6(way, tunnel, found);
+    if (!observed.underlays.has(way) && way !== "plain") return [];
+    if (family === 6) return planIpv6(way, tunnel, observed);
     return tunnel === undefined
-      ? planDeletion(way, found.gateway ?? NOTHING)
-      : planDevice(tunnel, found);
+      ? planDeletion(way, observed.gateway ?? NOTHING)
+      : planDevice(tunnel, observed);
   });
   const rules = desired.flatMap(({ peers }) => peers).map(({ identity }): MarkRule => {
     const mark = markOf(identity);
@@ -119,7 +113,10 @@ export function planTunnels(
   });
   return [
     ...devices,
-    planMarkRules(desired.length === 0 ? [] : [{ family, ...UNMARKED }, ...rules], found.tunnels),
+    planMarkRules(
+      desired.length === 0 ? [] : [{ family, ...UNMARKED }, ...rules],
+      observed.tunnels,
+    ),
   ]
     .filter((steps) => steps.length > 0);
 }
@@ -128,53 +125,49 @@ export function planTunnels(
 function planIpv6(
   way: TunnelWay,
   desired: DesiredTunnel | undefined,
-  found: Found,
-): readonly Step[] {
+  observed: Observed,
+): readonly GatewayStep[] {
   const { name, index } = TUNNELS[way];
-  const gateway = found.gateway ?? NOTHING;
+  const gateway = observed.gateway ?? NOTHING;
   const address = gatewayAddressAt(IPV6, index);
   if (desired === undefined) {
-    return hasAddress(gateway, address.address, index) ? [withoutIpv6("gateway", name)] : [];
+    return hasAddress(gateway, address.address, index) ? [withoutIpv6(GATEWAY, name)] : [];
   }
   return [
-    ...planAddress("gateway", gateway, address, name),
-    ...planPeers(IPV6, desired, gateway, found.tunnels),
+    ...planAddress(GATEWAY, gateway, address, name),
+    ...planPeers(IPV6, desired, gateway, observed.tunnels),
   ];
 }
 
-function planDeletion(way: TunnelWay, { links }: FoundNamespace): readonly Step[] {
+function planDeletion(way: TunnelWay, { links }: ObservedNamespace): readonly GatewayStep[] {
   const { index } = TUNNELS[way];
-  return links.has(index) ? [deletion("gateway", deleteLink(index))] : [];
+  return links.has(index) ? [deletion(GATEWAY, deleteLink(index))] : [];
 }
 
-function planDevice(desired: DesiredTunnel, found: Found): readonly Step[] {
+function planDevice(desired: DesiredTunnel, observed: Observed): readonly GatewayStep[] {
   const { way } = desired;
   const { index } = TUNNELS[way];
-  const gateway = found.gateway ?? NOTHING;
+  const gateway = observed.gateway ?? NOTHING;
   const link = gateway.links.get(index);
-  const { rangeEnd = "excluded" } = found;
+  const { rangeEnd = "excluded" } = observed;
   // A device that was made from a former `agent_far` still has its socket there.
   const stays = link !== undefined && isRight(link, desired, rangeEnd) &&
-    link.linkNamespaceId === found.underlays.get(way)?.namespaceId;
+    link.linkNamespaceId === observed.underlays.get(way)?.namespaceId;
   const kept = stays ? gateway : NOTHING;
-  const make: Step = {
-    kind: "make-tunnel",
-    from: way === "far" ? "far" : "host",
-    link: newLink(desired, rangeEnd),
-  };
+  const make = makeTunnel(newLink(desired, rangeEnd), way === "far" ? "far" : "host");
   return [
     // Both encrypted devices have the port of the transit keys.
     ...planSettings(
-      "gateway",
+      GATEWAY,
       gateway,
       way === "plain" ? [] : sourcePortSettings(desired.port, rangeEnd),
     ),
     ...(stays ? [] : [...planDeletion(way, gateway), make]),
-    ...planSettings("gateway", kept, tunnelSettings(way)),
+    ...planSettings(GATEWAY, kept, tunnelSettings(way)),
     // On a link without an address, a loose `rp_filter` acts as a strict one.
-    ...planAddress("gateway", kept, gatewayAddressAt(IPV4, index), TUNNELS[way].name),
-    ...planLink("gateway", kept.links.get(index), index),
-    ...planPeers(IPV4, desired, kept, stays ? found.tunnels : NO_TUNNELS),
+    ...planAddress(GATEWAY, kept, gatewayAddressAt(IPV4, index), TUNNELS[way].name),
+    ...planLink(GATEWAY, kept.links.get(index), index),
+    ...planPeers(IPV4, desired, kept, stays ? observed.tunnels : NO_TUNNELS),
   ];
 }
 
@@ -217,12 +210,12 @@ function isRight(
 function planPeers(
   family: Family,
   desired: DesiredTunnel,
-  { neighbours }: FoundNamespace,
-  found: FoundTunnels,
-): readonly Step[] {
+  { neighbours }: ObservedNamespace,
+  observed: ObservedTunnels,
+): readonly GatewayStep[] {
   const { index } = TUNNELS[desired.way];
-  const entries = found.entries.filter((entry) => entry.index === index);
-  const routes = found.routes.filter(({ nextHops }) => nextHops[0]?.index === index);
+  const entries = observed.entries.filter((entry) => entry.index === index);
+  const routes = observed.routes.filter(({ nextHops }) => nextHops[0]?.index === index);
   const peers = desired.peers.map(({ identity, vtepAddress }) => ({
     address: identityIn(family, identity),
     destination: IpAddress.parse(vtepAddress),
@@ -268,7 +261,10 @@ function planPeers(
   ];
 }
 
-function planMarkRules(wanted: readonly MarkRule[], { rules }: FoundTunnels): readonly Step[] {
+function planMarkRules(
+  wanted: readonly MarkRule[],
+  { rules }: ObservedTunnels,
+): readonly GatewayStep[] {
   const textOf = ({ priority, mark, table }: MarkRule) => `${priority} ${mark} ${table}`;
   return planDifference(
     wanted.map((rule) => [textOf(rule), () => addMarkRule(rule)]),
@@ -276,13 +272,15 @@ function planMarkRules(wanted: readonly MarkRule[], { rules }: FoundTunnels): re
   );
 }
 
-/** Objects as text, each with the request that makes it if it is wanted, or deletes it if it was found. */
+/** Objects as text, each with the request that makes it if it is wanted, or deletes it if it was observed. */
 type Listing = readonly (readonly [text: string, change: () => Request])[];
 
-function planDifference(wanted: Listing, found: Listing): readonly Step[] {
-  const [stay, exist] = [new Map(wanted), new Map(found)];
+function planDifference(wanted: Listing, observed: Listing): readonly GatewayStep[] {
+  const [stay, exist] = [new Map(wanted), new Map(observed)];
   return [
-    ...found.filter(([text]) => !stay.has(text)).map(([, remove]) => deletion("gateway", remove())),
-    ...wanted.filter(([text]) => !exist.has(text)).map(([, make]) => request("gateway", make())),
+    ...observed.filter(([text]) => !stay.has(text)).map(([, remove]) =>
+      deletion(GATEWAY, remove())
+    ),
+    ...wanted.filter(([text]) => !exist.has(text)).map(([, make]) => request(GATEWAY, make())),
   ];
 }

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { IpAddress } from "../../base/mod.ts";
 import type { Link, VxlanInfo } from "../../lib/netlink/mod.ts";
 import { LINK } from "../../lib/netlink/testing/link.ts";
+import { formatStep, NOTHING, type Step } from "../access/mod.ts";
 import type { DesiredTunnel, TunnelWay } from "./desired.ts";
-import { NO_TUNNELS, NOTHING } from "./found.ts";
+import { NO_TUNNELS } from "./observed.ts";
 import { TUNNELS } from "./names.ts";
-import { formatStep, type Step } from "./step.ts";
 import { planTunnels, planUnprotected } from "./tunnel.ts";
 
 /** Ids of namespaces, as the gateway's has them. */
@@ -62,8 +62,9 @@ function plan(
 
 function devicesIn(steps: readonly Step[]): readonly string[] {
   return steps.flatMap((step) => {
-    if (step.kind === "make-tunnel") return `${step.link.name} from ${step.from}`;
     const [line = ""] = formatStep(step);
+    const made = line.match(/create vxlan link (.* from .*)/);
+    if (made !== null) return made[1];
     const gone = Object.values(TUNNELS).find(({ index }) =>
       line.endsWith(`delete link with ifindex ${index}`)
     );

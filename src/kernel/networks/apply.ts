@@ -16,7 +16,7 @@ import {
 import type { Host, Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import { type GuardSupport, supportedSender } from "../filters/guard_support.ts";
-import { quietSettings } from "../host_links/plan_settings.ts";
+import { quietSettings } from "../host_interfaces/plan_settings.ts";
 import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
 import { routeRequests } from "./endpoint_routes.ts";
 import { enableIpv6, ipv6AddressRequests, staleLinkLocalRequests } from "./ipv6.ts";

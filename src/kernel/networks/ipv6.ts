@@ -10,31 +10,24 @@ import {
   type Request,
 } from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
-import type { Host, Namespace } from "../access/mod.ts";
+import { hasIpv6, type Host, IPV6_LINK, ipv6Setting, type Namespace } from "../access/mod.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
 
 /** The setting that is 0 while a link has IPv6. */
 export function ipv6SwitchOf(link: string): string {
-  return `net/ipv6/conf/${link}/disable_ipv6`;
-}
-
-/** Whether the kernel has IPv6. It has none if it was booted with `ipv6.disable=1`. */
-export function hasIpv6(host: Host, namespace: Namespace): boolean {
-  return host.readSysctls(namespace, [ipv6SwitchOf("all")]).size > 0;
+  return ipv6Setting(link, "disable_ipv6");
 }
 
 /** Switches IPv6 on for one link, such that the kernel gives it no address and no route by itself. */
 export function enableIpv6(host: Host, namespace: Namespace, link: string): void {
-  if (!hasIpv6(host, namespace)) {
+  if (!hasIpv6(host)) {
     throw new Error(
       "the network has IPv6, and this host's kernel has none. Boot it without ipv6.disable=1",
     );
   }
-  // Mode 1 is `IN6_ADDR_GEN_MODE_NONE`. The host's default could make a link-local address that the port drops.
-  for (const [name, value] of [["accept_ra", "0"], ["addr_gen_mode", "1"]] as const) {
-    host.writeSysctl(namespace, `net/ipv6/conf/${link}/${name}`, value);
+  for (const [name, value] of IPV6_LINK) {
+    host.writeSysctl(namespace, ipv6Setting(link, name), value);
   }
-  host.writeSysctl(namespace, ipv6SwitchOf(link), "0");
 }
 
 /** The IPv6 addresses of an endpoint: none, or that in the network's prefix and the link-local one. */

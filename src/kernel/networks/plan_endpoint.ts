@@ -252,7 +252,7 @@ function planRoutes(
   workload: WorkloadNamespace,
   inside: Link,
 ): Operation[] {
-  // The host's depend on its other routes: see `host_links`.
+  // The host's depend on its other routes: see `host_interfaces`.
   if (target.kind === "host") return [];
   const changes = planRouteChanges(routes, workload.routes ?? [], inside.index);
   return changes === null

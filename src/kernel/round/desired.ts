@@ -32,7 +32,7 @@ export interface Desired extends DesiredIpsec {
   /** For those of the endpoints that have a way out or published ports. */
   readonly gateway: DesiredGateway;
   /** Those of the endpoints that are the host's own. Absent: none. */
-  readonly hostLinks?: readonly HostLink[];
+  readonly hostInterfaces?: readonly DesiredInterface[];
   /** No packet with one of their addresses leaves the host. */
   readonly subnets: DesiredSubnets;
   /** The transit keys with the hosts of this site. Absent: no port of every host needs them. */
@@ -165,7 +165,7 @@ export interface DesiredRoute {
 }
 
 /** The host's own interface on a network. */
-export interface HostLink {
+export interface DesiredInterface {
   readonly endpointId: Id;
   readonly networkId: Id;
   /** Its name in the host's namespace. */

@@ -83,8 +83,8 @@ export class Round {
   }
 
   /** Notes how many operations were done, and one line for each of them that was a repair. */
-  note(place: string, count: number, repairs: readonly string[]): void {
+  note(where: string, count: number, repairs: readonly string[]): void {
     this.operations += count;
-    for (const repair of repairs) this.repairs.push(`${place}: ${repair}`);
+    for (const repair of repairs) this.repairs.push(`${where}: ${repair}`);
   }
 }

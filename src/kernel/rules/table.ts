@@ -29,6 +29,7 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import { CLIENT_PORTS } from "../../protocol/mod.ts";
+import { HOOKS } from "../access/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
 import { type Direction, type ElementMemos, planLookups } from "./lookups.ts";
@@ -153,7 +154,7 @@ function forwardChain(generation: number, otherwise: NftVerdict): NftChain {
     ]),
     [...CLEAR_GROUPS, otherwise],
   ];
-  return { name: "forward", hook: "forward", priority: 0, policy: "drop", rules };
+  return { ...HOOKS.network.rules, rules };
 }
 
 const COUNT_REFUSED: readonly NftRule[] = [

@@ -81,7 +81,7 @@ const POINTS: Readonly<Record<string, (scene: Attached) => Promise<void>>> = {
   },
   async "`agent network check` finds no fault, and the tables can be saved"({ one }) {
     await one.must("network", "check", "shop");
-    await assertTablesLoad(one, "agent_host");
+    await assertTablesLoad(one, "agent_host", "agent_gateway");
   },
   async "the interface follows the MTU, and new keys"({ one, far, first, encrypted }) {
     const mtu = async () => Number(await one.sh(`cat /sys/class/net/${first.interface}/mtu`));
@@ -120,7 +120,7 @@ const POINTS: Readonly<Record<string, (scene: Attached) => Promise<void>>> = {
     const { one, far, first } = scene;
     await one.sh("nft flush ruleset");
     await sendMarker(one, far.ip);
-    await waitFor("the table", () => one.sh("nft list table ip agent_host"), 10_000);
+    await waitFor("the table", () => one.sh("nft list set ip agent_gateway fenced"), 10_000);
     await answers(far, first.ip, DATABASE, `database sees ${far.ip}`);
     await closed(far, first.ip, PRIVATE);
     await assertWire(scene);

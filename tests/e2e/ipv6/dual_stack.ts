@@ -113,7 +113,7 @@ export function testDualStack(
         pass: [talks.open(web, host, own, 5432), talks.open(host, web, ip6Of(web), 22)],
         stop: [talks.open(web, host, own, 22), talks.open(web, host, "2001:db8::2", 5432)],
       });
-      await assertTablesLoad(two, "agent_host", "agent_subnets");
+      await assertTablesLoad(two, "agent_host", "agent_gateway", "agent_subnets");
     });
 
     await t.step("hosts send nothing for a network's prefix to their routers", async () => {

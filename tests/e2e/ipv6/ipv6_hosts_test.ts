@@ -78,7 +78,7 @@ Deno.test("hosts keep the IPv6 of networks guarded", (t) =>
       });
       await waitFor("nft", () => two.sh("test -p /run/orders"));
       await two.sh(
-        "echo 'delete table ip6 agent_host; add table ip6 agent_host { flags owner; }' >/run/orders",
+        "echo 'delete table ip6 agent_gateway; add table ip6 agent_gateway { flags owner; }' >/run/orders",
       );
       await waitFor("the end of the interface", () => two.sh("! ip link show ag-shop"));
       await foreign.kill("SIGTERM");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Desired } from "../../../src/kernel/mod.ts";
 import type { PublishedPort } from "../../../src/model/mod.ts";
-import { ofHost } from "../host_links/scene.ts";
+import { ofHost } from "../host_interfaces/scene.ts";
 import { projected } from "../overlay/anywhere_lab.ts";
 import { type Lab, type LabNetwork, nodeOf } from "../overlay/overlay_lab.ts";
 import { rule } from "../overlay/rules.ts";

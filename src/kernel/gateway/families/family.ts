@@ -19,7 +19,7 @@ import {
 /** The names and addresses of the gateway in one family. */
 export interface Family {
   readonly version: IpFamily;
-  /** The gateway and the host each have one. */
+  /** In the gateway's namespace. */
   readonly table: { readonly family: "ip" | "ip6"; readonly name: string };
   readonly addressType: "ipv4_addr" | "ipv6_addr";
   readonly saddr: NftField;
@@ -28,8 +28,6 @@ export interface Family {
   readonly headerBytes: number;
   /** Destination of a default route. */
   readonly anywhere: Cidr;
-  /** An address that no host has (RFC 5737, RFC 3849), to ask for the route to the outside. */
-  readonly outside: IpAddress;
   /** No packet to these leaves by the gateway. */
   readonly barred: readonly Cidr[];
   /** The gateway, as all workloads see it. */
@@ -48,7 +46,6 @@ export const IPV4: Family = {
   ...addressField[4],
   headerBytes: 40,
   anywhere: ANYWHERE,
-  outside: IpAddress.parse("203.0.113.1"),
   barred: [LINK_LOCAL],
   gatewayAddress: GATEWAY_ADDRESS,
   host: { address: HOST_ADDRESS, prefixLength: UPLINK_PREFIX_LENGTH },
@@ -75,7 +72,6 @@ export const IPV6: Family = {
   ...addressField[6],
   headerBytes: 60,
   anywhere: Cidr.parse("::/0"),
-  outside: IpAddress.parse("2001:db8:ffff:ffff::1"),
   barred: [OWN_PREFIX, ...METADATA.map((prefix) => Cidr.parse(prefix))],
   gatewayAddress: OWN_PREFIX.at(1n),
   // With a wider scope, programs of the host would take it for one of its addresses.

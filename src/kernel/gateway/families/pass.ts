@@ -1,10 +1,10 @@
 import { type Id, messageOf } from "../../../base/mod.ts";
-import { type ApplyOptions, applySteps } from "../apply.ts";
+import { applySteps, formatStep, type Host } from "../../access/mod.ts";
 import { askerOf, type DesiredGateway, isNeeded } from "../desired.ts";
 import { look, type LookOptions } from "../look.ts";
 import { type GatewayPlan, planGateway, planRemoval } from "../plan.ts";
 import { SettledWorkloads } from "../settled_workloads.ts";
-import { formatStep } from "../step.ts";
+import { type GatewayContext, type GatewayStep } from "../steps.ts";
 import { planIpv6Removal } from "./plan_ipv6.ts";
 
 /** Why something of the gateway is not as it should be. */
@@ -22,14 +22,19 @@ export interface PassResult {
   readonly problems: readonly GatewayProblem[];
 }
 
+/** What a {@linkcode Pass} works with. */
+export type PassOptions = GatewayContext & Pick<LookOptions, "hostNamespace"> & {
+  readonly host: Host;
+};
+
 /** Looks, plans and applies in one family. The pass of IPv4 comes first, so it makes the namespace and all links. */
 export class Pass {
   readonly settled: SettledWorkloads = new SettledWorkloads();
-  readonly options: Omit<ApplyOptions, "onDone">;
+  readonly options: PassOptions;
   /** Ifindexes of the workloads' links that its last plan was about. */
   planned: readonly number[] = [];
 
-  constructor(options: Omit<ApplyOptions, "onDone">) {
+  constructor(options: PassOptions) {
     this.options = options;
   }
 
@@ -39,7 +44,12 @@ export class Pass {
     underlays: LookOptions["underlays"],
     onDone: (line: string) => void,
   ): Promise<PassResult> {
-    const options = { ...this.options, onDone };
+    const run = (steps: readonly GatewayStep[]) =>
+      applySteps<GatewayContext>(
+        steps,
+        this.options,
+        (step) => formatStep(step).slice(0, 1).forEach(onDone),
+      );
     // No port of either family works without the pass of IPv4.
     const needing = desired.workloads.flatMap(({ ports }) =>
       ports.find((port) => desired.family !== 6 || askerOf(port) !== null)?.endpointId ?? []
@@ -50,15 +60,15 @@ export class Pass {
     });
     try {
       return await this.#withPlan(desired, underlays, async ({ common, workloads, tunnels }) => {
-        const failure = await applySteps(common, options);
+        const failure = await run(common);
         if (failure !== null) return failed(failure);
         const problems: GatewayProblem[] = [];
         for (const [endpointId, steps] of workloads) {
-          const reason = await applySteps(steps, options);
+          const reason = await run(steps);
           if (reason !== null) problems.push({ endpointId, reason });
         }
         for (const steps of tunnels) {
-          const reason = await applySteps(steps, options);
+          const reason = await run(steps);
           if (reason !== null) problems.push({ endpointId: null, reason });
         }
         return { hasCommon: true, problems };
@@ -88,18 +98,18 @@ export class Pass {
     work: (plan: GatewayPlan) => Promise<Result>,
   ): Promise<Result> {
     try {
-      const found = await look(desired, {
+      const observed = await look(desired, {
         ...this.options,
         settledWorkloads: this.settled,
         underlays,
       });
       const planEnd = desired.family === 6 ? planIpv6Removal : planRemoval;
-      const plan = isNeeded(desired) ? planGateway(desired, found) : planEnd(found);
-      this.settled.end(found, plan);
+      const plan = isNeeded(desired) ? planGateway(desired, observed) : planEnd(observed);
+      this.settled.end(observed, plan);
       this.planned = [...plan.ports.values()];
       return await work(plan);
     } finally {
-      this.options.places.closeWorkloads();
+      this.options.namespaces.endPass();
     }
   }
 }

@@ -1,5 +1,5 @@
 import { isSameJson } from "../../../base/mod.ts";
-import type { ApplyOptions } from "../apply.ts";
+import { hasIpv6 } from "../../access/mod.ts";
 import {
   type DesiredGateway,
   type GatewayPort,
@@ -8,8 +8,10 @@ import {
   withoutIpv6Addresses,
 } from "../desired.ts";
 import type { LookOptions } from "../look.ts";
+import { GATEWAY } from "../names.ts";
+import { PUBLISHED_AT_HOST } from "../rules/host_share.ts";
 import { IPV4, IPV6 } from "./family.ts";
-import { type GatewayProblem, Pass } from "./pass.ts";
+import { type GatewayProblem, Pass, type PassOptions } from "./pass.ts";
 import { Relays } from "./relays.ts";
 
 /** What came of all passes. */
@@ -27,7 +29,7 @@ export class Passes {
   /** Whether the kernel is known to have nothing of the gateway's IPv6. */
   #isFreeOfIpv6 = false;
 
-  constructor(options: Omit<ApplyOptions, "family" | "onDone">) {
+  constructor(options: Omit<PassOptions, "family">) {
     this.#ipv4 = new Pass({ ...options, family: IPV4 });
     this.#relays = new Relays(options.host);
   }
@@ -43,7 +45,7 @@ export class Passes {
     underlays: LookOptions["underlays"],
     onDone: (line: string) => void,
   ): Promise<PassesResult> {
-    const { places } = this.#ipv4.options;
+    const { namespaces } = this.#ipv4.options;
     const problems: GatewayProblem[] = [];
     let unrelayed: PassesResult["unrelayed"] = new Map();
     const relayed = desired.ipv6 === undefined ? [] : relayedPortsOf(desired.ipv6);
@@ -54,11 +56,12 @@ export class Passes {
       if (pass === this.#ipv4) this.#ipv6?.settled.hearOfLinks(pass.planned);
       if (!hasCommon) break;
       if (pass === this.#ipv4) continue;
-      if (isNeeded(wanted)) unrelayed = this.#relays.open(places.at("gateway").namespace, relayed);
-      else if (found.length === 0) {
+      if (isNeeded(wanted)) {
+        unrelayed = this.#relays.open(namespaces.open(GATEWAY).namespace, relayed);
+      } else if (found.length === 0) {
         this.#ipv6 = null;
         this.#isFreeOfIpv6 = true;
-        places.unwatchIpv6();
+        namespaces.unwatchIpv6();
       }
     }
     return { problems, unrelayed };
@@ -78,6 +81,12 @@ export class Passes {
     return lines;
   }
 
+  /** Whether the kernel has something of the gateway's IPv6. */
+  hasIpv6Remains(): boolean {
+    const { namespaces, hostNamespace } = this.#ipv4.options;
+    return namespaces.forwardsIpv6() || hostNamespace.hasSet(6, PUBLISHED_AT_HOST);
+  }
+
   /** Ends the relays. */
   close(): void {
     this.#relays.keepOnly([]);
@@ -86,15 +95,12 @@ export class Passes {
   /** The passes that are due, in their order. */
   #due(desired: DesiredGateway): readonly (readonly [Pass, DesiredGateway])[] {
     const { options } = this.#ipv4;
-    const { host, places, firewalls } = options;
     const ipv4 = [this.#ipv4, desired] as const;
     if (this.#ipv6 === null) {
-      const isDue = desired.ipv6 !== undefined || !this.#isFreeOfIpv6 && places.hasIpv6Remains();
-      // A kernel without IPv6 has no settings of it.
-      this.#isFreeOfIpv6 = !isDue ||
-        host.readSysctls(places.host.namespace, [IPV6.forwarding]).size === 0;
+      const isDue = desired.ipv6 !== undefined || !this.#isFreeOfIpv6 && this.hasIpv6Remains();
+      this.#isFreeOfIpv6 = !isDue || !hasIpv6(options.host);
       if (this.#isFreeOfIpv6) return [ipv4];
-      this.#ipv6 = new Pass({ ...options, family: IPV6, firewalls: firewalls.forIpv6() });
+      this.#ipv6 = new Pass({ ...options, family: IPV6 });
     }
     const ipv6 = [this.#ipv6, desired.ipv6 ?? withoutIpv6Addresses(desired.workloads)] as const;
     return isNeeded(desired) ? [ipv4, ipv6] : [ipv6, ipv4];

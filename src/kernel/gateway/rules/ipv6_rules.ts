@@ -4,7 +4,6 @@
  */
 import { Cidr, IpAddress } from "../../../base/mod.ts";
 import {
-  conntrackState,
   IPPROTO,
   type NftChain,
   type NftRule,
@@ -14,20 +13,18 @@ import {
   prefixSet,
   RTN_UNREACHABLE,
 } from "../../../lib/netlink/mod.ts";
+import { GATEWAY_LINK, HOOKS } from "../../access/mod.ts";
+import { from, IS_NEW } from "../../host_namespace/mod.ts";
 import { type DesiredGateway, relayedPortsOf } from "../desired.ts";
 import { alone, type Family, IPV6, LINK_LOCAL6 } from "../families/family.ts";
-import { gatewayPort, HOST_LINK, TUNNELS, UPLINK } from "../names.ts";
+import { gatewayPort, TUNNELS, UPLINK } from "../names.ts";
 import { portElements, PROTOCOLS } from "../port_maps.ts";
 
-const { ctState, fibDaddrType, iifname, ip6Daddr, ip6Saddr, l4proto, thDport } = packetField;
-
-/** Below `NF_IP6_PRI_CONNTRACK_DEFRAG`. */
-const BEFORE_FRAGMENTS = -450;
+const { fibDaddrType, iifname, ip6Daddr, ip6Saddr, l4proto, thDport } = packetField;
 
 /** The ports that the agent relays. */
 export const RELAYED: NftSetId = { name: "relayed", key: ["inet_proto", "inet_service"] };
 
-const IS_NEW = { field: ctState, hasAnyOf: conntrackState.new };
 const RESET = [{ field: l4proto, is: PROTOCOLS.tcp }, { reject: "tcp-reset" }] as const;
 
 /**
@@ -69,10 +66,7 @@ export function ipv6GatewayRules(
       elements: portElements(relayedPortsOf(desired)),
     }],
     chains: [{
-      name: "sources",
-      hook: "prerouting",
-      priority: BEFORE_FRAGMENTS,
-      policy: "drop",
+      ...HOOKS.gateway.sources,
       rules: [
         [{ fields: [iifname, ip6Saddr], in: sources.name }, "accept"],
         [{ fields: [ip6Saddr], in: closed.name }, "drop"],
@@ -80,10 +74,7 @@ export function ipv6GatewayRules(
         [{ field: ip6Saddr, is: LINK_LOCAL6 }, "accept"],
       ],
     }, {
-      name: "input",
-      hook: "input",
-      priority: 0,
-      policy: "drop",
+      ...HOOKS.gateway.input,
       rules: [
         [{ field: l4proto, is: IPPROTO.icmpv6 }, "accept"],
         [
@@ -96,28 +87,7 @@ export function ipv6GatewayRules(
   };
 }
 
-/** Bridge netfilter shows the frames of a bridge to the hook `forward` as packets from that bridge to itself. */
-export const BETWEEN_BRIDGES: NftRule = [
-  { field: packetField.iifkind, is: "bridge" },
-  { field: packetField.oifkind, is: "bridge" },
-];
-
-/**
- * Drops those packets between bridges that are routed. Only this hook can tell them apart: `br_nf_post_routing` names no
- * incoming interface, and `ip6_output` does since Linux 5.5. It also names one for the host's own neighbour discovery and
- * MLD. But a routed packet has lost a hop, and is for no group.
- */
-export const ONLY_BRIDGED: NftChain = {
-  name: "only_bridged",
-  hook: "postrouting",
-  priority: 0,
-  rules: [
-    [{ field: ip6Daddr, is: Cidr.parse("ff00::/8") }, "accept"],
-    [...BETWEEN_BRIDGES, { field: packetField.ip6Hoplimit, isNot: 255 }, "drop"],
-  ],
-};
-
-/** Parts of the host's table. The rules come first in the chains of their names. */
+/** Parts of the gateway's share in the host's namespace. */
 export interface Ipv6HostRules {
   readonly toGateway: readonly NftRule[];
   readonly input: readonly NftRule[];
@@ -136,10 +106,8 @@ export function ipv6HostRules(family: Family): Ipv6HostRules {
     // The socket that holds the port answers nothing, and a client of `localhost` tries ::1 first.
     input: [[{ fields: [l4proto, thDport], in: "published" }, IS_NEW, { jump: "refuse" }]],
     chains: [{ name: "refuse", rules: refuse(family, [], "port-unreachable") }, {
-      name: "no_route",
-      hook: "prerouting",
-      priority: 0,
-      rules: [[{ field: iifname, is: HOST_LINK }, IS_NEW, hasNoRoute, ...RESET]],
+      ...HOOKS.host.noRoute,
+      rules: [[from(GATEWAY_LINK), IS_NEW, hasNoRoute, ...RESET]],
     }],
   };
 }

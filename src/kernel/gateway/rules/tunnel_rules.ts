@@ -15,15 +15,16 @@ import {
   type NftStatement,
   packetField,
 } from "../../../lib/netlink/mod.ts";
+import { HOOKS } from "../../access/mod.ts";
 import type { DesiredGateway, DesiredTunnel, EncryptedIngress } from "../desired.ts";
 import { type Family, familyOf, identityIn, setIn } from "../families/family.ts";
 import { markOf, TUNNELS, UPLINK } from "../names.ts";
 import {
-  CHOOSE_PLACE,
+  CHOOSE_BUCKET,
   forwardedElements,
   groupTunnels,
   INGRESS,
-  PORT_AND_PLACE,
+  PORT_AND_BUCKET,
   PROTOCOLS,
   type TunnelGroup,
 } from "../port_maps.ts";
@@ -99,13 +100,13 @@ function mapsOf(
   }];
 }
 
-/** For connections from the outside. The place is drawn once, so that each target has its share, whatever its way. */
+/** For connections from the outside. The bucket is drawn once, so that each target has its share, whatever its way. */
 function enteringRules(groups: readonly TunnelGroup[]): readonly NftRule[] {
   return groups.flatMap(({ map, local }) => local === null ? [] : [{ map, local }])
     .map(({ map, local }, position) => [
       FROM_UPLINK,
-      ...(position === 0 ? [CHOOSE_PLACE] : []),
-      { set: ctMark, to: { fields: PORT_AND_PLACE, map: map.name } },
+      ...(position === 0 ? [CHOOSE_BUCKET] : []),
+      { set: ctMark, to: { fields: PORT_AND_BUCKET, map: map.name } },
       { dnat: { address: local } },
     ]);
 }
@@ -115,8 +116,8 @@ function arrivingRules(family: Family, { tunnels, peersName }: TunnelGroup): rea
   return tunnels.map(({ way }) => [
     { field: iifname, is: TUNNELS[way].name },
     { set: ctMark, to: { fields: [family.daddr], map: peersName } },
-    CHOOSE_PLACE,
-    { dnat: { fields: PORT_AND_PLACE, map: setIn(family, INGRESS) } },
+    CHOOSE_BUCKET,
+    { dnat: { fields: PORT_AND_BUCKET, map: setIn(family, INGRESS) } },
   ]);
 }
 
@@ -179,5 +180,5 @@ function beforeRouting(
     }, "accept"],
     ["drop"],
   ];
-  return { name: "before_routing", hook: "prerouting", priority: 0, rules };
+  return { ...HOOKS.gateway.beforeRouting, rules };
 }

@@ -17,7 +17,7 @@ import {
   type NftTable,
   packetField,
 } from "../../../lib/netlink/mod.ts";
-import { isLack } from "../../access/mod.ts";
+import { HOOKS, isLack } from "../../access/mod.ts";
 import { IPPROTO_UDP } from "../operation.ts";
 
 /** Its family and name. */
@@ -28,12 +28,6 @@ export type GuardSide = "egress" | "ingress";
 
 /** Both. */
 export const GUARD_SIDES: readonly GuardSide[] = ["egress", "ingress"];
-
-/**
- * Priority of the chains. They come after address translation, which may change a packet's route. Only the
- * kernel's own hooks come later.
- */
-const LAST = 0x7ffffffe;
 
 const IPPROTO_ICMP = 1;
 const IPPROTO_ICMPV6 = 58;
@@ -118,9 +112,7 @@ export function guardTable(ports: readonly number[]): NftTable {
     ],
     chains: [
       {
-        name: "egress",
-        hook: "postrouting",
-        priority: LAST,
+        ...HOOKS.host.guardOut,
         rules: [
           [{ field: rtIpsec, is: 1 }, "accept"],
           [isUdp, { fields: [thDport], in: "egress" }, "drop"],
@@ -138,9 +130,7 @@ export function guardTable(ports: readonly number[]): NftTable {
         ],
       },
       {
-        name: "ingress",
-        hook: "input",
-        priority: LAST,
+        ...HOOKS.host.guardIn,
         rules: [
           [{ field: metaIpsec, is: 1 }, "accept"],
           [isUdp, { fields: [thDport], in: "ingress" }, "drop"],

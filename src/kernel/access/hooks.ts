@@ -1,0 +1,96 @@
+/**
+ * Every base chain of the agent, in the order in which a packet meets them. `docs/packets.md` shows the whole way.
+ *
+ * A verdict `accept` ends only its own chain. A chain of the type `nat` sees only the first packet of a connection. The kernel
+ * runs those in their order, at its own priority for NAT, until one translates the connection.
+ */
+import type { NftBaseChain, NftHook } from "../../lib/netlink/mod.ts";
+
+/** A base chain without its rules. */
+export type Hook = Omit<NftBaseChain, "rules">;
+
+/** Before the kernel puts fragments together, at −400. */
+const BEFORE_DEFRAG = -450;
+/** Before conntrack, at −200. So a packet that is dropped here touches no connection. */
+const RAW = -300;
+/** Before the counters, which thus see only what the agent has accepted. */
+const OWN_FILTER = -210;
+/** Other programs have their filters between these two. */
+const [BEFORE_OTHERS, AFTER_OTHERS] = [-200, 200];
+/** Before all chains that translate. */
+const BEFORE_NAT = -150;
+/** `NF_IP_PRI_NAT_DST`, `NF_IP_PRI_FILTER`, `NF_IP_PRI_NAT_SRC`. */
+const [DSTNAT, FILTER, SRCNAT] = [-100, 0, 100];
+/** After address translation, which may change a packet's route. Only the kernel's own hooks come later. */
+const LAST = 0x7ffffffe;
+
+function filter(hook: NftHook, priority: number, name: string = hook): Hook {
+  return { name, hook, priority };
+}
+
+function nat(hook: NftHook, priority: number, name: string = hook): Hook {
+  return { name, hook, priority, type: "nat" };
+}
+
+/** It drops what no rule accepts. */
+function closed(hook: NftHook, priority: number, name: string = hook): Hook {
+  return { name, hook, priority, policy: "drop" };
+}
+
+const ON_HOST = {
+  untrackIn: filter("prerouting", RAW, "untrack_in"), // agent_vxlan
+  arriving: filter("prerouting", RAW, "arriving"),
+  podsBefore: nat("prerouting", BEFORE_NAT, "pods_before_others"),
+  prerouting: nat("prerouting", DSTNAT),
+  noRoute: nat("prerouting", FILTER, "no_route"),
+
+  input: filter("input", OWN_FILTER),
+  inputBefore: filter("input", BEFORE_OTHERS, "input_before_others"),
+  vxlanInput: filter("input", FILTER), // agent_vxlan
+  inputAfter: filter("input", AFTER_OTHERS, "input_after_others"),
+  passedIn: filter("input", AFTER_OTHERS, "passed_in"), // agent_vxlan
+  guardIn: filter("input", LAST, "ingress"), // agent_guard
+
+  forward: filter("forward", OWN_FILTER),
+  forwardBefore: filter("forward", BEFORE_OTHERS, "forward_before_others"),
+  vxlanForward: filter("forward", FILTER), // agent_vxlan
+  forwardAfter: filter("forward", AFTER_OTHERS, "forward_after_others"),
+
+  untrackOut: filter("output", RAW, "untrack_out"), // agent_vxlan
+  output: nat("output", DSTNAT),
+
+  onlyBridged: filter("postrouting", FILTER, "only_bridged"),
+  podsAfter: nat("postrouting", BEFORE_NAT, "pods_after_others"),
+  postrouting: nat("postrouting", SRCNAT),
+  // It sees only what kube-proxy has left.
+  latePostrouting: nat("postrouting", SRCNAT + 1, "late_postrouting"),
+  passedOut: filter("postrouting", AFTER_OTHERS, "passed_out"), // agent_vxlan
+  subnets: filter("postrouting", LAST), // agent_subnets
+  guardOut: filter("postrouting", LAST, "egress"), // agent_guard
+
+  arp: filter("input", FILTER), // arp agent_host
+};
+
+/** By namespace. On the host, a chain without a remark is in the table of `host_namespace`. */
+export const HOOKS = {
+  host: ON_HOST,
+  network: {
+    portSecurity: filter("ingress", FILTER),
+    portMulticast: filter("ingress", FILTER + 1, "groups"),
+    rules: closed("forward", FILTER),
+  },
+  gateway: {
+    sources: closed("prerouting", BEFORE_DEFRAG, "sources"),
+    prerouting: nat("prerouting", DSTNAT),
+    beforeRouting: filter("prerouting", FILTER, "before_routing"),
+    input: closed("input", FILTER),
+    forward: closed("forward", FILTER),
+    postrouting: nat("postrouting", SRCNAT),
+  },
+  /** It also has the host's `vxlanInput`, `guardIn` and `guardOut`. These come after them, so `agent_guard` counts the cleartext of each network. */
+  far: {
+    ingress: closed("input", LAST + 1, "ingress"),
+    forward: closed("forward", LAST + 1),
+    egress: closed("postrouting", LAST + 1, "egress"),
+  },
+} as const;

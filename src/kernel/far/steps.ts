@@ -1,0 +1,65 @@
+/** The steps that only the far side has. They leave the thread: the first request of a kind may make the kernel load a module. */
+import {
+  createLink,
+  NetlinkError,
+  type NewLink,
+  type Request,
+  setLink,
+} from "../../lib/netlink/mod.ts";
+import { CARRIER_PORT } from "../../protocol/mod.ts";
+import { batch, HOST, type Step, type StepContext } from "../access/mod.ts";
+import { FAR_TABLE } from "./guards.ts";
+import type { LiveFar } from "./live_far.ts";
+import { CARRIER_VNI, FAR_NAMESPACE as where } from "./names.ts";
+
+/** What these steps work with. */
+export interface FarContext extends StepContext {
+  readonly live: Pick<LiveFar, "xfrm" | "tables">;
+  /** Names the programs that have a UDP port of the host. */
+  readonly describeHolder: (port: number) => string;
+}
+
+/** One change that is due. */
+export type FarStep = Step<FarContext>;
+
+/** A request about a policy. */
+export function toXfrm(request: Request): FarStep {
+  const run = ({ live }: FarContext): Promise<void> => live.xfrm.requestOffThread(request);
+  return { where, lines: [request.describe()], run };
+}
+
+/** The transaction that changes the guard's table. */
+export function setGuard(requests: readonly Request[]): FarStep {
+  const run = ({ live }: FarContext): Promise<void> =>
+    live.tables.connection.transactOffThread(requests);
+  return { where, lines: [`nft table ${FAR_TABLE.family} ${FAR_TABLE.name}`], run };
+}
+
+/** A carrier is made from the host's namespace, where its socket then stays. */
+export function makeCarrier(link: NewLink): FarStep {
+  const line = `link add ${link.name} type vxlan id ${CARRIER_VNI} dstport ${CARRIER_PORT}`;
+  return {
+    where,
+    lines: [line],
+    run: ({ open }) =>
+      open(HOST).connection.requestOffThread(
+        createLink({ ...link, namespaceFd: open(where).namespace.fd }),
+      ),
+    explain: (error) =>
+      error instanceof NetlinkError && error.code === "EEXIST"
+        ? `${line} failed: ${error.message}; a different VXLAN device has its VNI on UDP port ${CARRIER_PORT}: delete that`
+        : null,
+  };
+}
+
+/** With this, a carrier takes its port. */
+export function setUp(name: string, index: number): FarStep {
+  return {
+    ...batch(where, [setLink(index, { arp: false, up: true })]),
+    lines: [`link set ${name} arp off up`],
+    explain: (error, { describeHolder }) =>
+      error instanceof NetlinkError && error.code === "EADDRINUSE"
+        ? `UDP port ${CARRIER_PORT} is held by ${describeHolder(CARRIER_PORT)}: stop that`
+        : null,
+  };
+}

@@ -1,0 +1,99 @@
+/** The steps that only the gateway has. */
+import { present } from "../../base/mod.ts";
+import {
+  createLink,
+  deleteFlow,
+  dumpFlows,
+  filterDump,
+  type NewLink,
+  type Request,
+} from "../../lib/netlink/mod.ts";
+import { HOST, type Step, type StepContext, sysctl } from "../access/mod.ts";
+import type { FarSide } from "../far/mod.ts";
+import type { Family } from "./families/family.ts";
+import { type EndedFlows, isEnded } from "./flows.ts";
+import { GATEWAY } from "./names.ts";
+import type { GatewayNamespaces } from "./namespaces.ts";
+import type { ObservedGateway } from "./observed.ts";
+
+/** What the gateway's steps work with. */
+export interface GatewayContext extends StepContext {
+  readonly family: Family;
+  readonly namespaces: GatewayNamespaces;
+  readonly far: FarSide;
+}
+
+/** One change that is due. */
+export type GatewayStep = Step<GatewayContext>;
+
+/** Makes the gateway's namespace, marked as ours. */
+export const MAKE_GATEWAY: GatewayStep = {
+  where: GATEWAY,
+  lines: ["netns add"],
+  run: ({ namespaces }) => namespaces.makeGateway(),
+};
+
+/** Deletes it with all its links. */
+export const REMOVE_GATEWAY: GatewayStep = {
+  where: GATEWAY,
+  lines: ["netns delete"],
+  run: ({ namespaces }) => namespaces.removeGateway(),
+};
+
+/** Makes a VXLAN device in the gateway. The request goes to the namespace that is to have its socket. */
+export function makeTunnel(link: NewLink, from: "host" | "far"): GatewayStep {
+  const run = ({ open, far }: GatewayContext): Promise<void> => {
+    const { connection } = from === "host" ? open(HOST) : present(far.open, "The far side");
+    const namespaceFd = open(GATEWAY).namespace.fd;
+    return connection.requestOffThread(createLink({ ...link, namespaceFd }));
+  };
+  return { where: GATEWAY, lines: [`create vxlan link ${link.name} from ${from}`], run };
+}
+
+/** One transaction of nf_tables in the gateway, unless it is empty. */
+export function planRules(requests: readonly Request[]): readonly GatewayStep[] {
+  const run = async (context: GatewayContext): Promise<void> => {
+    try {
+      await context.namespaces.tables.commit(requests);
+    } catch (error) {
+      // Without its rules, the gateway would connect workloads of different networks.
+      sysctl(GATEWAY, [context.family.forwarding, "0"]).run(context);
+      throw error;
+    }
+  };
+  const lines = requests.map((request) => request.describe());
+  return requests.length === 0 ? [] : [{ where: GATEWAY, lines, run }];
+}
+
+/** The gateway's share in the host's namespace, and the end of flows that began with former rules. */
+export function planHost({ inHost, ended }: ObservedGateway): readonly GatewayStep[] {
+  return [
+    ...inHost.rules,
+    // At once: after a failure in between, the next look would find no change of rules.
+    ...ended.gateway.map((flows) => endFlows(GATEWAY, flows)),
+    ...ended.host.map((flows) => endFlows(HOST, flows)),
+    ...inHost.openings,
+  ];
+}
+
+function endFlows(where: string, ended: EndedFlows): GatewayStep {
+  const run = async ({ namespaces, family, slicer }: GatewayContext): Promise<void> => {
+    const all = dumpFlows({ family: family.version, protocol: ended.protocol });
+    const asked = filterDump(all, (flow) => isEnded(flow, ended));
+    const connection = where === HOST ? namespaces.hostFlows : namespaces.tables.connection;
+    const flows = await connection.dumpInParts(asked, () => slicer.pause());
+    for (const error of connection.batch(flows.map(deleteFlow))) {
+      // ENOENT: the flow has just ended by itself.
+      if (error !== null && error.code !== "ENOENT") throw error;
+    }
+  };
+  return { where, lines: [formatEnded(ended)], run };
+}
+
+function formatEnded(flows: EndedFlows): string {
+  if ("ports" in flows) return "end UDP flows that began without a rule";
+  const { protocol, hostPort, target, mark } = flows;
+  const to = mark === undefined ? target : `the peer with mark 0x${mark.toString(16)}`;
+  const which = to === null ? "" : ` that go to ${to}`;
+  return `end flows of protocol ${protocol} to port ${hostPort}${which}`;
+}

@@ -1,0 +1,62 @@
+import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { POD_BRIDGE } from "../names.ts";
+import type { DesiredEndpoint, DesiredInterface, HostPods } from "../round/desired.ts";
+
+/** Whether packets pass through the host to or from this link. */
+export function forwards({ lans, pods }: DesiredInterface): boolean {
+  return lans.length > 0 || pods !== null;
+}
+
+/** Names of the links, and of the pods' bridge. */
+export function guardedNames(links: readonly DesiredInterface[]): readonly string[] {
+  return links.flatMap(({ name, pods }) => pods === null ? [name] : [name, POD_BRIDGE]);
+}
+
+/** The links of those endpoints that are the host's own. Pure. */
+export function buildHostInterfaces(
+  { networks }: Projection,
+  endpoints: readonly DesiredEndpoint[],
+): readonly DesiredInterface[] {
+  return endpoints.flatMap((endpoint): DesiredInterface[] => {
+    const { id, networkId, target, interfaceName, ip, ip6, routes = [], behind = [] } = endpoint;
+    if (target.kind !== "host" || interfaceName === null) return [];
+    const network = networks.find((one) => one.id === networkId);
+    if (network === undefined) return [];
+    const pods = target.hasPods ? buildPods(endpoint, network) : null;
+    // The host looks for a route before kube-proxy translates. What is not translated ends at the name server.
+    const toServices = pods === null
+      ? []
+      : [{ prefix: pods.serviceRange, via: endpoint.nameServer.ip }];
+    return [{
+      endpointId: id,
+      networkId,
+      name: interfaceName,
+      ip,
+      subnet: network.subnet,
+      ...(ip6 && network.subnet6 && { ipv6: { ip: ip6, subnet: network.subnet6 } }),
+      openPorts: target.openPorts,
+      prefixes: prefixesOf(network),
+      routes: [...routes, ...toServices],
+      lans: behind.filter(({ isPods }) => !isPods)
+        .map(({ prefix, keepsSource = false }) => ({ prefix, keepsSource })),
+      pods,
+    }];
+  });
+}
+
+function buildPods(
+  { behind = [] }: DesiredEndpoint,
+  { kubernetes, internal }: ProjectedNetwork,
+): HostPods | null {
+  const prefix = behind.find(({ isPods }) => isPods)?.prefix;
+  if (prefix === undefined || kubernetes === undefined) return null;
+  return { prefix, ...kubernetes, hasWayOut: !internal };
+}
+
+function prefixesOf({ subnet, routes = [], kubernetes }: ProjectedNetwork): readonly string[] {
+  return [
+    subnet,
+    ...routes.filter(({ isPods }) => !isPods).map(({ prefix }) => prefix),
+    ...(kubernetes === undefined ? [] : [kubernetes.podRange]),
+  ];
+}

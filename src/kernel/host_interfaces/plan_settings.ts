@@ -1,0 +1,29 @@
+/** Settings of the host for its links. Pure. */
+import { type Setting } from "../access/mod.ts";
+import { forwardingOf } from "../host_namespace/mod.ts";
+import { ipv6SwitchOf } from "../networks/ipv6.ts";
+import type { DesiredInterface } from "../round/desired.ts";
+import { forwards } from "./desired.ts";
+
+/** Without it, a pod's answer to a pod on the same bridge misses kube-proxy's translation. It exists with `br_netfilter`. */
+export const BRIDGE_NETFILTER = "net/bridge/bridge-nf-call-iptables";
+
+/** What a link has before it goes up. */
+export function quietSettings(name: string): readonly Setting[] {
+  return [
+    [ipv6SwitchOf(name), "1"],
+    // ARP on the link names and answers only the link's own address.
+    [`net/ipv4/conf/${name}/arp_ignore`, "1"],
+    [`net/ipv4/conf/${name}/arp_announce`, "2"],
+  ];
+}
+
+/** All that these links need, except forwarding at other interfaces. */
+export function planLinkSettings(link: DesiredInterface): readonly Setting[] {
+  return [
+    // On a network with IPv6, the link gets it together with its addresses.
+    ...quietSettings(link.name).filter(([name]) => !link.ipv6 || name !== ipv6SwitchOf(link.name)),
+    [forwardingOf(link.name), forwards(link) ? "1" : "0"],
+    ...(link.pods === null ? [] : [[BRIDGE_NETFILTER, "1"] as const]),
+  ];
+}

@@ -1,0 +1,210 @@
+/** The guard of the host's own interfaces. What leaves the host is checked by `filters/subnet_guard.ts`. */
+import { Cidr, IpAddress, type IpFamily } from "../../base/mod.ts";
+import {
+  addressField,
+  conntrackDirection,
+  conntrackState,
+  IPPROTO,
+  type NftChain,
+  type NftRule,
+  packetField,
+  prefixSet,
+} from "../../lib/netlink/mod.ts";
+import type { OpenPorts } from "../../model/mod.ts";
+import { HOOKS } from "../access/mod.ts";
+import { ICMPV6 } from "../filters/port_ipv6.ts";
+import type { SubnetGuard } from "../filters/subnet_guard.ts";
+import { LINK_LOCAL, PROTOCOLS } from "../gateway/mod.ts";
+import {
+  type CountedConnections,
+  from,
+  type HostShare,
+  REFUSE,
+  to,
+  TO_VXLAN,
+  vxlanPortSet,
+} from "../host_namespace/mod.ts";
+import { POD_BRIDGE } from "../names.ts";
+import type { DesiredInterface, HostPods } from "../round/desired.ts";
+import { forwards, guardedNames } from "./desired.ts";
+import { firewalldRemedy } from "./plan_firewalls.ts";
+import { planForwarding } from "./plan_forwarding.ts";
+import { planFence, planLanWays } from "./plan_ways.ts";
+
+/** What the share depends on. */
+export interface InterfaceFacts {
+  /** Not empty. */
+  readonly links: readonly DesiredInterface[];
+  readonly guard: SubnetGuard;
+  /** UDP ports at which hosts trust a packet for its source address. */
+  readonly vxlanPorts: readonly number[];
+}
+
+/** The set of the addresses that no other interface may carry in. */
+export const FENCED = "fenced";
+const ICMP_ECHO = 8;
+const LOOPBACK = Cidr.parse("127.0.0.0/8");
+
+const { ctDirection, ctState, icmpType, icmpv6Type, ipDaddr, ipSaddr, l4proto, thDport } =
+  packetField;
+
+const IS_PING: Readonly<Record<IpFamily, NftRule>> = {
+  4: [{ field: l4proto, is: IPPROTO.icmp }, { field: icmpType, is: ICMP_ECHO }],
+  6: [{ field: l4proto, is: IPPROTO.icmpv6 }, { field: icmpv6Type, is: ICMPV6.echoRequest }],
+};
+
+/** By direction and not by state: a port that is closed again ends its connections. */
+const ANSWERS: readonly NftRule[] = [
+  [{ field: ctDirection, is: conntrackDirection.reply }, "accept"],
+  [{ field: ctState, hasAnyOf: conntrackState.related }, "accept"],
+];
+
+/** What these interfaces need of the host's namespace in IPv4. Pure. */
+export function planShare(facts: InterfaceFacts): HostShare {
+  const { links, guard, vxlanPorts } = facts;
+  const { first, forward, translations, chains } = planForwarding(links, guard.own);
+  const hasPods = links.some(({ pods }) => pods !== null);
+  const toLans = links.flatMap((link) => planLanWays(link, guard.own)).map((way) =>
+    way.interfaceName
+  );
+  return {
+    sets: [prefixSet(FENCED, planFence(links, guard)), vxlanPortSet(vxlanPorts)],
+    first: { forward: first },
+    rules: {
+      arriving: arriving(facts),
+      input: guardedNames(links).map((name) => [from(name), { jump: chainOf(name) }]),
+      forward,
+      latePostrouting: translations,
+    },
+    chains: [
+      ...inputChains(links),
+      ...chains,
+      ...links.flatMap(({ name, pods }) => pods === null ? [] : podCounters(name, pods)),
+    ],
+    forwarding: { at: hasPods ? [...toLans, POD_BRIDGE] : toLans, atWaysOut: hasPods },
+    openings: { input: guardedNames(links), forward: guardedNames(links.filter(forwards)) },
+    watched: {
+      where: "at its interfaces on networks",
+      firewalldRemedy: firewalldRemedy(links),
+      counted: counted(links),
+    },
+  };
+}
+
+function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
+  const ofPods = links.flatMap(({ pods }): NftRule[] =>
+    pods === null ? [] : [
+      [from(POD_BRIDGE), { field: ipSaddr, is: Cidr.parse(pods.prefix) }, "accept"],
+      [from(POD_BRIDGE), "drop"],
+    ]
+  );
+  // A LAN reaches what lies on the network, but not the host's own address there, and no Service.
+  const ofLans = links.flatMap((link) =>
+    planLanWays(link, guard.own).flatMap(({ prefix, interfaceName }) =>
+      link.prefixes.map((inside): NftRule => [
+        from(interfaceName),
+        { field: ipSaddr, is: prefix },
+        { field: ipDaddr, is: Cidr.parse(inside) },
+        { field: ipDaddr, isNot: IpAddress.parse(link.ip) },
+        "accept",
+      ])
+    )
+  );
+  return [
+    // Port security has checked the source.
+    ...links.map(({ name }): NftRule => [from(name), "accept"]),
+    ...ofPods,
+    [from("lo"), "accept"],
+    ...ofLans,
+    ...fenceRules(4),
+  ];
+}
+
+/** Drop each packet with an address of {@linkcode FENCED}. */
+export function fenceRules(family: IpFamily): readonly NftRule[] {
+  const { saddr, daddr } = addressField[family];
+  return [saddr, daddr].map((field) => [{ fields: [field], in: FENCED }, "drop"]);
+}
+
+/** The chain for what the host itself gets by this interface. */
+export function chainOf(name: string): string {
+  return `from_${name}`;
+}
+
+function inputChains(links: readonly DesiredInterface[]): readonly NftChain[] {
+  return links.flatMap((link): NftChain[] => [
+    { name: chainOf(link.name), rules: fromLink(link) },
+    ...(link.pods === null ? [] : [{ name: chainOf(POD_BRIDGE), rules: fromPods(link, links) }]),
+  ]);
+}
+
+/** What the host takes at one of its addresses on a network. */
+export function fromLink(
+  { ip, openPorts }: Pick<DesiredInterface, "ip" | "openPorts">,
+): readonly NftRule[] {
+  const own = IpAddress.parse(ip);
+  return [
+    ...ANSWERS,
+    // The kernel takes any address of the host on any link. A rejection would come from that address, and port security would report it.
+    [{ field: addressField[own.family].daddr, isNot: own }, "drop"],
+    [...TO_VXLAN, "drop"],
+    [...IS_PING[own.family], "accept"],
+    ...openPorts.map((ports): NftRule => [...toPorts(ports), "accept"]),
+    // A late segment of one of the host's own connections is no reason to end that.
+    [{ field: ctState, hasAnyOf: conntrackState.invalid }, "drop"],
+    [{ reject: "port-unreachable" }],
+  ];
+}
+
+/** Kubernetes expects pods to reach every port of their node. */
+function fromPods(own: DesiredInterface, links: readonly DesiredInterface[]): readonly NftRule[] {
+  const others = links.filter((link) => link !== own).map(({ ip }) => IpAddress.parse(ip));
+  return [
+    ...ANSWERS,
+    [...TO_VXLAN, "drop"],
+    // kube-proxy may set `route_localnet`.
+    ...[LINK_LOCAL, LOOPBACK, ...others].map((is): NftRule => [{ field: ipDaddr, is }, REFUSE]),
+  ];
+}
+
+function toPorts({ protocol, first, last }: OpenPorts): NftRule {
+  return [
+    { field: l4proto, is: PROTOCOLS[protocol] },
+    first === last ? { field: thDport, is: first } : { field: thDport, within: [first, last] },
+  ];
+}
+
+function counted(links: readonly DesiredInterface[]): readonly CountedConnections[] {
+  const input = links.flatMap(({ name, openPorts }) => openPorts.length > 0 ? [[from(name)]] : []);
+  const forward = links.flatMap(({ name, lans }) =>
+    lans.map(({ prefix }) => Cidr.parse(prefix)).flatMap((lan): NftRule[] => [
+      [from(name), { field: ipDaddr, is: lan }],
+      [to(name), { field: ipSaddr, is: lan }],
+    ])
+  );
+  const all = [
+    { name: "open_ports", at: { hook: "input", matches: input } },
+    { name: "lans", at: { hook: "forward", matches: forward } },
+  ] as const;
+  // Network policies drop connections on purpose.
+  const ofPods = links.some(({ pods }) => pods) ? [{ name: "pods", isAllOrNothing: true }] : [];
+  return [...all.filter(({ at }) => at.matches.length > 0), ...ofPods];
+}
+
+/** Counts connections between pods of different nodes. Chains of type `nat` cost later packets nothing. */
+function podCounters(name: string, { prefix, podRange }: HostPods): readonly NftChain[] {
+  const own = Cidr.parse(prefix);
+  const before: readonly NftRule[] = [
+    // The first address is the bridge's.
+    [from(name), { field: ipDaddr, is: own }, { field: ipDaddr, isNot: own.at(1n) }],
+    [from(POD_BRIDGE), { field: ipDaddr, is: Cidr.parse(podRange) }, {
+      field: ipDaddr,
+      isNot: own,
+    }],
+  ];
+  const after = [[from(name), to(POD_BRIDGE)], [from(POD_BRIDGE), to(name)]];
+  return [
+    { ...HOOKS.host.podsBefore, rules: before.map((match) => [...match, "counter"]) },
+    { ...HOOKS.host.podsAfter, rules: after.map((match) => [...match, "counter"]) },
+  ];
+}

@@ -1,0 +1,219 @@
+/**
+ * Chains of other programs that drop what the host forwards: those of Docker, ufw or an administrator. A packet that our
+ * own table accepts still has to pass them. So a chain that drops by default gets rules that accept the packets of the agent's links.
+ */
+import type { Clock, IpFamily } from "../../base/mod.ts";
+import {
+  type Connection,
+  deleteForwardRule,
+  dumpForwardChains,
+  dumpForwardRules,
+  dumpNftCounters,
+  type ForwardChain,
+  type ForwardRule,
+  insertForwardRule,
+  type InstalledForwardRule,
+  NetlinkError,
+  type Request,
+} from "../../lib/netlink/mod.ts";
+import { HOST, type Host, type Step } from "../access/mod.ts";
+import { FIREWALLD, Firewalld } from "./firewalld.ts";
+import { type FirewallWish, planWishes } from "./plan_openings.ts";
+import { HOST_TABLES } from "./plan_table.ts";
+import { countersOf, type HostFeature, type HostShare, type WatchedConnections } from "./share.ts";
+import type { ObservedHost } from "./ways_out.ts";
+
+/** Begins the names of all tables that the agent has in the host's namespace. */
+const OWN_TABLES = "agent_";
+
+/** How long dropped connections are remembered after the last one. */
+const REMEMBERED_MS = 60_000;
+
+/** What one feature needs of other firewalls, in one family. */
+export interface Opener {
+  readonly family: IpFamily;
+  readonly feature: HostFeature;
+  /** Null: it needs nothing any more. */
+  readonly share: HostShare | null;
+  /** Its links that may have rules now or from earlier. */
+  readonly links: readonly string[];
+}
+
+/** A chain of a different program. */
+interface ForeignChain extends ForwardChain {
+  readonly wish: FirewallWish;
+  /** Those of its rules that accept the agent's packets. */
+  readonly accepting: readonly InstalledForwardRule[];
+}
+
+/** The losses of one {@linkcode Opener}. */
+interface Drops {
+  /** Number of dropped connections at the last reading. */
+  count: bigint;
+  lastAtMs: number;
+  /** Whether the drops since the last reading have a cause that is gone. */
+  isMended: boolean;
+  /** What to say while drops are recent. */
+  alarm: string | null;
+}
+
+/** The firewalls of other programs on a host. */
+export class Firewalls {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #host: Pick<Host, "readHostNetFile" | "runFirewallCmd">;
+  /** By the name of the link. */
+  readonly #firewalld = new Map<string, Firewalld>();
+  /** Tables that only their owner may change. */
+  readonly #closedTables = new Set<string>();
+  /** By feature and family. */
+  readonly #drops = new Map<string, Drops>();
+
+  constructor(
+    clock: Pick<Clock, "monotonicMs">,
+    host: Pick<Host, "readHostNetFile" | "runFirewallCmd">,
+  ) {
+    this.#clock = clock;
+    this.#host = host;
+  }
+
+  /** Whether firewalld is being asked about this link. */
+  isBusy(link: string): boolean {
+    return this.#firewalld.get(link)?.isBusy ?? false;
+  }
+
+  /** Says whose rules have dropped connections within the last minute, and what to do; null: there were none. */
+  alarmOf(opener: Opener): string | null {
+    const { isMended, lastAtMs, alarm } = this.#dropsOf(opener);
+    const isRecent = !isMended && this.#clock.monotonicMs() - lastAtMs < REMEMBERED_MS;
+    return isRecent && !opener.links.some((link) => this.isBusy(link)) ? alarm : null;
+  }
+
+  /** Reads the chains, and finds what to change in them. */
+  plan(connection: Connection, opener: Opener, host: ObservedHost): readonly Step[] {
+    const { family, share, links } = opener;
+    const wishes = planWishes(family, share?.openings, links, host);
+    const chains = wishes.flatMap((wish) =>
+      connection.dump(dumpForwardChains(wish.hook, wish.families))
+        .filter(({ table }) => !table.name.startsWith(OWN_TABLES))
+        .map((chain) => (
+          { ...chain, wish, accepting: connection.dump(dumpForwardRules(chain, wish.known)) }
+        ))
+    );
+    const changes = chains.flatMap((chain): Step[] => {
+      const { name } = chain.table;
+      // While firewalld reloads, it has one more table.
+      const isClosed = name.startsWith(FIREWALLD.name) || this.#closedTables.has(name);
+      const requests = isClosed ? [] : planChain(chain);
+      const run = () => this.#change(connection, opener, name, requests);
+      const lines = requests.map((request) => request.describe());
+      return requests.length === 0 ? [] : [{ where: HOST, lines, run }];
+    });
+    const legacy = this.#host.readHostNetFile(`${HOST_TABLES[family].family}_tables_names`);
+    this.#dropsOf(opener).alarm = changes.length === 0 && share?.watched
+      ? describeDrops(opener, share.watched, chains, /^filter$/m.test(legacy ?? "") ? wishes : [])
+      : null;
+    // firewalld serves both families.
+    const trusted = linksOf(share);
+    const asked = (family === 6 ? [] : links).flatMap((link) =>
+      this.#firewalldFor(link).plan(connection, trusted.includes(link) ? "open" : "close")
+    );
+    return [...changes, ...asked];
+  }
+
+  /** Reads the counters of our table. @returns whether connections were dropped since then @throws {NetlinkError} */
+  count(connection: Connection, opener: Opener): boolean {
+    const read = (chain: string) =>
+      connection.dump(dumpNftCounters(HOST_TABLES[opener.family], chain)).flat()
+        .reduce((sum, { packets }) => sum + packets, 0n);
+    const count = (opener.share?.watched?.counted ?? []).reduce((sum, { name, isAllOrNothing }) => {
+      // In this order, a packet that comes in between counts as passed.
+      const [arrived = 0n, passed = 0n] = countersOf(name).map(read);
+      return isAllOrNothing && passed > 0n ? sum : sum + arrived - passed;
+    }, 0n);
+    const drops = this.#dropsOf(opener);
+    const isNew = count > drops.count;
+    // A table that was made again counts from zero.
+    drops.count = count;
+    if (drops.isMended) drops.lastAtMs = -Infinity;
+    else if (isNew) drops.lastAtMs = this.#clock.monotonicMs();
+    drops.isMended = false;
+    return isNew;
+  }
+
+  async #change(
+    connection: Connection,
+    opener: Opener,
+    table: string,
+    requests: readonly Request[],
+  ): Promise<void> {
+    try {
+      await connection.transactOffThread(requests);
+    } catch (error) {
+      if (!(error instanceof NetlinkError) || error.code !== "EPERM") throw error;
+      // If the table drops connections, the alarm says so.
+      this.#closedTables.add(table);
+    }
+    this.#dropsOf(opener).isMended = true;
+    this.count(connection, opener);
+  }
+
+  #dropsOf({ feature, family }: Opener): Drops {
+    const key = `${feature} ${family}`;
+    const drops = this.#drops.get(key) ??
+      { count: 0n, lastAtMs: -Infinity, isMended: false, alarm: null };
+    this.#drops.set(key, drops);
+    return drops;
+  }
+
+  #firewalldFor(link: string): Firewalld {
+    const firewalld = this.#firewalld.get(link) ??
+      new Firewalld(this.#host, this.#clock, link, () => {
+        for (const drops of this.#drops.values()) drops.isMended = true;
+      });
+    this.#firewalld.set(link, firewalld);
+    return firewalld;
+  }
+}
+
+/** The links for which a share wants openings. */
+export function linksOf(share: HostShare | null | undefined): readonly string[] {
+  return [...new Set([...share?.openings?.input ?? [], ...share?.openings?.forward ?? []])];
+}
+
+function planChain(chain: ForeignChain): readonly Request[] {
+  const wanted = chain.drops ? chain.wish.wanted : [];
+  const isIn = (rules: readonly ForwardRule[], { from, to }: ForwardRule) =>
+    rules.some((rule) => rule.from === from && rule.to === to);
+  return [
+    ...chain.accepting.filter((rule) => !isIn(wanted, rule))
+      .map((rule) => deleteForwardRule(chain, rule)),
+    ...wanted.filter((rule) => !isIn(chain.accepting, rule))
+      .map((rule) => insertForwardRule(chain, rule, chain.wish.position)),
+  ];
+}
+
+/**
+ * Says which chains may have dropped connections, and what to do. Those that begin with our rules have not.
+ *
+ * @param ofLegacy the wishes that iptables-legacy may stand against
+ */
+function describeDrops(
+  { family, share }: Opener,
+  { where, firewalldRemedy }: WatchedConnections,
+  chains: readonly ForeignChain[],
+  ofLegacy: readonly FirewallWish[],
+): string {
+  const others = chains.filter(({ accepting, wish }) =>
+    accepting.length === 0 || wish.position === "last"
+  );
+  const legacy = `${HOST_TABLES[family].family}tables-legacy`;
+  const names = new Set([
+    ...others.map(({ table, name }) => `chain ${name} of table ${table.family} ${table.name}`),
+    ...ofLegacy.map(({ hook }) => `chain ${hook.toUpperCase()} of ${legacy}`),
+  ]);
+  const culprits = names.size > 0 ? [...names].join(" or ") : "the rules of a different program";
+  const remedy = others.some(({ table }) => table.name === FIREWALLD.name)
+    ? `run: ${firewalldRemedy}`
+    : `let ${culprits} accept what comes from ${linksOf(share).join(" and ")} and what goes there`;
+  return `this host's firewall drops connections ${where}: ${remedy}`;
+}
