@@ -60,7 +60,7 @@ export type { NameService } from "./name_part.ts";
 export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
 export { pathDigest } from "./check/path_digest.ts";
-export { endpointOfAlias, POD_BRIDGE, SANDBOX_PREFIX, sandboxName } from "./names.ts";
+export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";
 export { deleteUnguardedLinks } from "./host_interfaces/unguarded.ts";
 export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
@@ -80,5 +80,5 @@ export {
   underlayMtu,
   uplinkAddress,
 } from "./route.ts";
-export { hasIpv6 } from "./access/mod.ts";
+export { hasIpv6, POD_BRIDGE } from "./access/mod.ts";
 export { type NetworkTraffic, readTraffic } from "./networks/traffic.ts";

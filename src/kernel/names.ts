@@ -73,5 +73,3 @@ export function portName(endpointId: Id): string {
 export function maybePortName(name: string): boolean {
   return /^ep[a-z2-7]{13}$/.test(name);
 }
-
-export { POD_BRIDGE } from "./access/mod.ts";

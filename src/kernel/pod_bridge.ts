@@ -12,8 +12,7 @@ import {
   type Link,
   setLink,
 } from "../lib/netlink/mod.ts";
-import type { Host } from "./access/mod.ts";
-import { POD_BRIDGE } from "./names.ts";
+import { type Host, POD_BRIDGE } from "./access/mod.ts";
 import { connected } from "./route.ts";
 
 /** What the kernel has of the bridge. */

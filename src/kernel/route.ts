@@ -13,7 +13,7 @@ import {
   RT_TABLE_MAIN,
 } from "../lib/netlink/mod.ts";
 import { GATEWAY_PREFIX6, isSummaryRoute } from "../protocol/mod.ts";
-import { type Host, isHostInterface } from "./access/mod.ts";
+import { type Host, isHostInterface, POD_BRIDGE } from "./access/mod.ts";
 import { mergePrefixes } from "./filters/prefixes.ts";
 import {
   dumpRoutesInSubnets,
@@ -23,7 +23,7 @@ import {
   subnetsOfFamily,
 } from "./filters/subnet_guard.ts";
 import type { DesiredSubnets } from "./round/desired.ts";
-import { endpointOfAlias, POD_BRIDGE } from "./names.ts";
+import { endpointOfAlias } from "./names.ts";
 
 /** The address that a host would send from. */
 export type SourceAddress =

@@ -39,6 +39,11 @@ export function ipv6Setting(interfaceName: string, name: string): string {
   return `net/ipv6/conf/${interfaceName}/${name}`;
 }
 
+/** The setting that is 0 while a link has IPv6. */
+export function ipv6SwitchOf(link: string): string {
+  return ipv6Setting(link, "disable_ipv6");
+}
+
 /** Switches IPv6 on for a link, without router advertisements and without an address that the kernel chooses (`IN6_ADDR_GEN_MODE_NONE`). */
 export const IPV6_LINK: readonly Setting[] = [["accept_ra", "0"], ["addr_gen_mode", "1"], [
   "disable_ipv6",
@@ -50,7 +55,7 @@ const IP6_RT_PRIO_USER = 1024;
 
 /** A step that switches IPv6 off on a link. The kernel deletes its addresses, routes and neighbours. */
 export function withoutIpv6(where: string, link: string): Step {
-  return sysctl(where, [ipv6Setting(link, "disable_ipv6"), "1"]);
+  return sysctl(where, [ipv6SwitchOf(link), "1"]);
 }
 
 /** Adds an address that is missing. `link` is the name of its link, where IPv6 may still be off. */

@@ -69,6 +69,7 @@ export {
   hasAddress,
   IPV6_LINK,
   ipv6Setting,
+  ipv6SwitchOf,
   isRoute,
   planAddress,
   planLink,

@@ -26,8 +26,7 @@ import {
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../../protocol/mod.ts";
-import { HOOKS, isHostInterface } from "../access/mod.ts";
-import { POD_BRIDGE } from "../names.ts";
+import { HOOKS, isHostInterface, POD_BRIDGE } from "../access/mod.ts";
 import type { DesiredSubnets } from "../round/desired.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
 

@@ -1,5 +1,5 @@
 import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
-import { POD_BRIDGE } from "../names.ts";
+import { POD_BRIDGE } from "../access/mod.ts";
 import type { DesiredEndpoint, DesiredInterface, HostPods } from "../round/desired.ts";
 
 /** Whether packets pass through the host to or from this link. */

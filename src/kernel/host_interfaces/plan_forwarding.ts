@@ -1,7 +1,7 @@
 /** What passes through the host to and from its links. Each chain that is jumped to ends with a verdict. Pure. */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import { conntrackState, type NftChain, type NftRule, packetField } from "../../lib/netlink/mod.ts";
-import { GATEWAY_LINK } from "../access/mod.ts";
+import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
 import type { OwnRoute } from "../filters/subnet_guard.ts";
 import { LINK_LOCAL } from "../gateway/mod.ts";
 import {
@@ -13,7 +13,6 @@ import {
   to,
   TO_VXLAN,
 } from "../host_namespace/mod.ts";
-import { POD_BRIDGE } from "../names.ts";
 import type { DesiredInterface, HostPods } from "../round/desired.ts";
 import { forwards } from "./desired.ts";
 import { type LanWay, planLanWays } from "./plan_ways.ts";

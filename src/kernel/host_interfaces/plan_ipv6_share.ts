@@ -16,7 +16,7 @@ import {
 import { ICMPV6 } from "../filters/port_ipv6.ts";
 import { subtractPrefixes } from "../filters/prefixes.ts";
 import { from, type HostShare, REFUSE, to, vxlanPortSet } from "../host_namespace/mod.ts";
-import { POD_BRIDGE } from "../names.ts";
+import { POD_BRIDGE } from "../access/mod.ts";
 import type { DesiredInterface } from "../round/desired.ts";
 import { chainOf, FENCED, fenceRules, fromLink } from "./plan_share.ts";
 

@@ -1,7 +1,6 @@
 /** Settings of the host for its links. Pure. */
-import { type Setting } from "../access/mod.ts";
+import { ipv6SwitchOf, type Setting } from "../access/mod.ts";
 import { forwardingOf } from "../host_namespace/mod.ts";
-import { ipv6SwitchOf } from "../networks/ipv6.ts";
 import type { DesiredInterface } from "../round/desired.ts";
 import { forwards } from "./desired.ts";
 

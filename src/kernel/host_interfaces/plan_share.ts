@@ -11,7 +11,7 @@ import {
   prefixSet,
 } from "../../lib/netlink/mod.ts";
 import type { OpenPorts } from "../../model/mod.ts";
-import { HOOKS } from "../access/mod.ts";
+import { HOOKS, POD_BRIDGE } from "../access/mod.ts";
 import { ICMPV6 } from "../filters/port_ipv6.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
 import { LINK_LOCAL, PROTOCOLS } from "../gateway/mod.ts";
@@ -24,7 +24,6 @@ import {
   TO_VXLAN,
   vxlanPortSet,
 } from "../host_namespace/mod.ts";
-import { POD_BRIDGE } from "../names.ts";
 import type { DesiredInterface, HostPods } from "../round/desired.ts";
 import { forwards, guardedNames } from "./desired.ts";
 import { firewalldRemedy } from "./plan_firewalls.ts";

@@ -13,11 +13,6 @@ import { linkLocalOf } from "../../protocol/mod.ts";
 import { hasIpv6, type Host, IPV6_LINK, ipv6Setting, type Namespace } from "../access/mod.ts";
 import type { DesiredEndpoint } from "../round/desired.ts";
 
-/** The setting that is 0 while a link has IPv6. */
-export function ipv6SwitchOf(link: string): string {
-  return ipv6Setting(link, "disable_ipv6");
-}
-
 /** Switches IPv6 on for one link, such that the kernel gives it no address and no route by itself. */
 export function enableIpv6(host: Host, namespace: Namespace, link: string): void {
   if (!hasIpv6(host)) {
@@ -25,6 +20,7 @@ export function enableIpv6(host: Host, namespace: Namespace, link: string): void
       "the network has IPv6, and this host's kernel has none. Boot it without ipv6.disable=1",
     );
   }
+  // The host's default could make a link-local address that the port drops.
   for (const [name, value] of IPV6_LINK) {
     host.writeSysctl(namespace, ipv6Setting(link, name), value);
   }

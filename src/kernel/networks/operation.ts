@@ -4,7 +4,7 @@ import type { WorkloadTarget } from "../../model/mod.ts";
 import { formatSender, PORT_TABLES, type Sender } from "../filters/port_security.ts";
 import type { DesiredRoute, NameServerAddress } from "../round/desired.ts";
 import { formatRouteChanges, type RouteChanges } from "./endpoint_routes.ts";
-import { ipv6SwitchOf } from "./ipv6.ts";
+import { ipv6SwitchOf } from "../access/mod.ts";
 
 /** A link of a sandbox. The index may be one that an earlier operation of the plan chooses. */
 export interface Device {

@@ -2,6 +2,7 @@ import { IpAddress } from "../../base/mod.ts";
 import type { Link, SourcePorts, VxlanInfo } from "../../lib/netlink/mod.ts";
 import {
   followsNamespace,
+  ipv6SwitchOf,
   isOnlyFromOwnPort,
   LINK_GROUP,
   LOCAL_PORT_RANGE,
@@ -22,7 +23,6 @@ import {
   VXLAN_INDEX,
 } from "../names.ts";
 import type { DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
-import { ipv6SwitchOf } from "./ipv6.ts";
 import {
   EMPTY_SANDBOX,
   freeIndex,
