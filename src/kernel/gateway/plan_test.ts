@@ -4,6 +4,8 @@ import type { Link, Route } from "../../lib/netlink/mod.ts";
 import { LINK } from "../../lib/netlink/testing/link.ts";
 import { formatStep, HOST, NOTHING, sysctl } from "../access/mod.ts";
 import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
+import { IPV6 } from "./families/family.ts";
+import { planIpv6Removal } from "./families/plan_ipv6.ts";
 import { NO_TUNNELS, type ObservedGateway, type ObservedPeer } from "./observed.ts";
 import { ALIAS, LINK_INDEX } from "./names.ts";
 import { planGateway, planRemoval } from "./plan.ts";
@@ -103,6 +105,14 @@ Deno.test("the gateway's share in the host's namespace goes before its link", ()
     `host: delete link with ifindex ${LINK_INDEX}`,
     "agent_gateway: netns delete",
   ]);
+});
+
+Deno.test("the host loses its IPv6 address towards the gateway before the rules that guard it", () => {
+  const host = peer({ addresses: [address(LINK_INDEX, `${IPV6.host.address}`)] });
+  const rules = [{ where: HOST, lines: ["delete table"], run: () => {} }];
+  const inHost = { rules, openings: [], wereRulesMissing: false };
+  const lines = planIpv6Removal({ ...EMPTY, family: 6, host, inHost }).common.flatMap(formatStep);
+  assert.match(lines.join("\n"), /delete address .*\nhost: delete table$/);
 });
 
 Deno.test("a workload keeps a default route of its own", () => {

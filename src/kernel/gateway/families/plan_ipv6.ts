@@ -49,10 +49,10 @@ export function planIpv6Removal(observed: ObservedGateway): GatewayPlan {
   const { host, rules } = observed;
   const gateway = observed.gateway ?? NOTHING;
   const common = [
-    ...planHost(observed),
     ...(hasAddress(host, HOST_END.address, LINK_INDEX)
       ? [deletion(HOST, deleteRoute(TO_UPLINK)), request(HOST, deleteAddress(HOST_END))]
       : []),
+    ...planHost(observed),
   ];
   const workloads = new Map(
     [...observed.workloads].map(([id, one]) => [id, planIpv4Workload(id, one)] as const),
