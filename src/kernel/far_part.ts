@@ -191,7 +191,11 @@ export class FarPart implements KernelPart, FarSide {
     if (this.#wasRight ? this.#namespace.isRightFor(carrier) : round.problems.has(PROBLEM)) return;
     const failure = await Promise.try(async () => {
       if (this.#options.support.lacks("cleartext")) return NO_GUARD;
-      if (this.#namespace.isLost) await this.#remove();
+      if (this.#namespace.isLost) {
+        // The new namespace cannot know that it is a repair.
+        if (this.#wasRight) round.note(FAR_NAMESPACE, 0, [`netns add ${FAR_NAMESPACE}`]);
+        await this.#remove();
+      }
       return await this.#namespace.apply(carrier, round);
     }).catch(messageOf);
     this.#wasRight = failure === null;

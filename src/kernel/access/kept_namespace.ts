@@ -121,18 +121,18 @@ export class KeptNamespace implements StepContext {
     log.note(where, lines.length, this.#isRepair ? lines.slice(0, 1) : []);
   }
 
-  /** Takes the kernel as right, with the present values of these settings. */
-  complete(settingNames: readonly string[] = []): void {
+  /** Takes the kernel as right. `values`: those of these settings that the plan was made for; by default the present ones. */
+  complete(settingNames: readonly string[] = [], values?: ReadonlyMap<string, string>): void {
     this.#isComplete = true;
     this.#settings = settingNames.length === 0
       ? null
-      : { names: settingNames, values: this.#valuesOf(settingNames) };
+      : { names: settingNames, values: textOf(values ?? this.readSettings(settingNames)) };
   }
 
   /** Looks at those settings, because the kernel notifies of no change of them. */
   poll(): void {
     if (this.#settings === null) return;
-    if (this.#valuesOf(this.#settings.names) !== this.#settings.values) this.readAgain();
+    if (textOf(this.readSettings(this.#settings.names)) !== this.#settings.values) this.readAgain();
   }
 
   /** Stops watching. The kernel goes on. */
@@ -140,10 +140,10 @@ export class KeptNamespace implements StepContext {
     this.#cancelWatch?.();
     this.#cancelWatch = this.#settings = null;
   }
+}
 
-  #valuesOf(names: readonly string[]): string {
-    return JSON.stringify([...this.readSettings(names)]);
-  }
+function textOf(settings: ReadonlyMap<string, string>): string {
+  return JSON.stringify([...settings]);
 }
 
 /** Whether one of the notifications of a datagram is news. A datagram that cannot be decoded may be about anything. */

@@ -13,7 +13,13 @@ import {
 import type { FarSide, OpenFarSide } from "./far_side.ts";
 import { LiveFar } from "./live_far.ts";
 import { FAR_MARK, FAR_NAMESPACE } from "./names.ts";
-import { type DesiredCarrier, type FarPlan, planFar, SETTING_NAMES } from "./plan.ts";
+import {
+  type DesiredCarrier,
+  type FarPlan,
+  type ObservedFar,
+  planFar,
+  SETTING_NAMES,
+} from "./plan.ts";
 import type { FarContext, FarStep } from "./steps.ts";
 
 /** What a {@linkcode FarNamespace} works with. The namespace is the host's. */
@@ -82,7 +88,7 @@ export class FarNamespace implements FarSide {
   /** What {@linkcode apply} would do, one line for each change. @throws when a foreign namespace has the name */
   preview(desired: DesiredCarrier): readonly string[] {
     this.#requireName();
-    const { guards, carrier } = this.#plan(desired);
+    const { guards, carrier } = this.#plan(desired, this.#live?.read(desired) ?? null);
     const made = this.#live === null ? [`${FAR_NAMESPACE}: netns add ${FAR_NAMESPACE}`] : [];
     return [...made, ...[...guards, ...carrier].flatMap(formatStep)];
   }
@@ -104,12 +110,14 @@ export class FarNamespace implements FarSide {
     const run = (steps: readonly FarStep[]): Promise<string | null> =>
       applySteps(steps, { ...options, live, open }, (step) => live.kept.note(step, log));
     live.kept.begin(JSON.stringify(desired));
-    const { guards, carrier } = this.#plan(desired);
+    const observed = live.read(desired);
+    const { guards, carrier } = this.#plan(desired, observed);
     const unguarded = await run(guards);
     this.#isGuarded = unguarded === null;
     if (unguarded !== null) await this.#deleteCarrier();
     const failure = unguarded ?? await run(carrier);
-    if (failure === null) live.kept.complete(SETTING_NAMES);
+    // A setting that was changed during the steps must not count as right.
+    if (failure === null) live.kept.complete(SETTING_NAMES, observed.settings);
     return failure;
   }
 
@@ -140,8 +148,7 @@ export class FarNamespace implements FarSide {
     );
   }
 
-  #plan(desired: DesiredCarrier): FarPlan {
-    const observed = this.#live?.read(desired) ?? null;
+  #plan(desired: DesiredCarrier, observed: ObservedFar | null): FarPlan {
     const plan = planFar(desired, observed, findRangeEnd(this.#options.host));
     if (plan.guards.length === 0) this.#isGuarded = true;
     return plan;

@@ -96,6 +96,7 @@ overlayTest("lost SAs of the far side are never installed again", 2, async (lab)
   const far = farOf(lab, 1);
   let epoch = 1;
   for (const loss of [`ip -n ${far} xfrm state flush`, `ip netns delete ${far}`]) {
+    const { repairs } = lab.reconciler(1).stats;
     await run(loss);
     await until(`a wish for new keys after ${loss}`, () =>
       Promise.resolve(
@@ -103,6 +104,7 @@ overlayTest("lost SAs of the far side are never installed again", 2, async (lab)
       ));
     await setPaths(lab, 1);
     assert.deepEqual(await talks(lab, 1, 2), NEITHER);
+    if (loss.includes("netns")) assert(lab.reconciler(1).stats.repairs > repairs);
     await showAll(lab, { ...TWO, epochs: [++epoch] });
     assert.deepEqual(await talks(lab, 1, 2), BOTH);
   }
