@@ -96,7 +96,6 @@ overlayTest("lost SAs of the far side are never installed again", 2, async (lab)
   const far = farOf(lab, 1);
   let epoch = 1;
   for (const loss of [`ip -n ${far} xfrm state flush`, `ip netns delete ${far}`]) {
-    const { repairs } = lab.reconciler(1).stats;
     await run(loss);
     await until(`a wish for new keys after ${loss}`, () =>
       Promise.resolve(
@@ -104,7 +103,10 @@ overlayTest("lost SAs of the far side are never installed again", 2, async (lab)
       ));
     await setPaths(lab, 1);
     assert.deepEqual(await talks(lab, 1, 2), NEITHER);
-    if (loss.includes("netns")) assert(lab.reconciler(1).stats.repairs > repairs);
+    assert.equal(
+      /repaired.*agent_far: netns add/.test(lab.warnings.join("\n")),
+      /netns/.test(loss),
+    );
     await showAll(lab, { ...TWO, epochs: [++epoch] });
     assert.deepEqual(await talks(lab, 1, 2), BOTH);
   }

@@ -137,6 +137,8 @@ export class Lab {
   readonly prefix = `ov${Deno.pid % 100_000}${String.fromCharCode(97 + labs++ % 26)}`;
   readonly watcher = new Watcher();
   readonly hosts: number[] = [];
+  /** What the reconcilers have logged, such as repairs. */
+  readonly warnings: string[] = [];
   readonly #reconcilers = new Map<number, Reconciler>();
   readonly #rings = new Map<number, LabKeyRing>();
 
@@ -190,7 +192,10 @@ export class Lab {
       host: testHost,
       keys: this.ring(host),
       clock: systemClock,
-      logger: createLogger({ level: "error", write: () => {} }),
+      logger: createLogger({
+        level: "warn",
+        write: (line) => void this.warnings.push(new TextDecoder().decode(line)),
+      }),
     });
     this.#reconcilers.set(host, reconciler);
     return reconciler;
