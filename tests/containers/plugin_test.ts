@@ -73,6 +73,11 @@ const NETAVARK_CLAIMS: Claims = {
 };
 
 const FILE_CLAIMS: Claims = {
+  async "a configuration that runtimes share lets none of them collect garbage"({ host }) {
+    const text = await host.sh("cat /etc/cni/net.d/agent-shop.conflist");
+    assert.equal(JSON.parse(text).disableGC, true);
+  },
+
   async "no configuration is written that Kubernetes would take for its pods"({ host }) {
     await host.sh("mkdir -p /etc/kubernetes; touch /etc/cni/net.d/zz.conflist");
     await assert.rejects(host.must("cni", "network", "shop"), /the network of all pods/);

@@ -63,6 +63,8 @@ export class CniFiles {
       cniVersion: "0.4.0",
       cniVersions: VERSIONS,
       name,
+      // Several runtimes share the file. Each would list only its own containers, and CRI-O does so at each start.
+      disableGC: true,
       plugins: [{ type: PLUGIN, waitSeconds, capabilities }],
     };
     const path = `${absolute(directory)}/${configName(name)}`;

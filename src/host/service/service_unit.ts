@@ -69,7 +69,7 @@ Description=Overlay networks of this host (agent)
 Wants=network-online.target
 After=network-online.target
 # Container runtimes need the agent when they start and stop containers.
-Before=docker.service containerd.service podman-restart.service
+Before=docker.service containerd.service crio.service podman-restart.service
 # A host whose managers are away for an hour comes back by itself.
 StartLimitIntervalSec=0
 
