@@ -5,10 +5,13 @@ import type { KubernetesStatus } from "../../src/model/mod.ts";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { doctorFinds, isWell } from "../lab/sites/doctor.ts";
-import { addPod, loadBridgeNetfilter } from "./pods.ts";
+import { addPod, deletePod, loadBridgeNetfilter } from "./pods.ts";
 import { withRuntimeCluster } from "./runtimes.ts";
 
 const CONFIGURATION = "/etc/cni/net.d/10-agent.conflist";
+
+/** What {@linkcode remains} shows of a node whose pods were cut off. */
+const LEASES = "kubernetes\n";
 
 const statusOf = (host: ClusterHost) => host.socket.get<KubernetesStatus>("/v1/self/kubernetes");
 const remains = (host: ClusterHost) =>
@@ -100,13 +103,32 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       );
     });
 
-    await t.step("new pods get a new MTU, and old ones are named", async () => {
+    await t.step("the link of an earlier release becomes a file, and the leases stay", async () => {
+      await two.killAgent();
+      await two.sh(`set -e
+        cd /run/agent/kubernetes && rm /etc/cni/net.d/agent-ready
+        sed "s|/etc/cni/net.d/agent-ready|$PWD/leases|" ${CONFIGURATION} >pods.conflist
+        ln -sf $PWD/pods.conflist ${CONFIGURATION}`);
+      await two.restartAgent();
+      await waitFor("a plain file", () => two.sh(`test ! -L ${CONFIGURATION}`));
+      assert.match((await addPod(two, "second", CONFIGURATION)).ip, /\.3$/);
+      await deletePod(two, "second", CONFIGURATION);
+    });
+
+    await t.step("new pods get a new MTU and a mesh's plugin, and old ones are named", async () => {
+      const list = JSON.parse(await two.sh(`cat ${CONFIGURATION}`));
+      list.plugins.push({ type: "mesh" });
+      Deno.writeTextFileSync(two.lab.path(`${CONFIGURATION}.tmp`), JSON.stringify(list));
+      await two.sh(`mv ${CONFIGURATION}.tmp ${CONFIGURATION}`);
       await one.must("network", "update", "pods", "--mtu", "1300");
       await waitFor("the new MTU", () => two.sh(`grep -q '"mtu": 1300' ${CONFIGURATION}`));
+      assert.match(await two.sh(`cat ${CONFIGURATION}`), /portmap[^]*bandwidth[^]*mesh/);
       await addPod(two, "c", CONFIGURATION);
       assert.match(await two.sh("ip -n c link show eth0"), /mtu 1300/);
       assert.match(await two.sh("ip link show cni0"), /mtu 1300/);
-      assert.match(`${(await statusOf(two)).problems}`, /1 of this node's pods started with/);
+      const problems = `${(await statusOf(two)).problems}`;
+      assert.match(problems, /1 of this node's pods started with/);
+      assert.match(problems, /names the plugin mesh, which is missing/);
     });
 
     await t.step("a configuration that was removed is back after a restart, or moved", async () => {
@@ -119,16 +141,37 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await addPod(two, "d", "/run/k3s/net.d/10-agent.conflist");
     });
 
-    await t.step(
-      "disable spares running pods unless it is forced, and leaves nothing",
-      async () => {
-        await refuses(one, /still has pods \(1\)/, "kubernetes", "disable");
-        await refuses(one, /agent kubernetes disable/, "host", "detach", "pods");
-        await one.must("kubernetes", "disable", "--force");
-        assert.equal(await remains(one), "");
-        await one.must("kubernetes", "disable");
-      },
-    );
+    await t.step("disable spares running pods unless it is forced", async () => {
+      await refuses(one, /still has pods \(1\)/, "kubernetes", "disable");
+      await refuses(one, /agent kubernetes disable/, "host", "detach", "pods");
+      await one.must("kubernetes", "disable", "--force");
+      assert.equal(await remains(one), LEASES);
+      await one.must("kubernetes", "disable");
+    });
+
+    await t.step("a pod that was cut off keeps its address, and is named", async () => {
+      await refuses(one, /keep their addresses: 10\.244\.\d+\.2\./, "kubernetes", "enable", "pods");
+      // The plugin would skip the address anyway, until it has given out all others.
+      await one.sh("rm /run/agent/kubernetes/leases/agent-pods/last_reserved_ip.0");
+      assert.match((await addPod(one, "next", CONFIGURATION)).ip, /\.3$/);
+      await deletePod(one, "a", CONFIGURATION);
+      assert.deepEqual((await statusOf(one)).problems, []);
+      await deletePod(one, "next", CONFIGURATION);
+    });
+
+    await t.step("after a reboot, no pod starts before the guard is up", async () => {
+      await one.killAgent();
+      await one.sh("rm -r /run/agent/kubernetes && ip link delete cni0");
+      await assert.rejects(addPod(one, "early", CONFIGURATION));
+      assert.equal(await one.sh("ip -n early -4 -o address show scope global"), "");
+      await one.sh("ip -n early link delete eth0");
+      await one.restartAgent();
+      await waitFor("the leases", async () => (await statusOf(one)).configuration);
+      await addPod(one, "late", CONFIGURATION);
+      await deletePod(one, "late", CONFIGURATION);
+      await one.must("kubernetes", "disable");
+      assert.equal(await remains(one), "");
+    });
 
     await t.step("pods of an internal network have no way out", async () => {
       const ranges = ["--kubernetes", "--pod-range", "10.245.0.0/16"];
@@ -140,15 +183,18 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await two.sh(`ip netns exec b ping -c 1 ${one.address}`);
     });
 
-    await t.step("the bridge and the leases of a former prefix go", async () => {
+    await t.step("the bridge of a former prefix goes", async () => {
       const { prefix } = await statusOf(one);
       // As on a node whose cluster was restored from a backup, and has given it a new prefix.
       await one.killAgent();
       await one.sh(`sed -i 's|${prefix}|10.245.9.0/24|' /var/lib/agent/kubernetes.json
-        ip -4 address flush cni0 && ip address add 10.245.9.1/24 dev cni0`);
+        ip -4 address flush cni0 && ip address add 10.245.9.1/24 dev cni0
+        cd /run/agent/kubernetes/leases/agent-pods && mv 10.245.0.2 10.245.9.2 && rm last_reserved_ip.0`);
       await one.restartAgent();
       await waitFor("the bridge to go", () => one.sh("! ip link show cni0"));
       assert.equal((await addPod(one, "f", CONFIGURATION)).ip, "10.245.0.2");
+      assert.match(`${(await statusOf(one)).problems}`, /keep their addresses: 10\.245\.9\.2\./);
+      await deletePod(one, "e", CONFIGURATION);
     });
 
     await t.step("a damaged setting is named, and the pods keep their network", async () => {
@@ -176,15 +222,18 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
         /node of Kubernetes.*--force/s,
       );
       await one.must("endpoint", "rm", "host1.inner", "--force");
-      await waitFor("nothing to remain", async () => await remains(one) === "");
+      await waitFor("only leases to remain", async () => await remains(one) === LEASES);
       await one.sh("kill -INT $(cat /run/ping.pid) || true");
       await pinging.status;
       assert.match(await one.sh("cat /run/ping"), / 0 received/);
     });
 
-    await t.step("a host that leaves while its agent is dead keeps nothing", async () => {
-      await two.killAgent();
-      await two.must("leave", "--force");
-      assert.equal(await remains(two) + await two.sh("ls -A /run/k3s/net.d"), "");
+    await t.step("a host that leaves while its agent is dead keeps only leases", async () => {
+      for (const host of [one, two]) {
+        await host.killAgent();
+        await host.must("leave", "--force");
+      }
+      assert.equal(await remains(one), LEASES);
+      assert.equal(await remains(two) + await two.sh("ls -A /run/k3s/net.d"), LEASES);
     });
   }));

@@ -16,14 +16,21 @@ export function loadBridgeNetfilter(): void {
 
 /** Makes the namespace `name`, and gives it to the first plugin of the configuration at `path`. */
 export async function addPod(host: ClusterHost, name: string, path: string): Promise<PathEnd> {
+  await host.sh(`ip netns add ${name} && ip -n ${name} link set lo up`);
+  const { ips: [{ address }] } = JSON.parse(await callBridge(host, "ADD", name, path));
+  return { netns: host.lab.path(`/run/netns/${name}`), ip: address.replace(/\/.*/, "") };
+}
+
+/** Undoes {@linkcode addPod}. */
+export async function deletePod(host: ClusterHost, name: string, path: string): Promise<void> {
+  await callBridge(host, "DEL", name, path);
+  await host.sh(`ip netns delete ${name}`);
+}
+
+async function callBridge(host: ClusterHost, command: string, name: string, path: string) {
   const { plugins: [first], ...list } = JSON.parse(await host.lab.exec("cat", path));
   const directory = await standardPlugins();
-  const { ips: [{ address }] } = JSON.parse(
-    await host.sh(`set -e
-    ip netns add ${name}
-    ip -n ${name} link set lo up
-    export CNI_COMMAND=ADD CNI_CONTAINERID=${name} CNI_NETNS=/run/netns/${name} CNI_IFNAME=eth0
-    echo '${JSON.stringify({ ...list, ...first })}' | CNI_PATH=${directory} ${directory}/bridge`),
-  );
-  return { netns: host.lab.path(`/run/netns/${name}`), ip: address.replace(/\/.*/, "") };
+  return await host.sh(`
+    export CNI_COMMAND=${command} CNI_CONTAINERID=${name} CNI_NETNS=/run/netns/${name} CNI_IFNAME=eth0
+    echo '${JSON.stringify({ ...list, ...first })}' | CNI_PATH=${directory} ${directory}/bridge`);
 }

@@ -56,7 +56,7 @@ Deno.test("Kubernetes with the agent as its only pod network", (t) =>
         () => rebootNode(scene),
       ],
       ["all this has put no packet of a pod on the wire bare", nothingWasBare],
-      ["a node that is removed keeps nothing of the pod network", () => removeNode(scene)],
+      ["a node that is removed keeps only the leases of its pods", () => removeNode(scene)],
     ]);
   }));
 
@@ -122,16 +122,14 @@ async function rebootNode({ lab, two, plane }: Scene): Promise<void> {
   const prefix = async () => JSON.parse(await two.must("kubernetes", "status", "--json")).prefix;
   const before = await prefix();
   // As Podman's package leaves one. The runtime must not turn to it.
-  await two.sh(
-    `sed s/cni0/other0/ /etc/cni/net.d/10-agent.conflist >/etc/cni/net.d/87-other.conflist`,
-  );
+  await two.sh(`cd /etc/cni/net.d
+    sed 's/cni0/other0/; s/agent-ready/other-leases/' 10-agent.conflist >87-other.conflist`);
   await reboot(lab, two);
   await startKubelet(two);
-  await waitFor("kubelet to miss its network", async () => {
-    const { message } = await plane.readiness(two);
-    return /cni plugin not initialized/.test(message);
-  }, PATIENCE_MS);
-  assert.equal(await two.sh("ip -o link show type bridge"), "");
+  const isRefused = () => two.sh("grep -q 'agent-ready: file exists' /var/log/kubelet.log");
+  await waitFor("a pod to be refused its address", isRefused, PATIENCE_MS);
+  assert.equal(await two.sh("ip -o -4 address show type bridge"), "");
+  await assert.rejects(two.sh("ip link show other0"));
 
   await two.restartAgent();
   await KubeProxy.start(two, "nftables");
@@ -149,7 +147,8 @@ async function removeNode({ one, two, plane }: Scene): Promise<void> {
   const pid = two.agentPid();
   await one.must("node", "rm", two.name);
   await waitFor("its agent to end", () => !two.processRuns(pid));
-  assert.equal(await two.sh("ls -A /etc/cni/net.d; ls -d /run/agent/kubernetes 2>&-; true"), "");
+  assert.equal(await two.sh("ls -A /etc/cni/net.d"), "");
+  assert.equal(await two.sh("ls -A /run/agent/kubernetes"), "cut-off\nleases\n");
   assert.equal(await two.sh("ls /sys/class/net | grep -E '^(cni|veth|ag)'; true"), "");
   await waitFor("the route to go", async () => await routeToIt() === "");
   const isNotReady = async () => (await plane.readiness(two)).status === "False";

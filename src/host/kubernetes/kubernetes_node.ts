@@ -9,19 +9,21 @@ import type {
 import { faultIf } from "../../protocol/mod.ts";
 import { isThere } from "../files/mod.ts";
 import { type HostAgent, HostError, type Overlay } from "../mod.ts";
+import { PLUGINS } from "./configuration.ts";
 import { nodeFaults, type NodeSight, problemsOf, strayNodeFaults } from "./node_faults.ts";
 import {
+  addedPlugins,
+  configurationOf,
   configure,
+  cutOffLeases,
+  cutPodsOff,
   isConfigured,
   isOwnBridge,
-  linkOf,
-  PLUGINS,
   type PodPlaces,
   type PodSetting,
   readSetting,
   removePodNetwork,
-  removePods,
-  unlink,
+  unconfigure,
   writeSetting,
 } from "./pod_files.ts";
 import { clusterDns, firstConfiguration, hasKubelet, runtimeDirectories } from "./runtime.ts";
@@ -94,7 +96,9 @@ export class KubernetesNode {
       const earlier = readSetting(files);
       const setting = { ...chooseDirectories(request), prefix: earlier?.prefix ?? null };
       await interfaces.attach(request.network, { hasPods: true }, signal);
-      if (earlier !== null && linkOf(earlier) !== linkOf(setting)) unlink(earlier);
+      if (earlier !== null && earlier.configDirectory !== setting.configDirectory) {
+        unconfigure(earlier);
+      }
       writeSetting(files, setting);
       // The prefix of an interface that was there before comes with a later projection.
       const endMs = clock.monotonicMs() + PREFIX_WAIT_MS;
@@ -130,11 +134,11 @@ export class KubernetesNode {
     const own = this.#interface();
     const { files, overlay } = this.#options;
     const setting = readSetting(files);
-    const hasFile = setting !== null && isConfigured(this.#options, setting);
+    const hasFile = setting !== null && isConfigured(setting);
     return {
       network: own?.networkName ?? null,
       prefix: this.#wanted().pods?.prefix ?? null,
-      configuration: hasFile ? linkOf(setting) : null,
+      configuration: hasFile ? configurationOf(setting) : null,
       problems: setting === null ? [] : problemsOf([...this.faults(), ...overlay.status.faults]),
     };
   }
@@ -228,18 +232,18 @@ export class KubernetesNode {
     const { pods, obstacle } = this.#wanted();
     this.#checked = setting && JSON.stringify({ pods, obstacle });
     if (setting === null) return;
-    if (obstacle === NO_PREFIX) unlink(setting);
+    if (obstacle === NO_PREFIX) unconfigure(setting);
     if (pods === null || obstacle !== null) return;
     const { prefix, mtuBytes } = pods;
     if (setting.prefix !== prefix) {
       if (setting.prefix !== null) {
         logger.warn("This node has a new prefix: delete its pods, so that they start again");
-        removePods(options, setting);
+        cutPodsOff(options, setting);
       }
       setting = { ...setting, prefix };
       writeSetting(files, setting);
     }
-    if (configure(options, setting, pods)) {
+    if (configure(options, setting, { ...pods, hasBandwidth: hasPlugin(setting, "bandwidth") })) {
       logger.info("The pods have a new CNI configuration", { prefix, mtuBytes });
     }
     // A bridge that is wider than a pod would drop what the host should have refused as too large.
@@ -252,17 +256,16 @@ export class KubernetesNode {
   #look(setting: PodSetting): NodeSight {
     const { host } = this.#options;
     const { pods, obstacle } = this.#wanted();
-    const { configDirectory, pluginDirectory } = setting;
-    const pluginDirectories = pluginDirectory ? [pluginDirectory] : runtimeDirectories().plugins;
+    const { configDirectory } = setting;
     return {
       pods,
-      obstacle: isConfigured(this.#options, setting) ? null : obstacle,
+      obstacle: isConfigured(setting) ? null : obstacle,
       configDirectory,
       first: firstConfiguration(configDirectory),
-      pluginDirectories,
-      missingPlugins: PLUGINS.filter((name) =>
-        !pluginDirectories.some((directory) => isThere(`${directory}/${name}`))
-      ),
+      pluginDirectories: pluginDirectoriesOf(setting),
+      missingPlugins: PLUGINS.filter((name) => !hasPlugin(setting, name)),
+      missingAdded: addedPlugins(setting).filter((name) => !hasPlugin(setting, name)),
+      cutOff: cutOffLeases(this.#options),
       bridge: readPodBridge(host),
       forwards: forwards(host),
       clusterDns: clusterDns(),
@@ -280,6 +283,14 @@ function chooseDirectories(request: KubernetesRequest): Omit<PodSetting, "prefix
     throw new HostError("invalid-value", message, { field: "/configDirectory", cause });
   }
   return { configDirectory: configDirectory.replace(/(?<=.)\/+$/, ""), pluginDirectory };
+}
+
+function pluginDirectoriesOf({ pluginDirectory }: PodSetting): readonly string[] {
+  return pluginDirectory ? [pluginDirectory] : runtimeDirectories().plugins;
+}
+
+function hasPlugin(setting: PodSetting, name: string): boolean {
+  return pluginDirectoriesOf(setting).some((directory) => isThere(`${directory}/${name}`));
 }
 
 function forwards(host: Host): boolean {

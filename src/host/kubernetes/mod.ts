@@ -3,7 +3,9 @@
  * `host-local` and `portmap` serve. The host's interface on the pod network routes the node's prefix.
  *
  * Contract:
- * - The runtime gets a CNI configuration only after the kernel has the interface with its guard and routes, in this boot.
+ * - A pod gets an address only after the kernel has the interface with its guard and routes, in this boot.
+ * - No address is given out while a pod has it, also if that pod was cut off.
+ * - Plugins that other programs add to the configuration stay.
  * - The configuration and the bridge go before the guard does.
  * - A bridge with the address of a different prefix is left alone, and is a fault.
  * - Nothing here talks to Kubernetes.

@@ -7,10 +7,14 @@ import { Cidr, IpAddress } from "../../base/mod.ts";
 import { POD_BRIDGE, type PodBridge } from "../../kernel/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
-import { CONFIGURATION, type PodAddressing } from "./pod_files.ts";
+import type { PodAddressing } from "./configuration.ts";
+import { CONFIGURATION, type CutOffLeases } from "./pod_files.ts";
 
 /** Where a cache for names on each node usually listens. It is no Service. */
 const LINK_LOCAL = Cidr.parse("169.254.0.0/16");
+
+/** Maximum number of pods that a fault names. */
+const MAX_NAMED_PODS = 8;
 
 /** What was seen on a node that has the pod network. */
 export interface NodeSight {
@@ -23,6 +27,9 @@ export interface NodeSight {
   readonly first: string | null;
   readonly pluginDirectories: readonly string[];
   readonly missingPlugins: readonly string[];
+  /** Those that a different program has added to the configuration. */
+  readonly missingAdded: readonly string[];
+  readonly cutOff: CutOffLeases;
   readonly bridge: PodBridge | null;
   /** Whether `net.ipv4.ip_forward` is set. */
   readonly forwards: boolean;
@@ -32,9 +39,15 @@ export interface NodeSight {
 /** The faults of a node that has the pod network. */
 export function nodeFaults(sight: NodeSight): KnownFault[] {
   return [
-    ...[sight.obstacle, lackOfPlugins(sight), foreignBridge(sight), noForwarding(sight)]
+    ...[
+      sight.obstacle,
+      lackOfPlugins(sight),
+      lackOfAdded(sight),
+      foreignBridge(sight),
+      noForwarding(sight),
+    ]
       .flatMap((reason) => faultIf("pods-broken", reason)),
-    ...[overtaken(sight), oldMtus(sight), wrongServiceRange(sight)]
+    ...[overtaken(sight), cutOffPods(sight), oldMtus(sight), wrongServiceRange(sight)]
       .flatMap((reason) => faultIf("pods-at-risk", reason)),
   ];
 }
@@ -83,6 +96,13 @@ function lackOfPlugins({ missingPlugins, pluginDirectories }: NodeSight): string
     "elsewhere, repeat `agent kubernetes enable` with --plugin-directory";
 }
 
+function lackOfAdded(sight: NodeSight): string | null {
+  const [name] = sight.missingAdded;
+  if (name === undefined) return null;
+  return `${sight.configDirectory}/${CONFIGURATION} names the plugin ${name}, which is missing in ` +
+    `${sight.pluginDirectories.join(", ")}: install it, or take it out of that file`;
+}
+
 function foreignBridge({ bridge, pods }: NodeSight): string | null {
   const foreign = bridge?.prefixes.find((prefix) => prefix !== pods?.prefix);
   if (pods === null || foreign === undefined) return null;
@@ -102,6 +122,15 @@ function overtaken({ first, configDirectory }: NodeSight): string | null {
   if (first === null || first >= CONFIGURATION) return null;
   return `${configDirectory}/${first} comes before ${CONFIGURATION}, so new pods get that network: ` +
     "remove it, unless it passes pods on to the agent's";
+}
+
+function cutOffPods({ cutOff: { addresses, directory } }: NodeSight): string | null {
+  if (addresses.length === 0) return null;
+  const more = addresses.length - MAX_NAMED_PODS;
+  const named = addresses.slice(0, MAX_NAMED_PODS).join(", ") +
+    (more > 0 ? ` and ${more} more` : "");
+  return `Pods have lost their interfaces, and keep their addresses: ${named}. Delete them, so that they ` +
+    `start again. If no pod has such an address, remove its file in ${directory}`;
 }
 
 function oldMtus({ bridge, pods }: NodeSight): string | null {
