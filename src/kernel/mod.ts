@@ -63,6 +63,7 @@ export { pathDigest } from "./check/path_digest.ts";
 export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";
 export { deleteUnguardedLinks } from "./host_interfaces/unguarded.ts";
 export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";
+export { findPolicyProgram } from "./policy_programs.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 export {

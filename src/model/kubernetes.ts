@@ -16,6 +16,8 @@ export interface KubernetesStatus {
   readonly prefix: string | null;
   /** Path of the CNI configuration; null while the runtime has none from the agent. */
   readonly configuration: string | null;
+  /** The program that enforces NetworkPolicy here; null: none was found. Absent: the agent is of an earlier release. */
+  readonly policyProgram?: string | null | undefined;
   /** What is missing, each with its remedy. */
   readonly problems: readonly string[];
 }

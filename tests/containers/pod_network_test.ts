@@ -103,6 +103,40 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       );
     });
 
+    await t.step("the status says which program enforces NetworkPolicy", async () => {
+      assert.match(await two.must("kubernetes", "status"), /NetworkPolicy +not enforced/);
+      await two.sh("iptables -N KUBE-ROUTER-FORWARD && iptables -I FORWARD -j KUBE-ROUTER-FORWARD");
+      assert.equal((await statusOf(two)).policyProgram, "kube-router");
+      await two.sh("nft add table inet kube-network-policies");
+      assert.equal((await statusOf(two)).policyProgram, "kube-network-policies");
+    });
+
+    await t.step("a policy at the hook of either program holds, and raises no alarm", async () => {
+      await addPod(one, "barred", CONFIGURATION);
+      const addressOf = async (host: ClusterHost, pod: string) =>
+        (await host.sh(`ip netns exec ${pod} hostname -I`)).split(" ")[0];
+      const [source, target] = [await addressOf(one, "barred"), await addressOf(two, "b")];
+      const ping = (pod: string) => one.sh(`ip netns exec ${pod} ping -c 1 -W 1 ${target}`);
+      const table = "table inet kube-network-policies";
+      const policies = [
+        [`iptables -A KUBE-ROUTER-FORWARD -s ${source} -j DROP`, "iptables -F KUBE-ROUTER-FORWARD"],
+        [
+          `nft '${table} { chain out { type filter hook postrouting priority 95; ip saddr ${source} drop; }; }'`,
+          `nft delete ${table}`,
+        ],
+      ];
+      for (const [add, remove] of policies) {
+        await waitFor("an answer without the policy", () => ping("barred"));
+        await two.sh(add);
+        await assert.rejects(ping("barred"));
+        await waitFor("an answer to the allowed pod", () => ping("a"));
+        assert.deepEqual(await two.plan(), []);
+        assert(await isWell(two));
+        await two.sh(remove);
+      }
+      await deletePod(one, "barred", CONFIGURATION);
+    });
+
     await t.step("the link of an earlier release becomes a file, and the leases stay", async () => {
       await two.killAgent();
       await two.sh(`set -e

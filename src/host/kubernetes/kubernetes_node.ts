@@ -1,5 +1,5 @@
 import { type Clock, type Logger, messageOf, pause, RepeatingTask } from "../../base/mod.ts";
-import { type Host, readPodBridge, setPodBridgeMtu } from "../../kernel/mod.ts";
+import { findPolicyProgram, type Host, readPodBridge, setPodBridgeMtu } from "../../kernel/mod.ts";
 import type {
   HostInterface,
   KnownFault,
@@ -132,13 +132,14 @@ export class KubernetesNode {
   /** What the host has now. */
   status(): KubernetesStatus {
     const own = this.#interface();
-    const { files, overlay } = this.#options;
+    const { files, host, overlay } = this.#options;
     const setting = readSetting(files);
     const hasFile = setting !== null && isConfigured(setting);
     return {
       network: own?.networkName ?? null,
       prefix: this.#wanted().pods?.prefix ?? null,
       configuration: hasFile ? configurationOf(setting) : null,
+      policyProgram: own === undefined ? null : findPolicyProgram(host),
       problems: setting === null ? [] : problemsOf([...this.faults(), ...overlay.status.faults]),
     };
   }

@@ -23,6 +23,7 @@ export const kubernetesStatus: z.ZodType<KubernetesStatus> = named(
     network: name.nullable(),
     prefix: z.string().nullable(),
     configuration: z.string().nullable(),
+    policyProgram: z.string().nullable().optional(),
     problems: z.array(z.string()),
   }),
 );

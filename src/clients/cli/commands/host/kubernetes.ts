@@ -7,6 +7,8 @@ import type { Ports } from "../../ports.ts";
 import { print } from "../../print.ts";
 import { formatFacts } from "../../table.ts";
 
+const NO_POLICY_PROGRAM = "not enforced, as far as nftables shows: install kube-network-policies";
+
 const enable = command("enable", {
   brief: "Give this host's pods a network.",
   description:
@@ -67,11 +69,16 @@ function report(ports: Ports, format: Format, status: KubernetesStatus): number 
   return status.problems.length === 0 ? EXIT_CODES.ok : EXIT_CODES.notAsWanted;
 }
 
-function formatStatus({ network, prefix, configuration, problems }: KubernetesStatus): string {
+function formatStatus(
+  { network, prefix, configuration, policyProgram, problems }: KubernetesStatus,
+): string {
   const first = network === null ? "This host has no pod network.\n" : formatFacts([
     ["Pod network", network],
     ["Pods of this node", prefix ?? "-"],
     ["CNI configuration", configuration ?? "-"],
+    ...policyProgram === undefined
+      ? []
+      : [["NetworkPolicy", policyProgram ?? NO_POLICY_PROGRAM] as const],
   ]);
   return first + problems.map((line) => `- ${line}\n`).join("");
 }
