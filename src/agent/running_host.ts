@@ -1,4 +1,4 @@
-import { type Logger, RepeatingTask } from "../base/mod.ts";
+import { type Logger, RepeatingTask, Slicer } from "../base/mod.ts";
 import { IpsecCounters, PlainRates } from "../host/counters/mod.ts";
 import {
   EncryptionFile,
@@ -44,11 +44,17 @@ import { UNTRIED } from "../kernel/access/mod.ts";
 import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
 import { probeEncryption } from "../kernel/ipsec/mod.ts";
-import { hostInterfaces, missingAddresses, readTraffic, uplinkAddress } from "../kernel/mod.ts";
+import {
+  findPrefixUses,
+  hostInterfaces,
+  missingAddresses,
+  readTraffic,
+  uplinkAddress,
+} from "../kernel/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import { lookUp } from "../lib/probe/mod.ts";
 import { bootId, returnFreeMemory, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
-import type { Directories, HostStatus } from "../model/mod.ts";
+import type { ClosingPrefix, Directories, HostStatus } from "../model/mod.ts";
 import { dockerFaults, faultIf, resourceFaults } from "../protocol/mod.ts";
 import type { ManagerRole } from "./manager_role.ts";
 import type { MetricsInput } from "./metrics.ts";
@@ -116,7 +122,13 @@ export async function startHost(
     ...ports,
     onChange: () => agent.factsChanged(),
   });
-  const nameServer = new NameServer({ resolver: hostResolver(watcher), ...ports });
+  const resolver = hostResolver(watcher);
+  const nameServer = new NameServer({ resolver, ...ports });
+  const findUses = (prefixes: readonly ClosingPrefix[]) =>
+    findPrefixUses(host, prefixes, {
+      nameServers: [...resolver.servers(), ...resolver.uplinkServers()],
+      slicer: new Slicer(systemClock),
+    });
   const names = new LastingNames({
     host,
     server: nameServer,
@@ -200,6 +212,7 @@ export async function startHost(
     facts: () => ({ ...description.facts(), autolockRevision: files.revision || undefined }),
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
+    findUses,
     tapPort: (port, listener) => watcher.tapPort(port, listener),
     ipsec: () => ipsec.summary(agent.projection()),
     peerCounts: () => ipsec.peerCounts,
@@ -228,7 +241,15 @@ export async function startHost(
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
   const { runDir } = options;
-  const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
+  const kubernetes = new KubernetesNode({
+    agent,
+    overlay,
+    host,
+    files,
+    runDir,
+    findUses,
+    ...ports,
+  });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));
   const limits = new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() });
   agent.addFaults(() => limits.faults());

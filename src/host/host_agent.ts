@@ -30,6 +30,7 @@ import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
 import { LeaderRequests } from "./leader/leader_requests.ts";
 import { NewestProjection } from "./leader/newest_projection.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
+import { reportUses } from "./leader/prefix_uses.ts";
 import { reportRuleCounts } from "./leader/rule_counts.ts";
 import type { OverlayStatus } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
@@ -475,6 +476,7 @@ export class HostAgent {
         echo: (header) => void this.#echoes.take(header),
         dial: (header) => this.#contact.dialOrders.take(header),
         count: (header) => void reportRuleCounts(header, ports),
+        survey: (header) => void reportUses(header, ports),
       },
       onReportWanted: () => void this.#reporter.send(),
       onConnected: (link) => {

@@ -4,9 +4,11 @@ import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
   CheckOrder,
   CheckReport,
+  ClosingPrefix,
   HostRate,
   NodeFacts,
   PeerPath,
+  PrefixUse,
   Projection,
   ReportedIpsec,
 } from "../model/mod.ts";
@@ -71,6 +73,8 @@ export interface HostAgentOptions {
   readonly pathRevision: () => number;
   /** Probes the peers of a network. */
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
+  /** What the host would lose if these prefixes were closed; absent: nothing. */
+  readonly findUses?: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
   /** By it the host answers the probes that prove its site. */
   readonly tapPort: TapPort;
   /** Called with a renewed certificate or different roots, for other connections of this process. */

@@ -64,6 +64,7 @@ export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";
 export { deleteUnguardedLinks } from "./host_interfaces/unguarded.ts";
 export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";
 export { findPolicyProgram } from "./policy_programs.ts";
+export { findPrefixUses } from "./prefix_uses.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 export {

@@ -6,6 +6,8 @@ export interface KubernetesRequest {
   readonly configDirectory?: string | undefined;
   /** Where the runtime finds CNI plugins; by default what containerd's settings name, or `/opt/cni/bin`. */
   readonly pluginDirectory?: string | undefined;
+  /** Also if the host would lose machines that it uses in the network's ranges. */
+  readonly force?: boolean | undefined;
 }
 
 /** What this host has for the pods of Kubernetes. */

@@ -14,6 +14,7 @@
  * - `network_options.ts`: what a network can have beyond open IPv4 unicast
  * - `operator.ts`: people and programs that use the API without root on a host
  * - `pair_check.ts`: whether packets pass between two hosts
+ * - `prefix_uses.ts`: what a host would lose if a prefix were closed
  * - `questions.ts`: what the leader can ask a host
  * - `recovery.ts`: what a recovery or a restore has kept and discarded
  * - `rules.ts`: who may reach whom within a network
@@ -45,6 +46,7 @@ export type * from "./operator.ts";
 export type * from "./pair_check.ts";
 export type * from "./projection.ts";
 export type * from "./protocol.ts";
+export type * from "./prefix_uses.ts";
 export type * from "./questions.ts";
 export type * from "./recovery.ts";
 export type * from "./routes.ts";

@@ -1,5 +1,6 @@
 import type { DialOrder, DialReport } from "./dial_trial.ts";
 import type { CheckOrder, CheckReport } from "./pair_check.ts";
+import type { SurveyOrder, SurveyReport } from "./prefix_uses.ts";
 import type { CountOrder, CountReport } from "./rules.ts";
 import type { EchoReport, ProbeOrder, ProbeReport } from "./sites.ts";
 
@@ -15,6 +16,8 @@ export interface Questions {
   readonly dial: { readonly order: DialOrder; readonly report: DialReport };
   /** What the rules of a network have counted. */
   readonly count: { readonly order: CountOrder; readonly report: CountReport };
+  /** What the host would lose if some prefixes were closed. */
+  readonly survey: { readonly order: SurveyOrder; readonly report: SurveyReport };
 }
 
 /** Names a question. */

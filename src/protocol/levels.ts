@@ -46,7 +46,10 @@ export const Level = {
   scale: 7,
   /** A network can have IPv6, rules and multicast. A port can be published to IPv6 clients. */
   rules: 8,
-  /** Release 0.3.0. The cluster has the setting `workAlone`. A member answers probes, so it has to prove a new address or site. */
+  /**
+   * Release 0.3.0. The cluster has the setting `workAlone`. A member answers probes, so it has to prove a new address or site.
+   * A host says what it would lose if a prefix were closed.
+   */
   edge: 9,
 } as const;
 

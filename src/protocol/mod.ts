@@ -26,6 +26,7 @@ export {
   isSummaryRoute,
   linkLocalOf,
   nameServerIn,
+  routesThatCount,
   sameAddresses,
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";
@@ -111,6 +112,7 @@ export {
 } from "./rules.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
+export { closingRanges, describeUses, type HostUse, MAX_PREFIX_USES } from "./prefix_uses.ts";
 export {
   type HostPace,
   isMetered,

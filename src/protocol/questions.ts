@@ -59,6 +59,14 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: { subjectOf: ({ networkId }) => networkId },
     idOf: ({ orderId }) => orderId,
   },
+  survey: {
+    frame: StreamFrame.survey,
+    path: "/v1/self/uses",
+    reportMs: 8_000,
+    // Only managers and operators cause these, and each waits for the answers.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
 };
 
 /** The question that a frame asks; undefined: none. */

@@ -17,6 +17,8 @@ export const StreamFrame = {
   count: 6,
   /** Header {@linkcode ProbeOrder}; no body. Sent once, and only to nodes of the format level `edge`. */
   echo: 7,
+  /** Header {@linkcode SurveyOrder}; no body. Sent once, and only to nodes of the format level `edge`. */
+  survey: 8,
 } as const;
 
 /** Headers between nodes and managers. */

@@ -73,6 +73,21 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await two.sh("ip link delete cni0");
     });
 
+    await t.step("enable refuses beside flannel, and changes nothing", async () => {
+      await two.sh(`set -e
+        ip link add flannel.1 up type vxlan id 1 dstport 8472
+        ip address add 10.244.1.0/32 dev flannel.1
+        ip link add cni0 up type bridge
+        ip link add old0 master cni0 type veth peer name old1`);
+      const enable = ["kubernetes", "enable", "pods"];
+      await refuses(two, /earlier pod network, with pods on cni0 \(1\)/, ...enable, "--force");
+      assert.equal(await remains(two), "cni0\n");
+      await two.sh("ip link delete old0 && ip link delete cni0");
+      await refuses(two, /10\.244\.1\.0\/32 by flannel\.1.*Move from flannel/s, ...enable);
+      assert.equal(await remains(two), "");
+      await two.sh("ip link delete flannel.1");
+    });
+
     await t.step("one command on each node connects their pods, and may be repeated", async () => {
       await two.must("host", "attach", "pods");
       for (const host of [one, two]) await host.must("kubernetes", "enable", "pods");

@@ -1,12 +1,20 @@
 import { type Clock, type Logger, messageOf, pause, RepeatingTask } from "../../base/mod.ts";
-import { findPolicyProgram, type Host, readPodBridge, setPodBridgeMtu } from "../../kernel/mod.ts";
+import {
+  findPolicyProgram,
+  type Host,
+  POD_BRIDGE,
+  readPodBridge,
+  setPodBridgeMtu,
+} from "../../kernel/mod.ts";
 import type {
+  ClosingPrefix,
   HostInterface,
   KnownFault,
   KubernetesRequest,
   KubernetesStatus,
+  PrefixUse,
 } from "../../model/mod.ts";
-import { faultIf } from "../../protocol/mod.ts";
+import { closingRanges, describeUses, faultIf } from "../../protocol/mod.ts";
 import { isThere } from "../files/mod.ts";
 import { type HostAgent, HostError, type Overlay } from "../mod.ts";
 import { PLUGINS } from "./configuration.ts";
@@ -36,7 +44,9 @@ const PREFIX_WAIT_MS = 10_000;
 /** What a {@linkcode KubernetesNode} works with. */
 export interface KubernetesNodeOptions extends PodPlaces {
   /** Has the host's interfaces and the projection. */
-  readonly agent: Pick<HostAgent, "interfaces" | "projection">;
+  readonly agent: Pick<HostAgent, "interfaces" | "joinableNetworks" | "projection">;
+  /** What the host would lose if these prefixes were closed. */
+  readonly findUses: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
   /** Says what the kernel has. */
   readonly overlay: Pick<Overlay, "status">;
   /** For the regular check. */
@@ -95,6 +105,7 @@ export class KubernetesNode {
       }
       const earlier = readSetting(files);
       const setting = { ...chooseDirectories(request), prefix: earlier?.prefix ?? null };
+      if (own === undefined) await this.#requireRoom(request, signal);
       await interfaces.attach(request.network, { hasPods: true }, signal);
       if (earlier !== null && earlier.configDirectory !== setting.configDirectory) {
         unconfigure(earlier);
@@ -186,6 +197,26 @@ export class KubernetesNode {
     });
     this.#turn = result.catch(() => {});
     return result;
+  }
+
+  /** The pods of an earlier network would lose their peers, and their addresses would be given again. So no force helps. */
+  async #requireRoom({ network, force }: KubernetesRequest, signal: AbortSignal): Promise<void> {
+    const { agent, host, findUses } = this.#options;
+    const joinable = await agent.joinableNetworks(signal, "present");
+    // Without ranges, the leader is of an earlier release, or will refuse the network.
+    const ranges = joinable.find(({ name }) => name === network)?.kubernetes;
+    const podCount = readPodBridge(host)?.podMtus.length ?? 0;
+    if (podCount > 0) {
+      const message =
+        `This node has an earlier pod network, with pods on ${POD_BRIDGE} (${podCount}). ` +
+        'Drain the node, and remove that network: see "Move from flannel" in docs/kubernetes.md';
+      throw new HostError("in-use", message);
+    }
+    if (ranges === undefined || force) return;
+    const prefixes = closingRanges(ranges);
+    const uses = (await findUses(prefixes)).map((use) => ({ ...use, hostname: "this host" }));
+    const reason = describeUses(prefixes, uses);
+    if (reason !== null) throw new HostError("in-use", reason);
   }
 
   #interface(): HostInterface | undefined {

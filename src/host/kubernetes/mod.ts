@@ -5,6 +5,7 @@
  * Contract:
  * - A pod gets an address only after the kernel has the interface with its guard and routes, in this boot.
  * - No address is given out while a pod has it, also if that pod was cut off.
+ * - `enable` refuses beside an earlier pod network, and if the host uses machines in the network's ranges.
  * - Plugins that other programs add to the configuration stay.
  * - The configuration and the bridge go before the guard does.
  * - A bridge with the address of a different prefix is left alone, and is a fault.

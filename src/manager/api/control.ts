@@ -3,6 +3,7 @@ import type {
   Backup,
   CertifyReply,
   CertifyRequest,
+  ClosingPrefix,
   DirectionVerdict,
   ExternalRoot,
   JoinReply,
@@ -34,7 +35,7 @@ import type {
   UnchangedReport,
   WriteRequest,
 } from "../../model/mod.ts";
-import type { HostPace } from "../../protocol/mod.ts";
+import type { HostPace, HostUse } from "../../protocol/mod.ts";
 import type { CaReply, PathsView, TrafficView } from "../../protocol/schema/mod.ts";
 import type { ClusterState } from "../state/mod.ts";
 
@@ -102,6 +103,10 @@ export interface LeaderControl {
   checkNetwork(networkId: Id): Promise<NetworkCheck>;
   /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
   countRules(networkId: Id): Promise<NetworkCounts>;
+  /** Asks all hosts what they would lose if prefixes were closed, and waits some seconds at most. */
+  surveyPrefixes(
+    prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
+  ): Promise<readonly HostUse[]>;
   /** Receives a node's answer to a question of the leader. */
   answered<Kind extends QuestionKind>(nodeId: Id, kind: Kind, report: ReportOf<Kind>): void;
   /**

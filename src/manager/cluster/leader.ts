@@ -12,6 +12,7 @@ import type {
   Backup,
   CertifyReply,
   CertifyRequest,
+  ClosingPrefix,
   ExternalRoot,
   JoinReply,
   JoinRequest,
@@ -35,7 +36,7 @@ import type {
   UnchangedReport,
   WriteRequest,
 } from "../../model/mod.ts";
-import { faultIf, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
+import { faultIf, type HostUse, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
 import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
@@ -66,6 +67,7 @@ import { Paces } from "./nodes/paces.ts";
 import { Presence } from "./nodes/presence.ts";
 import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
 import { AbsentEndpoints } from "./nodes/absent_endpoints.ts";
+import { surveyPrefixes } from "./nodes/prefix_survey.ts";
 import { RuleCounter } from "./nodes/rule_counter.ts";
 import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
 import { SiteProofs } from "./nodes/site_proofs.ts";
@@ -226,7 +228,7 @@ export class Leader implements LeaderControl {
     this.#ruleCounter = this.#add(
       new RuleCounter({
         ...options,
-        isReachable: (nodeId) => isConnected(nodeId) && !this.#presence.isSilent(nodeId),
+        isReachable: (nodeId) => this.#isReachable(nodeId),
         questions,
       }),
     );
@@ -376,6 +378,17 @@ export class Leader implements LeaderControl {
     return this.#ruleCounter.count(networkId);
   }
 
+  surveyPrefixes(
+    prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
+  ): Promise<readonly HostUse[]> {
+    return surveyPrefixes({
+      random: this.#options.random,
+      nodes: this.#log.state.nodes.values(),
+      isReachable: (nodeId) => this.#isReachable(nodeId),
+      questions: this.#questions,
+    }, prefixesFor);
+  }
+
   async openStream(
     nodeId: Id,
     signal: AbortSignal,
@@ -474,6 +487,10 @@ export class Leader implements LeaderControl {
   }
 
   /** @throws {RejectedError} when the node is not a member */
+  #isReachable(nodeId: Id): boolean {
+    return this.#streams.isConnected(nodeId) && !this.#presence.isSilent(nodeId);
+  }
+
   #member(nodeId: Id): Node {
     const node = this.#log.state.nodes.get(nodeId);
     if (node !== undefined) return node;

@@ -418,6 +418,19 @@ export class ClusterState {
     return tryRuleChange(this.#tables, body);
   }
 
+  /** Whether a command would be accepted now, and would change something. It changes nothing. */
+  wouldChange<Kind extends CommandKind>(
+    { kind, body }: { readonly kind: Kind; readonly body: unknown },
+  ): boolean {
+    const decide: Decide<Kind> = deciders[kind];
+    const trial = attempt(() => {
+      const checked = checkBody(kind, body);
+      return featureAbove(this.#tables.level, { kind, body: checked }) === undefined &&
+        "commit" in decide(this.#tables, checked);
+    });
+    return "value" in trial && trial.value;
+  }
+
   /** Applies a committed entry, or returns why it is rejected. Never throws, for any entry. */
   apply(entry: CommandEntry): Applied {
     const tables = this.#tables;

@@ -14,6 +14,7 @@ export const kubernetesRequest: z.ZodType<KubernetesRequest> = named(
     network: name,
     configDirectory: directory.optional(),
     pluginDirectory: directory.optional(),
+    force: z.boolean().optional(),
   }),
 );
 

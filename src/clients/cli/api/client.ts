@@ -175,8 +175,8 @@ export class AgentClient extends ApiCaller {
   }
 
   /** `POST /v1/networks` */
-  createNetwork(body: NetworkRequest): Promise<NetworkView> {
-    return this.send("POST", "/v1/networks", body);
+  createNetwork(body: NetworkRequest, { force = false } = {}): Promise<NetworkView> {
+    return this.send("POST", `/v1/networks${force ? "?force=true" : ""}`, body);
   }
 
   /** All pages of `GET /v1/networks`. */
@@ -231,8 +231,9 @@ export class AgentClient extends ApiCaller {
   }
 
   /** `POST /v1/networks/{network}/routes` */
-  addRoute(network: string, body: RouteRequest): Promise<RouteView> {
-    return this.send("POST", `/v1/networks/${encodeURIComponent(network)}/routes`, body);
+  addRoute(network: string, body: RouteRequest, { force = false } = {}): Promise<RouteView> {
+    const path = `/v1/networks/${encodeURIComponent(network)}/routes`;
+    return this.send("POST", `${path}${force ? "?force=true" : ""}`, body);
   }
 
   /** All pages of `GET /v1/networks/{network}/routes`, or of `GET /v1/routes`. */

@@ -6,7 +6,11 @@ export const IPCTNL_MSG_CT_DELETE = 0x0102;
 
 export const CTA_TUPLE_ORIG = 1;
 export const CTA_TUPLE_REPLY = 2;
+export const CTA_STATUS = 3;
 export const CTA_MARK = 8;
+
+/** A bit of the status (<linux/netfilter/nf_conntrack_common.h>). */
+export const IPS_SEEN_REPLY = 2;
 
 export const CTA_TUPLE_IP = 1;
 export const CTA_TUPLE_PROTO = 2;

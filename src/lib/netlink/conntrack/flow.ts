@@ -38,10 +38,14 @@ export interface FlowFilter {
   readonly protocol: number;
   /** Only those whose first packet was for this port, before any translation. By default all. */
   readonly destinationPort?: number;
+  /** Only those that have had a packet in the other direction. By default all. */
+  readonly isAnswered?: true;
 }
 
 /** Asks for the flows that conntrack follows in the namespace. */
-export function dumpFlows({ family, protocol, destinationPort }: FlowFilter): Dump<Flow> {
+export function dumpFlows(
+  { family, protocol, destinationPort, isAnswered }: FlowFilter,
+): Dump<Flow> {
   return {
     answer: "many",
     describe: () => `dump flows of protocol ${protocol} to port ${destinationPort ?? "any"}`,
@@ -53,7 +57,7 @@ export function dumpFlows({ family, protocol, destinationPort }: FlowFilter): Du
       const flow = decodeFlow(message);
       const isAskedFor = flow?.protocol === protocol &&
         (destinationPort === undefined || flow.destinationPort === destinationPort);
-      return isAskedFor ? flow : null;
+      return isAskedFor && (!isAnswered || hasSeenReply(message)) ? flow : null;
     },
   };
 }
@@ -94,6 +98,14 @@ function decodeFlow({ payload }: Message): Flow | null {
   return first === null || answer === null
     ? null
     : { ...first, answeredBy: answer.source, answeredTo: answer.destination, mark };
+}
+
+function hasSeenReply({ payload }: Message): boolean {
+  const reader = new AttributeReader(payload, NFGENMSG_BYTES);
+  while (reader.next()) {
+    if (reader.type === c.CTA_STATUS) return (reader.u32be() & c.IPS_SEEN_REPLY) !== 0;
+  }
+  return false;
 }
 
 /** Addresses and ports of the packets in one direction. */

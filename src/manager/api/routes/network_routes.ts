@@ -7,6 +7,7 @@ import {
   type Route,
 } from "../../../protocol/http/mod.ts";
 import {
+  closingRanges,
   DEFAULT_KUBERNETES_RANGES,
   joinableOf,
   MULTICAST_PACKETS_PER_SECOND,
@@ -34,6 +35,7 @@ import {
   pageOf as pageSchema,
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
+import { closingQuery } from "../../../protocol/schema/prefix_uses.ts";
 import { isAllowed, valueOf } from "../../state/mod.ts";
 import {
   asJson,
@@ -49,6 +51,7 @@ import {
 import type { View } from "../control.ts";
 import { mergePatch } from "../merge_patch.ts";
 import { pageOf } from "../page.ts";
+import { requireUnused } from "./closing.ts";
 import { encryptionView } from "./encryption_view.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -71,27 +74,32 @@ const createNetwork = clusterRoute({
     "not-found",
   ],
   body: networkRequest,
-  query: noQuery,
+  query: closingQuery,
   reply: networkView,
   handle: async (call) => {
     const { name, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, internal } = call.body;
     const { control } = call.context;
     const { state } = await control.leader().read();
+    const body = {
+      id: control.newId(),
+      name,
+      ...(subnet === undefined ? {} : { subnet }),
+      labels: labels ?? {},
+      ...(mtuBytes === undefined ? {} : { mtuBytes }),
+      allowedNodes: allowedNodesOf(allowedNodes),
+      ...(unguardedNodes === undefined ? {} : { unguardedNodes }),
+      internal: internal ?? false,
+      ...kubernetesOf(call.body),
+      ...newOptionsOf(call.body),
+    };
+    const encryption = encryptionOf(call.body);
+    if (body.kubernetes !== undefined) {
+      const prefixes = closingRanges(body.kubernetes);
+      await requireUnused(call, { command: { kind: "network.create", body }, prefixes });
+    }
     const outcome = await control.leader().createNetwork({
       ...originOf(call),
-      network: {
-        id: control.newId(),
-        name,
-        ...(subnet === undefined ? {} : { subnet }),
-        labels: labels ?? {},
-        ...(mtuBytes === undefined ? {} : { mtuBytes }),
-        allowedNodes: allowedNodesOf(allowedNodes),
-        ...(unguardedNodes === undefined ? {} : { unguardedNodes }),
-        internal: internal ?? false,
-        ...encryptionOf(call.body),
-        ...kubernetesOf(call.body),
-        ...newOptionsOf(call.body),
-      },
+      network: { ...body, ...encryption },
     });
     const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
     return { ...answerOf(network, state, []), location: `/v1/networks/${network.id}` };

@@ -1,8 +1,9 @@
-import type { NetworkRoute } from "../../../model/mod.ts";
+import type { Command, NetworkRoute } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
 import { isLan } from "../../../protocol/mod.ts";
 import type { Page, RouteView } from "../../../protocol/schema/mod.ts";
-import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { nothing } from "../../../protocol/schema/parts.ts";
+import { closingQuery } from "../../../protocol/schema/prefix_uses.ts";
 import {
   routePage,
   routePageQuery,
@@ -20,6 +21,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
+import { requireUnused } from "./closing.ts";
 import { findRouteTarget } from "./route_target.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -40,7 +42,7 @@ const addRoute = clusterRoute({
     "upgrade-needed",
   ],
   body: routeRequest,
-  query: noQuery,
+  query: closingQuery,
   reply: routeView,
   handle: async (call) => {
     const { prefix, via, keepsSource } = call.body;
@@ -58,10 +60,15 @@ const addRoute = clusterRoute({
         field: "/via",
       });
     }
-    const value = await submit(call, {
+    const command: Command = {
       kind: "route.add",
       body: { networkId: network.id, prefix, ...target, ...(keepsSource && { keepsSource }) },
-    }, { fieldOf });
+    };
+    if (!view.state.routes(network.id).some((route) => route.prefix === prefix)) {
+      const routerId = target.via === null ? target.nodeId : undefined;
+      await requireUnused(call, { command, prefixes: [{ prefix, role: "route" }], routerId });
+    }
+    const value = await submit(call, command, { fieldOf });
     return { body: viewOf(view, valueOf("route.add", value)) };
   },
 });

@@ -119,3 +119,38 @@ Deno.test("a worker gets the prefix of its own pods, and can name none", async (
   await client.ask("PATCH", `/v1/endpoints/${id}`, { body: { hasPods: false }, as: client.worker });
   assert.deepEqual(await routes(), [{ ...route, endpointId: null, state: "closed" }]);
 });
+
+Deno.test("hosts are asked before a new prefix is closed, and what they use refuses it", async () => {
+  const client = await shopWith({ node: "host2", name: "host2", isHost: true });
+  const { control } = client;
+  const asked: string[] = [];
+  control.survey = (prefixesFor) => {
+    const roles = ["host1", "host2"].map((name) =>
+      prefixesFor(control.state.nodeByName(name)?.id ?? "").map(({ role }) => role).join("+")
+    );
+    asked.push(roles.join(" "));
+    return [{ hostname: "host1", index: 0, kind: "name-server", prefix: "172.20.0.53/32" }];
+  };
+  const add = (more: object, query = "") =>
+    client.ask("POST", ROUTES + query, { body: { prefix, node: "host2", ...more } });
+
+  const { json } = await add({});
+  assert.equal(json.code, "subnet-in-use-on-host");
+  assert.match(json.detail, /host1 has the name server 172\.20\.0\.53\. .*--force/);
+  assert.equal((await add({ via: "vpn" })).status, 409);
+  assert.deepEqual(control.state.routes(), []);
+  assert.deepEqual(asked.splice(0), ["route own-lan", "route route"]);
+
+  assert.equal((await add({ prefix: "0.0.0.0/0" })).json.code, "invalid-value");
+  assert.equal((await add({ prefix: "10.64.0.0/24" })).json.code, "subnet-taken");
+  assert.equal((await add({}, "?force=true")).status, 201);
+  assert.equal((await add({ keepsSource: true })).status, 201);
+  assert.deepEqual(asked, []);
+
+  const create = (name: string, query = "") =>
+    client.ask("POST", `/v1/networks${query}`, { body: { name, kubernetes: {} } });
+  assert.equal((await create("shop")).json.code, "name-taken");
+  assert.match((await create("pods")).json.detail, /^10\.244\.0\.0\/16 is in use/);
+  assert.equal((await create("pods", "?force=true")).status, 201);
+  assert.deepEqual(asked, ["pod-range+service-range pod-range+service-range"]);
+});

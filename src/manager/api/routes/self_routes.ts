@@ -15,6 +15,7 @@ import {
   unchangedReport,
 } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { surveyReport } from "../../../protocol/schema/prefix_uses.ts";
 import { countReport } from "../../../protocol/schema/rule.ts";
 import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
 
@@ -144,6 +145,11 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     summary: "What the rules of a network have counted on the calling node",
     body: countReport,
     bodyLimitBytes: MAX_REPORT_BYTES,
+  }),
+  survey: answerRoute("survey", {
+    operationId: "reportUses",
+    summary: "What the calling node would lose if some prefixes were closed",
+    body: surveyReport,
   }),
 };
 

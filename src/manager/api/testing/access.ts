@@ -72,6 +72,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/self/dials": "worker manager",
   "POST /v1/self/echo": "worker manager",
   "POST /v1/self/counts": "worker manager",
+  "POST /v1/self/uses": "worker manager",
   "POST /v1/self/check": "worker manager",
   "POST /v1/self/certificate": "worker manager recovering",
   "GET /openapi.json": "worker manager operator viewer",
@@ -172,6 +173,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/self/probe": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", result: "silent" },
     "POST /v1/self/echo": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", fault: null },
     "POST /v1/self/counts": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", counts: null },
+    "POST /v1/self/uses": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", uses: [] },
     "POST /v1/self/dials": {
       v: 1,
       orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe",

@@ -12,6 +12,7 @@ import type {
   Backup,
   CertifyReply,
   CertifyRequest,
+  ClosingPrefix,
   Command,
   CommandEntry,
   DirectionVerdict,
@@ -42,6 +43,7 @@ import type {
 import {
   DEFAULT_SETTINGS,
   type HostPace,
+  type HostUse,
   OWN_LEVEL,
   QUICK_PACE,
   reportedFaults,
@@ -79,6 +81,8 @@ export class TestControl implements Control, LeaderControl {
   readonly faults: DirectionVerdict[] = [];
   readonly checkReports: (readonly [Id, ReportOf<QuestionKind>])[] = [];
   counts: NetworkCounts = { allowed: {}, refused: [], refusedCount: 0, uncounted: [] };
+  /** What the hosts would lose. */
+  survey: (prefixesFor: (nodeId: Id) => readonly ClosingPrefix[]) => readonly HostUse[] = () => [];
   /** Secrets that were drawn. */
   readonly secrets: string[] = [];
   readonly managerId: Id;
@@ -307,6 +311,12 @@ export class TestControl implements Control, LeaderControl {
 
   countRules(): Promise<NetworkCounts> {
     return Promise.resolve(this.counts);
+  }
+
+  surveyPrefixes(
+    prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
+  ): Promise<readonly HostUse[]> {
+    return Promise.resolve(this.survey(prefixesFor));
   }
 
   answered(nodeId: Id, kind: QuestionKind, report: ReportOf<QuestionKind>): void {

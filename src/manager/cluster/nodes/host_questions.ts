@@ -2,6 +2,15 @@ import type { Clock, Id } from "../../../base/mod.ts";
 import type { OrderOf, QuestionKind, ReportOf } from "../../../model/mod.ts";
 import { QUESTIONS } from "../../../protocol/mod.ts";
 
+/** How long a client's request waits for the reports of hosts: a base, and more for each. The maximum is below a client's timeout. */
+const PATIENCE_MS = { base: 2_000, perHost: 2, most: 8_000 };
+
+/** How long to wait for the reports of this many hosts, while a client waits. */
+export function patienceForAll(hostCount: number): number {
+  const { base, perHost, most } = PATIENCE_MS;
+  return Math.min(base + perHost * hostCount, most);
+}
+
 /** What {@linkcode HostQuestions} needs. */
 export interface HostQuestionsOptions {
   readonly clock: Clock;

@@ -1,4 +1,3 @@
-import { jsonDigest } from "../../../base/mod.ts";
 import type { Network, Node } from "../../../model/mod.ts";
 import { joinableDigest, joinableOf } from "../../../protocol/mod.ts";
 import { type ClusterState, isAllowed } from "../../state/mod.ts";
@@ -50,5 +49,5 @@ export class NetworkLists {
 function isListedAlike(one: Network, other: Network | undefined): boolean {
   if (one === other) return true;
   return one.allowedNodes === other?.allowedNodes &&
-    jsonDigest({ ...joinableOf(one) }) === jsonDigest({ ...joinableOf(other) });
+    joinableDigest([joinableOf(one)]) === joinableDigest([joinableOf(other)]);
 }

@@ -1,10 +1,8 @@
 import { type Clock, type Id, newId, type Random } from "../../../base/mod.ts";
 import type { NetworkCounts, RefusedConnections, RuleCounts } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
-import type { HostQuestions } from "./host_questions.ts";
+import { type HostQuestions, patienceForAll } from "./host_questions.ts";
 
-/** How long to wait for the hosts' counts: a base, and more for each host. The maximum is below a client's timeout. */
-const PATIENCE_MS = { base: 2_000, perHost: 2, most: 8_000 };
 /** Minimum number of hosts at which one count also answers later requests. */
 const MANY_HOSTS = 32;
 /** How long it does so, for each host. So those who watch a network cause at most 200 reports a second. */
@@ -60,11 +58,10 @@ export class RuleCounter {
     const nodeIds = hosts.filter(isReachable);
     const tally = new Tally(state().rules(networkId).map(({ id }) => id), hosts);
     const order = { orderId: newId(random), networkId };
-    const { base, perHost, most } = PATIENCE_MS;
     await questions.ask("count", {
       nodeIds,
       orderFor: () => order,
-      patienceMs: Math.min(base + perHost * nodeIds.length, most),
+      patienceMs: patienceForAll(nodeIds.length),
       onReport: (nodeId, { counts }) => tally.add(nodeId, counts),
     });
     return tally.sum();

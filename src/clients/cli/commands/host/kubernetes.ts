@@ -13,7 +13,7 @@ const enable = command("enable", {
   brief: "Give this host's pods a network.",
   description:
     "Puts this host on the network, gets a prefix for its pods, and keeps their CNI configuration right, also after a reboot. " +
-    "Each use replaces the earlier choice of directories. Ends with 5 when the node still lacks something.",
+    "Refuses beside an earlier pod network. Each use replaces the earlier choice of directories. Ends with 5 when the node still lacks something.",
   examples: [
     "agent kubernetes enable pods",
     "agent kubernetes enable pods --plugin-directory /usr/lib/cni",
@@ -31,9 +31,17 @@ const enable = command("enable", {
       directory,
       "Where the runtime finds CNI plugins; by default as in containerd's settings, or /opt/cni/bin.",
     ),
+    force: flag(
+      "--force",
+      "Also if this host uses machines in the network's ranges. It loses them.",
+    ),
   },
-  run: async (ports, { runDir, format, ...request }) =>
-    report(ports, format, await new AgentClient(runDir).enableKubernetes(request)),
+  run: async (ports, { runDir, format, force, ...request }) =>
+    report(
+      ports,
+      format,
+      await new AgentClient(runDir).enableKubernetes({ ...request, ...(force && { force }) }),
+    ),
 });
 
 const status = command("status", {

@@ -25,11 +25,12 @@ type Comparison = readonly [field: string, present: Json, asked: Json | undefine
 export async function ensureNetwork(
   agent: AgentClient,
   request: NetworkRequest,
+  options: { readonly force?: boolean } = {},
 ): Promise<Ensured<NetworkView>> {
   let network = await agent.network(request.name).catch(unless("not-found"));
   // The path takes ids, too.
   if (network?.name !== request.name) {
-    const made = await agent.createNetwork(request).catch(unless("name-taken"));
+    const made = await agent.createNetwork(request, options).catch(unless("name-taken"));
     if (made !== null) return { ...made, changed: true };
     // A different host was quicker.
     network = await agent.network(request.name);

@@ -82,6 +82,10 @@ const create = command("create", {
       text("CIDR"),
       `The addresses of Services, as the API server has them; ${DEFAULT_KUBERNETES_RANGES.serviceRange} by default.`,
     ),
+    force: flag(
+      "--force",
+      "Make a pod network also if hosts use machines in its ranges. They lose them.",
+    ),
     ifNotExists: flag(
       "--if-not-exists",
       "It is no error if the network exists, unless it contradicts the other options.",
@@ -96,7 +100,7 @@ const create = command("create", {
         "--rotation-interval is for encrypted networks: add --encrypted",
       );
     }
-    const { kubernetes, podRange, serviceRange } = options;
+    const { kubernetes, podRange, serviceRange, force } = options;
     if ((podRange ?? serviceRange) !== undefined && !kubernetes) {
       throw new CommandError(
         EXIT_CODES.usage,
@@ -119,9 +123,11 @@ const create = command("create", {
         ? {}
         : { unguardedNodes: await idsOf(agent, options.unguardedNodes) }),
     };
-    const network =
-      await (options.ifNotExists ? ensureNetwork(agent, request) : agent.createNetwork(request));
-    print(ports, format, network, () => formatNetwork(network, new Map()));
+    const network = await (options.ifNotExists
+      ? ensureNetwork(agent, request, { force })
+      : agent.createNetwork(request, { force }));
+    print(ports, format, network, () =>
+      formatNetwork(network, new Map()));
     if (kubernetes) note(ports, `On each node of Kubernetes, run: agent kubernetes enable ${name}`);
     if (encrypted && !internal) {
       note(

@@ -34,7 +34,8 @@ const add = command("add", {
   brief: "Lead a prefix to a workload or a host.",
   description:
     "Allows an endpoint to route a prefix, and gives all others on the network that route. The route is bound " +
-    "to the endpoint's name and host, and is closed while there is no such endpoint. Repeating the command is no error.",
+    "to the endpoint's name and host, and is closed while there is no such endpoint. All hosts close the prefix, " +
+    "except where they have a route of their own. So it is refused while a host would lose a name server or a connection. Repeating the command is no error.",
   examples: [
     "agent route add shop 192.168.7.0/24 --via host2",
     "agent route add shop 172.20.0.0/16 --via vpn",
@@ -58,8 +59,9 @@ const add = command("add", {
       "--keep-source",
       "Connections into a host's LAN keep their source address. Its machines then need a route back.",
     ),
+    force: flag("--force", "Also if hosts use machines in the prefix, and would lose them."),
   },
-  run: async (ports, { runDir, format, network, ...request }) => {
+  run: async (ports, { runDir, format, network, force, ...request }) => {
     if (request.via === undefined && request.node === undefined) {
       throw new CommandError(
         EXIT_CODES.usage,
@@ -67,7 +69,7 @@ const add = command("add", {
       );
     }
     const agent = await clusterClient(ports, runDir);
-    const route = await agent.addRoute(network, request);
+    const route = await agent.addRoute(network, request, { force });
     const [owner, node] = await Promise.all([
       agent.network(route.networkId),
       agent.node(route.nodeId),

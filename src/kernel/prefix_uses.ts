@@ -1,0 +1,190 @@
+/**
+ * What a host would lose if a prefix were closed. A command asks that first.
+ *
+ * A machine behind the default route shows only by its connections. conntrack has those of workloads and of the last two
+ * minutes, but only on a host with rules that need it. So the host's own sockets are read, too.
+ *
+ * @module
+ */
+import { Cidr, IpAddress, type Slicer } from "../base/mod.ts";
+import {
+  Connection,
+  dumpFlows,
+  dumpLinks,
+  filterDump,
+  type Flow,
+  IPPROTO,
+  type Link,
+  NetlinkError,
+  type Route,
+} from "../lib/netlink/mod.ts";
+import type { ClosingPrefix, PrefixUse } from "../model/mod.ts";
+import { isSummaryRoute } from "../protocol/mod.ts";
+import type { Host } from "./access/mod.ts";
+import { dumpRoutesInSubnets, planSubnetGuard } from "./filters/subnet_guard.ts";
+import { connected, hostInterfaces, type UnderlayInterface } from "./route.ts";
+
+/** Maximum number of uses of one kind for one prefix. */
+const MAX_OF_KIND = 3;
+
+/** Minimum length of a route that is more than a part of a default route, as VPNs have with 0.0.0.0/1. */
+const MIN_SUMMARY_LENGTH = 8;
+
+/** By custom, the Service for names has this place in the range. Some installers give it to the nodes, too. */
+const DNS_SERVICE_OFFSET = 10n;
+
+/** In `/proc/net/tcp`, the states without an answer of the peer: SYN_SENT, SYN_RECV, CLOSE and LISTEN (net/tcp_states.h). */
+const UNANSWERED = ["02", "03", "07", "0A"];
+
+/** The two addresses of a connection. */
+export interface Ends {
+  readonly local: IpAddress;
+  readonly remote: IpAddress;
+}
+
+/** What was read of a host. */
+export interface UseSight {
+  readonly routes: readonly Route[];
+  readonly links: readonly Link[];
+  readonly interfaces: readonly UnderlayInterface[];
+  readonly nameServers: readonly string[];
+  readonly sockets: readonly Ends[];
+  /** Only those with an answer. */
+  readonly flows: readonly Pick<Flow, "source" | "destination" | "answeredBy" | "answeredTo">[];
+}
+
+/** Looks at the host. */
+export async function findPrefixUses(
+  host: Host,
+  closing: readonly ClosingPrefix[],
+  { nameServers, slicer }: { readonly nameServers: readonly string[]; readonly slicer: Slicer },
+): Promise<readonly PrefixUse[]> {
+  const prefixes = closing.map(({ prefix }) => prefix);
+  const flows = await readFlows(host, prefixes.map((prefix) => Cidr.parse(prefix)), slicer);
+  const sight = connected(host, (connection): UseSight => ({
+    routes: connection.dump(dumpRoutesInSubnets({ prefixes, memberAddresses: [] }, 4)),
+    links: connection.dump(dumpLinks()),
+    interfaces: hostInterfaces(host),
+    nameServers,
+    sockets: ["tcp", "tcp6"].flatMap((name) => parseSockets(host.readHostNetFile(name) ?? "")),
+    flows,
+  }));
+  return planPrefixUses(closing, sight);
+}
+
+/** What of all this would be lost. Pure. */
+export function planPrefixUses(
+  closing: readonly ClosingPrefix[],
+  sight: UseSight,
+): readonly PrefixUse[] {
+  const own = new Set(
+    sight.interfaces.flatMap(({ addresses }) => addresses.map(({ address }) => address)),
+  );
+  const peers = peersOf(sight, own);
+  const servers = sight.nameServers.filter((text) => !text.includes(":") && !own.has(text))
+    .map((text) => IpAddress.parse(text));
+  return closing.flatMap(({ prefix: text, role }, index) => {
+    const prefix = Cidr.parse(text);
+    const { closed, routes } = effectOf(prefix, role, sight);
+    const lost = (kind: PrefixUse["kind"], addresses: readonly IpAddress[]): PrefixUse[] =>
+      [...new Set(addresses.filter((ip) => closed.some((part) => part.contains(ip))).map(String))]
+        .map((ip) => ({ index, kind, prefix: `${ip}/32` }));
+    const isService = (ip: IpAddress) =>
+      role === "service-range" && ip.value === prefix.address.value + DNS_SERVICE_OFFSET;
+    return [
+      routes.map((route) => ({ index, ...route })),
+      lost("name-server", servers.filter((ip) => !isService(ip))),
+      lost("connection", peers),
+    ].flatMap((uses) => uses.slice(0, MAX_OF_KIND));
+  });
+}
+
+/** The connections of IPv4 in the text of `/proc/net/tcp` or `tcp6`. A socket of IPv6 can have those, too. */
+export function parseSockets(text: string): readonly Ends[] {
+  const end = "(?:0{16}FFFF0000)?([0-9A-F]{8}):[0-9A-F]{4}";
+  // The kernel prints a word in the machine's order of bytes, which is little-endian on all that run the agent.
+  const addressOf = (word: string) => IpAddress.fromBytes(Uint8Array.fromHex(word).reverse());
+  return [...text.matchAll(new RegExp(`^ *[0-9]+: ${end} ${end} (..) `, "gm"))]
+    .filter(([, , , state = ""]) => !UNANSWERED.includes(state))
+    .map(([, local = "", remote = ""]) => ({ local: addressOf(local), remote: addressOf(remote) }));
+}
+
+/** The parts of a prefix that the guard would close, and the host's routes that are in the way. */
+function effectOf(
+  prefix: Cidr,
+  role: ClosingPrefix["role"],
+  { routes, links, interfaces }: UseSight,
+): { readonly closed: readonly Cidr[]; readonly routes: readonly Omit<PrefixUse, "index">[] } {
+  const guard = planSubnetGuard({ prefixes: [`${prefix}`], memberAddresses: [] }, routes, links);
+  const own = guard.own.map(({ prefix, interfaceName }) => (
+    { kind: "route", prefix: `${prefix}`, interfaceName } as const
+  ));
+  switch (role) {
+    case "route":
+      return { closed: guard.closed, routes: [] };
+    case "own-lan": {
+      const summaries = routes.filter(({ type, destination }) =>
+        type === "unicast" && isSummaryRoute(destination) &&
+        destination.prefixLength >= MIN_SUMMARY_LENGTH &&
+        guard.closed.some((part) => part.overlaps(destination))
+      ).flatMap(({ destination, nextHops }) =>
+        links.filter(({ index }) => index === nextHops[0]?.index).map(({ name }) => (
+          { kind: "summary-route", prefix: `${destination}`, interfaceName: name } as const
+        ))
+      );
+      return { closed: guard.closed, routes: summaries };
+    }
+    case "pod-range": {
+      // flannel's device has an address there before it has a route.
+      const addresses = interfaces.flatMap(({ name, addresses }) =>
+        addresses.filter(({ address }) => prefix.contains(IpAddress.parse(address)))
+          .map((
+            { address },
+          ) => ({ kind: "route", prefix: `${address}/32`, interfaceName: name } as const))
+      );
+      return { closed: guard.closed, routes: own.length > 0 ? own : addresses };
+    }
+    case "service-range":
+      // No route keeps it open. A node without a default route has one to the whole range, for kube-proxy.
+      return { closed: [prefix], routes: own.filter((route) => route.prefix !== `${prefix}`) };
+  }
+}
+
+/** The other machines that an address of the host talks to. The address of a Service is translated, and no machine's. */
+function peersOf({ sockets, flows }: UseSight, own: ReadonlySet<string>): readonly IpAddress[] {
+  const translated = new Set(
+    flows.filter(({ destination, answeredBy }) => !destination.equals(answeredBy))
+      .map(({ destination }) => `${destination}`),
+  );
+  return [
+    ...sockets.filter(({ remote }) => !translated.has(`${remote}`)),
+    ...flows.flatMap(({ source, destination, answeredBy, answeredTo }): Ends[] => [
+      { local: destination, remote: source },
+      { local: answeredTo, remote: answeredBy },
+    ]),
+  ].filter(({ local, remote }) => own.has(`${local}`) && !own.has(`${remote}`))
+    .map(({ remote }) => remote);
+}
+
+async function readFlows(host: Host, prefixes: readonly Cidr[], slicer: Slicer): Promise<Flow[]> {
+  using opened = new DisposableStack();
+  const namespace = opened.adopt(host.openHostNamespace(), (one) => one.close());
+  const connection = opened.adopt(
+    new Connection(host.openNftTransport(namespace)),
+    (one) => one.close(),
+  );
+  const isInside = ({ source, destination, answeredBy }: Flow) =>
+    prefixes.some((prefix) => [source, destination, answeredBy].some((ip) => prefix.contains(ip)));
+  const read = (protocol: number) =>
+    connection.dumpInParts(
+      filterDump(dumpFlows({ family: 4, protocol, isAnswered: true }), isInside),
+      () => slicer.pause(),
+    );
+  try {
+    return [...await read(IPPROTO.tcp), ...await read(IPPROTO.udp)];
+  } catch (error) {
+    // The kernel has no nf_conntrack_netlink.
+    if (error instanceof NetlinkError && error.code === "EINVAL") return [];
+    throw error;
+  }
+}

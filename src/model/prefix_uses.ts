@@ -1,0 +1,39 @@
+import type { Id } from "../base/mod.ts";
+
+/** A prefix that a command is about to close on hosts. */
+export type ClosingPrefix = {
+  /** IPv4. */
+  readonly prefix: string;
+  /** What it becomes. `own-lan`: a route by the interface of the host that is asked. `route`: any other route. */
+  readonly role: "route" | "own-lan" | "pod-range" | "service-range";
+};
+
+/** Something that a host has in such a prefix, and would lose. */
+export interface PrefixUse {
+  /** The place of that prefix in the question, from 0. */
+  readonly index: number;
+  /** `connection`: one that is open, or was within the last minutes. */
+  readonly kind: "route" | "summary-route" | "name-server" | "connection";
+  /** The destination of the route, or the other machine as a /32. */
+  readonly prefix: string;
+  /** Where a route leads. */
+  readonly interfaceName?: string | undefined;
+}
+
+/** Asks a host what it would lose. */
+export interface SurveyOrder {
+  /** Its report has the same. */
+  readonly orderId: Id;
+  /** At most two. */
+  readonly prefixes: readonly ClosingPrefix[];
+}
+
+/** `POST /v1/self/uses`: the answer to a {@linkcode SurveyOrder}. */
+export interface SurveyReport {
+  /** Version of the format. */
+  readonly v: 1;
+  /** That of the order. */
+  readonly orderId: Id;
+  /** Some of each kind. */
+  readonly uses: readonly PrefixUse[];
+}

@@ -1,0 +1,69 @@
+/** The refusal of a command that would close a prefix which is in use. The leader and a node of Kubernetes word it alike. */
+import { Cidr } from "../base/mod.ts";
+import type { ClosingPrefix, KubernetesRanges, PrefixUse } from "../model/mod.ts";
+import { routesThatCount } from "./addresses.ts";
+
+/** Maximum number of uses that a host reports. */
+export const MAX_PREFIX_USES = 32;
+
+/** Maximum number of uses that a refusal names. */
+const MAX_NAMED = 6;
+
+/** The order in which a refusal names them: the lasting ones first. */
+const ORDER: readonly PrefixUse["kind"][] = ["summary-route", "route", "name-server", "connection"];
+
+/** A use, and the host that has it. */
+export interface HostUse extends PrefixUse {
+  /** As a sentence names it. */
+  readonly hostname: string;
+}
+
+/** What a pod network closes. */
+export function closingRanges({ podRange, serviceRange }: KubernetesRanges): ClosingPrefix[] {
+  return [{ prefix: podRange, role: "pod-range" }, { prefix: serviceRange, role: "service-range" }];
+}
+
+/** Why the first of these prefixes that is in use should not be closed, and what to do; null: none is in use. */
+export function describeUses(
+  prefixes: readonly ClosingPrefix[],
+  all: readonly HostUse[],
+): string | null {
+  for (const [index, closing] of prefixes.entries()) {
+    const uses = all.filter((use) => use.index === index)
+      .sort((one, other) => ORDER.indexOf(one.kind) - ORDER.indexOf(other.kind));
+    if (uses.length === 0) continue;
+    const named = uses.slice(0, MAX_NAMED).map((use) => `${use.hostname} has ${wordsOf(use)}`);
+    if (uses.length > MAX_NAMED) named.push("there is more");
+    return `${closing.prefix} is in use, and would be closed: ${named.join("; ")}. ` +
+      `${remedyOf(closing, uses)}. To close it all the same, add --force`;
+  }
+  return null;
+}
+
+function wordsOf({ kind, prefix, interfaceName }: PrefixUse): string {
+  const { address } = Cidr.parse(prefix);
+  switch (kind) {
+    case "route":
+      return `a route to ${prefix} by ${interfaceName}`;
+    case "summary-route":
+      return `only the summary route ${prefix} by ${interfaceName}, which does not count`;
+    case "name-server":
+      return `the name server ${address}`;
+    case "connection":
+      return `a connection with ${address}`;
+  }
+}
+
+function remedyOf({ prefix, role }: ClosingPrefix, uses: readonly PrefixUse[]): string {
+  if (role === "service-range") {
+    return "Give Kubernetes a different range for Services, and the network the same as --service-range";
+  }
+  if (role === "pod-range") {
+    return 'If that is an earlier pod network, see "Move from flannel" in docs/kubernetes.md. ' +
+      "If not, make the network with a different --pod-range";
+  }
+  const routes = routesThatCount(Cidr.parse(prefix)).join(" and ");
+  return uses.some(({ kind }) => kind === "summary-route")
+    ? `First give the host a route to ${routes} with \`ip route add\`, and keep it in its settings`
+    : "Route a smaller prefix. A host keeps the addresses to which it has a route of its own";
+}

@@ -1,0 +1,37 @@
+/** Shapes of the question what hosts would lose with a prefix. */
+import * as z from "zod";
+import { Cidr } from "../../base/mod.ts";
+import type { SurveyReport } from "../../model/mod.ts";
+import { MAX_PREFIX_USES } from "../mod.ts";
+import { id, listOf } from "./parts.ts";
+import { modelShape, shape } from "./shape.ts";
+
+const prefix = z.string().max(18).refine((text) => {
+  try {
+    return Cidr.parse(text).family === 4;
+  } catch {
+    return false;
+  }
+}, { error: "This is not an IPv4 prefix" });
+
+export const surveyReport: z.ZodType<SurveyReport> = modelShape("SurveyReport", {
+  v: z.literal(1),
+  orderId: id,
+  uses: listOf(
+    modelShape("PrefixUse", {
+      index: z.int().min(0),
+      kind: z.enum(["route", "summary-route", "name-server", "connection"]),
+      prefix,
+      interfaceName: z.string().regex(/^\P{Cc}{1,15}$/u).optional(),
+    }),
+    0,
+    MAX_PREFIX_USES,
+  ),
+});
+
+export const closingQuery = shape({
+  force: [
+    z.enum(["true", "false"]).optional(),
+    "`true`: also if hosts would lose machines that they use.",
+  ],
+});

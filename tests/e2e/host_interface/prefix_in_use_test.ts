@@ -1,0 +1,99 @@
+// needs: root vxlan nft by-name
+/** Commands that would close a prefix in which hosts use machines. The hosts' router has the addresses of those machines. */
+import assert from "node:assert/strict";
+import type { ClusterHost } from "../../lab/cluster/cluster.ts";
+import { serve } from "../../lab/cluster/greetings.ts";
+import { waitFor } from "../../lab/cluster/wait.ts";
+import { nameServerScript } from "../../lab/hosts.ts";
+import { doctorFinds } from "../../lab/sites/doctor.ts";
+import { answers, closed, sendMarker, withScene } from "./scene.ts";
+
+const DESK = "192.168.7.20";
+const STORE = "192.168.8.20";
+const ADMINISTRATOR = "10.100.7.20";
+const BRANCH = "172.22.0.9";
+
+async function refuses(host: ClusterHost, words: RegExp, line: string): Promise<void> {
+  const { status, stderr } = await host.agent(...line.split(" "));
+  assert.notEqual(status, 0);
+  assert.match(stderr.replaceAll(/\s+/g, " "), words);
+}
+
+Deno.test("a command that would cut off something in use refuses", (t) =>
+  withScene({}, async ({ one, two, outside, near }) => {
+    for (const ip of [DESK, STORE, ADMINISTRATOR, BRANCH]) {
+      await outside.sh(`ip address add ${ip}/32 dev lo`);
+    }
+    await Promise.all([serve(outside), serve(two)]);
+    const logIn = (from: string) =>
+      outside.sh(`curl -sS -m 2 --interface ${from} telnet://${two.address}:80 </dev/null`);
+    const route = (prefix: string) => `route add shop ${prefix} --via near`;
+
+    await t.step("a route over a machine that has logged in to a worker", async () => {
+      await logIn(DESK);
+      await refuses(one, /host2 has a connection with 192\.168\.7\.20\./, route("192.168.7.0/24"));
+      assert.doesNotMatch(await one.must("route", "ls"), /192\.168/);
+      await logIn(DESK);
+    });
+
+    await t.step("a route over a machine that a workload reaches by its way out", async () => {
+      await answers(near, STORE, 80, `host3 sees ${one.address}`);
+      await refuses(one, /host1 has a connection with 192\.168\.8\.20\./, route("192.168.8.0/24"));
+    });
+
+    await t.step("a route over a name server, unless the host has a route to it", async () => {
+      await two.sh(nameServerScript("192.168.9.53"));
+      await refuses(one, /host2 has the name server 192\.168\.9\.53\./, route("192.168.9.0/24"));
+      await two.sh(`ip route add 192.168.9.53 via ${outside.address}`);
+      await one.must(...route("192.168.9.0/24").split(" "));
+      await two.sh(nameServerScript(outside.address));
+    });
+
+    await t.step("packets that get no answer are no use", async () => {
+      await sendMarker(near, "192.168.10.9");
+      await one.must(...route("192.168.10.0/24").split(" "));
+    });
+
+    await t.step("a LAN behind a summary route, until the host has the routes named", async () => {
+      await two.sh(`ip route add 172.16.0.0/12 via ${outside.address}`);
+      await two.must("host", "attach", "shop");
+      const add = "route add shop 172.16.0.0/12 --via host2";
+      await refuses(one, /summary route.*a route to 172\.16\.0\.0\/13 and 172\.24\.0\.0\/13/, add);
+      await one.must(...add.split(" "), "--force");
+      const { command } = await doctorFinds(two, /no route to it that counts.*172\.24\.0\.0\/13/);
+      assert.equal(command, "ip route add 172.16.0.0/13 via ROUTER");
+      await one.must("route", "rm", "shop", "172.16.0.0/12");
+      await two.sh(`for n in 16 24; do ip route add 172.$n.0.0/13 via ${outside.address}; done`);
+      await one.must(...add.split(" "));
+      await waitFor("the route", async () => await near.sh("ip route show 172.16.0.0/12") !== "");
+      for (const from of [near, two]) await answers(from, BRANCH, 80, `host3 sees ${two.address}`);
+    });
+
+    await t.step("a pod network over the routes of flannel", async () => {
+      await two.sh(`ip link add flannel.1 up type vxlan id 1 dstport 8472
+        ip route add 10.244.0.0/24 dev flannel.1`);
+      const words = /host2 has a route to 10\.244\.0\.0\/24 by flannel\.1\..*Move from flannel/;
+      await refuses(one, words, "network create pods --kubernetes");
+      await two.sh("ip link delete flannel.1");
+    });
+
+    await t.step(
+      "a service range over an administrator's machine, unless it is forced",
+      async () => {
+        await logIn(ADMINISTRATOR);
+        const words = /10\.96\.0\.0\/12 is in use.* has a connection with 10\.100\.7\.20\./;
+        await refuses(one, words, "network create pods --kubernetes");
+        await one.must("network", "create", "pods", "--kubernetes", "--force");
+        await logIn(ADMINISTRATOR);
+        const enable = "kubernetes enable pods --config-directory /run/net.d";
+        await refuses(two, words, enable);
+        await logIn(ADMINISTRATOR);
+        // It ends with 5, because the host has no plugins.
+        assert.match(
+          (await two.agent(...enable.split(" "), "--force")).stdout,
+          /10\.244\.0\.0\/24/,
+        );
+        await closed(two, ADMINISTRATOR);
+      },
+    );
+  }));
