@@ -247,7 +247,6 @@ export async function startHost(
     host,
     files,
     runDir,
-    findUses,
     ...ports,
   });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));

@@ -3,9 +3,8 @@
  *
  * @module
  */
-import { Cidr } from "../base/mod.ts";
 import type { FaultArguments, FaultCode } from "../model/mod.ts";
-import { CARRIER_PORT, routesThatCount } from "../protocol/mod.ts";
+import { CARRIER_PORT } from "../protocol/mod.ts";
 import type { Notice } from "./notice.ts";
 import { listed, noContact, sentence } from "./wording.ts";
 
@@ -209,19 +208,14 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
     }),
   },
   "lan-unreachable": {
-    notice: ({ host, subject, ssh }) => {
-      const [first, ...more] = routesTo(subject);
-      return {
-        subject: "hosts",
-        tone: "bad",
-        title: `${host} routes ${subject}, but has no route to it that counts`,
-        text:
-          "A default route or a summary route, such as 192.168.0.0/16, does not count. So the prefix is closed, also for the host. " +
-          "Bring up the interface on that LAN, or add a route by the router that leads there." +
-          more.map((prefix) => ` Add the same for ${prefix}.`).join(""),
-        command: `${ssh}ip route add ${first} via ROUTER`,
-      };
-    },
+    notice: ({ host, subject, ssh }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} routes ${subject}, but has no route to it`,
+      text: "A default route does not count, so the prefix stays closed. " +
+        "Bring up the interface on that LAN, or add a route by the router that leads there.",
+      command: `${ssh}ip route add ${subject} via ROUTER`,
+    }),
   },
   "no-ipv6": {
     notice: ({ host, networks, ssh }) => ({
@@ -513,16 +507,6 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
     }),
   },
 };
-
-/** A host may send any text as the subject. Managers accept no route below /8. */
-function routesTo(subject: string): readonly string[] {
-  try {
-    const prefix = Cidr.parse(subject);
-    return prefix.prefixLength < 8 ? [subject] : routesThatCount(prefix).map(String);
-  } catch {
-    return [subject];
-  }
-}
 
 /** A table of neighbours, by the subject of its fault. */
 function neighbourTableOf(subject: string | null) {

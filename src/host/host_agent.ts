@@ -120,6 +120,8 @@ export class HostAgent {
       projection: this.#projection,
       reporter: this.#reporter,
       askForPods: (id, signal) => this.#requests.askForPods(id, signal),
+      askWhatCloses: (network, signal) =>
+        this.#requests.closingPrefixes(this.record.nodeId, network, signal),
       newId: () => this.newId(),
       detach: (id) => this.detach(id),
     });

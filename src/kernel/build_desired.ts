@@ -10,9 +10,10 @@ import {
   reachIn,
   type ReachOf,
 } from "../protocol/mod.ts";
-import { buildGateway, lansOf } from "./build_gateway.ts";
+import { buildGateway } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
-import { mergePrefixes, prefixFinder } from "./filters/prefixes.ts";
+import { buildSubnets, routesOf } from "./build_subnets.ts";
+import { mergePrefixes } from "./filters/prefixes.ts";
 import { buildHostInterfaces } from "./host_interfaces/desired.ts";
 import { multicastRoutes } from "./networks/endpoint_routes.ts";
 import type {
@@ -48,15 +49,14 @@ export function buildDesired(
     return shared === undefined ? [] : buildEndpoint(node.id, shared, attachment) ?? [];
   });
   const { encryptions, ...ipsec } = buildIpsec(projection, reachOf);
-  const subnets = buildSubnets(projection, managers);
   const hostInterfaces = buildHostInterfaces(projection, endpoints);
+  const subnets = buildSubnets(projection, attachments, hostInterfaces, managers);
   return {
     ...ipsec,
     networks: projection.networks.map((network) => ({
       ...buildNetwork(node, network),
       encryption: encryptions.get(network.id) ?? null,
       ...buildRemotes(projection, network, reachOf),
-      ...lansOf(projection, network),
     })),
     endpoints,
     ...(hostInterfaces.length === 0 ? {} : { hostInterfaces }),
@@ -69,30 +69,6 @@ export function buildDesired(
 function withFarPrefix(subnets: DesiredSubnets): DesiredSubnets {
   const prefixes = [...subnets.prefixes, FAR_PREFIX].map((one) => Cidr.parse(one));
   return { ...subnets, prefixes: mergePrefixes(prefixes, Infinity).map(String) };
-}
-
-/**
- * A leader of an earlier release names only the networks of this host, and only the members on them. The managers stay
- * open, too: a host that had closed the way to its leader would never learn better.
- */
-function buildSubnets(
-  { subnets, subnets6, membersInSubnets = [], lans, networks }: Projection,
-  managers: readonly string[],
-): DesiredSubnets {
-  if (subnets !== undefined) {
-    return {
-      prefixes: subnets,
-      ...(subnets6 && { prefixes6: subnets6 }),
-      memberAddresses: membersInSubnets,
-      ...(lans && { lans }),
-    };
-  }
-  const prefixes = networks.map(({ subnet }) => subnet);
-  const isInside = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
-  const peers = networks.flatMap(({ endpoints }) => endpoints.map((one) => one.vtepAddress));
-  const memberAddresses = [...new Set([...peers, ...managers])]
-    .filter((peer) => !peer.includes(":") && isInside(Cidr.parse(`${peer}/32`)));
-  return { prefixes, memberAddresses };
 }
 
 /** What the endpoints of a network have in common. It is made once for all of them. */
@@ -154,6 +130,7 @@ function buildNetwork(
 ): Omit<DesiredNetwork, "remotes" | "encryption"> {
   const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, rules } = network;
   const { subnet, endpoints } = network;
+  const routed = routesOf(network);
   return {
     id,
     name,
@@ -164,6 +141,7 @@ function buildNetwork(
     vtepAddress: node.vtepAddress,
     nameServer: nameServerOf(network),
     ...projectedOptionsOf(network),
+    ...(routed.length > 0 && { routed }),
     ...(rules && { rules: { ...rules, nodeId: node.id, subnet, subnet6, endpoints } }),
   };
 }

@@ -1,4 +1,4 @@
-import { Cidr, findOrdered, type IpFamily } from "../base/mod.ts";
+import { findOrdered, type IpFamily } from "../base/mod.ts";
 import type {
   IngressPort,
   ProjectedEndpoint,
@@ -7,18 +7,19 @@ import type {
   PublishedPort,
 } from "../model/mod.ts";
 import { ALL_OF_IPV6, CARRIER_PORT, isForIpv6, MIN_IPV6_MTU_BYTES } from "../protocol/mod.ts";
+import { buildRefused, routesOf } from "./build_subnets.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
-import { mergePrefixes, subtractPrefixes } from "./filters/prefixes.ts";
 import {
   type DesiredGateway,
   type DesiredTunnel,
   type ForwardedPort,
+  type GatewayNetwork,
   type GatewayWorkload,
   isNeeded,
   type WorkloadPort,
 } from "./gateway/mod.ts";
 import { formatTarget } from "./networks/operation.ts";
-import type { DesiredEndpoint, DesiredNetwork } from "./round/desired.ts";
+import type { DesiredEndpoint } from "./round/desired.ts";
 
 /** An endpoint of this host with what the cluster knows of it. */
 interface Joined {
@@ -75,7 +76,7 @@ export function buildGateway(
   const ipv4 = {
     ...own,
     overlayPrefixes: buildRefused(projection),
-    ...buildLans(projection, all, own.workloads),
+    ...buildNetworks(projection, endpoints, needing),
   };
   const { subnets6 } = projection;
   // Only a relayed port asks for IPv6 in a cluster whose networks have none.
@@ -116,41 +117,26 @@ function portIn<Port extends Pick<PublishedPort, "hostAddress">>(
   return isForIpv6(port) === (family === 6) ? [port] : [];
 }
 
-function buildRefused(projection: Projection): readonly string[] {
-  const { subnets, lans = [], serviceRanges = [], addressPool, networks } = projection;
-  // A leader of an earlier release does not say which subnets exist.
-  if (subnets === undefined) return [addressPool, ...subnetsOutside(addressPool, networks)];
-  if (lans.length + serviceRanges.length === 0) return subnets;
-  const parse = (prefixes: readonly string[]) => prefixes.map((prefix) => Cidr.parse(prefix));
-  const closed = subtractPrefixes(parse(subnets), parse(lans));
-  return mergePrefixes([...closed, ...parse(serviceRanges)], Infinity).map(String);
-}
-
-/** Those of a network's routes that lead to a LAN behind a host. */
-export function lansOf(
-  { lans }: Projection,
-  { routes }: ProjectedNetwork,
-): Pick<DesiredNetwork, "lans"> {
-  if (lans === undefined || routes === undefined) return {};
-  const all = new Set(lans);
-  const own = routes.map(({ prefix }) => prefix).filter((prefix) => all.has(prefix));
-  return own.length === 0 ? {} : { lans: own };
-}
-
-function buildLans(
-  projection: Projection,
+function buildNetworks(
+  { networks: projected, node }: Projection,
+  endpoints: readonly DesiredEndpoint[],
   joined: readonly (readonly Joined[])[],
-  own: readonly GatewayWorkload[],
-): Pick<DesiredGateway, "lans"> {
-  const routed = projection.networks.flatMap((network) => {
-    const { lans: prefixes } = lansOf(projection, network);
-    if (prefixes === undefined) return [];
-    const ownIds = new Set(own.map(({ id }) => id));
+): Pick<DesiredGateway, "networks"> {
+  const ofHost = endpoints.flatMap(({ networkId, target }) =>
+    target.kind === "host" && target.openPorts.length > 0 ? [{ networkId, ...target }] : []
+  );
+  const networks = projected.flatMap((network): GatewayNetwork[] => {
+    const routed = routesOf(network);
+    // This way would lead round the network's rules.
+    const isOpen = network.rules === undefined && !node.vtepAddress.includes(":");
+    const ports = isOpen && ofHost.find(({ networkId }) => networkId === network.id)?.openPorts;
+    if (routed.length === 0 && !ports) return [];
     const workloads = joined.filter((all) => all.some((one) => one.network === network))
-      .flatMap(([first]) => first?.endpoint.id ?? []).filter((id) => ownIds.has(id));
-    return workloads.length === 0 ? [] : [{ vni: network.vni, prefixes, workloads }];
+      .flatMap(([first]) => first?.endpoint.id ?? []);
+    const opened = ports ? { opened: { address: node.vtepAddress, ports } } : {};
+    return workloads.length === 0 ? [] : [{ vni: network.vni, workloads, routed, ...opened }];
   });
-  return routed.length === 0 ? {} : { lans: routed };
+  return networks.length === 0 ? {} : { networks };
 }
 
 /** Nothing if no port of every host leads to an encrypted network. */
@@ -186,15 +172,6 @@ function buildForwarded(
   return addressesOf(ingress).flatMap((hostAddress) =>
     portIn(family, { protocol, hostAddress, hostPort, ...targets }, { hasIpv6 })
   );
-}
-
-/** Subnets that a person has chosen elsewhere. */
-function subnetsOutside(
-  pool: string,
-  networks: readonly ProjectedNetwork[],
-): readonly string[] {
-  const isInPool = (subnet: string) => Cidr.parse(pool).contains(Cidr.parse(subnet).address);
-  return networks.map(({ subnet }) => subnet).filter((subnet) => !isInPool(subnet));
 }
 
 /** The ports of an endpoint. It gets the clients of each family for which a port that it shares is open. */

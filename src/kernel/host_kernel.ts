@@ -85,7 +85,7 @@ export class HostKernel {
     const subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
     const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
     const hostNamespace = new HostNamespace({ ...ofHost, connection, clock });
-    const hostRules = new HostNamespacePart(hostNamespace, support);
+    const hostRules = new HostNamespacePart(hostNamespace, { host, support, subnets });
     const interfaces = new HostInterfacePart({
       ...ofHost,
       connection,

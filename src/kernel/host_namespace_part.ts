@@ -1,20 +1,31 @@
+import { Cidr } from "../base/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
 import { faultIf } from "../protocol/mod.ts";
-import { formatStep } from "./access/mod.ts";
-import { containerShare } from "./filters/container_filter.ts";
+import { formatStep, hasIpv6, type Host } from "./access/mod.ts";
+import { containerShare, containerShare6 } from "./filters/container_filter.ts";
 import type { GuardSupport } from "./filters/guard_support.ts";
 import type { HostNamespace } from "./host_namespace/mod.ts";
 import type { DesiredEndpoint } from "./round/desired.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
+import type { SubnetPart } from "./subnet_part.ts";
+
+/** What a {@linkcode HostNamespacePart} asks. */
+interface Sources {
+  readonly host: Host;
+  readonly support: Pick<GuardSupport, "lacks">;
+  /** It looks first. */
+  readonly subnets: Pick<SubnetPart, "guard">;
+}
 
 /** The turn of the {@linkcode HostNamespace} in a round. It comes before all links that its table guards. */
 export class HostNamespacePart implements KernelPart {
   readonly #owner: HostNamespace;
-  readonly #support: Pick<GuardSupport, "lacks">;
+  readonly #sources: Sources;
+  #hasIpv6: boolean | undefined;
 
-  constructor(owner: HostNamespace, support: Pick<GuardSupport, "lacks">) {
+  constructor(owner: HostNamespace, sources: Sources) {
     this.#owner = owner;
-    this.#support = support;
+    this.#sources = sources;
   }
 
   get hasWork(): boolean {
@@ -23,7 +34,7 @@ export class HostNamespacePart implements KernelPart {
 
   /** Why a container must not be attached now; null when it may. */
   refusal({ isContainer }: DesiredEndpoint): string | null {
-    const failure = isContainer && !this.#support.lacks("members")
+    const failure = isContainer && !this.#sources.support.lacks("members")
       ? this.#owner.failureOf(4)
       : null;
     return failure && `the kernel has refused the filter of containers' packets: ${failure}`;
@@ -40,9 +51,13 @@ export class HostNamespacePart implements KernelPart {
 
   /** Containers have no part of their own. */
   look({ desired }: Round): Promise<void> {
-    const share = this.#support.lacks("members") ? null : containerShare(desired);
+    const { host, support, subnets } = this.#sources;
+    const forwarded = subnets.guard?.forwarded ??
+      desired.subnets.forwarded?.map((prefix) => Cidr.parse(prefix)) ?? [];
+    const share = support.lacks("members") ? null : containerShare(desired, forwarded);
+    if (share !== null) this.#hasIpv6 ??= hasIpv6(host);
     this.#owner.offer("containers", 4, share);
-    this.#owner.offer("containers", 6, null);
+    this.#owner.offer("containers", 6, share && this.#hasIpv6 ? containerShare6(desired) : null);
     return Promise.resolve();
   }
 

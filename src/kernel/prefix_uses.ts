@@ -19,16 +19,12 @@ import {
   type Route,
 } from "../lib/netlink/mod.ts";
 import type { ClosingPrefix, PrefixUse } from "../model/mod.ts";
-import { isSummaryRoute } from "../protocol/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { dumpRoutesInSubnets, planSubnetGuard } from "./filters/subnet_guard.ts";
 import { connected, hostInterfaces, type UnderlayInterface } from "./route.ts";
 
 /** Maximum number of uses of one kind for one prefix. */
 const MAX_OF_KIND = 3;
-
-/** Minimum length of a route that is more than a part of a default route, as VPNs have with 0.0.0.0/1. */
-const MIN_SUMMARY_LENGTH = 8;
 
 /** By custom, the Service for names has this place in the range. Some installers give it to the nodes, too. */
 const DNS_SERVICE_OFFSET = 10n;
@@ -115,25 +111,19 @@ function effectOf(
   role: ClosingPrefix["role"],
   { routes, links, interfaces }: UseSight,
 ): { readonly closed: readonly Cidr[]; readonly routes: readonly Omit<PrefixUse, "index">[] } {
-  const guard = planSubnetGuard({ prefixes: [`${prefix}`], memberAddresses: [] }, routes, links);
+  const prefixes = [`${prefix}`];
+  const routedHere = role === "own-lan" ? prefixes : [];
+  const guard = planSubnetGuard({ prefixes, routedHere, memberAddresses: [] }, routes, links);
   const own = guard.own.map(({ prefix, interfaceName }) => (
     { kind: "route", prefix: `${prefix}`, interfaceName } as const
   ));
   switch (role) {
+    case "subnet":
+      // The host keeps such a route, and its workloads lose it.
+      return { closed: guard.closed, routes: own };
     case "route":
+    case "own-lan":
       return { closed: guard.closed, routes: [] };
-    case "own-lan": {
-      const summaries = routes.filter(({ type, destination }) =>
-        type === "unicast" && isSummaryRoute(destination) &&
-        destination.prefixLength >= MIN_SUMMARY_LENGTH &&
-        guard.closed.some((part) => part.overlaps(destination))
-      ).flatMap(({ destination, nextHops }) =>
-        links.filter(({ index }) => index === nextHops[0]?.index).map(({ name }) => (
-          { kind: "summary-route", prefix: `${destination}`, interfaceName: name } as const
-        ))
-      );
-      return { closed: guard.closed, routes: summaries };
-    }
     case "pod-range": {
       // flannel's device has an address there before it has a route.
       const addresses = interfaces.flatMap(({ name, addresses }) =>

@@ -45,13 +45,11 @@ Deno.test("a host loses the machines of a routed prefix, unless it has a route t
   for (const [seen, expected] of cases) assert.equal(lost("route", lan, seen), expected);
 });
 
-Deno.test("the host that routes a LAN needs more than a summary route", () => {
-  const lostWith = (...prefixes: string[]) =>
-    lost("own-lan", "172.16.0.0/12", { routes: prefixes.map((prefix) => route(prefix)) });
-  assert.equal(lostWith("172.16.0.0/12"), "summary-route 172.16.0.0/12");
-  assert.equal(lostWith("172.16.0.0/12", "172.16.0.0/13"), "summary-route 172.16.0.0/12");
-  assert.equal(lostWith("172.16.0.0/12", "172.16.0.0/13", "172.24.0.0/13"), "");
-  assert.equal(lostWith("128.0.0.0/1"), "");
+Deno.test("the host that routes a LAN keeps it by a summary route, and not by half a default route", () => {
+  const lostWith = (prefix: string) =>
+    lost("own-lan", "172.20.0.0/16", { routes: [route(prefix)], sockets: [socket("172.20.0.9")] });
+  assert.equal(lostWith("172.16.0.0/12"), "");
+  assert.equal(lostWith("128.0.0.0/1"), "connection 172.20.0.9/32");
 });
 
 Deno.test("no route keeps a machine of the service range, and a Service is no machine", () => {

@@ -24,9 +24,9 @@ import {
   type Step,
 } from "./access/mod.ts";
 import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
-import { prefixFinder } from "./filters/prefixes.ts";
 import {
   dumpRoutesInSubnets,
+  guardedFinder,
   guardRoute,
   isGuardRoute,
   leadsSomewhere,
@@ -160,7 +160,7 @@ export class SubnetPart implements KernelPart {
     const subnets = isIdle ? { ...desired, prefixes: [] } : desired;
     if (isIdle) this.close();
     else this.#kept.watch();
-    this.#isInSubnets = prefixFinder(subnets.prefixes.map((prefix) => Cidr.parse(prefix)));
+    this.#isInSubnets = guardedFinder(subnets);
     const asked = dumpRoutesInSubnets(subnets, family);
     const routes = await connection.dumpInParts(asked, () => slicer.pause());
     const links = routes.every(isGuardRoute) ? [] : connection.dump(dumpLinks());

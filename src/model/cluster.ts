@@ -31,6 +31,8 @@ export interface Settings {
   readonly siteMtuBytes?: number | undefined;
   /** Whether hosts keep their last projection, and start workloads again without a leader. Absent: `on`. */
   readonly workAlone?: "on" | "off" | undefined;
+  /** Link-local addresses of IPv4 that pods may reach on every port, at most 16. Absent: none. */
+  readonly podLinkLocal?: readonly string[] | undefined;
   /** TCP port of every manager. */
   readonly controlPort: number;
   /** UDP port of the VXLAN devices of plain networks. */
@@ -419,7 +421,7 @@ export type RejectionCode =
 
 /** What a node may know of a network before it has an endpoint there, if it is allowed to have one. */
 export interface JoinableNetwork
-  extends Pick<Network, "id" | "name" | "subnet" | "subnet6" | "internal" | "kubernetes"> {
+  extends Pick<Network, "id" | "name" | "subnet" | "subnet6" | "internal"> {
   /** Whether its packets are encrypted between hosts. */
   readonly encrypted: boolean;
 }

@@ -11,6 +11,8 @@ export interface HostInterfaceRequest {
   readonly openPorts?: readonly OpenPorts[] | undefined;
   /** Makes the host a node of Kubernetes on this network, with a prefix for its pods. */
   readonly hasPods?: true | undefined;
+  /** Also if the host would lose machines that it uses in the network's routes and ranges. */
+  readonly force?: boolean | undefined;
 }
 
 /** A host's own interface on a network. */

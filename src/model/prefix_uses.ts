@@ -5,7 +5,7 @@ export type ClosingPrefix = {
   /** IPv4. */
   readonly prefix: string;
   /** What it becomes. `own-lan`: a route by the interface of the host that is asked. `route`: any other route. */
-  readonly role: "route" | "own-lan" | "pod-range" | "service-range";
+  readonly role: "subnet" | "route" | "own-lan" | "pod-range" | "service-range";
 };
 
 /** Something that a host has in such a prefix, and would lose. */
@@ -13,7 +13,7 @@ export interface PrefixUse {
   /** The place of that prefix in the question, from 0. */
   readonly index: number;
   /** `connection`: one that is open, or was within the last minutes. */
-  readonly kind: "route" | "summary-route" | "name-server" | "connection";
+  readonly kind: "route" | "name-server" | "connection";
   /** The destination of the route, or the other machine as a /32. */
   readonly prefix: string;
   /** Where a route leads. */
@@ -24,7 +24,7 @@ export interface PrefixUse {
 export interface SurveyOrder {
   /** Its report has the same. */
   readonly orderId: Id;
-  /** At most two. */
+  /** At most three. */
   readonly prefixes: readonly ClosingPrefix[];
 }
 

@@ -210,6 +210,8 @@ export interface Projection {
   readonly subnets6?: readonly string[];
   /** The routes of all networks that lead to a LAN behind a host, ascending. Absent: none. */
   readonly lans?: readonly string[];
+  /** Their routes that lead to a workload, and their pod ranges, ascending. Absent: none, or the leader is of a release before 0.3.0. */
+  readonly behindEndpoints?: readonly string[];
   /** The service ranges of all networks, ascending. They are not among the subnets. Absent: none. */
   readonly serviceRanges?: readonly string[];
   /** Underlay addresses of members that lie in these subnets, ordered. There are none unless a host came after the network. */
@@ -218,6 +220,8 @@ export interface Projection {
   readonly plainVxlanPort: number;
   /** Present when hosts must keep no projection. */
   readonly workAlone?: "off";
+  /** The setting of that name. Absent: it is empty. */
+  readonly podLinkLocal?: readonly string[];
   /** The receiver, as the cluster knows it. */
   readonly node: {
     /** Its node id. */

@@ -1,5 +1,5 @@
 /** Rules about addresses that managers and hosts both apply. */
-import { Cidr, formatMac, IpAddress, type MacText, parseMac } from "../base/mod.ts";
+import { type Cidr, formatMac, IpAddress, type MacText, parseMac } from "../base/mod.ts";
 import type { NodeAddresses, PublishedPort } from "../model/mod.ts";
 
 /** Whole ranges for private use that are longer than /8 (RFC 1918, RFC 6598). */
@@ -8,14 +8,6 @@ const PRIVATE_RANGES = ["172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"];
 /** Whether a route leads a whole range into a company's network or a VPN, and so names no subnet that is in use. */
 export function isSummaryRoute(destination: Cidr): boolean {
   return destination.prefixLength <= 8 || PRIVATE_RANGES.includes(`${destination}`);
-}
-
-/** The routes with which a host reaches all of a prefix, and of which none is a summary route. */
-export function routesThatCount(prefix: Cidr): readonly Cidr[] {
-  if (!isSummaryRoute(prefix)) return [prefix];
-  return [0n, prefix.size / 2n].flatMap((offset) =>
-    routesThatCount(Cidr.containing(prefix.at(offset), prefix.prefixLength + 1))
-  );
 }
 
 /** The domain of workloads' names, first in their search lists. `internal` is reserved, so no public name is hidden. */

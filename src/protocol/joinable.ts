@@ -3,7 +3,7 @@ import type { JoinableNetwork, Network } from "../model/mod.ts";
 
 /** A network as it is in the list of those that a node may join. */
 export function joinableOf(
-  { id, name, subnet, subnet6, internal, keys, kubernetes }: Network,
+  { id, name, subnet, subnet6, internal, keys }: Network,
 ): JoinableNetwork {
   return {
     id,
@@ -12,17 +12,11 @@ export function joinableOf(
     ...(subnet6 !== undefined && { subnet6 }),
     internal,
     encrypted: keys !== null,
-    ...(kubernetes !== undefined && { kubernetes }),
   };
 }
 
 /** The digest of such a list, in any order. */
 export function joinableDigest(networks: readonly JoinableNetwork[]): string {
   const ordered = networks.toSorted((one, other) => one.id < other.id ? -1 : 1);
-  return jsonDigest(
-    ordered.map(({ kubernetes, ...rest }) => ({
-      ...rest,
-      ...(kubernetes && { kubernetes: { ...kubernetes } }),
-    })),
-  );
+  return jsonDigest(ordered.map((network) => ({ ...network })));
 }

@@ -26,7 +26,6 @@ export {
   isSummaryRoute,
   linkLocalOf,
   nameServerIn,
-  routesThatCount,
   sameAddresses,
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";

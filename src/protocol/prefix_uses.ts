@@ -1,7 +1,6 @@
 /** The refusal of a command that would close a prefix which is in use. The leader and a node of Kubernetes word it alike. */
 import { Cidr } from "../base/mod.ts";
 import type { ClosingPrefix, KubernetesRanges, PrefixUse } from "../model/mod.ts";
-import { routesThatCount } from "./addresses.ts";
 
 /** Maximum number of uses that a host reports. */
 export const MAX_PREFIX_USES = 32;
@@ -10,7 +9,7 @@ export const MAX_PREFIX_USES = 32;
 const MAX_NAMED = 6;
 
 /** The order in which a refusal names them: the lasting ones first. */
-const ORDER: readonly PrefixUse["kind"][] = ["summary-route", "route", "name-server", "connection"];
+const ORDER: readonly PrefixUse["kind"][] = ["route", "name-server", "connection"];
 
 /** A use, and the host that has it. */
 export interface HostUse extends PrefixUse {
@@ -35,7 +34,7 @@ export function describeUses(
     const named = uses.slice(0, MAX_NAMED).map((use) => `${use.hostname} has ${wordsOf(use)}`);
     if (uses.length > MAX_NAMED) named.push("there is more");
     return `${closing.prefix} is in use, and would be closed: ${named.join("; ")}. ` +
-      `${remedyOf(closing, uses)}. To close it all the same, add --force`;
+      `${remedyOf(closing)}. To close it all the same, add --force`;
   }
   return null;
 }
@@ -45,8 +44,6 @@ function wordsOf({ kind, prefix, interfaceName }: PrefixUse): string {
   switch (kind) {
     case "route":
       return `a route to ${prefix} by ${interfaceName}`;
-    case "summary-route":
-      return `only the summary route ${prefix} by ${interfaceName}, which does not count`;
     case "name-server":
       return `the name server ${address}`;
     case "connection":
@@ -54,7 +51,8 @@ function wordsOf({ kind, prefix, interfaceName }: PrefixUse): string {
   }
 }
 
-function remedyOf({ prefix, role }: ClosingPrefix, uses: readonly PrefixUse[]): string {
+function remedyOf({ role }: ClosingPrefix): string {
+  if (role === "subnet") return "Choose a different --subnet, or leave it out";
   if (role === "service-range") {
     return "Give Kubernetes a different range for Services, and the network the same as --service-range";
   }
@@ -62,8 +60,5 @@ function remedyOf({ prefix, role }: ClosingPrefix, uses: readonly PrefixUse[]): 
     return 'If that is an earlier pod network, see "Move from flannel" in docs/kubernetes.md. ' +
       "If not, make the network with a different --pod-range";
   }
-  const routes = routesThatCount(Cidr.parse(prefix)).join(" and ");
-  return uses.some(({ kind }) => kind === "summary-route")
-    ? `First give the host a route to ${routes} with \`ip route add\`, and keep it in its settings`
-    : "Route a smaller prefix. A host keeps the addresses to which it has a route of its own";
+  return "Route a smaller prefix. A host keeps the addresses to which it has a route of its own";
 }

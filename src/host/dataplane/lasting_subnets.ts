@@ -52,13 +52,13 @@ export class LastingSubnets {
       const bytes = files.read(SUBNETS_FILE);
       if (bytes === null) return;
       this.#wanted = this.#written = decodeUtf8(bytes);
-      const { v, prefixes, prefixes6, memberAddresses }: DesiredSubnets & { v: unknown } = JSON
+      const { v, memberAddresses, ...subnets }: DesiredSubnets & { v: unknown } = JSON
         .parse(
           this.#written,
         );
       requireFormat(SUBNETS_FILE, v, 1);
       const open = [...memberAddresses, ...managers.filter((ip) => !ip.includes(":"))];
-      closeSubnets(host, { prefixes, ...(prefixes6 && { prefixes6 }), memberAddresses: open });
+      closeSubnets(host, { ...subnets, memberAddresses: open });
     } catch (error) {
       logger.warn("The subnets of the networks are open until a leader is found", {
         reason: messageOf(error),

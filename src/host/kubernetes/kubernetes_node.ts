@@ -1,5 +1,6 @@
 import { type Clock, type Logger, messageOf, pause, RepeatingTask } from "../../base/mod.ts";
 import {
+  findBarredLans,
   findPolicyProgram,
   type Host,
   POD_BRIDGE,
@@ -7,14 +8,12 @@ import {
   setPodBridgeMtu,
 } from "../../kernel/mod.ts";
 import type {
-  ClosingPrefix,
   HostInterface,
   KnownFault,
   KubernetesRequest,
   KubernetesStatus,
-  PrefixUse,
 } from "../../model/mod.ts";
-import { closingRanges, describeUses, faultIf } from "../../protocol/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
 import { isThere } from "../files/mod.ts";
 import { type HostAgent, HostError, type Overlay } from "../mod.ts";
 import { PLUGINS } from "./configuration.ts";
@@ -44,9 +43,7 @@ const PREFIX_WAIT_MS = 10_000;
 /** What a {@linkcode KubernetesNode} works with. */
 export interface KubernetesNodeOptions extends PodPlaces {
   /** Has the host's interfaces and the projection. */
-  readonly agent: Pick<HostAgent, "interfaces" | "joinableNetworks" | "projection">;
-  /** What the host would lose if these prefixes were closed. */
-  readonly findUses: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
+  readonly agent: Pick<HostAgent, "interfaces" | "projection">;
   /** Says what the kernel has. */
   readonly overlay: Pick<Overlay, "status">;
   /** For the regular check. */
@@ -105,8 +102,8 @@ export class KubernetesNode {
       }
       const earlier = readSetting(files);
       const setting = { ...chooseDirectories(request), prefix: earlier?.prefix ?? null };
-      if (own === undefined) await this.#requireRoom(request, signal);
-      await interfaces.attach(request.network, { hasPods: true }, signal);
+      if (own === undefined) this.#requireNoPods();
+      await interfaces.attach(request.network, { hasPods: true, force: request.force }, signal);
       if (earlier !== null && earlier.configDirectory !== setting.configDirectory) {
         unconfigure(earlier);
       }
@@ -200,23 +197,14 @@ export class KubernetesNode {
   }
 
   /** The pods of an earlier network would lose their peers, and their addresses would be given again. So no force helps. */
-  async #requireRoom({ network, force }: KubernetesRequest, signal: AbortSignal): Promise<void> {
-    const { agent, host, findUses } = this.#options;
-    const joinable = await agent.joinableNetworks(signal, "present");
-    // Without ranges, the leader is of an earlier release, or will refuse the network.
-    const ranges = joinable.find(({ name }) => name === network)?.kubernetes;
-    const podCount = readPodBridge(host)?.podMtus.length ?? 0;
+  #requireNoPods(): void {
+    const podCount = readPodBridge(this.#options.host)?.podMtus.length ?? 0;
     if (podCount > 0) {
       const message =
         `This node has an earlier pod network, with pods on ${POD_BRIDGE} (${podCount}). ` +
         'Drain the node, and remove that network: see "Move from flannel" in docs/kubernetes.md';
       throw new HostError("in-use", message);
     }
-    if (ranges === undefined || force) return;
-    const prefixes = closingRanges(ranges);
-    const uses = (await findUses(prefixes)).map((use) => ({ ...use, hostname: "this host" }));
-    const reason = describeUses(prefixes, uses);
-    if (reason !== null) throw new HostError("in-use", reason);
   }
 
   #interface(): HostInterface | undefined {
@@ -241,7 +229,10 @@ export class KubernetesNode {
       : `No pod starts until the kernel has ${own.interface}${failure ? `: ${failure}` : ""}`;
     if (route === undefined) return { pods: null, obstacle: obstacle ?? NO_PREFIX };
     const { mtuBytes, kubernetes: { serviceRange } } = network;
-    return { pods: { prefix: route.prefix, mtuBytes, serviceRange }, obstacle };
+    return {
+      pods: { prefix: route.prefix, mtuBytes, serviceRange, hasWayOut: !network.internal },
+      obstacle,
+    };
   }
 
   #check(): void {
@@ -299,6 +290,7 @@ export class KubernetesNode {
       missingAdded: addedPlugins(setting).filter((name) => !hasPlugin(setting, name)),
       cutOff: cutOffLeases(this.#options),
       bridge: readPodBridge(host),
+      barredLans: pods?.hasWayOut ? findBarredLans(host) : [],
       forwards: forwards(host),
       clusterDns: clusterDns(),
     };

@@ -11,13 +11,14 @@ import {
   type Random,
 } from "../../base/mod.ts";
 import type { DialResponse } from "../../lib/tls/mod.ts";
-import type { EndpointNames, JoinableNetwork } from "../../model/mod.ts";
+import type { ClosingPrefix, EndpointNames, JoinableNetwork } from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { OwnLeader } from "../ports.ts";
 import type { WantedEndpoint } from "../workloads/attachment_draft.ts";
 import type { LeaderLink, LeaderRequest } from "./leader_link.ts";
+import { readClosing } from "./closing_prefixes.ts";
 import { RequestMarks } from "./request_marks.ts";
 
 /** The answer is the whole state, so it has higher limits of size and time. */
@@ -196,6 +197,17 @@ export class LeaderRequests {
       if (typeof next !== "string") return networks;
       after = `&after=${next}`;
     }
+  }
+
+  /** What the host would close with an interface on this network. A leader of an earlier release names nothing. */
+  async closingPrefixes(
+    nodeId: Id,
+    network: string,
+    signal: AbortSignal,
+  ): Promise<readonly ClosingPrefix[]> {
+    const path = `/v1/nodes/${nodeId}/closing?network=${encodeURIComponent(network)}`;
+    const answer = await this.#send({ method: "GET", path, signal });
+    return answer.status === 200 ? readClosing(parseJson(answer).items) ?? [] : [];
   }
 
   async #write(

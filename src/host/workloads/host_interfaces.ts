@@ -1,6 +1,11 @@
 import { Cidr, findOrdered, type Id, present } from "../../base/mod.ts";
-import type { HostInterface, HostInterfaceRequest, HostTarget } from "../../model/mod.ts";
-import { ipv6AddressOf, Level, nameServerIn } from "../../protocol/mod.ts";
+import type {
+  ClosingPrefix,
+  HostInterface,
+  HostInterfaceRequest,
+  HostTarget,
+} from "../../model/mod.ts";
+import { describeUses, ipv6AddressOf, Level, nameServerIn } from "../../protocol/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
@@ -15,12 +20,17 @@ interface Parts {
   readonly reporter: Pick<Reporter, "level" | "knowsLevel" | "send">;
   /** Has the leader give an endpoint a prefix for pods. */
   readonly askForPods: (endpointId: Id, signal: AbortSignal) => Promise<void>;
+  /** Asks the leader what this host would close on a network. */
+  readonly askWhatCloses: (
+    network: string,
+    signal: AbortSignal,
+  ) => Promise<readonly ClosingPrefix[]>;
   readonly newId: () => Id;
   /** Ends an attachment, and tells the leader. */
   readonly detach: (id: Id) => Promise<void>;
 }
 
-type Ports = Pick<HostAgentOptions, "overlay" | "workloads" | "facts" | "hostNames">;
+type Ports = Pick<HostAgentOptions, "overlay" | "workloads" | "facts" | "hostNames" | "findUses">;
 
 /** An interface, and the attachment that it is. */
 interface Found {
@@ -59,6 +69,7 @@ export class HostInterfaces {
   ): Promise<HostInterface> {
     return this.#inTurn(async () => {
       const earlier = this.#find(network);
+      if (!request.force) await this.#requireUnused(network, request, earlier?.view, signal);
       if (earlier === undefined) await this.#create(network, request, signal);
       else await this.#change(earlier, request, signal);
       await this.#ports.hostNames?.update();
@@ -123,6 +134,24 @@ export class HostInterfaces {
     if (request.hasPods) await this.#parts.askForPods(view.endpointId, signal);
     const target = { kind: "host", openPorts, hasPods } as const;
     await this.#parts.attachments.retarget(record.id, target, signal);
+  }
+
+  /** With its interface, the host reaches the network's routes and ranges only by that. */
+  async #requireUnused(
+    network: string,
+    { hasPods }: HostInterfaceRequest,
+    earlier: HostInterface | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const isNew = ({ role }: ClosingPrefix) =>
+      role === "service-range" ? hasPods && !earlier?.hasPods : earlier === undefined;
+    if (earlier !== undefined && (!hasPods || earlier.hasPods)) return;
+    await this.#requireLevel();
+    if (this.#parts.reporter.level < Level.edge) return;
+    const prefixes = (await this.#parts.askWhatCloses(network, signal)).filter(isNew);
+    const uses = prefixes.length === 0 ? [] : await this.#ports.findUses?.(prefixes) ?? [];
+    const reason = describeUses(prefixes, uses.map((use) => ({ ...use, hostname: "this host" })));
+    if (reason !== null) throw new HostError("in-use", reason);
   }
 
   #ownName(): string {

@@ -1,16 +1,25 @@
 /**
- * A container can have a default route over its runtime's own bridge. If it loses its overlay interface, packets for its
- * peers take that route, and would leave the host in the clear. It can also send there with its overlay address, which
- * the runtime does not translate. So a host with containers forwards no packet with an address of their networks.
+ * A container can have a second interface, on a bridge of its runtime. That must be no way out, and no way in.
  *
- * Unlike `subnet_guard.ts`, this also closes what the host has a route to: a container means its peer by such an address.
+ * If the container loses its overlay interface, packets for its peers take that way, and would leave the host in the clear.
+ * It can also send there with its overlay address, which the runtime does not translate. So a host with containers forwards
+ * no packet with an address of their networks. Unlike `subnet_guard.ts`, this also closes what the host has a route to: a
+ * container means its peer by such an address.
+ *
+ * At its second address, a container would be reached round its network's border and rules. The runtime's firewall may
+ * not prevent that, so these rules do.
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import { type NftRule, packetField, prefixSet } from "../../lib/netlink/mod.ts";
+import { type NftChain, type NftRule, packetField, prefixSet } from "../../lib/netlink/mod.ts";
+import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
 import {
   from,
   type HostShare,
+  IS_ANSWER,
   IS_NEW,
+  IS_ORIGINAL,
+  IS_TRANSLATED,
+  LAN_BRIDGES,
   REFUSE,
   to,
   TO_VXLAN,
@@ -21,10 +30,19 @@ import type { Desired } from "../round/desired.ts";
 /** Docker connects a container to this bridge when none of its networks has a gateway. */
 const DOCKER_WAY_OUT = "docker_gwbridge";
 
-const { ipDaddr, ipSaddr } = packetField;
+const INTO_BRIDGE = "into_bridge";
+const OUT_OF_BRIDGE = "out_of_bridge";
 
-/** No packet with an overlay address leaves by the bridge of a container runtime. Null: the host has no container. Pure. */
-export function containerShare(desired: Desired): HostShare | null {
+const { iifkind, iifname, ipDaddr, ipSaddr, oifkind, oifname } = packetField;
+
+const TO_BRIDGE: NftRule = [{ field: oifkind, is: "bridge" }, { jump: INTO_BRIDGE }];
+
+/**
+ * What the host's containers need in IPv4. Null: it has none. Pure.
+ *
+ * @param forwarded the routed prefixes that the host's own guard leaves open, and to which it has no route of its own
+ */
+export function containerShare(desired: Desired, forwarded: readonly Cidr[]): HostShare | null {
   const { networks, endpoints, gateway } = desired;
   const used = new Set(endpoints.filter((one) => one.isContainer).map((one) => one.networkId));
   if (used.size === 0) return null;
@@ -33,38 +51,89 @@ export function containerShare(desired: Desired): HostShare | null {
       Cidr.containing(IpAddress.parse(ip), prefixLength)
     );
   const overlay = prefixSet("overlay", gateway.overlayPrefixes.map((one) => Cidr.parse(one)));
-  const lans = lanShare(desired);
+  const [ofDocker, ofAll] = [dockerRoutesShare(desired), routesShare(forwarded)];
   return {
-    sets: [overlay, vxlanPortSet(gateway.vxlanPorts), ...lans.sets ?? []],
+    sets: [overlay, vxlanPortSet(gateway.vxlanPorts), ...ofDocker.sets ?? [], ...ofAll.sets ?? []],
     // Docker lets containers forge a member's address.
-    first: { arriving: [[from(DOCKER_WAY_OUT), ...TO_VXLAN, "drop"]] },
+    first: { arriving: [[from(DOCKER_WAY_OUT), ...TO_VXLAN, "drop"]], forward: [TO_BRIDGE] },
     rules: {
-      ...lans.rules,
+      ...ofDocker.rules,
       forward: [
         ...subnets.flatMap((
           is,
         ): NftRule[] => [[{ field: ipSaddr, is }, "drop"], [{ field: ipDaddr, is }, REFUSE]]),
         // Also networks that the container has left.
         [from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: overlay.name }, REFUSE],
-        ...lans.rules.forward ?? [],
+        ...ofDocker.rules.forward ?? [],
+        ...ofAll.rules.forward ?? [],
       ],
+    },
+    chains: [intoBridge(desired), ...ofAll.chains ?? []],
+  };
+}
+
+/** The same in IPv6, which a container can switch on by itself. Pure. */
+export function containerShare6(desired: Desired): HostShare | null {
+  if (!desired.endpoints.some(({ isContainer }) => isContainer)) return null;
+  return { first: { forward: [TO_BRIDGE] }, rules: {}, chains: [intoBridge(desired)] };
+}
+
+/** Only a published port leads a workload to a runtime's bridge. Bridge netfilter shows this chain a bridge's own frames, too. */
+function intoBridge({ hostInterfaces = [] }: Desired): NftChain {
+  const ofPods = hostInterfaces.some(({ pods }) => pods) ? [POD_BRIDGE] : [];
+  return {
+    name: INTO_BRIDGE,
+    rules: [
+      [IS_ANSWER, "return"],
+      [IS_TRANSLATED, "return"],
+      [to(DOCKER_WAY_OUT), REFUSE],
+      [{ fields: [oifname], in: LAN_BRIDGES.name }, "return"],
+      ...[GATEWAY_LINK, DOCKER_WAY_OUT, ...ofPods].map((name): NftRule => [from(name), REFUSE]),
+    ],
+  };
+}
+
+/** Only the network's router leads to a routed prefix. A client there gets the bridge's address, or the answer would take that router. */
+function dockerRoutesShare({ networks, endpoints }: Desired): HostShare {
+  const ofDocker = new Set(
+    endpoints.filter(({ target }) => target.kind === "handover").map(({ networkId }) => networkId),
+  );
+  const prefixes = networks.filter(({ id }) => ofDocker.has(id)).flatMap(({ routed = [] }) =>
+    routed
+  );
+  if (prefixes.length === 0) return { rules: {} };
+  const set = prefixSet("routed", prefixes.map((prefix) => Cidr.parse(prefix)));
+  return {
+    sets: [set],
+    rules: {
+      forward: [[from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: set.name }, IS_NEW, REFUSE]],
+      postrouting: [[to(DOCKER_WAY_OUT), { fields: [ipSaddr], in: set.name }, "masquerade"]],
     },
   };
 }
 
-/** Only the network's router leads to a LAN. A client there gets the bridge's address, or the answer would take that router. */
-function lanShare({ networks, endpoints }: Desired): HostShare {
-  const ofDocker = new Set(
-    endpoints.filter(({ target }) => target.kind === "handover").map(({ networkId }) => networkId),
-  );
-  const prefixes = networks.filter(({ id }) => ofDocker.has(id)).flatMap(({ lans = [] }) => lans);
-  if (prefixes.length === 0) return { rules: {} };
-  const lans = prefixSet("lans", prefixes.map((prefix) => Cidr.parse(prefix)));
+/** On a runtime's other bridges, a container of the network looks like any other. The gateway knows its own workloads. */
+function routesShare(forwarded: readonly Cidr[]): HostShare {
+  if (forwarded.length === 0) return { rules: {} };
+  const set = prefixSet("forwarded", forwarded);
   return {
-    sets: [lans],
+    sets: [set],
     rules: {
-      forward: [[from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: lans.name }, IS_NEW, REFUSE]],
-      postrouting: [[to(DOCKER_WAY_OUT), { fields: [ipSaddr], in: lans.name }, "masquerade"]],
+      forward: [
+        [
+          { fields: [ipDaddr], in: set.name },
+          { field: iifname, isNot: GATEWAY_LINK },
+          IS_ORIGINAL,
+          REFUSE,
+        ],
+        [{ fields: [ipSaddr], in: set.name }, { field: iifkind, is: "bridge" }, {
+          jump: OUT_OF_BRIDGE,
+        }],
+      ],
     },
+    chains: [{
+      name: OUT_OF_BRIDGE,
+      rules: [[{ fields: [iifname], in: LAN_BRIDGES.name }, "return"], ["drop"]],
+    }],
   };
 }

@@ -4,7 +4,8 @@
  * foreign sources. It does not count 0.0.0.0, from which DHCP, IGMP and probes of ARP send.
  *
  * The port of a router has the accepting rules again for each prefix behind it. That for ARP is needed because the
- * kernel asks with the source address of the packet that waits, if that is one of its own.
+ * kernel asks with the source address of the packet that waits, if that is one of its own. An ICMP error from a router
+ * on the way to such a prefix gets the port's own address, so a path's MTU is found and no source is forged.
  *
  * So each frame of a workload is checked once, when it comes in. Frames of other hosts are not checked, because
  * these hosts have done the same. A port goes up only after its table is installed.
@@ -20,6 +21,7 @@ import {
   type Connection,
   dumpNftCounters,
   ETH_P,
+  IPPROTO,
   type NftChain,
   type NftContent,
   type NftRule,
@@ -86,6 +88,12 @@ const VALUES_PER_SOURCE = 7;
 
 const { etherType, etherSaddr, ipSaddr, ip6Saddr, arpSaddrEther, arpSaddrIp } = packetField;
 
+/** Destination unreachable, time exceeded and parameter problem: RFC 792. */
+export const ICMP_ERRORS: readonly NftRule[] = [3, 11, 12].map((is) => [
+  { field: packetField.l4proto, is: IPPROTO.icmp },
+  { field: packetField.icmpType, is },
+]);
+
 /** The table of a port, which lets through this sender and nothing else. Pure. */
 export function portTable(
   port: string,
@@ -111,6 +119,13 @@ export function portTable(
   const rules: readonly NftRule[] = [
     ...accept(IpAddress.parse(ip)),
     ...prefixes.flatMap((prefix) => accept(Cidr.parse(prefix))),
+    ...(prefixes.length === 0 ? [] : ICMP_ERRORS).map((error): NftRule => [
+      { field: etherType, is: ETH_P.ip },
+      { field: etherSaddr, is: mac },
+      ...error,
+      { rewrite: ipSaddr, to: IpAddress.parse(ip) },
+      "accept",
+    ]),
     ...own6.map((is): NftRule => [
       isIpv6,
       { field: etherSaddr, is: mac },

@@ -26,7 +26,7 @@ import {
   RT_TABLE_MAIN,
 } from "../../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../../protocol/mod.ts";
-import { HOOKS, isHostInterface, POD_BRIDGE } from "../access/mod.ts";
+import { HOOKS, isHostInterface, lanBridges, POD_BRIDGE } from "../access/mod.ts";
 import type { DesiredSubnets } from "../round/desired.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
 
@@ -39,10 +39,15 @@ export const SUBNET_TABLES: Readonly<Record<IpFamily, NftTableId>> = {
 /** Marks the routes as ours. Every other route to the same prefix goes first. */
 const METRIC = 0xff41474e;
 
+/** Minimum length of a summary route. A shorter one is a default route, or a VPN's half of one. */
+const MIN_SUMMARY_LENGTH = 8;
+
 /** What a host closes. */
 export interface SubnetGuard {
   /** Disjoint. */
   readonly closed: readonly Cidr[];
+  /** What is closed only to its containers. */
+  readonly forwarded: readonly Cidr[];
   /** The rest of the subnets lies in these: addresses of members, and what the host has a route to. */
   readonly open: readonly Cidr[];
   /** Routes of the host that keep a part of the subnets open, other than a LAN. */
@@ -55,6 +60,8 @@ export interface SubnetGuard {
 export interface OwnRoute {
   readonly prefix: Cidr;
   readonly interfaceName: string;
+  /** That interface is the bridge of a container runtime. */
+  readonly isOfRuntime?: true;
 }
 
 /** The subnets of one family, all in `prefixes`. */
@@ -65,9 +72,16 @@ export function subnetsOfFamily(
   return family === 4 ? ofIpv4 : { prefixes: prefixes6, memberAddresses: [] };
 }
 
+/** Makes a function that tells whether the guard depends on the routes to a prefix. */
+export function guardedFinder(
+  { prefixes, forwarded = [] }: DesiredSubnets,
+): (prefix: Cidr) => boolean {
+  return prefixFinder([...prefixes, ...forwarded].map((prefix) => Cidr.parse(prefix)));
+}
+
 /** Asks for the routes that the guard depends on, and for its own. It keeps no others: a router has a million. */
-export function dumpRoutesInSubnets({ prefixes }: DesiredSubnets, family: IpFamily): Dump<Route> {
-  const isInSubnets = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
+export function dumpRoutesInSubnets(subnets: DesiredSubnets, family: IpFamily): Dump<Route> {
+  const isInSubnets = guardedFinder(subnets);
   // A kernel without IPv6 answers with the routes of all its families.
   return filterDump(
     dumpRoutes({ family }),
@@ -84,14 +98,15 @@ export function dumpRoutesInSubnets({ prefixes }: DesiredSubnets, family: IpFami
  * @param pods the prefixes of this host's pods
  */
 export function planSubnetGuard(
-  { prefixes, memberAddresses, lans = [] }: DesiredSubnets,
+  desired: DesiredSubnets,
   routes: readonly Route[],
   links: readonly Link[],
   pods: readonly string[] = [],
 ): SubnetGuard {
+  const { prefixes, memberAddresses, lans = [], routedHere = [], forwarded = [] } = desired;
   const parse = (prefix: string) => Cidr.parse(prefix);
   const subnets = prefixes.map(parse);
-  const [isInSubnets, isOfPods] = [prefixFinder(subnets), prefixFinder(pods.map(parse))];
+  const [isInSubnets, isOfPods] = [guardedFinder(desired), prefixFinder(pods.map(parse))];
   const byIndex = new Map(links.map((link) => [link.index, link]));
   // The routes of a link that is gone have gone with it.
   const isOurs = ({ destination, nextHops }: Route) =>
@@ -100,9 +115,15 @@ export function planSubnetGuard(
       return link === undefined || isHostInterface(link) ||
         link.name === POD_BRIDGE && isOfPods(destination);
     });
+  const ownLans = routedHere.map(parse);
   const foreign = routes.filter((route) =>
     leadsSomewhere(route) && isInSubnets(route.destination) && !isOurs(route)
-  );
+  ).flatMap((route) => countingParts(route, ownLans));
+  const toLans = lanBridges(links);
+  const wayBy = ({ name, info }: Link): Omit<OwnRoute, "prefix"> => ({
+    interfaceName: name,
+    ...(info?.kind === "bridge" && !toLans.includes(name) && { isOfRuntime: true }),
+  });
   const routed = foreign.map(({ destination }) => destination);
   const open = [
     ...mergePrefixes(routed, Infinity),
@@ -111,18 +132,29 @@ export function planSubnetGuard(
   const isInNetworks = prefixFinder(subtractPrefixes(subnets, lans.map(parse)));
   return {
     closed: subtractPrefixes(subnets, open),
+    forwarded: subtractPrefixes(forwarded.map(parse), open),
     open,
     overlaps: mergePrefixes(routed.filter(isInNetworks), Infinity),
     own: foreign.filter(({ type }) => type === "unicast").flatMap(({ destination, nextHops }) =>
       nextHops.flatMap(({ index }) => byIndex.get(index) ?? [])
-        .map(({ name }) => ({ prefix: destination, interfaceName: name }))
+        .map((link) => ({ prefix: destination, ...wayBy(link) }))
     ),
   };
 }
 
-/** Whether a route names addresses that are in use outside the networks. */
+/** A summary route names no address that is in use. But it is the way to a LAN that a person has routed by this host. */
+function countingParts(route: Route, ownLans: readonly Cidr[]): readonly Route[] {
+  const { destination } = route;
+  if (!isSummaryRoute(destination)) return [route];
+  return ownLans.filter((lan) => lan.overlaps(destination))
+    .map((lan) =>
+      lan.prefixLength > destination.prefixLength ? { ...route, destination: lan } : route
+    );
+}
+
+/** Whether a route may name addresses that are in use outside the networks. */
 export function leadsSomewhere({ type, destination }: Route): boolean {
-  return (type === "unicast" || type === "local") && !isSummaryRoute(destination);
+  return (type === "unicast" || type === "local") && destination.prefixLength >= MIN_SUMMARY_LENGTH;
 }
 
 /** The route that closes a prefix. */

@@ -1,5 +1,5 @@
 import type { Id } from "../../base/mod.ts";
-import type { PublishedPort, WorkloadTarget } from "../../model/mod.ts";
+import type { OpenPorts, PublishedPort, WorkloadTarget } from "../../model/mod.ts";
 import type { HostPort } from "../access/mod.ts";
 
 /** What the gateway of a host is for. */
@@ -16,22 +16,24 @@ export interface DesiredGateway {
   readonly tunnels: readonly DesiredTunnel[];
   /** What must never pass the plain tunnel. Absent: no port of every host leads to an encrypted network. */
   readonly encrypted?: EncryptedIngress;
-  /** Prefixes of overlay addresses, of routes that are no LANs, and of Services. No packet to them leaves by the gateway. */
+  /** The subnets, and the ranges of this host's pod networks. No packet to them leaves by the gateway. */
   readonly overlayPrefixes: readonly string[];
-  /** Absent: no workload of the gateway is on a network with a route to a LAN. */
-  readonly lans?: readonly RoutedLans[];
+  /** Those whose workloads need rules of their own. Absent: none. */
+  readonly networks?: readonly GatewayNetwork[];
   /** UDP ports to which workloads may not send: other hosts would take their packets for those of this host's VXLAN devices. */
   readonly vxlanPorts: readonly number[];
 }
 
-/** The LANs behind the hosts of one network. */
-export interface RoutedLans {
+/** A network with routes, or with opened ports of this host. */
+export interface GatewayNetwork {
   /** The network's. */
   readonly vni: number;
-  /** Not empty. */
-  readonly prefixes: readonly string[];
-  /** Ids of the gateway's workloads on that network. */
+  /** Ids of the gateway's workloads on it. */
   readonly workloads: readonly Id[];
+  /** The prefixes of its routes. */
+  readonly routed: readonly string[];
+  /** The ports that its workloads reach at the host's underlay address. Absent: none. */
+  readonly opened?: { readonly address: string; readonly ports: readonly OpenPorts[] };
 }
 
 /** Whether the host needs a gateway, or IPv6 in it. */

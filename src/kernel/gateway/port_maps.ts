@@ -2,11 +2,12 @@
 import { IpAddress, present } from "../../base/mod.ts";
 import {
   type NftKey,
+  type NftRule,
   type NftSetId,
   type NftStatement,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import type { PublishedPort } from "../../model/mod.ts";
+import type { OpenPorts, PublishedPort } from "../../model/mod.ts";
 import type { HostPort } from "../access/mod.ts";
 import type { DesiredGateway, DesiredTunnel, GatewayWorkload, WorkloadPort } from "./desired.ts";
 import { type Family, identityIn } from "./families/family.ts";
@@ -14,6 +15,15 @@ import { markOf } from "./names.ts";
 
 /** The kernel's numbers. */
 export const PROTOCOLS: Readonly<Record<PublishedPort["protocol"], number>> = { tcp: 6, udp: 17 };
+
+/** The packet goes to one of these ports. */
+export function toPorts({ protocol, first, last }: OpenPorts): NftRule {
+  const { l4proto, thDport } = packetField;
+  return [
+    { field: l4proto, is: PROTOCOLS[protocol] },
+    first === last ? { field: thDport, is: first } : { field: thDport, within: [first, last] },
+  ];
+}
 
 /** The map from ports of the host to ports of workloads. */
 export const PUBLISHED: NftSetId = {

@@ -11,7 +11,7 @@ import { IS_ANSWER, IS_TRANSLATED, TO_VXLAN, vxlanPortSet } from "../host_namesp
 import { type DesiredGateway, translated } from "./desired.ts";
 import { familyOf, setIn } from "./families/family.ts";
 import { ipv6GatewayRules, refuse } from "./rules/ipv6_rules.ts";
-import { lanRules } from "./rules/lan_rules.ts";
+import { networkRules } from "./rules/network_rules.ts";
 import { gatewayPort, UPLINK } from "./names.ts";
 import {
   CHOOSE_BUCKET,
@@ -36,7 +36,7 @@ export function gatewayTable(
   const { workloads, vxlanPorts } = inKernel;
   const tunnel = tunnelRules(inKernel);
   const ipv6 = ipv6GatewayRules(desired);
-  const lans = lanRules(desired.lans ?? []);
+  const networks = networkRules(desired.networks ?? []);
   // Conntrack does not follow the types of neighbour discovery, whatever their destination.
   const untranslated = conntrackState.invalid |
     (family.version === 6 ? conntrackState.untracked : 0);
@@ -48,7 +48,7 @@ export function gatewayTable(
       { ...published, counting: false, elements: publishedElements(workloads) },
       { ...ingress, counting: false, elements: ingressElements(workloads) },
       ...tunnel.sets,
-      ...lans.sets,
+      ...networks.sets,
       ...ipv6.sets,
       vxlanPortSet(vxlanPorts),
       {
@@ -84,11 +84,12 @@ export function gatewayTable(
         rules: [
           ...tunnel.forward,
           [toUplink, ...TO_VXLAN, "drop"],
+          ...networks.refusing,
           [IS_ANSWER, "accept"],
           // The kernel does not translate such a packet: it would leave with the workload's address.
           [{ field: packetField.ctState, hasAnyOf: untranslated }, "drop"],
           [fromUplink, IS_TRANSLATED, "accept"],
-          ...lans.forward,
+          ...networks.vouching,
           [toUplink, { fields: [family.saddr], in: "with_way_out" }, "accept"],
           ...refuse(family, [{ field: iifname, isNot: UPLINK }], "admin-prohibited"),
         ],
@@ -97,7 +98,7 @@ export function gatewayTable(
         ...HOOKS.gateway.postrouting,
         rules: [
           [toUplink, "masquerade"],
-          ...lans.postrouting,
+          ...networks.postrouting,
           [
             { fields: [oifname], in: "with_other_way_out" },
             { snat: { address: family.gatewayAddress } },

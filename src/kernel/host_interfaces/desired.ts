@@ -1,5 +1,6 @@
 import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
 import { POD_BRIDGE } from "../access/mod.ts";
+import { reachedBy } from "../build_subnets.ts";
 import type { DesiredEndpoint, DesiredInterface, HostPods } from "../round/desired.ts";
 
 /** Whether packets pass through the host to or from this link. */
@@ -14,7 +15,7 @@ export function guardedNames(links: readonly DesiredInterface[]): readonly strin
 
 /** The links of those endpoints that are the host's own. Pure. */
 export function buildHostInterfaces(
-  { networks }: Projection,
+  { networks, podLinkLocal }: Projection,
   endpoints: readonly DesiredEndpoint[],
 ): readonly DesiredInterface[] {
   return endpoints.flatMap((endpoint): DesiredInterface[] => {
@@ -22,7 +23,7 @@ export function buildHostInterfaces(
     if (target.kind !== "host" || interfaceName === null) return [];
     const network = networks.find((one) => one.id === networkId);
     if (network === undefined) return [];
-    const pods = target.hasPods ? buildPods(endpoint, network) : null;
+    const pods = target.hasPods ? buildPods(endpoint, network, podLinkLocal) : null;
     // The host looks for a route before kube-proxy translates. What is not translated ends at the name server.
     const toServices = pods === null
       ? []
@@ -35,7 +36,7 @@ export function buildHostInterfaces(
       subnet: network.subnet,
       ...(ip6 && network.subnet6 && { ipv6: { ip: ip6, subnet: network.subnet6 } }),
       openPorts: target.openPorts,
-      prefixes: prefixesOf(network),
+      prefixes: [network.subnet, ...reachedBy(network)],
       routes: [...routes, ...toServices],
       lans: behind.filter(({ isPods }) => !isPods)
         .map(({ prefix, keepsSource = false }) => ({ prefix, keepsSource })),
@@ -47,16 +48,9 @@ export function buildHostInterfaces(
 function buildPods(
   { behind = [] }: DesiredEndpoint,
   { kubernetes, internal }: ProjectedNetwork,
+  linkLocal: readonly string[] | undefined,
 ): HostPods | null {
   const prefix = behind.find(({ isPods }) => isPods)?.prefix;
   if (prefix === undefined || kubernetes === undefined) return null;
-  return { prefix, ...kubernetes, hasWayOut: !internal };
-}
-
-function prefixesOf({ subnet, routes = [], kubernetes }: ProjectedNetwork): readonly string[] {
-  return [
-    subnet,
-    ...routes.filter(({ isPods }) => !isPods).map(({ prefix }) => prefix),
-    ...(kubernetes === undefined ? [] : [kubernetes.podRange]),
-  ];
+  return { prefix, ...kubernetes, hasWayOut: !internal, ...(linkLocal && { linkLocal }) };
 }

@@ -3,7 +3,8 @@ import { Cidr, IpAddress } from "../../base/mod.ts";
 import { conntrackState, type NftChain, type NftRule, packetField } from "../../lib/netlink/mod.ts";
 import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
 import type { OwnRoute } from "../filters/subnet_guard.ts";
-import { LINK_LOCAL } from "../gateway/mod.ts";
+import { ICMP_ERRORS } from "../filters/port_security.ts";
+import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
 import {
   from,
   FROM_VXLAN,
@@ -37,6 +38,19 @@ interface Side {
 }
 
 const { ctState, ipDaddr, ipSaddr } = packetField;
+
+const DNS_PORT = 53;
+
+/** What pods may send to link-local addresses. Clouds have their name servers there, and nodes their caches for names. */
+export function toLinkLocal({ linkLocal = [] }: HostPods): readonly NftRule[] {
+  return [
+    ...(["udp", "tcp"] as const).map((protocol): NftRule => [
+      { field: ipDaddr, is: LINK_LOCAL },
+      ...toPorts({ protocol, first: DNS_PORT, last: DNS_PORT }),
+    ]),
+    ...linkLocal.map((address): NftRule => [{ field: ipDaddr, is: IpAddress.parse(address) }]),
+  ];
+}
 
 /** The rules for these links, on a host with these routes of its own. */
 export function planForwarding(
@@ -94,8 +108,11 @@ function outOf({ name, link, ways }: Side, sides: readonly Side[]): readonly Nft
     ...common,
     // A published port of this host. The gateway has a link-local address.
     [IS_TRANSLATED, to(GATEWAY_LINK), "accept"],
+    [to(GATEWAY_LINK), REFUSE],
+    ...(link.pods.hasWayOut ? toLinkLocal(link.pods) : []).map((
+      rule,
+    ): NftRule => [...rule, "accept"]),
     [{ field: ipDaddr, is: LINK_LOCAL }, REFUSE],
-    [to(GATEWAY_LINK), "drop"],
     // The API server is a Service whose endpoints are outside.
     ...(link.pods.hasWayOut
       ? [["accept"]] as const
@@ -108,6 +125,12 @@ function into({ name, link, ways }: Side): readonly NftRule[] {
     ...ways.map(({ prefix, interfaceName }): NftRule => [
       from(interfaceName),
       { field: ipSaddr, is: prefix },
+      "accept",
+    ]),
+    // From a router on the way to a LAN. Port security gives it the host's address.
+    ...(ways.length === 0 ? [] : ICMP_ERRORS).map((error): NftRule => [
+      ...error,
+      { field: ctState, hasAnyOf: conntrackState.related },
       "accept",
     ]),
     ...(link.pods === null ? [] : [[IS_TRANSLATED, "accept"]] as const),

@@ -6,13 +6,7 @@
  * makes the bridge together with the first pod.
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import {
-  IPPROTO,
-  type NftChain,
-  type NftRule,
-  packetField,
-  prefixSet,
-} from "../../lib/netlink/mod.ts";
+import { IPPROTO, type NftRule, packetField, prefixSet } from "../../lib/netlink/mod.ts";
 import { ICMPV6 } from "../filters/port_ipv6.ts";
 import { subtractPrefixes } from "../filters/prefixes.ts";
 import { from, type HostShare, REFUSE, to, vxlanPortSet } from "../host_namespace/mod.ts";
@@ -59,8 +53,8 @@ export function planIpv6Share(
       input: names.map((name) => [from(name), { jump: chainOf(name) }]),
       forward: names.flatMap((name) => [[from(name), REFUSE], [to(name), REFUSE]]),
     },
-    chains: links.map((link): NftChain => (
-      { name: chainOf(link.name), rules: [[...NEIGHBOUR_DISCOVERY, "accept"], ...fromLink(link)] }
-    )),
+    chains: links.flatMap((link) =>
+      fromLink(link, { first: [[...NEIGHBOUR_DISCOVERY, "accept"]] })
+    ),
   };
 }

@@ -10,11 +10,11 @@ import {
   packetField,
   prefixSet,
 } from "../../lib/netlink/mod.ts";
-import type { OpenPorts } from "../../model/mod.ts";
 import { HOOKS, POD_BRIDGE } from "../access/mod.ts";
 import { ICMPV6 } from "../filters/port_ipv6.ts";
+import { ICMP_ERRORS } from "../filters/port_security.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
-import { LINK_LOCAL, PROTOCOLS } from "../gateway/mod.ts";
+import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
 import {
   type CountedConnections,
   from,
@@ -27,7 +27,7 @@ import {
 import type { DesiredInterface, HostPods } from "../round/desired.ts";
 import { forwards, guardedNames } from "./desired.ts";
 import { firewalldRemedy } from "./plan_firewalls.ts";
-import { planForwarding } from "./plan_forwarding.ts";
+import { planForwarding, toLinkLocal } from "./plan_forwarding.ts";
 import { planFence, planLanWays } from "./plan_ways.ts";
 
 /** What the share depends on. */
@@ -44,8 +44,7 @@ export const FENCED = "fenced";
 const ICMP_ECHO = 8;
 const LOOPBACK = Cidr.parse("127.0.0.0/8");
 
-const { ctDirection, ctState, icmpType, icmpv6Type, ipDaddr, ipSaddr, l4proto, thDport } =
-  packetField;
+const { ctDirection, ctState, icmpType, icmpv6Type, ipDaddr, ipSaddr, l4proto } = packetField;
 
 const IS_PING: Readonly<Record<IpFamily, NftRule>> = {
   4: [{ field: l4proto, is: IPPROTO.icmp }, { field: icmpType, is: ICMP_ECHO }],
@@ -76,7 +75,7 @@ export function planShare(facts: InterfaceFacts): HostShare {
       latePostrouting: translations,
     },
     chains: [
-      ...inputChains(links),
+      ...inputChains(links, guard),
       ...chains,
       ...links.flatMap(({ name, pods }) => pods === null ? [] : podCounters(name, pods)),
     ],
@@ -109,12 +108,26 @@ function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
       ])
     )
   );
+  // A router on the way to a LAN may have any address. Conntrack checks such an error later.
+  const ofRouters = links.flatMap((link) => {
+    const ways = planLanWays(link, guard.own).filter(({ keepsSource }) => keepsSource);
+    return [...new Set(ways.map(({ interfaceName }) => interfaceName))].flatMap((name) =>
+      ICMP_ERRORS.map((error): NftRule => [
+        ...error,
+        from(name),
+        { field: ipDaddr, isNot: IpAddress.parse(link.ip) },
+        { field: ipDaddr, is: Cidr.parse(link.subnet) },
+        "accept",
+      ])
+    );
+  });
   return [
     // Port security has checked the source.
     ...links.map(({ name }): NftRule => [from(name), "accept"]),
     ...ofPods,
     [from("lo"), "accept"],
     ...ofLans,
+    ...ofRouters,
     ...fenceRules(4),
   ];
 }
@@ -130,46 +143,68 @@ export function chainOf(name: string): string {
   return `from_${name}`;
 }
 
-function inputChains(links: readonly DesiredInterface[]): readonly NftChain[] {
+function inputChains(
+  links: readonly DesiredInterface[],
+  { own }: SubnetGuard,
+): readonly NftChain[] {
   return links.flatMap((link): NftChain[] => [
-    { name: chainOf(link.name), rules: fromLink(link) },
-    ...(link.pods === null ? [] : [{ name: chainOf(POD_BRIDGE), rules: fromPods(link, links) }]),
+    ...fromLink(link, { lans: planLanWays(link, own).map(({ prefix }) => prefix) }),
+    ...(link.pods === null
+      ? []
+      : [{ name: chainOf(POD_BRIDGE), rules: fromPods(link, link.pods, links) }]),
   ]);
 }
 
-/** What the host takes at one of its addresses on a network. */
+/**
+ * What the host takes from a network: at its address there, and at its addresses in the LANs that it routes.
+ *
+ * @param options `first`: rules that come before all others
+ */
 export function fromLink(
-  { ip, openPorts }: Pick<DesiredInterface, "ip" | "openPorts">,
-): readonly NftRule[] {
+  { name, ip, openPorts }: Pick<DesiredInterface, "name" | "ip" | "openPorts">,
+  { first = [], lans = [] }: {
+    readonly first?: readonly NftRule[];
+    readonly lans?: readonly Cidr[];
+  },
+): readonly NftChain[] {
   const own = IpAddress.parse(ip);
-  return [
-    ...ANSWERS,
-    // The kernel takes any address of the host on any link. A rejection would come from that address, and port security would report it.
-    [{ field: addressField[own.family].daddr, isNot: own }, "drop"],
-    [...TO_VXLAN, "drop"],
-    [...IS_PING[own.family], "accept"],
-    ...openPorts.map((ports): NftRule => [...toPorts(ports), "accept"]),
-    // A late segment of one of the host's own connections is no reason to end that.
-    [{ field: ctState, hasAnyOf: conntrackState.invalid }, "drop"],
-    [{ reject: "port-unreachable" }],
-  ];
+  const opened = `open_on_${name}`;
+  const { daddr } = addressField[own.family];
+  return [{
+    name: chainOf(name),
+    rules: [
+      ...first,
+      ...ANSWERS,
+      ...[own, ...lans].map((is): NftRule => [{ field: daddr, is }, { jump: opened }]),
+      // The kernel takes any address of the host on any link. A rejection would come from that address, and port security would report it.
+      ["drop"],
+    ],
+  }, {
+    name: opened,
+    rules: [
+      [...TO_VXLAN, "drop"],
+      [...IS_PING[own.family], "accept"],
+      ...openPorts.map((ports): NftRule => [...toPorts(ports), "accept"]),
+      // A late segment of one of the host's own connections is no reason to end that.
+      [{ field: ctState, hasAnyOf: conntrackState.invalid }, "drop"],
+      [{ reject: "port-unreachable" }],
+    ],
+  }];
 }
 
 /** Kubernetes expects pods to reach every port of their node. */
-function fromPods(own: DesiredInterface, links: readonly DesiredInterface[]): readonly NftRule[] {
+function fromPods(
+  own: DesiredInterface,
+  pods: HostPods,
+  links: readonly DesiredInterface[],
+): readonly NftRule[] {
   const others = links.filter((link) => link !== own).map(({ ip }) => IpAddress.parse(ip));
   return [
     ...ANSWERS,
     [...TO_VXLAN, "drop"],
+    ...toLinkLocal(pods).map((rule): NftRule => [...rule, "accept"]),
     // kube-proxy may set `route_localnet`.
     ...[LINK_LOCAL, LOOPBACK, ...others].map((is): NftRule => [{ field: ipDaddr, is }, REFUSE]),
-  ];
-}
-
-function toPorts({ protocol, first, last }: OpenPorts): NftRule {
-  return [
-    { field: l4proto, is: PROTOCOLS[protocol] },
-    first === last ? { field: thDport, is: first } : { field: thDport, within: [first, last] },
   ];
 }
 

@@ -12,14 +12,19 @@ export interface LanWay extends OwnRoute {
   readonly keepsSource: boolean;
 }
 
-/** The ways to the LANs behind a link. Only a route of the host's own counts: a default route leads to no LAN. */
+/**
+ * The ways to the LANs behind a link. Only a route of the host's own counts: a default route leads to no LAN. Nor does the
+ * bridge of a runtime that merely lies in a wider prefix: its containers may be on other networks.
+ */
 export function planLanWays(
   { lans }: DesiredInterface,
   own: readonly OwnRoute[],
 ): readonly LanWay[] {
   const ways = lans.flatMap(({ prefix: text, keepsSource }) => {
     const lan = Cidr.parse(text);
-    return own.filter(({ prefix }) => prefix.overlaps(lan)).map(({ prefix, interfaceName }) => (
+    return own.filter(({ prefix, isOfRuntime }) =>
+      prefix.overlaps(lan) && !(isOfRuntime && prefix.prefixLength > lan.prefixLength)
+    ).map(({ prefix, interfaceName }) => (
       { prefix: prefix.prefixLength > lan.prefixLength ? prefix : lan, interfaceName, keepsSource }
     ));
   });

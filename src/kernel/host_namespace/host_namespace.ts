@@ -8,6 +8,7 @@
  */
 import { type Clock, type IpFamily, isSameJson, messageOf, shortageOf } from "../../base/mod.ts";
 import {
+  dumpLinks,
   findNftDifference,
   NetlinkError,
   type NftSetId,
@@ -18,13 +19,16 @@ import {
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
   RTNLGRP_IPV6_IFADDR,
+  RTNLGRP_LINK,
 } from "../../lib/netlink/mod.ts";
 import {
   GATEWAY_LINK,
   HOST,
+  isContainerPort,
   KeptNamespace,
   type KeptNamespaceOptions,
   KeptTables,
+  lanBridges,
   type ObservedNamespace,
   observeLinks,
   readElements,
@@ -104,11 +108,13 @@ export class HostNamespace {
   #version = 0;
   /** The alarms at the last poll. */
   #alarms: readonly string[] = [];
+  /** As they were when the host last had containers. */
+  #lanBridges: readonly string[] = [];
 
   /** Writes nothing before each feature has made its offer. */
   constructor(options: KeptNamespaceOptions & { readonly clock: Clock }) {
     const { host, namespace, clock, onNews } = options;
-    const groups = [RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_IPV4_ROUTE];
+    const groups = [RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_LINK];
     const own = FAMILIES.flatMap((family) => [HOST_TABLES[family], ...FORMER_TABLES[family]]);
     this.#kept = new KeptNamespace(options, { groups, isNews });
     this.#tables = new RememberedTables(host, namespace, [...own, FIREWALLD], onNews);
@@ -202,7 +208,8 @@ export class HostNamespace {
     this.#kept.begin(aim);
     this.#tables.markRead();
     const shares = FAMILIES.flatMap((family) => listShares(this.#states[family].shares));
-    if (shares.some(({ forwarding }) => forwarding)) this.#kept.watch();
+    const { containers } = this.#states[4].shares;
+    if (containers || shares.some(({ forwarding }) => forwarding)) this.#kept.watch();
     else this.#kept.close();
     const failures = new Set<string | null>();
     for (const family of FAMILIES) {
@@ -257,6 +264,7 @@ export class HostNamespace {
     const state = this.#states[family];
     const unknown = FEATURES.find((feature) => shares[feature] === undefined);
     if (unknown) throw new Error(`the rules for the host's ${unknown} are not known`);
+    if (family === 4 && shares.containers && ofGateway === null) this.#readBridges();
     const all = listShares(shares);
     const sets = [HOST_TABLES[family], ...family === 4 ? [LIST_TABLE] : []]
       .map((table) => this.#read(table, OPENED)).filter((names) => names !== null);
@@ -295,7 +303,7 @@ export class HostNamespace {
     expected: NftTable | null,
   ): HostPlan {
     const tables = this.#tables;
-    const table = planTable(family, shares, forwarding?.opened ?? []);
+    const table = planTable(family, shares, forwarding?.opened ?? [], this.#lanBridges);
     const list = family === 4 ? planListTable(shares) : null;
     const own = table === null ? tables.planDeletion(HOST_TABLES[family]) : tables.plan(table);
     const requests = [
@@ -366,6 +374,12 @@ export class HostNamespace {
     return { ...host, settings: new Map([...common, ...ofLinks]) };
   }
 
+  #readBridges(): void {
+    const found = lanBridges(this.#kept.open().connection.dump(dumpLinks()));
+    if (!isSameJson(found, this.#lanBridges)) this.#kept.excuse();
+    this.#lanBridges = found;
+  }
+
   /** The names in a set of interfaces; null when there is no such set. */
   #read(table: NftTableId, set: NftSetId): readonly string[] | null {
     return readElements(this.#tables.connection, table, set)?.map(([name]) => `${name}`) ?? null;
@@ -385,6 +399,9 @@ function remember(note: () => unknown): Step {
 /** Each pod brings a link, and a router's routes change all the time. Neither is news. */
 function isNews(notification: Notification): boolean {
   if (notification.kind === "address") return notification.address.scope === 0;
+  if (notification.kind === "link") {
+    return notification.link.master !== null && !isContainerPort(notification.link);
+  }
   if (notification.kind !== "route") return false;
   const { route, change } = notification;
   return route.destination.prefixLength === 0 ||

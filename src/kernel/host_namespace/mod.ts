@@ -23,13 +23,14 @@
  */
 export { HostNamespace, type HostPlan } from "./host_namespace.ts";
 export { forwardingOf, IP_FORWARD } from "./plan_forwarding.ts";
-export { FORMER_TABLES, HOST_TABLES, planTable } from "./plan_table.ts";
+export { FORMER_TABLES, HOST_TABLES, LAN_BRIDGES, planTable } from "./plan_table.ts";
 export { type CountedConnections, type HostShare } from "./share.ts";
 export {
   from,
   FROM_VXLAN,
   IS_ANSWER,
   IS_NEW,
+  IS_ORIGINAL,
   IS_TRANSLATED,
   REFUSE,
   to,

@@ -38,6 +38,9 @@ export const FORMER_TABLES: Readonly<Record<IpFamily, readonly NftTableId[]>> = 
 /** Names of the interfaces that forward packets only because of the agent. */
 export const OPENED: NftSetId = { name: "opened", key: ["ifname"] };
 
+/** Names of the bridges that are no runtime's. A table with the share of containers has it. */
+export const LAN_BRIDGES: NftSetId = { name: "lan_bridges", key: ["ifname"] };
+
 /** No rule uses this set. It tells a later agent what to take out of other firewalls. */
 export const GUARDED: NftSetId = { name: "guarded", key: ["ifname"] };
 
@@ -64,11 +67,13 @@ const ONLY_BRIDGED: NftChain = {
  * The table of these shares; null when there are none.
  *
  * @param opened the interfaces that forward only for the agent
+ * @param lanBridges the elements of {@linkcode LAN_BRIDGES}
  */
 export function planTable(
   family: IpFamily,
   shares: Shares,
   opened: readonly string[],
+  lanBridges: readonly string[] = [],
 ): NftTable | null {
   const offered = listShares(shares);
   if (offered.length === 0) return null;
@@ -84,7 +89,10 @@ export function planTable(
   }));
   return {
     ...HOST_TABLES[family],
-    sets: [...new Map(all.flatMap(({ sets = [] }) => sets).map((set) => [set.name, set])).values()],
+    sets: [
+      ...new Map(all.flatMap(({ sets = [] }) => sets).map((set) => [set.name, set])).values(),
+      ...shares.containers ? [setOf(LAN_BRIDGES, lanBridges)] : [],
+    ],
     chains: [
       ...common.filter(({ rules }) => rules.length > 0),
       ...all.flatMap(({ chains = [] }) => chains),

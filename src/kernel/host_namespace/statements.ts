@@ -1,5 +1,6 @@
 /** Parts of rules that the features share. */
 import {
+  conntrackDirection,
   conntrackState,
   conntrackStatus,
   IPPROTO,
@@ -10,7 +11,7 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 
-const { ctState, ctStatus } = packetField;
+const { ctDirection, ctState, ctStatus } = packetField;
 
 const VXLAN_PORTS = "vxlan";
 
@@ -28,6 +29,9 @@ export const IS_ANSWER: NftStatement = {
   field: ctState,
   hasAnyOf: conntrackState.established | conntrackState.related,
 };
+
+/** It comes from the side that has begun its connection. */
+export const IS_ORIGINAL: NftStatement = { field: ctDirection, is: conntrackDirection.original };
 
 /** Its connection goes to a published port, a Service, a NodePort or a hostPort. */
 export const IS_TRANSLATED: NftStatement = { field: ctStatus, hasAnyOf: conntrackStatus.dnat };

@@ -76,6 +76,10 @@ export interface DesiredSubnets {
   readonly memberAddresses: readonly string[];
   /** Those of them that are LANs behind hosts. It is no fault if a host has a route of its own to one. Absent: none. */
   readonly lans?: readonly string[];
+  /** The LANs behind this host. For them, a summary route is a route of its own. Absent: none. */
+  readonly routedHere?: readonly string[];
+  /** Further prefixes that are closed only to its containers. Absent: none. */
+  readonly forwarded?: readonly string[];
 }
 
 /** A network on which this host has an endpoint. */
@@ -94,8 +98,8 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly remotes: readonly RemoteEndpoint[];
   /** Absent: it has no endpoint in a different site. */
   readonly far?: FarDevice;
-  /** The prefixes of its routes that lead to a LAN behind a host. Absent: none. */
-  readonly lans?: readonly string[];
+  /** The prefixes of its routes, without those of pods. Absent: none. */
+  readonly routed?: readonly string[];
 }
 
 /** The rules of a network, with all that a host needs to find the addresses of their ends. */
@@ -202,4 +206,6 @@ export interface HostPods {
   readonly serviceRange: string;
   /** Whether they may begin connections to the outside. */
   readonly hasWayOut: boolean;
+  /** The link-local addresses that a manager has opened to them. Absent: none. */
+  readonly linkLocal?: readonly string[];
 }

@@ -242,7 +242,7 @@ Deno.test("under an older leader, a manager whose address is in a subnet stays o
   assert.deepEqual(subnets.memberAddresses, ["10.64.3.77"]);
 });
 
-Deno.test("the gateway refuses routed prefixes and service ranges, and LANs only to their network", () => {
+Deno.test("the gateway refuses routed prefixes only to the workloads of their network", () => {
   const routes = [
     { prefix: "172.30.0.0/24", endpointId: null },
     { prefix: "192.168.6.0/24", endpointId: id(34) },
@@ -252,7 +252,8 @@ Deno.test("the gateway refuses routed prefixes and service ranges, and LANs only
     {
       ...PROJECTION,
       networks: [{ ...network(3, "shop"), routes }, network(4, "bank")],
-      subnets: ["172.30.0.0/24", "192.168.6.0/23"],
+      subnets: ["10.64.3.0/24", "172.30.0.0/24", "192.168.6.0/23"],
+      behindEndpoints: ["172.30.0.0/24", "192.168.6.0/24"],
       lans: ["192.168.7.0/24"],
       serviceRanges: ["10.96.0.0/12"],
     },
@@ -264,10 +265,42 @@ Deno.test("the gateway refuses routed prefixes and service ranges, and LANs only
   assert.deepEqual(plain?.routes, [{ prefix: "192.168.6.0/24", via: "10.64.3.4" }, toLan]);
   assert.deepEqual([router?.routes, router?.behind], [[toLan], [routes[1]]]);
   assert.deepEqual([plain?.behind, stranger?.routes], [undefined, undefined]);
-  assert.deepEqual(gateway.overlayPrefixes, ["10.96.0.0/12", "172.30.0.0/24", "192.168.6.0/24"]);
-  assert.deepEqual(gateway.lans, [{
+  assert.deepEqual(gateway.overlayPrefixes, ["10.64.3.0/24"]);
+  assert.deepEqual(gateway.networks, [{
     vni: 4099,
-    prefixes: [toLan.prefix],
+    routed: routes.map(({ prefix }) => prefix),
     workloads: [id(32), id(34)],
   }]);
+});
+
+Deno.test("a route is closed to the host and to its containers only where they are on its network", () => {
+  const [subnet, routed] = ["10.64.3.0/24", "192.168.6.0/24"];
+  const projection = {
+    ...PROJECTION,
+    networks: [
+      { ...network(3, "shop"), routes: [{ prefix: routed, endpointId: null }] },
+      network(4, "bank"),
+    ],
+    subnets: [subnet, "10.244.0.0/16", routed],
+    behindEndpoints: ["10.244.0.0/16", routed],
+  };
+  const closed = (vni: number, more: object, from = projection) => {
+    const { prefixes, forwarded } =
+      buildDesired(from, [{ ...attachment(vni, 2), ...more }]).subnets;
+    return [prefixes, forwarded];
+  };
+  const host = { target: { kind: "host", openPorts: [], hasPods: false } };
+  assert.deepEqual(closed(3, {}), [[subnet], undefined]);
+  assert.deepEqual(closed(3, { isContainer: true }), [[subnet], [routed]]);
+  assert.deepEqual(closed(3, host), [[subnet, routed], undefined]);
+  assert.deepEqual(closed(4, host), [[subnet], undefined]);
+  assert.deepEqual(closed(3, host, { ...projection, networks: [] }), [
+    projection.subnets,
+    undefined,
+  ]);
+  // A leader of 0.2.0 does not say which of them are routes to workloads.
+  assert.deepEqual(closed(4, {}, { ...projection, behindEndpoints: [] }), [
+    projection.subnets,
+    undefined,
+  ]);
 });

@@ -147,6 +147,7 @@ export {
   type ConntrackTuple,
   conntrackTuple,
   type NftField,
+  type NftIpField,
   type NftMark,
   packetField,
 } from "./nft/field.ts";

@@ -103,7 +103,7 @@ export interface LeaderControl {
   checkNetwork(networkId: Id): Promise<NetworkCheck>;
   /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
   countRules(networkId: Id): Promise<NetworkCounts>;
-  /** Asks all hosts what they would lose if prefixes were closed, and waits some seconds at most. */
+  /** Asks hosts what they would lose if prefixes were closed, and waits some seconds at most. */
   surveyPrefixes(
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
   ): Promise<readonly HostUse[]>;

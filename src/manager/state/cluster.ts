@@ -66,6 +66,7 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
         settings.addressPool !== cluster.settings.addressPool ||
         settings.minUnderlayMtuBytes !== cluster.settings.minUnderlayMtuBytes ||
         settings.workAlone !== cluster.settings.workAlone ||
+        settings.podLinkLocal !== cluster.settings.podLinkLocal ||
         settings.siteMtuBytes !== cluster.settings.siteMtuBytes;
       return {
         value: { settings, settingsRevision: revision },

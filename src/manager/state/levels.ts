@@ -67,6 +67,12 @@ const WORK_ALONE: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   isIn: ({ settings }) => settings.workAlone !== undefined,
 };
 
+const POD_LINK_LOCAL: FeatureOf<{ readonly settings: Partial<Settings> }> = {
+  level: Level.edge,
+  what: "The setting pod-link-local",
+  isIn: ({ settings }) => settings.podLinkLocal !== undefined,
+};
+
 /** An endpoint with `isHost`. */
 export const HOST_INTERFACE: Feature = { level: Level.routes, what: "A host's interface" };
 
@@ -117,8 +123,9 @@ const COMMAND_FEATURES: {
     { ...PLACE, isIn: ({ node }) => hasPlace(node) },
     SITE_MTU,
     WORK_ALONE,
+    POD_LINK_LOCAL,
   ],
-  "cluster.update": [SITE_MTU, WORK_ALONE],
+  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL],
   "cluster.recover": [{ ...PLACE, isIn: ({ node }) => hasPlace(node) }],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
   "node.join": [{

@@ -2,11 +2,17 @@ import { Cidr } from "../../base/mod.ts";
 import { SLOTS } from "../../lib/esp/mod.ts";
 import type { Settings } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, DURATIONS_MS } from "../../protocol/mod.ts";
-import { type Check, integer, object, oneOf } from "./check.ts";
+import { array, type Check, integer, object, oneOf, pattern } from "./check.ts";
 import { subnet } from "./networks/subnet.ts";
 import { rejectValue } from "./rejected.ts";
 
 const addressPool: Check<string> = (value, at) => subnet(8, 24)(value, at);
+
+const OCTET = "(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])";
+const linkLocal = pattern(
+  new RegExp(`^169\\.254\\.${OCTET}\\.${OCTET}$`),
+  "a single address of 169.254.0.0/16",
+);
 
 /** How often a network gets a new key. */
 export const rotationIntervalMs: Check<number> = integer(...DURATIONS_MS.rotationInterval);
@@ -24,6 +30,7 @@ const fields = {
   // The minimum leaves 576 bytes for workloads.
   siteMtuBytes: integer(712, 65535),
   workAlone: oneOf("on", "off"),
+  podLinkLocal: array(linkLocal, 0, 16),
   controlPort: integer(1, 65535),
   plainVxlanPort: integer(1, 65535),
   encryptedVxlanPortBase: integer(1024, 65536 - SLOTS),

@@ -24,6 +24,7 @@ const settingFields = {
   minUnderlayMtuBytes: wholeNumber,
   siteMtuBytes: wholeNumber.optional(),
   workAlone: z.enum(["on", "off"]).optional(),
+  podLinkLocal: z.array(addressText).optional(),
   controlPort: wholeNumber,
   plainVxlanPort: wholeNumber,
   encryptedVxlanPortBase: wholeNumber,

@@ -223,6 +223,7 @@ export const projection = named(
     membersInSubnets: z.array(addressText).exactOptional(),
     plainVxlanPort: wholeNumber,
     workAlone: z.literal("off").exactOptional(),
+    podLinkLocal: z.array(addressText).exactOptional(),
     node: modelShape("Projection.node", {
       id,
       index: wholeNumber,

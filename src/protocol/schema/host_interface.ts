@@ -20,6 +20,7 @@ export const hostInterfaceRequest: z.ZodType<HostInterfaceRequest> = named(
     ip: addressText.optional(),
     openPorts: listOf(openPorts, 0, MAX_OPEN_PORT_RANGES).optional(),
     hasPods: z.literal(true).optional(),
+    force: z.boolean().optional(),
   }),
 );
 

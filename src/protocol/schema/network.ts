@@ -252,7 +252,6 @@ export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
     subnet6: addressText.exactOptional(),
     internal: z.boolean(),
     encrypted: z.boolean(),
-    kubernetes: kubernetesRanges.exactOptional(),
   }),
 );
 

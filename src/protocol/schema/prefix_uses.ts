@@ -1,7 +1,7 @@
 /** Shapes of the question what hosts would lose with a prefix. */
 import * as z from "zod";
 import { Cidr } from "../../base/mod.ts";
-import type { SurveyReport } from "../../model/mod.ts";
+import type { ClosingPrefix, SurveyReport } from "../../model/mod.ts";
 import { MAX_PREFIX_USES } from "../mod.ts";
 import { id, listOf } from "./parts.ts";
 import { modelShape, shape } from "./shape.ts";
@@ -20,7 +20,7 @@ export const surveyReport: z.ZodType<SurveyReport> = modelShape("SurveyReport", 
   uses: listOf(
     modelShape("PrefixUse", {
       index: z.int().min(0),
-      kind: z.enum(["route", "summary-route", "name-server", "connection"]),
+      kind: z.enum(["route", "name-server", "connection"]),
       prefix,
       interfaceName: z.string().regex(/^\P{Cc}{1,15}$/u).optional(),
     }),
@@ -29,9 +29,22 @@ export const surveyReport: z.ZodType<SurveyReport> = modelShape("SurveyReport", 
   ),
 });
 
+const closingPrefix: z.ZodType<ClosingPrefix> = modelShape("ClosingPrefix", {
+  prefix,
+  role: z.enum(["subnet", "route", "own-lan", "pod-range", "service-range"]),
+});
+
+export const closingPrefixes = shape({
+  items: [z.array(closingPrefix), "The network's routes, and its ranges if it is a pod network."],
+});
+
 export const closingQuery = shape({
   force: [
     z.enum(["true", "false"]).optional(),
     "`true`: also if hosts would lose machines that they use.",
   ],
+});
+
+export const closingSubject = shape({
+  network: [z.string().max(256).optional(), "Id or name. Absent: the answer is empty."],
 });

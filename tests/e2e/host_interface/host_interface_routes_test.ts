@@ -181,7 +181,7 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     for (const workload of [near, till]) {
       assert.match(
         (await workload.tries(`ping -c 1 -W 5 ${IN_REMOTE}`)).stdout,
-        /From 169\.254.*Unreachable/,
+        /From 169\.254.*Packet filtered/,
       );
     }
     await impostor.detach();

@@ -5,7 +5,6 @@ import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { serve } from "../../lab/cluster/greetings.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { nameServerScript } from "../../lab/hosts.ts";
-import { doctorFinds } from "../../lab/sites/doctor.ts";
 import { answers, closed, sendMarker, withScene } from "./scene.ts";
 
 const DESK = "192.168.7.20";
@@ -20,7 +19,7 @@ async function refuses(host: ClusterHost, words: RegExp, line: string): Promise<
 }
 
 Deno.test("a command that would cut off something in use refuses", (t) =>
-  withScene({}, async ({ one, two, outside, near }) => {
+  withScene({}, async ({ one, two, outside, near, far }) => {
     for (const ip of [DESK, STORE, ADMINISTRATOR, BRANCH]) {
       await outside.sh(`ip address add ${ip}/32 dev lo`);
     }
@@ -29,11 +28,25 @@ Deno.test("a command that would cut off something in use refuses", (t) =>
       outside.sh(`curl -sS -m 2 --interface ${from} telnet://${two.address}:80 </dev/null`);
     const route = (prefix: string) => `route add shop ${prefix} --via near`;
 
-    await t.step("a route over a machine that has logged in to a worker", async () => {
+    await t.step("a subnet over a machine that has logged in to a worker", async () => {
       await logIn(DESK);
+      const create = "network create office --subnet 192.168.7.0/24";
+      await refuses(one, /host2 has a connection with 192\.168\.7\.20\..*--subnet/, create);
+    });
+
+    await t.step("a route is closed only to a host that is itself on the network", async () => {
+      await one.must(...route("192.168.7.0/24").split(" "));
+      await waitFor("the route", async () => await far.sh("ip route show 192.168.7.0/24") !== "");
+      await logIn(DESK);
+      await refuses(two, /this host has a connection with 192\.168\.7\.20\./, "host attach shop");
+      await logIn(DESK);
+      await two.must("host", "attach", "shop", "--force");
+      await assert.rejects(logIn(DESK));
+      await one.must("route", "rm", "shop", "192.168.7.0/24");
+      await waitFor("the login", () => logIn(DESK));
       await refuses(one, /host2 has a connection with 192\.168\.7\.20\./, route("192.168.7.0/24"));
       assert.doesNotMatch(await one.must("route", "ls"), /192\.168/);
-      await logIn(DESK);
+      await one.must("host", "attach", "shop");
     });
 
     await t.step("a route over a machine that a workload reaches by its way out", async () => {
@@ -54,17 +67,10 @@ Deno.test("a command that would cut off something in use refuses", (t) =>
       await one.must(...route("192.168.10.0/24").split(" "));
     });
 
-    await t.step("a LAN behind a summary route, until the host has the routes named", async () => {
+    await t.step("a summary route leads the host that routes it to its LAN", async () => {
       await two.sh(`ip route add 172.16.0.0/12 via ${outside.address}`);
-      await two.must("host", "attach", "shop");
-      const add = "route add shop 172.16.0.0/12 --via host2";
-      await refuses(one, /summary route.*a route to 172\.16\.0\.0\/13 and 172\.24\.0\.0\/13/, add);
-      await one.must(...add.split(" "), "--force");
-      const { command } = await doctorFinds(two, /no route to it that counts.*172\.24\.0\.0\/13/);
-      assert.equal(command, "ip route add 172.16.0.0/13 via ROUTER");
-      await one.must("route", "rm", "shop", "172.16.0.0/12");
-      await two.sh(`for n in 16 24; do ip route add 172.$n.0.0/13 via ${outside.address}; done`);
-      await one.must(...add.split(" "));
+      await answers(two, BRANCH, 80, `host3 sees ${two.address}`);
+      await one.must("route", "add", "shop", "172.16.0.0/12", "--via", "host2");
       await waitFor("the route", async () => await near.sh("ip route show 172.16.0.0/12") !== "");
       for (const from of [near, two]) await answers(from, BRANCH, 80, `host3 sees ${two.address}`);
     });

@@ -14,8 +14,9 @@ import { atHost, type DesiredGateway, portsOf } from "../desired.ts";
 import { familyOf } from "../families/family.ts";
 import { portElements, PROTOCOLS } from "../port_maps.ts";
 import { ipv6HostRules, refuse } from "./ipv6_rules.ts";
+import { VOUCHED_TTL } from "./network_rules.ts";
 
-const { fibDaddrType, l4proto, thDport } = packetField;
+const { fibDaddrType, ipTtl, l4proto, thDport } = packetField;
 
 const LOOPBACK = Cidr.parse("127.0.0.0/8");
 
@@ -52,6 +53,9 @@ export function gatewayShare(desired: DesiredGateway): HostShare {
     }, dnat],
     [{ fields: [family.daddr, l4proto, thDport], in: "published_on" }, dnat],
   ];
+  const toOpened: readonly NftRule[] = desired.networks?.some(({ opened }) => opened)
+    ? [[FROM_GATEWAY, { field: ipTtl, is: VOUCHED_TTL }, "accept"]]
+    : [];
   return {
     sets: [
       { ...PUBLISHED_AT_HOST, counting: false, elements: portElements(ports.filter(isOnAll)) },
@@ -70,7 +74,11 @@ export function gatewayShare(desired: DesiredGateway): HostShare {
     rules: {
       prerouting: toGateway,
       output: toGateway,
-      input: [...ipv6.input, ...refuse(family, [FROM_GATEWAY, IS_NEW], "port-unreachable")],
+      input: [
+        ...ipv6.input,
+        ...toOpened,
+        ...refuse(family, [FROM_GATEWAY, IS_NEW], "port-unreachable"),
+      ],
       forward: [
         [FROM_GATEWAY, "accept"],
         [TO_GATEWAY, IS_ANSWER, "accept"],

@@ -91,11 +91,18 @@ export const NFTA_VERDICT_CHAIN = 2;
 export const NF_DROP = 0;
 export const NF_ACCEPT = 1;
 export const NFT_JUMP = -3;
+export const NFT_RETURN = -5;
 
 export const NFTA_PAYLOAD_DREG = 1;
 export const NFTA_PAYLOAD_BASE = 2;
 export const NFTA_PAYLOAD_OFFSET = 3;
 export const NFTA_PAYLOAD_LEN = 4;
+export const NFTA_PAYLOAD_SREG = 5;
+export const NFTA_PAYLOAD_CSUM_TYPE = 6;
+export const NFTA_PAYLOAD_CSUM_OFFSET = 7;
+export const NFTA_PAYLOAD_CSUM_FLAGS = 8;
+export const NFT_PAYLOAD_CSUM_INET = 1;
+export const NFT_PAYLOAD_L4CSUM_PSEUDOHDR = 1;
 
 export const NFTA_META_DREG = 1;
 export const NFTA_META_KEY = 2;

@@ -2,7 +2,14 @@ import { addressBits, Cidr, IpAddress } from "../../../base/mod.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
-import { type NftField, type NftMark, writeLoad, writeStore } from "./field.ts";
+import {
+  type NftField,
+  type NftIpField,
+  type NftMark,
+  writeLoad,
+  writeRewrite,
+  writeStore,
+} from "./field.ts";
 import { writeLimit } from "./limit.ts";
 import { writeCounting, writeLookup } from "./lookup.ts";
 import { type NftNatTarget, writeNat } from "./nat.ts";
@@ -41,6 +48,8 @@ export type NftStatement =
     readonly set: NftMark;
     readonly to: { readonly fields: readonly NftField[]; readonly map: string };
   }
+  /** Changes a field of this packet alone. */
+  | { readonly rewrite: NftIpField; readonly to: NftValue }
   /** More packets than this have come to this step. After a pause, as many may come at once. */
   | { readonly overPacketsPerSecond: number }
   /** Lowers the maximum segment size that a TCP packet announces. The kernel never raises it. */
@@ -56,6 +65,8 @@ export type NftStatement =
   | "counter"
   /** Evaluates a chain without a hook, and goes on here if that gives no verdict. */
   | { readonly jump: string }
+  /** Leaves such a chain without a verdict. */
+  | "return"
   /** Drops the packet and tells its sender. */
   | { readonly reject: NftRejection }
   | NftVerdict;
@@ -77,7 +88,10 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     else if ("in" in statement) writeLookup(writer, statement.fields, statement.in);
     else if ("countIn" in statement) writeCounting(writer, statement.fields, statement.countIn);
     else if ("set" in statement) writeSet(writer, statement);
-    else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);
+    else if ("rewrite" in statement) {
+      writeConstant(writer, c.NFT_REG_1, encodeValue(statement.rewrite.type, statement.to));
+      writeRewrite(writer, statement.rewrite, c.NFT_REG_1);
+    } else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);
     else if ("overPacketsPerSecond" in statement) {
       writeLimit(writer, statement.overPacketsPerSecond);
     } else if ("dnat" in statement) writeNat(writer, c.NFT_NAT_DNAT, statement.dnat);
@@ -92,6 +106,8 @@ function writeWord(writer: AttributeWriter, word: Extract<NftStatement, string>)
     case "accept":
     case "drop":
       return writeVerdict(writer, VERDICTS[word]);
+    case "return":
+      return writeVerdict(writer, c.NFT_RETURN);
     case "counter":
       return writeExpression(writer, "counter", () => {});
     case "masquerade":

@@ -1,16 +1,48 @@
-/** Hosts close the prefix of a route and the ranges of a pod network. They are asked first what they would lose. */
+/** Hosts close subnets, and the routes and ranges of their own networks. They are asked first what they would lose. */
 import { Cidr, type Id } from "../../../base/mod.ts";
-import type { ClosingPrefix, Command } from "../../../model/mod.ts";
-import { ApiProblem } from "../../../protocol/http/mod.ts";
-import { describeUses } from "../../../protocol/mod.ts";
-import type { ClusterCall } from "../cluster_context.ts";
+import type { ClosingPrefix, Command, CommandBodies, NetworkRoute } from "../../../model/mod.ts";
+import { ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
+import { closingRanges, describeUses } from "../../../protocol/mod.ts";
+import { nothing } from "../../../protocol/schema/parts.ts";
+import { closingPrefixes, closingSubject } from "../../../protocol/schema/prefix_uses.ts";
+import { isAllowed } from "../../state/mod.ts";
+import { type ClusterCall, type ClusterContext, clusterRoute, Found } from "../cluster_context.ts";
 
 /** A command, and what it closes. */
 export interface Closing {
   readonly command: Command;
   readonly prefixes: readonly ClosingPrefix[];
-  /** The host whose own interface is to route them. */
-  readonly routerId?: Id | undefined;
+  /** The same as one host is to have them. Empty: it closes nothing. */
+  readonly prefixesFor?: (nodeId: Id) => readonly ClosingPrefix[];
+}
+
+/** What hosts may close for a new network. The pool is the cluster's own, so nobody is asked about a subnet in it. */
+export function closingOf(
+  { subnet, kubernetes }: Pick<CommandBodies["network.create"], "subnet" | "kubernetes">,
+  addressPool: string,
+): readonly ClosingPrefix[] {
+  const isOutside = (prefix: string) => {
+    try {
+      return !Cidr.parse(addressPool).overlaps(Cidr.parse(prefix));
+    } catch {
+      // The state says what is wrong with it.
+      return false;
+    }
+  };
+  return [
+    ...subnet !== undefined && isOutside(subnet)
+      ? [{ prefix: subnet, role: "subnet" } as const]
+      : [],
+    ...kubernetes ? closingRanges(kubernetes) : [],
+  ];
+}
+
+/** What a route is to a host that is on its network. */
+export function closingRoute(
+  { prefix, nodeId, via }: Pick<NetworkRoute, "prefix" | "nodeId" | "via">,
+  hostId: Id,
+): ClosingPrefix {
+  return { prefix, role: via === null && nodeId === hostId ? "own-lan" : "route" };
 }
 
 /**
@@ -21,19 +53,50 @@ export interface Closing {
  */
 export async function requireUnused(
   { context, query }: ClusterCall<unknown, { readonly force?: string | undefined }>,
-  { command, prefixes, routerId }: Closing,
+  { command, prefixes, prefixesFor = () => prefixes }: Closing,
 ): Promise<void> {
-  if (query.force === "true" || context.answered !== undefined) return;
+  if (prefixes.length === 0 || query.force === "true" || context.answered !== undefined) return;
   const leader = context.control.leader();
   if (!(await leader.read()).state.wouldChange(command)) return;
-  const uses = await leader.surveyPrefixes((nodeId) =>
-    nodeId === routerId ? prefixes.map(({ prefix }) => ({ prefix, role: "own-lan" })) : prefixes
-  );
+  const uses = await leader.surveyPrefixes(prefixesFor);
   const { state } = await leader.read();
   // The addresses of members stay open.
   const lost = uses.filter(({ kind, prefix }) =>
-    kind.endsWith("route") || !state.isMemberAddress(`${Cidr.parse(prefix).address}`)
+    kind === "route" || !state.isMemberAddress(`${Cidr.parse(prefix).address}`)
   );
   const reason = describeUses(prefixes, lost);
   if (reason !== null) throw new ApiProblem("subnet-in-use-on-host", reason);
 }
+
+/** `GET /v1/nodes/{node}/closing`. */
+export const listClosingPrefixes: Route<ClusterContext> = clusterRoute({
+  method: "GET",
+  path: "/v1/nodes/{node}/closing",
+  operationId: "listClosingPrefixes",
+  summary: "What a node would close if the host itself were on a network; a worker for itself only",
+  access: "operatorOrOwn",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: closingSubject,
+  reply: closingPrefixes,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const node = found.must(found.node(call.param, { in: "path", field: "node" }).object);
+    assertOwn(call.context.principal, node.id, "list the prefixes");
+    const { state } = view;
+    const name = call.query.network ?? "";
+    const network = state.networks.get(name) ?? state.networkByName(name);
+    // The request for the endpoint says why it is refused.
+    if (network === undefined || !isAllowed(network.allowedNodes, node)) {
+      return { body: { items: [] } };
+    }
+    const routes = state.routes(network.id).filter(({ isPods }) => !isPods);
+    const items = [
+      ...network.kubernetes ? closingRanges(network.kubernetes) : [],
+      ...routes.map((route) => closingRoute(route, node.id)),
+    ];
+    return { body: { items } };
+  },
+});

@@ -7,7 +7,6 @@ import {
   type Route,
 } from "../../../protocol/http/mod.ts";
 import {
-  closingRanges,
   DEFAULT_KUBERNETES_RANGES,
   joinableOf,
   MULTICAST_PACKETS_PER_SECOND,
@@ -51,7 +50,7 @@ import {
 import type { View } from "../control.ts";
 import { mergePatch } from "../merge_patch.ts";
 import { pageOf } from "../page.ts";
-import { requireUnused } from "./closing.ts";
+import { closingOf, listClosingPrefixes, requireUnused } from "./closing.ts";
 import { encryptionView } from "./encryption_view.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -93,10 +92,10 @@ const createNetwork = clusterRoute({
       ...newOptionsOf(call.body),
     };
     const encryption = encryptionOf(call.body);
-    if (body.kubernetes !== undefined) {
-      const prefixes = closingRanges(body.kubernetes);
-      await requireUnused(call, { command: { kind: "network.create", body }, prefixes });
-    }
+    await requireUnused(call, {
+      command: { kind: "network.create", body },
+      prefixes: closingOf(body, state.settings.addressPool),
+    });
     const outcome = await control.leader().createNetwork({
       ...originOf(call),
       network: { ...body, ...encryption },
@@ -277,6 +276,7 @@ export const networkRoutes: readonly Route<ClusterContext>[] = [
   createNetwork,
   listNetworks,
   listJoinableNetworks,
+  listClosingPrefixes,
   getNetwork,
   updateNetwork,
   rotateNetwork,

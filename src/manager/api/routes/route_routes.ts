@@ -21,7 +21,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
-import { requireUnused } from "./closing.ts";
+import { closingRoute, requireUnused } from "./closing.ts";
 import { findRouteTarget } from "./route_target.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -65,8 +65,16 @@ const addRoute = clusterRoute({
       body: { networkId: network.id, prefix, ...target, ...(keepsSource && { keepsSource }) },
     };
     if (!view.state.routes(network.id).some((route) => route.prefix === prefix)) {
-      const routerId = target.via === null ? target.nodeId : undefined;
-      await requireUnused(call, { command, prefixes: [{ prefix, role: "route" }], routerId });
+      const hosts = new Set(
+        view.state.endpointsOf(network.id).filter(({ isHost }) => isHost).map(({ nodeId }) =>
+          nodeId
+        ),
+      );
+      await requireUnused(call, {
+        command,
+        prefixes: [{ prefix, role: "route" }],
+        prefixesFor: (id) => hosts.has(id) ? [closingRoute({ prefix, ...target }, id)] : [],
+      });
     }
     const value = await submit(call, command, { fieldOf });
     return { body: viewOf(view, valueOf("route.add", value)) };

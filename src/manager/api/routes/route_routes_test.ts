@@ -139,13 +139,17 @@ Deno.test("hosts are asked before a new prefix is closed, and what they use refu
   assert.match(json.detail, /host1 has the name server 172\.20\.0\.53\. .*--force/);
   assert.equal((await add({ via: "vpn" })).status, 409);
   assert.deepEqual(control.state.routes(), []);
-  assert.deepEqual(asked.splice(0), ["route own-lan", "route route"]);
+  assert.deepEqual(asked.splice(0), [" own-lan", " route"]);
 
   assert.equal((await add({ prefix: "0.0.0.0/0" })).json.code, "invalid-value");
   assert.equal((await add({ prefix: "10.64.0.0/24" })).json.code, "subnet-taken");
   assert.equal((await add({}, "?force=true")).status, 201);
   assert.equal((await add({ keepsSource: true })).status, 201);
   assert.deepEqual(asked, []);
+
+  const closing = (node: string) => client.ask("GET", `/v1/nodes/${node}/closing?network=shop`);
+  assert.deepEqual((await closing("host1")).json.items, [{ prefix, role: "route" }]);
+  assert.deepEqual((await closing("host2")).json.items, [{ prefix, role: "own-lan" }]);
 
   const create = (name: string, query = "") =>
     client.ask("POST", `/v1/networks${query}`, { body: { name, kubernetes: {} } });

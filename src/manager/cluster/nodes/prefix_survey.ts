@@ -12,13 +12,14 @@ export interface SurveyPorts {
   readonly questions: HostQuestions;
 }
 
-/** Asks all hosts what they would lose. A host that is away or of an earlier release holds nothing up, and has no say. */
+/** Asks the hosts that have prefixes what they would lose. A host that is away or of an earlier release holds nothing up, and has no say. */
 export async function surveyPrefixes(
   { random, nodes, isReachable, questions }: SurveyPorts,
   prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
 ): Promise<readonly HostUse[]> {
   const hostnames = new Map(
     [...nodes].filter(({ id, facts }) => facts.featureLevel >= Level.edge && isReachable(id))
+      .filter(({ id }) => prefixesFor(id).length > 0)
       .map(({ id, facts }) => [id, facts.hostname]),
   );
   const orderId = newId(random);

@@ -101,7 +101,11 @@ function showCluster({ cluster }: Tables, fields: Shown["fields"]): Shown | unde
 }
 
 function showSettings(tables: Tables): Shown | undefined {
-  return showCluster(tables, sorted("", { ...tables.cluster?.settings }));
+  const { podLinkLocal, ...others } = tables.cluster?.settings ?? {};
+  return showCluster(
+    tables,
+    sorted("", { ...others, podLinkLocal: podLinkLocal?.join() || undefined }),
+  );
 }
 
 function showAutolock(tables: Tables): Shown | undefined {

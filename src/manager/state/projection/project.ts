@@ -76,6 +76,7 @@ export function project(
     addresses: namePieces([addresses]),
     plainVxlanPort: settings.plainVxlanPort,
     ...(settings.workAlone === "off" && { workAlone: "off" }),
+    ...(!!settings.podLinkLocal?.length && { podLinkLocal: settings.podLinkLocal }),
     node: {
       id: node.id,
       index: node.index,

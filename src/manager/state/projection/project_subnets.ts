@@ -23,10 +23,12 @@ export function projectSubnets(tables: Tables, site: string): Piece {
 
 function makeSubnets(tables: Tables, site: string): Piece {
   const subnets = cutPrefixes(tables.subnets.merged());
-  const lans = cutPrefixes(
-    tables.routes.all().filter(isLan).map(({ prefix }) => ipv4Prefix(prefix))
-      .sort((left, right) => left.start - right.start),
-  );
+  const routes = tables.routes.all().filter(({ isPods }) => isPods !== true);
+  const lans = cutTexts(routes.filter(isLan).map(({ prefix }) => prefix));
+  const behindEndpoints = cutTexts([
+    ...routes.filter((route) => !isLan(route)).map(({ prefix }) => prefix),
+    ...[...tables.networks.values()].flatMap(({ kubernetes }) => kubernetes?.podRange ?? []),
+  ]);
   const serviceRanges = tables.serviceRanges.all().map(formatIpv4Prefix);
   // The address of a far worker means nothing here. That of a far manager may be the way to the leader.
   const members = [...tables.nodes.values()]
@@ -39,8 +41,13 @@ function makeSubnets(tables: Tables, site: string): Piece {
     ...(subnets6.length > 0 && { subnets6 }),
     membersInSubnets,
     ...(lans.length > 0 && { lans: namePieces(lans) }),
+    ...(behindEndpoints.length > 0 && { behindEndpoints: namePieces(behindEndpoints) }),
     ...(serviceRanges.length > 0 && { serviceRanges }),
-  }], [...subnets, ...lans]);
+  }], [...subnets, ...lans, ...behindEndpoints]);
+}
+
+function cutTexts(prefixes: readonly string[]): Piece[] {
+  return cutPrefixes(prefixes.map(ipv4Prefix).sort((left, right) => left.start - right.start));
 }
 
 function cutPrefixes(ascending: readonly Ipv4Prefix[]): Piece[] {

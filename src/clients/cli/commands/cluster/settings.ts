@@ -8,6 +8,11 @@ import { choice, client, duration, integer, text } from "../../options.ts";
 import { print } from "../../print.ts";
 import { formatTable } from "../../table.ts";
 
+const addresses: Value<readonly string[]> = {
+  metavar: "ADDRESS,…",
+  read: (given) => given === "none" ? [] : given.split(/[\s,]+/).filter((one) => one !== ""),
+};
+
 /** Each setting as people name and type it. */
 const SETTINGS: {
   readonly [Key in keyof Settings]-?: readonly [name: string, value: Value<Settings[Key]>];
@@ -25,12 +30,14 @@ const SETTINGS: {
   encryptedVxlanPortBase: ["encrypted-vxlan-port-base", integer("PORT", 1)],
   controlPort: ["control-port", integer("PORT", 1)],
   workAlone: ["work-alone", choice("SWITCH", ["on", "off"])],
+  podLinkLocal: ["pod-link-local", addresses],
 };
 
 const DEFAULTS: Settings = {
   ...DEFAULT_SETTINGS,
   siteMtuBytes: siteMtuBytesOf({}),
   workAlone: "on",
+  podLinkLocal: [],
 };
 
 const KEYS = Object.keys(SETTINGS) as readonly (keyof Settings)[];
@@ -93,7 +100,7 @@ function formatSettings(present: Settings): string {
   const rows = KEYS.map((key) => {
     const [name, value] = SETTINGS[key];
     const shown = (all: Settings): string =>
-      value === duration ? spellDurationMs(Number(all[key])) : `${all[key]}`;
+      value === duration ? spellDurationMs(Number(all[key])) : `${all[key]}` || "none";
     return [name, shown({ ...DEFAULTS, ...present }), shown(DEFAULTS)];
   });
   return formatTable(["SETTING", "VALUE", "DEFAULT"], rows);

@@ -4,6 +4,7 @@ import { AgentClient } from "../../api/client.ts";
 import {
   argument,
   command,
+  flag,
   group,
   map,
   option,
@@ -65,9 +66,14 @@ const attach = command("attach", {
         );
       },
     ),
+    force: flag(
+      "--force",
+      "Also if this host uses machines in the network's routes. It loses its own way there.",
+    ),
   },
-  run: async (ports, { runDir, format, network, name, ip, open }) => {
-    const made = await new AgentClient(runDir).attachHost(network, { name, ip, openPorts: open });
+  run: async (ports, { runDir, format, network, name, ip, open, force }) => {
+    const request = { name, ip, openPorts: open, ...(force && { force }) };
+    const made = await new AgentClient(runDir).attachHost(network, request);
     print(ports, format, made, () => formatInterfaces([made]));
     if (format === "text" && made.names !== "ok") note(ports, made.names);
     return EXIT_CODES.ok;

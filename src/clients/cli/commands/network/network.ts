@@ -84,7 +84,7 @@ const create = command("create", {
     ),
     force: flag(
       "--force",
-      "Make a pod network also if hosts use machines in its ranges. They lose them.",
+      "Also if hosts use machines in its subnet or its ranges. They lose them.",
     ),
     ifNotExists: flag(
       "--if-not-exists",

@@ -34,8 +34,8 @@ const add = command("add", {
   brief: "Lead a prefix to a workload or a host.",
   description:
     "Allows an endpoint to route a prefix, and gives all others on the network that route. The route is bound " +
-    "to the endpoint's name and host, and is closed while there is no such endpoint. All hosts close the prefix, " +
-    "except where they have a route of their own. So it is refused while a host would lose a name server or a connection. Repeating the command is no error.",
+    "to the endpoint's name and host, and is closed while there is no such endpoint. A host that is itself on the network reaches " +
+    "the prefix only by it, except where it has a route of its own. So the command is refused while such a host would lose a name server or a connection. Repeating the command is no error.",
   examples: [
     "agent route add shop 192.168.7.0/24 --via host2",
     "agent route add shop 172.20.0.0/16 --via vpn",

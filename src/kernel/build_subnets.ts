@@ -1,0 +1,98 @@
+/**
+ * Which prefixes are closed to whom. The subnets of all networks are closed to everything. A route or a pod range has
+ * addresses that other machines may use, so it is closed only to what is on its network. Pure.
+ *
+ * @module
+ */
+import { Cidr, type Id } from "../base/mod.ts";
+import type { LocalEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
+import { mergePrefixes, prefixFinder, subtractPrefixes } from "./filters/prefixes.ts";
+import type { DesiredInterface, DesiredSubnets } from "./round/desired.ts";
+
+/** The prefixes of a network's routes, without those of pods. */
+export function routesOf({ routes = [] }: ProjectedNetwork): readonly string[] {
+  return routes.filter(({ isPods }) => !isPods).map(({ prefix }) => prefix);
+}
+
+/** The same with its pod range. */
+export function reachedBy(network: ProjectedNetwork): readonly string[] {
+  return [...routesOf(network), ...network.kubernetes ? [network.kubernetes.podRange] : []];
+}
+
+/**
+ * What the host closes for itself, and for its containers.
+ *
+ * @param managers the IP addresses of the managers that this host knows
+ */
+export function buildSubnets(
+  projection: Projection,
+  attachments: readonly LocalEndpoint[],
+  links: readonly DesiredInterface[],
+  managers: readonly string[],
+): DesiredSubnets {
+  const { subnets, subnets6, membersInSubnets = [], lans, networks } = projection;
+  if (subnets === undefined) return buildOfEarlierLeader(projection, managers);
+  const idsOf = (some: readonly LocalEndpoint[]) => new Set(some.map(({ networkId }) => networkId));
+  const reachedOn = (ids: ReadonlySet<Id>) =>
+    networks.filter(({ id }) => ids.has(id)).flatMap(reachedBy);
+  const attached = idsOf(attachments.filter(({ target }) => target.kind === "host"));
+  // The host's programs still mean a network that the projection lacks, and its routes are not known.
+  const isUnknown = [...attached].some((id) => !networks.some((network) => network.id === id));
+  const forwarded = reachedOn(
+    idsOf(attachments.filter(({ isContainer }) => isContainer)).difference(attached),
+  );
+  const routedHere = links.flatMap((link) => link.lans).map(({ prefix }) => prefix);
+  return {
+    prefixes: isUnknown ? subnets : subnetsWith(projection, subnets, reachedOn(attached)),
+    ...(subnets6 && { prefixes6: subnets6 }),
+    memberAddresses: membersInSubnets,
+    ...(lans && { lans }),
+    ...(routedHere.length > 0 && { routedHere }),
+    ...(forwarded.length > 0 && { forwarded }),
+  };
+}
+
+/** What the gateway refuses to all its workloads. Routes are refused to each by itself. */
+export function buildRefused(projection: Projection): readonly string[] {
+  const { subnets, addressPool, networks } = projection;
+  // A leader of an earlier release does not say which subnets exist.
+  if (subnets === undefined) return [addressPool, ...subnetsOutside(addressPool, networks)];
+  const ranges = networks.flatMap(({ kubernetes }) =>
+    kubernetes ? [kubernetes.podRange, kubernetes.serviceRange] : []
+  );
+  return subnetsWith(projection, subnets, ranges);
+}
+
+/** The subnets alone, and these prefixes. */
+function subnetsWith(
+  { lans = [], behindEndpoints = [] }: Projection,
+  subnets: readonly string[],
+  further: readonly string[],
+): readonly string[] {
+  if (lans.length + behindEndpoints.length + further.length === 0) return subnets;
+  const parse = (prefixes: readonly string[]) => prefixes.map((prefix) => Cidr.parse(prefix));
+  const alone = subtractPrefixes(parse(subnets), parse([...lans, ...behindEndpoints]));
+  return mergePrefixes([...alone, ...parse(further)], Infinity).map(String);
+}
+
+/**
+ * Such a leader names only the networks of this host, and only the members on them. The managers stay open, too: a host
+ * that had closed the way to its leader would never learn better.
+ */
+function buildOfEarlierLeader(
+  { networks }: Projection,
+  managers: readonly string[],
+): DesiredSubnets {
+  const prefixes = networks.map(({ subnet }) => subnet);
+  const isInside = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
+  const peers = networks.flatMap(({ endpoints }) => endpoints.map((one) => one.vtepAddress));
+  const memberAddresses = [...new Set([...peers, ...managers])]
+    .filter((peer) => !peer.includes(":") && isInside(Cidr.parse(`${peer}/32`)));
+  return { prefixes, memberAddresses };
+}
+
+/** Subnets that a person has chosen elsewhere. */
+function subnetsOutside(pool: string, networks: readonly ProjectedNetwork[]): readonly string[] {
+  const isInPool = (subnet: string) => Cidr.parse(pool).contains(Cidr.parse(subnet).address);
+  return networks.map(({ subnet }) => subnet).filter((subnet) => !isInPool(subnet));
+}
