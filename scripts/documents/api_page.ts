@@ -58,6 +58,8 @@ curl --unix-socket /run/agent/agent.sock http://agent/openapi.json
 **\`/openapi.json\` has the fields of the answers**, and the exact forms of all values, in OpenAPI 3.1.
 
 - Bodies are JSON. A field that is not known is refused. The body of a \`PATCH\` is a JSON merge patch (RFC 7396).
+- Patches at the same time all take effect, one after the other. A patch replaces a list whole: to add an item, send the \`ETag\` that you read as
+  \`If-Match\`, and read again after \`revision-mismatch\`. Until all managers run 0.3, a patch without \`If-Match\` can get that refusal, too.
 - A list with \`limit\` and \`after\` comes in pages. If it is ordered by id, give the answer's \`next\` as \`after\`, until that is \`null\`.
 - A refusal is a problem document (RFC 9457) with a [\`code\`](#problem-codes).
 - [limits.md](limits.md#api) has the limits of sizes and numbers.`;

@@ -22,6 +22,19 @@ export interface NodeMove extends Pick<NodeFacts, "controlAddress" | "vtepAddres
   readonly id: Id;
 }
 
+/** Merge patch of labels: null removes one label, or all. */
+export type LabelsPatch = Readonly<Record<string, string | null>> | null;
+
+/** What a node must still be when a command is applied. */
+export interface NodeConditions {
+  /** Its revision. */
+  readonly ifRevision?: number;
+  /** The role on which the leader's checks rest. */
+  readonly ifRole?: "manager" | "worker";
+  /** The address that the leader has had probed. */
+  readonly ifVtepAddress?: string;
+}
+
 /** An endpoint to be made. Absent `ip` and `mac` are chosen by `apply`. */
 export interface NewEndpoint {
   /** Drawn by the leader. */
@@ -125,9 +138,10 @@ export interface CommandBodies extends AuthorityCommands {
    * Absent fields do not change. Labels that attachments depend on cannot be removed. A new role needs a
    * new certificate: the old one is good only to ask for it.
    */
-  readonly "node.update": {
+  readonly "node.update": NodeConditions & {
     readonly id: Id;
     readonly labels?: Labels;
+    readonly labelsPatch?: LabelsPatch;
     readonly claimedLabels?: readonly string[];
     readonly role?: "manager" | "worker";
     readonly site?: string;
@@ -136,14 +150,9 @@ export interface CommandBodies extends AuthorityCommands {
     readonly relay?: boolean | null;
     /** A demotion makes a root rotation due, unless this is true. */
     readonly keepRoot?: boolean;
-    readonly ifRevision?: number;
   };
   /** Its endpoints and routes are deleted, too, and no rule names it any more. For a manager, a root rotation is due unless `keepRoot` is true. */
-  readonly "node.remove": {
-    readonly id: Id;
-    readonly keepRoot?: boolean;
-    readonly ifRevision?: number;
-  };
+  readonly "node.remove": NodeConditions & { readonly id: Id; readonly keepRoot?: boolean };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
   readonly "network.create": NetworkOptions & {
     readonly id: Id;
@@ -170,8 +179,13 @@ export interface CommandBodies extends AuthorityCommands {
   readonly "network.update": NetworkOptionChanges & {
     readonly id: Id;
     readonly labels?: Labels;
+    readonly labelsPatch?: LabelsPatch;
     readonly mtuBytes?: number | null;
     readonly allowedNodes?: AllowedNodes;
+    /** `any` counts as no ids and no labels. */
+    readonly allowedNodesPatch?: { readonly ids?: readonly Id[]; readonly labels?: LabelsPatch };
+    /** True: `multicast` is only for a network that has none. */
+    readonly keepsMulticast?: boolean;
     readonly unguardedNodes?: readonly Id[];
     readonly rotationIntervalMs?: number | null;
     /** IPv6 can be added, and then stays as it is. */
@@ -254,8 +268,8 @@ export interface CommandBodies extends AuthorityCommands {
     /** A worker asks for them itself, so its quota applies. */
     readonly byWorker?: boolean;
   };
-  /** Replaces the name and all aliases. */
-  readonly "endpoint.rename": EndpointNames & SilentNodes & {
+  /** Replaces the name, or all aliases. Absent fields do not change. */
+  readonly "endpoint.rename": Partial<EndpointNames> & SilentNodes & {
     readonly id: Id;
     /** As in `endpoints.create`. Absent: it does not change. */
     readonly hasPods?: boolean;

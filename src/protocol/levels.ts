@@ -47,8 +47,12 @@ export const Level = {
   /** A network can have IPv6, rules and multicast. A port can be published to IPv6 clients. */
   rules: 8,
   /**
-   * Release 0.3.0. The cluster has the settings `workAlone` and `podLinkLocal`. A member answers probes, so it has to prove a new address or site.
-   * A host says what it would lose if a prefix were closed.
+   * Release 0.3.0:
+   *
+   * - The cluster has the settings `workAlone` and `podLinkLocal`.
+   * - A member answers probes, so it has to prove a new address or site.
+   * - The state merges patches, and a command can be conditional on a node's role or address.
+   * - A host says what it would lose if a prefix were closed.
    */
   edge: 9,
 } as const;

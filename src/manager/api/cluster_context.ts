@@ -2,7 +2,6 @@ import {
   type Id,
   isId,
   isUserName,
-  type Json,
   type JsonObject,
   type Principal,
   truncate,
@@ -19,11 +18,12 @@ import {
   ApiProblem,
   type Call,
   defineRoute,
+  isPortError,
   problemOfRejection,
   type Route,
   type RouteSpec,
 } from "../../protocol/http/mod.ts";
-import { Header } from "../../protocol/mod.ts";
+import { Header, Level } from "../../protocol/mod.ts";
 import type { Control, View } from "./control.ts";
 
 /** What the cluster's routes need, and the caller. */
@@ -112,6 +112,27 @@ export function doneOf(
   throw problemOfRejection(rejection, options.fieldOf ?? sameFields);
 }
 
+/**
+ * Runs the handler of a `PATCH`, which ends with {@linkcode submit}. If the state merges patches, this takes one round trip
+ * to the other managers: the commit of the entry proves that this manager still led, so its view was up to date. A refusal may
+ * have no entry, and needs a read as its proof.
+ */
+export async function patching<Reply>(
+  call: AnyClusterCall,
+  handle: (found: Found) => Promise<Reply>,
+): Promise<Reply> {
+  const leader = call.context.control.leader();
+  const found = new Found(leader.peek(), call);
+  if (!found.mergesInState) return await handle(new Found(await leader.read(), call));
+  try {
+    return await handle(found);
+  } catch (error) {
+    // After `unavailable`, the entry may still be committed. A different error would hide that.
+    if (isPortError(error) && error.code !== "unavailable") await leader.read();
+    throw error;
+  }
+}
+
 /** Where a request has a name or id. */
 export interface Place {
   readonly field: string;
@@ -138,6 +159,11 @@ export class Found {
   /** The problem for the first object that was not found. */
   get missing(): ApiProblem | null {
     return this.#missing;
+  }
+
+  /** Whether commands can have patches and conditions. Otherwise they have whole values, and {@linkcode Found.revisionFor}. */
+  get mergesInState(): boolean {
+    return this.view.state.level >= Level.edge;
   }
 
   /**
@@ -214,9 +240,4 @@ export class Found {
 export function notFound(what: string, text: string, place: Place): ApiProblem {
   const shown = truncate(text, 64);
   return new ApiProblem("not-found", `There is no ${what} ${JSON.stringify(shown)}`, place);
-}
-
-/** Converts a view to the type `Json`, to which TypeScript does not assign interfaces. */
-export function asJson(value: object): Json {
-  return JSON.parse(JSON.stringify(value));
 }

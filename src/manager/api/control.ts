@@ -69,6 +69,8 @@ export interface LeaderControl {
   readonly operators: OperatorControl;
   /** The state, linearizable: it includes every write that was acknowledged before the call. */
   read(): Promise<View>;
+  /** The same without a round trip to the other managers. It is outdated if this leader was deposed and has not noticed. */
+  peek(): View;
   /** The whole current state, sealed. The key is drawn for this answer, and not kept. */
   backup(): Promise<Backup>;
   /**

@@ -269,6 +269,10 @@ export class Leader implements LeaderControl {
 
   async read(): Promise<View> {
     await this.#log.read();
+    return this.peek();
+  }
+
+  peek(): View {
     const liveness = (nodeId: Id) => this.#presence.of(nodeId, this.#streams.isConnected(nodeId));
     return {
       state: this.#log.state,

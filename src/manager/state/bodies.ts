@@ -8,6 +8,7 @@ import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
 import {
+  address,
   aliases,
   allowedNodes,
   authority,
@@ -18,6 +19,7 @@ import {
   key32,
   labelKeys,
   labels,
+  labelsPatch,
   mac,
   mtuBytes,
   name,
@@ -54,6 +56,7 @@ const newEndpoint: Check<NewEndpoint> = object(
   { name: endpointName, aliases, ports, ip: overlayAddress, mac, isHost: flag, hasPods: flag },
 );
 
+const nodeConditions = { ifRevision: revision, ifRole: role, ifVtepAddress: address };
 const identified = object({ id }, { ifRevision: revision });
 const rotation = object({ id, epoch, secret: key32 }, {});
 const retirement = object({ id, epochs: array(epoch, 1, MAX_RETIRED) }, {});
@@ -79,14 +82,15 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "node.describe": object({ id, facts: nodeFacts }, { partners: array(nodeMove, 0, MAX_PARTNERS) }),
   "node.update": object({ id }, {
     labels,
+    labelsPatch,
     claimedLabels: labelKeys,
     role,
     ...place,
     relay: nullable(flag),
     keepRoot: flag,
-    ifRevision: revision,
+    ...nodeConditions,
   }),
-  "node.remove": object({ id }, { keepRoot: flag, ifRevision: revision }),
+  "node.remove": object({ id }, { keepRoot: flag, ...nodeConditions }),
   "node.retire-key": object({ id, serial: text(1, 64) }, {}),
   "ca.rotate": object({ rootNumber: revision, root: der, rootKey: der, crossCertificate: der }, {}),
   "ca.finish": object({ rootNumber: revision }, {}),
@@ -109,8 +113,11 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     { id },
     {
       labels,
+      labelsPatch,
       mtuBytes: nullable(mtuBytes),
       allowedNodes,
+      allowedNodesPatch: object({}, { ids: nodeIds, labels: labelsPatch }),
+      keepsMulticast: flag,
       unguardedNodes: nodeIds,
       rotationIntervalMs: nullable(rotationIntervalMs),
       ipv6: flag,
@@ -157,7 +164,9 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     byWorker: flag,
     silentNodes: nodeIds,
   }),
-  "endpoint.rename": object({ id, name: nullable(endpointName), aliases }, {
+  "endpoint.rename": object({ id }, {
+    name: nullable(endpointName),
+    aliases,
     hasPods: flag,
     ifRevision: revision,
     silentNodes: nodeIds,

@@ -6,6 +6,7 @@ import type {
   Network,
   NewEndpoint,
   Node,
+  NodeConditions,
   NodeFacts,
   NodePlace,
   Rejection,
@@ -71,6 +72,14 @@ const POD_LINK_LOCAL: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   level: Level.edge,
   what: "The setting pod-link-local",
   isIn: ({ settings }) => settings.podLinkLocal !== undefined,
+};
+
+const PATCH: Feature = { level: Level.edge, what: "A patch that the state merges" };
+
+const NODE_CONDITION: FeatureOf<NodeConditions> = {
+  level: Level.edge,
+  what: "A condition on a node's role or address",
+  isIn: ({ ifRole, ifVtepAddress }) => ifRole !== undefined || ifVtepAddress !== undefined,
 };
 
 /** An endpoint with `isHost`. */
@@ -145,13 +154,20 @@ const COMMAND_FEATURES: {
       what: "A relay",
       isIn: ({ relay }) => relay !== undefined,
     },
+    { ...PATCH, isIn: ({ labelsPatch }) => labelsPatch !== undefined },
+    NODE_CONDITION,
   ],
+  "node.remove": [NODE_CONDITION],
   "transit.open": TRANSIT,
   "transit.close": TRANSIT,
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
   "network.create": [POD_RANGE, ...OPTIONS],
-  "network.update": OPTIONS,
+  "network.update": [...OPTIONS, {
+    ...PATCH,
+    isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
+      [labelsPatch, allowedNodesPatch, keepsMulticast].some((field) => field !== undefined),
+  }],
   "route.add": [{ ...ROUTES, isIn: () => true }],
   "route.delete": [{ ...ROUTES, isIn: () => true }],
   "rules.change": [{ level: Level.rules, what: "A rule", isIn: () => true }],
@@ -172,10 +188,12 @@ const COMMAND_FEATURES: {
       isIn: ({ endpoints }) => endpoints.some(({ ports }) => ports?.some(isForIpv6)),
     },
   ],
-  "endpoint.rename": [{ ...DOTTED_ALIAS, isIn: hasDottedAlias }, TAKEOVER, {
-    ...HOST_INTERFACE,
-    isIn: isAboutHost,
-  }],
+  "endpoint.rename": [
+    { ...DOTTED_ALIAS, isIn: hasDottedAlias },
+    TAKEOVER,
+    { ...HOST_INTERFACE, isIn: isAboutHost },
+    { ...PATCH, isIn: ({ name, aliases }) => name === undefined || aliases === undefined },
+  ],
 };
 
 /** Its command looks as that of any other port, so the rule for ports asks for it: see {@linkcode requireLevel}. */

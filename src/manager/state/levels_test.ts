@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
-import type { Command } from "../../model/mod.ts";
+import type { Command, CommandBodies } from "../../model/mod.ts";
 import { Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { internalsOf } from "./cluster_state.ts";
 import { idOf, StateConversation } from "./conversation_test.ts";
@@ -210,6 +210,36 @@ Deno.test("claimed labels need level 3, are in snapshots, and allow a node nowhe
   const confirmed = nodeAfter({ kind: "node.update", body: { id, claimedLabels: [] } }, "confirm");
   assert.equal(isAllowed(rule, confirmed), true);
   assert.equal("claimedLabels" in confirmed, false);
+});
+
+Deno.test("no manager of 0.2.0 gets a patch or a condition on a node", () => {
+  const id = idOf("host4");
+  const commands: readonly Command[] = [
+    { kind: "network.update", body: { id, labelsPatch: null } },
+    { kind: "network.update", body: { id, allowedNodesPatch: {} } },
+    { kind: "network.update", body: { id, keepsMulticast: true } },
+    { kind: "node.update", body: { id, labelsPatch: { a: null } } },
+    { kind: "node.update", body: { id, ifVtepAddress: "192.0.2.4" } },
+    { kind: "node.remove", body: { id, ifRole: "worker" } },
+    { kind: "endpoint.rename", body: { id, name: null } },
+    { kind: "endpoint.rename", body: { id, aliases: [] } },
+  ];
+  for (const command of commands) {
+    assert.match(written(oldCluster(), command).message, /needs format level 9,/);
+    assert.deepEqual(written(raisedCluster(), command).body, command.body);
+  }
+});
+
+Deno.test("a patch confirms only the claimed labels that it names", () => {
+  const talk = raisedCluster();
+  const id = idOf("host4");
+  const claimsAfter = (body: Omit<CommandBodies["node.update"], "id">) => {
+    assert.ok(talk.apply({ kind: "node.update", body: { id, ...body } }).outcome.ok);
+    return talk.state.nodes.get(id)?.claimedLabels;
+  };
+  claimsAfter({ labels: { a: "1", b: "2", c: "3" }, claimedLabels: ["a", "b", "c"] });
+  assert.deepEqual(claimsAfter({ labelsPatch: { a: "1", b: null, d: "4" } }), ["c"]);
+  assert.equal(claimsAfter({ labelsPatch: null }), undefined);
 });
 
 Deno.test("a feature above the cluster's level is refused, with the managers to upgrade", () => {

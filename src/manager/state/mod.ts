@@ -58,3 +58,5 @@ export {
 export { isSnapshotInLines } from "./snapshot/snapshot_slices.ts";
 export { placeOf } from "./nodes/sites.ts";
 export { canonicalTerms } from "./rules/trial.ts";
+export { meetsConditions } from "./nodes/conditions.ts";
+export { mergeNetworkUpdate, mergeNodeUpdate } from "./patches.ts";

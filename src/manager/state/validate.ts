@@ -20,6 +20,7 @@ import type {
   CertificateRecord,
   DefaultAction,
   Labels,
+  LabelsPatch,
   Moment,
   Multicast,
   NodeFacts,
@@ -134,6 +135,16 @@ export const labels: Check<Labels> = (value, at) => {
   }
   return checked;
 };
+
+/** Labels to set and to remove. */
+export const labelsPatch: Check<LabelsPatch> = nullable((value, at) => {
+  if (!isObject(value)) rejectValue(at, "Labels must be an object");
+  const texts = Object.entries(value).map(([key, label]) => [key, label ?? ""]);
+  return Object.fromEntries(
+    Object.entries(labels(Object.fromEntries(texts), at))
+      .map(([key, label]) => [key, value[key] === null ? null : label]),
+  );
+});
 
 /** Keys of labels. */
 export const labelKeys: Check<readonly string[]> = array(text(1, 256), 0, 64);

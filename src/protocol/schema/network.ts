@@ -166,9 +166,6 @@ export const networkPatch = named(
 );
 export type NetworkPatch = z.output<typeof networkPatch>;
 
-/** The fields that a patch can change, after the merge. */
-export const patchedNetwork = shape(changeable);
-
 const epochView = shape({
   epoch: [wholeNumber, "Its number, 1 and above."],
   since: [timestamp, "When it began, by the leader's clock."],

@@ -100,12 +100,6 @@ export const nodePatch = named(
 );
 export type NodePatch = z.output<typeof nodePatch>;
 
-/** The fields that a patch can change, after the merge. */
-export const patchedNode = shape({
-  labels: [z.record(z.string(), z.string()).optional(), LABELS],
-  role: [role, ROLE],
-});
-
 const factFields = {
   hostname: lineOfText(1, 253),
   controlAddress,

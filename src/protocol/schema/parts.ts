@@ -1,7 +1,7 @@
 // Import the namespace, not its export `z`, which would add error texts in fifty languages to the program.
 import * as z from "zod";
 import { type Id, isObject, type JsonObject, oneLine } from "../../base/mod.ts";
-import type { Labels, Timestamp } from "../../model/mod.ts";
+import type { Labels, LabelsPatch, Timestamp } from "../../model/mod.ts";
 import { DURATIONS_MS } from "../mod.ts";
 import { shape } from "./shape.ts";
 
@@ -144,9 +144,6 @@ export const joinLabels: z.ZodType<Labels> = recordOf(lineOfText(1, 256), lineOf
   max: MAX_LABELS,
   ...tooMany,
 });
-
-/** Merge patch of labels: null removes one label, or all. */
-export type LabelsPatch = Readonly<Record<string, string | null>> | null;
 
 export const labelsPatch: z.ZodType<LabelsPatch> = z.record(labelKey, labelValue.nullable())
   .refine(fewKeys, tooMany).nullable();

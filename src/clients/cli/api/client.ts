@@ -189,10 +189,9 @@ export class AgentClient extends ApiCaller {
     return this.get(`/v1/networks/${encodeURIComponent(network)}`);
   }
 
-  /** `PATCH /v1/networks/{network}`, unless it has changed since `revision` */
-  updateNetwork({ id, revision }: NetworkView, body: NetworkPatch): Promise<NetworkView> {
-    const target = `/v1/networks/${id}`;
-    return this.json({ method: "PATCH", target, body, ifRevision: revision });
+  /** `PATCH /v1/networks/{network}` */
+  updateNetwork(id: string, body: NetworkPatch, condition: Condition): Promise<NetworkView> {
+    return this.json({ method: "PATCH", target: `/v1/networks/${id}`, body, ...condition });
   }
 
   /** `POST /v1/networks/{network}/rotate` */
@@ -290,14 +289,13 @@ export class AgentClient extends ApiCaller {
     return this.get("/v1/traffic");
   }
 
-  /** `PATCH /v1/endpoints/{endpoint}`, unless it has changed since `revision` */
-  renameEndpoint({ id, revision }: EndpointView, body: EndpointNames): Promise<EndpointView> {
-    return this.json({
-      method: "PATCH",
-      target: `/v1/endpoints/${id}`,
-      body,
-      ifRevision: revision,
-    });
+  /** `PATCH /v1/endpoints/{endpoint}` */
+  renameEndpoint(
+    id: string,
+    body: Partial<EndpointNames>,
+    condition: Condition,
+  ): Promise<EndpointView> {
+    return this.json({ method: "PATCH", target: `/v1/endpoints/${id}`, body, ...condition });
   }
 
   /** `GET /v1/endpoints/{endpoint}` */
@@ -399,6 +397,12 @@ export class AgentClient extends ApiCaller {
   events({ after = 0, limit = PAGE_LIMIT }: EventQuery = {}): Promise<EventsView> {
     return this.get(`/v1/events?after=${after}&limit=${limit}`);
   }
+}
+
+/** For a change that was computed from the object, such as a list with one more item. */
+interface Condition {
+  /** The change is refused if the object no longer has this revision. */
+  readonly ifRevision?: number;
 }
 
 /** What follows when a node stops being a manager. */

@@ -53,7 +53,6 @@ Deno.test(
       (await run(`network update vault --json ${options}`, answers)).sent?.body;
     assert.deepEqual(await sent("--allow-node host3 --rm-allow-node host2"), {
       allowedNodes: { ids: ["one", "three"] },
-      unguardedNodes: [],
     });
     assert.deepEqual(
       await sent("--mtu default --rotation-interval 1h --label a=b --rm-label c --allow-any"),
@@ -62,7 +61,6 @@ Deno.test(
         mtuBytes: null,
         rotationIntervalMs: 3_600_000,
         allowedNodes: "any",
-        unguardedNodes: [],
       },
     );
     assert.equal(await sent("--allow-any --allow-node host3"), undefined);

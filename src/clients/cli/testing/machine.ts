@@ -117,6 +117,8 @@ export class InTurn {
 export class AgentDouble implements AsyncDisposable {
   readonly runDir: string;
   readonly seen: Seen[] = [];
+  /** The `If-Match` of each of them. */
+  readonly conditions: (string | null)[] = [];
   readonly #server: Deno.HttpServer;
 
   constructor(answers: Answers) {
@@ -133,6 +135,7 @@ export class AgentDouble implements AsyncDisposable {
     const line = `${request.method} ${pathname}${search}`;
     const text = await request.text();
     this.seen.push({ line, body: text === "" ? null : JSON.parse(text) });
+    this.conditions.push(request.headers.get("if-match"));
     const recorded = answers[line];
     const times = this.seen.filter((one) => one.line === line).length;
     const answer = recorded instanceof InTurn ? recorded.at(times) : recorded;

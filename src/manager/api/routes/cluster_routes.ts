@@ -12,7 +12,7 @@ import type { ClusterPatch, ClusterView } from "../../../protocol/schema/mod.ts"
 import { joinReply, joinRequest } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import { valueOf } from "../../state/mod.ts";
-import { type ClusterContext, clusterRoute, submit } from "../cluster_context.ts";
+import { type ClusterContext, clusterRoute, patching, submit } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { backupResponse } from "./backup_response.ts";
 
@@ -45,18 +45,15 @@ const updateCluster = clusterRoute({
   body: clusterPatch,
   query: noQuery,
   reply: clusterView,
-  handle: async (call) => {
-    const { state } = await call.context.control.leader().read();
-    const value = await submit(call, {
-      kind: "cluster.update",
-      body: {
-        settings: changedSettings(call.body),
-        ...(call.ifRevision === null ? {} : { ifRevision: call.ifRevision }),
-      },
-    });
-    const { settings, settingsRevision } = valueOf("cluster.update", value);
-    return answerOf(state, settings, settingsRevision);
-  },
+  handle: (call) =>
+    patching(call, async (found) => {
+      const value = await submit(call, {
+        kind: "cluster.update",
+        body: { settings: changedSettings(call.body), ...found.revisionAsked() },
+      });
+      const { settings, settingsRevision } = valueOf("cluster.update", value);
+      return answerOf(found.view.state, settings, settingsRevision);
+    }),
 });
 
 const backup = clusterRoute({

@@ -33,6 +33,7 @@ import {
   Found,
   idFromPath,
   notFound,
+  patching,
   submit,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
@@ -193,29 +194,30 @@ const renameEndpoint = clusterRoute({
   body: endpointPatch,
   query: noQuery,
   reply: endpointView,
-  handle: async (call) => {
-    const view = await call.context.control.leader().read();
-    const found = new Found(view, call);
-    const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
-    if (object !== undefined) {
-      assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
-    }
-    const { name = object?.name, aliases = object?.aliases, hasPods } = call.body;
-    const names = { name: name ?? null, aliases: aliases ?? [] };
-    const silent = findSilentNodes(view, object === undefined ? [] : [{ ...object, ...names }]);
-    const value = await submit(call, {
-      kind: "endpoint.rename",
-      body: {
-        id,
-        ...names,
-        ...(hasPods !== undefined && { hasPods }),
-        ...silent,
-        ...found.revisionFor(object),
-      },
-    }, { found, fieldOf: idFromPath }).catch((error) => rethrowWithRemedy(view, silent, error));
-    const endpoint = valueOf("endpoint.rename", value);
-    return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
-  },
+  handle: (call) =>
+    patching(call, async (found) => {
+      const { view } = found;
+      const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
+      if (object !== undefined) {
+        assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
+      }
+      const { name, aliases, hasPods } = call.body;
+      const asked = {
+        ...(name !== undefined && { name }),
+        ...(aliases !== undefined && { aliases: aliases ?? [] }),
+      };
+      const names = { name: object?.name ?? null, aliases: object?.aliases ?? [], ...asked };
+      const silent = findSilentNodes(view, object === undefined ? [] : [{ ...object, ...names }]);
+      const change = found.mergesInState
+        ? { ...asked, ...found.revisionAsked() }
+        : { ...names, ...found.revisionFor(object) };
+      const value = await submit(call, {
+        kind: "endpoint.rename",
+        body: { id, ...change, ...(hasPods !== undefined && { hasPods }), ...silent },
+      }, { found, fieldOf: idFromPath }).catch((error) => rethrowWithRemedy(view, silent, error));
+      const endpoint = valueOf("endpoint.rename", value);
+      return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
+    }),
 });
 
 const deleteEndpoint = clusterRoute({

@@ -1,18 +1,11 @@
-import type { AllowedNodes, MemberReport, Network } from "../../../model/mod.ts";
-import {
-  type Answer,
-  ApiProblem,
-  assertOwn,
-  checkBody,
-  type Route,
-} from "../../../protocol/http/mod.ts";
+import type { AllowedNodes, CommandBodies, MemberReport, Network } from "../../../model/mod.ts";
+import { type Answer, ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
 import {
   DEFAULT_KUBERNETES_RANGES,
   joinableOf,
   MULTICAST_PACKETS_PER_SECOND,
   optionChangesOf,
   optionsOf,
-  withoutOptions,
 } from "../../../protocol/mod.ts";
 import type {
   AllowedNodesRequest,
@@ -25,7 +18,6 @@ import {
   networkPatch,
   networkRequest,
   networkView,
-  patchedNetwork,
 } from "../../../protocol/schema/network.ts";
 import {
   formatTime,
@@ -35,9 +27,8 @@ import {
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
 import { closingQuery } from "../../../protocol/schema/prefix_uses.ts";
-import { isAllowed, valueOf } from "../../state/mod.ts";
+import { isAllowed, mergeNetworkUpdate, valueOf } from "../../state/mod.ts";
 import {
-  asJson,
   type ClusterContext,
   clusterRoute,
   doneOf,
@@ -45,10 +36,10 @@ import {
   Found,
   idFromPath,
   originOf,
+  patching,
   submit,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
-import { mergePatch } from "../merge_patch.ts";
 import { pageOf } from "../page.ts";
 import { closingOf, listClosingPrefixes, requireUnused } from "./closing.ts";
 import { encryptionView } from "./encryption_view.ts";
@@ -185,43 +176,21 @@ const updateNetwork = clusterRoute({
   body: networkPatch,
   query: noQuery,
   reply: networkView,
-  handle: async (call) => {
-    const view = await call.context.control.leader().read();
-    const { state } = view;
-    const found = new Found(view, call);
-    const { id, object } = found.network(call.param, IN_PATH);
-    const { body } = call;
-    const before = object === undefined ? {} : {
-      labels: object.labels,
-      allowedNodes: object.allowedNodes,
-    };
-    const { ipv6, ...merged } = withoutOptions(body);
-    const after = checkBody(patchedNetwork, mergePatch(asJson(before), asJson(merged)));
-    const value = await submit(call, {
-      kind: "network.update",
-      body: {
-        id,
-        ...(body.labels === undefined ? {} : { labels: after.labels ?? {} }),
-        ...(body.mtuBytes === undefined ? {} : { mtuBytes: after.mtuBytes ?? null }),
-        ...(body.allowedNodes === undefined
-          ? {}
-          : { allowedNodes: allowedNodesOf(after.allowedNodes) }),
-        ...(body.unguardedNodes === undefined
-          ? {}
-          : { unguardedNodes: after.unguardedNodes ?? [] }),
-        ...(body.rotationIntervalMs === undefined
-          ? {}
-          : { rotationIntervalMs: after.rotationIntervalMs ?? null }),
-        ...(ipv6 !== undefined && { ipv6 }),
-        ...optionChangesOf({
-          ...body,
-          multicast: body.multicast && multicastOf(body.multicast, object),
-        }),
+  handle: (call) =>
+    patching(call, async (found) => {
+      const { view } = found;
+      const { id, object } = found.network(call.param, IN_PATH);
+      const update = { id, ...changesOf(call.body) };
+      const body = found.mergesInState ? { ...update, ...found.revisionAsked() } : {
+        ...mergeNetworkUpdate(object ?? { labels: {}, allowedNodes: "any" }, update),
         ...found.revisionFor(object),
-      },
-    }, { found, fieldOf: idFromPath });
-    return answerOf(valueOf("network.update", value), state, view.members(id));
-  },
+      };
+      const value = await submit(call, { kind: "network.update", body }, {
+        found,
+        fieldOf: idFromPath,
+      });
+      return answerOf(valueOf("network.update", value), view.state, view.members(id));
+    }),
 });
 
 const rotateNetwork = clusterRoute({
@@ -356,9 +325,35 @@ function newOptionsOf(request: NetworkRequest) {
   };
 }
 
-function multicastOf(asked: NonNullable<NetworkPatch["multicast"]>, before?: Network) {
-  const kept = before?.multicast?.packetsPerSecond ?? MULTICAST_PACKETS_PER_SECOND.usual;
-  return { packetsPerSecond: asked.packetsPerSecond ?? kept };
+function multicastOf({ packetsPerSecond }: NonNullable<NetworkPatch["multicast"]>) {
+  return { packetsPerSecond: packetsPerSecond ?? MULTICAST_PACKETS_PER_SECOND.usual };
+}
+
+/** A client's patch in the fields of the command. */
+function changesOf(patch: NetworkPatch): Omit<CommandBodies["network.update"], "id"> {
+  const { labels, mtuBytes, allowedNodes, unguardedNodes, rotationIntervalMs, ipv6, multicast } =
+    patch;
+  return {
+    ...(labels !== undefined && { labelsPatch: labels }),
+    ...(mtuBytes !== undefined && { mtuBytes }),
+    ...(allowedNodes !== undefined && allowedChangeOf(allowedNodes ?? "any")),
+    ...(unguardedNodes !== undefined && { unguardedNodes: unguardedNodes ?? [] }),
+    ...(rotationIntervalMs !== undefined && { rotationIntervalMs }),
+    ...(ipv6 !== undefined && { ipv6 }),
+    ...optionChangesOf({ ...patch, multicast: multicast && multicastOf(multicast) }),
+    ...(multicast && multicast.packetsPerSecond === undefined && { keepsMulticast: true }),
+  };
+}
+
+function allowedChangeOf(patch: NonNullable<NetworkPatch["allowedNodes"]>) {
+  if (patch === "any") return { allowedNodes: patch };
+  const { ids, labels } = patch;
+  return {
+    allowedNodesPatch: {
+      ...(ids !== undefined && { ids: ids ?? [] }),
+      ...(labels !== undefined && { labels }),
+    },
+  };
 }
 
 /** The client's request has `encrypted` where the command has secrets. */

@@ -1,16 +1,15 @@
-import type { Node, Quorum } from "../../../model/mod.ts";
+import type { CommandBodies, Node, NodeConditions, Quorum } from "../../../model/mod.ts";
 import {
   type Answer,
   assertNoOperator,
   assertOwn,
-  checkBody,
   type Route,
 } from "../../../protocol/http/mod.ts";
 import { isRelay, lastErrorOf, QUICK_PACE, siteOf } from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
-import type { ManagerView, NodePatch, NodeView } from "../../../protocol/schema/mod.ts";
-import { ipsecViewOf, nodePatch, nodeView, patchedNode } from "../../../protocol/schema/node.ts";
+import type { ManagerView, NodeView } from "../../../protocol/schema/mod.ts";
+import { ipsecViewOf, nodePatch, nodeView } from "../../../protocol/schema/node.ts";
 import {
   formatTime,
   noQuery,
@@ -18,17 +17,16 @@ import {
   pageOf as pageSchema,
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
-import { valueOf } from "../../state/mod.ts";
+import { mergeNodeUpdate, valueOf } from "../../state/mod.ts";
 import {
-  asJson,
   type ClusterContext,
   clusterRoute,
   Found,
   idFromPath,
+  patching,
   submit,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
-import { mergePatch } from "../merge_patch.ts";
 import { pageOf } from "../page.ts";
 import { autolockView } from "./autolock_routes.ts";
 import { placeChangeOf } from "./node_place.ts";
@@ -95,35 +93,35 @@ const updateNode = clusterRoute({
   body: nodePatch,
   query: departureQuery,
   reply: nodeView,
-  handle: async (call) => {
-    const view = await call.context.control.leader().read();
-    const found = new Found(view, call);
-    const { id, object } = found.node(call.param, IN_PATH);
-    const before = { labels: object?.labels ?? {}, role: object?.role ?? "worker" };
-    const { labels, role } = call.body;
-    const after = checkBody(patchedNode, mergePatch(asJson(before), asJson({ labels, role })));
-    const place = object === undefined ? {} : placeChangeOf(call.body, object, view.state);
-    // A site decides what is sent in the clear, and public addresses where hosts look for managers.
-    if (Object.keys(place).length > 0) {
-      assertNoOperator(call.context.principal, "change the place of a node");
-    }
-    if (after.role !== before.role) {
-      assertNoOperator(call.context.principal, "change the role of a node");
-    }
-    // A new role alone is merged with nothing. So it holds even if the node renews meanwhile, as in a root rotation.
-    const merged = after.role !== before.role && call.body.labels === undefined
-      ? found.revisionAsked()
-      : {
-        labels: after.labels ?? {},
-        ...claimsAfter(call.body, object),
-        ...found.revisionFor(object),
+  handle: (call) =>
+    patching(call, async (found) => {
+      const { view } = found;
+      const { principal } = call.context;
+      const { id, object } = found.node(call.param, IN_PATH);
+      const { labels, role } = call.body;
+      const place = object === undefined ? {} : placeChangeOf(call.body, object, view.state);
+      // A site decides what is sent in the clear, and public addresses where hosts look for managers.
+      if (Object.keys(place).length > 0) assertNoOperator(principal, "change the place of a node");
+      if (role !== undefined && role !== (object?.role ?? "worker")) {
+        assertNoOperator(principal, "change the role of a node");
+      }
+      const update = {
+        id,
+        ...(labels !== undefined && { labelsPatch: labels }),
+        // An operator has named the present role. Its command must not undo a change of it.
+        ...(role !== undefined && principal.kind !== "operator" && { role }),
+        ...place,
+        ...keepRootOf(call.query),
       };
-    const value = await submit(call, {
-      kind: "node.update",
-      body: { id, role: after.role, ...place, ...keepRootOf(call.query), ...merged },
-    }, { found, fieldOf: idFromPath });
-    return answerOf(valueOf("node.update", value), view);
-  },
+      const body = found.mergesInState
+        ? { ...update, ...conditionsOf(update, object), ...found.revisionAsked() }
+        : mergedByLeader(update, object, found);
+      const value = await submit(call, { kind: "node.update", body }, {
+        found,
+        fieldOf: idFromPath,
+      });
+      return answerOf(valueOf("node.update", value), view);
+    }),
 });
 
 const removeNode = clusterRoute({
@@ -144,9 +142,11 @@ const removeNode = clusterRoute({
     if (object !== undefined) assertOwn(call.context.principal, id, "remove the membership");
     if (object?.role === "manager") assertNoOperator(call.context.principal, "remove a manager");
     // The worker may be promoted before this is written.
-    const condition = call.context.principal.kind === "operator"
-      ? found.revisionFor(object)
-      : found.revisionAsked();
+    const condition = call.context.principal.kind !== "operator"
+      ? found.revisionAsked()
+      : found.mergesInState
+      ? { ifRole: "worker" as const, ...found.revisionAsked() }
+      : found.revisionFor(object);
     await submit(call, {
       kind: "node.remove",
       body: { id, ...keepRootOf(call.query), ...condition },
@@ -186,15 +186,32 @@ export const nodeRoutes: readonly Route<ClusterContext>[] = [
   removeNode,
 ];
 
-/** A label that a patch sets or removes is no longer a claim. */
-function claimsAfter(
-  { labels = {} }: NodePatch,
+type NodeUpdate = CommandBodies["node.update"];
+
+/** The leader has a new site probed at the node's address, and tries new public addresses only for a manager. */
+function conditionsOf(
+  { site, publicAddresses, role }: NodeUpdate,
   node: Node | undefined,
-): Pick<Node, "claimedLabels"> {
-  const claimedLabels = node?.claimedLabels?.filter((key) =>
-    labels !== null && !Object.hasOwn(labels, key)
-  );
-  return claimedLabels === undefined ? {} : { claimedLabels };
+): NodeConditions {
+  if (node === undefined) return {};
+  return {
+    ...(site !== undefined && { ifVtepAddress: node.facts.vtepAddress }),
+    ...(publicAddresses !== undefined && role === undefined && { ifRole: node.role }),
+  };
+}
+
+/** The update for a cluster whose state merges nothing. */
+function mergedByLeader(update: NodeUpdate, node: Node | undefined, found: Found): NodeUpdate {
+  const before = node ?? { labels: {}, role: "worker" } as const;
+  const { role = before.role, labelsPatch } = update;
+  // A new role alone is merged with nothing. So it holds even if the node renews meanwhile, as in a root rotation.
+  if (role !== before.role && labelsPatch === undefined) {
+    return { ...update, ...found.revisionAsked() };
+  }
+  return {
+    ...mergeNodeUpdate(before, { labelsPatch: {}, ...update, role }),
+    ...found.revisionFor(node),
+  };
 }
 
 function keepRootOf(

@@ -177,6 +177,10 @@ export class TestControl implements Control, LeaderControl {
 
   async read(): Promise<View> {
     await this.#lead();
+    return this.peek();
+  }
+
+  peek(): View {
     return {
       state: this.state,
       liveness: (nodeId) =>

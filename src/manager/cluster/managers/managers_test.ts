@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { Level } from "../../../protocol/mod.ts";
 import { RejectedError } from "../mod.ts";
 import { TestPlanes } from "../testing/managers.ts";
 import { commit } from "../testing/plane.ts";
@@ -41,6 +42,22 @@ Deno.test(
     assert.notEqual(second.machine.state.networkByName("shop"), undefined);
   },
 );
+
+Deno.test("a manager keeps its vote if a removal was meant for a worker", sanitized, async () => {
+  await using planes = await three();
+  const { first, principal } = ownerOf(planes);
+  for (const { id, facts } of first.plane.state.managers()) {
+    const body = { id, facts: { ...facts, featureLevel: Level.edge } };
+    await commit(first.plane, principal, { kind: "node.describe", body });
+  }
+  await commit(first.plane, principal, { kind: "cluster.raise", body: { level: Level.edge } });
+  const id = planes.all[2]?.id ?? "";
+  first.store.remove = () => assert.fail("The vote was taken");
+  await assert.rejects(
+    commit(first.plane, principal, { kind: "node.remove", body: { id, ifRole: "worker" } }),
+    { code: "revision-mismatch" },
+  );
+});
 
 Deno.test("a manager that does not lead names the leader", sanitized, async () => {
   await using planes = await three();

@@ -1,7 +1,7 @@
 import { type Clock, pause } from "../../../base/mod.ts";
 import type { Command, Node, Outcome } from "../../../model/mod.ts";
 import { paceOf, spreadMsOf } from "../../../protocol/mod.ts";
-import { type Applied, type ClusterState, dueLevel } from "../../state/mod.ts";
+import { type Applied, type ClusterState, dueLevel, meetsConditions } from "../../state/mod.ts";
 import { NotLeaderError, type Store, StoreRefusedError } from "../../store/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
@@ -65,12 +65,12 @@ export class RoleChanges {
     const changesRole = command.kind === "node.remove" ||
       (command.kind === "node.update" && command.body.role !== undefined);
     if (!changesRole) return propose();
-    const { id, ifRevision } = command.body;
+    const { id } = command.body;
     const wanted = command.kind === "node.update" ? command.body.role : null;
     return this.#inTurn(async () => {
       const node = this.#options.state().nodes.get(id);
       const willChange = node !== undefined && node.role !== wanted &&
-        (ifRevision ?? node.revision) === node.revision && isNew();
+        meetsConditions(node, command.body) && isNew();
       if (willChange && node.role === "manager") {
         await this.#settle();
         await this.#keepLastWitness(node);

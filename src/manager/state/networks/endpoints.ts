@@ -89,10 +89,11 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
 };
 
 export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
-  const { id, name, aliases } = body;
+  const { id } = body;
   const before = tables.endpoints.get(id);
   if (before === undefined) reject("not-found", `There is no endpoint ${id}`, { field: "/id" });
   requireRevision(before.revision, body.ifRevision);
+  const { name = before.name, aliases = before.aliases } = body;
   if (changesIngress(before, aliases)) {
     rejectValue(
       "/aliases",

@@ -1,10 +1,12 @@
 import { canonicalJson, type Id, quote } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkKeys } from "../../../model/mod.ts";
 import { withoutOptions } from "../../../protocol/mod.ts";
+import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
 import { everyHolder, firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
 import { enforces, requireEnforced } from "../levels.ts";
+import { mergeNetworkUpdate } from "../patches.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
@@ -72,9 +74,10 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
   };
 };
 
-export const updateNetwork: Decide<"network.update"> = (tables, body) => {
-  const network = findNetwork(tables, body.id);
-  requireRevision(network.revision, body.ifRevision);
+export const updateNetwork: Decide<"network.update"> = (tables, asked) => {
+  const network = findNetwork(tables, asked.id);
+  requireRevision(network.revision, asked.ifRevision);
+  const body = checkBody("network.update", mergeNetworkUpdate(network, asked));
   const updated: Network = {
     ...withoutOptions(network),
     ...optionsAfter(tables, network, body),

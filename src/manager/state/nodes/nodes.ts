@@ -9,6 +9,7 @@ import type {
 import { ageMs, siteOf } from "../../../protocol/mod.ts";
 import { noteLockedDisk } from "../authority/autolock.ts";
 import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
+import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
 import { holderOf, remove } from "../keys/holders.ts";
 import { withSharedNetworks } from "../keys/keys.ts";
@@ -16,10 +17,12 @@ import { changeTransitKeys, followAbility } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { hasTunnel, nodesWithIngress } from "../networks/published_ports.ts";
-import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { mergeNodeUpdate } from "../patches.ts";
+import { reject, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
 import type { Tables } from "../tables.ts";
+import { requireConditions } from "./conditions.ts";
 import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
 import { placeOf, requireOwnPublicAddresses, requireReachOn, requireUsableSite } from "./sites.ts";
@@ -184,9 +187,10 @@ export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partn
   };
 };
 
-export const updateNode: Decide<"node.update"> = (tables, body) => {
-  const node = findNode(tables, body.id);
-  requireRevision(node.revision, body.ifRevision);
+export const updateNode: Decide<"node.update"> = (tables, asked) => {
+  const node = findNode(tables, asked.id);
+  requireConditions(node, asked);
+  const body = checkBody("node.update", mergeNodeUpdate(node, asked));
   const { claimedLabels: claimedBefore, site, publicAddresses, relay, ...kept } = node;
   const place = placeOf({ site, publicAddresses, relay, ...body });
   const isMoved = place.site !== site;
@@ -227,7 +231,7 @@ export const updateNode: Decide<"node.update"> = (tables, body) => {
 
 export const removeNode: Decide<"node.remove"> = (tables, body) => {
   const node = findNode(tables, body.id);
-  requireRevision(node.revision, body.ifRevision);
+  requireConditions(node, body);
   requireOtherManager(tables, node);
   return {
     commit: (revision) => {

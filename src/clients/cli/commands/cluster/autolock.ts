@@ -1,6 +1,7 @@
 import type { AutolockView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
+import { repeatOnConflict } from "../../api/conflicts.ts";
 import { pause } from "../../api/poll.ts";
 import { command, group, type Results } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
@@ -35,7 +36,7 @@ const disable = command("disable", {
   parameters: { runDir: client.runDir },
   run: async (ports, { runDir }) => {
     const agent = await clusterClient(ports, runDir);
-    await agent.setAutolock(null, (await settingOf(agent)).revision);
+    await repeatOnConflict(async () => agent.setAutolock(null, (await settingOf(agent)).revision));
     return await untilFollowed(ports, agent);
   },
 });

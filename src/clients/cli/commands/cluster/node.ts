@@ -4,6 +4,7 @@ import { siteOf } from "../../../../protocol/mod.ts";
 import type { NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
+import { repeatOnConflict } from "../../api/conflicts.ts";
 import {
   argument,
   command,
@@ -62,7 +63,7 @@ const rm = command("rm", {
     const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, nodes, async (node) => {
       const before = await readIfAllowed(agent, node);
-      await agent.removeNode(node, { keepRoot });
+      await repeatOnConflict(() => agent.removeNode(node, { keepRoot }));
       if (before?.role === "manager") noteDeparture(ports, node, { keepRoot });
       if (before?.ruleCount !== undefined) {
         note(
@@ -116,10 +117,9 @@ const update = command("update", {
     };
     const gone = Object.fromEntries(removed.map((key) => [key, null]));
     const agent = await clusterClient(ports, runDir);
-    const view = await agent.updateNode(node, {
-      labels: { ...labels, ...gone },
-      ...moved,
-    });
+    const view = await repeatOnConflict(() =>
+      agent.updateNode(node, { labels: { ...labels, ...gone }, ...moved })
+    );
     print(ports, format, view, () => formatNode(view));
     return EXIT_CODES.ok;
   },

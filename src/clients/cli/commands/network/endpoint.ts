@@ -2,6 +2,7 @@ import { isId } from "../../../../base/mod.ts";
 import type { EndpointView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
+import { repeatOnConflict } from "../../api/conflicts.ts";
 import {
   argument,
   command,
@@ -90,12 +91,15 @@ const update = command("update", {
   },
   run: async (ports, { runDir, format, endpoint, name, added, removed }) => {
     const agent = await clusterClient(ports, runDir);
-    const before = await agent.endpoint(await idOf(agent, endpoint));
-    const after = await agent.renameEndpoint(before, {
-      name: name === undefined ? before.name : name || null,
-      aliases: [...new Set([...before.aliases, ...added])].filter((alias) =>
-        !removed.includes(alias)
-      ),
+    const id = await idOf(agent, endpoint);
+    const renamed = name === undefined ? {} : { name: name || null };
+    const after = await repeatOnConflict(async () => {
+      if (added.length + removed.length === 0) return await agent.renameEndpoint(id, renamed, {});
+      const before = await agent.endpoint(id);
+      const aliases = [...new Set([...before.aliases, ...added]).difference(new Set(removed))];
+      return await agent.renameEndpoint(id, { ...renamed, aliases }, {
+        ifRevision: before.revision,
+      });
     });
     print(
       ports,

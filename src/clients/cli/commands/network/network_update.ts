@@ -1,7 +1,9 @@
+import { isObject } from "../../../../base/mod.ts";
 import type { Labels } from "../../../../model/mod.ts";
 import type { NetworkPatch, NetworkView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
+import { repeatOnConflict } from "../../api/conflicts.ts";
 import {
   argument,
   command,
@@ -103,20 +105,18 @@ export const update = command("update", {
       );
     }
     const agent = await clusterClient(ports, runDir);
-    const before = await agent.network(options.network);
-    const view = await agent.updateNetwork(before, {
-      labels: labelsPatch(labels, removedLabels),
-      mtuBytes,
-      rotationIntervalMs,
-      ...extensions,
-      ...(options.noMulticast && { multicast: null }),
-      allowedNodes: await allowedNodesPatch(agent, before, options),
-      unguardedNodes: await changedIds(
-        agent,
-        before.unguardedNodes,
-        options.allowed,
-        options.refused,
-      ),
+    const view = await repeatOnConflict(async () => {
+      const before = await agent.network(options.network);
+      const lists = await nodeListsPatch(agent, before, options);
+      const isFromBefore = lists.unguardedNodes !== undefined || isObject(lists.allowedNodes);
+      return await agent.updateNetwork(before.id, {
+        labels: labelsPatch(labels, removedLabels),
+        mtuBytes,
+        rotationIntervalMs,
+        ...extensions,
+        ...(options.noMulticast && { multicast: null }),
+        ...lists,
+      }, isFromBefore ? { ifRevision: before.revision } : {});
     });
     const nodes = format === "json" ? [] : await agent.nodes();
     print(ports, format, view, () => formatNetwork(view, namesOf([], nodes)));
@@ -131,6 +131,20 @@ export const update = command("update", {
 function labelsPatch(set: Labels, removed: readonly string[]): NetworkPatch["labels"] {
   const patch = { ...set, ...Object.fromEntries(removed.map((key) => [key, null])) };
   return Object.keys(patch).length === 0 ? undefined : patch;
+}
+
+async function nodeListsPatch(
+  agent: AgentClient,
+  before: NetworkView,
+  options: Results<typeof parameters>,
+): Promise<Pick<NetworkPatch, "allowedNodes" | "unguardedNodes">> {
+  const { allowed, refused } = options;
+  return {
+    allowedNodes: await allowedNodesPatch(agent, before, options),
+    unguardedNodes: allowed.length + refused.length === 0
+      ? undefined
+      : await changedIds(agent, before.unguardedNodes, allowed, refused),
+  };
 }
 
 async function allowedNodesPatch(
