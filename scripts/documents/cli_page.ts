@@ -22,7 +22,10 @@ export function cliPage(): string {
     "# Command line reference",
     "`agent COMMAND --help` and `man agent` have the same texts. `agent --version` shows the version.\n" +
     "[operating.md](operating.md) has the commands of every day.",
-    overview(top),
+    ...(commands.sections ?? []).flatMap(({ heading, commands: some }) => [
+      `**${heading}**`,
+      overview(top.filter(({ command }) => some.includes(command))),
+    ]),
     "## Exit codes",
     table(["code", "meaning"], Object.entries(EXIT_CODE_TEXTS)),
     ...top.flatMap((one) => section(one, "##")),

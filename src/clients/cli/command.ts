@@ -60,10 +60,18 @@ export interface Command extends Explanation {
   readonly name: string;
   /** The commands of a group; none for a command. */
   readonly commands: readonly Command[];
+  /** The same commands under headings, if they are too many for one list. */
+  readonly sections?: readonly Section[];
   /** None for a group. */
   readonly parameters: Parameters;
   /** Resolves with the exit code. */
   run(ports: Ports, results: Readonly<Record<string, unknown>>): Promise<number>;
+}
+
+/** Commands that help shows together. */
+export interface Section {
+  readonly heading: string;
+  readonly commands: readonly Command[];
 }
 
 /** Declares a command. */
@@ -80,10 +88,16 @@ export function command<P extends Parameters>(
 /** Declares a group of commands. */
 export function group(
   name: string,
-  explanation: Explanation & { readonly commands: readonly Command[] },
+  explanation: Explanation & Pick<Command, "commands" | "sections">,
 ): Command {
   const run = () => Promise.reject(new TypeError(`${name} is a group of commands`));
   return { name, parameters: {}, run, ...explanation };
+}
+
+/** The command of a group that a word names. `add` and `create` stand for each other. */
+export function commandIn({ commands }: Command, word: string): Command | undefined {
+  const names = ["add", "create"].includes(word) ? ["add", "create"] : [word];
+  return commands.find(({ name }) => names.includes(name));
 }
 
 /** A switch such as `--json`. */

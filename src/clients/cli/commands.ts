@@ -1,4 +1,4 @@
-import { type Command, group } from "./command.ts";
+import { type Command, group, type Section } from "./command.ts";
 import { autolock } from "./commands/cluster/autolock.ts";
 import { backup } from "./commands/cluster/backup.ts";
 import { ca } from "./commands/cluster/ca.ts";
@@ -32,6 +32,22 @@ import { network } from "./commands/network/network.ts";
 import { route } from "./commands/network/route.ts";
 import { rule } from "./commands/network/rule.ts";
 
+const sections: readonly Section[] = [
+  { heading: "First steps", commands: [install, init, join, network, exec, status, doctor] },
+  {
+    heading: "Put workloads on networks",
+    commands: [docker, cni, kubernetes, netns, attachment, host],
+  },
+  { heading: "Addresses, routes and network policy", commands: [endpoint, route, rule] },
+  { heading: "Watch the cluster", commands: [dashboard, events, metrics, plan] },
+  { heading: "Manage the cluster", commands: [node, token, settings, backup] },
+  { heading: "Access and keys", commands: [operator, login, logout, ca, autolock, unlock] },
+  {
+    heading: "This host",
+    commands: [run, advertise, follow, leave, uninstall, completionsOf(() => commands)],
+  },
+];
+
 /** The whole program: the group of all commands. */
 export const commands: Command = group("agent", {
   brief: "Overlay networks between Linux hosts.",
@@ -40,12 +56,6 @@ export const commands: Command = group("agent", {
     "agent network create shop",
     "agent exec shop -- curl http://10.64.0.2/",
   ],
-  commands: [
-    ...[init, join, run, leave, status, doctor, dashboard, metrics, backup],
-    ...[network, endpoint, route, rule, exec, netns, attachment, host, docker, cni, kubernetes],
-    ...[node, token, settings, ca, plan, advertise, follow],
-    ...[events, operator, login, logout, autolock, unlock],
-    ...[install, uninstall],
-    completionsOf(() => commands),
-  ],
+  commands: sections.flatMap((section) => section.commands),
+  sections,
 });

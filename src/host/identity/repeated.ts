@@ -43,7 +43,7 @@ export function contradictionOf(record: NodeRecord, asked: AskedMembership): str
     return `its VTEP address is ${record.vtepAddress}, not ${vtepAddress}. \`agent advertise\` changes it`;
   }
   if (asked.pool !== undefined && `${Cidr.parse(asked.pool)}` !== addressPool) {
-    return `the cluster's pool is ${addressPool}, not ${asked.pool}. The setting addressPool changes it`;
+    return `the cluster's pool is ${addressPool}, not ${asked.pool}. \`agent settings set address-pool=CIDR\` changes it`;
   }
   if (asked.site !== undefined && asked.site !== siteOf(record)) {
     return `its site is ${

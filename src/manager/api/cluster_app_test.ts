@@ -287,6 +287,21 @@ Deno.test("of two patches of labels at the same time, none is lost", async () =>
   assert.deepEqual(statuses.sort(), [200, 412]);
 });
 
+Deno.test("a network that is on a host shows the MTU of its workloads", async () => {
+  const client = new TestClient();
+  for (const [name, encrypted, bytes] of [["shop", false, 1450], ["vault", true, 1416]] as const) {
+    const path = `/v1/networks/${name}`;
+    const shown = async (method: string, body?: { mtuBytes: number }) =>
+      (await client.ask(method, path, { body })).json.effectiveMtuBytes;
+    await client.ask("POST", "/v1/networks", { body: { name, encrypted } });
+    assert.equal(await shown("GET"), undefined);
+    await client.ask("POST", `${path}/endpoints`, { body: {} });
+    assert.equal(await shown("GET"), bytes);
+    assert.equal(await shown("PATCH", { mtuBytes: 1300 }), 1300);
+    assert.equal(await shown("PATCH", { mtuBytes: 9000 }), bytes);
+  }
+});
+
 Deno.test("pages are ordered by id and contain each object once", async () => {
   const client = new TestClient();
   for (let index = 0; index < 25; index++) {

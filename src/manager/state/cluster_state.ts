@@ -22,7 +22,8 @@ import type {
   Transit,
   WaitingNumber,
 } from "../../model/mod.ts";
-import { refusalOfVtep } from "./nodes/underlay.ts";
+import { hostsOn } from "./nodes/sites.ts";
+import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
 import { type Applied, changeSetOf, NOTHING_CHANGED } from "./applied.ts";
 import {
   askForRenewal,
@@ -384,6 +385,12 @@ export class ClusterState {
   nodesOfNetwork(networkId: Id): readonly Id[] {
     if (!this.#tables.networks.has(networkId)) return [];
     return [...this.#tables.networkIndex(networkId).nodes.keys()];
+  }
+
+  /** The MTU that the workloads of a network have, in bytes; null while it is on no host. */
+  mtuBytesOf(network: Network): number | null {
+    const hosts = this.#tables.networks.has(network.id) ? hostsOn(this.#tables, network.id) : [];
+    return hosts.length === 0 ? null : networkMtuBytes(this.#tables, network, hosts);
   }
 
   /** The routes of all networks, or those of one in ascending order. */

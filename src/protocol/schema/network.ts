@@ -213,6 +213,10 @@ export const networkView = named(
       mtuBytes.nullable(),
       "The MTU that an operator has chosen; null: the largest that the underlay carries.",
     ],
+    effectiveMtuBytes: [
+      wholeNumber.optional(),
+      "The MTU that its workloads have now. Absent: it is on no host, or this is an answer to a `POST`.",
+    ],
     allowedNodes: [allowedNodes, "Nodes that may attach."],
     unguardedNodes: [ids, UNGUARDED],
     internal: [

@@ -71,7 +71,7 @@ Deno.test("TCP of full size passes narrow links between sites, or the doctor's s
         await add("mobile1", "shop");
         const { command = "" } = await doctorFinds(
           manager,
-          /path by the relay cloud1 .* siteMtuBytes/,
+          /path by the relay cloud1 .* setting site-mtu/,
         );
         assert.equal(command, "agent settings set site-mtu=1300");
         const { stdout } = await manager.agent("network", "check", "shop");

@@ -72,6 +72,30 @@ Deno.test(
   },
 );
 
+Deno.test("a network's MTU is that of its workloads, not the chosen one", CLEAN, async () => {
+  const cases = [
+    [null, /^MTU +1416, what the hosts' network carries$/m],
+    [1416, /^MTU +1416$/m],
+    [9000, /^MTU +1416, although 9000 was chosen$/m],
+  ] as const;
+  for (const [mtuBytes, line] of cases) {
+    const network = { ...vault(), id: "v", mtuBytes, effectiveMtuBytes: 1416 };
+    const answers = {
+      "GET /v1/networks?limit=1000": page(network),
+      "GET /v1/nodes?limit=1000": page(),
+      "GET /v1/networks/vault": network,
+      "PATCH /v1/networks/v": network,
+    };
+    assert.match((await run("network update vault --label a=b", answers)).stdout, line);
+    assert.match((await run("network ls", answers)).stdout, / 1416 +yes /);
+  }
+});
+
+Deno.test("host ls points to node ls if it has nothing to list", CLEAN, async () => {
+  const { stderr } = await run("host ls", { "GET /v1/self/interfaces": { items: [] } });
+  assert.match(stderr, /`agent node ls`/);
+});
+
 Deno.test("an endpoint is found by its name, unless several have it", CLEAN, async () => {
   const web = { id: "e1", name: "web", aliases: ["old", "kept"], networkId: "s", ip: "10.64.0.2" };
   const answers = {

@@ -36,7 +36,7 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "The first address of the subnet is always the agent's. `agent endpoint add --ip` reserves others",
     "--ip-range":
       "Addresses come from the whole --subnet. `agent endpoint add --ip` reserves single ones",
-    "--ingress": `${NOT_NEEDED}. --publish with mode=ingress works on any plain network`,
+    "--ingress": `${NOT_NEEDED}. --publish with mode=ingress works on any network`,
   },
   "agent exec": OF_WORKLOADS,
   "agent netns add": OF_WORKLOADS,
@@ -54,6 +54,40 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--role": "Use `agent node promote` or `demote`",
   },
   "agent token create": { "--ttl --expires": "It is called --lifetime" },
+  "agent operator add": { "--ttl --lifetime": "It is called --expires" },
+};
+
+const TO_JOIN = "A host joins by itself: `agent token create` prints the command to run there";
+const TO_ATTACH =
+  "Use `agent exec` for a command, `agent attachment add` for a process or a namespace, or `agent docker enable`";
+
+/** By group, then by words with a space between them: what does that here, in a different group. */
+const ELSEWHERE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "agent": {
+    "restore": "On a fresh host, run `agent init --restore FILE`",
+    "recover": "On a manager that is left, run `agent init --recover`",
+    "hosts nodes site sites": "`agent node ls` lists the hosts with their sites",
+    "ps workload workloads":
+      "`agent attachment ls` lists this host's workloads, and `agent endpoint ls` those of all hosts",
+    "service stack":
+      "The agent starts no workloads. Start them with Docker, Podman, systemd or `agent exec`",
+    "upgrade": "Run `install` of the newer program, then `systemctl restart agent`",
+    "logs log": "Run `journalctl -u agent`; without systemd, read /var/lib/agent/agent.log",
+    "policy acl": "`agent rule` says who may reach whom",
+    "attach connect": TO_ATTACH,
+  },
+  "agent network": {
+    "attach connect": TO_ATTACH,
+    "detach disconnect": "Use `agent attachment rm`, or `agent host detach` for the host itself",
+  },
+  "agent host": {
+    "add create join": `${TO_JOIN}. \`agent host attach\` puts this host on a network`,
+    "inspect update promote demote": "`agent node` has the commands for the cluster's hosts",
+    "rm remove":
+      "`agent node rm` removes a host from the cluster, and `agent host detach` takes this one off a network",
+  },
+  "agent node": { "add create join": TO_JOIN },
+  "agent endpoint": { "inspect show": "`agent endpoint ls --json` has all fields" },
 };
 
 /** Other tools' words for commands, and ours that may be meant. */
@@ -61,8 +95,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "list ps": "ls",
   "remove delete del prune": "rm",
   "show get describe": "inspect ls status",
-  "create new": "add",
-  "add new": "create",
+  "new": "add create",
   "set edit rename": "update",
   "update": "set",
   "info": "status",
@@ -74,6 +107,11 @@ const COMMANDS: Readonly<Record<string, string>> = {
 /** What to do instead of an option that this command lacks; undefined if it is none of a known habit. */
 export function adviceOnOption(command: string, option: string): string | undefined {
   return meaningsOf({ ...OPTIONS["agent"], ...OPTIONS[command] }, option)[0];
+}
+
+/** Where to find what a word asks of a group that lacks it; undefined if it is none of a known habit. */
+export function adviceOnCommand(group: string, word: string): string | undefined {
+  return meaningsOf(ELSEWHERE[group] ?? {}, word)[0];
 }
 
 /** Our commands that a word of a different tool may stand for. */

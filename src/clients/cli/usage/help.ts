@@ -4,10 +4,12 @@ import { EXIT_CODE_TEXTS } from "../exit.ts";
 /** Maximum width of a line. Longer ones are hard to read. */
 const MAX_COLUMNS = 100;
 
-const OPTIONS_OF_PROGRAM = [
+type Row = readonly [label: string, text: string];
+
+const OPTIONS_OF_PROGRAM: readonly Row[] = [
   ["--help, -h", "Show help; every command has its own."],
   ["--version", "Show the version."],
-] as const;
+];
 
 /**
  * The help of a command.
@@ -17,13 +19,21 @@ const OPTIONS_OF_PROGRAM = [
  */
 export function formatHelp(command: Command, words: string, columns: number): string {
   const width = Math.min(columns, MAX_COLUMNS);
-  const { brief, description, examples, commands } = command;
+  const { brief, description, examples, commands, sections } = command;
   const isProgram = words === command.name;
   const shown = shownParameters(command);
-  const rows = [
-    ...commands.map((one) => [one.name, one.brief] as const),
-    ...shown.map((parameter) => [labelOf(parameter), parameter.brief ?? ""] as const),
+  const rowsOf = (some: readonly Command[]) => some.map((one): Row => [one.name, one.brief]);
+  const options = [
+    ...shown.map((parameter): Row => [labelOf(parameter), parameter.brief ?? ""]),
     ...(isProgram ? OPTIONS_OF_PROGRAM : []),
+  ];
+  const rows = [...rowsOf(commands), ...options];
+  const column = Math.max(...rows.map(([label]) => label.length)) + 4;
+  const formatRows = (some: readonly Row[]) =>
+    some.flatMap(([label, text]) => indented(`  ${label}`.padEnd(column), text.split(" "), width));
+  const lists = sections === undefined ? [formatRows(rows)] : [
+    ...sections.map((one) => [`${one.heading}:`, ...formatRows(rowsOf(one.commands))]),
+    ["Options:", ...formatRows(options)],
   ];
   const codes = Object.entries(EXIT_CODE_TEXTS).map(([code, text]) => `${code.padEnd(5)}${text}`);
   return [
@@ -36,7 +46,7 @@ export function formatHelp(command: Command, words: string, columns: number): st
       ),
     ],
     ...(description === undefined ? [] : [wrap(description.split(" "), width)]),
-    formatRows(rows, width),
+    ...lists,
     ["Examples:", ...examples.map((line) => `  ${line}`)],
     ...(isProgram ? [["Exit codes:", ...codes.map((line) => `  ${line}`)]] : []),
   ].map((lines) => lines.map((line) => `${line}\n`).join("")).join("\n");
@@ -64,13 +74,6 @@ export function formOf(parameter: Parameter<unknown>): string {
   return { optional: `[${label}]`, once: label, any: `[${label}]...`, some: `${label}...` }[
     parameter.times
   ];
-}
-
-function formatRows(rows: readonly (readonly [string, string])[], width: number): string[] {
-  const column = Math.max(...rows.map(([label]) => label.length)) + 4;
-  return rows.flatMap(([label, text]) =>
-    indented(`  ${label}`.padEnd(column), text.split(" "), width)
-  );
 }
 
 /** Words after a heading, with all lines below the first word. */

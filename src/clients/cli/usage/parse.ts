@@ -1,13 +1,13 @@
 import { closestTo } from "../../../base/mod.ts";
 import { explainMismatch } from "../api/version_mismatch.ts";
-import type { Command, Parameter } from "../command.ts";
+import { type Command, commandIn, type Parameter } from "../command.ts";
 import { commands } from "../commands.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
 import type { Ports } from "../ports.ts";
 import { note } from "../print.ts";
 import { withCommandSeparated } from "./command_words.ts";
-import { commandsLike } from "./habits.ts";
+import { adviceOnCommand, commandsLike } from "./habits.ts";
 import { formatHelp } from "./help.ts";
 import { readOptions } from "./read_options.ts";
 
@@ -68,7 +68,7 @@ function show(text: (ports: Ports) => string): Action {
 function pathOf(args: readonly string[]): readonly Command[] {
   const path = [commands];
   for (const word of args) {
-    const next = path.at(-1)?.commands.find(({ name }) => name === word);
+    const next = commandIn(path.at(-1) ?? commands, word);
     if (next === undefined) break;
     path.push(next);
   }
@@ -82,7 +82,7 @@ interface Parsed {
 }
 
 function resultsOf(command: Command, path: string, args: readonly string[]): Parsed {
-  if (command.commands.length > 0) throw notACommand(command, args);
+  if (command.commands.length > 0) throw notACommand(command, path, args);
   const { values, words } = readOptions(command, path, args);
   const doubts: string[] = [];
   const results = Object.entries(command.parameters).map(([name, parameter]) => {
@@ -121,7 +121,7 @@ function resultOf(parameter: Parameter<unknown>, texts: readonly string[]): unkn
   }
 }
 
-function notACommand({ commands }: Command, args: readonly string[]): SyntaxError {
+function notACommand({ commands }: Command, path: string, args: readonly string[]): SyntaxError {
   const [word] = args;
   if (word === undefined) return new SyntaxError("Say what to do");
   const names = commands.map(({ name }) => name);
@@ -130,6 +130,8 @@ function notACommand({ commands }: Command, args: readonly string[]): SyntaxErro
       `Options come after the command: put \`${word.split("=")[0]}\` at the end`,
     );
   }
+  const advice = adviceOnCommand(path, word);
+  if (advice !== undefined) return new SyntaxError(`\`${word}\` is not a command. ${advice}`);
   const meant = commandsLike(word).find((name) => names.includes(name)) ?? closestTo(word, names);
   return new SyntaxError(
     `\`${word}\` is not a command${meant === undefined ? "" : `. Did you mean \`${meant}\`?`}`,

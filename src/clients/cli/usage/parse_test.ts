@@ -146,6 +146,15 @@ Deno.test("agent --help lists every command and every exit code", async () => {
   }
 });
 
+Deno.test("agent --help has each command once under a heading, and begins with install", async () => {
+  const { stdout } = await runLine("--help");
+  const [, ...lists] = stdout.slice(0, stdout.indexOf("\n\nOptions:")).split("\n\n");
+  assert.match(`${lists[0]}`, /^First steps:\n {2}install .*\n {2}init .*\n {2}join /);
+  for (const list of lists) assert.match(list, /^[A-Z].*:(\n {2}\w.*){1,8}$/);
+  const names = lists.flatMap((list) => list.match(/(?<=^ {2})\w+/gm) ?? []);
+  assert.equal(new Set(names).size, names.length);
+});
+
 Deno.test("--version is one line, also after a command", async () => {
   assert.deepEqual(await runLine("--version"), { code: 0, stdout: "agent 1.2.3\n", stderr: "" });
   assert.equal((await runLine("network --version")).stdout, "agent 1.2.3\n");

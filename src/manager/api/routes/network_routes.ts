@@ -92,7 +92,7 @@ const createNetwork = clusterRoute({
       network: { ...body, ...encryption },
     });
     const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
-    return { ...answerOf(network, state, []), location: `/v1/networks/${network.id}` };
+    return { ...answerOf(network, state), location: `/v1/networks/${network.id}` };
   },
 });
 
@@ -189,7 +189,8 @@ const updateNetwork = clusterRoute({
         found,
         fieldOf: idFromPath,
       });
-      return answerOf(valueOf("network.update", value), view.state, view.members(id));
+      const network = valueOf("network.update", value);
+      return { body: liveViewOf(network, view), revision: network.revision };
     }),
 });
 
@@ -213,7 +214,7 @@ const rotateNetwork = clusterRoute({
     const { id } = found.network(call.param, IN_PATH);
     const outcome = await control.leader().rotateNetwork({ ...originOf(call), networkId: id });
     const network = valueOf("network.rotate", doneOf(outcome, { found, fieldOf: () => null }));
-    return answerOf(network, state, []);
+    return answerOf(network, state);
   },
 });
 
@@ -252,22 +253,26 @@ export const networkRoutes: readonly Route<ClusterContext>[] = [
   deleteNetwork,
 ];
 
-/** @param members none in answers that have to be the same for a retry */
-function answerOf(
-  network: Network,
-  state: View["state"],
-  members: readonly MemberReport[],
-): Answer<NetworkView> {
-  return { body: viewOf(network, state, members), revision: network.revision };
+/** An answer that is the same for a retry: it has nothing of the network's hosts. */
+function answerOf(network: Network, state: View["state"]): Answer<NetworkView> {
+  return { body: viewOf(network, state, []), revision: network.revision };
 }
 
 function presentViewOf(network: Network, view: View): NetworkView {
   const routeCount = view.state.routeCount(network.id);
   const ruleCount = view.state.rules(network.id).length;
   return {
-    ...viewOf(network, view.state, view.members(network.id)),
+    ...liveViewOf(network, view),
     ...(routeCount > 0 && { routeCount }),
     ...(ruleCount > 0 && { ruleCount }),
+  };
+}
+
+function liveViewOf(network: Network, view: View): NetworkView {
+  const effectiveMtuBytes = view.state.mtuBytesOf(network);
+  return {
+    ...viewOf(network, view.state, view.members(network.id)),
+    ...(effectiveMtuBytes !== null && { effectiveMtuBytes }),
   };
 }
 

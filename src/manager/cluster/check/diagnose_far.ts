@@ -105,7 +105,7 @@ function tooNarrow({ from, to, sender, around }: Pair): ProbeVerdict {
   const lost = `small packets from ${from.hostname} reach ${to.hostname}, large ones do not: ` +
     `${
       pathWords(sender.far?.path, around)
-    } carries less than the ${around.siteMtuBytes} bytes of the setting siteMtuBytes`;
+    } carries less than the ${around.siteMtuBytes} bytes of the setting site-mtu`;
   const fittingBytes = sender.far?.fittingMtuBytes ?? null;
   if (fittingBytes === null) {
     return blame(

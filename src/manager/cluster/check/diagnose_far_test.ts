@@ -74,7 +74,7 @@ Deno.test("lost frames of full size name the path, the setting, and the value th
   assert.equal(small.outcome, "ok");
   assert.match(
     words(full),
-    /^mtu: .* by the relay cloud .* 1400 bytes of the setting siteMtuBytes/,
+    /^mtu: .* by the relay cloud .* 1400 bytes of the setting site-mtu/,
   );
   assert.equal(full.command, "agent settings set site-mtu=1300");
   const hopeless = judge({ frames: SMALL }).full;

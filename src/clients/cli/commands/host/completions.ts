@@ -1,4 +1,4 @@
-import { argument, type Command, command } from "../../command.ts";
+import { argument, type Command, command, commandIn } from "../../command.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { choice, text } from "../../options.ts";
 
@@ -87,7 +87,7 @@ function completionsFor(program: Command, words: readonly string[]): readonly Co
   const last = words.at(-1) ?? "";
   if (before.includes("--")) return [];
   const command = before.reduce(
-    (group, word) => group.commands.find(({ name }) => name === word) ?? group,
+    (group, word) => commandIn(group, word) ?? group,
     program,
   );
   const shown = Object.values(command.parameters).filter(({ brief }) => brief !== undefined);

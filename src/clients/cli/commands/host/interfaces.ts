@@ -91,13 +91,16 @@ const detach = command("detach", {
 });
 
 const list = command("ls", {
-  brief: "List this host's own interfaces on networks.",
+  brief: "List this host's own interfaces on networks. `agent node ls` lists the hosts.",
   examples: ["agent host ls"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
     const items = await new AgentClient(runDir).hostInterfaces();
     print(ports, format, { items }, () => formatInterfaces(items));
     if (format === "json") return EXIT_CODES.ok;
+    if (items.length === 0) {
+      note(ports, "This host itself is on no network. `agent node ls` lists the cluster's hosts.");
+    }
     for (const { names } of items) if (names !== "ok") note(ports, names);
     return EXIT_CODES.ok;
   },

@@ -27,7 +27,7 @@ const namespace = argument(namespaceName, "Its name in /run/netns.");
 const add = command("add", {
   brief: "Make a named network namespace that is on a network.",
   description:
-    "Makes /run/netns/NAMESPACE and /etc/netns/NAMESPACE/resolv.conf, for `ip netns exec` or for NetworkNamespacePath= of a systemd unit. After a reboot, run it again.",
+    "Makes /run/netns/NAMESPACE and /etc/netns/NAMESPACE/resolv.conf, for `ip netns exec` or for NetworkNamespacePath= of a systemd unit. Others find it by name only if you give --name. After a reboot, run it again.",
   examples: ["agent netns add web shop --name web --publish 8080:80"],
   parameters: {
     ...client,

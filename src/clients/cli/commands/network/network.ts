@@ -150,7 +150,18 @@ const ls = command("ls", {
       formatTable(
         ["ID", "NAME", "SUBNET", "VNI", "MTU", "ENCRYPTED", "LABELS"],
         networks.map((
-          { id, name, subnet, subnet6, vni, mtuBytes, encrypted, labels, kubernetes },
+          {
+            id,
+            name,
+            subnet,
+            subnet6,
+            vni,
+            mtuBytes,
+            effectiveMtuBytes,
+            encrypted,
+            labels,
+            kubernetes,
+          },
         ) => [
           id,
           name,
@@ -158,7 +169,7 @@ const ls = command("ls", {
             ", ",
           ),
           String(vni),
-          String(mtuBytes ?? "-"),
+          String(effectiveMtuBytes ?? mtuBytes ?? "-"),
           encrypted ? "yes" : "no",
           formatLabels(labels),
         ]),

@@ -17,7 +17,7 @@ export const AWAY_MEANS =
 
 /** A network as text. Hosts are shown by name if `names` has them. */
 export function formatNetwork(network: NetworkView, names: Names): string {
-  const { id, name, subnet, vni, mtuBytes, encryption, allowedNodes, labels, createdAt } = network;
+  const { id, name, subnet, vni, encryption, allowedNodes, labels, createdAt } = network;
   const { unguardedNodes, internal, kubernetes, subnet6, multicast, defaultAction } = network;
   const facts = formatFacts([
     ["Network", name],
@@ -28,7 +28,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
       ? []
       : [["Pod range", kubernetes.podRange], ["Service range", kubernetes.serviceRange]] as const),
     ["VNI", String(vni)],
-    ["MTU", mtuBytes === null ? "what the hosts' network carries" : String(mtuBytes)],
+    ["MTU", formatMtu(network)],
     ["Way out", internal ? "no, it is internal" : "yes"],
     ...(multicast === undefined ? [] : [
       [
@@ -69,6 +69,12 @@ export function formatWithoutWayOut(
 /** Names of hosts, or a dash. */
 export function formatNames(ids: readonly string[], names: Names): string {
   return ids.length === 0 ? "-" : ids.map((id) => names.get(id) ?? id).sort().join(", ");
+}
+
+function formatMtu({ mtuBytes, effectiveMtuBytes: bytes }: NetworkView): string {
+  const carried = "what the hosts' network carries";
+  if (bytes === undefined || bytes === mtuBytes) return `${mtuBytes ?? carried}`;
+  return mtuBytes === null ? `${bytes}, ${carried}` : `${bytes}, although ${mtuBytes} was chosen`;
 }
 
 function formatEpochs({ epochs }: EncryptionView, names: Names): string {

@@ -27,7 +27,10 @@ import { formatChange, formatListing, formatRules } from "./rule_text.ts";
 /** Maximum number of warnings about single rules that a command prints. */
 const MAX_WARNINGS = 10;
 
-const network = argument(reference("NETWORK"), "Id or name.");
+const network = {
+  ...argument(reference("NETWORK"), "Id or name."),
+  missing: "`NETWORK` is missing. Each network has its own rules: `agent network ls` lists them",
+};
 
 const terms = {
   from: option(
