@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import type { Browser } from "playwright-core";
 import { present } from "../../src/base/mod.ts";
-import { crowd, inSites } from "../../src/clients/dashboard/testing/sight.ts";
+import { crowd, inSites, refusing } from "../../src/clients/dashboard/testing/sight.ts";
 import { type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
-import { launchBrowser, REBOUND, shows, Tab } from "./browser.ts";
+import { launchBrowser, PHONE, REBOUND, shows, Tab } from "./browser.ts";
 import { startDashboard } from "./dashboard.ts";
 import { readRecording, type Recording, replay } from "./recording.ts";
 
@@ -54,8 +54,12 @@ Deno.test("the page of a recorded cluster", (t) =>
       await shows(tab.find("table"), /host2 \S+ in home /);
       await tab.assertFlawless();
     });
+    recording = recordingOf(refusing(crowd(3, 2)));
+    await t.step("a port finds its refusal, and a search without a match says so", () =>
+      refusal(tab));
     recording = recordingOf(crowd(1000, 4000));
-    await t.step("1,000 hosts: a summary travels, and the field finds the rest", () => many(tab));
+    await t.step("1,000 hosts: a summary travels, and the field finds the rest", () =>
+      many(tab));
     await t.step("when the dashboard ends, no old state stays on the page", async () => {
       await dashboard.process.kill("SIGHUP");
       await shows(tab.find("main"), /^The dashboard does not answer\..* keeps asking\.$/);
@@ -153,6 +157,24 @@ async function ill(tab: Tab): Promise<void> {
   await tab.assertFlawless();
 }
 
+async function refusal(tab: Tab): Promise<void> {
+  await tab.search.fill("5432");
+  await shows(tab.find("status"), /^Found 3 hosts and 1 network\.$/);
+  const command = tab.find("list", "Refused").locator("code");
+  await shows(command, /^agent rule add net1 --from web1 --to db1 --port 5432\/tcp$/);
+  await tab.page.setViewportSize(PHONE);
+  const lines = await command.locator("span").evaluateAll((options) =>
+    options.map((option) => option.getClientRects().length)
+  );
+  assert.deepEqual(lines, [1, 1, 1], "no option is broken");
+  await tab.assertFlawless();
+  await tab.search.fill("zzz");
+  for (const name of ["Who talks to whom", "Hosts", "Networks"]) {
+    await shows(tab.find("region", name), /Nothing here matches the search\.$/);
+  }
+  await tab.search.fill("");
+}
+
 async function many(tab: Tab): Promise<void> {
   await shows(tab.find("main"), /999 of 1,000 hosts answer\. 12,000 endpoints on 4,000 networks\./);
   await shows(tab.find("region", "Hosts"), /Certificate host777 .* 988 more\./);
@@ -173,7 +195,7 @@ function hostile(): Recording {
 function recordingOf(
   { nowMs, nodes, networks, managers, details }: ReturnType<typeof crowd>,
 ): Recording {
-  const { traffic, paths, ...rest } = details;
+  const { traffic, paths, rules = [], ...rest } = details;
   const lists = Object.entries({ nodes, networks, ...rest })
     .map(([path, items]) => [path, { items, next: null }]);
   const answers = {
@@ -182,6 +204,10 @@ function recordingOf(
     traffic,
     paths,
     ...Object.fromEntries(lists),
+    ...Object.fromEntries(rules.flatMap(({ rules, counts }) => [
+      [`networks/${counts.networkId}/rules`, rules],
+      [`networks/${counts.networkId}/rules/counts`, counts],
+    ])),
   };
   return { atMs: nowMs, answers };
 }

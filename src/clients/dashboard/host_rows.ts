@@ -24,7 +24,7 @@ export function hostRows(sight: Sight): ReadonlyMap<Id, HostRow> {
     ...(showsSites && { site: siteOf(node) }),
     state: stateOf(node.hostname, noticesWith(node).find(({ title }) => !general.has(title))),
     role: node.id === managers?.leaderId ? "manager, leads" : node.role,
-    labels: someLabels(node.labels),
+    labels: someLabels(node.labels, node.claimedLabels),
     workloads: namesOf(endpointsOf.get(node.id) ?? []),
     version: node.agentVersion,
     certificate: endOf(node.certificates[0]?.notAfter, nowMs),

@@ -33,7 +33,13 @@ export function endpointTexts(
     "name" | "aliases" | "ip" | "ip6" | "ports"
   >,
 ): readonly string[] {
-  return [name ?? "", ip, ip6, ...aliases, ...ports.map(({ hostPort }) => `${hostPort}`)];
+  return [
+    name ?? "",
+    ip,
+    ip6,
+    ...aliases,
+    ...ports.flatMap(({ hostPort, port }) => [`${hostPort}`, `${port}`]),
+  ];
 }
 
 /** A network, and all that is known about it. */
@@ -47,7 +53,7 @@ export interface FoundNetwork {
   readonly endpoints: readonly EndpointView[];
   /** All its routes. */
   readonly routes: readonly RouteView[];
-  /** Undefined: they were not read. */
+  /** Those for the port that is searched, if it has any; otherwise all. Undefined: they were not read. */
   readonly rules: SeenRules | undefined;
 }
 
@@ -60,12 +66,20 @@ export interface SearchResult {
   readonly hostnameOf: (id: Id) => string;
 }
 
-/** A host or a network that matches brings its endpoints. An endpoint brings its host and its network. */
+/**
+ * A host or a network that matches brings its endpoints. An endpoint brings its host and its network. A port also finds the
+ * networks that have a rule for it, or have refused it.
+ */
 export function find(
   { nodes = [], networks = [], routes = [], details }: Sight,
-  matches: Matcher,
+  search: string,
 ): SearchResult {
-  const { endpoints = [], checks = [] } = details ?? {};
+  const { endpoints = [], checks = [], rules = [] } = details ?? {};
+  const matches = matcherOf(search);
+  const [, port] = /^"?([0-9]{1,5})"?$/.exec(search.trim()) ?? [];
+  const rulesOfPort = port === undefined
+    ? []
+    : rules.flatMap((seen) => forPort(seen, Number(port)) ?? []);
   const showsSites = hasSites(nodes);
   const matching = new Set([
     ...nodes.filter(({ hostname, vtepAddress, role, site = "", labels }) =>
@@ -75,6 +89,7 @@ export function find(
       matches(name, subnet, subnet6, ...labelTexts(labels))
     ),
   ].map(({ id }) => id));
+  for (const { counts } of rulesOfPort) matching.add(counts.networkId);
   const routers = new Set(
     routes.filter(({ prefix }) => matches(prefix)).map(({ endpointId }) => endpointId),
   );
@@ -102,10 +117,22 @@ export function find(
         members,
         endpoints: all.filter(isFound),
         routes: routesOf.get(view.id) ?? [],
-        rules: details?.rules?.find(({ counts }) => counts.networkId === view.id),
+        rules: [...rulesOfPort, ...rules].find(({ counts }) => counts.networkId === view.id),
       };
     }),
     // The lists are read at different moments, so a host may be missing.
     hostnameOf: (id) => hostnames.get(id) ?? id,
   };
+}
+
+/** The rules and the refusals whose ports include this one; null: there are none. */
+function forPort({ rules, counts }: SeenRules, port: number): SeenRules | null {
+  const items = rules.items.filter(({ ports }) =>
+    ports.some(({ first, last }) => first <= port && port <= last)
+  );
+  const refused = counts.refused.filter(({ port: first, lastPort }) =>
+    first !== null && first <= port && port <= (lastPort ?? first)
+  );
+  if (items.length + refused.length === 0) return null;
+  return { rules: { ...rules, items }, counts: { ...counts, refused } };
 }

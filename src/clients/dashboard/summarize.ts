@@ -17,11 +17,10 @@ type Parts = Pick<Summary, "lead" | "map" | "hosts" | "paths" | "networks" | "ev
 /** Makes the page's content. Its size does not grow with the cluster. Pure. */
 export function summarize(sight: Sight, search: string): Summary {
   const notices = noticesOf(sight);
-  const matches = matcherOf(search);
   const { details } = sight;
   const parts = details === undefined
-    ? ownParts(sight, matches)
-    : clusterParts({ ...sight, details, nowMs: leaderTimeMs(sight) }, matches);
+    ? ownParts(sight, matcherOf(search))
+    : clusterParts({ ...sight, details, nowMs: leaderTimeMs(sight) }, search);
   return {
     place: placeOf(sight),
     asOf: plainTime(sight.nowMs),
@@ -34,9 +33,10 @@ export function summarize(sight: Sight, search: string): Summary {
   };
 }
 
-function clusterParts(sight: Sight & Required<Pick<Sight, "details">>, matches: Matcher): Parts {
+function clusterParts(sight: Sight & Required<Pick<Sight, "details">>, search: string): Parts {
   const { nowMs, details } = sight;
-  const result = find(sight, matches);
+  const matches = matcherOf(search);
+  const result = find(sight, search);
   const rows = hostRows(sight);
   const hosts = result.nodes.flatMap(({ id }) => rows.get(id) ?? []).sort(compareHosts);
   const events = details.events.filter(({ text }) => matches(text)).reverse();

@@ -3,7 +3,7 @@ import { host, managers, network, node, NOW_MS } from "../../health/testing/obse
 import type { NetworkRate } from "../../model/mod.ts";
 import { summarize } from "./summarize.ts";
 import type { Excerpt } from "./summary.ts";
-import { crowd } from "./testing/sight.ts";
+import { crowd, refusing } from "./testing/sight.ts";
 
 const namesOf = (list?: Excerpt<{ name: string }>) => list?.items.map(({ name }) => name).join(" ");
 
@@ -180,4 +180,41 @@ Deno.test("summary: a route is shown at its endpoint, and a search for its prefi
     "routes 172.20.0.0/16",
   ]]]);
   assert.deepEqual(card?.remarks[0], { tone: "bad", text: "No endpoint routes 172.21.0.0/16" });
+});
+
+Deno.test("summary: a label that a worker gave itself is marked, however long it is", () => {
+  const labels = { rack: "b", tier: "x".repeat(256) };
+  const nodes = [node(1, { labels, claimedLabels: ["tier"] })];
+  assert.deepEqual(summarize({ ...crowd(1, 1), nodes }, "").hosts?.items[0]?.labels, [
+    "rack=b",
+    `tier=${"x".repeat(35)}… (only claimed)`,
+  ]);
+});
+
+Deno.test("summary: a port finds the rules that allow it and the refusals of it", () => {
+  const sight = refusing(crowd(3, 2));
+  const found = (search: string) =>
+    summarize(sight, search).networks?.items.map((
+      { name, rules },
+    ) => [
+      name,
+      ...[rules?.allowed, rules?.refused].flatMap((list) =>
+        list?.items.map(({ text }) => text) ?? []
+      ),
+    ]);
+  assert.deepEqual(found("5432"), [["net1", "from web1 to db1 port 5432/tcp"]]);
+  assert.deepEqual(found(" 8050 "), [["net1", "from web1 to api1 port 8000-8100/tcp"]]);
+  assert.deepEqual(found("8101"), []);
+  assert.equal(found("net1")?.[0]?.length, 3);
+});
+
+Deno.test("summary: a plain network's line has the weight of its rate", () => {
+  const sight = crowd(4, 2);
+  const plainNetworks = [{ networkId: "net2", nodeIds: ["id2", "id3"], bytesPerSecond: 18e6 }];
+  const details = { ...sight.details, traffic: { ...sight.details.traffic, plainNetworks } };
+  const talks = summarize({ ...sight, details }, "").map?.talks.items;
+  assert.deepEqual(talks?.map(({ kind, weight }) => [kind, weight]), [["shared", 1], [
+    "rate",
+    0.5,
+  ]]);
 });

@@ -67,8 +67,7 @@ function* rates(
     if (network === undefined) continue;
     const what = `${plainBytes(bytesPerSecond)}/s`;
     const weight = bytesPerSecond / (all[0]?.bytesPerSecond || Infinity);
-    yield network.view.encrypted || network.members.size === 2
-      ? { kind: "rate", network, nodeIds, what, weight }
-      : { kind: "shared", network, nodeIds, what, weight: 0 };
+    const kind = network.view.encrypted || network.members.size === 2 ? "rate" : "shared";
+    yield { kind, network, nodeIds, what, weight };
   }
 }

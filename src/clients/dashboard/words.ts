@@ -21,10 +21,13 @@ export function labelTexts(labels: Labels): readonly string[] {
   return Object.entries(labels).map(([key, value]) => `${key}=${value}`).sort(compareNames);
 }
 
-/** The first labels, and the number of the others. */
-export function someLabels(labels: Labels): readonly string[] {
+/** The first labels, and the number of the others. `claimed` has the keys of those that a worker gave itself. */
+export function someLabels(labels: Labels, claimed: readonly string[] = []): readonly string[] {
   const all = labelTexts(labels);
-  const shown = all.slice(0, MAX_LABELS.count).map((text) => truncate(text, MAX_LABELS.length));
+  const claims = new Set(claimed.map((key) => `${key}=${labels[key]}`));
+  const shown = all.slice(0, MAX_LABELS.count).map((text) =>
+    truncate(text, MAX_LABELS.length) + (claims.has(text) ? " (only claimed)" : "")
+  );
   const more = all.length - shown.length;
   return more === 0 ? shown : [...shown, counted(more, "more label")];
 }

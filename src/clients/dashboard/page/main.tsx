@@ -2,7 +2,7 @@ import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Summary } from "../summary.ts";
 import { type Contact, redeemLink, useSummary } from "./connection.ts";
-import { Dot, Prose, SetSearch } from "./parts.tsx";
+import { Dot, IsSearched, Prose, SetSearch } from "./parts.tsx";
 import { Events, Hosts, Networks, Notices, Paths } from "./sections.tsx";
 import { Talks } from "./talks.tsx";
 
@@ -73,11 +73,13 @@ function Page() {
             <p role="status" class="quiet">{summary.found}</p>
           </search>
         )}
-        {summary?.map && <Talks {...summary.map} />}
-        {summary?.hosts && <Hosts {...summary.hosts} />}
-        {summary?.paths && <Paths {...summary.paths} />}
-        {summary?.networks && <Networks {...summary.networks} />}
-        {summary?.events && <Events {...summary.events} />}
+        <IsSearched.Provider value={Boolean(summary?.found)}>
+          {summary?.map && <Talks {...summary.map} />}
+          {summary?.hosts && <Hosts {...summary.hosts} />}
+          {summary?.paths && <Paths {...summary.paths} />}
+          {summary?.networks && <Networks {...summary.networks} />}
+          {summary?.events && <Events {...summary.events} />}
+        </IsSearched.Provider>
       </main>
       {summary && (
         <footer class="note">

@@ -11,6 +11,9 @@ const MAX_SHORT_NAME = 11;
 /** Replaces the text of the search field. */
 export const SetSearch = createContext((_search: string) => {});
 
+/** Whether the lists have only what a search has found. */
+export const IsSearched = createContext(false);
+
 /** The class of a network's colour. */
 export function colourClass(colour: number): string {
   return `colour${colour % COLOURS}`;
@@ -27,9 +30,20 @@ export function Dot({ kind }: { readonly kind: string }) {
   return <span class={`dot ${kind}`} />;
 }
 
+/** A command. A line breaks before an option rather than inside it. */
+export function Command({ text, kind }: { readonly text: string; readonly kind?: "command" }) {
+  const [start, ...options] = text.split(/ (?=-)/);
+  return (
+    <code class={kind}>
+      {start}
+      {options.flatMap((option, at) => [" ", <span key={at}>{option}</span>])}
+    </code>
+  );
+}
+
 /** Text with commands between backticks. */
 export function Prose({ text }: { readonly text: string }) {
-  return <>{text.split("`").map((part, at) => at % 2 ? <code key={at}>{part}</code> : part)}</>;
+  return <>{text.split("`").map((part, at) => at % 2 ? <Command key={at} text={part} /> : part)}</>;
 }
 
 /** A time, with the exact one as its tooltip. */
@@ -66,7 +80,7 @@ export function More({ list, hint = "Search to find them." }: {
   );
 }
 
-/** A named region. It shows `empty` instead of an empty list. */
+/** A named region. It shows `empty` instead of an empty list, unless a search has emptied it. */
 export function Section({ title, total, empty, children }: {
   readonly title: string;
   readonly total: number;
@@ -74,13 +88,14 @@ export function Section({ title, total, empty, children }: {
   readonly children: ComponentChildren;
 }) {
   const id = useId();
+  const isSearched = useContext(IsSearched);
   return (
     <section aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
       {total === 0
         ? (
           <p class="card empty quiet">
-            <Prose text={empty} />
+            <Prose text={isSearched ? "Nothing here matches the search." : empty} />
           </p>
         )
         : children}

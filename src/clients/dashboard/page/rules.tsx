@@ -1,5 +1,5 @@
 import type { CardRules, CountRow, Excerpt } from "../summary.ts";
-import { More, Prose } from "./parts.tsx";
+import { Command, More, Prose } from "./parts.tsx";
 
 /** The rules of a network, and the connections that none has allowed. */
 export function Rules({ allowed, refusedTitle, refused, note, hint }: CardRules) {
@@ -29,7 +29,7 @@ function Counts({ title, list, hint }: {
         {list.items.map(({ text, count, command, advice }, at) => (
           <li key={at}>
             <span>{text}</span> <small>{count}</small>{" "}
-            {command && <code class="command">{command}</code>}
+            {command && <Command kind="command" text={command} />}
             {advice && <small class="wide">{advice}</small>}
           </li>
         ))}

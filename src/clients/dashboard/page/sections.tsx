@@ -1,5 +1,15 @@
 import type { EventRow, Excerpt, HostRow, NetworkCard, NoticeRow, PathRow } from "../summary.ts";
-import { colourClass, Dot, More, Name, Prose, Section, shortName, When } from "./parts.tsx";
+import {
+  colourClass,
+  Command,
+  Dot,
+  More,
+  Name,
+  Prose,
+  Section,
+  shortName,
+  When,
+} from "./parts.tsx";
 import { Rules } from "./rules.tsx";
 
 /** Maximum number of notices that are shown without a click. */
@@ -18,7 +28,7 @@ export function Notices(notices: Excerpt<NoticeRow>) {
         <p class="quiet">
           <Prose text={text} />
         </p>
-        {command && <code class="command">{command}</code>}
+        {command && <Command kind="command" text={command} />}
       </div>
     </li>
   ));
@@ -38,7 +48,7 @@ export function Notices(notices: Excerpt<NoticeRow>) {
 
 export function Hosts(hosts: Excerpt<HostRow>) {
   return (
-    <Section title="Hosts" total={hosts.total} empty="No host matches.">
+    <Section title="Hosts" total={hosts.total} empty="No host to show.">
       <table class="card" aria-label="Hosts">
         <thead>
           <tr>

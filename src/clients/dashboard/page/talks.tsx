@@ -6,6 +6,9 @@ const RING = { x: 128, y: 112 };
 /** Distance between the control points of lines that join the same two hosts. */
 const LINE_GAP = 24;
 
+/** Space between the dots of a dotted line. */
+const DOT_GAP = 3.5;
+
 interface Point {
   readonly x: number;
   readonly y: number;
@@ -45,6 +48,10 @@ function classOf({ kind, colour }: Talk): string {
   return `${kind} ${kind === "fault" ? "bad" : colourClass(colour)}`;
 }
 
+function widthOf({ weight }: Talk): number {
+  return 1.5 + 4 * Math.sqrt(weight);
+}
+
 function Ring({ hosts, talks }: TalkMap) {
   const placed = hosts.map((host, at) => {
     // Two hosts are side by side. Of more, the first is at the top.
@@ -70,7 +77,8 @@ function Ring({ hosts, talks }: TalkMap) {
           key={path}
           d={path}
           class={classOf(talk)}
-          stroke-width={1.5 + 4 * Math.sqrt(talk.weight)}
+          stroke-width={widthOf(talk)}
+          stroke-dasharray={talk.kind === "shared" ? `0 ${widthOf(talk) + DOT_GAP}` : undefined}
         />
       ))}
       {placed.map(({ name, state, x, y }) => (

@@ -82,3 +82,19 @@ export function inSites(sight: ReturnType<typeof crowd>): ReturnType<typeof crow
   ];
   return { ...sight, nodes, details: { ...sight.details, paths: { items, total: items.length } } };
 }
+
+/** Closes `net1`. It allows `web1` the ports 8000 to 8100 of `api1`, and has refused it port 5432 of `db1`. */
+export function refusing(sight: ReturnType<typeof crowd>): ReturnType<typeof crowd> {
+  const networks = sight.networks?.map((one) =>
+    one.id === "net1" ? { ...one, defaultAction: "deny" as const } : one
+  );
+  const rule = { id: "r", from: "web1", to: "api1", protocol: "tcp" as const, nodeLabels: {} };
+  const items = [{ ...rule, ports: [{ first: 8000, last: 8100 }], nodes: [], warnings: [] }];
+  const command = "agent rule add net1 --from web1 --to db1 --port 5432/tcp";
+  const refused = [
+    { from: "web1", to: "db1", protocol: "tcp", port: 5432, count: 1, command, advice: null },
+  ];
+  const counts = { networkId: "net1", allowed: {}, refused, refusedCount: 1, uncountedNodes: [] };
+  const rules = [{ rules: { defaultAction: "deny" as const, items }, counts }];
+  return { ...sight, networks, details: { ...sight.details, rules } };
+}
