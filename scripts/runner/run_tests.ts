@@ -15,6 +15,7 @@ import {
   namedOnly,
   planKernelRuns,
   planRuns,
+  planRunsByName,
   readReport,
   runsByName,
   suiteOf,
@@ -27,7 +28,9 @@ const usage = `Usage: scripts/test [SUITE] [FILTER] [--release trixie|sid]
 Runs the tests of all suites, or of one: static (format, lint, types, documentation, layers), unit (beside the
 code in src and scripts), or a folder of tests. Some suites run only when they are named; the output lists
 them. FILTER is a part of a file's path, or else of a test's name. In the suite kernels it can also be
-one of ${stockKernels.join(", ")}.
+one of ${
+  stockKernels.join(", ")
+}. The filter "by-name" chooses what the usual run leaves out of a suite.
 
 The first line of a test file names its needs ("// needs: root esp netem"). If this kernel lacks one of them,
 the file runs in a User Mode Linux guest. Files with "by-name" run only when their suite is named. Then
@@ -276,6 +279,9 @@ async function planJobs(work: string): Promise<Job[]> {
     return jobs;
   }
   const missing = new Set(await missingFeatures(features));
+  if (filter === "by-name") {
+    return planRunsByName(ofSuite, missing).map((run) => testJob(deno, work, run, undefined));
+  }
   const runs = planRuns(byPath.length > 0 ? byPath : ofSuite, missing)
     .filter(({ hostKind }) => suite !== undefined || hostKind === "bare");
   const tests = runs.map((run) => testJob(deno, work, run, byPath.length > 0 ? undefined : filter));

@@ -112,6 +112,18 @@ export function planRuns(files: readonly TestFile[], missingHere: ReadonlySet<Fe
   return [...runs.values()].sort((a, b) => rank(a) - rank(b) || (a.title < b.title ? -1 : 1));
 }
 
+/** Those runs of these files that the usual run leaves out. */
+export function planRunsByName(
+  files: readonly TestFile[],
+  missingHere: ReadonlySet<Feature>,
+): TestRun[] {
+  const usual = filesOf(files, undefined);
+  return [
+    ...planRuns(files.filter((file) => !usual.includes(file)), missingHere),
+    ...planRuns(usual, missingHere).filter(({ hostKind }) => hostKind === "real"),
+  ];
+}
+
 /** The runs of the suite `kernels`: all its files on each kernel, or on the one that is named. */
 export function planKernelRuns(
   files: readonly TestFile[],

@@ -1,5 +1,13 @@
 import assert from "node:assert/strict";
-import { filesOf, planRuns, readReport, runsByName, suiteOf, type TestRun } from "./test_plan.ts";
+import {
+  filesOf,
+  planRuns,
+  planRunsByName,
+  readReport,
+  runsByName,
+  suiteOf,
+  type TestRun,
+} from "./test_plan.ts";
 
 const run: TestRun = {
   suite: "unit",
@@ -144,4 +152,15 @@ Deno.test("reports are read", async (t) => {
   for (const [name, xml, outcome, expected] of rows) {
     await t.step(name, () => assert.deepEqual(readReport(xml, run, outcome), expected));
   }
+});
+
+Deno.test("the usual run and the runs by name are all of a suite, each once", () => {
+  const files = ["root", "root by-name", "root real-hosts", "root real-hosts by-name"]
+    .map((needs, n) => ({ path: `tests/e2e/file${n}_test.ts`, firstLine: `// needs: ${needs}` }));
+  assert.deepEqual(planRunsByName(files, new Set()).map(({ title }) => title).sort(), [
+    "e2e file1",
+    "e2e file2, real hosts (in the guest)",
+    "e2e file3",
+    "e2e file3, real hosts (in the guest)",
+  ]);
 });
