@@ -44,7 +44,6 @@ export type {
   NameServerAddress,
   RemoteEndpoint,
 } from "./round/desired.ts";
-export { type BarredLan, findBarredLans } from "./barred_lans.ts";
 export { buildDesired } from "./build_desired.ts";
 export type {
   FrameChannel,

@@ -118,20 +118,22 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       );
     });
 
-    await t.step("the doctor names a LAN on a bridge that a firewall keeps from pods", async () => {
-      await two.sh(`set -e
+    await t.step(
+      "a firewall is opened for pods to a LAN on a bridge, and not to Docker's bridge",
+      async () => {
+        await two.sh(`set -e
         ip link add br1 up type bridge && ip address add 172.30.0.1/24 dev br1
         ip netns add db && ip link add eth1 up master br1 type veth peer name eth0 netns db
         ip -n db link set eth0 up && ip -n db address add 172.30.0.5/24 dev eth0
         ip link add docker0 up type bridge && ip address add 172.17.0.1/16 dev docker0
         ip link add veth0 master docker0 type veth peer name container0`);
-      assert.deepEqual((await statusOf(two)).problems, []);
-      const rule = "iptables -A FORWARD -i cni0 -o br1 -j ACCEPT";
-      await isNamed(two, new RegExp(rule), "iptables -P FORWARD DROP", rule);
-      await waitFor("the LAN", () => two.sh("ip netns exec b ping -c 1 -W 1 172.30.0.5"));
-      await two.sh(`iptables -P FORWARD ACCEPT && ${rule.replace("-A", "-D")}
+        await two.sh("iptables -P FORWARD DROP");
+        await waitFor("the LAN", () => two.sh("ip netns exec b ping -c 1 -W 1 172.30.0.5"));
+        assert.doesNotMatch(await two.sh("iptables -S FORWARD"), /docker0/);
+        await two.sh(`iptables -P FORWARD ACCEPT
         for name in br1 eth1 docker0 veth0; do ip link delete $name; done`);
-    });
+      },
+    );
 
     await t.step("the status says which program enforces NetworkPolicy", async () => {
       assert.match(await two.must("kubernetes", "status"), /NetworkPolicy +not enforced/);

@@ -1,6 +1,5 @@
 import { type Clock, type Logger, messageOf, pause, RepeatingTask } from "../../base/mod.ts";
 import {
-  findBarredLans,
   findPolicyProgram,
   type Host,
   POD_BRIDGE,
@@ -229,10 +228,7 @@ export class KubernetesNode {
       : `No pod starts until the kernel has ${own.interface}${failure ? `: ${failure}` : ""}`;
     if (route === undefined) return { pods: null, obstacle: obstacle ?? NO_PREFIX };
     const { mtuBytes, kubernetes: { serviceRange } } = network;
-    return {
-      pods: { prefix: route.prefix, mtuBytes, serviceRange, hasWayOut: !network.internal },
-      obstacle,
-    };
+    return { pods: { prefix: route.prefix, mtuBytes, serviceRange }, obstacle };
   }
 
   #check(): void {
@@ -290,7 +286,6 @@ export class KubernetesNode {
       missingAdded: addedPlugins(setting).filter((name) => !hasPlugin(setting, name)),
       cutOff: cutOffLeases(this.#options),
       bridge: readPodBridge(host),
-      barredLans: pods?.hasWayOut ? findBarredLans(host) : [],
       forwards: forwards(host),
       clusterDns: clusterDns(),
     };

@@ -4,7 +4,7 @@
  * @module
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import { type BarredLan, POD_BRIDGE, type PodBridge } from "../../kernel/mod.ts";
+import { POD_BRIDGE, type PodBridge } from "../../kernel/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 import type { PodAddressing } from "./configuration.ts";
@@ -19,9 +19,7 @@ const MAX_NAMED_PODS = 8;
 /** What was seen on a node that has the pod network. */
 export interface NodeSight {
   /** Null while no leader has told this process. */
-  readonly pods:
-    | (PodAddressing & { readonly serviceRange: string; readonly hasWayOut: boolean })
-    | null;
+  readonly pods: (PodAddressing & { readonly serviceRange: string }) | null;
   /** Why the runtime does not have the configuration that it should; null: it has. */
   readonly obstacle: string | null;
   readonly configDirectory: string;
@@ -33,7 +31,6 @@ export interface NodeSight {
   readonly missingAdded: readonly string[];
   readonly cutOff: CutOffLeases;
   readonly bridge: PodBridge | null;
-  readonly barredLans: readonly BarredLan[];
   /** Whether `net.ipv4.ip_forward` is set. */
   readonly forwards: boolean;
   readonly clusterDns: string | null;
@@ -50,13 +47,7 @@ export function nodeFaults(sight: NodeSight): KnownFault[] {
       noForwarding(sight),
     ]
       .flatMap((reason) => faultIf("pods-broken", reason)),
-    ...[
-      overtaken(sight),
-      cutOffPods(sight),
-      barredLan(sight),
-      oldMtus(sight),
-      wrongServiceRange(sight),
-    ]
+    ...[overtaken(sight), cutOffPods(sight), oldMtus(sight), wrongServiceRange(sight)]
       .flatMap((reason) => faultIf("pods-at-risk", reason)),
   ];
 }
@@ -140,13 +131,6 @@ function cutOffPods({ cutOff: { addresses, directory } }: NodeSight): string | n
     (more > 0 ? ` and ${more} more` : "");
   return `Pods have lost their interfaces, and keep their addresses: ${named}. Delete them, so that they ` +
     `start again. If no pod has such an address, remove its file in ${directory}`;
-}
-
-function barredLan({ barredLans: [first] }: NodeSight): string | null {
-  if (first === undefined) return null;
-  return `The table ${first.table} drops forwarded packets by default, and has no rule from the pods to the LAN on the ` +
-    `bridge ${first.bridge}. Add one that accepts or drops, and keep it in the firewall's settings: ` +
-    `\`iptables -A FORWARD -i ${POD_BRIDGE} -o ${first.bridge} -j ACCEPT\``;
 }
 
 function oldMtus({ bridge, pods }: NodeSight): string | null {

@@ -6,6 +6,16 @@ export function isContainerPort({ name }: Pick<Link, "name">): boolean {
   return name.startsWith("veth");
 }
 
+/** The ifindex of each bridge that has a port to other machines. That of a virtual machine is a tap, and does not count. */
+export function wiredBridges(links: readonly Link[]): ReadonlySet<number> {
+  return new Set(
+    links.filter((link) =>
+      !isContainerPort(link) && !["tun", "dummy"].includes(link.info?.kind ?? "")
+    )
+      .flatMap(({ master }) => master ?? []),
+  );
+}
+
 /** Names of the bridges that lead to a LAN or to virtual machines, ordered. Any other is a runtime's, also while it is empty. */
 export function lanBridges(links: readonly Link[]): readonly string[] {
   const masters = new Set(

@@ -78,7 +78,7 @@ export {
   planSettings,
   withoutIpv6,
 } from "./compare.ts";
-export { isContainerPort, lanBridges } from "./bridges.ts";
+export { isContainerPort, lanBridges, wiredBridges } from "./bridges.ts";
 export { HOOKS } from "./hooks.ts";
 export {
   hasNews,

@@ -361,7 +361,7 @@ export class HostNamespace {
   #observe(family: IpFamily, links: ObservedNamespace | null): ObservedHost {
     const { connection } = this.#kept.open();
     const host = observeWaysOut(connection, family, links ?? observeLinks(connection, family));
-    const addressed = usableLinks(host).map(({ name }) => name).join();
+    const addressed = [...usableLinks(host).map(({ name }) => name), ...host.waysOut].join();
     if (addressed !== this.#states[family].addressed) this.#kept.excuse();
     this.#states[family].addressed = addressed;
     const names = [...host.links.values()].map(({ name }) => name);
@@ -399,9 +399,7 @@ function remember(note: () => unknown): Step {
 /** Each pod brings a link, and a router's routes change all the time. Neither is news. */
 function isNews(notification: Notification): boolean {
   if (notification.kind === "address") return notification.address.scope === 0;
-  if (notification.kind === "link") {
-    return notification.link.master !== null && !isContainerPort(notification.link);
-  }
+  if (notification.kind === "bridge-port") return !isContainerPort(notification.link);
   if (notification.kind !== "route") return false;
   const { route, change } = notification;
   return route.destination.prefixLength === 0 ||

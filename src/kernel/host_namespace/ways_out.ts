@@ -5,6 +5,7 @@ import {
   isGatewayLink,
   isHostInterface,
   type ObservedNamespace,
+  wiredBridges,
 } from "../access/mod.ts";
 
 /** Addresses that no host has (RFC 5737, RFC 3849), to ask for the route to the outside. */
@@ -18,15 +19,18 @@ export interface ObservedHost extends ObservedNamespace {
   readonly withIpv4: readonly string[];
 }
 
-/** A bridge leads to containers or virtual machines of this host, unless the default route leads there, too. */
+/** A bridge leads to containers or virtual machines of this host, unless it has a port to other machines or the default route. */
 export function observeWaysOut(
   connection: Connection,
   family: IpFamily,
   host: ObservedNamespace,
 ): ObservedHost {
   const defaultLink = findRoute(connection, OUTSIDE[family])?.nextHops[0]?.index;
+  const wired = wiredBridges([...host.links.values()]);
   const waysOut = usableLinks(host)
-    .filter(({ index, info }) => info?.kind !== "bridge" || index === defaultLink);
+    .filter(({ index, info }) =>
+      info?.kind !== "bridge" || index === defaultLink || wired.has(index)
+    );
   const addresses = family === 4 ? host.addresses : connection.dump(dumpAddresses({ family: 4 }));
   const withIpv4 = usableLinks({ ...host, addresses }).map(({ name }) => name);
   return { ...host, waysOut: waysOut.map(({ name }) => name), withIpv4 };
