@@ -9,6 +9,7 @@ import kubernetes from "../../model/kubernetes.ts" with { type: "text" };
 import networkOptions from "../../model/network_options.ts" with { type: "text" };
 import operator from "../../model/operator.ts" with { type: "text" };
 import pairCheck from "../../model/pair_check.ts" with { type: "text" };
+import prefixUses from "../../model/prefix_uses.ts" with { type: "text" };
 import projection from "../../model/projection.ts" with { type: "text" };
 import protocol from "../../model/protocol.ts" with { type: "text" };
 import routes from "../../model/routes.ts" with { type: "text" };
@@ -29,6 +30,7 @@ const SOURCE = [
   networkOptions,
   operator,
   pairCheck,
+  prefixUses,
   projection,
   protocol,
   routes,

@@ -29,9 +29,12 @@ export const surveyReport: z.ZodType<SurveyReport> = modelShape("SurveyReport", 
   ),
 });
 
-const closingPrefix: z.ZodType<ClosingPrefix> = modelShape("ClosingPrefix", {
-  prefix,
-  role: z.enum(["subnet", "route", "own-lan", "pod-range", "service-range"]),
+const closingPrefix: z.ZodType<ClosingPrefix> = shape({
+  prefix: [prefix, "IPv4."],
+  role: [
+    z.enum(["subnet", "route", "own-lan", "pod-range", "service-range"]),
+    "What it is to the node. `own-lan`: a route by the node's own interface.",
+  ],
 });
 
 export const closingPrefixes = shape({
