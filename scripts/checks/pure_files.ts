@@ -8,6 +8,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/lib\/paths\//,
   /(^|\/)src\/lib\/netlink\//,
   /(^|\/)src\/manager\/state\//,
+  /(^|\/)src\/host\/exchange\/(?!peer_keys|statements_file)/,
   /(^|\/)src\/host\/names\/server\//,
   /(^|\/)src\/host\/metrics\//,
   /(^|\/)src\/kernel\/networks\/plan/,

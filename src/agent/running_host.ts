@@ -34,6 +34,7 @@ import {
   AddressWatch,
   Announcements,
   checkAsOrdered,
+  ControlPort,
   HostDescription,
   namedPaths,
   OwnAddresses,
@@ -183,7 +184,6 @@ export async function startHost(
     watcher,
     ...ports,
     agent: () => agent,
-    keys: bootKeys,
     files: runFiles,
     lookUp,
   });
@@ -196,8 +196,10 @@ export async function startHost(
   });
   const resolvConf = new ResolvConfWatch(options.runDir, systemClock, logger);
   const resolved = new Resolved(() => agent.interfaces.list());
+  const datagrams = new ControlPort({ addresses, ...ports });
   const agent: HostAgent = new HostAgent({
     files,
+    datagrams,
     runFiles,
     attachmentsPath: pathsOf(options).attachments,
     hostDns: readResolverSettings,
@@ -237,7 +239,7 @@ export async function startHost(
   });
   subnets.resume(agent.managerAddresses);
   const podman = new PodmanResolvers(watcher, nameServer, () => agent.attachments());
-  const announcements = new Announcements({ addresses, agent, manager, ...ports });
+  const announcements = new Announcements({ addresses, datagrams, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
   const { runDir } = options;
@@ -286,6 +288,7 @@ export async function startHost(
     close: async () => {
       encryption.close();
       announcements.close();
+      datagrams.close();
       paths.close();
       farPaths.close();
       resolvConf.close();

@@ -54,13 +54,11 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
     }),
   },
   "keys-wait": {
-    notice: ({ host, subject }) => ({
+    notice: ({ host, subject, reason }) => ({
       subject: "keys",
       tone: "bad",
-      title: `${host} has no keys for ${subject}`,
-      text:
-        "It has booted, and only a leader passes its new key on. Until one answers, its workloads " +
-        "there reach no host that needs encryption. Nothing is sent in the clear.",
+      title: `${host} lacks keys for ${subject}`,
+      text: `${reason} Its workloads there do not reach all hosts. Nothing is sent in the clear.`,
     }),
   },
 

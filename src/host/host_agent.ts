@@ -14,8 +14,7 @@ import type {
   Projection,
 } from "../model/mod.ts";
 import { DEFAULT_SETTINGS, faultIf, joiningFaults } from "../protocol/mod.ts";
-import { KeptProjection } from "./alone/kept_projection.ts";
-import { TimeAlone } from "./alone/time_alone.ts";
+import { WorkingAlone } from "./alone/working_alone.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
 import { HostError } from "./host_error.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
@@ -32,7 +31,7 @@ import { NewestProjection } from "./leader/newest_projection.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
 import { reportUses } from "./leader/prefix_uses.ts";
 import { reportRuleCounts } from "./leader/rule_counts.ts";
-import type { OverlayStatus } from "./ports.ts";
+import type { OverlayStatus, PathFacts } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
 import { Reporter } from "./report/reporter.ts";
@@ -65,8 +64,7 @@ export class HostAgent {
   readonly #stream: ProjectionStream;
   readonly #renewal: Renewal;
   readonly #projection: NewestProjection;
-  readonly #kept: KeptProjection;
-  readonly #alone: TimeAlone;
+  readonly #alone: WorkingAlone;
   readonly #condition: HostCondition;
   readonly #faultSources: FaultSources;
   #role: NodeRecord["role"];
@@ -111,10 +109,16 @@ export class HostAgent {
       onReported: () => this.#reporter.sendSoon(),
     });
     const store = new AttachmentStore(options.attachmentsPath);
-    const bootId = options.boot.kernel;
-    this.#kept = new KeptProjection({ ...options, record: this.record, bootId, store });
+    this.#alone = new WorkingAlone(options, {
+      record: this.record,
+      identity: this.#identity,
+      store,
+      projection: this.#projection,
+      isConnected: () => this.connected,
+      isRefused: () => this.refusalAsCopy !== null,
+      apply: () => this.#attachments.projectionChanged(),
+    });
     this.#attachments = this.#openAttachments(store);
-    this.#alone = this.#openTimeAlone();
     this.interfaces = new HostInterfaces(options, {
       attachments: this.#attachments,
       projection: this.#projection,
@@ -143,13 +147,12 @@ export class HostAgent {
     this.#faultSources = new FaultSources(clock);
     this.addFaults(() => joiningFaults(this.#joining()));
     this.addFaults(() => lostNameFaults(this.#attachments.list(), this.#projection.value));
-    this.addFaults(() => faultIf("projection-not-kept", this.#kept.fault));
+    this.addFaults(() => faultIf("projection-not-kept", this.#alone.kept.fault));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
       requests: this.#requests,
       projection: this.#projection,
       attachments: this.#attachments,
-      kept: this.#kept,
       alone: this.#alone,
       renewal: this.#renewal,
       stream: this.#stream,
@@ -171,12 +174,12 @@ export class HostAgent {
 
   /** Resolves when the kernel has the projection that an earlier process has kept; never if a leader comes first. */
   get startedAlone(): Promise<void> {
-    return this.#alone.applied;
+    return this.#alone.time.applied;
   }
 
   /** Whether the host has had no leader for some seconds, and goes on with its last projection. */
   get worksAlone(): boolean {
-    return this.#alone.sinceMs !== null;
+    return this.#alone.time.sinceMs !== null;
   }
 
   /** The cluster's pool of addresses, as far as this node knows. */
@@ -235,6 +238,7 @@ export class HostAgent {
   overlayChanged(status: OverlayStatus): void {
     if (status.gone.size > 0) this.#attachments.endpointsGone(status.gone);
     this.#condition.overlayChanged(status);
+    this.#alone.keys.changed();
     void this.#reporter.send();
   }
 
@@ -257,7 +261,7 @@ export class HostAgent {
   async attach(request: AttachRequest): Promise<Attachment> {
     this.#contact.link.returns.hurry();
     try {
-      if (this.#attachments.held().length > 0) await this.#alone.untilDecided(request.signal);
+      if (this.#attachments.held().length > 0) await this.#alone.time.untilDecided(request.signal);
       const asked = await this.#withPossibleAliases(request.request);
       return this.#view(await this.#attachments.attach(asked, request));
     } catch (cause) {
@@ -271,7 +275,7 @@ export class HostAgent {
 
   /** The names of the containers on a network whose endpoints are held for their runtime. */
   async heldNames(networkId: Id | null, signal: AbortSignal): Promise<readonly string[]> {
-    if (this.#attachments.held().length > 0) await this.#alone.untilDecided(signal);
+    if (this.#attachments.held().length > 0) await this.#alone.time.untilDecided(signal);
     const projection = this.#projection.value;
     if (projection === null) return [];
     return this.#attachments.held().filter(({ workload }) => workload.target.kind === "handover")
@@ -335,9 +339,9 @@ export class HostAgent {
     return this.#projection.value;
   }
 
-  /** The newest projection, unless an earlier process has kept it. */
-  receivedProjection(): Projection | null {
-    return this.#projection.received;
+  /** What the search for paths to other sites goes by. */
+  get pathFacts(): PathFacts {
+    return this.#alone.pathFacts;
   }
 
   /** Sends a request to the leader with the node's own certificate. */
@@ -389,7 +393,6 @@ export class HostAgent {
     this.#reporter.close();
     this.#checker.close();
     this.#alone.close();
-    this.#kept.close();
     this.#echoes.close();
     this.#attachments.close();
     this.#contact.close();
@@ -401,27 +404,6 @@ export class HostAgent {
     // The predecessor has them, so the cluster's level allows them.
     if (this.#attachments.predecessorOf(asked) !== null) return asked;
     return { ...asked, aliases: await possibleAliases(aliases, this.#reporter) };
-  }
-
-  #openTimeAlone(): TimeAlone {
-    const { addresses, overlay, clock, logger } = this.#options;
-    return new TimeAlone({
-      kept: this.#kept,
-      projection: this.#projection,
-      isConnected: () => this.connected,
-      machine: () =>
-        this.refusalAsCopy !== null
-          ? "refused"
-          : addresses.change === "foreign"
-          ? "foreign"
-          : "own",
-      apply: () => {
-        this.#attachments.projectionChanged();
-        return overlay.settled();
-      },
-      clock,
-      logger,
-    });
   }
 
   #openAttachments(store: AttachmentStore): Attachments {
@@ -436,7 +418,8 @@ export class HostAgent {
       random,
       createEndpoints: (wanted, signal) => this.#requests.createEndpoints(wanted, signal),
       isConnected: () => this.#stream.connected,
-      holdsEndpoints: () => !this.#hasStream && this.#kept.isInUse,
+      amend: (projection) => this.#alone.keys.amend(projection),
+      holdsEndpoints: () => !this.#hasStream && this.#alone.kept.isInUse,
       onChange: () => void this.#reporter.send(),
       tellLeader: () => this.#reporter.send(),
     });
@@ -456,9 +439,7 @@ export class HostAgent {
           this.#identity.writeRecord({ ...this.#identity.readRecord(), addressPool });
         }
         this.place.take(projection);
-        this.#kept.keep(projection);
-        this.#projection.set(projection);
-        this.#alone.projected();
+        this.#alone.take(projection);
         this.#options.bootKeys.projected(projection);
         this.#attachments.projectionChanged();
       },
@@ -483,7 +464,7 @@ export class HostAgent {
       onReportWanted: () => void this.#reporter.send(),
       onConnected: (link) => {
         this.#hasStream = link === "up";
-        if (link !== "up") return this.#alone.streamEnded();
+        if (link !== "up") return this.#alone.time.streamEnded();
         this.#condition.streamOpened();
         // Usually the stream's first projection is answered before that.
         this.#reporter.sendSoon();
@@ -491,7 +472,7 @@ export class HostAgent {
       askMembership: () => this.#renewal.renew(),
       onRemoved: () => {
         this.#requests.removed();
-        this.#kept.discard();
+        this.#alone.removed();
         onRemoved();
       },
     });
@@ -514,6 +495,7 @@ export class HostAgent {
     this.#contact.dialer.setIdentity(identity);
     this.#options.onIdentity(identity, trust);
     this.#role = this.#identity.readTls().role;
+    this.#alone.keys.renewed();
     void this.#stream.replace();
   }
 }

@@ -17,6 +17,7 @@ import type { BootKeys } from "./keys/boot_keys.ts";
 import type { TapPort } from "./leader/echo.ts";
 import type {
   AddressState,
+  ControlDatagrams,
   HostDns,
   HostNames,
   NodeFiles,
@@ -33,6 +34,8 @@ export interface HostAgentOptions {
   readonly files: NodeFiles;
   /** Files that a reboot removes; absent: the host keeps no projection. */
   readonly runFiles?: RunFiles;
+  /** Absent: the host exchanges no keys with its peers. */
+  readonly datagrams?: ControlDatagrams;
   /** Path of the file in which attachments are kept. */
   readonly attachmentsPath: string;
   /** Called before each attachment; throws when the host cannot hold this many. */

@@ -1,4 +1,4 @@
-import type { Bytes, Cancel, Id } from "../base/mod.ts";
+import type { Bytes, Cancel, Id, SocketAddress } from "../base/mod.ts";
 import type { BootKeyPair } from "../lib/esp/mod.ts";
 import type {
   AttachmentRequest,
@@ -110,6 +110,8 @@ export interface OverlayStatus {
   readonly gateway: string | null;
   /** The boot key of the SAs in `encryption`; null when no boot key was usable. */
   readonly bootKey: BootKeyPair | null;
+  /** The projection that `encryption` is about. Absent before the first one. */
+  readonly projection?: Projection;
   /** The kernel has no IPv6, so no interface has an address of it. */
   readonly lacksIpv6?: true;
 }
@@ -140,6 +142,25 @@ export interface Overlay {
   plan(): Promise<readonly string[]>;
   /** What the rules of a network have counted here; null: the kernel has none of it. */
   ruleCounts(networkId: Id): Promise<RuleCounts | null>;
+}
+
+/** Gets a datagram, and the IP address that it came from. */
+export type DatagramListener = (datagram: Uint8Array, source: string) => void;
+
+/** UDP between the control ports of hosts. No call throws. */
+export interface ControlDatagrams {
+  /** Listens in the family of this IP address, until it is cancelled. */
+  listen(address: string, listener: DatagramListener): Cancel;
+  /** Sends from this host's VTEP address. The datagram may be lost. */
+  send(datagram: Uint8Array, to: SocketAddress): void;
+}
+
+/** What the search for paths to other sites goes by. */
+export interface PathFacts {
+  /** Null: the kernel's paths stay as they are. */
+  readonly projection: Projection | null;
+  /** The boot key that the projection names; null while it may not be used. */
+  readonly pair: BootKeyPair | null;
 }
 
 /** This host's paths to hosts of other sites. */

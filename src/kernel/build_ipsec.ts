@@ -12,6 +12,7 @@ import {
   ingressPeersOf,
   type Reach,
   type ReachOf,
+  receivedFrom,
   TRANSIT_NAME,
 } from "../protocol/mod.ts";
 import type {
@@ -165,15 +166,6 @@ function buildPeer(
   report: InstalledEpochs | null,
   own: ProjectedHolder | null,
 ): DesiredPeer {
-  let receives: readonly number[] | null = null;
-  if (report !== null && own !== null) {
-    // A peer that reported before this host's last change cannot receive from it, whatever epochs it has.
-    receives = report.upTo >= own.revision ? report.epochs : [];
-    for (const refused of report.except ?? []) {
-      if (refused.nodeId === own.nodeId) {
-        receives = receives.filter((epoch) => epoch !== refused.epoch);
-      }
-    }
-  }
+  const receives = report === null || own === null ? null : receivedFrom(report, own);
   return { nodeId, index, vtepAddress, bootKey, state, receives, revision };
 }

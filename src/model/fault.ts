@@ -30,8 +30,8 @@ export interface FaultArguments {
   "no-contact": "reason";
   /** The host goes on with its last projection. `held`: the number of ended workloads whose endpoints wait for them. */
   "works-alone": "since" | "held";
-  /** The host has booted without a leader, so it has no keys for its peers on the network that is the subject. */
-  "keys-wait": never;
+  /** The host has no leader, and lacks the keys for some peers on the network that is the subject. */
+  "keys-wait": "reason";
   /** The host cannot read or write the file with its last projection. */
   "projection-not-kept": "reason";
   /** The leader has not taken what the host says of itself. */

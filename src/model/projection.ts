@@ -78,6 +78,10 @@ export interface ProjectedHolder {
   readonly revision: number;
   /** `left`: it no longer has an endpoint. Its SAs stay, and nothing is sent to it. */
   readonly state: "attached" | "left";
+  /** SHA-256 of the key of its newest certificate, base64url. Absent: it takes no part in the exchange of boot keys. */
+  readonly nodeKey?: string;
+  /** UDP port at which it takes part. Absent: 7443. */
+  readonly controlPort?: number;
 }
 
 /** How an encrypted network is encrypted. */

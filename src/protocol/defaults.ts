@@ -54,3 +54,9 @@ export const UNTRIED = "unavailable (it is tried when the agent starts)";
 
 /** `gateway` of a node that does not report it. */
 export const GATEWAY_UNREPORTED = "unavailable (this host has not reported it)";
+
+/**
+ * Maximum rate at which a node's new boot keys are taken: a burst, and then one for each `costMs`. A key costs every peer new
+ * SAs and room in its journal.
+ */
+export const BOOT_KEY_PACE = { burst: 30, costMs: 5_000 } as const;

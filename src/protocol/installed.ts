@@ -1,5 +1,5 @@
 import { decodeBase64url, encodeBase64url, type Id } from "../base/mod.ts";
-import type { InstalledEpochs, InstalledNetwork } from "../model/mod.ts";
+import type { InstalledEpochs, InstalledNetwork, ProjectedHolder } from "../model/mod.ts";
 
 /** What a holder has reported; null: nothing, or it has left. */
 export type HolderReport = Omit<InstalledEpochs, "nodeId"> | null;
@@ -15,6 +15,19 @@ export interface PackedInstalled {
   readonly reports: readonly HolderReport[];
   /** For each holder the place of its report, in as few bits as all places need, lowest bit first; base64url. */
   readonly choices: string;
+}
+
+/** The epochs with which a holder may send to the host that has made this report. */
+export function receivedFrom(
+  { epochs, upTo, except = [] }: NonNullable<HolderReport>,
+  sender: Pick<ProjectedHolder, "nodeId" | "revision">,
+): readonly number[] {
+  // A host that reported before the sender's last change cannot receive from it, whatever epochs it has.
+  if (upTo < sender.revision) return [];
+  if (except.length === 0) return epochs;
+  return epochs.filter((epoch) =>
+    !except.some((refused) => refused.nodeId === sender.nodeId && refused.epoch === epoch)
+  );
 }
 
 /** Packs the reports of a network: one for each holder of its keys, in their order. */

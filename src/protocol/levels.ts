@@ -53,6 +53,7 @@ export const Level = {
    * - A member answers probes, so it has to prove a new address or site.
    * - The state merges patches, and a command can be conditional on a node's role or address.
    * - A host says what it would lose if a prefix were closed.
+   * - Hosts of a site exchange their boot keys without a leader.
    */
   edge: 9,
 } as const;

@@ -30,6 +30,7 @@ export {
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";
 export {
+  BOOT_KEY_PACE,
   DEFAULT_SETTINGS,
   DURATIONS_MS,
   GATEWAY_UNREPORTED,
@@ -74,7 +75,12 @@ export {
   parsePublicAddress,
   parseSiteName,
 } from "./places.ts";
-export { type HolderReport, type PackedInstalled, packInstalled } from "./installed.ts";
+export {
+  type HolderReport,
+  type PackedInstalled,
+  packInstalled,
+  receivedFrom,
+} from "./installed.ts";
 export { type PublishedPorts, readProjection, type SentRule } from "./projection.ts";
 export {
   CARRIER_PORT,

@@ -1,22 +1,31 @@
 /** What a projection still means after a boot. */
-import { encodeBase64url, encodeUtf8, sha256 } from "../../base/mod.ts";
+import { encodeBase64url, encodeUtf8, type Id, sha256 } from "../../base/mod.ts";
 import type { ProjectedEncryption, Projection } from "../../model/mod.ts";
+import { exchangedKeysOf } from "../exchange/peers.ts";
 
 /**
- * The projection without keys and reports. A boot ends the host's boot key, so no epoch is of use afterwards: encrypted
- * networks get their blocks, and no SA. A rotation or a silent peer leaves the result as it is, and so costs no write. Pure.
+ * The projection without boot keys and reports: peers tell theirs anew. It has the secrets only of networks on which a peer can
+ * do that. A peer that boots or falls silent leaves the result as it is, and so costs no write. Pure.
  */
 export function afterBoot(projection: Projection): Projection {
   const { node, networks, transit, sites } = projection;
   const { absent: _, ...rest } = projection;
+  const exchanged = new Set(exchangedKeysOf(projection).map(({ id }) => id));
+  // The holders stay: a network is blocked on the far side only if it has peers there.
+  const kept = (id: Id, { slot, epochs, holders }: ProjectedEncryption): ProjectedEncryption => ({
+    slot,
+    epochs: exchanged.has(id) ? epochs : [],
+    holders: holders.map((holder) => ({ ...holder, bootKey: null, revision: 0 })),
+    upTo: 0,
+  });
   const content: Projection = {
     ...rest,
     node: { ...node, bootKey: null },
     networks: networks.map((network) => ({
       ...network,
-      encryption: network.encryption && withoutKeys(network.encryption),
+      encryption: network.encryption && kept(network.id, network.encryption),
     })),
-    ...(transit && { transit: { ...transit, encryption: withoutKeys(transit.encryption) } }),
+    ...(transit && { transit: { ...transit, encryption: kept(transit.id, transit.encryption) } }),
     ...(sites &&
       { sites: { ...sites, hosts: sites.hosts.map((host) => ({ ...host, bootKey: null })) } }),
     retained: [],
@@ -28,15 +37,11 @@ export function afterBoot(projection: Projection): Projection {
   return { ...content, digest: encodeBase64url(sha256(encodeUtf8(JSON.stringify(content)))) };
 }
 
-/** The holders stay: a network is blocked on the far side only if it has peers there. */
-function withoutKeys({ slot, holders }: ProjectedEncryption): ProjectedEncryption {
-  const keyless = holders.map((holder) => ({ ...holder, bootKey: null, revision: 0 }));
-  return { slot, epochs: [], holders: keyless, upTo: 0 };
-}
-
 /**
  * What a projection allows, as texts to compare: each peer of each network, and all that limits a network. If a later
- * projection lacks one of them, a member or a right may have been taken away. Pure.
+ * projection lacks one of them, a member or a right may have been taken away.
+ *
+ * The newest epochs count, too. An epoch retires when all hosts have reported the next one, so all disks must have that by then. Pure.
  */
 export function grantsOf(projection: Projection): ReadonlySet<string> {
   const { incarnation, networks, ingressHosts, sites } = projection;
@@ -50,13 +55,8 @@ export function grantsOf(projection: Projection): ReadonlySet<string> {
     grants.add(`ingress ${nodeId} ${vtepAddress}`);
   }
   for (const { nodeId, site } of sites?.hosts ?? []) grants.add(`site ${nodeId} ${site}`);
+  for (const { id, encryption } of exchangedKeysOf(projection)) {
+    grants.add(`${id} epoch ${encryption.epochs[0]?.epoch}`);
+  }
   return grants;
-}
-
-/** The names of the networks whose packets between this host and some peer need keys. Pure. */
-export function networksNeedingKeys({ networks, node, sites }: Projection): readonly string[] {
-  const far = new Set(sites?.hosts.flatMap(({ nodeId, site }) => site === sites.own ? [] : nodeId));
-  return networks.filter(({ encryption, endpoints }) =>
-    endpoints.some(({ nodeId }) => encryption === null ? far.has(nodeId) : nodeId !== node.id)
-  ).map(({ name }) => name).sort();
 }

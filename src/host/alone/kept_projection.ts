@@ -3,8 +3,8 @@
  *
  * - The one in the run directory serves an agent that restarts. It never lags behind the kernel: an older projection would
  *   delete SAs, and the journal lets none of them back.
- * - The one on the disk serves after a boot. It has no keys. It may lag, which is the same as losing the leader a little
- *   earlier. But a lost member or right is on the disk before the kernel has it, and so before the leader is told.
+ * - The one on the disk serves after a boot. It has no boot keys. It may lag, which is the same as losing the leader a little
+ *   earlier. But a lost member or right, and a new epoch, are on the disk before the kernel has them, and so before the leader is told.
  *
  * A copy that cannot be written is deleted, which also works on a full disk.
  */
@@ -17,6 +17,7 @@ import {
   shortageOf,
 } from "../../base/mod.ts";
 import type { Projection } from "../../model/mod.ts";
+import type { PeerKeys } from "../exchange/peer_keys.ts";
 import { PROJECTION_FILE } from "../files/mod.ts";
 import type { NodeRecord } from "../identity/identity.ts";
 import type { BootKeys } from "../keys/boot_keys.ts";
@@ -52,6 +53,8 @@ export interface KeptProjectionOptions {
   /** The kernel's boot id. */
   readonly bootId: string;
   readonly bootKeys: Pick<BootKeys, "has">;
+  /** Whether this boot's key has been used with peers, so that a projection may have an earlier one. */
+  readonly peerKeys: Pick<PeerKeys, "hasStatements">;
   /** The copies count only beside the attachments with which they were written. */
   readonly store: Pick<AttachmentStore, "isMarked" | "mark">;
   readonly clock: Clock;
@@ -146,7 +149,7 @@ export class KeptProjection {
   }
 
   #find(): FoundProjection | null {
-    const { bootId, bootKeys } = this.#options;
+    const { bootId, bootKeys, peerKeys } = this.#options;
     const [run, disk] = [this.#read("run"), this.#read("disk")];
     if (disk !== null) {
       const digest = disk.bootId === bootId ? disk.projection.digest : null;
@@ -154,8 +157,9 @@ export class KeptProjection {
     }
     if (run?.bootId === bootId) {
       // Without the key's journal, the SAs in the kernel would count as foreign, and their policies be deleted.
-      const { bootKey } = run.projection.node;
-      const knowsSas = bootKey === null || bootKeys.has(bootKey);
+      const { node: { bootKey }, incarnation } = run.projection;
+      const knowsSas = bootKey === null || bootKeys.has(bootKey) ||
+        peerKeys.hasStatements(incarnation);
       return knowsSas ? { projection: run.projection, from: "run" } : null;
     }
     // If a leader was heard in this boot, the kernel may have more than this copy.

@@ -45,10 +45,19 @@ function projectionWith(
   };
 }
 
-function keysOf(epoch: number): Pick<ProjectedNetwork, "encryption"> {
+/** The peer `a` is in its nth boot. */
+function keysOf(
+  nth: number,
+  { epoch = 1, isOlder = false } = {},
+): Pick<ProjectedNetwork, "encryption"> {
   const place = { nodeId: "a", index: 2, vtepAddress: "a", state: "attached" } as const;
-  const holders = [{ ...place, bootKey: `key${epoch}`, revision: epoch }];
-  return { encryption: { slot: 0, epochs: [{ epoch, secret: "hush" }], holders, upTo: epoch } };
+  const holders = [{
+    ...place,
+    bootKey: `key${nth}`,
+    revision: nth,
+    ...(!isOlder && { nodeKey: "hash" }),
+  }];
+  return { encryption: { slot: 0, epochs: [{ epoch, secret: "hush" }], holders, upTo: nth } };
 }
 
 /** A host whose copies both have this projection. */
@@ -61,6 +70,7 @@ function hostWith(projection: Projection) {
       record: { clusterId: "c", nodeId: "here", incarnation: { generation: 0, id: "i" } },
       bootId: "first",
       bootKeys: { has: (key) => key === "key" },
+      peerKeys: { hasStatements: () => false },
       store: { isMarked: true, mark() {} },
       clock,
       logger: keepingLogger(),
@@ -76,19 +86,36 @@ function hostWith(projection: Projection) {
   return { disk, run, clock, kept, start, boot };
 }
 
-Deno.test("a restart finds the newest projection, and a boot finds it without keys", () => {
+Deno.test("a restart finds the newest projection, and a boot finds it without boot keys", () => {
   const { kept, start, boot, disk } = hostWith(projectionWith(["a"], keysOf(1)));
   const newest = projectionWith(["a", "b"], keysOf(2));
   kept.keep(newest);
   assert.deepEqual(start().found, { projection: newest, from: "run" });
   const { projection, from } = boot().found ?? assert.fail();
   assert.deepEqual([from, projection.node.bootKey], ["disk", null]);
-  assert.doesNotMatch(disk.text, /hush|key\d/);
+  assert.doesNotMatch(disk.text, /key\d/);
+});
+
+Deno.test("the disk has a network's secret only if a peer of the site exchanges keys", () => {
+  const diskOf = (projection: Projection) => hostWith(projection).disk.text;
+  const near = projectionWith(["a"], keysOf(1));
+  assert.match(diskOf(near), /hush/);
+  assert.doesNotMatch(diskOf(projectionWith(["a"], keysOf(1, { isOlder: true }))), /hush/);
+  const sites = { own: "shop", mtuBytes: 1400, hosts: [], nearOnly: [] };
+  assert.doesNotMatch(diskOf({ ...near, sites }), /hush/);
+});
+
+Deno.test("a new epoch is on the disk before the kernel has it", () => {
+  const { kept, disk } = hostWith(projectionWith(["a"], keysOf(1)));
+  kept.keep(projectionWith(["a"], keysOf(1, { epoch: 2 })));
+  assert.match(disk.text, /"epoch":2/);
 });
 
 Deno.test("no copy is used that may know less than the kernel", () => {
   const { start, run } = hostWith(projectionWith(["a"]));
   assert.equal(start({ bootKeys: { has: () => false } }).found, null, "the journal is lost");
+  const exchanged = { bootKeys: { has: () => false }, peerKeys: { hasStatements: () => true } };
+  assert.equal(start(exchanged).found?.from, "run", "only peers know the present key");
   run.remove();
   assert.equal(start().found, null, "the disk may lag");
 });
@@ -129,7 +156,7 @@ Deno.test("a lost member or right is on the disk at once, and a new peer soon", 
   }
 });
 
-Deno.test("new keys, reports and restarts of the agent write nothing to the disk", () => {
+Deno.test("new boot keys, reports and restarts of the agent write nothing to the disk", () => {
   const { kept, start, disk, clock } = hostWith(projectionWith(["a"], keysOf(1)));
   const later = { ...projectionWith(["a"], keysOf(2)), absent: [{ id: "e1" }], digest: "e" };
   for (const one of [kept, start()]) one.keep(later);

@@ -2,7 +2,6 @@ import { type Clock, type Logger, plainTime, RepeatingTask } from "../../base/mo
 import type { KnownFault } from "../../model/mod.ts";
 import { unlessAborted } from "../abort.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
-import { networksNeedingKeys } from "./after_boot.ts";
 import type { KeptProjection } from "./kept_projection.ts";
 
 /** How long a host is without a stream before it works alone: longer than an election. */
@@ -17,6 +16,8 @@ export interface TimeAloneOptions {
   readonly machine: () => "own" | "foreign" | "refused";
   /** The kept projection is the newest one now. Resolves when the kernel has it, as far as possible. */
   readonly apply: () => Promise<unknown>;
+  /** The host may have begun to work alone, because its stream has ended some seconds ago. */
+  readonly onAlone: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -25,6 +26,7 @@ export interface TimeAloneOptions {
 export class TimeAlone {
   readonly #options: TimeAloneOptions;
   readonly #looks: RepeatingTask;
+  readonly #patience: RepeatingTask;
   readonly #decided = Promise.withResolvers<void>();
   readonly #applied = Promise.withResolvers<void>();
   /** When the stream ended or this process began, by the monotonic clock: the other one may say 1970 at first. */
@@ -34,6 +36,11 @@ export class TimeAlone {
     this.#options = options;
     this.#lostAtMs = options.clock.monotonicMs();
     this.#looks = new RepeatingTask(options.clock, () => this.#look());
+    this.#patience = new RepeatingTask(options.clock, () => {
+      const leftMs = this.#lostAtMs + PATIENCE_MS - options.clock.monotonicMs();
+      if (leftMs > 0) this.#patience.later(leftMs);
+      else options.onAlone();
+    });
     if (options.kept.found === null) this.#decided.resolve();
     else this.#looks.later(PATIENCE_MS);
   }
@@ -59,31 +66,29 @@ export class TimeAlone {
 
   /** A leader has sent a projection. */
   projected(): void {
-    this.close();
+    this.#decide();
   }
 
   /** The stream from the leader has ended. */
   streamEnded(): void {
     this.#lostAtMs = this.#options.clock.monotonicMs();
+    this.#patience.later(PATIENCE_MS);
   }
 
   /** @param held the number of endpoints that wait for their workloads */
   faults(held: number): readonly KnownFault[] {
     const { sinceMs } = this;
-    const { kept, projection: { value } } = this.#options;
-    if (sinceMs === null || value === null) return [];
-    const closed = kept.found?.from === "disk" ? networksNeedingKeys(value) : [];
-    return [
-      {
-        code: "works-alone",
-        subject: null,
-        arguments: { since: plainTime(sinceMs), held: `${held}` },
-      },
-      ...closed.map((subject): KnownFault => ({ code: "keys-wait", subject, arguments: {} })),
-    ];
+    if (sinceMs === null) return [];
+    const facts = { since: plainTime(sinceMs), held: `${held}` };
+    return [{ code: "works-alone", subject: null, arguments: facts }];
   }
 
   close(): void {
+    this.#patience.close();
+    this.#decide();
+  }
+
+  #decide(): void {
     this.#looks.close();
     this.#decided.resolve();
   }
@@ -92,7 +97,7 @@ export class TimeAlone {
     const { kept, projection, isConnected, machine, apply, logger } = this.#options;
     if (machine() === "refused") kept.discard();
     const { found } = kept;
-    if (found === null) return this.close();
+    if (found === null) return this.#decide();
     if (isConnected() || machine() === "foreign") {
       // The node's interface may appear late, and a stream may end before its first projection.
       this.#looks.later(PATIENCE_MS);
@@ -102,6 +107,6 @@ export class TimeAlone {
     logger.warn("No leader answers: this host works alone, with the projection that it has kept");
     projection.setKept(found.projection);
     void apply().then(() => this.#applied.resolve());
-    this.close();
+    this.#decide();
   }
 }

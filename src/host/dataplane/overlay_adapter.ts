@@ -28,7 +28,7 @@ const NOTHING: OverlayStatus = {
 
 /** Origin of a desired state. */
 interface Origin {
-  readonly digest: string;
+  readonly projection: Projection;
   /** The boot key at that time. */
   readonly bootKey: KeyRing["pair"];
   /** What the desired state lacks of the projection. */
@@ -89,7 +89,7 @@ export class ReconciledOverlay implements Overlay {
       : { possible: projection, faults: [] };
     const desired = buildDesired(possible, local, this.#managers?.());
     this.#subnets?.update(desired.subnets);
-    this.#origins.set(desired, { digest: projection.digest, bootKey: this.#keys.pair, faults });
+    this.#origins.set(desired, { projection, bootKey: this.#keys.pair, faults });
     this.#reconciler.setDesired(desired);
     // A desired state that changes nothing in the kernel must be reported as applied, too.
     this.#reconciler.settled().then((result) => this.#take(result));
@@ -137,7 +137,7 @@ export class ReconciledOverlay implements Overlay {
     if (desired !== null) this.#names?.closeUnused();
     const origin = desired === null ? undefined : this.#origins.get(desired);
     this.#status = {
-      applied: problems.length === 0 ? origin?.digest ?? null : null,
+      applied: problems.length === 0 ? origin?.projection.digest ?? null : null,
       attached: new Set(attached),
       gone: new Set(gone),
       problems: new Map(
@@ -148,6 +148,7 @@ export class ReconciledOverlay implements Overlay {
       faults: [...problemFaults(problems, desired), ...result.faults, ...origin?.faults ?? []],
       gateway: result.gateway,
       bootKey: origin?.bootKey ?? null,
+      ...(origin && { projection: origin.projection }),
       ...(this.#lacksIpv6 && { lacksIpv6: true }),
     };
     this.#onStatus(this.#status);

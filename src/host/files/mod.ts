@@ -23,6 +23,7 @@ export {
   removeIfThere,
   removeUnlessMounted,
   RUN_ENTRIES,
+  STATEMENTS_FILE,
   SUBNETS_FILE,
 } from "./paths.ts";
 export { RunDirectory } from "./run_files.ts";

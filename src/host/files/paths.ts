@@ -40,6 +40,8 @@ export const MEMBERSHIP_ENTRIES = [
   SUBNETS_FILE,
   PROJECTION_FILE,
   `${PROJECTION_FILE}.new`,
+  `${PROJECTION_FILE}.sealed`,
+  `${PROJECTION_FILE}.sealed.new`,
 ] as const;
 
 /** The file of the run directory with the names of workloads. */
@@ -47,6 +49,9 @@ export const NAMES_FILE = "names.json";
 
 /** The file of the run directory with the counters of the datagrams that find paths. */
 export const PATHS_FILE = "paths.json";
+
+/** The file of the run directory with what peers have said of their boot keys. */
+export const STATEMENTS_FILE = "peer_keys.json";
 
 /** Files of the run directory that belong to a membership, except the socket. */
 export const RUN_ENTRIES = [
@@ -56,6 +61,7 @@ export const RUN_ENTRIES = [
   NAMES_FILE,
   PATHS_FILE,
   PROJECTION_FILE,
+  STATEMENTS_FILE,
 ] as const;
 
 /** The text of a file; null when it does not exist. */

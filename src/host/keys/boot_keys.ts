@@ -64,7 +64,7 @@ const NOTHING_INSTALLED = new Journal();
  * Contract:
  * - {@linkcode BootKeys.pair} gives out a key only when the managers have committed it in the present
  *   incarnation. They must also have answered a report of this process with this key, and have seen no higher
- *   number. So no copy of this machine uses the key.
+ *   number. So no copy of this machine uses the key. Without a leader, a peer's answer stands in for theirs.
  * - A key with an incomplete journal is never given out. The journal's first line names its key, and the
  *   journal is written before the key. If the process is killed in between, the next process finds the
  *   journal of a different key, and makes a new key.
@@ -80,6 +80,8 @@ export class BootKeys {
   #committed: { readonly publicKey: string | null; readonly incarnation: Id } | null = null;
   /** Whether a report that was made with the current key has been answered. */
   #isAnswered = false;
+  /** The public half of a key for which a peer has answered, while there is no leader. */
+  #vouched: string | null = null;
   /** Set when the stored key is of a different version of agent. It is replaced, and never used. */
   #foreign: BootKeyReason | null = null;
   #removed = false;
@@ -111,6 +113,7 @@ export class BootKeys {
   /** The key; null while no SA may be installed with it. A new key is a new object. */
   get pair(): BootKeyPair | null {
     const current = this.#current;
+    if (current !== null && this.#vouched !== null && this.has(this.#vouched)) return current.pair;
     if (current === null || !this.#isAnswered || this.#committed === null) return null;
     const { publicKey, incarnation } = this.#committed;
     if (publicKey !== encodeBase64url(current.pair.publicKey)) return null;
@@ -119,9 +122,30 @@ export class BootKeys {
     return mayInstall(current.published, { key, bootId, incarnation }) ? current.pair : null;
   }
 
+  /** The public half of the present key, in base64url, usable or not; null: there is none. */
+  get publicKey(): string | null {
+    return this.#current && encodeBase64url(this.#current.pair.publicKey);
+  }
+
+  /** The present key if it has this public half, whether SAs may be installed with it or not. */
+  pairOf(publicKey: string | null): BootKeyPair | null {
+    return publicKey !== null && this.has(publicKey) ? this.#current?.pair ?? null : null;
+  }
+
+  /** Makes a key if there is none, because a host without a leader needs one in this incarnation. */
+  needIn(incarnation: Id): void {
+    this.#incarnation ??= incarnation;
+    if (this.#current === null) this.#make("no-key");
+  }
+
+  /** Names the key that may be used without the managers' word; null: none. */
+  setVouched(publicKey: string | null): void {
+    this.#vouched = publicKey;
+  }
+
   /** Whether the present key has this public half, in base64url. Then the journal has all SAs of that key. */
   has(publicKey: string): boolean {
-    return this.#current !== null && encodeBase64url(this.#current.pair.publicKey) === publicKey;
+    return this.publicKey === publicKey;
   }
 
   /** Why the last try to make a key has failed, with what helps; null if it has not. Each report tries again. */

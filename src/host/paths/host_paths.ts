@@ -2,7 +2,7 @@ import { type Clock, type Id, type Logger, RepeatingTask } from "../../base/mod.
 import type { BootKeyPair } from "../../lib/esp/mod.ts";
 import type { KnownFault, PeerPath, Projection, SiteHost } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
-import type { FarPaths, RunFiles } from "../mod.ts";
+import type { FarPaths, PathFacts, RunFiles } from "../mod.ts";
 import { FloorsFile } from "./floors_file.ts";
 import { pathMembersOf } from "./members.ts";
 import { pathFaults } from "./path_faults.ts";
@@ -21,8 +21,8 @@ const RECONNECT_MS = 5_000;
 
 /** What the paths need of the host's agent. */
 export interface PathsAgent {
-  /** The newest projection from a leader. A kept one comes without a usable boot key, and would end the kernel's paths. */
-  receivedProjection(): Projection | null;
+  /** The projection and the boot key to go by. */
+  readonly pathFacts: PathFacts;
   /** Whether the stream from the leader is up. */
   readonly connected: boolean;
   /** The IP address at which each manager has last answered. */
@@ -35,8 +35,6 @@ export interface PathsAgent {
 export interface HostPathsOptions extends Pick<RunningPathsOptions, "host" | "watcher"> {
   /** The agent, which is made later. */
   readonly agent: () => PathsAgent;
-  /** The boot key; null while it may not be used. */
-  readonly keys: { readonly pair: BootKeyPair | null };
   /** Files that a reboot removes. */
   readonly files: RunFiles;
   /** The IP addresses of a name; none if it has none. Never rejects. */
@@ -70,8 +68,7 @@ export class HostPaths implements FarPaths {
 
   /** The projection, the boot key or the kernel may have changed. */
   update(): void {
-    const { agent, keys: { pair } } = this.#options;
-    const projection = agent().receivedProjection();
+    const { projection, pair } = this.#options.agent().pathFacts;
     if (projection === null) return;
     if (projection === this.#taken?.projection && pair === this.#taken.pair) {
       return this.#running?.lookNow();

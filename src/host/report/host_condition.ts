@@ -10,8 +10,7 @@ import type {
 } from "../../model/mod.ts";
 import { clockSkew, faultIf, Level, limitFaults, singleFaultsOf } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
-import type { KeptProjection } from "../alone/kept_projection.ts";
-import type { TimeAlone } from "../alone/time_alone.ts";
+import type { WorkingAlone } from "../alone/working_alone.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { ManagerContact } from "../identity/manager_contact.ts";
 import type { Renewal } from "../identity/renewal.ts";
@@ -42,8 +41,7 @@ interface Parts {
   readonly requests: LeaderRequests;
   readonly projection: NewestProjection;
   readonly attachments: Attachments;
-  readonly kept: KeptProjection;
-  readonly alone: TimeAlone;
+  readonly alone: WorkingAlone;
   readonly renewal: Renewal;
   readonly stream: ProjectionStream;
   readonly reporter: Reporter;
@@ -111,7 +109,9 @@ export class HostCondition {
     const paths = this.#parts.level() >= Level.sites ? this.#pathNews.next() : {};
     const report = { ...this.#describe(this.#options.bootKeys), ...paths };
     // With a kept projection, the next process would hand out an endpoint that this report deletes.
-    if (report.gone.length > 0 && !this.#parts.attachments.isSaved) this.#parts.kept.discard();
+    if (report.gone.length > 0 && !this.#parts.attachments.isSaved) {
+      this.#parts.alone.kept.discard();
+    }
     return report;
   }
 
@@ -180,7 +180,7 @@ export class HostCondition {
       .#options.facts();
     const { status } = this.#options.overlay;
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
-    const { sinceMs: aloneSinceMs } = this.#parts.alone;
+    const { sinceMs: aloneSinceMs } = this.#parts.alone.time;
     const faults = [
       ...this.#contactFaults(),
       ...this.#ownFaults(this.#options.addresses.fault()),

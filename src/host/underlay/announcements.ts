@@ -9,6 +9,7 @@
  */
 import { createSocket, type Socket } from "node:dgram";
 import {
+  type Cancel,
   type Clock,
   IpAddress,
   type Logger,
@@ -18,7 +19,7 @@ import {
   type SocketAddress,
   socketAddress,
 } from "../../base/mod.ts";
-import type { HostAgent } from "../mod.ts";
+import type { ControlDatagrams, HostAgent } from "../mod.ts";
 import type { LocalManager } from "./local_manager.ts";
 import type { OwnAddresses } from "./own_addresses.ts";
 
@@ -35,6 +36,7 @@ const FORMAT = /^agent-manager ([a-z2-7]{26}) ([1-9][0-9]{0,4})$/;
 /** Ports of {@linkcode Announcements}. */
 export interface AnnouncementsOptions {
   readonly addresses: OwnAddresses;
+  readonly datagrams: ControlDatagrams;
   readonly agent: HostAgent;
   readonly manager: LocalManager;
   readonly clock: Clock;
@@ -45,7 +47,7 @@ export interface AnnouncementsOptions {
 export class Announcements {
   readonly #options: AnnouncementsOptions;
   readonly #turns: RepeatingTask;
-  #listener: Socket | null = null;
+  #listener: Cancel | null = null;
   /** Senders that were called in this interval. */
   readonly #called = new Set<string>();
   #announced = { address: "", times: 0, nextAtMs: 0 };
@@ -91,17 +93,12 @@ export class Announcements {
     ]);
   }
 
-  #listen(): Socket {
-    const own = parseSocketAddress(this.#options.addresses.current.controlAddress);
-    const socket = socketFor(own);
-    socket.on("error", (error) => this.#note(error));
-    socket.on("message", (bytes: Uint8Array, sender) => {
-      this.#hear(new TextDecoder().decode(bytes), sender.address).catch((error) =>
-        this.#note(error)
-      );
+  #listen(): Cancel {
+    const { addresses, datagrams } = this.#options;
+    const own = parseSocketAddress(addresses.current.controlAddress);
+    return datagrams.listen(own.host, (bytes, sender) => {
+      this.#hear(new TextDecoder().decode(bytes), sender).catch((error) => this.#note(error));
     });
-    socket.bind(own.port);
-    return socket;
   }
 
   async #hear(text: string, sender: string): Promise<void> {
@@ -117,7 +114,7 @@ export class Announcements {
   }
 
   #stopListening(): void {
-    this.#listener?.close();
+    this.#listener?.();
     this.#listener = null;
   }
 

@@ -19,6 +19,7 @@ export {
   noteOnChoice,
   parseGivenAddress,
 } from "./addresses.ts";
+export { ControlPort } from "./control_port.ts";
 export { Announcements } from "./announcements.ts";
 export { HostDescription } from "./describe.ts";
 export { OwnAddresses } from "./own_addresses.ts";

@@ -410,9 +410,9 @@ export class Attachments {
   }
 
   #refresh(): void {
-    const projection = this.#options.projection.value;
-    if (projection === null) return;
-    this.#options.overlay.setDesired(projection, this.#records.localEndpoints());
+    const { projection: { value }, amend, overlay } = this.#options;
+    if (value === null) return;
+    overlay.setDesired(amend?.(value) ?? value, this.#records.localEndpoints());
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Clock, Id, Random } from "../../base/mod.ts";
-import type { HostTarget } from "../../model/mod.ts";
+import type { HostTarget, Projection } from "../../model/mod.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { Overlay, Workloads } from "../ports.ts";
 import type { WantedEndpoint } from "./attachment_draft.ts";
@@ -27,6 +27,8 @@ export interface AttachmentsOptions {
   ) => Promise<readonly Id[]>;
   /** Whether the stream from the leader is up. Then a late projection is waited for; absent: it is not. */
   readonly isConnected?: () => boolean;
+  /** The projection as the kernel should have it; absent: as it is. */
+  readonly amend?: (projection: Projection) => Projection;
   /** Whether a workload that ends now has its endpoints held; absent: never. */
   readonly holdsEndpoints?: () => boolean;
   /** Something has changed that the leader should know. */

@@ -9,6 +9,8 @@
  * To stop locking:
  * 1. Write the plain files.
  * 2. Write that file without secrets.
+ *
+ * The kept projection changes often, and a host can do without it. So it is sealed in a file of its own.
  */
 import {
   type Bytes,
@@ -29,6 +31,8 @@ import { AutolockError, keyIdOf, openWith, sealTo } from "./unlock_key.ts";
 export const AUTOLOCK_FILE = "autolock.json";
 const DATA_KEYS = "store/data.key";
 const SECRET_FILES: readonly string[] = [DATA_KEYS, "tls/identity.pem", "tls/pending.json"];
+const PROJECTION = "projection.json";
+const SEALED_PROJECTION = `${PROJECTION}.sealed`;
 const NEVER_SET: Autolock = { lockKey: null, revision: 0 };
 
 /** The files of a state directory, as they are on the disk. */
@@ -52,6 +56,8 @@ export class LockableFiles {
   #setting: Autolock;
   /** Null without autolock, and until it is unlocked. */
   #secrets: Secrets | null = null;
+  /** The content of the sealed projection, or null. */
+  #projection: Bytes | null = null;
 
   /** The caller holds the lock of the directory. @throws {AutolockError} when the file is damaged */
   constructor(disk: PlainFiles, random: Random) {
@@ -84,6 +90,8 @@ export class LockableFiles {
     if (plain === null) throw damaged();
     const entries: [string, string][] = JSON.parse(decodeUtf8(plain));
     this.#secrets = new Map(entries.map(([name, text]) => [name, decodeBase64url(text)]));
+    const projection = this.#disk.read(SEALED_PROJECTION);
+    this.#projection = projection && openWith(unlockKey, lockKey, projection);
   }
 
   /**
@@ -105,8 +113,10 @@ export class LockableFiles {
       DATA_KEYS,
       concatBytes(this.#random.bytes(32), present(secrets.get(DATA_KEYS), "the data key")),
     );
-    this.#save(wanted, secrets);
-    this.#wipePlain();
+    this.#moveProjection(() => {
+      this.#save(wanted, secrets);
+      this.#wipePlain();
+    });
     return true;
   }
 
@@ -119,12 +129,19 @@ export class LockableFiles {
 
   /** The file's bytes, or null when there is none. */
   read(name: string): Bytes | null {
+    if (name === PROJECTION && this.#setting.lockKey !== null) return this.#projection;
     const secrets = this.#secretsWith(name);
     return secrets === null ? this.#disk.read(name) : secrets.get(name) ?? null;
   }
 
   /** Replaces the file; durable when it returns. */
   write(name: string, bytes: Uint8Array): void {
+    const { lockKey } = this.#setting;
+    if (name === PROJECTION && lockKey !== null) {
+      this.#disk.write(SEALED_PROJECTION, sealTo(lockKey, bytes, this.#random));
+      this.#projection = new Uint8Array(bytes);
+      return;
+    }
     const secrets = this.#secretsWith(name);
     if (secrets === null) this.#disk.write(name, bytes);
     else this.#save(this.#setting, new Map(secrets).set(name, new Uint8Array(bytes)));
@@ -132,6 +149,7 @@ export class LockableFiles {
 
   /** Does nothing if the file does not exist. */
   remove(name: string): void {
+    if (name === PROJECTION) this.#removeSealedProjection();
     const secrets = this.#secretsWith(name);
     if (secrets === null) this.#disk.remove(name);
     else this.#save(this.#setting, new Map([...secrets].filter(([other]) => other !== name)));
@@ -145,7 +163,24 @@ export class LockableFiles {
 
   #stopLocking(setting: Autolock): void {
     for (const [name, bytes] of this.#secretsWith(DATA_KEYS) ?? []) this.#disk.write(name, bytes);
-    this.#save(setting, null);
+    this.#moveProjection(() => this.#save(setting, null));
+  }
+
+  /** Keeps the projection through a change of the setting. After a kill or a failure, there is none. */
+  #moveProjection(change: () => void): void {
+    const projection = this.read(PROJECTION);
+    this.#removeSealedProjection();
+    change();
+    try {
+      if (projection !== null) this.write(PROJECTION, projection);
+    } catch {
+      // The host writes it again with the next change of its networks.
+    }
+  }
+
+  #removeSealedProjection(): void {
+    this.#projection = null;
+    if (this.#disk.read(SEALED_PROJECTION) !== null) this.#disk.remove(SEALED_PROJECTION);
   }
 
   #save(setting: Autolock, secrets: Secrets | null): void {
@@ -162,7 +197,7 @@ export class LockableFiles {
   }
 
   #wipePlain(): void {
-    for (const name of SECRET_FILES) this.#disk.wipe(name);
+    for (const name of [...SECRET_FILES, PROJECTION]) this.#disk.wipe(name);
   }
 
   #readFile(): { readonly setting: Autolock; readonly sealed: Bytes } {

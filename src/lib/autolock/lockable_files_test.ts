@@ -80,3 +80,26 @@ Deno.test("a wrong key, a typing error and a damaged file are told apart", () =>
   }
   assert.notEqual(files.neededKeyId, null);
 });
+
+Deno.test("the kept projection is sealed while the disk is locked, and outlasts each change", () => {
+  const [disk, name] = [new Disk(), "projection.json"];
+  const files = new LockableFiles(disk, random);
+  const isReadable = () =>
+    [...disk.files.values()].some((one) => /hush/.test(new TextDecoder().decode(one)));
+  const afterRestart = (key: string) => {
+    const next = new LockableFiles(disk, random);
+    next.unlock(key);
+    return decodeUtf8(next.read(name) ?? new Uint8Array());
+  };
+  files.write(name, encodeUtf8("hush 1"));
+  files.follow({ lockKey: FIRST.lockKey, revision: 1 });
+  assert.deepEqual([isReadable(), afterRestart(FIRST.text)], [false, "hush 1"]);
+  files.write(name, encodeUtf8("hush 2"));
+  files.follow({ lockKey: SECOND.lockKey, revision: 2 });
+  assert.deepEqual([isReadable(), afterRestart(SECOND.text)], [false, "hush 2"]);
+  files.follow({ lockKey: null, revision: 3 });
+  assert.deepEqual([isReadable(), afterRestart("")], [true, "hush 2"]);
+  files.follow({ lockKey: FIRST.lockKey, revision: 4 });
+  files.remove(name);
+  assert.deepEqual([[...disk.files.keys()], afterRestart(FIRST.text)], [[AUTOLOCK_FILE], ""]);
+});

@@ -60,6 +60,7 @@ export {
   pemToPrivateKey,
   privateKeyToPem,
 } from "./encoding/pem.ts";
+export { isProofOf, type NodeKeys, type NodeSigner, nodeSigner } from "./node_signer.ts";
 export { BACKDATE_MS, renewalTime, type RenewalTimeOptions } from "./renewal.ts";
 export {
   clusterIdOfRoot,

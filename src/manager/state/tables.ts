@@ -226,7 +226,8 @@ export class Tables {
     this.#replaceInSites(old, node);
     const isSame = old?.facts === node.facts && old.site === node.site && old.role === node.role;
     const hasSameLabels = old?.labels === node.labels && old.claimedLabels === node.claimedLabels;
-    if (!isSame || !hasSameLabels || old.bootKey !== node.bootKey) this.#projectAnew(node.id);
+    const hasSameKeys = old?.bootKey === node.bootKey && old.certificates === node.certificates;
+    if (!isSame || !hasSameLabels || !hasSameKeys) this.#projectAnew(node.id);
     if (isSame) return;
     // To make them anew takes a look at every node.
     if ([old ?? node, node].some((one) => addressesInSubnets(one, this.subnets).length > 0)) {

@@ -44,17 +44,22 @@ Deno.test("encrypted pairs without a leader", (t) =>
     try {
       for (const place of [front.lab, farSideOf(cloud)]) await ledger.watch(place);
 
-      await step("the disk has no secret, and a rotation does not write to it", async () => {
-        const stamp = () => back.sh(`stat -c '%i %y' ${KEPT}`);
-        const [before, sas] = [await stamp(), await sasOf(back)];
-        await cloud.must("network", "rotate", "vault");
-        await waitFor(
-          "the old keys to go",
-          async () => !(await sasOf(back)).some(({ key }) => sas.some((old) => old.key === key)),
-        );
-        assert.equal(await stamp(), before);
-        assert.match(await back.sh("cat /run/agent/projection.json"), /"secret"/);
-        assert.doesNotMatch(await back.sh(`cat ${KEPT}`), /"secret"/);
+      await step("only a host with a peer in its site has a secret on its disk", async () => {
+        assert.match(await back.sh(`cat ${KEPT}`), /"secret"/);
+        await onDisk([cloud], archive.ip);
+        assert.doesNotMatch(await cloud.sh(`cat ${KEPT}`), /"secret"/);
+      });
+
+      await step("an agent that restarts finds its paths to other sites again", async () => {
+        const mend = await world.internet.drop("tcp dport 7443", "tcp sport 7443");
+        await back.killAgent();
+        back.startAgent();
+        await alone(back);
+        // Only the shop's host can open a way through its new NAT, and so tell the cloud where it is.
+        await world.site("shop").renumber();
+        await allTalk();
+        await mend();
+        await back.ready();
       });
 
       await step("an agent that restarts keeps its keys, and loses no packet", async () => {
@@ -71,31 +76,39 @@ Deno.test("encrypted pairs without a leader", (t) =>
         for (const pinger of pingers) assert.deepEqual((await pinger.stop()).lost, []);
       });
 
-      await step("after a boot, pairs stay closed, and nothing leaves in the clear", async () => {
-        await powerCycle(world.lab, back);
-        await using wire = await world.watch();
-        const own = await Capture.start({ host: back.lab, device: "eth0" });
-        back.startAgent();
-        await alone(back);
-        [stock, db, log] = await addOwn();
-        assertSameAddresses([stock, db, log], first);
-        assert(await stock.reaches(db.ip), "workloads of one host need no key");
-        for (const [from, to] of [...pairs(), [till, stock]] as const) {
-          const { status } = await from.tries(`ping -c 3 -i 0.2 -W 1 -p ${MARKER_HEX} ${to.ip}`);
-          assert.equal(status, 1, `${from.name} to ${to.name}`);
-        }
-        await own.sees(/ESP/);
-        assert(!await own.contains(MARKER));
-        assert.deepEqual(await own.stop(`udp and src ${back.address} and not port 53`), []);
-        assert.deepEqual(leaksIn(await wire.packets()), []);
-        assert.deepEqual(await sasOf(back), []);
-        const { stdout } = await back.agent("doctor");
-        for (const name of ["vault", "plain"]) assert.match(stdout, RegExp(`no keys for ${name}`));
-      });
+      await step(
+        "after a boot, far pairs stay closed, and nothing leaves in the clear",
+        async () => {
+          await powerCycle(world.lab, back);
+          await using wire = await world.watch();
+          const own = await Capture.start({ host: back.lab, device: "eth0" });
+          back.startAgent();
+          await alone(back);
+          [stock, db, log] = await addOwn();
+          assertSameAddresses([stock, db, log], first);
+          assert(await stock.reaches(db.ip), "workloads of one host need no key");
+          await waitFor("the till", () => stock.reaches(till.ip));
+          for (const [from, to] of pairs().slice(1)) {
+            const { status } = await from.tries(`ping -c 3 -i 0.2 -W 1 -p ${MARKER_HEX} ${to.ip}`);
+            assert.equal(status, 1, `${from.name} to ${to.name}`);
+          }
+          await own.sees(/ESP/);
+          assert(!await own.contains(MARKER));
+          assert.deepEqual(
+            await own.stop(`udp and src ${back.address} and not port 53 and not port 7443`),
+            [],
+          );
+          assert.deepEqual(leaksIn(await wire.packets()), []);
+          const { stdout } = await back.agent("doctor");
+          for (const name of ["vault", "plain"]) {
+            assert.match(stdout, RegExp(`lacks keys for ${name}: Only a leader`));
+          }
+        },
+      );
 
       await step("they open when the leader is back, and no key was used twice", async () => {
         await ledger.watch(back.lab);
-        const pinger = await Pinger.start(stock, db.ip);
+        const pinger = await Pinger.start(stock, till.ip);
         await cloud.restartAgent();
         await allTalk();
         assert.deepEqual((await pinger.stop()).lost, []);

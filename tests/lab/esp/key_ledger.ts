@@ -116,8 +116,13 @@ let monitors = 0;
  * for ACQUIRE. It also reads all SAs every half second.
  */
 export class KeyLedger {
-  readonly #hosts = new Map<string, { readonly host: KeyPlace; readonly file: string }>();
-  readonly #monitors: TestProcess[] = [];
+  readonly #hosts = new Map<
+    string,
+    { readonly host: KeyPlace; readonly file: string; readonly process: TestProcess }
+  >();
+  readonly #monitors = new Set<TestProcess>();
+  /** By host, what the monitors of its earlier boots have printed. */
+  readonly #earlier = new Map<string, string>();
   /** By host and key. */
   readonly #entries = new Map<string, Entry>();
   /** By key: its SA, which must be the same on all hosts. */
@@ -142,8 +147,8 @@ export class KeyLedger {
     ], {
       output: "null",
     });
-    this.#monitors.push(process);
-    this.#hosts.set(host.name, { host, file });
+    this.#monitors.add(process);
+    this.#hosts.set(host.name, { host, file, process });
     // A policy without an effect shows that the monitor works.
     const sign = "src 127.9.9.9/32 dst 127.9.9.9/32 dir fwd";
     await waitFor(`ip xfrm monitor on ${host.name}`, async () => {
@@ -152,7 +157,7 @@ export class KeyLedger {
         "-c",
         `ip xfrm policy add ${sign} action allow; ip xfrm policy delete ${sign}`,
       );
-      return this.#outputOf(host.name).includes("127.9.9.9");
+      return Deno.readTextFileSync(host.path(file)).includes("127.9.9.9");
     });
     this.sample();
   }
@@ -163,6 +168,15 @@ export class KeyLedger {
       for (const sa of readKeyedSas(host.netns)) this.#enter(name, sa);
     }
     this.#samples++;
+  }
+
+  /** Remembers the keys of a host through its boot. `reboot` returns the new machine, on which no agent runs yet. */
+  async outlast(host: KeyPlace, reboot: () => Promise<KeyPlace>): Promise<void> {
+    this.sample();
+    this.#earlier.set(host.name, this.#outputOf(host.name));
+    this.#monitors.delete(this.#hosts.get(host.name)?.process ?? assert.fail());
+    this.forget(host);
+    await this.watch(await reboot());
   }
 
   /** Stops watching a host, because an attacker will use it. */
@@ -203,7 +217,7 @@ export class KeyLedger {
       return this.check();
     } finally {
       for (const monitor of this.#monitors) await monitor.kill().catch(() => {});
-      await Promise.all(this.#monitors.map(({ status }) => status));
+      await Promise.all([...this.#monitors].map(({ status }) => status));
     }
   }
 
@@ -246,10 +260,11 @@ export class KeyLedger {
 
   #outputOf(name: string): string {
     const { host, file } = this.#hosts.get(name) ?? assert.fail(`${name} is not watched`);
+    const earlier = this.#earlier.get(name) ?? "";
     try {
-      return Deno.readTextFileSync(host.path(file));
+      return earlier + Deno.readTextFileSync(host.path(file));
     } catch {
-      return "";
+      return earlier;
     }
   }
 

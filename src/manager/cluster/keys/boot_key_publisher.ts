@@ -1,15 +1,12 @@
 import { type Clock, type Id, type Logger, Pace } from "../../../base/mod.ts";
 import type { NodeReport } from "../../../model/mod.ts";
+import { BOOT_KEY_PACE } from "../../../protocol/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { type EpochChanges, type EpochReports, UNCHANGED } from "./epoch_reports.ts";
 
 /** Minimum time before a refused key is proposed again: it is in every report. */
 const ASK_AGAIN_MS = 60_000;
-/** How long a node waits for each new key beyond a burst. A key costs every peer new SAs and room in its journal. */
-const KEY_MS = 5_000;
-/** Maximum number of new keys one right after the other. */
-const KEY_BURST = 30;
 
 interface RefusedKey {
   readonly publicKey: string;
@@ -37,7 +34,7 @@ export class BootKeyPublisher {
     this.#epochs = epochs;
     this.#clock = ports.clock;
     this.#logger = ports.logger;
-    this.#pace = new Pace(ports.clock, (KEY_BURST - 1) * KEY_MS);
+    this.#pace = new Pace(ports.clock, (BOOT_KEY_PACE.burst - 1) * BOOT_KEY_PACE.costMs);
   }
 
   /** Takes a member's report whose number is above all that were seen before. */
@@ -75,7 +72,7 @@ export class BootKeyPublisher {
     const nowMs = this.#clock.monotonicMs();
     if (refused?.publicKey === publicKey && nowMs < refused.askAgainAtMs) return;
     if (this.#pace.waitMs(id) > 0) return;
-    this.#pace.charge(id, KEY_MS);
+    this.#pace.charge(id, BOOT_KEY_PACE.costMs);
     try {
       await this.#log.commit({ kind: "node", id, role: node.role }, {
         kind: "node.publish-key",

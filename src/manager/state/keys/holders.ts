@@ -1,5 +1,6 @@
 import { findOrdered, type Id, present } from "../../../base/mod.ts";
-import type { KeyHolder, Moment, NetworkKeys } from "../../../model/mod.ts";
+import type { KeyHolder, Moment, NetworkKeys, NodeFacts } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 
 /**
  * The nodes that may have SAs of an encrypted network. A node is one of them from its first endpoint on the
@@ -29,6 +30,11 @@ export function firstKeys(slot: number, now: Moment): NetworkKeys {
 /** The entry of a node among the holders, or null. */
 export function holderOf({ holders }: NetworkKeys, id: Id): KeyHolder | null {
   return findOrdered(holders, ({ nodeId }) => nodeId, id);
+}
+
+/** Whether a node's agent tells peers its boot key without a leader. Then they need the key of its certificate. */
+export function exchangesKeys({ featureLevel }: NodeFacts): boolean {
+  return featureLevel >= Level.edge;
 }
 
 /** The newest epoch. There always is one. */

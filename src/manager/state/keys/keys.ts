@@ -162,7 +162,7 @@ export const freeNumbers: Decide<"numbers.free"> = (tables, { slots, indexes, up
  * All nodes whose projection shows this holder's boot key, and the holder itself. Nodes that have left a
  * network see only the addresses of its holders: see {@linkcode withSharedNetworks}.
  */
-function withSharedKeys(tables: Tables, nodeId: Id): Set<Id> {
+export function withSharedKeys(tables: Tables, nodeId: Id): Set<Id> {
   const nodes = new Set<Id>([nodeId, ...sharingTransit(tables, nodeId)]);
   for (const networkId of tables.keys.heldBy(nodeId)) {
     for (const other of tables.networkIndex(networkId).nodes.keys()) nodes.add(other);

@@ -11,8 +11,8 @@ import { noteLockedDisk } from "../authority/autolock.ts";
 import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
 import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
-import { holderOf, remove } from "../keys/holders.ts";
-import { withSharedNetworks } from "../keys/keys.ts";
+import { exchangesKeys, holderOf, remove } from "../keys/holders.ts";
+import { withSharedKeys, withSharedNetworks } from "../keys/keys.ts";
 import { changeTransitKeys, followAbility } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
@@ -143,7 +143,10 @@ export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate })
       const others = node.certificates.filter((other) => other !== recorded);
       const certificates = [{ ...recorded, ...certificate }, ...others.slice(0, 1)];
       tables.putNode({ ...node, certificates, revision });
-      const touched = node.role === "manager" ? { managers: true as const } : {};
+      const touched = {
+        ...(node.role === "manager" && { managers: true as const }),
+        ...(exchangesKeys(node.facts) && { nodes: withSharedKeys(tables, id) }),
+      };
       return { value: { id, certificate: certificate.certificate }, touched };
     },
   };
@@ -387,6 +390,9 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
   const isAsAble = facts.featureLevel === node.facts.featureLevel &&
     facts.encryption === node.facts.encryption;
   const nodes = new Set<Id>(isAsAble ? [] : [node.id]);
+  const exchangesAlike = exchangesKeys(facts) === exchangesKeys(node.facts) &&
+    (!exchangesKeys(facts) || facts.controlAddress === node.facts.controlAddress);
+  if (!exchangesAlike) { for (const other of withSharedKeys(tables, node.id)) nodes.add(other); }
   const moved = facts.vtepAddress !== node.facts.vtepAddress;
   const isAsListed = facts.underlayMtuBytes === node.facts.underlayMtuBytes &&
     hasTunnel({ facts }) === hasTunnel(node);

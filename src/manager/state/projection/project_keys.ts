@@ -1,4 +1,12 @@
-import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
+import {
+  cutList,
+  type Id,
+  makePiece,
+  namePieces,
+  parseSocketAddress,
+  type Piece,
+  present,
+} from "../../../base/mod.ts";
 import type {
   BootKey,
   InstalledEpochs,
@@ -9,7 +17,8 @@ import type {
   ProjectedHolder,
   RetainedNetwork,
 } from "../../../model/mod.ts";
-import { holderOf } from "../keys/holders.ts";
+import { DEFAULT_SETTINGS } from "../../../protocol/mod.ts";
+import { exchangesKeys, holderOf } from "../keys/holders.ts";
 import type { Tables } from "../tables.ts";
 
 /** What only the leader knows: the epochs that nodes have reported. */
@@ -102,6 +111,21 @@ function projectHolder(tables: Tables, holder: KeyHolder): ProjectedHolder {
     bootKey: bootKey?.publicKey ?? null,
     revision: Math.max(holder.since, node.underlayRevision, bootKey?.revision ?? 0),
     state: holder.leftAtEpoch === null ? "attached" : "left",
+    ...exchangeOf(tables, node),
+  };
+}
+
+/** The key before the newest is left out: it may have been on a disk before autolock. */
+function exchangeOf(
+  tables: Tables,
+  { facts, certificates: [newest] }: Node,
+): Pick<ProjectedHolder, "nodeKey" | "controlPort"> {
+  const isOff = tables.requireCluster().settings.workAlone === "off";
+  if (isOff || newest === undefined || !exchangesKeys(facts)) return {};
+  const { port } = parseSocketAddress(facts.controlAddress);
+  return {
+    nodeKey: newest.spkiHash,
+    ...(port !== DEFAULT_SETTINGS.controlPort && { controlPort: port }),
   };
 }
 

@@ -1,0 +1,52 @@
+import type { KnownFault, Projection } from "../../model/mod.ts";
+import { reachIn } from "../../protocol/mod.ts";
+import type { ClosedPair } from "./key_exchange.ts";
+
+const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) => string>> = {
+  "silent": ({ address, port }) =>
+    `${address} does not answer: is its agent running, and UDP ${port} open on both hosts?`,
+  "no-sas": ({ address }) => `${address} answers, and has not set this network up.`,
+  "no-common-epoch": ({ address }) =>
+    `${address} has no epoch in common with this host: one of the two has missed a rotation.`,
+  "set-back": ({ address }) =>
+    `${address} knows of keys that this host has forgotten. If this machine was set back to a snapshot, reboot it.`,
+};
+
+/**
+ * A fault for each network on which a host without a leader lacks keys, with the first reason. Pure.
+ *
+ * @param peers those that take part in the exchange
+ * @param isKeyCommitted whether the projection has this host's boot key
+ */
+export function exchangeFaults(
+  projection: Projection,
+  closed: readonly ClosedPair[],
+  { peers, isKeyCommitted }: {
+    readonly peers: Pick<ReadonlyMap<string, unknown>, "has">;
+    readonly isKeyCommitted: boolean;
+  },
+): readonly KnownFault[] {
+  const reasons = new Map<string, string>();
+  for (const { network, peer, reason } of closed) {
+    if (!reasons.has(network)) reasons.set(network, WORDS[reason](peer));
+  }
+  const reachOf = reachIn(projection);
+  for (const { name, encryption, endpoints } of isKeyCommitted ? [] : projection.networks) {
+    for (const endpoint of endpoints) {
+      if (reasons.has(name) || endpoint.nodeId === projection.node.id) continue;
+      if (reachOf(endpoint)?.side === "far") {
+        reasons.set(name, "Only a leader passes its new key on to other sites.");
+      } else if (encryption !== null && !peers.has(endpoint.nodeId)) {
+        reasons.set(
+          name,
+          `Only a leader passes its new key on to ${endpoint.vtepAddress}, whose agent is older.`,
+        );
+      }
+    }
+  }
+  return [...reasons].sort().map(([subject, reason]) => ({
+    code: "keys-wait",
+    subject,
+    arguments: { reason },
+  }));
+}

@@ -1,0 +1,99 @@
+/**
+ * The one message of the exchange. Its datagram is two lines of text:
+ *
+ *     agent-keys/1 <the message as JSON>
+ *     <the sender's node key> <signature> <link> …
+ *
+ * The signature also covers the cluster and its incarnation, which are not sent.
+ */
+import { type Bytes, decodeUtf8, encodeUtf8, type Id, isId, isObject } from "../../base/mod.ts";
+import { isProofOf, type NodeSigner } from "../../lib/ca/mod.ts";
+import { EPOCH_TAGS } from "../../lib/esp/mod.ts";
+import type { Projection } from "../../model/mod.ts";
+
+const HEAD = "agent-keys/1 ";
+/** 32 bytes in base64url. The last character has two spare bits: if they counted, a key would have four spellings. */
+const BOOT_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
+
+/** Epochs by the id of their network. */
+export type EpochsByNetwork = Readonly<Record<Id, readonly number[]>>;
+
+/** All that one host tells a peer. It repeats the whole state, so a lost message needs no repair of its own. */
+export interface KeyMessage {
+  readonly from: Id;
+  readonly to: Id;
+  /** The sender's present boot key. */
+  readonly bootKey: string;
+  /** The boot key that the sender uses for the receiver; null: it knows none. */
+  readonly peerKey: string | null;
+  /** The epochs that the sender can receive under these two keys. */
+  readonly receives: EpochsByNetwork;
+  /** Whether the sender has heard that the receiver has SAs under these two keys. */
+  readonly isPaired: boolean;
+  /** The sender's challenge. */
+  readonly nonce: Id;
+  /** The receiver's challenge; null: the sender has none. */
+  readonly echo: Id | null;
+  /** Whether the sender wants an answer. */
+  readonly asks: boolean;
+}
+
+/** The cluster in which a signature counts. */
+export type Realm = Pick<Projection, "clusterId" | "incarnation">;
+
+/** A datagram of the right form, whose signature has not been checked. */
+export interface Unverified {
+  readonly message: KeyMessage;
+  /** Whether this node key, or a successor of it, has signed the message. It costs up to a millisecond. */
+  isSignedBy(nodeKey: string, realm: Realm): boolean;
+}
+
+/** The datagram of a message. */
+export function encodeMessage(message: KeyMessage, realm: Realm, signer: NodeSigner): Bytes {
+  const line = HEAD + JSON.stringify(message);
+  return encodeUtf8(`${line}\n${signer.prove(signedPart(line, realm))}`);
+}
+
+/** Null for anything else, such as a manager's announcement. Never throws. */
+export function decodeMessage(datagram: Uint8Array): Unverified | null {
+  try {
+    const [line = "", proof = "", ...more] = decodeUtf8(datagram).split("\n");
+    if (!line.startsWith(HEAD) || more.length > 0) return null;
+    const message: unknown = JSON.parse(line.slice(HEAD.length));
+    if (!isMessage(message)) return null;
+    return {
+      message,
+      isSignedBy: (nodeKey, realm) => isProofOf(proof, signedPart(line, realm), nodeKey),
+    };
+  } catch {
+    return null;
+  }
+}
+
+/** Whether a value from outside is the public half of a boot key. */
+export function isBootKey(value: unknown): value is string {
+  return typeof value === "string" && BOOT_KEY.test(value);
+}
+
+/** Whether a value from outside has epochs by network. */
+export function isEpochsByNetwork(value: unknown): value is EpochsByNetwork {
+  return isObject(value) &&
+    Object.entries(value).every(([id, epochs]) =>
+      isId(id) && Array.isArray(epochs) && epochs.length <= EPOCH_TAGS &&
+      epochs.every((epoch) => Number.isSafeInteger(epoch) && epoch > 0)
+    );
+}
+
+/** The head keeps this signature apart from those of TLS handshakes, requests for certificates and links. */
+function signedPart(line: string, { clusterId, incarnation }: Realm): Bytes {
+  return encodeUtf8(`${line}\n${clusterId} ${incarnation}`);
+}
+
+function isMessage(value: unknown): value is KeyMessage {
+  if (!isObject(value)) return false;
+  const { from, to, bootKey, peerKey, receives, isPaired, nonce, echo, asks } = value;
+  return [from, to, nonce, echo === null ? nonce : echo].every((id) =>
+    typeof id === "string" && isId(id)
+  ) && isBootKey(bootKey) && (peerKey === null || isBootKey(peerKey)) &&
+    isEpochsByNetwork(receives) && typeof isPaired === "boolean" && typeof asks === "boolean";
+}

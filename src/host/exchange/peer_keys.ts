@@ -1,0 +1,202 @@
+import {
+  type Cancel,
+  type Clock,
+  type Id,
+  type Logger,
+  messageOf,
+  type Random,
+  RepeatingTask,
+  socketAddress,
+} from "../../base/mod.ts";
+import { type NodeSigner, nodeSigner } from "../../lib/ca/mod.ts";
+import type { KnownFault, Projection } from "../../model/mod.ts";
+import type { IdentityStore } from "../identity/identity.ts";
+import type { BootKeys } from "../keys/boot_keys.ts";
+import type { ControlDatagrams, Overlay, RunFiles } from "../ports.ts";
+import { exchangeFaults } from "./exchange_faults.ts";
+import { KeyExchange } from "./key_exchange.ts";
+import { exchangedKeysOf } from "./peers.ts";
+import type { Statements } from "./statements.ts";
+import { StatementsFile } from "./statements_file.ts";
+
+/** How long a change waits while no peer's statement is in use: a busy cluster sends many projections in a second. */
+const CALM_MS = 1_000;
+
+/** Ports and callbacks of {@linkcode PeerKeys}. */
+export interface PeerKeysOptions {
+  /** Absent: this host takes no part. */
+  readonly datagrams?: ControlDatagrams | undefined;
+  readonly runFiles?: RunFiles | undefined;
+  /** The kernel's boot id. */
+  readonly bootId: string;
+  readonly identity: Pick<IdentityStore, "readTls" | "readPending" | "readKeyLinks">;
+  readonly bootKeys: Pick<BootKeys, "publicKey" | "needIn" | "setVouched" | "pair">;
+  readonly overlay: Pick<Overlay, "status">;
+  readonly isAlone: () => boolean;
+  /** False on a machine that may be a copy of the node. */
+  readonly isNode: () => boolean;
+  /** The kernel has to get {@linkcode PeerKeys.amend} of the projection again. */
+  readonly onChange: () => void;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** Connects a {@linkcode KeyExchange} with the socket, the boot key, the kernel and the clock. */
+export class PeerKeys {
+  readonly #options: PeerKeysOptions;
+  readonly #file: StatementsFile | null;
+  readonly #ticks: RepeatingTask;
+  #projection: Projection | null = null;
+  #running: { readonly exchange: KeyExchange; readonly incarnation: Id } | null = null;
+  /** What the kernel was given last. */
+  #given: Projection | null = null;
+  #listening: { readonly address: string; readonly stop: Cancel } | null = null;
+  #signer: { readonly pending: string | null; readonly signer: NodeSigner } | null = null;
+
+  /** Nothing happens before the first projection. */
+  constructor(options: PeerKeysOptions) {
+    const { runFiles, datagrams, bootId, clock } = this.#options = options;
+    this.#file = runFiles && datagrams ? new StatementsFile(runFiles, bootId) : null;
+    this.#ticks = new RepeatingTask(clock, () => this.#tick());
+  }
+
+  /** Whether an earlier process has exchanged the present boot key with a peer. */
+  hasStatements(incarnation: Id): boolean {
+    const statements = [...this.#file?.read(incarnation).values() ?? []];
+    return statements.some(({ ownKey }) => ownKey === this.#options.bootKeys.publicKey);
+  }
+
+  /** The newest projection as the kernel should have it: with what the peers have said. */
+  amend(projection: Projection): Projection {
+    const isFirst = this.#projection === null;
+    this.#projection = projection;
+    this.#given = this.#follow();
+    if (isFirst) this.#ticks.later(0);
+    else this.changed();
+    return this.#given ?? projection;
+  }
+
+  /** The kernel has changed, or the host has lost or found its leader. */
+  changed(): void {
+    if (this.#running === null && !this.#options.isAlone()) return;
+    const isCalm = this.#given === this.#projection && !this.#options.isAlone();
+    this.#ticks.later(isCalm ? CALM_MS : 0);
+  }
+
+  /** The node has a new key. */
+  renewed(): void {
+    this.#signer = null;
+  }
+
+  /** The networks on which a host without a leader lacks keys. */
+  faults(): readonly KnownFault[] {
+    const [projection, exchange] = [this.#projection, this.#running?.exchange];
+    if (projection === null || !this.#options.isAlone()) return [];
+    const { bootKey } = projection.node;
+    return exchangeFaults(projection, exchange?.closedPairs() ?? [], {
+      peers: exchange?.peers ?? new Map(),
+      isKeyCommitted: bootKey !== null && bootKey === this.#options.bootKeys.publicKey,
+    });
+  }
+
+  close(): void {
+    this.#ticks.close();
+    this.#listenAt(null);
+  }
+
+  /** Tells the exchange how things are; returns what the kernel should have. */
+  #follow(): Projection | null {
+    const { bootKeys } = this.#options;
+    const [projection, file] = [this.#projection, this.#file];
+    if (projection === null || file === null) return projection;
+    const { incarnation } = projection;
+    const isAlone = this.#options.isAlone();
+    if (isAlone && bootKeys.publicKey === null && exchangedKeysOf(projection).length > 0) {
+      bootKeys.needIn(incarnation);
+    }
+    const ownKey = bootKeys.publicKey;
+    if (ownKey === null) this.#running = null;
+    else if (this.#running?.incarnation === incarnation) {
+      this.#running.exchange.set({ projection, ownKey, isAlone });
+    } else {
+      const exchange = new KeyExchange({
+        ...this.#options,
+        signer: { prove: (bytes) => this.#loadSigner().prove(bytes) },
+        statements: file.read(incarnation),
+        store: (statements) => this.#store(incarnation, statements),
+        installed: () => this.#options.overlay.status,
+        send: (datagram, { address, port }) =>
+          this.#options.datagrams?.send(datagram, socketAddress(address, port)),
+      }, { projection, ownKey, isAlone });
+      this.#running = { exchange, incarnation };
+    }
+    const amended = this.#running?.exchange.amended ?? projection;
+    bootKeys.setVouched(isAlone && amended !== projection ? ownKey : null);
+    return amended;
+  }
+
+  #tick(): void {
+    this.#run((exchange) => {
+      this.#listenAt(exchange.peers.size > 0 ? this.#projection?.node.vtepAddress ?? null : null);
+      const nextMs = exchange.tick();
+      if (nextMs < Infinity) this.#ticks.later(nextMs);
+    });
+  }
+
+  #receive(datagram: Uint8Array, source: string): void {
+    this.#run((exchange) => exchange.receive(datagram, source));
+  }
+
+  /** Runs a step of the exchange, and gives the kernel what follows from it. */
+  #run(step: (exchange: KeyExchange) => void): void {
+    const { bootKeys, isNode, onChange, logger } = this.#options;
+    if (this.#ticks.isClosed) return;
+    const { pair } = bootKeys;
+    this.#follow();
+    try {
+      if (!isNode()) this.#ticks.later(CALM_MS);
+      else if (this.#running !== null) step(this.#running.exchange);
+    } catch (error) {
+      logger.warn("The exchange of keys with a peer has failed", { reason: messageOf(error) });
+      this.#ticks.later(CALM_MS);
+    }
+    if (this.#follow() !== this.#given || bootKeys.pair !== pair) onChange();
+  }
+
+  #listenAt(address: string | null): void {
+    const { datagrams } = this.#options;
+    if (address === (this.#listening?.address ?? null)) return;
+    this.#listening?.stop();
+    this.#listening = address === null || datagrams === undefined ? null : {
+      address,
+      stop: datagrams.listen(address, (datagram, source) => this.#receive(datagram, source)),
+    };
+  }
+
+  #store(incarnation: Id, statements: Statements): boolean {
+    try {
+      this.#file?.write(incarnation, statements);
+      return true;
+    } catch (error) {
+      this.#options.logger.warn(
+        "The keys of peers cannot be written down, so no new one is taken",
+        {
+          reason: messageOf(error),
+        },
+      );
+      return false;
+    }
+  }
+
+  #loadSigner(): NodeSigner {
+    const { identity } = this.#options;
+    const pending = identity.readPending()?.privateKey ?? null;
+    if (this.#signer?.pending !== pending) {
+      const current = identity.readTls().identity.privateKeyPem;
+      const signer = nodeSigner({ current, pending, links: identity.readKeyLinks() });
+      this.#signer = { pending, signer };
+    }
+    return this.#signer.signer;
+  }
+}

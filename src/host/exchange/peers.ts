@@ -1,0 +1,99 @@
+/** The hosts with which this one may exchange keys, as a projection has them. All pure. */
+import { findOrdered, type Id } from "../../base/mod.ts";
+import type { ProjectedEncryption, ProjectedHolder, Projection } from "../../model/mod.ts";
+import {
+  DEFAULT_SETTINGS,
+  ingressPeersOf,
+  reachIn,
+  receivedFrom,
+  TRANSIT_NAME,
+} from "../../protocol/mod.ts";
+
+/** An encrypted network, or the transit keys. */
+export interface Keyed {
+  readonly id: Id;
+  readonly name: string;
+  readonly encryption: ProjectedEncryption;
+  /** The other holders with which this host has SAs of it. */
+  readonly peers: readonly ProjectedHolder[];
+}
+
+/** A network that this host has in common with a peer. */
+export interface SharedNetwork extends Pick<Keyed, "id" | "name"> {
+  /** The live ones, as far as this host knows. */
+  readonly epochs: readonly number[];
+  /** Those that the peer has reported to the leader, for the two boot keys of the projection. */
+  readonly reported: readonly number[];
+}
+
+/** A host of this site that takes part in the exchange. */
+export interface ExchangePeer {
+  readonly nodeId: Id;
+  /** Its VTEP address. Nothing is sent to a different one, or taken from there. */
+  readonly address: string;
+  readonly port: number;
+  /** Hash of the key that signs its messages. */
+  readonly nodeKey: string;
+  /** Its boot key in the projection. */
+  readonly projectedKey: string | null;
+  readonly shared: readonly SharedNetwork[];
+}
+
+/** The keys that this host shares with peers of its site that take part in the exchange. */
+export function exchangedKeysOf(projection: Projection): readonly Keyed[] {
+  const { networks, transit, ingress, node } = projection;
+  const keyed = networks.flatMap(({ id, name, encryption }): Keyed[] =>
+    encryption === null ? [] : [{ id, name, encryption, peers: encryption.holders }]
+  );
+  if (transit !== undefined && ingress.some(({ isEncrypted }) => isEncrypted)) {
+    const { id, encryption } = transit;
+    const users = ingressPeersOf(projection);
+    const peers = encryption.holders.filter(({ nodeId }) => users.has(nodeId));
+    keyed.push({ id, name: TRANSIT_NAME, encryption, peers });
+  }
+  if (keyed.length === 0) return [];
+  const reachOf = reachIn(projection);
+  const takesPart = (holder: ProjectedHolder): boolean =>
+    holder.nodeId !== node.id && holder.state === "attached" && holder.nodeKey !== undefined &&
+    reachOf(holder)?.side === "near";
+  return keyed.map((one) => ({ ...one, peers: one.peers.filter(takesPart) }))
+    .filter(({ peers }) => peers.length > 0);
+}
+
+/** The peers by node. */
+export function exchangePeersOf(projection: Projection): ReadonlyMap<Id, ExchangePeer> {
+  const found = new Map<Id, ExchangePeer & { readonly shared: SharedNetwork[] }>();
+  for (const { id, name, encryption, peers } of exchangedKeysOf(projection)) {
+    const own = holderIn(encryption, projection.node.id);
+    const reports = projection.installed.find(({ networkId }) => networkId === id)?.members ?? [];
+    const epochs = encryption.epochs.map(({ epoch }) => epoch);
+    for (const { nodeId, vtepAddress, controlPort, nodeKey = "", bootKey } of peers) {
+      const port = controlPort ?? DEFAULT_SETTINGS.controlPort;
+      const peer = found.get(nodeId) ??
+        { nodeId, address: vtepAddress, port, nodeKey, projectedKey: bootKey, shared: [] };
+      found.set(nodeId, peer);
+      const report = findOrdered(reports, (one) => one.nodeId, nodeId);
+      peer.shared.push({
+        id,
+        name,
+        epochs,
+        reported: report && own ? receivedFrom(report, own) : [],
+      });
+    }
+  }
+  return found;
+}
+
+/** The keys of a network, or the transit keys; null: the projection has none with this id. */
+export function encryptionIn(
+  { networks, transit }: Projection,
+  id: Id,
+): ProjectedEncryption | null {
+  const keyed = transit?.id === id ? transit : findOrdered(networks, (one) => one.id, id);
+  return keyed?.encryption ?? null;
+}
+
+/** The entry of a node among the holders, or null. */
+export function holderIn({ holders }: ProjectedEncryption, id: Id): ProjectedHolder | null {
+  return findOrdered(holders, ({ nodeId }) => nodeId, id);
+}

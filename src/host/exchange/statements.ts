@@ -1,0 +1,141 @@
+/** What peers have said of their keys, and how that changes a projection. All pure. */
+import type { Id } from "../../base/mod.ts";
+import { EPOCH_TAGS } from "../../lib/esp/mod.ts";
+import type {
+  InstalledEpochs,
+  InstalledNetwork,
+  ProjectedEncryption,
+  Projection,
+} from "../../model/mod.ts";
+import type { EpochsByNetwork, KeyMessage } from "./message.ts";
+import { encryptionIn, type ExchangePeer, holderIn, type SharedNetwork } from "./peers.ts";
+
+/** What a peer has said in answer to a challenge. It overrides the projection until that says the same. */
+export interface Statement {
+  /** The peer's boot key. */
+  readonly bootKey: string;
+  /** Its key in the projection when this host drew the challenge. So that one is not the newer of the two. */
+  readonly projectedKey: string | null;
+  /** The boot key of this host for which `receives` holds. */
+  readonly ownKey: string;
+  /** All epochs that the peer has said to receive under these two keys. They only grow, so a late message undoes nothing. */
+  readonly receives: EpochsByNetwork;
+}
+
+/** By peer. */
+export type Statements = ReadonlyMap<Id, Statement>;
+
+/** The boot key of this host: the present one, and the one in the projection. */
+export interface OwnKeys {
+  readonly present: string;
+  readonly projected: string | null;
+}
+
+/** The statement of a peer after a fresh message. */
+export function withMessage(
+  before: Statement | undefined,
+  { bootKey, peerKey, receives: said }: KeyMessage,
+  { projectedKey, shared }: ExchangePeer,
+  ownKey: string,
+): Statement {
+  const known = before?.bootKey === bootKey && before.ownKey === ownKey ? before.receives : {};
+  const added = peerKey === ownKey ? said : {};
+  const receives = shared.map(({ id }) => [id, union(known[id], added[id])] as const);
+  return { bootKey, projectedKey, ownKey, receives: Object.fromEntries(receives) };
+}
+
+/** Whether the leader has named a third key since the statement. Only the peer knows which of the two is the newer. */
+export function isInDoubt(statement: Statement, projectedKey: string | null): boolean {
+  return ![null, statement.projectedKey, statement.bootKey].includes(projectedKey);
+}
+
+/** The epochs that a peer is known to receive from this host, by its own word or by the leader's. */
+export function knownEpochs(
+  peer: ExchangePeer,
+  { id, reported }: SharedNetwork,
+  statement: Statement | undefined,
+  own: OwnKeys,
+): readonly number[] {
+  const said = statement?.ownKey === own.present ? statement.receives[id] : [];
+  return union(said, hasBothKeys(peer.projectedKey, statement, own) ? reported : []);
+}
+
+/** Whether the leader has reports of the peer for this host's present key, on all networks of the two. */
+export function isReported({ shared }: ExchangePeer, own: OwnKeys): boolean {
+  return own.projected === own.present && shared.every(({ reported }) => reported.length > 0);
+}
+
+/**
+ * The projection with the keys and epochs that the peers have named: what the kernel should have. Its digest stays. Without
+ * statements it is the same object.
+ */
+export function withStatements(
+  projection: Projection,
+  peers: ReadonlyMap<Id, ExchangePeer>,
+  statements: Statements,
+  ownKey: string,
+): Projection {
+  if (statements.size === 0) return projection;
+  const { node, networks, transit } = projection;
+  const own = { present: ownKey, projected: node.bootKey };
+  const amend = (encryption: ProjectedEncryption): ProjectedEncryption => ({
+    ...encryption,
+    holders: encryption.holders.map((holder) => {
+      const statement = statements.get(holder.nodeId);
+      return statement === undefined ? holder : { ...holder, bootKey: statement.bootKey };
+    }),
+  });
+  return {
+    ...projection,
+    node: { ...node, bootKey: ownKey },
+    networks: networks.map((one) => ({
+      ...one,
+      encryption: one.encryption && amend(one.encryption),
+    })),
+    ...(transit && { transit: { ...transit, encryption: amend(transit.encryption) } }),
+    installed: amendReports(projection, peers, statements, own),
+  };
+}
+
+/** A peer of which nothing is known gets no entry: then the epoch that is in use stays in use. */
+function amendReports(
+  projection: Projection,
+  peers: ReadonlyMap<Id, ExchangePeer>,
+  statements: Statements,
+  own: OwnKeys,
+): readonly InstalledNetwork[] {
+  const byNetwork = new Map<Id, InstalledEpochs[]>();
+  // Reports to the leader are about the committed key.
+  for (const { networkId, members } of own.projected === own.present ? projection.installed : []) {
+    byNetwork.set(networkId, members.filter(({ nodeId }) => !statements.has(nodeId)));
+  }
+  for (const [nodeId, statement] of statements) {
+    const peer = peers.get(nodeId);
+    if (peer === undefined) continue;
+    for (const network of peer.shared) {
+      const epochs = knownEpochs(peer, network, statement, own);
+      if (epochs.length === 0) continue;
+      const encryption = encryptionIn(projection, network.id);
+      const upTo = (encryption && holderIn(encryption, projection.node.id))?.revision ?? 0;
+      const members = byNetwork.get(network.id) ?? [];
+      members.push({ nodeId, epochs, upTo });
+      byNetwork.set(network.id, members);
+    }
+  }
+  return [...byNetwork].sort(([one], [other]) => one < other ? -1 : 1).map((
+    [networkId, members],
+  ) => ({ networkId, members: members.sort((one, other) => one.nodeId < other.nodeId ? -1 : 1) }));
+}
+
+function hasBothKeys(
+  projectedKey: string | null,
+  statement: Statement | undefined,
+  own: OwnKeys,
+): boolean {
+  return own.projected === own.present && (statement?.bootKey ?? projectedKey) === projectedKey;
+}
+
+/** Ascending. More than the newest few cannot be live. */
+function union(one: readonly number[] = [], other: readonly number[] = []): readonly number[] {
+  return [...new Set([...one, ...other])].sort((a, b) => a - b).slice(-EPOCH_TAGS);
+}
