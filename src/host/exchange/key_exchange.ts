@@ -51,7 +51,7 @@ import {
   withStatements,
 } from "./statements.ts";
 
-/** How long a host waits for an answer. The pause doubles. It stays short while only the peer can open the pair. */
+/** How long a host waits for an answer. The pause doubles. It stays short without a leader: the peer may have retired the epoch in use. */
 const PAUSES = {
   quick: { firstMs: 250, longestMs: 4_000 },
   slow: { firstMs: 250, longestMs: 60_000 },
@@ -283,9 +283,7 @@ export class KeyExchange {
     const { ms, perPeerMs } = LEADER_FIRST;
     return {
       atMs: this.#isUrgent(peer) ? nowMs : nowMs + ms + perPeerMs * this.peers.size,
-      pauses: new Backoff(
-        this.#situation.isAlone && this.#lacks(peer) ? PAUSES.quick : PAUSES.slow,
-      ),
+      pauses: new Backoff(this.#situation.isAlone ? PAUSES.quick : PAUSES.slow),
     };
   }
 
