@@ -145,12 +145,12 @@ export interface Overlay {
 }
 
 /** Gets a datagram, and the IP address that it came from. */
-export type DatagramListener = (datagram: Uint8Array, source: string) => void;
+export type ControlListener = (datagram: Uint8Array, source: string) => void;
 
 /** UDP between the control ports of hosts. No call throws. */
 export interface ControlDatagrams {
   /** Listens in the family of this IP address, until it is cancelled. */
-  listen(address: string, listener: DatagramListener): Cancel;
+  listen(address: string, listener: ControlListener): Cancel;
   /** Sends from this host's VTEP address. The datagram may be lost. */
   send(datagram: Uint8Array, to: SocketAddress): void;
 }

@@ -10,7 +10,7 @@ import {
 } from "../../protocol/mod.ts";
 
 /** An encrypted network, or the transit keys. */
-export interface Keyed {
+export interface ExchangedKeys {
   readonly id: Id;
   readonly name: string;
   readonly encryption: ProjectedEncryption;
@@ -19,7 +19,7 @@ export interface Keyed {
 }
 
 /** A network that this host has in common with a peer. */
-export interface SharedNetwork extends Pick<Keyed, "id" | "name"> {
+export interface SharedNetwork extends Pick<ExchangedKeys, "id" | "name"> {
   /** The live ones, as far as this host knows. */
   readonly epochs: readonly number[];
   /** Those that the peer has reported to the leader, for the two boot keys of the projection. */
@@ -40,9 +40,9 @@ export interface ExchangePeer {
 }
 
 /** The keys that this host shares with peers of its site that take part in the exchange. */
-export function exchangedKeysOf(projection: Projection): readonly Keyed[] {
+export function exchangedKeysOf(projection: Projection): readonly ExchangedKeys[] {
   const { networks, transit, ingress, node } = projection;
-  const keyed = networks.flatMap(({ id, name, encryption }): Keyed[] =>
+  const keyed = networks.flatMap(({ id, name, encryption }): ExchangedKeys[] =>
     encryption === null ? [] : [{ id, name, encryption, peers: encryption.holders }]
   );
   if (transit !== undefined && ingress.some(({ isEncrypted }) => isEncrypted)) {

@@ -10,7 +10,7 @@ import {
   RepeatingTask,
   type SocketAddress,
 } from "../../base/mod.ts";
-import type { ControlDatagrams, DatagramListener } from "../mod.ts";
+import type { ControlDatagrams, ControlListener } from "../mod.ts";
 import type { OwnAddresses } from "./own_addresses.ts";
 
 /** How long to wait before a port that could not be opened is tried again. */
@@ -26,7 +26,7 @@ export interface ControlPortOptions {
 /** The UDP side of the control port: announcements of managers, and the exchange of keys. It is open only while one of them listens. */
 export class ControlPort implements ControlDatagrams {
   readonly #options: ControlPortOptions;
-  readonly #listeners = new Map<DatagramListener, IpFamily>();
+  readonly #listeners = new Map<ControlListener, IpFamily>();
   /** By family and port. They have no address, because announcements may be broadcasts. */
   readonly #receivers = new Map<string, Socket>();
   readonly #opening: RepeatingTask;
@@ -40,7 +40,7 @@ export class ControlPort implements ControlDatagrams {
   }
 
   /** As {@linkcode ControlDatagrams.listen}. */
-  listen(address: string, listener: DatagramListener): Cancel {
+  listen(address: string, listener: ControlListener): Cancel {
     this.#listeners.set(listener, IpAddress.parse(address).family);
     this.#open();
     return () => {

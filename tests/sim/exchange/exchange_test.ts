@@ -4,13 +4,11 @@ import type { Host } from "./host.ts";
 import { CALM, Site } from "./site.ts";
 
 const ONE_SEED = Deno.env.get("EXCHANGE_SEED");
-const SEEDS = ONE_SEED
-  ? [Number(ONE_SEED)]
-  : [
-    ...Array.from({ length: Number(Deno.env.get("EXCHANGE_SEEDS") ?? 8) }, (_, at) => at + 1),
-    // A peer with a leader retires the epoch in use, and its word of the next one is lost.
-    57,
-  ];
+const SEEDS = ONE_SEED ? [Number(ONE_SEED)] : [
+  ...Array.from({ length: Number(Deno.env.get("EXCHANGE_SEEDS") ?? 8) }, (_, at) => at + 1),
+  // A peer with a leader retires the epoch in use, and its word of the next one is lost.
+  57,
+];
 
 function happen(site: Site): void {
   const { random, hosts, leader } = site;
