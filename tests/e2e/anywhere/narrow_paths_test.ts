@@ -76,7 +76,10 @@ Deno.test("TCP of full size passes narrow links between sites, or the doctor's s
         assert.equal(command, "agent settings set site-mtu=1300");
         const { stdout } = await manager.agent("network", "check", "shop");
         assert.match(stdout, /^home1 +cloud1 +ok +mtu +direct/m);
-        assert.match(stdout, /the direct path carries less than .* siteMtuBytes.* site-mtu=1300$/m);
+        assert.match(
+          stdout,
+          /the direct path carries less than .* setting site-mtu.* site-mtu=1300$/m,
+        );
         await follow(manager, command);
         await waitFor("all to be well", () => isWell(manager));
         await works();
