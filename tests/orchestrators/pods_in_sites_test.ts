@@ -16,12 +16,20 @@ const layout = { cloud: { nat: "one-to-one" }, shop: { nat: "masquerade" } } as 
 
 const inPod = (node: ClusterHost, script: string) => node.sh(`ip netns exec pod ${script}`);
 
-/** Makes a host a node with one pod, which tells each client whom it sees. Returns the pod's address. */
-async function startNode(node: ClusterHost): Promise<string> {
+/** What the default of `site-mtu` leaves. */
+const MTU_BYTES = 1264;
+
+async function enable(node: ClusterHost): Promise<void> {
   await node.must(
     ...["kubernetes", "enable", "pods", "--config-directory", DIRECTORY],
     ...["--plugin-directory", await standardPlugins()],
   );
+}
+
+/** Starts a pod that tells each client whom it sees, and returns its address. */
+async function startPod(node: ClusterHost): Promise<string> {
+  const configured = `grep -q '"mtu": ${MTU_BYTES}' ${DIRECTORY}/10-agent.conflist`;
+  await waitFor("the MTU of sites", () => node.sh(configured));
   const { ip } = await addPod(node, "pod", `${DIRECTORY}/10-agent.conflist`);
   const server = greeter("serve", node.name, 80, "0.0.0.0");
   node.start(["ip", "netns", "exec", "pod", ...server], { output: "null" });
@@ -34,7 +42,8 @@ Deno.test("pods in two sites", (t) =>
     loadBridgeNetfilter();
     await using wire = await world.watch();
     await cloud.must("network", "create", "pods", "--kubernetes");
-    const [inCloud, inShop] = [await startNode(cloud), await startNode(shop)];
+    for (const node of [cloud, shop]) await enable(node);
+    const [inCloud, inShop] = [await startPod(cloud), await startPod(shop)];
     const curl = (ip: string) => `curl -sS -m 2 telnet://${ip}:80 </dev/null`;
     const ask = (from: ClusterHost, ip: string) =>
       waitFor(`an answer of ${ip}`, () => inPod(from, curl(ip)));
@@ -54,10 +63,7 @@ Deno.test("pods in two sites", (t) =>
 
     await t.step("pods have the MTU of sites, and packets of full size pass", async () => {
       for (const [node, peer] of [[cloud, inShop], [shop, inCloud]] as const) {
-        const { mtuBytes } = await cloud.socket.get<{ mtuBytes: number }>("/v1/networks/pods");
-        const configured = `grep -q '"mtu": ${mtuBytes}' ${DIRECTORY}/10-agent.conflist`;
-        await waitFor("the network's MTU", () => node.sh(configured));
-        await inPod(node, `${ping} -M do -s ${mtuBytes - 28} ${peer}`);
+        await inPod(node, `${ping} -M do -s ${MTU_BYTES - 28} ${peer}`);
       }
     });
 
