@@ -133,6 +133,8 @@ Deno.test("a worker with a full disk moves, and follows a manager that moves", (
       await allReach(workloads);
     }
     assert.doesNotMatch((await two.agent("status")).stdout, /waits for the leader/);
+    // The kept projection could not be written, so it has made room.
+    await two.sh(`! cat /dev/zero >>${STATE_DIR}/ballast`);
     assert.match((await two.agent("advertise", "192.0.2.22:8443")).stderr, /Make room/);
     await two.sh(`rm ${STATE_DIR}/ballast`);
     await waitFor("the record", () => two.sh(`grep -F 192.0.2.22:7443 ${STATE_DIR}/node.json`));

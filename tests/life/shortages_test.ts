@@ -87,7 +87,7 @@ async function fullWorker(worker: ClusterHost, manager: ClusterHost): Promise<vo
 async function fullRun(worker: ClusterHost, manager: ClusterHost): Promise<void> {
   await worker.killAgent();
   await worker.sh(
-    "cd /run; rm agent/boot.key; mount -o remount,size=8m .; ! cat /dev/zero >ballast",
+    "cd /run; rm agent/boot.key agent/projection.json; mount -o remount,size=8m .; ! cat /dev/zero >ballast",
   );
   worker.startAgent();
   const advice = /cannot write its boot key.*Make room/;

@@ -98,6 +98,7 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
       if (ports[1] === allowance.controlPort && contains(payload, "agent-manager ")) {
         return "control";
       }
+      if (isProbe(payload)) return "control";
       return allowance.plainPorts.includes(ports[1] ?? 0) ? "vxlan" : "cleartext";
     case ICMPV6:
       return NEIGHBOUR_TYPES.includes(payload[0] ?? 0) ? "neighbours" : "cleartext";
@@ -109,6 +110,14 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
     default:
       return "cleartext";
   }
+}
+
+/** The probe of a new address is 16 random bytes, too few for VXLAN. Its answer adds the asker's address as text. */
+function isProbe(udp: Uint8Array): boolean {
+  const [port, end] = [19999, 8 + 16];
+  if (u16(udp, 2) === port) return u16(udp, 4) === end;
+  const rest = new TextDecoder().decode(udp.subarray(end, u16(udp, 4)));
+  return u16(udp, 0) === port && /^[0-9a-f.:]{2,39}$/.test(rest);
 }
 
 /** Describes a frame for the message of a failed test. */
