@@ -243,14 +243,7 @@ export async function startHost(
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
   const { runDir } = options;
-  const kubernetes = new KubernetesNode({
-    agent,
-    overlay,
-    host,
-    files,
-    runDir,
-    ...ports,
-  });
+  const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));
   const limits = new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() });
   agent.addFaults(() => limits.faults());

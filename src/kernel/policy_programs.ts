@@ -3,23 +3,16 @@
  *
  * @module
  */
-import { Connection, dumpRulesWith, hasNftTable } from "../lib/netlink/mod.ts";
+import { dumpRulesWith, hasNftTable } from "../lib/netlink/mod.ts";
 import type { Host } from "./access/mod.ts";
+import { connected } from "./route.ts";
 
 /** The name of one that has rules on this host. Null: none has, or only in legacy iptables. */
 export function findPolicyProgram(host: Host): string | null {
-  const namespace = host.openHostNamespace();
-  try {
-    const connection = new Connection(host.openNftTransport(namespace));
-    try {
-      const name = "kube-network-policies";
-      if (hasNftTable(connection, { family: "inet", name })) return name;
-      const jumps = dumpRulesWith({ family: "ip", name: "filter" }, ["KUBE-ROUTER-FORWARD"]);
-      return connection.dump(jumps).length > 0 ? "kube-router" : null;
-    } finally {
-      connection.close();
-    }
-  } finally {
-    namespace.close();
-  }
+  return connected(host, (connection) => {
+    const name = "kube-network-policies";
+    if (hasNftTable(connection, { family: "inet", name })) return name;
+    const jumps = dumpRulesWith({ family: "ip", name: "filter" }, ["KUBE-ROUTER-FORWARD"]);
+    return connection.dump(jumps).length > 0 ? "kube-router" : null;
+  }, "openNftTransport");
 }

@@ -234,10 +234,14 @@ function inHost<T>(
 }
 
 /** Runs an action with a connection to the host's namespace. */
-export function connected<T>(host: Host, action: (connection: Connection) => T): T {
+export function connected<T>(
+  host: Host,
+  action: (connection: Connection) => T,
+  open: "openTransport" | "openNftTransport" = "openTransport",
+): T {
   const namespace = host.openHostNamespace();
   try {
-    const connection = new Connection(host.openTransport(namespace));
+    const connection = new Connection(host[open](namespace));
     try {
       return action(connection);
     } finally {

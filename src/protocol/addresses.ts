@@ -10,6 +10,9 @@ export function isSummaryRoute(destination: Cidr): boolean {
   return destination.prefixLength <= 8 || PRIVATE_RANGES.includes(`${destination}`);
 }
 
+/** The port of name servers, for UDP and TCP. */
+export const DNS_PORT = 53;
+
 /** The domain of workloads' names, first in their search lists. `internal` is reserved, so no public name is hidden. */
 export const WORKLOAD_DOMAIN = "agent.internal";
 

@@ -19,6 +19,7 @@
 export {
   ALL_OF_IPV6,
   defaultMac,
+  DNS_PORT,
   GATEWAY_PREFIX6,
   IPV4_GROUPS,
   ipv6AddressOf,
@@ -117,7 +118,13 @@ export {
 } from "./rules.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
-export { closingRanges, describeUses, type HostUse, MAX_PREFIX_USES } from "./prefix_uses.ts";
+export {
+  CLOSING_ROLES,
+  closingRanges,
+  describeUses,
+  type HostUse,
+  MAX_PREFIX_USES,
+} from "./prefix_uses.ts";
 export {
   type HostPace,
   isMetered,

@@ -5,6 +5,15 @@ import type { ClosingPrefix, KubernetesRanges, PrefixUse } from "../model/mod.ts
 /** Maximum number of uses that a host reports. */
 export const MAX_PREFIX_USES = 32;
 
+/** What a prefix can become. */
+export const CLOSING_ROLES = [
+  "subnet",
+  "route",
+  "own-lan",
+  "pod-range",
+  "service-range",
+] as const satisfies readonly ClosingPrefix["role"][];
+
 /** Maximum number of uses that a refusal names. */
 const MAX_NAMED = 6;
 

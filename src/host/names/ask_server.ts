@@ -3,7 +3,8 @@ import { createSocket } from "node:dgram";
 import type { Socket } from "node:net";
 import { type Bytes, socketAddress } from "../../base/mod.ts";
 import type { LocalAddress, Watcher } from "../../lib/sys/mod.ts";
-import { DNS_PORT, MessageReader, withLength } from "./dns_stream.ts";
+import { DNS_PORT } from "../../protocol/mod.ts";
+import { MessageReader, withLength } from "./dns_stream.ts";
 import { withoutZone } from "./server/resolver_settings.ts";
 import type { Resolver } from "./server/upstream.ts";
 

@@ -1,8 +1,5 @@
 import { type Bytes, concatBytes } from "../../base/mod.ts";
 
-/** The port of name servers, for UDP and TCP. */
-export const DNS_PORT = 53;
-
 /** A DNS message as it is sent by TCP: its length in two bytes comes first (RFC 1035 section 4.2.2). */
 export function withLength(message: Uint8Array): Bytes {
   return concatBytes(Uint8Array.of(message.length >> 8, message.length & 255), message);

@@ -1,7 +1,7 @@
 import { connect } from "node:net";
 import { RESOLV_CONF, type Watcher } from "../../lib/sys/mod.ts";
+import { DNS_PORT } from "../../protocol/mod.ts";
 import { askByTcp, askByUdp, askByUdp6 } from "./ask_server.ts";
-import { DNS_PORT } from "./dns_stream.ts";
 import type { HostResolver } from "./server/name_server.ts";
 import { parseResolvConf, type ResolverSettings } from "./server/resolver_settings.ts";
 

@@ -31,8 +31,8 @@ import {
   openNetlinkSocket,
   type Watcher,
 } from "../../lib/sys/mod.ts";
+import { DNS_PORT } from "../../protocol/mod.ts";
 import { askByTcp, askByUdp, type Question } from "./ask_server.ts";
-import { DNS_PORT } from "./dns_stream.ts";
 import { serveDns } from "./name_service.ts";
 import type { NameServer } from "./server/name_server.ts";
 import type { RuntimeNames } from "./server/runtime_names.ts";

@@ -2,8 +2,9 @@ import { createServer, type Socket } from "node:net";
 import { type Bytes, type Cancel, type Id, keepAccepting } from "../../base/mod.ts";
 import type { NameService, Namespace } from "../../kernel/mod.ts";
 import { listenTcp, type LocalAddress, systemClock, type Watcher } from "../../lib/sys/mod.ts";
+import { DNS_PORT } from "../../protocol/mod.ts";
 import { own } from "../machine/mod.ts";
-import { DNS_PORT, MessageReader, withLength } from "./dns_stream.ts";
+import { MessageReader, withLength } from "./dns_stream.ts";
 import type { DnsTransport } from "./server/message.ts";
 import type { DnsReply, NameServer } from "./server/name_server.ts";
 

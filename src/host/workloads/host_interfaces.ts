@@ -143,9 +143,9 @@ export class HostInterfaces {
     earlier: HostInterface | undefined,
     signal: AbortSignal,
   ): Promise<void> {
-    const isNew = ({ role }: ClosingPrefix) =>
-      role === "service-range" ? hasPods && !earlier?.hasPods : earlier === undefined;
-    if (earlier !== undefined && (!hasPods || earlier.hasPods)) return;
+    const [attaches, getsPods] = [earlier === undefined, !!hasPods && !earlier?.hasPods];
+    if (!attaches && !getsPods) return;
+    const isNew = ({ role }: ClosingPrefix) => role === "service-range" ? getsPods : attaches;
     await this.#requireLevel();
     if (this.#parts.reporter.level < Level.edge) return;
     const prefixes = (await this.#parts.askWhatCloses(network, signal)).filter(isNew);

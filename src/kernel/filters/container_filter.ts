@@ -72,9 +72,8 @@ export function containerShare(desired: Desired, forwarded: readonly Cidr[]): Ho
   };
 }
 
-/** The same in IPv6, which a container can switch on by itself. Pure. */
-export function containerShare6(desired: Desired): HostShare | null {
-  if (!desired.endpoints.some(({ isContainer }) => isContainer)) return null;
+/** What a host with containers needs in IPv6, which a container can switch on by itself. Pure. */
+export function containerShare6(desired: Desired): HostShare {
   return { first: { forward: [TO_BRIDGE] }, rules: {}, chains: [intoBridge(desired)] };
 }
 

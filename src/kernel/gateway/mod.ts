@@ -41,7 +41,7 @@ export type {
 } from "./desired.ts";
 export { isNeeded } from "./desired.ts";
 export { GATEWAY, LINK_LOCAL, TUNNEL_VNI } from "./names.ts";
-export { PROTOCOLS, toPorts } from "./port_maps.ts";
+export { toPorts } from "./port_maps.ts";
 export type { GatewayProblem } from "./families/pass.ts";
 export { type GatewayReport, HostGateway, type HostGatewayOptions } from "./host_gateway.ts";
 export { probeGateway } from "./support.ts";

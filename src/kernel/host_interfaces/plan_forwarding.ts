@@ -1,6 +1,7 @@
 /** What passes through the host to and from its links. Each chain that is jumped to ends with a verdict. Pure. */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import { conntrackState, type NftChain, type NftRule, packetField } from "../../lib/netlink/mod.ts";
+import { DNS_PORT } from "../../protocol/mod.ts";
 import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
 import type { OwnRoute } from "../filters/subnet_guard.ts";
 import { ICMP_ERRORS } from "../filters/port_security.ts";
@@ -38,8 +39,6 @@ interface Side {
 }
 
 const { ctState, ipDaddr, ipSaddr } = packetField;
-
-const DNS_PORT = 53;
 
 /** What pods may send to link-local addresses. Clouds have their name servers there, and nodes their caches for names. */
 export function toLinkLocal({ linkLocal = [] }: HostPods): readonly NftRule[] {

@@ -490,11 +490,11 @@ export class Leader implements LeaderControl {
     return part;
   }
 
-  /** @throws {RejectedError} when the node is not a member */
   #isReachable(nodeId: Id): boolean {
     return this.#streams.isConnected(nodeId) && !this.#presence.isSilent(nodeId);
   }
 
+  /** @throws {RejectedError} when the node is not a member */
   #member(nodeId: Id): Node {
     const node = this.#log.state.nodes.get(nodeId);
     if (node !== undefined) return node;

@@ -2,7 +2,7 @@
 import * as z from "zod";
 import { Cidr } from "../../base/mod.ts";
 import type { ClosingPrefix, SurveyReport } from "../../model/mod.ts";
-import { MAX_PREFIX_USES } from "../mod.ts";
+import { CLOSING_ROLES, MAX_PREFIX_USES } from "../mod.ts";
 import { id, listOf } from "./parts.ts";
 import { modelShape, shape } from "./shape.ts";
 
@@ -32,7 +32,7 @@ export const surveyReport: z.ZodType<SurveyReport> = modelShape("SurveyReport", 
 const closingPrefix: z.ZodType<ClosingPrefix> = shape({
   prefix: [prefix, "IPv4."],
   role: [
-    z.enum(["subnet", "route", "own-lan", "pod-range", "service-range"]),
+    z.enum(CLOSING_ROLES),
     "What it is to the node. `own-lan`: a route by the node's own interface.",
   ],
 });

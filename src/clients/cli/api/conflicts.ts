@@ -1,12 +1,11 @@
+import { Backoff } from "../../../base/mod.ts";
 import { RefusedError } from "../errors.ts";
 import { pause } from "./poll.ts";
 
 /** How long a command repeats a change that others keep overtaking. */
 const PATIENCE_MS = 60_000;
-/** Maximum pause before the second attempt. It doubles with each further one. */
-const FIRST_PAUSE_MS = 20;
-/** Maximum pause between two attempts. */
-const MAX_PAUSE_MS = 2_000;
+/** Maximum pauses between two attempts. */
+const PAUSES = { firstMs: 20, longestMs: 2_000 };
 
 /**
  * Repeats a change while the leader refuses it because the object has changed since it was read. That happens to a change of
@@ -17,7 +16,8 @@ const MAX_PAUSE_MS = 2_000;
  */
 export async function repeatOnConflict<Result>(attempt: () => Promise<Result>): Promise<Result> {
   const endMs = performance.now() + PATIENCE_MS;
-  for (let mostMs = FIRST_PAUSE_MS;; mostMs = Math.min(2 * mostMs, MAX_PAUSE_MS)) {
+  const pauses = new Backoff(PAUSES);
+  for (;;) {
     try {
       return await attempt();
     } catch (error) {
@@ -25,6 +25,6 @@ export async function repeatOnConflict<Result>(attempt: () => Promise<Result>): 
         error.problem.code === "revision-mismatch";
       if (!isConflict || performance.now() >= endMs) throw error;
     }
-    await pause(Math.random() * mostMs);
+    await pause(Math.random() * pauses.next());
   }
 }

@@ -16,7 +16,7 @@ export interface Closing {
   readonly prefixesFor?: (nodeId: Id) => readonly ClosingPrefix[];
 }
 
-/** What hosts may close for a new network. The pool is the cluster's own, so nobody is asked about a subnet in it. */
+/** What hosts may close for a new network. The pool belongs to the cluster, so the leader asks no host about a subnet in it. */
 export function closingOf(
   { subnet, kubernetes }: Pick<CommandBodies["network.create"], "subnet" | "kubernetes">,
   addressPool: string,

@@ -1,3 +1,4 @@
+import { jsonDigest } from "../../../base/mod.ts";
 import type { Network, Node } from "../../../model/mod.ts";
 import { joinableDigest, joinableOf } from "../../../protocol/mod.ts";
 import { type ClusterState, isAllowed } from "../../state/mod.ts";
@@ -49,5 +50,5 @@ export class NetworkLists {
 function isListedAlike(one: Network, other: Network | undefined): boolean {
   if (one === other) return true;
   return one.allowedNodes === other?.allowedNodes &&
-    joinableDigest([joinableOf(one)]) === joinableDigest([joinableOf(other)]);
+    jsonDigest({ ...joinableOf(one) }) === jsonDigest({ ...joinableOf(other) });
 }
