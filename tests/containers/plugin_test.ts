@@ -73,17 +73,16 @@ const NETAVARK_CLAIMS: Claims = {
 };
 
 const FILE_CLAIMS: Claims = {
-  async "a configuration that runtimes share lets none of them collect garbage"({ host }) {
-    const text = await host.sh("cat /etc/cni/net.d/agent-shop.conflist");
-    assert.equal(JSON.parse(text).disableGC, true);
-  },
-
   async "no configuration is written that Kubernetes would take for its pods"({ host }) {
     await host.sh("mkdir -p /etc/kubernetes; touch /etc/cni/net.d/zz.conflist");
     await assert.rejects(host.must("cni", "network", "shop"), /the network of all pods/);
     await host.sh("cd /etc/cni/net.d; mv zz.conflist 10-pods.conflist");
     await host.must("cni", "network", "shop");
     await host.sh("rm -r /etc/kubernetes /etc/cni/net.d/10-pods.conflist");
+  },
+  async "a configuration that runtimes share lets none of them collect garbage"({ host }) {
+    const text = await host.sh("cat /etc/cni/net.d/agent-shop.conflist");
+    assert.equal(JSON.parse(text).disableGC, true);
   },
   async "a file of a different program is not replaced"({ host }) {
     await host.sh("mkdir /run/plugins; touch /run/plugins/agent");
