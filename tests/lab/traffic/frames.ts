@@ -94,10 +94,7 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
     case TCP:
       return ports.includes(allowance.controlPort) ? "control" : "cleartext";
     case UDP:
-      // The announcement of a manager that has moved.
-      if (ports[1] === allowance.controlPort && contains(payload, "agent-manager ")) {
-        return "control";
-      }
+      if (ports[1] === allowance.controlPort && isControlDatagram(payload)) return "control";
       if (isProbe(payload)) return "control";
       return allowance.plainPorts.includes(ports[1] ?? 0) ? "vxlan" : "cleartext";
     case ICMPV6:
@@ -110,6 +107,11 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
     default:
       return "cleartext";
   }
+}
+
+/** The announcement of a manager that has moved, and what hosts tell each other without a leader. */
+function isControlDatagram(udp: Uint8Array): boolean {
+  return /^agent-(manager|keys\/1|names\/1) /.test(new TextDecoder().decode(udp.subarray(8, 32)));
 }
 
 /** The probe of a new address is 16 random bytes, too few for VXLAN. Its answer adds the asker's address as text. */
