@@ -13,7 +13,8 @@ import {
 
 const { ctDirection, ctState, ctStatus } = packetField;
 
-const VXLAN_PORTS = "vxlan";
+/** A newer `nft` would not load a saved set named `vxlan`: that is one of its keywords. */
+const VXLAN_PORTS = "vxlan_ports";
 
 /** The packet goes to a port of {@linkcode vxlanPortSet}. */
 export const TO_VXLAN: NftRule = withVxlanPort(packetField.thDport);
