@@ -226,6 +226,16 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}cat /proc/cmdline`,
     }),
   },
+  "bridge-unfiltered": {
+    notice: ({ host, subject, ssh }) => ({
+      subject: "kernel",
+      tone: "bad",
+      title:
+        `Containers of ${host} reach each other on ${subject}, whatever their networks and rules`,
+      text: "To close that, load the module br_netfilter, and name it in /etc/modules-load.d.",
+      command: `${ssh}modprobe br_netfilter`,
+    }),
+  },
   "no-bridge-netfilter": {
     notice: ({ host, ssh }) => ({
       subject: "kernel",

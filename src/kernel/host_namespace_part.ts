@@ -71,7 +71,14 @@ export class HostNamespacePart implements KernelPart {
   }
 
   faults(): readonly KnownFault[] {
-    return this.#owner.alarms.flatMap((alarm) => faultIf("firewall-drops", alarm));
+    return [
+      ...this.#owner.alarms.flatMap((alarm) => faultIf("firewall-drops", alarm)),
+      ...this.#owner.unfilteredBridges.map((subject): KnownFault => ({
+        code: "bridge-unfiltered",
+        subject,
+        arguments: {},
+      })),
+    ];
   }
 
   close(): void {

@@ -54,6 +54,8 @@ export interface FaultArguments {
   "route-overlaps": never;
   /** The host is the router of the LAN that is the subject, and has no route of its own to it. */
   "lan-unreachable": never;
+  /** The kernel has not loaded `br_netfilter`, so containers reach each other on the bridge that is the subject. */
+  "bridge-unfiltered": never;
   /** The host has pods, and its kernel has not loaded `br_netfilter`. */
   "no-bridge-netfilter": never;
   /** The host's kernel has no IPv6, so its workloads on these networks have only IPv4. */

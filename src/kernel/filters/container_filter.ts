@@ -69,6 +69,7 @@ export function containerShare(desired: Desired, forwarded: readonly Cidr[]): Ho
       ],
     },
     chains: [intoBridge(desired), ...ofAll.chains ?? []],
+    filteredBridges: [DOCKER_WAY_OUT],
   };
 }
 

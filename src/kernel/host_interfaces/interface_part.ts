@@ -26,7 +26,7 @@ import {
 } from "../access/mod.ts";
 import { HostTable, type HostTableOptions } from "../filters/host_table.ts";
 import type { SubnetGuard } from "../filters/subnet_guard.ts";
-import type { HostNamespace } from "../host_namespace/mod.ts";
+import { BRIDGE_NETFILTER, type HostNamespace } from "../host_namespace/mod.ts";
 import {
   formatRouteChanges,
   isEndpointRoute,
@@ -37,7 +37,7 @@ import type { Desired, DesiredEndpoint, DesiredInterface } from "../round/desire
 import type { KernelPart, Round } from "../round/kernel_part.ts";
 import { ARP_TABLE, planArpTable } from "./plan_arp.ts";
 import { planIpv6Share } from "./plan_ipv6_share.ts";
-import { BRIDGE_NETFILTER, planLinkSettings } from "./plan_settings.ts";
+import { planLinkSettings } from "./plan_settings.ts";
 import { planShare } from "./plan_share.ts";
 import { planLanWays, planLinkRoutes, planSubnetRoute } from "./plan_ways.ts";
 

@@ -1,11 +1,8 @@
 /** Settings of the host for its links. Pure. */
 import { ipv6SwitchOf, type Setting } from "../access/mod.ts";
-import { forwardingOf } from "../host_namespace/mod.ts";
+import { BRIDGE_NETFILTER, forwardingOf } from "../host_namespace/mod.ts";
 import type { DesiredInterface } from "../round/desired.ts";
 import { forwards } from "./desired.ts";
-
-/** Without it, a pod's answer to a pod on the same bridge misses kube-proxy's translation. It exists with `br_netfilter`. */
-export const BRIDGE_NETFILTER = "net/bridge/bridge-nf-call-iptables";
 
 /** What a link has before it goes up. */
 export function quietSettings(name: string): readonly Setting[] {
@@ -23,6 +20,7 @@ export function planLinkSettings(link: DesiredInterface): readonly Setting[] {
     // On a network with IPv6, the link gets it together with its addresses.
     ...quietSettings(link.name).filter(([name]) => !link.ipv6 || name !== ipv6SwitchOf(link.name)),
     [forwardingOf(link.name), forwards(link) ? "1" : "0"],
+    // Without it, a pod's answer to a pod on the same bridge misses kube-proxy's translation.
     ...(link.pods === null ? [] : [[BRIDGE_NETFILTER, "1"] as const]),
   ];
 }

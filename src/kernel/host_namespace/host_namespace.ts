@@ -28,7 +28,6 @@ import {
   KeptNamespace,
   type KeptNamespaceOptions,
   KeptTables,
-  lanBridges,
   type ObservedNamespace,
   observeLinks,
   readElements,
@@ -37,6 +36,7 @@ import {
   type Step,
   type StepLog,
 } from "../access/mod.ts";
+import { BRIDGE_NETFILTER, NO_BRIDGES, planBridges } from "./bridges.ts";
 import { FIREWALLD } from "./firewalld.ts";
 import { Firewalls, linksOf, type Opener } from "./firewalls.ts";
 import {
@@ -109,7 +109,7 @@ export class HostNamespace {
   /** The alarms at the last poll. */
   #alarms: readonly string[] = [];
   /** As they were when the host last had containers. */
-  #lanBridges: readonly string[] = [];
+  #bridges = NO_BRIDGES;
 
   /** Writes nothing before each feature has made its offer. */
   constructor(options: KeptNamespaceOptions & { readonly clock: Clock }) {
@@ -134,6 +134,11 @@ export class HostNamespace {
       openers.filter((one) => one.feature === feature && one.share !== null)
         .flatMap((one) => this.#firewalls.alarmOf(one) ?? []).slice(0, 1)
     );
+  }
+
+  /** The bridges on which containers reach each other, because the kernel shows the table no frames. */
+  get unfilteredBridges(): readonly string[] {
+    return this.#states[4].shares.containers ? this.#bridges.unfiltered : [];
   }
 
   /** Sets a share. Null: the feature needs nothing. Undefined: that is not known, so the table has to stay as it is. */
@@ -221,7 +226,11 @@ export class HostNamespace {
       failures.add(state.failure).add(await this.#kept.apply(next, log));
     }
     if (!this.#states[4].shares.interfaces) this.#foreign.close();
-    this.#kept.complete(FAMILIES.flatMap((family) => this.#states[family].polled));
+    const polled = FAMILIES.flatMap((family) => this.#states[family].polled);
+    this.#kept.complete([
+      ...polled,
+      ...this.unfilteredBridges.length > 0 ? [BRIDGE_NETFILTER] : [],
+    ]);
     return [...failures].filter((failure) => failure !== null);
   }
 
@@ -251,7 +260,9 @@ export class HostNamespace {
   #planOrRefuse(family: IpFamily): HostPlan {
     const { shares } = this.#states[family];
     try {
-      return this.#plan(family, shares, null);
+      const bridges = family === 4 && shares.containers ? this.#planBridges(shares.containers) : [];
+      const plan = this.#plan(family, shares, null);
+      return { ...plan, openings: [...plan.openings, ...bridges] };
     } catch (error) {
       // A kernel without nf_tables has no table, and this host needs none.
       if (listShares(shares).length === 0) return NO_PLAN;
@@ -264,7 +275,6 @@ export class HostNamespace {
     const state = this.#states[family];
     const unknown = FEATURES.find((feature) => shares[feature] === undefined);
     if (unknown) throw new Error(`the rules for the host's ${unknown} are not known`);
-    if (family === 4 && shares.containers && ofGateway === null) this.#readBridges();
     const all = listShares(shares);
     const sets = [HOST_TABLES[family], ...family === 4 ? [LIST_TABLE] : []]
       .map((table) => this.#read(table, OPENED)).filter((names) => names !== null);
@@ -303,7 +313,7 @@ export class HostNamespace {
     expected: NftTable | null,
   ): HostPlan {
     const tables = this.#tables;
-    const table = planTable(family, shares, forwarding?.opened ?? [], this.#lanBridges);
+    const table = planTable(family, shares, forwarding?.opened ?? [], this.#bridges.lans);
     const list = family === 4 ? planListTable(shares) : null;
     const own = table === null ? tables.planDeletion(HOST_TABLES[family]) : tables.plan(table);
     const requests = [
@@ -374,10 +384,12 @@ export class HostNamespace {
     return { ...host, settings: new Map([...common, ...ofLinks]) };
   }
 
-  #readBridges(): void {
-    const found = lanBridges(this.#kept.open().connection.dump(dumpLinks()));
-    if (!isSameJson(found, this.#lanBridges)) this.#kept.excuse();
-    this.#lanBridges = found;
+  #planBridges({ filteredBridges = [] }: HostShare): readonly Step[] {
+    const links = this.#kept.open().connection.dump(dumpLinks());
+    const found = planBridges(links, filteredBridges, this.#kept.readSettings([BRIDGE_NETFILTER]));
+    if (found.steps.length > 0 || !isSameJson(found.lans, this.#bridges.lans)) this.#kept.excuse();
+    this.#bridges = found;
+    return found.steps;
   }
 
   /** The names in a set of interfaces; null when there is no such set. */

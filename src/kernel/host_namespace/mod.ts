@@ -21,6 +21,7 @@
  *
  * @module
  */
+export { BRIDGE_NETFILTER } from "./bridges.ts";
 export { HostNamespace, type HostPlan } from "./host_namespace.ts";
 export { forwardingOf, IP_FORWARD } from "./plan_forwarding.ts";
 export { FORMER_TABLES, HOST_TABLES, LAN_BRIDGES, planTable } from "./plan_table.ts";

@@ -22,6 +22,8 @@ export type Rules = Readonly<Partial<Record<typeof COMMON_CHAINS[number], readon
 
 /** What one feature needs of the host's namespace, in one family. */
 export interface HostShare {
+  /** Bridges whose own frames its rules must see, in both families. Only for containers. */
+  readonly filteredBridges?: readonly string[];
   /** They come before the `rules` of all features. For a check that no other feature's `accept` may go round. */
   readonly first?: Rules;
   /** They see the packets on which no earlier feature has given a verdict. */

@@ -16,6 +16,8 @@ export interface Bridge {
   readonly multicastSnooping?: boolean;
   /** The VLAN of new ports; 0 for none, so that the FDB does not have each entry twice. */
   readonly vlanDefaultPvid?: number;
+  /** Show its frames to the hooks of IPv4 and IPv6, whatever the settings of `br_netfilter` say. */
+  readonly callsNetfilter?: boolean;
 }
 
 /** A bridge. */
@@ -32,6 +34,8 @@ export interface BridgeInfo {
   readonly multicastSnooping: boolean;
   /** Null when the kernel does not support VLANs in bridges. */
   readonly vlanDefaultPvid: number | null;
+  /** Present when it shows its frames to the hooks of both IPv4 and IPv6. */
+  readonly callsNetfilter?: true;
 }
 
 /** Writes `IFLA_INFO_DATA`. */
@@ -52,6 +56,10 @@ export function writeBridge(writer: AttributeWriter, bridge: Bridge): void {
   if (bridge.multicastSnooping !== undefined) {
     writer.u8(c.IFLA_BR_MCAST_SNOOPING, Number(bridge.multicastSnooping));
   }
+  if (bridge.callsNetfilter !== undefined) {
+    writer.u8(c.IFLA_BR_NF_CALL_IPTABLES, Number(bridge.callsNetfilter));
+    writer.u8(c.IFLA_BR_NF_CALL_IP6TABLES, Number(bridge.callsNetfilter));
+  }
 }
 
 /**
@@ -68,6 +76,7 @@ export function readBridge(reader: AttributeReader | null): BridgeInfo {
     multicastSnooping: false,
     vlanDefaultPvid: null,
   };
+  let families = 0;
   while (reader?.next()) {
     switch (reader.type) {
       case c.IFLA_BR_AGEING_TIME:
@@ -85,7 +94,12 @@ export function readBridge(reader: AttributeReader | null): BridgeInfo {
       case c.IFLA_BR_VLAN_DEFAULT_PVID:
         bridge.vlanDefaultPvid = reader.u16();
         break;
+      case c.IFLA_BR_NF_CALL_IPTABLES:
+      case c.IFLA_BR_NF_CALL_IP6TABLES:
+        families += reader.u8();
+        break;
     }
   }
+  if (families === 2) bridge.callsNetfilter = true;
   return bridge;
 }

@@ -74,6 +74,8 @@ export const IFLA_BR_AGEING_TIME = 4;
 export const IFLA_BR_STP_STATE = 5;
 export const IFLA_BR_VLAN_FILTERING = 7;
 export const IFLA_BR_MCAST_SNOOPING = 23;
+export const IFLA_BR_NF_CALL_IPTABLES = 36;
+export const IFLA_BR_NF_CALL_IP6TABLES = 37;
 export const IFLA_BR_VLAN_DEFAULT_PVID = 39;
 
 export const IFLA_BRPORT_LEARNING = 8;

@@ -3,6 +3,7 @@ import { AttributeWriter, checkRange } from "../attribute_writer.ts";
 import { NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_EXCL, NLM_F_REQUEST } from "../constants.ts";
 import type { Dump, Query, Request } from "../request.ts";
 import { checkLinkName } from "./check.ts";
+import type { Bridge } from "./bridge.ts";
 import * as c from "./constants.ts";
 import { encodeIfinfomsg } from "./ifinfomsg.ts";
 import { type LinkKind, writeLinkKind, writeLinkKindChanges } from "./link_kind.ts";
@@ -57,6 +58,8 @@ export interface LinkChanges {
   readonly namespaceFd?: number;
   /** Options of a VXLAN device; VNI and port cannot change. */
   readonly vxlan?: VxlanChanges;
+  /** Options of a bridge. */
+  readonly bridge?: Omit<Bridge, "kind">;
 }
 
 /** Limits a dump of links. */
@@ -111,6 +114,7 @@ export function setLink(link: LinkRef, changes: LinkChanges): Request {
     writer.bytes(c.IFLA_IFALIAS, alias);
   }
   if (changes.vxlan !== undefined) writeLinkKindChanges(writer, changes.vxlan);
+  if (changes.bridge !== undefined) writeLinkKind(writer, { kind: "bridge", ...changes.bridge });
   return {
     describe: () => `change ${describeLink(link)}`,
     type: c.RTM_NEWLINK,
