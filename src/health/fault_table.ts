@@ -44,13 +44,24 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
     notice: ({ host, reason }) => noContact(host, reason),
   },
   "works-alone": {
-    notice: ({ host, since, held }) => ({
+    notice: ({ host, since, held, spares }) => ({
       subject: "managers",
       tone: "warn",
       title: `${host} works alone since ${since}`,
-      text:
-        "Workloads that ran here can start again. New workloads, different names or ports, and " +
-        `all changes wait for a leader. Ended workloads whose addresses are held: ${held}.`,
+      text: "Workloads that ran here can start again. " +
+        (spares
+          ? `New ones take a spare endpoint: ${spares}. All other changes`
+          : "New workloads, different names or ports, and all changes") +
+        ` wait for a leader. Ended workloads whose addresses are held: ${held}.`,
+    }),
+  },
+  "spares-lacking": {
+    notice: ({ host, subject, free, wanted, reason }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `${host} has ${free} of ${wanted} spare endpoints on ${subject}`,
+      text: sentence(reason),
+      command: `agent endpoint ls ${subject}`,
     }),
   },
   "keys-wait": {
@@ -367,6 +378,17 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
         "A replacement can take a name while its host is silent. End this workload, or end the " +
         "replacement and start this one again.",
       command: `agent endpoint ls ${network}`,
+    }),
+  },
+  "port-lost": {
+    notice: ({ host, subject, port }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The workload ${subject} on ${host} has lost its published port ${port}`,
+      text:
+        "It began without a leader, and the port was taken meanwhile. Free the port or choose " +
+        "a different one, and start the workload again.",
+      command: "agent endpoint ls",
     }),
   },
   "docker": {

@@ -42,7 +42,7 @@ import { hasNames, possibleAliases } from "./workloads/aliases.ts";
 import { projectedEndpoints } from "./workloads/held_endpoints.ts";
 import { HostInterfaces } from "./workloads/host_interfaces.ts";
 import { viewAttachment } from "./workloads/host_views.ts";
-import { lostNameFaults } from "./workloads/lost_names.ts";
+import { lostNameFaults, lostPortFaults } from "./workloads/lost_names.ts";
 
 /** A node's half of the agent: one for each host, managers included. */
 export class HostAgent {
@@ -117,6 +117,9 @@ export class HostAgent {
       isConnected: () => this.connected,
       isRefused: () => this.refusalAsCopy !== null,
       apply: () => this.#attachments.projectionChanged(),
+      requests: this.#requests,
+      attachments: () => this.#attachments,
+      tellLeader: () => this.#reporter.send(),
     });
     this.#attachments = this.#openAttachments(store);
     this.interfaces = new HostInterfaces(options, {
@@ -146,7 +149,9 @@ export class HostAgent {
     this.#stream = this.#openStream();
     this.#faultSources = new FaultSources(clock);
     this.addFaults(() => joiningFaults(this.#joining()));
-    this.addFaults(() => lostNameFaults(this.#attachments.list(), this.#projection.value));
+    this.addFaults(() => lostNameFaults(this.#attachments.list(), this.projection()));
+    this.addFaults(() => lostPortFaults(this.#attachments.list(), this.projection()));
+    this.addFaults(() => this.#alone.spares.faults());
     this.addFaults(() => faultIf("projection-not-kept", this.#alone.kept.fault));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
@@ -180,6 +185,11 @@ export class HostAgent {
   /** Whether the host has had no leader for some seconds, and goes on with its last projection. */
   get worksAlone(): boolean {
     return this.#alone.time.sinceMs !== null;
+  }
+
+  /** Whether new workloads take spare endpoints now. */
+  get lendsSpares(): boolean {
+    return this.#alone.spares.areLent;
   }
 
   /** The cluster's pool of addresses, as far as this node knows. */
@@ -261,21 +271,21 @@ export class HostAgent {
   async attach(request: AttachRequest): Promise<Attachment> {
     this.#contact.link.returns.hurry();
     try {
-      if (this.#attachments.held().length > 0) await this.#alone.time.untilDecided(request.signal);
+      await this.#untilDecided(request.signal);
       const asked = await this.#withPossibleAliases(request.request);
       return this.#view(await this.#attachments.attach(asked, request));
     } catch (cause) {
       const lacksLeader = cause instanceof HostError && cause.code === "unavailable";
       if (!lacksLeader || !this.worksAlone) throw cause;
-      const message = `${cause.message}. Until a leader answers, only a workload that ran here ` +
-        "starts, with the same name, networks, aliases and ports";
+      const message = `${cause.message}. Without a leader and a spare endpoint, only a workload ` +
+        "that ran here starts, with the same name, networks, aliases and ports";
       throw new HostError("unavailable", message, { cause });
     }
   }
 
   /** The names of the containers on a network whose endpoints are held for their runtime. */
   async heldNames(networkId: Id | null, signal: AbortSignal): Promise<readonly string[]> {
-    if (this.#attachments.held().length > 0) await this.#alone.time.untilDecided(signal);
+    await this.#untilDecided(signal);
     const projection = this.#projection.value;
     if (projection === null) return [];
     return this.#attachments.held().filter(({ workload }) => workload.target.kind === "handover")
@@ -295,12 +305,14 @@ export class HostAgent {
     this.#attachments.claim(id, claim);
   }
 
-  /** Has the leader replace the names of an endpoint of this host. @throws {HostError} */
+  /** Replaces the names of an endpoint of this host. Only those of a spare need no leader. @throws {HostError} */
   async rename(
     endpointId: Id,
     { name, aliases: all }: EndpointNames,
     signal: AbortSignal,
   ): Promise<void> {
+    const { spares } = this.#alone;
+    if (spares.isUnclaimed(endpointId)) return spares.rename(endpointId, { name, aliases: all });
     const names = { name, aliases: await possibleAliases(all, this.#reporter) };
     // The caller asks again and again for what was left out.
     if (names.aliases !== all && hasNames(this.projection(), endpointId, names)) return;
@@ -336,7 +348,7 @@ export class HostAgent {
 
   /** The newest projection. */
   projection(): Projection | null {
-    return this.#projection.value;
+    return this.#alone.named;
   }
 
   /** What the search for paths to other sites goes by. */
@@ -398,11 +410,17 @@ export class HostAgent {
     this.#contact.close();
   }
 
+  /** A new process that could start a workload by itself first finds out whether it has a leader. */
+  async #untilDecided(signal: AbortSignal): Promise<void> {
+    const { spares, time } = this.#alone;
+    if (spares.exist || this.#attachments.held().length > 0) await time.untilDecided(signal);
+  }
+
   async #withPossibleAliases(asked: AttachmentRequest): Promise<AttachmentRequest> {
     const { container, aliases = [] } = asked;
     if (container === undefined || !aliases.some((alias) => alias.includes("."))) return asked;
-    // The predecessor has them, so the cluster's level allows them.
-    if (this.#attachments.predecessorOf(asked) !== null) return asked;
+    // The cluster's level allows them if it allows spares, or if the predecessor has them.
+    if (this.#alone.spares.exist || this.#attachments.predecessorOf(asked) !== null) return asked;
     return { ...asked, aliases: await possibleAliases(aliases, this.#reporter) };
   }
 
@@ -418,7 +436,8 @@ export class HostAgent {
       random,
       createEndpoints: (wanted, signal) => this.#requests.createEndpoints(wanted, signal),
       isConnected: () => this.#stream.connected,
-      amend: (projection) => this.#alone.keys.amend(projection),
+      amend: (projection) => this.#alone.amend(projection),
+      spares: this.#alone.spares,
       holdsEndpoints: () => !this.#hasStream && this.#alone.kept.isInUse,
       onChange: () => void this.#reporter.send(),
       tellLeader: () => this.#reporter.send(),
@@ -447,6 +466,7 @@ export class HostAgent {
       // A change is reported once, when the kernel has it, unless that takes long.
       onReceived: (news) => {
         this.#attachments.release();
+        this.#alone.spares.changed();
         if (news === "changed") this.#reporter.sendSoon();
         else void this.#reporter.send();
       },
@@ -486,7 +506,7 @@ export class HostAgent {
   #view(record: AttachmentRecord): Attachment {
     const { overlay, hostDns } = this.#options;
     const dns = hostDns?.() ?? { search: [], options: [] };
-    const view = viewAttachment(record, this.#projection.value, overlay.status, dns);
+    const view = viewAttachment(record, this.projection(), overlay.status, dns);
     return { ...view, joinsNetworks: this.#attachments.joinsNetworks(record) };
   }
 
@@ -495,7 +515,7 @@ export class HostAgent {
     this.#contact.dialer.setIdentity(identity);
     this.#options.onIdentity(identity, trust);
     this.#role = this.#identity.readTls().role;
-    this.#alone.keys.renewed();
+    this.#alone.renewed();
     void this.#stream.replace();
   }
 }

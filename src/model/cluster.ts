@@ -329,9 +329,11 @@ export interface Endpoint {
   readonly isHost?: boolean;
   /** True when the node's prefix of the pod range lies behind it. */
   readonly hasPods?: boolean;
+  /** True while its host may give it to any workload without asking. It has no names and no ports. */
+  readonly isSpare?: boolean;
   /** State time. */
   readonly createdAtMs: number;
-  /** Revision of its last change. Only its names and `hasPods` can change. */
+  /** Revision of its last change. Its addresses never change. */
   readonly revision: number;
 }
 

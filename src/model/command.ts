@@ -57,6 +57,8 @@ export interface NewEndpoint {
   readonly isHost?: boolean;
   /** True: the node gets a prefix of the pod range, or the one that it has. Only with `isHost`. */
   readonly hasPods?: boolean;
+  /** True: it is a spare, and none of the other options is set. */
+  readonly isSpare?: boolean;
 }
 
 /** The names by which workloads find an endpoint. */
@@ -245,7 +247,7 @@ export interface CommandBodies extends AuthorityCommands {
   readonly "operator.login": { readonly id: Id; readonly spkiHash: string };
   /** The join tokens that it has made are deleted, too. */
   readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
-  /** Rejected while the network has endpoints. Its routes and rules are deleted, too. */
+  /** Rejected while the network has other endpoints than spares. Its routes and rules are deleted, too. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource`. */
   readonly "route.add": Omit<NetworkRoute, "isPods">;
@@ -273,6 +275,8 @@ export interface CommandBodies extends AuthorityCommands {
     readonly id: Id;
     /** As in `endpoints.create`. Absent: it does not change. */
     readonly hasPods?: boolean;
+    /** Makes a spare an ordinary endpoint with these ports. Any other endpoint then stays as it is. */
+    readonly claim?: { readonly ports: readonly PublishedPort[] };
     readonly ifRevision?: number;
   };
   /** Deletes those that exist. A missing one is no error, because a host retries until it gets an answer. */

@@ -28,8 +28,10 @@ export interface FaultArguments {
   "reports-refused": "reason";
   /** The stream from the leader is down. The reason is empty until an attempt has failed. */
   "no-contact": "reason";
-  /** The host goes on with its last projection. `held`: the number of ended workloads whose endpoints wait for them. */
-  "works-alone": "since" | "held";
+  /** The host goes on with its last projection. `held`: the number of ended workloads whose endpoints wait for them. `spares`: what is left on each network. */
+  "works-alone": "since" | "held" | "spares";
+  /** The host has fewer spare endpoints on the network that is the subject than that asks for. */
+  "spares-lacking": "free" | "wanted" | "reason";
   /** The host has no leader, and lacks the keys for some peers on the network that is the subject. */
   "keys-wait": "reason";
   /** The host cannot read or write the file with its last projection. */
@@ -78,6 +80,8 @@ export interface FaultArguments {
   "host-names": "reason";
   /** The workload that is the subject no longer has the `name` with which it was attached to `network`. */
   "name-lost": "name" | "network";
+  /** The workload that is the subject began on a spare endpoint, and the leader has refused its published `port`. */
+  "port-lost": "port";
   /** The host reaches the leader, but no relay answers its datagrams at the addresses `tried`. */
   "udp-blocked": "tried";
   /** The host has no direct path to a peer in a different site, and the cluster has no relay. */

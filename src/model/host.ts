@@ -256,6 +256,8 @@ export interface HostStatus extends ClockSkew {
   readonly leaderConfirmed?: boolean | undefined;
   /** Since when the host goes on with its last projection, at the earliest since the agent's start. Absent: it does not. */
   readonly aloneSince?: Timestamp | undefined;
+  /** The networks on which it keeps spare endpoints, ordered by name. Absent: none. */
+  readonly spares?: readonly SpareCount[] | undefined;
   /** When the certificate expires; it is renewed before that. */
   readonly certificateNotAfter: Timestamp;
   /** Digest of the projection that the kernel has; null before the first one. */
@@ -333,4 +335,14 @@ export interface FollowOptions {
   readonly force: boolean;
   /** Pin of a root, base32. The host takes that manager's roots in the place of its own. */
   readonly root?: string | undefined;
+}
+
+/** The spare endpoints that a host has on one network. */
+export interface SpareCount {
+  /** Its name. */
+  readonly network: string;
+  /** Number of those that no workload has. */
+  readonly free: number;
+  /** Number that the network asks for. */
+  readonly wanted: number;
 }

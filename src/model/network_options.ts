@@ -6,6 +6,8 @@ export interface ProjectedOptions {
   readonly subnet6?: string;
   /** Absent: it carries no multicast and no broadcast. */
   readonly multicast?: Multicast;
+  /** Number of spare endpoints that each of its hosts keeps. Absent: none. */
+  readonly spare?: number;
 }
 
 /** What a network can have beyond open IPv4 unicast. It has no field for an option that it does not have. */

@@ -59,6 +59,20 @@ export interface ProjectedEndpoint {
   readonly vtepAddress: string;
   /** True when it is that host's own interface. */
   readonly isHost?: boolean;
+  /** True when that host may give it to a workload, and name it, without a leader. */
+  readonly isSpare?: boolean;
+}
+
+/** A host of a network with spares, which tells and hears their names without a leader. */
+export interface SpareHost {
+  /** Its node. */
+  readonly nodeId: Id;
+  /** Its underlay address. */
+  readonly vtepAddress: string;
+  /** SHA-256 of the key of its newest certificate, base64url. */
+  readonly nodeKey: string;
+  /** UDP port at which it listens. Absent: 7443. */
+  readonly controlPort?: number;
 }
 
 /** A node that has, or may still have, SAs of an encrypted network. */
@@ -188,6 +202,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly rules?: ProjectedRules;
   /** Absent: it is no pod network. */
   readonly kubernetes?: KubernetesRanges;
+  /** Ordered by node. Absent: it has no spares, and wants none. */
+  readonly spareHosts?: readonly SpareHost[];
 }
 
 /**

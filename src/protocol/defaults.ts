@@ -25,6 +25,9 @@ export const MIN_IPV6_MTU_BYTES = 1280;
 /** Maximum rate of one workload's multicast and broadcast: its default, and what a person may choose. */
 export const MULTICAST_PACKETS_PER_SECOND = { usual: 1000, least: 1, most: 1_000_000 } as const;
 
+/** Maximum number of spare endpoints of one host on one network. */
+export const MAX_SPARES = 64;
+
 /** Begins the names of the host's own interfaces on networks. */
 export const HOST_LINK_PREFIX = "ag-";
 

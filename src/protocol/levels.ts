@@ -54,6 +54,7 @@ export const Level = {
    * - The state merges patches, and a command can be conditional on a node's role or address.
    * - A host says what it would lose if a prefix were closed.
    * - Hosts of a site exchange their boot keys without a leader.
+   * - A network can have spare endpoints.
    */
   edge: 9,
 } as const;

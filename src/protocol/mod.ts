@@ -38,6 +38,7 @@ export {
   HOST_LINK_PREFIX,
   MAX_OPEN_PORT_RANGES,
   MAX_PUBLISHED_PORTS,
+  MAX_SPARES,
   MIN_IPV6_MTU_BYTES,
   MULTICAST_PACKETS_PER_SECOND,
   UNTRIED,
@@ -138,3 +139,5 @@ export {
 export { questionIn, QUESTIONS, type QuestionWay } from "./questions.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { formatPiecesHeader, Header, NOT_LEADING, parsePiecesHeader, StreamFrame } from "./wire.ts";
+export { formatSpares } from "./spares.ts";
+export { publishedPortOf } from "./published_port.ts";

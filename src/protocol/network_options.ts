@@ -24,6 +24,7 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     isRestriction: true,
     absent: "allow",
   },
+  spare: { level: Level.edge, what: "A spare endpoint", isRestriction: false, absent: 0 },
 };
 
 /** Their names, in that order. */

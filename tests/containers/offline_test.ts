@@ -16,7 +16,7 @@ Deno.test("containers come back without a leader", (t) =>
     const [cloud, docker, podman] = [cluster.host(1), cluster.host(2), cluster.host(3)];
     const step = async (name: string, work: () => Promise<void>) =>
       assert(await t.step(name, work), "later steps build on this one");
-    await cloud.createNetwork("shop");
+    await cloud.createNetwork("shop", { spare: 2 });
     await cloud.must("network", "create", "pods", "--kubernetes");
     loadBridgeNetfilter();
     await Promise.all([startDocker(docker), preparePodman(podman, "shop")]);
@@ -39,8 +39,9 @@ Deno.test("containers come back without a leader", (t) =>
       await prints(docker, `curl -sm 2 http://${podman.address}:8080/`, "till");
     };
     await sells();
+    await waitFor("the spares", async () => (await endpointsOf(cluster, "shop")).length === 8);
     const [before, endpoints] = [await addresses(), await endpointsOf(cluster, "shop")];
-    await onDisk([docker, podman], "till", ...CONTAINERS);
+    await onDisk([docker, podman], "till", ...CONTAINERS, ...endpoints.map(({ id }) => id));
     await onDisk([docker], "pods");
     await cloud.killAgent();
     await alone(docker, podman);
@@ -66,11 +67,31 @@ Deno.test("containers come back without a leader", (t) =>
       assert.equal((await addPod(docker, "pod", PODS)).ip, pod.ip);
     });
 
+    const meets = async () => {
+      await prints(podman, `podman exec scale ${wget("labels.example")}`, "labels");
+      await prints(docker, `docker exec labels ${wget("scale")}`, "scale");
+    };
+    await step("new containers take spares, and find each other by name and alias", async () => {
+      await serve(docker, "labels", "--network shop --network-alias labels.example");
+      await podman.sh(
+        `podman run -d --stop-signal KILL --name scale --network shop ${serving("scale")}`,
+      );
+      await meets();
+    });
+
     await step("the leader's return changes no endpoint", async () => {
       await cloud.restartAgent();
       for (const host of [docker, podman]) await host.ready();
       await sells();
-      const ids = (all: typeof endpoints) => all.map(({ id }) => id);
-      assert.deepEqual(ids(await endpointsOf(cluster, "shop")), ids(endpoints));
+      const now = await waitFor("new spares", async () => {
+        const all = await endpointsOf(cluster, "shop");
+        return all.length === 10 && all;
+      });
+      const old = now.filter(({ id }) => endpoints.some((one) => one.id === id));
+      assert.deepEqual(
+        old.flatMap(({ name }) => name ?? []).sort(),
+        [...CONTAINERS, "labels", "scale", "till"].sort(),
+      );
+      await meets();
     });
   }));

@@ -31,6 +31,7 @@ const STEPS: readonly (readonly [name: string, test: (scene: Scene) => Promise<v
   ["`agent network check` finds no fault", checks],
   ["an upgrade loses no packet", upgrades],
   ["after a reboot the agent, its networks and the service are back", reboots],
+  ["after a power cut amid writes, a worker boots without a leader", bootsAlone],
   ["each capability of the unit is needed", needsCapabilities],
   ["`agent leave` leaves nothing", leaves],
 ];
@@ -137,6 +138,57 @@ async function reboots({ one, two }: Scene): Promise<void> {
   await waitFor("the agent", async () => (await one.output("agent status")).status === 0);
 }
 
+/** The power fails while the worker writes one projection after the other. What is not on its disk is lost. */
+async function bootsAlone({ one, two }: Scene): Promise<void> {
+  await two.write(
+    "/etc/systemd/system/vault.service",
+    `[Unit]
+Wants=agent.service
+After=agent.service
+[Service]
+ExecStart=agent exec vault --name other -- sleep infinity
+[Install]
+WantedBy=multi-user.target
+`,
+  );
+  await one.sh("agent network update shop --spare 1");
+  await one.sh(
+    `systemd-run --quiet --unit vault agent exec vault --name vault --ip ${VAULT} -- sleep infinity`,
+  );
+  await two.sh("systemctl enable vault && agent exec shop -- true && sync");
+  const kept = `cat ${STATE_DIR}/projection.json`;
+  await waitFor("the disk", async () => /"isSpare"[^]*"isSpare"/.test(await two.sh(kept)));
+  await waitFor("the disk", async () => (await two.sh(kept)).includes(`"${VAULT}"`));
+  await one.sh(
+    "systemd-run --quiet --unit changes sh -c 'while agent network rotate vault --wait; do :; done'",
+  );
+  const before = await two.sh(kept);
+  await waitFor("a write", async () => await two.sh(kept) !== before);
+  await two.cutPower();
+  // The manager's host is still a peer.
+  await one.sh(
+    `systemctl stop changes; nft 'table ip line { chain in { type filter hook input priority 0; tcp dport 443 iifname != lo drop; }; }'`,
+  );
+  await two.start();
+  await waitFor(
+    "its units",
+    async () => (await two.output("systemctl is-active agent vault")).stdout === "active\nactive\n",
+  );
+  await waitFor(
+    "it to work alone",
+    async () => /works alone/.test((await two.output("agent status")).stdout),
+  );
+  await reachesWeb(two);
+  const ping = `nsenter --net --target $(systemctl show -P MainPID vault) ping -c 1 -W 2 ${VAULT}`;
+  await waitFor(
+    "encrypted packets",
+    async () => (await two.output(ping)).status === 0,
+  );
+  await one.sh("nft delete table ip line");
+  await waitFor("the leader", async () => (await two.output("agent status")).status === 0);
+  await two.sh("systemctl disable --now vault && rm /etc/systemd/system/vault.service");
+}
+
 /** Uses of all capabilities of the agent: without one of them, this fails. */
 const USES = `set -e
 systemctl daemon-reload
@@ -169,7 +221,7 @@ async function needsCapabilities({ one }: Scene): Promise<void> {
 }
 
 async function leaves({ two, untouched }: Scene): Promise<void> {
-  await two.sh("systemctl stop other && agent leave");
+  await two.sh("agent leave");
   assert.equal(await traces(two), untouched);
 }
 

@@ -25,7 +25,7 @@ export function hostRows(sight: Sight): ReadonlyMap<Id, HostRow> {
     state: stateOf(node.hostname, noticesWith(node).find(({ title }) => !general.has(title))),
     role: node.id === managers?.leaderId ? "manager, leads" : node.role,
     labels: someLabels(node.labels, node.claimedLabels),
-    workloads: namesOf(endpointsOf.get(node.id) ?? []),
+    workloads: namesOf(endpointsOf.get(node.id)?.filter(({ isSpare }) => !isSpare) ?? []),
     version: node.agentVersion,
     certificate: endOf(node.certificates[0]?.notAfter, nowMs),
   }]));

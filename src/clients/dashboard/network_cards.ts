@@ -17,9 +17,11 @@ const DEFAULT_TRAITS = {
   deny: ["closed but for its rules"],
 };
 
-interface ShownEndpoint
-  extends
-    Pick<EndpointView, "name" | "aliases" | "ip" | "ip6" | "ports" | "attachment" | "isHost"> {
+interface ShownEndpoint extends
+  Pick<
+    EndpointView,
+    "name" | "aliases" | "ip" | "ip6" | "ports" | "attachment" | "isHost" | "isSpare"
+  > {
   /** The routes that lead to it. */
   readonly routes?: readonly RouteView[] | undefined;
 }
@@ -104,10 +106,10 @@ function endpointRows<Item extends ShownEndpoint>(
 ): Excerpt<EndpointRow> {
   const ordered = endpoints.toSorted((a, b) =>
     b.ports.length - a.ports.length || (b.routes?.length ?? 0) - (a.routes?.length ?? 0) ||
-    compareNames(a.ip, b.ip)
+    Number(a.isSpare ?? false) - Number(b.isSpare ?? false) || compareNames(a.ip, b.ip)
   );
   return excerptOf(ordered, MAX_ENDPOINTS[cardCount === 1 ? "alone" : "among"], (endpoint) => {
-    const { name, ip, ip6, aliases, ports, attachment, isHost, routes = [] } = endpoint;
+    const { name, ip, ip6, aliases, ports, attachment, isHost, isSpare, routes = [] } = endpoint;
     const notes = [
       ...(ip6 === undefined ? [] : [ip6]),
       ...(isHost ? ["the host itself"] : []),
@@ -116,7 +118,7 @@ function endpointRows<Item extends ShownEndpoint>(
       ...(ports.length === 0 ? [] : [`publishes ${listed(ports.map(plainPort))}`]),
       ...(attachment === "attached" ? [] : [isHost ? "no interface" : "no workload"]),
     ];
-    return { name: name ?? "unnamed", ip, host: hostOf(endpoint), notes };
+    return { name: name ?? (isSpare ? "spare" : "unnamed"), ip, host: hostOf(endpoint), notes };
   });
 }
 

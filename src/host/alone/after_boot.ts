@@ -38,7 +38,7 @@ export function afterBoot(projection: Projection): Projection {
 }
 
 /**
- * What a projection allows, as texts to compare: each peer of each network, and all that limits a network. If a later
+ * What a projection allows, as texts to compare: each peer of each network, the own spares, and all that limits a network. If a later
  * projection lacks one of them, a member or a right may have been taken away.
  *
  * The newest epochs count, too. An epoch retires when all hosts have reported the next one, so all disks must have that by then. Pure.
@@ -49,6 +49,9 @@ export function grantsOf(projection: Projection): ReadonlySet<string> {
   for (const { id, endpoints, routes = [], internal, unguardedNodes, ...network } of networks) {
     grants.add(JSON.stringify([id, network.rules, network.multicast, internal, unguardedNodes]));
     for (const { nodeId, vtepAddress } of endpoints) grants.add(`${id} ${nodeId} ${vtepAddress}`);
+    for (const spare of endpoints) {
+      if (spare.isSpare && spare.nodeId === projection.node.id) grants.add(`spare ${spare.id}`);
+    }
     for (const { prefix, endpointId } of routes) grants.add(`${id} ${prefix} ${endpointId}`);
   }
   for (const { nodeId, vtepAddress } of ingressHosts) {

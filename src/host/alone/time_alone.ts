@@ -1,5 +1,6 @@
 import { type Clock, type Logger, plainTime, RepeatingTask } from "../../base/mod.ts";
-import type { KnownFault } from "../../model/mod.ts";
+import type { KnownFault, SpareCount } from "../../model/mod.ts";
+import { formatSpares } from "../../protocol/mod.ts";
 import { unlessAborted } from "../abort.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { KeptProjection } from "./kept_projection.ts";
@@ -76,10 +77,10 @@ export class TimeAlone {
   }
 
   /** @param held the number of endpoints that wait for their workloads */
-  faults(held: number): readonly KnownFault[] {
+  faults(held: number, spares: readonly SpareCount[]): readonly KnownFault[] {
     const { sinceMs } = this;
     if (sinceMs === null) return [];
-    const facts = { since: plainTime(sinceMs), held: `${held}` };
+    const facts = { since: plainTime(sinceMs), held: `${held}`, spares: formatSpares(spares) };
     return [{ code: "works-alone", subject: null, arguments: facts }];
   }
 

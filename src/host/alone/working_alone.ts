@@ -5,12 +5,14 @@ import type { IdentityStore, NodeRecord } from "../identity/identity.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { BootKeys } from "../keys/boot_keys.ts";
 import type { PathFacts } from "../ports.ts";
+import { HostSpares, type HostSparesOptions } from "../spares/host_spares.ts";
 import type { AttachmentStore } from "../workloads/attachment_store.ts";
 import { KeptProjection } from "./kept_projection.ts";
 import { TimeAlone } from "./time_alone.ts";
 
 /** What {@linkcode WorkingAlone} needs of the host's agent. No function is called before the constructor has returned. */
-export interface WorkingAloneParts {
+export interface WorkingAloneParts
+  extends Pick<HostSparesOptions, "requests" | "attachments" | "tellLeader"> {
   readonly record: NodeRecord;
   readonly identity: IdentityStore;
   readonly store: AttachmentStore;
@@ -27,6 +29,7 @@ export class WorkingAlone {
   readonly kept: KeptProjection;
   readonly time: TimeAlone;
   readonly keys: PeerKeys;
+  readonly spares: HostSpares;
   readonly #projection: NewestProjection;
   readonly #bootKeys: BootKeys;
 
@@ -37,14 +40,16 @@ export class WorkingAlone {
       parts.isRefused() ? "refused" : addresses.change === "foreign" ? "foreign" : "own";
     this.#projection = parts.projection;
     this.#bootKeys = options.bootKeys;
-    this.keys = new PeerKeys({
+    const exchanging = {
       ...options,
+      ...parts,
       bootId,
-      identity: parts.identity,
       isAlone: () => this.time.sinceMs !== null,
       isNode: () => machine() === "own",
       onChange: parts.apply,
-    });
+    };
+    this.keys = new PeerKeys(exchanging);
+    this.spares = new HostSpares(exchanging);
     this.kept = new KeptProjection({ ...options, ...parts, bootId, peerKeys: this.keys });
     this.time = new TimeAlone({
       ...options,
@@ -55,7 +60,10 @@ export class WorkingAlone {
         parts.apply();
         return overlay.settled();
       },
-      onAlone: () => this.keys.changed(),
+      onAlone: () => {
+        this.keys.changed();
+        this.spares.changed();
+      },
     });
   }
 
@@ -73,23 +81,43 @@ export class WorkingAlone {
   /** Takes a projection of the leader. Call it before the kernel gets that. */
   take(projection: Projection): void {
     this.kept.keep(projection);
+    this.spares.take(projection);
     this.#projection.set(projection);
     this.time.projected();
   }
 
+  /** The newest projection, with the names that spares have been given. */
+  get named(): Projection | null {
+    const { value } = this.#projection;
+    return value && this.spares.named(value);
+  }
+
+  /** The newest projection as the kernel should have it. */
+  amend(projection: Projection): Projection {
+    return this.keys.amend(this.spares.amend(projection));
+  }
+
+  /** The node has a new key. */
+  renewed(): void {
+    this.keys.renewed();
+    this.spares.renewed();
+  }
+
   /** @param held the number of endpoints that wait for their workloads */
   faults(held: number): readonly KnownFault[] {
-    return [...this.time.faults(held), ...this.keys.faults()];
+    return [...this.time.faults(held, this.spares.counts), ...this.keys.faults()];
   }
 
   /** This host is no longer a member. */
   removed(): void {
     this.kept.discard();
     this.keys.close();
+    this.spares.close();
   }
 
   close(): void {
     this.keys.close();
+    this.spares.close();
     this.time.close();
     this.kept.close();
   }

@@ -144,6 +144,7 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
     attachments: () => agent.attachments(),
     started: () => inTime(Promise.race([agent.ready, agent.startedAlone]), systemClock),
     worksAlone: () => agent.worksAlone,
+    lendsSpares: () => agent.lendsSpares,
     heldNames: (networkId) => agent.heldNames(networkId, closing),
     networkName: (networkId) =>
       agent.projection()?.networks.find(({ id }) => id === networkId)?.name,

@@ -21,6 +21,8 @@ export interface DockerHost {
   started(): Promise<unknown>;
   /** Whether the host has had no leader for some seconds. */
   worksAlone(): boolean;
+  /** Whether any container may start now without a leader, on a spare endpoint. */
+  lendsSpares(): boolean;
   /** The names of the containers that can start again without a leader: on this network, or on any. */
   heldNames(networkId: Id | null): Promise<readonly string[]>;
   /** The name of a network on which this host has an endpoint. */
@@ -33,7 +35,7 @@ export interface DockerHost {
   joinableNetworks(): Promise<readonly JoinableNetwork[]>;
   /** The same list, for which the leader is asked only when it has announced a change. */
   announcedNetworks(): Promise<readonly JoinableNetwork[]>;
-  /** Has the leader replace the names of an endpoint. */
+  /** Replaces the names of an endpoint. */
   rename(endpointId: Id, names: EndpointNames): Promise<void>;
 }
 

@@ -134,13 +134,14 @@ export class DockerPlugin {
       { id, name: this.#options.host.networkName(id) ?? id };
   }
 
-  /** Starts the stranded containers that need no leader. It looks again for as long as an endpoint is held. */
+  /** Starts the stranded containers that need no leader. It looks again for as long as an endpoint is held, or spares are lent. */
   async #startHeld(): Promise<void> {
     const { host, logger } = this.#options;
     try {
       const names = await host.heldNames(null);
-      if (names.length === 0) return;
-      if (dockerdRuns()) await startStranded(logger, names);
+      if (names.length === 0 && !host.lendsSpares()) return;
+      if (dockerdRuns() && names.length > 0) await startStranded(logger, names);
+      if (dockerdRuns() && host.lendsSpares()) await startStranded(logger);
     } catch (error) {
       logger.debug("The stranded containers were not started", { reason: messageOf(error) });
     }

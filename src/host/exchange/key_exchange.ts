@@ -40,6 +40,7 @@ import {
   holderIn,
   type SharedNetwork,
 } from "./peers.ts";
+import { SenderCheck } from "./signed_datagram.ts";
 import {
   isInDoubt,
   isReported,
@@ -62,8 +63,6 @@ const LEADER_FIRST = { ms: 3_000, perPeerMs: 10 } as const;
 const DOUBT_MS = 10_000;
 /** Maximum number of questions in one tick, and the time until the next ones. */
 const QUESTIONS = { perTick: 32, pauseMs: 100 } as const;
-/** Maximum rate at which signatures are checked for one peer: anyone can send from its address. */
-const CHECKS = { costMs: 100, burst: 30 } as const;
 
 /** The SAs that the kernel has, and the projection that it has them from. */
 export interface InstalledSas {
@@ -122,7 +121,7 @@ export class KeyExchange {
   readonly #talks = new Map<Id, Talk>();
   /** Peers that have had this host's present key. With a leader they are not asked, so a host that is off costs nothing. */
   readonly #informed = new Set<Id>();
-  readonly #checks: Pace;
+  readonly #senders: SenderCheck;
   readonly #newKeys: Pace;
   #statements: Statements;
   #situation: Situation;
@@ -134,7 +133,7 @@ export class KeyExchange {
     this.#options = options;
     this.#statements = options.statements;
     this.#situation = situation;
-    this.#checks = new Pace(options.clock, (CHECKS.burst - 1) * CHECKS.costMs);
+    this.#senders = new SenderCheck(options.clock);
     this.#newKeys = new Pace(options.clock, (BOOT_KEY_PACE.burst - 1) * BOOT_KEY_PACE.costMs);
     this.#dropOutdated();
   }
@@ -175,12 +174,10 @@ export class KeyExchange {
   receive(datagram: Uint8Array, source: string): void {
     const { projection, ownKey } = this.#situation;
     const unverified = decodeMessage(datagram);
-    if (unverified?.message.to !== projection.node.id) return;
+    if (unverified === null) return;
     const { message } = unverified;
-    const peer = this.peers.get(message.from);
-    if (peer?.address !== source || this.#checks.waitMs(peer.nodeId) > 0) return;
-    this.#checks.charge(peer.nodeId, CHECKS.costMs);
-    if (!unverified.isSignedBy(peer.nodeKey, projection) || message.bootKey === ownKey) return;
+    const peer = this.#senders.senderOf(unverified, source, projection, this.peers);
+    if (peer === null || message.bootKey === ownKey) return;
     const { challenge, echo } = this.#talkWith(peer);
     if (message.echo !== challenge) {
       if (message.asks) this.#send(peer, message.nonce, { asks: this.#lacks(peer) });

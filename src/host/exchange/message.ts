@@ -1,17 +1,16 @@
-/**
- * The one message of the exchange. Its datagram is two lines of text:
- *
- *     agent-keys/1 <the message as JSON>
- *     <the sender's node key> <signature> <link> …
- *
- * The signature also covers the cluster and its incarnation, which are not sent.
- */
-import { type Bytes, decodeUtf8, encodeUtf8, type Id, isId, isObject } from "../../base/mod.ts";
-import { isProofOf, type NodeSigner } from "../../lib/ca/mod.ts";
+/** The one message of the exchange of keys. */
+import { type Bytes, type Id, isId, isObject } from "../../base/mod.ts";
+import type { NodeSigner } from "../../lib/ca/mod.ts";
 import { EPOCH_TAGS } from "../../lib/esp/mod.ts";
-import type { Projection } from "../../model/mod.ts";
+import {
+  type Addressed,
+  decodeSigned,
+  encodeSigned,
+  type Realm,
+  type Unverified,
+} from "./signed_datagram.ts";
 
-const HEAD = "agent-keys/1 ";
+const HEAD = "agent-keys/1";
 /** 32 bytes in base64url. The last character has two spare bits: if they counted, a key would have four spellings. */
 const BOOT_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
 
@@ -19,9 +18,7 @@ const BOOT_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
 export type EpochsByNetwork = Readonly<Record<Id, readonly number[]>>;
 
 /** All that one host tells a peer. It repeats the whole state, so a lost message needs no repair of its own. */
-export interface KeyMessage {
-  readonly from: Id;
-  readonly to: Id;
+export interface KeyMessage extends Addressed {
   /** The sender's present boot key. */
   readonly bootKey: string;
   /** The boot key that the sender uses for the receiver; null: it knows none. */
@@ -38,36 +35,14 @@ export interface KeyMessage {
   readonly asks: boolean;
 }
 
-/** The cluster in which a signature counts. */
-export type Realm = Pick<Projection, "clusterId" | "incarnation">;
-
-/** A datagram of the right form, whose signature has not been checked. */
-export interface Unverified {
-  readonly message: KeyMessage;
-  /** Whether this node key, or a successor of it, has signed the message. It costs up to a millisecond. */
-  isSignedBy(nodeKey: string, realm: Realm): boolean;
-}
-
 /** The datagram of a message. */
 export function encodeMessage(message: KeyMessage, realm: Realm, signer: NodeSigner): Bytes {
-  const line = HEAD + JSON.stringify(message);
-  return encodeUtf8(`${line}\n${signer.prove(signedPart(line, realm))}`);
+  return encodeSigned(HEAD, message, realm, signer);
 }
 
-/** Null for anything else, such as a manager's announcement. Never throws. */
-export function decodeMessage(datagram: Uint8Array): Unverified | null {
-  try {
-    const [line = "", proof = "", ...more] = decodeUtf8(datagram).split("\n");
-    if (!line.startsWith(HEAD) || more.length > 0) return null;
-    const message: unknown = JSON.parse(line.slice(HEAD.length));
-    if (!isMessage(message)) return null;
-    return {
-      message,
-      isSignedBy: (nodeKey, realm) => isProofOf(proof, signedPart(line, realm), nodeKey),
-    };
-  } catch {
-    return null;
-  }
+/** Null for anything else. Never throws. */
+export function decodeMessage(datagram: Uint8Array): Unverified<KeyMessage> | null {
+  return decodeSigned(HEAD, datagram, isMessage);
 }
 
 /** Whether a value from outside is the public half of a boot key. */
@@ -82,11 +57,6 @@ export function isEpochsByNetwork(value: unknown): value is EpochsByNetwork {
       isId(id) && Array.isArray(epochs) && epochs.length <= EPOCH_TAGS &&
       epochs.every((epoch) => Number.isSafeInteger(epoch) && epoch > 0)
     );
-}
-
-/** The head keeps this signature apart from those of TLS handshakes, requests for certificates and links. */
-function signedPart(line: string, { clusterId, incarnation }: Realm): Bytes {
-  return encodeUtf8(`${line}\n${clusterId} ${incarnation}`);
 }
 
 function isMessage(value: unknown): value is KeyMessage {

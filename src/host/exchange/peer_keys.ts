@@ -1,35 +1,30 @@
 import {
-  type Cancel,
   type Clock,
   type Id,
   type Logger,
   messageOf,
   type Random,
   RepeatingTask,
-  socketAddress,
 } from "../../base/mod.ts";
-import { type NodeSigner, nodeSigner } from "../../lib/ca/mod.ts";
 import type { KnownFault, Projection } from "../../model/mod.ts";
-import type { IdentityStore } from "../identity/identity.ts";
+import { STATEMENTS_FILE } from "../files/mod.ts";
 import type { BootKeys } from "../keys/boot_keys.ts";
-import type { ControlDatagrams, Overlay, RunFiles } from "../ports.ts";
+import type { Overlay, RunFiles } from "../ports.ts";
 import { exchangeFaults } from "./exchange_faults.ts";
 import { KeyExchange } from "./key_exchange.ts";
+import { PeerLine, type PeerLineOptions } from "./peer_line.ts";
 import { exchangedKeysOf } from "./peers.ts";
-import type { Statements } from "./statements.ts";
+import { isStatement, type Statement, type Statements } from "./statements.ts";
 import { StatementsFile } from "./statements_file.ts";
 
 /** How long a change waits while no peer's statement is in use: a busy cluster sends many projections in a second. */
 const CALM_MS = 1_000;
 
 /** Ports and callbacks of {@linkcode PeerKeys}. */
-export interface PeerKeysOptions {
-  /** Absent: this host takes no part. */
-  readonly datagrams?: ControlDatagrams | undefined;
+export interface PeerKeysOptions extends PeerLineOptions {
   readonly runFiles?: RunFiles | undefined;
   /** The kernel's boot id. */
   readonly bootId: string;
-  readonly identity: Pick<IdentityStore, "readTls" | "readPending" | "readKeyLinks">;
   readonly bootKeys: Pick<BootKeys, "publicKey" | "needIn" | "setVouched" | "pair">;
   readonly overlay: Pick<Overlay, "status">;
   readonly isAlone: () => boolean;
@@ -45,19 +40,21 @@ export interface PeerKeysOptions {
 /** Connects a {@linkcode KeyExchange} with the socket, the boot key, the kernel and the clock. */
 export class PeerKeys {
   readonly #options: PeerKeysOptions;
-  readonly #file: StatementsFile | null;
+  readonly #file: StatementsFile<Statement> | null;
+  readonly #line: PeerLine;
   readonly #ticks: RepeatingTask;
   #projection: Projection | null = null;
   #running: { readonly exchange: KeyExchange; readonly incarnation: Id } | null = null;
   /** What the kernel was given last. */
   #given: Projection | null = null;
-  #listening: { readonly address: string; readonly stop: Cancel } | null = null;
-  #signer: { readonly pending: string | null; readonly signer: NodeSigner } | null = null;
 
   /** Nothing happens before the first projection. */
   constructor(options: PeerKeysOptions) {
     const { runFiles, datagrams, bootId, clock } = this.#options = options;
-    this.#file = runFiles && datagrams ? new StatementsFile(runFiles, bootId) : null;
+    this.#file = runFiles && datagrams
+      ? new StatementsFile({ files: runFiles, name: STATEMENTS_FILE, bootId, isStatement })
+      : null;
+    this.#line = new PeerLine(options, (datagram, source) => this.#receive(datagram, source));
     this.#ticks = new RepeatingTask(clock, () => this.#tick());
   }
 
@@ -86,7 +83,7 @@ export class PeerKeys {
 
   /** The node has a new key. */
   renewed(): void {
-    this.#signer = null;
+    this.#line.renewed();
   }
 
   /** The networks on which a host without a leader lacks keys. */
@@ -102,7 +99,7 @@ export class PeerKeys {
 
   close(): void {
     this.#ticks.close();
-    this.#listenAt(null);
+    this.#line.listenAt(null);
   }
 
   /** Tells the exchange how things are; returns what the kernel should have. */
@@ -122,12 +119,11 @@ export class PeerKeys {
     } else {
       const exchange = new KeyExchange({
         ...this.#options,
-        signer: { prove: (bytes) => this.#loadSigner().prove(bytes) },
+        signer: this.#line,
         statements: file.read(incarnation),
         store: (statements) => this.#store(incarnation, statements),
         installed: () => this.#options.overlay.status,
-        send: (datagram, { address, port }) =>
-          this.#options.datagrams?.send(datagram, socketAddress(address, port)),
+        send: (datagram, peer) => this.#line.send(datagram, peer),
       }, { projection, ownKey, isAlone });
       this.#running = { exchange, incarnation };
     }
@@ -138,7 +134,9 @@ export class PeerKeys {
 
   #tick(): void {
     this.#run((exchange) => {
-      this.#listenAt(exchange.peers.size > 0 ? this.#projection?.node.vtepAddress ?? null : null);
+      this.#line.listenAt(
+        exchange.peers.size > 0 ? this.#projection?.node.vtepAddress ?? null : null,
+      );
       const nextMs = exchange.tick();
       if (nextMs < Infinity) this.#ticks.later(nextMs);
     });
@@ -164,16 +162,6 @@ export class PeerKeys {
     if (this.#follow() !== this.#given || bootKeys.pair !== pair) onChange();
   }
 
-  #listenAt(address: string | null): void {
-    const { datagrams } = this.#options;
-    if (address === (this.#listening?.address ?? null)) return;
-    this.#listening?.stop();
-    this.#listening = address === null || datagrams === undefined ? null : {
-      address,
-      stop: datagrams.listen(address, (datagram, source) => this.#receive(datagram, source)),
-    };
-  }
-
   #store(incarnation: Id, statements: Statements): boolean {
     try {
       this.#file?.write(incarnation, statements);
@@ -187,16 +175,5 @@ export class PeerKeys {
       );
       return false;
     }
-  }
-
-  #loadSigner(): NodeSigner {
-    const { identity } = this.#options;
-    const pending = identity.readPending()?.privateKey ?? null;
-    if (this.#signer?.pending !== pending) {
-      const current = identity.readTls().identity.privateKeyPem;
-      const signer = nodeSigner({ current, pending, links: identity.readKeyLinks() });
-      this.#signer = { pending, signer };
-    }
-    return this.#signer.signer;
   }
 }

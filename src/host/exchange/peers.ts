@@ -8,6 +8,7 @@ import {
   receivedFrom,
   TRANSIT_NAME,
 } from "../../protocol/mod.ts";
+import type { SigningPeer } from "./signed_datagram.ts";
 
 /** An encrypted network, or the transit keys. */
 export interface ExchangedKeys {
@@ -27,13 +28,7 @@ export interface SharedNetwork extends Pick<ExchangedKeys, "id" | "name"> {
 }
 
 /** A host of this site that takes part in the exchange. */
-export interface ExchangePeer {
-  readonly nodeId: Id;
-  /** Its VTEP address. Nothing is sent to a different one, or taken from there. */
-  readonly address: string;
-  readonly port: number;
-  /** Hash of the key that signs its messages. */
-  readonly nodeKey: string;
+export interface ExchangePeer extends SigningPeer {
   /** Its boot key in the projection. */
   readonly projectedKey: string | null;
   readonly shared: readonly SharedNetwork[];

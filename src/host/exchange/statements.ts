@@ -1,5 +1,5 @@
 /** What peers have said of their keys, and how that changes a projection. All pure. */
-import type { Id } from "../../base/mod.ts";
+import { type Id, isObject } from "../../base/mod.ts";
 import { EPOCH_TAGS } from "../../lib/esp/mod.ts";
 import type {
   InstalledEpochs,
@@ -7,7 +7,7 @@ import type {
   ProjectedEncryption,
   Projection,
 } from "../../model/mod.ts";
-import type { EpochsByNetwork, KeyMessage } from "./message.ts";
+import { type EpochsByNetwork, isBootKey, isEpochsByNetwork, type KeyMessage } from "./message.ts";
 import { encryptionIn, type ExchangePeer, holderIn, type SharedNetwork } from "./peers.ts";
 
 /** What a peer has said in answer to a challenge. It overrides the projection until that says the same. */
@@ -29,6 +29,13 @@ export type Statements = ReadonlyMap<Id, Statement>;
 export interface OwnKeys {
   readonly present: string;
   readonly projected: string | null;
+}
+
+/** Whether a value from a file is one. */
+export function isStatement(value: unknown): value is Statement {
+  return isObject(value) && isBootKey(value.bootKey) && isBootKey(value.ownKey) &&
+    (value.projectedKey === null || typeof value.projectedKey === "string") &&
+    isEpochsByNetwork(value.receives);
 }
 
 /** The statement of a peer after a fresh message. */

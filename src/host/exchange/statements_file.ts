@@ -1,27 +1,29 @@
 import { decodeUtf8, encodeUtf8, type Id, isObject } from "../../base/mod.ts";
-import { STATEMENTS_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../ports.ts";
-import { isBootKey, isEpochsByNetwork } from "./message.ts";
-import type { Statement, Statements } from "./statements.ts";
 
-/** What peers have said of their keys, in the run directory. A process without it would close the pairs of the one before. */
-export class StatementsFile {
-  readonly #files: RunFiles;
-  readonly #bootId: string;
+/** Where one kind of statements is. */
+export interface StatementsFileOptions<Said> {
+  readonly files: RunFiles;
+  readonly name: string;
+  /** The kernel's. */
+  readonly bootId: string;
+  readonly isStatement: (value: unknown) => value is Said;
+}
 
-  /** @param bootId the kernel's */
-  constructor(files: RunFiles, bootId: string) {
-    this.#files = files;
-    this.#bootId = bootId;
+/** What peers have said, in the run directory. A process without it would take from the kernel what the one before has put there. */
+export class StatementsFile<Said> {
+  readonly #options: StatementsFileOptions<Said>;
+
+  constructor(options: StatementsFileOptions<Said>) {
+    this.#options = options;
   }
 
-  /** None if the file is missing, damaged, or of a different boot or incarnation. */
-  read(incarnation: Id): Statements {
+  /** By peer. None if the file is missing, damaged, or of a different boot or incarnation. */
+  read(incarnation: Id): ReadonlyMap<Id, Said> {
+    const { files, name, bootId, isStatement } = this.#options;
     try {
-      const file: unknown = JSON.parse(
-        decodeUtf8(this.#files.read(STATEMENTS_FILE) ?? new Uint8Array()),
-      );
-      const counts = isObject(file) && file.v === 1 && file.bootId === this.#bootId &&
+      const file: unknown = JSON.parse(decodeUtf8(files.read(name) ?? new Uint8Array()));
+      const counts = isObject(file) && file.v === 1 && file.bootId === bootId &&
         file.incarnation === incarnation;
       if (!counts || !isObject(file.peers)) return new Map();
       return new Map(
@@ -33,15 +35,10 @@ export class StatementsFile {
   }
 
   /** @throws if it cannot be written */
-  write(incarnation: Id, statements: Statements): void {
-    if (statements.size === 0) return this.#files.remove(STATEMENTS_FILE);
-    const file = { v: 1, bootId: this.#bootId, incarnation, peers: Object.fromEntries(statements) };
-    this.#files.replace(STATEMENTS_FILE, encodeUtf8(`${JSON.stringify(file)}\n`));
+  write(incarnation: Id, statements: ReadonlyMap<Id, Said>): void {
+    const { files, name, bootId } = this.#options;
+    if (statements.size === 0) return files.remove(name);
+    const file = { v: 1, bootId, incarnation, peers: Object.fromEntries(statements) };
+    files.replace(name, encodeUtf8(`${JSON.stringify(file)}\n`));
   }
-}
-
-function isStatement(value: unknown): value is Statement {
-  return isObject(value) && isBootKey(value.bootKey) && isBootKey(value.ownKey) &&
-    (value.projectedKey === null || typeof value.projectedKey === "string") &&
-    isEpochsByNetwork(value.receives);
 }

@@ -23,6 +23,7 @@ export {
   removeIfThere,
   removeUnlessMounted,
   RUN_ENTRIES,
+  SPARE_NAMES_FILE,
   STATEMENTS_FILE,
   SUBNETS_FILE,
 } from "./paths.ts";

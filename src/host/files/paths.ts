@@ -53,6 +53,9 @@ export const PATHS_FILE = "paths.json";
 /** The file of the run directory with what peers have said of their boot keys. */
 export const STATEMENTS_FILE = "peer_keys.json";
 
+/** The file of the run directory with the names that peers have given to their spare endpoints. */
+export const SPARE_NAMES_FILE = "peer_names.json";
+
 /** Files of the run directory that belong to a membership, except the socket. */
 export const RUN_ENTRIES = [
   "boot.id",
@@ -61,6 +64,7 @@ export const RUN_ENTRIES = [
   NAMES_FILE,
   PATHS_FILE,
   PROJECTION_FILE,
+  SPARE_NAMES_FILE,
   STATEMENTS_FILE,
 ] as const;
 

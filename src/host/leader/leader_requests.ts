@@ -11,7 +11,12 @@ import {
   type Random,
 } from "../../base/mod.ts";
 import type { DialResponse } from "../../lib/tls/mod.ts";
-import type { ClosingPrefix, EndpointNames, JoinableNetwork } from "../../model/mod.ts";
+import type {
+  ClosingPrefix,
+  EndpointNames,
+  JoinableNetwork,
+  PublishRequest,
+} from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import { HostError } from "../host_error.ts";
@@ -174,8 +179,12 @@ export class LeaderRequests {
     return made.map((endpoint: JsonObject) => String(endpoint.networkId));
   }
 
-  /** Replaces the names of an endpoint of this node. @throws {HostError} */
-  async renameEndpoint(id: Id, names: EndpointNames, signal: AbortSignal): Promise<void> {
+  /** Replaces the names of an endpoint of this node. A claim makes a spare an ordinary one. @throws {HostError} */
+  async renameEndpoint(
+    id: Id,
+    names: EndpointNames & { readonly claim?: { readonly publish: readonly PublishRequest[] } },
+    signal: AbortSignal,
+  ): Promise<void> {
     await this.#write("PATCH", `/v1/endpoints/${id}`, names, signal);
   }
 

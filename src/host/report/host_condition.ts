@@ -132,7 +132,7 @@ export class HostCondition {
   #describe(bootKeys: ReportParts["bootKeys"]): NodeReport {
     const { overlay: { status }, ipsec, pathRevision, facts, addresses, clock } = this
       .#options;
-    const { stream, attachments, renewal, faultSources, level } = this.#parts;
+    const { stream, attachments, alone, renewal, faultSources, level } = this.#parts;
     const addressFault = addresses.fault();
     const report = reportOf({
       received: stream.received,
@@ -140,7 +140,9 @@ export class HostCondition {
       faults: [...this.#ownFaults(addressFault), ...faultSources.recent()],
       level: level(),
       // A machine without the node's addresses may be a copy, which must not delete the original's endpoints.
-      gone: addressFault === null ? attachments.gone() : [],
+      gone: addressFault === null
+        ? [...new Set([...attachments.gone(), ...alone.spares.gone()])]
+        : [],
       bootKeys,
       ipsec: ipsec(),
       pathRevision: pathRevision(),
@@ -152,7 +154,7 @@ export class HostCondition {
   /** The answer to a report may make the boot key usable or useless: the data plane must know both. */
   answered(report: NodeReport, reply: ReportReply): void {
     const { bootKeys } = this.#options;
-    const { requests, renewal, attachments, stream, reporter } = this.#parts;
+    const { requests, renewal, attachments, alone, stream, reporter } = this.#parts;
     const before = bootKeys.pair;
     this.#peerFaults = reply.faults;
     if (reply.steadyMs !== undefined) requests.setSteadyTime(reply.steadyMs);
@@ -168,6 +170,7 @@ export class HostCondition {
       this.#options.addresses.answered(report.facts, reply);
       if (this.#isApplied(this.#options.overlay.status)) this.#ready.resolve();
       attachments.forget(report.gone);
+      alone.spares.forget(report.gone);
     }
     if (bootKeys.pair !== before) attachments.projectionChanged();
     if (key === "same-key") return;
@@ -180,7 +183,7 @@ export class HostCondition {
       .#options.facts();
     const { status } = this.#options.overlay;
     const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
-    const { sinceMs: aloneSinceMs } = this.#parts.alone.time;
+    const { time: { sinceMs: aloneSinceMs }, spares: { counts: spares } } = this.#parts.alone;
     const faults = [
       ...this.#contactFaults(),
       ...this.#ownFaults(this.#options.addresses.fault()),
@@ -204,6 +207,7 @@ export class HostCondition {
       ...(failure?.cause instanceof TlsDialError && failure.cause.code === "clock" &&
         { datesRefused: true }),
       ...(aloneSinceMs !== null && { aloneSince: new Date(aloneSinceMs).toISOString() }),
+      ...(spares.length > 0 && { spares }),
       applied: status.applied,
       ready: this.#isApplied(status) && !faults.some(({ code }) => NOT_READY.includes(code)) &&
         !isLeftOut && this.#peerFaults.length === 0,

@@ -23,7 +23,7 @@ export interface ControlPortOptions {
   readonly logger: Logger;
 }
 
-/** The UDP side of the control port: announcements of managers, and the exchange of keys. It is open only while one of them listens. */
+/** The UDP side of the control port: announcements of managers, and what hosts tell each other without a leader. It is open only while one of them listens. */
 export class ControlPort implements ControlDatagrams {
   readonly #options: ControlPortOptions;
   readonly #listeners = new Map<ControlListener, IpFamily>();

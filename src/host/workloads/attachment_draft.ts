@@ -8,6 +8,7 @@ import type {
   PublishRequest,
 } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
+import type { Spare } from "../spares/spare.ts";
 import { type AttachedEndpoint, type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import { linkNameOf } from "./host_interface_rules.ts";
 
@@ -22,6 +23,7 @@ export interface WantedEndpoint {
   readonly mac?: string;
   readonly isHost?: true;
   readonly hasPods?: true;
+  readonly isSpare?: true;
 }
 
 /** Facts that the choice of endpoints depends on. */
@@ -110,6 +112,26 @@ export function wantedEndpoints(
     });
   });
   return { wanted, places };
+}
+
+/**
+ * The record with spares in the place of the endpoints that would be created. They count as reserved: they stay when it ends.
+ *
+ * @param places the index of each spare in the request's networks
+ */
+export function withSpares(
+  record: AttachmentRecord,
+  spares: readonly Spare[],
+  places: readonly number[],
+): AttachmentRecord {
+  const endpoints = record.endpoints.map((endpoint, place) => {
+    const spare = spares[places.indexOf(place)];
+    return spare === undefined
+      ? endpoint
+      : { ...endpoint, endpointId: spare.id, networkId: spare.networkId, reserved: true };
+  });
+  const sparePorts = spares.flatMap(({ use }) => use?.ports ?? []);
+  return { ...record, endpoints, ...(sparePorts.length > 0 && { sparePorts }) };
 }
 
 /** Completes the record of a host's interface. Its link is named after its network, which a request may give by id. */

@@ -127,6 +127,25 @@ export class AttachmentRecords {
     }
   }
 
+  /** Endpoints that have a workload, will have one, or are held for one. */
+  used(): Set<Id> {
+    const endpoints = this.all().flatMap((record) => isGivenUp(record) ? [] : record.endpoints);
+    return new Set(endpoints.map(({ endpointId }) => endpointId));
+  }
+
+  /** From now on this endpoint goes with its attachment. As {@linkcode AttachmentRecords.put}. */
+  own(id: Id): void {
+    for (const record of this.present()) {
+      if (!record.endpoints.some(({ endpointId, reserved }) => endpointId === id && reserved)) {
+        continue;
+      }
+      const endpoints = record.endpoints.map((one) =>
+        one.endpointId === id ? { ...one, reserved: false } : one
+      );
+      this.put({ ...record, endpoints });
+    }
+  }
+
   /** Endpoints that the leader should delete. */
   gone(): Id[] {
     return this.all().filter(isGivenUp)

@@ -7,8 +7,10 @@ import {
   requireFormat,
   shortageOf,
 } from "../../base/mod.ts";
+import type { PublishedPort } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { LocatedWorkload } from "../ports.ts";
+import type { Spare } from "../spares/spare.ts";
 
 /** Version of the records. A later layout of the tables has to set SQLite's `user_version` above it. */
 const VERSION = 1;
@@ -18,6 +20,8 @@ const VERSION = 1;
  * kernel. It is made with its first row, because the file must open on a full disk.
  */
 const HOST_TABLE = "host_interface";
+/** One row has all spare endpoints. Older releases do not read it. It is made with that row, too. */
+const SPARE_TABLE = "spare";
 const COLUMNS = "(id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT";
 
 /**
@@ -74,6 +78,8 @@ export interface AttachmentRecord {
   readonly name: string | null;
   /** The aliases with which its first endpoint was made. Records of older agents have none. */
   readonly aliases?: readonly string[] | undefined;
+  /** The ports that it has published on a spare. The leader may refuse them later. */
+  readonly sparePorts?: readonly PublishedPort[];
   readonly lease: boolean;
   readonly endpoints: readonly AttachedEndpoint[];
   /** Where a host's own interface is, for the time without a projection. It has one from the phase `present` on. */
@@ -190,16 +196,37 @@ export class AttachmentStore {
     });
   }
 
+  /** As they were last written. */
+  readSpares(): readonly Spare[] {
+    return this.#use(() => {
+      if (!this.#hasTable(SPARE_TABLE)) return [];
+      const row = this.#database.prepare(`SELECT record FROM ${SPARE_TABLE}`).get();
+      return row === undefined ? [] : JSON.parse(String(row.record));
+    });
+  }
+
+  /** Replaces all; durable when it returns. */
+  writeSpares(spares: readonly Spare[]): void {
+    this.#use(() => {
+      this.#database.exec(`CREATE TABLE IF NOT EXISTS ${SPARE_TABLE} ${COLUMNS}`);
+      this.#database.prepare(`REPLACE INTO ${SPARE_TABLE} VALUES ('all', ?)`).run(
+        JSON.stringify(spares),
+      );
+    });
+  }
+
   /** Closes the file. */
   close(): void {
     this.#database.close();
   }
 
   #tables(): string[] {
-    const found = this.#database.prepare("SELECT 1 FROM sqlite_schema WHERE name = ?").get(
-      HOST_TABLE,
-    );
-    return found === undefined ? ["attachment"] : ["attachment", HOST_TABLE];
+    return this.#hasTable(HOST_TABLE) ? ["attachment", HOST_TABLE] : ["attachment"];
+  }
+
+  #hasTable(name: string): boolean {
+    return this.#database.prepare("SELECT 1 FROM sqlite_schema WHERE name = ?").get(name) !==
+      undefined;
   }
 
   /** The messages of SQLite name no file. */

@@ -9,6 +9,7 @@ import {
   refuseAttached,
   wantedEndpoints,
   withPlace,
+  withSpares,
 } from "./attachment_draft.ts";
 import { AttachmentLives, type OpenLease } from "./attachment_lives.ts";
 import { AttachmentRecords, isGoing, withNetworks } from "./attachment_records.ts";
@@ -47,6 +48,16 @@ export class Attachments {
     return this.#records.gone();
   }
 
+  /** Endpoints that have a workload, will have one, or are held for one. */
+  usedEndpoints(): ReadonlySet<Id> {
+    return this.#records.used();
+  }
+
+  /** A spare becomes an ordinary endpoint, which goes with its workload. @throws {HostError} */
+  own(endpointId: Id): void {
+    this.#records.own(endpointId);
+  }
+
   /** Whether the disk knows of all endpoints that are gone. If not, a later process could take one over. */
   get isSaved(): boolean {
     return this.#records.isSaved;
@@ -61,7 +72,9 @@ export class Attachments {
   release(): void {
     const held = this.held();
     for (const record of held) this.#letGo({ ...record, isHeld: false });
-    if (held.length > 0) this.#options.onChange();
+    if (held.length === 0) return;
+    this.#refresh();
+    this.#options.onChange();
   }
 
   /** The held attachment whose endpoints this request would take over, or null. */
@@ -215,9 +228,24 @@ export class Attachments {
   }
 
   async #attach(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
+    const isAlone = (): boolean =>
+      origin.host === undefined && this.#options.spares?.areLent === true;
+    const passOn = (error: unknown): null => {
+      if (
+        error instanceof HostError && error.code === "unavailable" && !origin.signal.aborted &&
+        isAlone()
+      ) return null;
+      throw error;
+    };
+    // The leader may be back although the host does not know yet, or be lost while it is asked.
+    return await this.#takeOver(request, origin) ??
+      (isAlone() ? await this.#takeSpares(request, origin).catch(passOn) : null) ??
+      await this.#askLeader(request, origin).catch(passOn) ??
+      await this.#takeSpares(request, origin);
+  }
+
+  async #askLeader(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
     const { signal } = origin;
-    const successor = await this.#takeOver(request, origin);
-    if (successor !== null) return successor;
     await this.#finishLeaving(signal);
     this.#options.requireResources(this.#records.all().length + 1);
     const record = this.#newRecord(request, origin);
@@ -247,18 +275,48 @@ export class Attachments {
     await unlessAborted(this.#options.overlay.settled(), origin.signal);
     const held = this.predecessorOf(request);
     if (held === null) return null;
+    return await this.#startAlone(request, origin, (draft) => {
+      const endpoints = held.endpoints.map((endpoint, place) => ({
+        ...endpoint,
+        interfaceName:
+          present(draft.endpoints[place], "an endpoint for each network").interfaceName,
+      }));
+      this.#records.succeed(held.id, { ...draft, endpoints });
+    });
+  }
+
+  /** Attaches a workload to spares, without the leader. */
+  async #takeSpares(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
+    const { spares, overlay, requireResources } = this.#options;
+    // As for held endpoints.
+    await unlessAborted(overlay.settled(), origin.signal);
+    requireResources(this.#records.all().length + 1);
+    return await this.#startAlone(request, origin, (draft) => {
+      const { wanted, places } = wantedEndpoints(draft, request);
+      try {
+        this.#records.put(
+          withSpares(draft, present(spares, "Spares").lend(wanted, request), places),
+        );
+      } catch (error) {
+        throw error instanceof HostError ? inClientTerms(error, places) : error;
+      }
+    });
+  }
+
+  /** @param keep gives the record endpoints that exist, and writes it */
+  async #startAlone(
+    request: AttachmentRequest,
+    origin: AttachOrigin,
+    keep: (draft: AttachmentRecord) => void,
+  ): Promise<AttachmentRecord> {
     const draft = this.#newRecord(request, origin);
-    const endpoints = held.endpoints.map((endpoint, place) => ({
-      ...endpoint,
-      interfaceName: present(draft.endpoints[place], "an endpoint for each network").interfaceName,
-    }));
-    const record: AttachmentRecord = { ...draft, phase: "present", endpoints };
     try {
-      this.#records.succeed(held.id, record);
+      keep({ ...draft, phase: "present" });
     } catch (error) {
-      this.#options.workloads.release(record.workload);
+      this.#options.workloads.release(draft.workload);
       throw error;
     }
+    const record = this.#require(draft.id);
     try {
       return await this.#bringUp(record, origin.signal);
     } catch (error) {
@@ -389,10 +447,11 @@ export class Attachments {
     this.#options.onChange();
   }
 
-  /** A host's interface ends only by a command, so nothing waits to take its place. */
+  /** A host's interface ends only by a command, so nothing waits to take its place. A spare is free for any workload. */
   #going(record: AttachmentRecord, phase: "leaving" | "abandoned"): AttachmentRecord {
-    const isHeld = record.phase === "present" && !isOfHost(record) &&
-      this.#options.holdsEndpoints?.() === true;
+    const { holdsEndpoints, spares } = this.#options;
+    const isHeld = record.phase === "present" && !isOfHost(record) && holdsEndpoints?.() === true &&
+      !record.endpoints.some(({ endpointId }) => spares?.isUnclaimed(endpointId));
     return { ...record, phase, ...(isHeld && { isHeld }) };
   }
 

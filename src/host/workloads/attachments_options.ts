@@ -1,10 +1,21 @@
 import type { Clock, Id, Random } from "../../base/mod.ts";
-import type { HostTarget, Projection } from "../../model/mod.ts";
+import type { AttachmentRequest, HostTarget, Projection } from "../../model/mod.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { Overlay, Workloads } from "../ports.ts";
+import type { Spare } from "../spares/spare.ts";
 import type { WantedEndpoint } from "./attachment_draft.ts";
 import type { AttachmentStore } from "./attachment_store.ts";
 import type { RequestKey } from "./once_by_request.ts";
+
+/** The spare endpoints of this host. */
+export interface SpareSource {
+  /** Whether a new workload takes them now, and does not ask the leader first. */
+  readonly areLent: boolean;
+  /** Whether the leader has this endpoint as a spare. */
+  isUnclaimed(endpointId: Id): boolean;
+  /** One for each wanted endpoint. They are free again unless a record has them by the next change. Throws as `createEndpoints`. */
+  lend(wanted: readonly WantedEndpoint[], request: AttachmentRequest): readonly Spare[];
+}
 
 /** Ports and callbacks of `Attachments`. */
 export interface AttachmentsOptions {
@@ -31,6 +42,8 @@ export interface AttachmentsOptions {
   readonly amend?: (projection: Projection) => Projection;
   /** Whether a workload that ends now has its endpoints held; absent: never. */
   readonly holdsEndpoints?: () => boolean;
+  /** Absent: there are none. */
+  readonly spares?: SpareSource;
   /** Something has changed that the leader should know. */
   readonly onChange: () => void;
   /** Sends a report now; resolves when it was accepted or has failed. */

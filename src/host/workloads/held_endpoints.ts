@@ -55,6 +55,7 @@ function fits(
     // Only the first endpoint is asked for with aliases and ports.
     const asked = place === 0 ? request : {};
     return (wanted === network.id || wanted === network.name) && own.name === name &&
+      own.isSpare !== true &&
       ip === own.ip && mac.toLowerCase() === own.mac &&
       // Docker tells aliases only after the start.
       (handover || hasExactly(own, asked));

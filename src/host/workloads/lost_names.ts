@@ -1,6 +1,26 @@
 import { findOrdered } from "../../base/mod.ts";
 import type { KnownFault, Projection } from "../../model/mod.ts";
+import { isSamePort } from "../spares/named_projection.ts";
 import type { AttachmentRecord } from "./attachment_store.ts";
+import { projectedEndpoints } from "./held_endpoints.ts";
+
+/** A fault for each port that a workload has published on a spare, and that the cluster has given away meanwhile. */
+export function lostPortFaults(
+  records: readonly AttachmentRecord[],
+  projection: Projection | null,
+): KnownFault[] {
+  return records.flatMap((record) => {
+    if (record.sparePorts === undefined || projection === null) return [];
+    const own = projectedEndpoints(record, projection)[0]?.own;
+    return record.sparePorts.flatMap((port): KnownFault[] =>
+      own === undefined || own.ports.some((one) => isSamePort(one, port)) ? [] : [{
+        code: "port-lost",
+        subject: own.name ?? own.ip,
+        arguments: { port: `${port.hostPort}/${port.protocol}` },
+      }]
+    );
+  });
+}
 
 /**
  * A fault for each name that a workload has lost. A replacement may take it while the workload's host is silent. The

@@ -53,7 +53,16 @@ const joiningNode: Check<NewNode> = object(nodeFields, { ...place, claimedLabels
 
 const newEndpoint: Check<NewEndpoint> = object(
   { id, networkId: id, nodeId: id },
-  { name: endpointName, aliases, ports, ip: overlayAddress, mac, isHost: flag, hasPods: flag },
+  {
+    name: endpointName,
+    aliases,
+    ports,
+    ip: overlayAddress,
+    mac,
+    isHost: flag,
+    hasPods: flag,
+    isSpare: flag,
+  },
 );
 
 const nodeConditions = { ifRevision: revision, ifRole: role, ifVtepAddress: address };
@@ -168,6 +177,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     name: nullable(endpointName),
     aliases,
     hasPods: flag,
+    claim: object({ ports }, {}),
     ifRevision: revision,
     silentNodes: nodeIds,
   }),

@@ -114,6 +114,9 @@ function isAboutHost({ isHost, hasPods }: Pick<NewEndpoint, "isHost" | "hasPods"
 /** A published port with an IPv6 address. */
 export const IPV6_PORT: Feature = { level: Level.rules, what: "A port for IPv6 clients" };
 
+/** An endpoint with `isSpare`. */
+export const SPARE: Feature = NETWORK_OPTIONS.spare;
+
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -183,6 +186,7 @@ const COMMAND_FEATURES: {
     },
     TAKEOVER,
     { ...HOST_INTERFACE, isIn: ({ endpoints }) => endpoints.some(isAboutHost) },
+    { ...SPARE, isIn: ({ endpoints }) => endpoints.some(({ isSpare }) => isSpare !== undefined) },
     {
       ...IPV6_PORT,
       isIn: ({ endpoints }) => endpoints.some(({ ports }) => ports?.some(isForIpv6)),
@@ -192,6 +196,7 @@ const COMMAND_FEATURES: {
     { ...DOTTED_ALIAS, isIn: hasDottedAlias },
     TAKEOVER,
     { ...HOST_INTERFACE, isIn: isAboutHost },
+    { ...SPARE, isIn: ({ claim }) => claim !== undefined },
     { ...PATCH, isIn: ({ name, aliases }) => name === undefined || aliases === undefined },
   ],
 };

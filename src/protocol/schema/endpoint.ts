@@ -46,6 +46,8 @@ export const aliases: z.ZodType<readonly string[]> = listOf(alias, 0, MAX_ALIASE
 const IS_HOST = "True when it is its host's own interface.";
 const HAS_PODS = "True when the node's prefix of the pod range lies behind it.";
 
+const IS_SPARE = "True while its host may give it to a workload without asking a leader.";
+
 const chosen = {
   node: [reference.optional(), "Id or hostname; by default the node that the call comes from."],
   name: [
@@ -70,6 +72,7 @@ const networkEndpointRequest = shape({
     "128 random bits, drawn by the caller. With them it can delete an endpoint even if the answer was lost.",
   ],
   ...chosen,
+  isSpare: [z.boolean().optional(), `${IS_SPARE} Hosts ask for these themselves.`],
 });
 
 export const endpointsRequest = named(
@@ -92,6 +95,10 @@ export const endpointPatch = named(
       z.boolean().optional(),
       `${HAS_PODS} With false, the node keeps its prefix, which is closed.`,
     ],
+    claim: [
+      shape({ publish: [publishRequests, "Ports of the node that lead to it."] }).optional(),
+      "Makes a spare an ordinary endpoint. Its host does that. Any other endpoint then stays as it is.",
+    ],
   }),
 );
 
@@ -112,6 +119,7 @@ export const endpointView = named(
     mac: [addressText, "Its MAC address: six pairs of digits."],
     isHost: [z.boolean().optional(), IS_HOST],
     hasPods: [z.boolean().optional(), HAS_PODS],
+    isSpare: [z.boolean().optional(), IS_SPARE],
     attachment: [
       z.enum(["attached", "unattached"]),
       "Whether a workload is attached; always `unattached` in answers to a `POST`.",
@@ -126,5 +134,12 @@ export const endpointsReply = shape({
   endpoints: [
     z.array(endpointView),
     "One for each requested endpoint, in the order of the request.",
+  ],
+});
+
+export const deletionQuery = shape({
+  force: [
+    z.enum(["true", "false"]).optional(),
+    "`true`: also a spare, or a node of Kubernetes, whose pods lose their interfaces.",
   ],
 });

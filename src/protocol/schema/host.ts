@@ -157,6 +157,9 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     datesRefused: z.literal(true).exactOptional(),
     leaderConfirmed: z.boolean().optional(),
     aloneSince: timestamp.optional(),
+    spares: z.array(
+      modelShape("SpareCount", { network: z.string(), free: wholeNumber, wanted: wholeNumber }),
+    ).optional(),
     certificateNotAfter: timestamp,
     applied: z.string().nullable(),
     ready: z.boolean(),

@@ -1,6 +1,6 @@
 import * as z from "zod";
 import type { AllowedNodes, JoinableNetwork, NetworkOptions } from "../../model/mod.ts";
-import { DEFAULT_KUBERNETES_RANGES, MULTICAST_PACKETS_PER_SECOND } from "../mod.ts";
+import { DEFAULT_KUBERNETES_RANGES, MAX_SPARES, MULTICAST_PACKETS_PER_SECOND } from "../mod.ts";
 import {
   addressText,
   common,
@@ -35,6 +35,7 @@ export const allowedNodes: z.ZodType<AllowedNodes> = z.union([
 
 const { usual, least, most } = MULTICAST_PACKETS_PER_SECOND;
 const packetsPerSecond = z.int().min(least).max(most);
+const spare = z.int().min(0).max(MAX_SPARES);
 const defaultAction = z.enum(["allow", "count", "deny"]);
 
 const multicastRequest = shape({
@@ -62,6 +63,10 @@ const askedOptions = {
     defaultAction.optional(),
     "What happens to a connection within it that no rule allows; `allow` at first. `count` lets it pass, and counts it.",
   ],
+  spare: [
+    spare.optional(),
+    "Number of endpoints that each of its hosts keeps for workloads that start without a leader; 0 at first.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -77,6 +82,10 @@ const shownOptions = {
   defaultAction: [
     defaultAction.optional(),
     "What happens to a connection within it that no rule allows. Absent: `allow`.",
+  ],
+  spare: [
+    spare.optional(),
+    "Number of spare endpoints that each of its hosts keeps. Absent: none.",
   ],
 } as const satisfies OptionFields;
 

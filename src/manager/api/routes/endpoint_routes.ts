@@ -1,5 +1,5 @@
-import { type Id, jsonDigest, publishedAt } from "../../../base/mod.ts";
-import type { Endpoint, NewEndpoint, PublishedPort, PublishRequest } from "../../../model/mod.ts";
+import { type Id, jsonDigest } from "../../../base/mod.ts";
+import type { Endpoint, NewEndpoint } from "../../../model/mod.ts";
 import {
   type Answer,
   ApiProblem,
@@ -7,15 +7,15 @@ import {
   callerOf,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { ipv6AddressOf, Level } from "../../../protocol/mod.ts";
+import { ipv6AddressOf, Level, publishedPortOf } from "../../../protocol/mod.ts";
 import {
+  deletionQuery,
   endpointPatch,
   endpointRequest,
   endpointsReply,
   endpointsRequest,
   endpointView,
 } from "../../../protocol/schema/endpoint.ts";
-import { disableQuery } from "../../../protocol/schema/kubernetes.ts";
 import type { EndpointRequest, EndpointView } from "../../../protocol/schema/mod.ts";
 import {
   formatTime,
@@ -113,7 +113,7 @@ const createEndpoints = clusterRoute({
       const field = `/endpoints/${index}`;
       const networkId = found.network(asked.network, { field: `${field}/network` }).id;
       const endpoint = newEndpoint({ call, found, asked, networkId, field });
-      return { ...endpoint, id: asked.id ?? endpoint.id };
+      return { ...endpoint, id: asked.id ?? endpoint.id, ...(asked.isSpare && { isSpare: true }) };
     });
     const silent = findSilentNodes(found.view, endpoints);
     const value = await submit(withCaller(call, call.body.endpoints), {
@@ -190,7 +190,16 @@ const renameEndpoint = clusterRoute({
   access: "operatorOrOwn",
   status: 200,
   conditional: "if-match",
-  problems: ["not-found", "revision-mismatch", "name-taken", "in-use", "subnet-exhausted"],
+  problems: [
+    "not-found",
+    "revision-mismatch",
+    "name-taken",
+    "port-taken",
+    "gateway-unavailable",
+    "in-use",
+    "subnet-exhausted",
+    "upgrade-needed",
+  ],
   body: endpointPatch,
   query: noQuery,
   reply: endpointView,
@@ -201,7 +210,7 @@ const renameEndpoint = clusterRoute({
       if (object !== undefined) {
         assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
       }
-      const { name, aliases, hasPods } = call.body;
+      const { name, aliases, hasPods, claim } = call.body;
       const asked = {
         ...(name !== undefined && { name }),
         ...(aliases !== undefined && { aliases: aliases ?? [] }),
@@ -213,8 +222,14 @@ const renameEndpoint = clusterRoute({
         : { ...names, ...found.revisionFor(object) };
       const value = await submit(call, {
         kind: "endpoint.rename",
-        body: { id, ...change, ...(hasPods !== undefined && { hasPods }), ...silent },
-      }, { found, fieldOf: idFromPath }).catch((error) => rethrowWithRemedy(view, silent, error));
+        body: {
+          id,
+          ...change,
+          ...(hasPods !== undefined && { hasPods }),
+          ...(claim && { claim: { ports: claim.publish.map(publishedPortOf) } }),
+          ...silent,
+        },
+      }, { found, fieldOf: fieldOfPatch }).catch((error) => rethrowWithRemedy(view, silent, error));
       const endpoint = valueOf("endpoint.rename", value);
       return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
     }),
@@ -230,7 +245,7 @@ const deleteEndpoint = clusterRoute({
   conditional: "if-match",
   problems: ["not-found", "revision-mismatch", "in-use"],
   body: nothing,
-  query: disableQuery,
+  query: deletionQuery,
   reply: nothing,
   handle: async (call) => {
     const view = await call.context.control.leader().read();
@@ -244,6 +259,13 @@ const deleteEndpoint = clusterRoute({
         "in-use",
         "The endpoint is a node of Kubernetes: run `agent kubernetes disable` on it, " +
           "or cut its pods off with `agent endpoint rm --force`",
+      );
+    }
+    if (object?.isSpare === true && call.query.force !== "true") {
+      throw new ApiProblem(
+        "in-use",
+        "The endpoint is a spare, and a host without a leader may use it: lower the number with " +
+          "`agent network update NAME --spare N`, or free the address with `agent endpoint rm --force`",
       );
     }
     const value = await submit(call, {
@@ -300,7 +322,7 @@ function newEndpoint(
     nodeId,
     ...(name === undefined ? {} : { name }),
     ...(aliases === undefined ? {} : { aliases }),
-    ...(publish === undefined ? {} : { ports: publish.map(portOf) }),
+    ...(publish === undefined ? {} : { ports: publish.map(publishedPortOf) }),
     ...(ip === undefined ? {} : { ip }),
     ...(mac === undefined ? {} : { mac }),
     ...(isHost && { isHost }),
@@ -330,21 +352,14 @@ function knownToCaller(
   return isOld ? new ApiProblem("node-not-allowed", error.message, error) : error;
 }
 
-function portOf({ mode, protocol, hostAddress, hostPort, port }: PublishRequest): PublishedPort {
-  return {
-    mode: mode ?? "host",
-    protocol: protocol ?? "tcp",
-    hostAddress: publishedAt(hostAddress),
-    hostPort,
-    port,
-  };
-}
-
 /** The command has `networkId`, `nodeId` and `ports` where the client's request has `network`, `node` and `publish`. */
 function fieldOfSeveral(field: string): string {
   return field.replace(/\/(network|node)Id$/, "/$1")
     .replace(/^(\/endpoints\/\d+)\/ports/, "$1/publish");
 }
+
+const fieldOfPatch: FieldNames = (field) =>
+  idFromPath(field.replace(/^\/claim\/ports/, "/claim/publish"));
 
 /** A request for one endpoint has no list, and its network is in the path. */
 const fieldOfOne: FieldNames = (field) => {
@@ -378,6 +393,7 @@ function newViewOf(endpoint: Endpoint, { state }: View): EndpointView {
     mac,
     ...(endpoint.isHost && { isHost: true }),
     ...(endpoint.hasPods && { hasPods: true }),
+    ...(endpoint.isSpare && { isSpare: true }),
     attachment: "unattached",
     createdAt: formatTime(createdAtMs),
     revision,

@@ -17,6 +17,8 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["subnet6", "IPv6 prefix"],
   ["isHost", "host's interface"],
   ["hasPods", "pods"],
+  ["isSpare", "spare"],
+  ["spare", "spare endpoints"],
   ["isPods", "for pods"],
   ["level", "format level"],
 ]);
@@ -91,7 +93,7 @@ function formatValue(field: string, value: string | null): string {
 
 /** Events keep all values as text. */
 function isFlag(field: string, value: string | null): boolean {
-  return ["encrypted", "internal", "relay", "isHost", "hasPods", "isPods"].includes(
+  return ["encrypted", "internal", "relay", "isHost", "hasPods", "isSpare", "isPods"].includes(
     field,
   ) && value !== null;
 }

@@ -159,7 +159,7 @@ const updateNetwork = clusterRoute({
   path: "/v1/networks/{network}",
   operationId: "updateNetwork",
   summary:
-    "Change labels, MTU, who may attach, where it may be unguarded, key interval, IPv6, multicast or default action",
+    "Change labels, MTU, who may attach, where it may be unguarded, key interval, IPv6, multicast, default action or spares",
   access: "operator",
   status: 200,
   conditional: "if-match",

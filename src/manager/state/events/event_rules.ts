@@ -216,6 +216,7 @@ function showEndpoints(tables: Tables, ids: readonly Id[]): Shown | undefined {
     aliases: first.aliases.join(",") || null,
     isHost: first.isHost,
     hasPods: first.hasPods,
+    isSpare: first.isSpare,
     otherEndpoints: others.length || null,
   };
   return { kind: "endpoint", id: first.id, name: first.name ?? "", fields };

@@ -19,6 +19,7 @@ import { requireAllowed } from "./allowed.ts";
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
 import { defaultMacOwner, formatIpv4, isInside, isReserved, lowestFreeAddress } from "./ipam.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
+import { requireRoomForSpares, spareAdvice } from "./spares.ts";
 
 /** A network in the command, with the addresses and names that the command's own endpoints take. */
 interface Draft {
@@ -44,6 +45,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   const planned = plan(tables, body, hosts);
   requireReach(tables, planned);
   requireFreePorts(tables, body.endpoints);
+  requireRoomForSpares(tables, body.endpoints);
   // Chosen addresses come first, so that no automatic one of the same command takes them.
   for (const one of planned) one.ip = chosenAddress(one);
   for (const one of planned) one.ip ??= formerAddress(tables, one);
@@ -69,6 +71,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
           mac,
           ...(asked.isHost === true && { isHost: true }),
           ...(asked.hasPods === true && { hasPods: true }),
+          ...(asked.isSpare === true && { isSpare: true }),
           createdAtMs: tables.timeMs,
           revision,
         };
@@ -93,7 +96,14 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   const before = tables.endpoints.get(id);
   if (before === undefined) reject("not-found", `There is no endpoint ${id}`, { field: "/id" });
   requireRevision(before.revision, body.ifRevision);
-  const { name = before.name, aliases = before.aliases } = body;
+  const { name = before.name, aliases = before.aliases, claim } = body;
+  // A host repeats its claim until a projection shows it.
+  if (claim !== undefined && before.isSpare !== true) return { value: before };
+  if (claim === undefined && before.isSpare === true) {
+    reject("in-use", "The endpoint is a spare, which its host may give to any workload", {
+      field: "/id",
+    });
+  }
   if (changesIngress(before, aliases)) {
     rejectValue(
       "/aliases",
@@ -102,7 +112,15 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   }
   const draft = openDraft(tables, body, before.networkId, "");
   draft.names.take({ ...before, name, aliases }, "");
-  const { hasPods: hadPods = false, ...kept } = before;
+  const { hasPods: hadPods = false, isSpare: _, ...kept } = before;
+  const { ports } = claim ?? before;
+  if (claim !== undefined) {
+    // A port of every host would escape the quota of a worker.
+    const at = ports.findIndex(({ mode }) => mode === "ingress");
+    if (at >= 0) rejectValue(`/claim/ports/${at}/mode`, "A spare has only ports of its own host");
+    const asked = { ...kept, name: name ?? id, aliases, ports };
+    requireFreePorts(tables, [asked], () => "/claim/ports");
+  }
   const { hasPods = hadPods } = body;
   const hosts = new HostDraft(tables);
   if (hasPods && !hadPods) {
@@ -111,7 +129,7 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   }
   return {
     commit: (revision) => {
-      const endpoint = { ...kept, name, aliases, ...(hasPods && { hasPods }), revision };
+      const endpoint = { ...kept, name, aliases, ports, ...(hasPods && { hasPods }), revision };
       hosts.commit();
       draft.names.commit(revision);
       tables.deleteEndpoint(before);
@@ -131,20 +149,20 @@ export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
   }
   const ids = found.map((endpoint) => endpoint.id);
   if (ids.length === 0) return { value: { ids } };
-  return {
-    commit: () => {
-      const nodes = new Set<Id>(nodesWithPortsOf(tables, found));
-      for (const networkId of new Set(found.map((endpoint) => endpoint.networkId))) {
-        for (const nodeId of tables.networkIndex(networkId).nodes.keys()) nodes.add(nodeId);
-      }
-      for (const endpoint of found) tables.deleteEndpoint(endpoint);
-      for (const networkId of new Set(found.map((endpoint) => endpoint.networkId))) {
-        leaveNodes(tables, networkId);
-      }
-      return { value: { ids }, touched: { nodes } };
-    },
-  };
+  return { commit: () => ({ value: { ids }, touched: { nodes: dropEndpoints(tables, found) } }) };
 };
+
+/** Deletes endpoints that exist. Returns the nodes whose projection shows that. */
+export function dropEndpoints(tables: Tables, endpoints: readonly Endpoint[]): Set<Id> {
+  const nodes = new Set<Id>(nodesWithPortsOf(tables, endpoints));
+  const networkIds = new Set(endpoints.map(({ networkId }) => networkId));
+  for (const networkId of networkIds) {
+    for (const nodeId of tables.networkIndex(networkId).nodes.keys()) nodes.add(nodeId);
+  }
+  for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
+  for (const networkId of networkIds) leaveNodes(tables, networkId);
+  return nodes;
+}
 
 /** Resolves networks and nodes, and checks all that does not depend on addresses. */
 function plan(
@@ -289,7 +307,7 @@ function automaticAddress(tables: Tables, { draft, field }: Planned): number {
     reject(
       "subnet-exhausted",
       `All addresses of ${network.subnet} are taken in ${network.name}: delete endpoints, or ` +
-        "create a network with a larger subnet",
+        `create a network with a larger subnet${spareAdvice(tables, network)}`,
       { field },
     );
   }

@@ -11,9 +11,11 @@ import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
 import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
+import { dropEndpoints } from "./endpoints.ts";
 import { automaticSubnet, chosenSubnet } from "./free_subnets.ts";
 import { requireChosenIpv6Mtu, requireIpv6Mtu } from "./ipv6.ts";
 import { isSameOptions, optionsAfter } from "./options.ts";
+import { isNoSpare } from "./spares.ts";
 
 export const createNetwork: Decide<"network.create"> = (tables, body) => {
   if (tables.networks.has(body.id) || tables.transit?.id === body.id) {
@@ -88,15 +90,16 @@ export const updateNetwork: Decide<"network.update"> = (tables, asked) => {
     keys: keysWithInterval(network, body.rotationIntervalMs),
   };
   requireMembers(tables, body);
-  if (body.allowedNodes !== undefined) {
-    const inTheWay = endpointsNotAllowed(tables, network.id, body.allowedNodes);
-    if (inTheWay.length > 0) {
-      rejectInUse(
-        inTheWay,
-        `Endpoints of ${network.name} (${inTheWay.length}) are on nodes that would not be allowed: ` +
-          "delete them first",
-      );
-    }
+  const denied = body.allowedNodes === undefined
+    ? []
+    : endpointsNotAllowed(tables, network.id, body.allowedNodes);
+  const inTheWay = denied.filter(isNoSpare);
+  if (inTheWay.length > 0) {
+    rejectInUse(
+      inTheWay,
+      `Endpoints of ${network.name} (${inTheWay.length}) are on nodes that would not be allowed: ` +
+        "delete them first",
+    );
   }
   const attached = [...tables.networkIndex(network.id).nodes.keys()].flatMap((id) =>
     tables.nodes.get(id) ?? []
@@ -113,14 +116,16 @@ export const updateNetwork: Decide<"network.update"> = (tables, asked) => {
   }
   return {
     commit: (revision) => {
-      const next: Network = { ...updated, revision };
-      tables.putNetwork(next);
-      const projected = next.mtuBytes !== network.mtuBytes || !isSameOptions(next, network) ||
+      const members = [...tables.networkIndex(network.id).nodes.keys()];
+      tables.putNetwork({ ...updated, revision });
+      dropEndpoints(tables, denied);
+      const next = findNetwork(tables, network.id);
+      const projected = denied.length > 0 || next.mtuBytes !== network.mtuBytes ||
+        !isSameOptions(next, network) ||
         !isSameIds(next.unguardedNodes, network.unguardedNodes);
-      const members = tables.networkIndex(network.id).nodes;
       return {
         value: next,
-        touched: projected ? { nodes: members.keys(), subnets: getsIpv6 } : {},
+        touched: projected ? { nodes: members, subnets: getsIpv6 } : {},
       };
     },
   };
@@ -130,17 +135,20 @@ export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   const network = findNetwork(tables, body.id);
   requireRevision(network.revision, body.ifRevision);
   const { endpoints, hosts } = tables.networkIndex(network.id);
-  if (endpoints.size > 0) {
+  const inTheWay = endpoints.ordered().filter(isNoSpare);
+  if (inTheWay.length > 0) {
     rejectInUse(
-      endpoints.ordered(),
-      `The network ${network.name} has endpoints (${endpoints.size}): delete them first` +
+      inTheWay,
+      `The network ${network.name} has endpoints (${inTheWay.length}): delete them first` +
         howHostsLeave(network, [...hosts.values()]),
     );
   }
   return {
     commit: (revision) => {
       const { keys } = network;
-      tables.deleteNetwork(network);
+      // All hosts hear of a subnet that goes, and so of these spares.
+      dropEndpoints(tables, endpoints.ordered());
+      tables.deleteNetwork(findNetwork(tables, network.id));
       if (keys === null) return { value: { id: network.id }, touched: { subnets: true } };
       // These nodes now delete their SAs of the network. The slot is free when all have confirmed that.
       const nodes = everyHolder(keys);

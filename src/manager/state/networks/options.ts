@@ -1,8 +1,8 @@
 /** How commands change the options of a network. */
 import { isSameJson } from "../../../base/mod.ts";
 import type { CommandBodies, Network, NetworkOptions } from "../../../model/mod.ts";
-import { optionChangesOf, optionsOf } from "../../../protocol/mod.ts";
-import { type Check, nullable } from "../check.ts";
+import { MAX_SPARES, optionChangesOf, optionsOf } from "../../../protocol/mod.ts";
+import { type Check, integer, nullable } from "../check.ts";
 import { OPTIONS } from "../levels.ts";
 import { rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -13,7 +13,7 @@ import { subnet6 } from "./subnet.ts";
 /** The check of each option, in a new network and in a snapshot. */
 export const optionChecks: {
   readonly [Name in keyof NetworkOptions]-?: Check<NonNullable<NetworkOptions[Name]>>;
-} = { subnet6, multicast, defaultAction };
+} = { subnet6, multicast, defaultAction, spare: integer(0, MAX_SPARES) };
 
 /** The same in a change. */
 export const optionChangeChecks = { ...optionChecks, multicast: nullable(multicast) };

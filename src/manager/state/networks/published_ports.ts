@@ -13,14 +13,22 @@ interface Publication {
   readonly holder: Pick<Endpoint | NewEndpoint, "id" | "name" | "networkId" | "nodeId" | "aliases">;
 }
 
-/** Rejects ports that are taken on their hosts, or that the node cannot publish. */
-export function requireFreePorts(tables: Tables, asked: readonly NewEndpoint[]): void {
+/**
+ * Rejects ports that are taken on their hosts, or that the node cannot publish.
+ *
+ * @param fieldOf points to the ports of an endpoint in the command
+ */
+export function requireFreePorts(
+  tables: Tables,
+  asked: readonly NewEndpoint[],
+  fieldOf = (position: number): string => `/endpoints/${position}/ports`,
+): void {
   const earlier: Publication[] = [];
   asked.forEach((holder, position) => {
     const { nodeId, ports = [] } = holder;
     if (ports.length === 0) return;
     const node = present(tables.nodes.get(nodeId), "The node of an endpoint");
-    const field = `/endpoints/${position}/ports`;
+    const field = fieldOf(position);
     requireGateway(node, field);
     ports.forEach((port, index) => {
       const one = { port, holder };

@@ -1,6 +1,8 @@
 import { canonicalJson, type Id, present } from "../../../base/mod.ts";
 import type {
   CertificateRecord,
+  Endpoint,
+  Network,
   NetworkKeys,
   NewNode,
   Node,
@@ -16,7 +18,9 @@ import { withSharedKeys, withSharedNetworks } from "../keys/keys.ts";
 import { changeTransitKeys, followAbility } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
+import { dropEndpoints } from "../networks/endpoints.ts";
 import { hasTunnel, nodesWithIngress } from "../networks/published_ports.ts";
+import { isNoSpare, withSharedSpares } from "../networks/spares.ts";
 import { mergeNodeUpdate } from "../patches.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
@@ -145,7 +149,7 @@ export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate })
       tables.putNode({ ...node, certificates, revision });
       const touched = {
         ...(node.role === "manager" && { managers: true as const }),
-        ...(exchangesKeys(node.facts) && { nodes: withSharedKeys(tables, id) }),
+        ...(exchangesKeys(node.facts) && { nodes: exchangingWith(tables, id) }),
       };
       return { value: { id, certificate: certificate.certificate }, touched };
     },
@@ -202,7 +206,7 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
   requireOutsideRoutes(tables, { ...kept, ...place }, isMoved ? "/site" : "/publicAddresses");
   const { labels = node.labels, role = node.role, claimedLabels = claimedBefore } = body;
   const labelled = { labels, ...claimsOf(claimedLabels) };
-  requireStillAllowed(tables, node, labelled);
+  const lostSpares = requireStillAllowed(tables, node, labelled);
   if (role === "worker") requireOtherManager(tables, node);
   const isReroled = role !== node.role;
   if (isReroled && role === "manager") requireManagerLevel(tables, node.facts);
@@ -224,6 +228,7 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
         nodes: [
           ...(isMoved ? withSharedNetworks(tables, node.id) : []),
           ...nodesTrustingLabels(tables, node.id),
+          ...dropEndpoints(tables, lostSpares),
         ],
         ...(managers && { managers }),
       };
@@ -318,24 +323,27 @@ function claimsOf(claimedLabels: readonly string[] = []): Pick<Node, "claimedLab
   return claimedLabels.length === 0 ? {} : { claimedLabels };
 }
 
-/** The node must stay allowed on the networks where it has endpoints. */
+/** The nodes whose projection says how the node signs its datagrams, and where it listens. */
+function exchangingWith(tables: Tables, nodeId: Id): Set<Id> {
+  return withSharedKeys(tables, nodeId).union(withSharedSpares(tables, nodeId));
+}
+
+/** The node must stay allowed on the networks where it has endpoints. Returns the spares that it loses. */
 function requireStillAllowed(
   tables: Tables,
   node: Node,
   labelled: Pick<Node, "labels" | "claimedLabels">,
-): void {
-  const { endpoints, networks } = tables.nodeIndex(node.id);
-  const denied = new Set<Id>();
-  const names: string[] = [];
-  for (const networkId of networks.keys()) {
-    const network = present(tables.networks.get(networkId), "The network of an endpoint");
-    if (isAllowed(network.allowedNodes, { id: node.id, ...labelled })) continue;
-    denied.add(networkId);
-    names.push(network.name);
-  }
-  if (names.length === 0) return;
+): readonly Endpoint[] {
+  const networkOf = ({ networkId }: Endpoint): Network =>
+    present(tables.networks.get(networkId), "The network of an endpoint");
+  const denied = tables.nodeIndex(node.id).endpoints.ordered().filter((endpoint) =>
+    !isAllowed(networkOf(endpoint).allowedNodes, { id: node.id, ...labelled })
+  );
+  const inTheWay = denied.filter(isNoSpare);
+  if (inTheWay.length === 0) return denied;
+  const names = [...new Set(inTheWay.map((endpoint) => networkOf(endpoint).name))];
   rejectInUse(
-    endpoints.ordered().filter((endpoint) => denied.has(endpoint.networkId)),
+    inTheWay,
     `Without these labels the node is not allowed on ${names.sort().slice(0, 10).join(", ")}, ` +
       "where it has endpoints: delete them first",
   );
@@ -392,7 +400,7 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
   const nodes = new Set<Id>(isAsAble ? [] : [node.id]);
   const exchangesAlike = exchangesKeys(facts) === exchangesKeys(node.facts) &&
     (!exchangesKeys(facts) || facts.controlAddress === node.facts.controlAddress);
-  if (!exchangesAlike) { for (const other of withSharedKeys(tables, node.id)) nodes.add(other); }
+  if (!exchangesAlike) { for (const other of exchangingWith(tables, node.id)) nodes.add(other); }
   const moved = facts.vtepAddress !== node.facts.vtepAddress;
   const isAsListed = facts.underlayMtuBytes === node.facts.underlayMtuBytes &&
     hasTunnel({ facts }) === hasTunnel(node);

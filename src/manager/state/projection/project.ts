@@ -1,14 +1,22 @@
 import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
-import type { Endpoint, ProjectedEndpoint, Projection } from "../../../model/mod.ts";
+import type {
+  Endpoint,
+  Node,
+  ProjectedEndpoint,
+  Projection,
+  SpareHost,
+} from "../../../model/mod.ts";
 import { projectedOptionsOf, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import { enforces, RESTRICTING_OPTIONS } from "../levels.ts";
+import { hasSpares } from "../networks/spares.ts";
 import { areInSeveralSites, hostsOn, knowsSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
 import type { NetworkPiece, Tables } from "../tables.ts";
 import { projectIngress, projectPublished } from "./project_ingress.ts";
 import {
   encryptedPort,
+  exchangeOf,
   type InstalledSource,
   projectEncryption,
   projectRetained,
@@ -135,7 +143,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const nodes = hostsOn(tables, networkId);
   const vteps = new Map(nodes.map(({ id, facts }) => [id, facts.vtepAddress]));
   const shown = index.endpoints.ordered().map((
-    { id, name, aliases, ip, mac, nodeId, isHost },
+    { id, name, aliases, ip, mac, nodeId, isHost, isSpare },
   ): ProjectedEndpoint => {
     const vtepAddress = present(vteps.get(nodeId), "The node of an endpoint");
     return {
@@ -148,12 +156,14 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
       vtepAddress,
       ports: [],
       ...(isHost && { isHost }),
+      ...(isSpare && { isSpare }),
     };
   });
   const endpoints = cutList(shown, ({ id }) => id);
   const encryption = keys === null ? null : projectEncryption(tables, networkId, keys);
   const routes = projectRoutes(tables, networkId);
   const rules = projectRules(tables, network, nodes);
+  const spareHosts = hasSpares(tables, id) ? projectSpareHosts(tables, nodes) : null;
   const seen = {
     id,
     name,
@@ -171,14 +181,28 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     ...(kubernetes !== undefined && { kubernetes }),
     ...projectedOptionsOf(network),
     ...(rules !== null && { rules: rules.value }),
+    ...(spareHosts !== null && { spareHosts: namePieces(spareHosts) }),
   };
   const piece = makePiece([seen], [
     ...endpoints,
     ...routes,
+    ...spareHosts ?? [],
     ...rules?.pieces ?? [],
     ...encryption?.pieces ?? [],
   ]);
   const isRouted = routes.length > 0 || kubernetes !== undefined;
   const isExtended = RESTRICTING_OPTIONS.some((one) => one.isIn(network));
   return { ...piece, isFar: areInSeveralSites(nodes), isRouted, isExtended };
+}
+
+function projectSpareHosts(tables: Tables, nodes: readonly Node[]): readonly Piece[] {
+  const hosts = nodes.flatMap((node): SpareHost[] => {
+    const { nodeKey, ...port } = exchangeOf(tables, node);
+    const { id: nodeId, facts: { vtepAddress } } = node;
+    return nodeKey === undefined ? [] : [{ nodeId, vtepAddress, nodeKey, ...port }];
+  });
+  return cutList(
+    hosts.sort((one, other) => one.nodeId < other.nodeId ? -1 : 1),
+    (one) => one.nodeId,
+  );
 }

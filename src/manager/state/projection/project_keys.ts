@@ -116,7 +116,7 @@ function projectHolder(tables: Tables, holder: KeyHolder): ProjectedHolder {
 }
 
 /** The key before the newest is left out: it may have been on a disk before autolock. */
-function exchangeOf(
+export function exchangeOf(
   tables: Tables,
   { facts, certificates: [newest] }: Node,
 ): Pick<ProjectedHolder, "nodeKey" | "controlPort"> {

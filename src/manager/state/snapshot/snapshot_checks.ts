@@ -104,7 +104,7 @@ export const endpoint: Check<Endpoint> = object({
   revision,
   aliases,
   ports,
-}, { isHost: flag, hasPods: flag });
+}, { isHost: flag, hasPods: flag, isSpare: flag });
 
 export const token: Check<Token> = object({
   id,

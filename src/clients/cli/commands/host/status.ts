@@ -1,6 +1,6 @@
 import { noticesOf } from "../../../../health/mod.ts";
 import type { HostStatus } from "../../../../model/mod.ts";
-import { siteOf } from "../../../../protocol/mod.ts";
+import { formatSpares, siteOf } from "../../../../protocol/mod.ts";
 import type { ManagersView } from "../../../../protocol/schema/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { observeHost } from "../../api/observe.ts";
@@ -66,6 +66,7 @@ function formatStatus(view: HostStatus): string {
     ["Site", siteOf(view)],
     ["Certificate until", view.certificateNotAfter],
     ["Agent version", view.agentVersion],
+    ...(view.spares === undefined ? [] : [["Spare endpoints", formatSpares(view.spares)] as const]),
   ]) + formatPaths(view.paths) + formatIpsec(view.ipsec) +
     (view.interfaces?.length ? `\n${formatInterfaces(view.interfaces)}` : "") +
     (view.docker === undefined ? "" : `\n${formatDocker({ ...view.docker, problems: [] })}`);

@@ -117,7 +117,10 @@ const rm = command("rm", {
   parameters: {
     ...client,
     endpoints: severalArguments(reference("ENDPOINT"), `Each is ${BY}.`),
-    force: flag("--force", "Also a node of Kubernetes. Its pods lose their interfaces."),
+    force: flag(
+      "--force",
+      "Also a spare, or a node of Kubernetes, whose pods lose their interfaces.",
+    ),
   },
   run: async (ports, { runDir, format, endpoints, force }) => {
     const agent = await clusterClient(ports, runDir);

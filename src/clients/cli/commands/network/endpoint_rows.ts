@@ -44,6 +44,8 @@ export function endpointRow(endpoint: EndpointView, names: Names): readonly stri
     ports.map(formatPort).join(", ") || "-",
     endpoint.isHost
       ? `${attachment} (${endpoint.hasPods ? "host with pods" : "host"})`
+      : endpoint.isSpare
+      ? `${attachment} (spare)`
       : attachment,
   ];
 }

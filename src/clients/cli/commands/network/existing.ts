@@ -79,6 +79,7 @@ function networkComparisons(network: NetworkView, request: NetworkRequest): Comp
       request.multicast?.packetsPerSecond,
     ],
     ["defaultAction", network.defaultAction ?? "allow", request.defaultAction],
+    ["spare", network.spare ?? 0, request.spare],
     ["mtuBytes", network.mtuBytes, request.mtuBytes],
     [
       "rotationIntervalMs",

@@ -1,9 +1,9 @@
-import { MULTICAST_PACKETS_PER_SECOND } from "../../../../protocol/mod.ts";
+import { MAX_SPARES, MULTICAST_PACKETS_PER_SECOND } from "../../../../protocol/mod.ts";
 import type { NetworkRequest } from "../../../../protocol/schema/mod.ts";
 import { flag, option, type Results } from "../../command.ts";
 import { choice, integer, text } from "../../options.ts";
 
-/** The options for IPv6, multicast and rules, for creating and updating networks. */
+/** The options for IPv6, multicast, rules and spares, for creating and updating networks. */
 export const extensionOptions = {
   ipv6: flag("--ipv6", "Give its workloads IPv6 addresses, too. That cannot be undone."),
   subnet6: option(
@@ -22,16 +22,24 @@ export const extensionOptions = {
     choice("ACTION", ["allow", "count", "deny"]),
     "What happens to a connection that no rule allows: allow (as at first), count or deny.",
   ),
+  spare: option(
+    "--spare",
+    integer("N", 0, MAX_SPARES),
+    "Have each of its hosts keep N endpoints, so that new workloads start without a leader; 0 at first.",
+  ),
 };
 
 /** Only what the options name: an older leader refuses these fields. */
 export function extensionsOf(
-  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction }: Results<typeof extensionOptions>,
-): Pick<NetworkRequest, "ipv6" | "subnet6" | "multicast" | "defaultAction"> {
+  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare }: Results<
+    typeof extensionOptions
+  >,
+): Pick<NetworkRequest, "ipv6" | "subnet6" | "multicast" | "defaultAction" | "spare"> {
   return {
     ...(ipv6 && { ipv6 }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...((multicast || packetsPerSecond !== undefined) && { multicast: { packetsPerSecond } }),
     ...(defaultAction !== undefined && { defaultAction }),
+    ...(spare !== undefined && { spare }),
   };
 }

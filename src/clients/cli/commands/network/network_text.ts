@@ -37,6 +37,9 @@ export function formatNetwork(network: NetworkView, names: Names): string {
       ] as const,
     ]),
     ...(defaultAction === undefined ? [] : [["Default action", defaultAction] as const]),
+    ...(network.spare === undefined
+      ? []
+      : [["Spare endpoints", `${network.spare} on each host`] as const]),
     ["Encrypted", encryption === null ? "no" : `yes, ESP around UDP port ${encryption.port}`],
     ...(encryption === null ? [] : [["New key", formatInterval(encryption)] as const]),
     ...(encryption === null || encryption.silent.length === 0

@@ -1,0 +1,123 @@
+/** A host's record of its spare endpoints, and how it follows the leader. All pure. */
+import { findOrdered, type Id, isContainerId } from "../../base/mod.ts";
+import type {
+  EndpointNames,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+  PublishedPort,
+} from "../../model/mod.ts";
+import { ruleNamesOf } from "../../protocol/mod.ts";
+import type { SpareNames } from "./name_message.ts";
+
+/** What the workload on a spare has asked for. */
+export interface SpareUse extends EndpointNames {
+  readonly ports: readonly PublishedPort[];
+}
+
+/** An endpoint that the leader has made as a spare of this host. */
+export interface Spare {
+  readonly id: Id;
+  readonly networkId: Id;
+  /**
+   * - `spare`: the leader has been asked neither to name it nor to delete it. Only then may a workload take it.
+   * - `offered`: the leader may have been asked.
+   * - `claimed`: it is an ordinary endpoint. The record stays for peers that have not heard of that.
+   */
+  readonly state: "spare" | "offered" | "claimed";
+  /** Null: no workload has it. */
+  readonly use: SpareUse | null;
+  /** The names by which the rules of a peer may know its address. */
+  readonly knownAs: readonly string[];
+  /** The name, path or container of its last workload, which gets it again. */
+  readonly lastUser: string | null;
+}
+
+/** Whether a workload may take it. */
+export function isFree({ state, use }: Spare): boolean {
+  return state === "spare" && use === null;
+}
+
+/** The names that a rule can have of these. A container has a new id whenever it is made anew. */
+export function rightsOf(names: EndpointNames | null): readonly string[] {
+  return names === null ? [] : ruleNamesOf(names).filter((name) => !isContainerId(name));
+}
+
+/** The spare with a new workload, or with new names. */
+export function withUse(spare: Spare, use: SpareUse, user: string | null): Spare {
+  return {
+    ...spare,
+    use,
+    knownAs: [...new Set([...spare.knownAs, ...rightsOf(use)])],
+    lastUser: user,
+  };
+}
+
+/** The names of those that have any. */
+export function namesOf(spares: readonly Spare[]): SpareNames {
+  return Object.fromEntries(
+    spares.flatMap(({ id, use }) =>
+      use === null || (use.name === null && use.aliases.length === 0)
+        ? []
+        : [[id, { name: use.name, aliases: use.aliases }]]
+    ),
+  );
+}
+
+/** The receiver's endpoints on a network that the leader has as spares. */
+export function ownSparesOn(
+  network: ProjectedNetwork,
+  { node }: Projection,
+): readonly ProjectedEndpoint[] {
+  if (network.spareHosts === undefined) return [];
+  return network.endpoints.filter(({ isSpare, nodeId }) => isSpare === true && nodeId === node.id);
+}
+
+/** The endpoint of a spare, or null. */
+export function endpointOf(
+  { id, networkId }: Spare,
+  { networks }: Projection,
+): ProjectedEndpoint | null {
+  const network = findOrdered(networks, (one) => one.id, networkId);
+  return network && findOrdered(network.endpoints, (one) => one.id, id);
+}
+
+/**
+ * The records after a projection that the leader has just sent.
+ *
+ * @param deleted endpoints that the leader has deleted, and that the projection may still have
+ */
+export function followLeader(
+  spares: readonly Spare[],
+  projection: Projection,
+  deleted: ReadonlySet<Id>,
+): readonly Spare[] {
+  const left = spares.flatMap((spare): Spare[] => {
+    const endpoint = endpointOf(spare, projection);
+    if (endpoint === null) return [];
+    // After a restore, the leader has forgotten the claim.
+    if (endpoint.isSpare === true) {
+      return [spare.state === "claimed" ? { ...spare, state: "offered" } : spare];
+    }
+    // A person has made it a reserved endpoint.
+    if (spare.state === "spare") return [];
+    const { name, aliases, ports } = endpoint;
+    return [{ ...spare, state: "claimed", use: spare.use && { name, aliases, ports } }];
+  });
+  const known = new Set([...spares.map(({ id }) => id), ...deleted]);
+  const added = projection.networks.flatMap((network) =>
+    ownSparesOn(network, projection).filter(({ id }) => !known.has(id)).map(({ id }): Spare => (
+      { id, networkId: network.id, state: "spare", use: null, knownAs: [], lastUser: null }
+    ))
+  );
+  return [...added, ...left];
+}
+
+/** The number of spares that this host should have on a network. A host with only its own interface there has none. */
+export function wantedOn(
+  { spare = 0, endpoints }: ProjectedNetwork,
+  { node, workAlone }: Projection,
+): number {
+  if (spare === 0 || workAlone === "off") return 0;
+  return endpoints.some(({ nodeId, isHost }) => nodeId === node.id && isHost !== true) ? spare : 0;
+}

@@ -1,0 +1,65 @@
+/**
+ * A spare is an endpoint without names that its host may give to a workload while no leader answers. So the state never
+ * knows whether one is in use. It goes when its host gives it back, or loses the network.
+ */
+import { type Id, present } from "../../../base/mod.ts";
+import type { Endpoint, Network, NewEndpoint } from "../../../model/mod.ts";
+import { requireLevel, SPARE } from "../levels.ts";
+import { reject, rejectValue } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { prefixSize } from "./prefix_index.ts";
+
+/** The share of a subnet's addresses that new spares leave free. */
+const FREE_SHARE = 1 / 4;
+
+/** Whether an endpoint keeps its host on the network. */
+export function isNoSpare({ isSpare }: Endpoint): boolean {
+  return isSpare !== true;
+}
+
+/** Checks the spares among new endpoints, whose nodes and networks exist. @throws {Rejected} */
+export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint[]): void {
+  asked.forEach(({ id: _, networkId, nodeId, isSpare, ...chosen }, position) => {
+    if (isSpare !== true) return;
+    const field = `/endpoints/${position}/isSpare`;
+    if (Object.keys(chosen).length > 0) rejectValue(field, "Nothing can be chosen for a spare");
+    requireLevel(tables, SPARE, present(tables.nodes.get(nodeId), "The node of a spare"), field);
+    const { name, subnet, spare = 0 } = present(tables.networks.get(networkId), "The network");
+    const added = asked.slice(0, position + 1).filter((one) => one.networkId === networkId);
+    const own = [...tables.nodeIndex(nodeId).endpoints.ordered(), ...added].filter((one) =>
+      one.isSpare && one.networkId === networkId && one.nodeId === nodeId
+    );
+    if (own.length > spare) {
+      reject("quota-exceeded", `A host may have ${spare} spare endpoints on ${name}`, { field });
+    }
+    const { prefix, endpoints } = tables.networkIndex(networkId);
+    // Three addresses of a subnet are never given out.
+    if (endpoints.size + added.length <= (prefixSize(prefix.length) - 3) * (1 - FREE_SHARE)) return;
+    reject(
+      "subnet-exhausted",
+      `Spares leave a quarter of ${subnet} free, and ${name} has no room for more: lower the number ` +
+        `with \`agent network update ${name} --spare N\`, or use a larger subnet`,
+      { field },
+    );
+  });
+}
+
+/** Whether a network wants spares, or still has some. */
+export function hasSpares(tables: Tables, id: Id): boolean {
+  return tables.networks.get(id)?.spare !== undefined ||
+    !tables.networkIndex(id).endpoints.ordered().every(isNoSpare);
+}
+
+/** The hosts of those networks of a node that have spares. */
+export function withSharedSpares(tables: Tables, nodeId: Id): Set<Id> {
+  const networkIds = tables.nodeIndex(nodeId).networks.keys().filter((id) => hasSpares(tables, id));
+  return new Set(networkIds.flatMap((id) => tables.networkIndex(id).nodes.keys()));
+}
+
+/** A further sentence for a refusal because the subnet is full; empty if it has no spares. */
+export function spareAdvice(tables: Tables, { id, name }: Network): string {
+  const { length } = tables.networkIndex(id).endpoints.ordered().filter(({ isSpare }) => isSpare);
+  return length === 0
+    ? ""
+    : `. Spares have ${length} of them: see \`agent network update ${name} --spare N\``;
+}
