@@ -99,10 +99,11 @@ async function show(stage: Stage): Promise<void> {
     `The hosts have told each other their new keys in ${signed.length} signed datagrams. Then:`,
   );
   narrator.output(esp.slice(0, 4).map((line) => line.replace(/^.*?: /, "")).join("\n"));
-  // A host that is still starting answers a datagram with an ICMP error.
+  // A host looks for its manager by TCP. One that is still starting answers a datagram with an ICMP error.
   const others = await wire.packets(
-    `${between} and not esp and not udp port 7443 and not icmp[0] = 3`,
+    `${between} and not esp and not port 7443 and not icmp[0] = 3`,
   );
+  if (others.length > 0) narrator.output(others.join("\n"));
   narrator.check(
     "the workloads' packets were ESP, and nothing else",
     esp.length > 0 && others.length === 0,
@@ -112,7 +113,9 @@ async function show(stage: Stage): Promise<void> {
 
   narrator.chapter("The line returns");
   narrator.say("The till pings the stock all the time.");
-  const till = { spawn: (script: string) => front.lab.spawn([...IN_TILL, "sh", "-c", script]) };
+  const till = {
+    spawn: (script: string) => front.lab.spawn([...IN_TILL, "sh", "-c", `exec ${script}`]),
+  };
   const pinger = await Pinger.start(till, "stock");
   await mend();
   for (const host of shop) await host.ready();
