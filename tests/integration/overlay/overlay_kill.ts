@@ -57,7 +57,8 @@ export class MortalHost extends TestHost {
   }
 
   #assertAlive(): void {
-    if (this.#dead) throw new Error("killed");
+    // The agent lives on in this process. It waits out a shortage, and any other error would end the test.
+    if (this.#dead) throw new Error("killed, as if by too many open files");
   }
 
   #mortal(transport: Transport): Transport {
