@@ -142,7 +142,9 @@ export class KeyExchange {
   get amended(): Projection {
     const { projection, ownKey } = this.#situation;
     if (this.#statements.size === 0) return projection;
-    return this.#amended ??= withStatements(projection, this.peers, this.#statements, ownKey);
+    const ofPeers = (): Statements =>
+      new Map([...this.#statements].filter(([id]) => this.peers.has(id)));
+    return this.#amended ??= withStatements(projection, this.peers, ofPeers(), ownKey);
   }
 
   /** The hosts that take part, by node. */
@@ -349,11 +351,16 @@ export class KeyExchange {
     });
   }
 
-  /** Also drops the statements of hosts that are no longer peers. */
+  /**
+   * Also drops the statements of hosts that are no longer peers. But a host that has left a network retains its SAs. If it
+   * came back with the leader's key of the peer, it would delete them, and the journal lets none back.
+   */
   #drop(isOver: (peer: ExchangePeer, statement: Statement) => boolean): void {
+    const { retained } = this.#situation.projection;
     const left = [...this.#statements].filter(([nodeId, statement]) => {
       const peer = this.peers.get(nodeId);
-      return peer !== undefined && !isOver(peer, statement);
+      if (peer !== undefined) return !isOver(peer, statement);
+      return retained.some(({ peers }) => peers.some((one) => one.nodeId === nodeId));
     });
     if (left.length === this.#statements.size) return;
     this.#statements = new Map(left);

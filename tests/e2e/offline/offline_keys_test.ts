@@ -189,6 +189,19 @@ Deno.test("an encrypted network works without its manager", (t) =>
         await waitFor("the till", () => stock.reaches(till.ip));
       });
 
+      await step(
+        "and it reaches that peer again after its last workload has restarted",
+        async () => {
+          await back.must("netns", "rm", "stock");
+          await waitFor(
+            "the network to go",
+            async () => !(await back.sh("ip netns")).includes("agent-vault"),
+          );
+          stock = await add(back, "stock");
+          await waitFor("the till", () => stock.reaches(till.ip));
+        },
+      );
+
       await step("no packet is lost when the leader is back for both", async () => {
         const pinger = await Pinger.start(stock, till.ip);
         await setLine(back, front);

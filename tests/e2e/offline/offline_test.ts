@@ -31,6 +31,8 @@ Deno.test("a shop works without its manager", (t) =>
       (await cloud.socket.get<Page<EndpointView>>("/v1/networks/shop/endpoints")).items;
     const serve = () =>
       back.start([
+        // A failed test shows the log.
+        ...["sh", "-c", `exec "$@" 2>>${STATE_DIR}/agent.log`, "-"],
         ...[AGENT, "exec", "shop", "--name", "stock", "--publish", "8080:80"],
         ...["--", "/usr/bin/python3", "-c", SERVER],
       ], { output: "null" });
