@@ -37,7 +37,8 @@ export const allowed: Readonly<Record<string, string>> = {
   "lib/sys": "lib/netlink",
 
   "protocol": "",
-  "protocol/schema": "protocol lib/esp",
+  "protocol/trace": "protocol",
+  "protocol/schema": "protocol protocol/trace lib/esp",
   "protocol/http": "protocol protocol/schema",
   "protocol/trust": "protocol lib/ca lib/tls",
   "health": "protocol protocol/schema:type",
@@ -47,7 +48,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "manager/c7976cd": "manager/state manager/store protocol lib/raft",
   // Implements what api declares.
   "manager/cluster":
-    "manager/state manager/store manager/c7976cd manager/api:type protocol protocol/schema:type lib/ca lib/esp lib/probe lib/tls",
+    "manager/state manager/store manager/c7976cd manager/api:type protocol protocol/schema:type protocol/trace lib/ca lib/esp lib/probe lib/tls",
   "manager/api": "manager/state protocol protocol/http protocol/schema",
   "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
 
@@ -73,6 +74,8 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/docker": "host host/dataplane host/names protocol lib/sys",
   "host/kubernetes": "host host/files kernel protocol lib/sys",
   "host/metrics": "health kernel:type protocol protocol/http:type",
+  "host/trace":
+    "host:type host/counters host/machine kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
   "host/service": "host/files lib/sys",
 
   "clients/cni": "",

@@ -10,7 +10,7 @@ import { AGENT_VERSION } from "./version.ts";
 
 /** The API on the socket of a running host. */
 export function hostApp(
-  { agent, docker, kubernetes, addressWatch, status }: RunningHost,
+  { agent, docker, kubernetes, addressWatch, tracer, status }: RunningHost,
   manager: ManagerRole,
   logger: Logger,
   metrics: () => Promise<string>,
@@ -23,6 +23,7 @@ export function hostApp(
     detach: (id) => agent.detach(id),
     interfaces: agent.interfaces,
     plan: () => agent.plan(),
+    trace: (request) => tracer.traceAlone(request),
     status,
     projection: () => agent.projection(),
     follow: (address, options) => followAt(agent, manager, address, options).catch(refuseAddress),

@@ -30,6 +30,7 @@ import {
   Resolved,
 } from "../host/names/mod.ts";
 import { HostPaths } from "../host/paths/mod.ts";
+import { Tracer } from "../host/trace/mod.ts";
 import {
   AddressWatch,
   Announcements,
@@ -87,6 +88,7 @@ export interface RunningHost {
   readonly docker: DockerSetting;
   readonly kubernetes: KubernetesNode;
   readonly addressWatch: AddressWatch;
+  readonly tracer: Tracer;
   /** Status with the present counters. */
   status(): Promise<HostStatus>;
   /** What metrics need beside the status. */
@@ -215,6 +217,7 @@ export async function startHost(
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     findUses,
+    trace: (task) => tracer.obey(task),
     tapPort: (port, listener) => watcher.tapPort(port, listener),
     ipsec: () => ipsec.summary(agent.projection()),
     peerCounts: () => ipsec.peerCounts,
@@ -238,6 +241,7 @@ export async function startHost(
     },
   });
   subnets.resume(agent.managerAddresses);
+  const tracer: Tracer = new Tracer({ host, agent, farPaths, files: runFiles, ...ports });
   const podman = new PodmanResolvers(watcher, nameServer, () => agent.attachments());
   const announcements = new Announcements({ addresses, datagrams, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
@@ -259,6 +263,7 @@ export async function startHost(
     docker,
     kubernetes,
     addressWatch,
+    tracer,
     status: async () => {
       const { summary, peers } = await ipsec.count(agent.projection());
       return {
@@ -288,6 +293,7 @@ export async function startHost(
       resolved.close();
       podman.close();
       kubernetes.close();
+      await tracer.close();
       await overlay.close();
       trimming.close();
       await watcher.close();

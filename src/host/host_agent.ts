@@ -12,6 +12,7 @@ import type {
   JoinableNetwork,
   ManagerAddress,
   Projection,
+  WorkloadTarget,
 } from "../model/mod.ts";
 import { DEFAULT_SETTINGS, faultIf, joiningFaults } from "../protocol/mod.ts";
 import { WorkingAlone } from "./alone/working_alone.ts";
@@ -31,6 +32,7 @@ import { NewestProjection } from "./leader/newest_projection.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
 import { reportUses } from "./leader/prefix_uses.ts";
 import { reportRuleCounts } from "./leader/rule_counts.ts";
+import { reportSight } from "./leader/trace_orders.ts";
 import type { OverlayStatus, PathFacts } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
@@ -334,6 +336,13 @@ export class HostAgent {
     );
   }
 
+  /** The workload that has an endpoint of this host; null: none has. */
+  targetOf(endpointId: Id): WorkloadTarget | null {
+    return this.#attachments.list().find(({ phase, endpoints }) =>
+      phase === "present" && endpoints.some((one) => one.endpointId === endpointId)
+    )?.workload.target ?? null;
+  }
+
   /** Takes a workload off its networks, and tells the leader. */
   async detach(id: Id): Promise<void> {
     await this.#attachments.detach(id);
@@ -480,6 +489,7 @@ export class HostAgent {
         dial: (header) => this.#contact.dialOrders.take(header),
         count: (header) => void reportRuleCounts(header, ports),
         survey: (header) => void reportUses(header, ports),
+        trace: (header) => void reportSight(header, ports),
       },
       onReportWanted: () => void this.#reporter.send(),
       onConnected: (link) => {

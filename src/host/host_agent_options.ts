@@ -11,6 +11,7 @@ import type {
   PrefixUse,
   Projection,
   ReportedIpsec,
+  TraceSight,
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
 import type { BootKeys } from "./keys/boot_keys.ts";
@@ -78,6 +79,8 @@ export interface HostAgentOptions {
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
   /** What the host would lose if these prefixes were closed; absent: nothing. */
   readonly findUses?: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
+  /** Takes a step of a trace, as the leader has sent it; absent: the host does not answer. */
+  readonly trace?: (task: unknown) => Promise<TraceSight>;
   /** By it the host answers the probes that prove its site. */
   readonly tapPort: TapPort;
   /** Called with a renewed certificate or different roots, for other connections of this process. */

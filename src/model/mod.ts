@@ -52,4 +52,5 @@ export type * from "./recovery.ts";
 export type * from "./routes.ts";
 export type * from "./rules.ts";
 export type * from "./sites.ts";
+export type * from "./trace.ts";
 export type * from "./traffic.ts";

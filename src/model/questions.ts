@@ -3,6 +3,7 @@ import type { CheckOrder, CheckReport } from "./pair_check.ts";
 import type { SurveyOrder, SurveyReport } from "./prefix_uses.ts";
 import type { CountOrder, CountReport } from "./rules.ts";
 import type { EchoReport, ProbeOrder, ProbeReport } from "./sites.ts";
+import type { TraceOrder, TraceReport } from "./trace.ts";
 
 /** What the leader can ask a host: the order on the host's stream, and the report with which the host answers. */
 export interface Questions {
@@ -18,6 +19,8 @@ export interface Questions {
   readonly count: { readonly order: CountOrder; readonly report: CountReport };
   /** What the host would lose if some prefixes were closed. */
   readonly survey: { readonly order: SurveyOrder; readonly report: SurveyReport };
+  /** What becomes of a probe on the host. */
+  readonly trace: { readonly order: TraceOrder; readonly report: TraceReport };
 }
 
 /** Names a question. */

@@ -55,6 +55,7 @@ export const Level = {
    * - A host says what it would lose if a prefix were closed.
    * - Hosts of a site exchange their boot keys without a leader.
    * - A network can have spare endpoints.
+   * - A host takes part in traces.
    */
   edge: 9,
 } as const;

@@ -67,6 +67,14 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
+  trace: {
+    frame: StreamFrame.trace,
+    path: "/v1/self/sightings",
+    reportMs: 3_000,
+    // Only managers and operators cause these, and each waits for the answer.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
 };
 
 /** The question that a frame asks; undefined: none. */

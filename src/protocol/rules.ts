@@ -112,11 +112,14 @@ export function formatRule(rule: SpelledRule): string {
   return termsOf(rule).map(([key, value]) => `${key} ${word(value)}`).join(" ");
 }
 
+/** A text as one word of a command that people paste. */
+export function shellWord(text: string): string {
+  return PLAIN_WORD.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
 /** The command that adds a rule. */
 export function formatRuleCommand(networkName: string, rule: SpelledRule): string {
-  const word = (text: string) =>
-    PLAIN_WORD.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-  const options = termsOf(rule).map(([key, value]) => `--${key} ${word(value)}`);
+  const options = termsOf(rule).map(([key, value]) => `--${key} ${shellWord(value)}`);
   return `agent rule add ${networkName} ${options.join(" ")}`;
 }
 

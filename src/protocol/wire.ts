@@ -19,6 +19,8 @@ export const StreamFrame = {
   echo: 7,
   /** Header {@linkcode SurveyOrder}; no body. Sent once, and only to nodes of the format level `edge`. */
   survey: 8,
+  /** Header {@linkcode TraceOrder}; no body. Sent once, and only to nodes of the format level `edge`. */
+  trace: 9,
 } as const;
 
 /** Headers between nodes and managers. */

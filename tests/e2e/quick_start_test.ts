@@ -61,7 +61,8 @@ Deno.test("the quick start works as it is written", () =>
       token = /AGTKN-1-\S+/.exec(stdout)?.[0] ?? token;
       const seen = `${host.name}# ${command}\n${stdout}`;
       assert.match(stdout.trim(), patternOf(output), seen);
-      assert.equal(status, output.includes("100% packet loss") ? 1 : 0, seen);
+      const failure = output.includes("✗") ? 5 : 0;
+      assert.equal(status, output.includes("100% packet loss") ? 1 : failure, seen);
     };
     const steps = stepsOf(PAGE);
     assert.equal(steps.at(-1)?.command, "agent uninstall");

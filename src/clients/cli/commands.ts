@@ -31,9 +31,10 @@ import { netns } from "./commands/network/netns.ts";
 import { network } from "./commands/network/network.ts";
 import { route } from "./commands/network/route.ts";
 import { rule } from "./commands/network/rule.ts";
+import { trace } from "./commands/network/trace.ts";
 
 const sections: readonly Section[] = [
-  { heading: "First steps", commands: [install, init, join, network, exec, status, doctor] },
+  { heading: "First steps", commands: [install, init, join, network, exec, status, doctor, trace] },
   {
     heading: "Put workloads on networks",
     commands: [docker, cni, kubernetes, netns, attachment, host],

@@ -13,6 +13,8 @@ import type {
   KubernetesStatus,
   ManagerAddress,
   Projection,
+  Trace,
+  TraceRequest,
 } from "../../model/mod.ts";
 import type { PlanView } from "../../protocol/schema/mod.ts";
 
@@ -70,6 +72,8 @@ export interface HostControl {
   };
   /** What the reconciler would change in the kernel now. */
   plan(): Promise<PlanView>;
+  /** Sends a probe from a workload of this host, and asks no other host. */
+  trace(request: TraceRequest): Promise<Trace>;
   /** State of this host. */
   status(): HostStatus | Promise<HostStatus>;
   /**

@@ -18,6 +18,7 @@ import type { HostContext } from "./host_context.ts";
 import { hostRoutes } from "./host_routes.ts";
 import { interfaceRoutes } from "./interface_routes.ts";
 import { kubernetesRoutes } from "./kubernetes_routes.ts";
+import { traceRoutes } from "./trace_routes.ts";
 
 /** The API that a host serves on its unix socket. */
 export interface HostApp {
@@ -45,6 +46,7 @@ export function hostAppRoutes(
     ...interfaceRoutes,
     ...kubernetesRoutes,
     ...hostRoutes,
+    ...traceRoutes,
     metricsRoute("local-root", metrics),
   ];
   const document: Route<HostContext> = documentRoute({

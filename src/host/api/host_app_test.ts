@@ -49,6 +49,7 @@ class TestHost implements HostControl {
     enable: () => Promise.resolve(this.kubernetes.status()),
     disable: () => Promise.resolve(this.kubernetes.status()),
   };
+  readonly trace = this.control.trace;
   newest: Projection | null = null;
   refusal: Error | null = null;
 

@@ -130,7 +130,7 @@ export {
 export { addMarkRule, deleteMarkRule, dumpMarkRules, type MarkRule } from "./rtnl/mark_rule.ts";
 export type { NextHop, Route, RouteType } from "./rtnl/route_message.ts";
 export type { SourcePorts, Vxlan, VxlanChanges, VxlanInfo } from "./rtnl/vxlan.ts";
-export { NFNLGRP_NFTABLES } from "./nft/constants.ts";
+export { NFNLGRP_NFTABLES, NFNLGRP_NFTRACE } from "./nft/constants.ts";
 export {
   addNftElements,
   changeNftElements,
@@ -192,6 +192,7 @@ export {
   type NftTable,
   replaceNftTable,
 } from "./nft/table.ts";
+export { decodeNftTrace, dumpNftHandles, type NftTraceEvent } from "./nft/trace.ts";
 export type { NftKey, NftType, NftValue } from "./nft/value.ts";
 export { deleteFlow, dumpFlows, type Flow, type FlowFilter } from "./conntrack/flow.ts";
 export type { Aead, AeadInfo } from "./xfrm/aead.ts";

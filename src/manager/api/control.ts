@@ -32,6 +32,8 @@ import type {
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
+  Trace,
+  TraceRequest,
   UnchangedReport,
   WriteRequest,
 } from "../../model/mod.ts";
@@ -103,6 +105,8 @@ export interface LeaderControl {
    * returns that one.
    */
   checkNetwork(networkId: Id): Promise<NetworkCheck>;
+  /** Has a host send a probe, and the hosts of both ends watch it. That takes some seconds at most. */
+  trace(request: TraceRequest): Promise<Trace>;
   /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
   countRules(networkId: Id): Promise<NetworkCounts>;
   /** Asks hosts what they would lose if prefixes were closed, and waits some seconds at most. */

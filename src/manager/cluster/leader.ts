@@ -33,6 +33,8 @@ import type {
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
+  Trace,
+  TraceRequest,
   UnchangedReport,
   WriteRequest,
 } from "../../model/mod.ts";
@@ -45,6 +47,7 @@ import { RootRotation } from "./authority/root_rotation.ts";
 import { CheckSchedule } from "./check/check_schedule.ts";
 import { NetworkChecks } from "./check/network_checks.ts";
 import { reportedPaths } from "./check/reported_paths.ts";
+import { traceByHosts } from "./check/traces.ts";
 import { MemberAdmission } from "./join/admission.ts";
 import { Certifier } from "./join/certifier.ts";
 import { Issuer } from "./join/issuer.ts";
@@ -376,6 +379,16 @@ export class Leader implements LeaderControl {
   async checkNetwork(networkId: Id): Promise<NetworkCheck> {
     await this.#log.read();
     return this.#checks.start(networkId, "asked", null);
+  }
+
+  async trace(request: TraceRequest): Promise<Trace> {
+    await this.#log.read();
+    return await traceByHosts(request, {
+      random: this.#options.random,
+      state: this.#log.state,
+      isReachable: (nodeId) => this.#isReachable(nodeId),
+      questions: this.#questions,
+    });
   }
 
   countRules(networkId: Id): Promise<NetworkCounts> {

@@ -15,6 +15,7 @@ import protocol from "../../model/protocol.ts" with { type: "text" };
 import routes from "../../model/routes.ts" with { type: "text" };
 import rules from "../../model/rules.ts" with { type: "text" };
 import sites from "../../model/sites.ts" with { type: "text" };
+import trace from "../../model/trace.ts" with { type: "text" };
 import traffic from "../../model/traffic.ts" with { type: "text" };
 
 /** The files of `model` whose types are in the API, as text: so their comments are the only copy of the words. */
@@ -36,6 +37,7 @@ const SOURCE = [
   routes,
   rules,
   sites,
+  trace,
   traffic,
 ]
   .join("");

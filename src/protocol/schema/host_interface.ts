@@ -5,7 +5,7 @@ import { port, protocol } from "./endpoint.ts";
 import { addressText, endpointName, id, listOf, name, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
-const openPorts = named(
+export const openPorts = named(
   "OpenPorts",
   modelShape("OpenPorts", { protocol, first: port, last: port }).refine(
     ({ first, last }) => first <= last,

@@ -14,6 +14,8 @@ import type {
   KubernetesStatus,
   ManagerAddress,
   Settings,
+  Trace,
+  TraceRequest,
 } from "../../../model/mod.ts";
 import type {
   AuthorityView,
@@ -272,6 +274,16 @@ export class AgentClient extends ApiCaller {
   /** `DELETE /v1/networks/{network}/rules` */
   deleteRule(network: string, id: string): Promise<void> {
     return this.delete(`${rulesPath(network)}?id=${encodeURIComponent(id)}`);
+  }
+
+  /** `POST /v1/traces` */
+  trace(body: TraceRequest): Promise<Trace> {
+    return this.send("POST", "/v1/traces", body);
+  }
+
+  /** `POST /v1/self/traces` */
+  traceAlone(body: TraceRequest): Promise<Trace> {
+    return this.send("POST", "/v1/self/traces", body);
   }
 
   /** All pages of `GET /v1/checks`. */

@@ -110,6 +110,7 @@ Deno.test("all documented commands exist", () => {
     "token create",
     "token ls",
     "token rm",
+    "trace",
     "uninstall",
     "unlock",
   ]);

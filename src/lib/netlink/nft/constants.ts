@@ -2,6 +2,8 @@
 
 /** Multicast group of all changes to nf_tables. */
 export const NFNLGRP_NFTABLES = 7;
+/** Multicast group of the rules that traced packets meet. */
+export const NFNLGRP_NFTRACE = 9;
 
 export const NFNL_MSG_BATCH_BEGIN = 0x10;
 export const NFNL_MSG_BATCH_END = 0x11;
@@ -23,6 +25,7 @@ export const NFT_MSG_NEWSETELEM = 0x0a0c;
 export const NFT_MSG_GETSETELEM = 0x0a0d;
 export const NFT_MSG_DELSETELEM = 0x0a0e;
 export const NFT_MSG_NEWGEN = 0x0a0f;
+export const NFT_MSG_TRACE = 0x0a11;
 
 export const NFPROTO_INET = 1;
 export const NFPROTO_IPV4 = 2;
@@ -80,6 +83,19 @@ export const NFT_SET_ELEM_INTERVAL_END = 1;
 export const NFTA_GEN_PROC_PID = 2;
 export const NFTA_GEN_PROC_NAME = 3;
 
+export const NFTA_TRACE_TABLE = 1;
+export const NFTA_TRACE_CHAIN = 2;
+export const NFTA_TRACE_RULE_HANDLE = 3;
+export const NFTA_TRACE_TYPE = 4;
+export const NFTA_TRACE_VERDICT = 5;
+export const NFTA_TRACE_ID = 6;
+export const NFTA_TRACE_NETWORK_HEADER = 8;
+export const NFTA_TRACE_TRANSPORT_HEADER = 9;
+export const NFTA_TRACE_IIF = 10;
+export const NFTA_TRACE_OIF = 12;
+export const NFTA_TRACE_POLICY = 16;
+export const NFT_TRACETYPE_POLICY = 1;
+
 export const NFTA_EXPR_NAME = 1;
 export const NFTA_EXPR_DATA = 2;
 
@@ -90,6 +106,7 @@ export const NFTA_VERDICT_CHAIN = 2;
 
 export const NF_DROP = 0;
 export const NF_ACCEPT = 1;
+export const NF_VERDICT_MASK = 0xff;
 export const NFT_JUMP = -3;
 export const NFT_RETURN = -5;
 
@@ -107,6 +124,7 @@ export const NFT_PAYLOAD_L4CSUM_PSEUDOHDR = 1;
 export const NFTA_META_DREG = 1;
 export const NFTA_META_KEY = 2;
 export const NFTA_META_SREG = 3;
+export const NFT_META_NFTRACE = 12;
 
 export const NFTA_CT_DREG = 1;
 export const NFTA_CT_KEY = 2;

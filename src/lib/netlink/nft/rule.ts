@@ -62,6 +62,8 @@ export type NftStatement =
   | "masquerade"
   /** Keeps conntrack from following the packet. The priority of the chain must be below that of conntrack, −200. */
   | "notrack"
+  /** Has the kernel tell of each rule that the packet matches from here on, until it leaves the namespace. */
+  | "trace"
   | "counter"
   /** Evaluates a chain without a hook, and goes on here if that gives no verdict. */
   | { readonly jump: string }
@@ -114,6 +116,14 @@ function writeWord(writer: AttributeWriter, word: Extract<NftStatement, string>)
       return writeExpression(writer, "masq", () => {});
     case "notrack":
       return writeExpression(writer, "notrack");
+    case "trace":
+      writeConstant(writer, c.NFT_REG_1, Uint8Array.of(1));
+      return writeExpression(
+        writer,
+        "meta",
+        () =>
+          writer.u32be(c.NFTA_META_KEY, c.NFT_META_NFTRACE).u32be(c.NFTA_META_SREG, c.NFT_REG_1),
+      );
   }
 }
 

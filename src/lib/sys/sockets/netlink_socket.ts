@@ -3,6 +3,7 @@ import { OverrunError, type Transport } from "../../netlink/mod.ts";
 import {
   AF_NETLINK,
   EMSGSIZE,
+  NETLINK_ADD_MEMBERSHIP,
   NETLINK_CAP_ACK,
   NETLINK_EXT_ACK,
   NETLINK_GET_STRICT_CHK,
@@ -65,6 +66,12 @@ export class NetlinkSocket implements Transport, Disposable {
   constructor(fd: number) {
     this.#fd = fd;
     this.portId = readPortId(fd);
+  }
+
+  /** Also receives the messages of a multicast group from now on. They wait until they are read. @throws {SyscallError} */
+  join(group: number): void {
+    this.#assertOpen();
+    setSocketOption(this.#fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group, "NETLINK_ADD_MEMBERSHIP");
   }
 
   /** See {@linkcode Transport.send}. @throws {SyscallError} */

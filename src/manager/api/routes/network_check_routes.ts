@@ -9,6 +9,7 @@ import {
   pageOf as pageSchema,
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
+import { trace, traceRequest } from "../../../protocol/schema/trace.ts";
 import { type ClusterContext, clusterRoute, Found } from "../cluster_context.ts";
 import { pageOf } from "../page.ts";
 
@@ -86,11 +87,28 @@ const listChecks = clusterRoute({
   },
 });
 
-/** `/v1/networks/{network}/check` and `/v1/checks`. */
+const runTrace = clusterRoute({
+  method: "POST",
+  path: "/v1/traces",
+  operationId: "trace",
+  // A retry sends the probe again, which is harmless.
+  repeats: "by-content",
+  summary: "Send a probe from a workload, and say how far it and its answer came",
+  access: "operator",
+  status: 200,
+  problems: [],
+  body: traceRequest,
+  query: noQuery,
+  reply: trace,
+  handle: async ({ context, body }) => ({ body: await context.control.leader().trace(body) }),
+});
+
+/** `/v1/networks/{network}/check`, `/v1/checks` and `/v1/traces`. */
 export const networkCheckRoutes: readonly Route<ClusterContext>[] = [
   checkNetwork,
   getCheck,
   listChecks,
+  runTrace,
 ];
 
 function digestOf(check: NetworkCheckView): CheckDigestView {

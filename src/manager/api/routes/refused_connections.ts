@@ -1,7 +1,6 @@
 /** Hosts count refused connections by address. Here they get names, and the rule that would allow them. */
 import { addressBits, Cidr, type Id, IpAddress } from "../../../base/mod.ts";
 import type {
-  Endpoint,
   Network,
   NetworkCounts,
   PortRange,
@@ -14,7 +13,10 @@ import {
   formatRuleCommand,
   formatRuleEnd,
   linkLocalOf,
+  matcherOf,
+  type RuleParty,
   spellRule,
+  trustsEnds,
 } from "../../../protocol/mod.ts";
 import type { RefusedView, RuleCountsView } from "../../../protocol/schema/mod.ts";
 import type { View } from "../control.ts";
@@ -32,11 +34,7 @@ const PROTOCOLS: ReadonlyMap<number, Rule["protocol"]> = new Map([
 ]);
 
 /** One end of a connection. */
-interface Party {
-  readonly address: IpAddress;
-  readonly names: readonly string[];
-  /** Absent: the address has no endpoint now. */
-  readonly endpoint?: Endpoint | undefined;
+interface Party extends RuleParty {
   /** How a rule would name it. Null: only by an address that may pass to a different workload. */
   readonly end: RuleEnd | null;
 }
@@ -63,10 +61,10 @@ export function viewOfCounts(
   let { refusedCount } = counts;
   for (const kind of counts.refused.slice(0, MAX_KINDS.compared)) {
     const [from, to] = [partyOf(kind.source), partyOf(kind.destination)];
-    const fitting = rules.filter(({ fits }) => fits(kind, from, to)).map(({ rule }) => rule);
+    const service = { protocol: PROTOCOLS.get(kind.protocol), port: kind.port };
+    const fitting = rules.filter(({ fits }) => fits(service, from, to)).map(({ rule }) => rule);
     const trusts = (rule: Rule) =>
-      (rule.from.kind !== "name" || subjects.isTrusted(rule, from.endpoint?.nodeId)) &&
-      (rule.to.kind !== "name" || subjects.isTrusted(rule, to.endpoint?.nodeId));
+      trustsEnds(rule, [from, to], (nodeId) => subjects.isTrusted(rule, nodeId));
     if (fitting.some(trusts)) refusedCount -= kind.count;
     else tries.push({ kind, from, to, distrusting: fitting[0] });
   }
@@ -156,32 +154,6 @@ function remedyOf(
   const ports = range === null || protocol === "icmp" ? [] : [range];
   const rule = spellRule({ from: from.end, to: to.end, protocol, ports }, hostnameOf);
   return { command: formatRuleCommand(name, rule), advice: null };
-}
-
-/** Whether a rule fits a connection, on whichever hosts. */
-function matcherOf(rule: Rule): (kind: RefusedConnections, from: Party, to: Party) => boolean {
-  const [isFrom, isTo] = [endMatcherOf(rule.from), endMatcherOf(rule.to)];
-  const hasPort = (port: number | null) =>
-    rule.ports.length === 0 ||
-    (port !== null && rule.ports.some(({ first, last }) => first <= port && port <= last));
-  return ({ protocol, port }, from, to) =>
-    isFrom(from) && isTo(to) && hasPort(port) &&
-    (rule.protocol === "any" || rule.protocol === PROTOCOLS.get(protocol));
-}
-
-function endMatcherOf(end: RuleEnd): (party: Party) => boolean {
-  switch (end.kind) {
-    case "any":
-      return () => true;
-    case "name":
-      return ({ names }) => names.includes(end.name);
-    case "host":
-      return ({ endpoint }) => endpoint?.isHost === true && endpoint.nodeId === end.nodeId;
-    case "subnet": {
-      const prefix = Cidr.parse(end.prefix);
-      return ({ address }) => prefix.contains(address);
-    }
-  }
 }
 
 /** An address without an endpoint has the name of its last one, so a job that has ended is still known. */

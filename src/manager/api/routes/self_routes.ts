@@ -17,6 +17,7 @@ import {
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import { surveyReport } from "../../../protocol/schema/prefix_uses.ts";
 import { countReport } from "../../../protocol/schema/rule.ts";
+import { traceReport } from "../../../protocol/schema/trace.ts";
 import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
 
 /** Maximum length of a report. It has the id of every endpoint of its host, and 30,000 of them fit. */
@@ -150,6 +151,12 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     operationId: "reportUses",
     summary: "What the calling node would lose if some prefixes were closed",
     body: surveyReport,
+  }),
+  trace: answerRoute("trace", {
+    operationId: "reportSightings",
+    summary: "What the calling node has seen of a probe",
+    body: traceReport,
+    bodyLimitBytes: MAX_REPORT_BYTES,
   }),
 };
 

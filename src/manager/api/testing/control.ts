@@ -38,6 +38,8 @@ import type {
   RotateRequest,
   TokenOutcome,
   TokenWriteRequest,
+  Trace,
+  TraceRequest,
   WriteRequest,
 } from "../../../model/mod.ts";
 import {
@@ -311,6 +313,11 @@ export class TestControl implements Control, LeaderControl {
     };
     this.checks.set(networkId, check);
     return check;
+  }
+
+  trace({ from, to }: TraceRequest): Promise<Trace> {
+    const summary = `${from} reaches ${to} by ping.`;
+    return Promise.resolve({ outcome: "reached", steps: [], summary, cause: null, remedy: null });
   }
 
   countRules(): Promise<NetworkCounts> {

@@ -1,4 +1,5 @@
 import type { HostInterface, OpenPorts } from "../../../../model/mod.ts";
+import { formatOpenPorts } from "../../../../protocol/mod.ts";
 import { MAX_OPEN_PORT_RANGES } from "../../../../protocol/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import {
@@ -126,9 +127,4 @@ export function formatInterfaces(interfaces: readonly HostInterface[]): string {
       one.openPorts.map(formatOpenPorts).join(" ") || "none",
     ]),
   );
-}
-
-/** As `--open` takes it. */
-function formatOpenPorts({ protocol, first, last }: OpenPorts): string {
-  return `${first}${last === first ? "" : `-${last}`}${protocol === "udp" ? "/udp" : ""}`;
 }

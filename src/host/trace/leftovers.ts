@@ -1,0 +1,57 @@
+/** Before Linux 5.13, a table outlasts its socket. So a file names such tables, and the next agent deletes them. */
+import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
+import type { Host } from "../../kernel/mod.ts";
+import { Connection, deleteNftTable, hasNftTable, type NftTableId } from "../../lib/netlink/mod.ts";
+import type { RunFiles } from "../mod.ts";
+import { type Location, openLocation } from "./places.ts";
+
+const FILE = "trace-tables.json";
+
+interface Entry {
+  readonly location: Location;
+  readonly table: NftTableId;
+}
+
+/** The tables of traces that no socket owns. */
+export class Leftovers {
+  readonly #files: RunFiles;
+  readonly #entries = new Set<Entry>();
+
+  constructor(files: RunFiles) {
+    this.#files = files;
+  }
+
+  /** To be called before the table is made. Call the result when it is deleted. */
+  note(entry: Entry): () => void {
+    this.#entries.add(entry);
+    this.#write();
+    return () => {
+      this.#entries.delete(entry);
+      this.#write();
+    };
+  }
+
+  /** Deletes the tables that an earlier process has left. */
+  sweep(host: Host): void {
+    const bytes = this.#files.read(FILE);
+    if (bytes === null) return;
+    try {
+      const entries: readonly Entry[] = JSON.parse(decodeUtf8(bytes));
+      for (const { location, table } of entries) {
+        using opened = new DisposableStack();
+        const namespace = opened.adopt(openLocation(host, location), (one) => one?.close());
+        if (namespace === null) continue;
+        const connection = new Connection(host.openNftTransport(namespace));
+        opened.defer(() => connection.close());
+        if (hasNftTable(connection, table)) connection.transact([deleteNftTable(table)]);
+      }
+    } finally {
+      this.#write();
+    }
+  }
+
+  #write(): void {
+    if (this.#entries.size === 0) this.#files.remove(FILE);
+    else this.#files.replace(FILE, encodeUtf8(JSON.stringify([...this.#entries])));
+  }
+}

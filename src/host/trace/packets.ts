@@ -1,0 +1,141 @@
+/** The packets of a trace: how they are made, and by which bytes they and their answers are known. Pure. */
+import { IpAddress, type IpFamily } from "../../base/mod.ts";
+import { IPPROTO } from "../../lib/netlink/mod.ts";
+import type { TraceProbe, TraceSighting } from "../../model/mod.ts";
+import { TRACE_LIMITS } from "../../protocol/trace/mod.ts";
+
+/** Length of an IP header without options. */
+export const IP_BYTES = { 4: 20, 6: 40 } as const;
+
+/** RFC 792 and RFC 4443. */
+const ICMP = {
+  4: { request: 8, reply: 0, unreachable: 3, closedPort: 3, exceeded: 11 },
+  6: { request: 128, reply: 129, unreachable: 1, closedPort: 4, exceeded: 3 },
+} as const;
+const ICMP_BYTES = 8;
+/** Flags of TCP, at byte 13. */
+const [SYN, RST, ACK] = [0x02, 0x04, 0x10];
+/** Some firewalls drop a SYN that announces no segment size. This one fits every path. */
+const SEGMENT_BYTES = 1220;
+
+/** Bytes after the IP header that have a value, or one of a range. */
+export interface Test {
+  readonly offset: number;
+  readonly bytes: 1 | 2;
+  readonly first: number;
+  readonly last?: number;
+  readonly mask?: number;
+}
+
+/** What a kind of packet looks like. */
+export interface Signature {
+  /** `size` and `sizeAnswer`: the packets that try sizes. */
+  readonly packet: Exclude<TraceSighting["packet"], "sealed"> | "size" | "sizeAnswer";
+  readonly protocol: number;
+  readonly tests: readonly Test[];
+}
+
+export function familyOf({ destination }: TraceProbe): IpFamily {
+  return IpAddress.parse(destination).family;
+}
+
+/** The IP protocol number. */
+export function protocolOf(probe: TraceProbe): number {
+  return probe.protocol === "icmp" ? icmpOf(familyOf(probe)) : IPPROTO[probe.protocol];
+}
+
+function icmpOf(family: IpFamily): number {
+  return family === 4 ? IPPROTO.icmp : IPPROTO.icmpv6;
+}
+
+/**
+ * What follows the IP header: a SYN, a datagram with the tag, or a ping.
+ *
+ * @param number 0 for the probe, and above for the packets that try sizes
+ * @param packetBytes of the whole packet, which is filled with zeros; 0: as small as it can be
+ */
+export function encodeProbe(
+  probe: TraceProbe,
+  source: IpAddress,
+  { number, packetBytes }: { readonly number: number; readonly packetBytes: number },
+): Uint8Array {
+  const { protocol, port, tag } = probe;
+  const { family } = source;
+  const own = probe.firstPort + number;
+  const length = (least: number) => Math.max(least, packetBytes - IP_BYTES[family]);
+  const words = protocol === "tcp"
+    ? [own, port, tag, 0, 0, 0, 6 << 12 | SYN, 0xffff, 0, 0, 0x0204, SEGMENT_BYTES]
+    : protocol === "udp"
+    ? [own, port, length(10), 0, tag]
+    : [ICMP[family].request << 8, 0, own, tag];
+  const bytes = new Uint8Array(length(2 * words.length));
+  const view = new DataView(bytes.buffer);
+  words.forEach((word, at) => view.setUint16(2 * at, word));
+  const number16 = (value: number) => Uint8Array.of(value >> 8, value);
+  const pseudoHeader = protocolOf(probe) === IPPROTO.icmp ? [] : [
+    source.toBytes(),
+    IpAddress.parse(probe.destination).toBytes(),
+    number16(protocolOf(probe)),
+    number16(bytes.length),
+  ];
+  // In UDP, 0 would say that there is none.
+  const checksum = checksumOf([...pseudoHeader, bytes]) || 0xffff;
+  view.setUint16({ tcp: 16, udp: 6, icmp: 2 }[protocol], checksum);
+  return bytes;
+}
+
+/** RFC 1071. Only the last part may have an odd length. */
+function checksumOf(parts: readonly Uint8Array[]): number {
+  let sum = 0;
+  for (const part of parts) part.forEach((byte, at) => sum += at % 2 === 0 ? byte << 8 : byte);
+  while (sum > 0xffff) sum = (sum & 0xffff) + Math.floor(sum / 0x10000);
+  return ~sum & 0xffff;
+}
+
+/** Where the answer to a packet has that one's source port, or the identifier of a ping. */
+export function answerPortOffset({ protocol }: TraceProbe): number {
+  return protocol === "icmp" ? 4 : 2;
+}
+
+/** All kinds of packets of a trace. Of two that fit, the later one counts. No address is in them, because NAT changes those. */
+export function signaturesOf(probe: TraceProbe): readonly Signature[] {
+  const { firstPort, tag } = probe;
+  const family = familyOf(probe);
+  const [protocol, icmp, types] = [protocolOf(probe), icmpOf(family), ICMP[family]];
+  const word = (offset: number, first: number): Test => ({ offset, bytes: 2, first });
+  const byte = (offset: number, first: number): Test => ({ offset, bytes: 1, first });
+  const flags = (first: number, mask: number): Test => ({ ...byte(13, first), mask });
+  // The tag is the upper half of the sequence number, and so of the number that acknowledges it.
+  const { portAt, there, back } = {
+    tcp: {
+      portAt: 0,
+      there: [word(4, tag), flags(SYN, SYN | RST | ACK)],
+      back: [word(8, tag), flags(SYN | ACK, SYN | RST | ACK)],
+    },
+    udp: { portAt: 0, there: [word(8, tag)], back: [word(0, probe.port)] },
+    icmp: {
+      portAt: 4,
+      there: [word(6, tag), byte(0, types.request)],
+      back: [word(6, tag), byte(0, types.reply)],
+    },
+  }[probe.protocol];
+  const answerAt = answerPortOffset(probe);
+  const sizes = (offset: number): Test => (
+    { ...word(offset, firstPort + 1), last: firstPort + TRACE_LIMITS.ports - 1 }
+  );
+  // An error quotes the IP header, and at least 8 bytes after it.
+  const quoted = [word(portAt, firstPort), ...there.filter(({ offset }) => offset < 8)]
+    .map((test) => ({ ...test, offset: ICMP_BYTES + IP_BYTES[family] + test.offset }));
+  const reset = [word(answerAt, firstPort), word(8, tag), flags(RST, RST)];
+  const closedPort = word(0, types.unreachable << 8 | types.closedPort);
+  return [
+    { packet: "probe", protocol, tests: [word(portAt, firstPort), ...there] },
+    { packet: "answer", protocol, tests: [word(answerAt, firstPort), ...back] },
+    { packet: "size", protocol, tests: [sizes(portAt), ...there] },
+    { packet: "sizeAnswer", protocol, tests: [sizes(answerAt), ...back] },
+    { packet: "error", protocol: icmp, tests: [byte(0, types.unreachable), ...quoted] },
+    { packet: "error", protocol: icmp, tests: [byte(0, types.exceeded), ...quoted] },
+    { packet: "closed", protocol: icmp, tests: [closedPort, ...quoted] },
+    ...probe.protocol === "tcp" ? [{ packet: "closed", protocol, tests: reset } as const] : [],
+  ];
+}

@@ -1,0 +1,199 @@
+import { type IpAddress, messageOf, truncate } from "../../base/mod.ts";
+import type { Host, Namespace } from "../../kernel/mod.ts";
+import {
+  Connection,
+  createNftTable,
+  decodeNftTrace,
+  deleteNftTable,
+  dumpNeighbours,
+  dumpNftHandles,
+  getLink,
+  getRoute,
+  NetlinkError,
+  NFNLGRP_NFTRACE,
+  type NftTableId,
+  OverrunError,
+  type Query,
+} from "../../lib/netlink/mod.ts";
+import { type NetlinkSocket, openNetlinkSocket } from "../../lib/sys/mod.ts";
+import type { DroppingRule, PlaceSight, TraceSighting } from "../../model/mod.ts";
+import { TRACE_LIMITS } from "../../protocol/trace/mod.ts";
+import { own } from "../machine/mod.ts";
+import type { Leftovers } from "./leftovers.ts";
+import { grownCounters, readCounters, type ReadNetFile } from "./net_files.ts";
+import { type Passage, Passages, portOf } from "./passages.ts";
+import type { PlaceToWatch } from "./places.ts";
+import { marksOf, planTraceTable } from "./table.ts";
+
+/** Maximum number of events that are read in one namespace. A workload that has seen the probe could send many like it. */
+const MAX_EVENTS = 8_000;
+
+/** A namespace in which the kernel traces a probe. */
+export class WatchedPlace {
+  readonly place: PlaceToWatch;
+  readonly namespace: Namespace;
+  readonly readNetFile: ReadNetFile;
+  readonly #host: Host;
+  readonly #table: NftTableId;
+  readonly #passages: Passages;
+  readonly #opened = new AsyncDisposableStack();
+  #routing: Connection | null = null;
+  #filter: Connection | null = null;
+  #events: NetlinkSocket | null = null;
+  #eventCount = 0;
+  #counters: ReadonlyMap<string, number> = new Map();
+  #blindness: string | null = null;
+
+  /** Takes over the namespace. */
+  constructor(host: Host, namespace: Namespace, place: PlaceToWatch, tableName: string) {
+    this.place = place;
+    this.namespace = this.#opened.adopt(namespace, (one) => one.close());
+    this.readNetFile = (name) => host.readNetFile(namespace, name);
+    this.#host = host;
+    this.#table = { family: place.place === "network" ? "bridge" : "inet", name: tableName };
+    this.#passages = new Passages(this.#table, marksOf(place));
+  }
+
+  /** Never rejects: the sight says why nothing was seen here. */
+  async begin(leftovers: Leftovers): Promise<void> {
+    try {
+      this.#counters = readCounters(this.readNetFile);
+      const namespace = own(this.namespace);
+      this.#events = this.#opened.use(openNetlinkSocket({ family: "netfilter", namespace }));
+      this.#events.join(NFNLGRP_NFTRACE);
+      const filter = new Connection(this.#host.openNftTransport(namespace));
+      this.#filter = this.#opened.adopt(filter, (one) => one.close());
+      await this.#install(filter, leftovers);
+    } catch (error) {
+      this.#blindness = truncate(messageOf(error), TRACE_LIMITS.characters - 1);
+    }
+  }
+
+  /** All passages until now. */
+  passages(): readonly Passage[] {
+    try {
+      for (let datagram; (datagram = this.#events?.receive() ?? null) !== null;) {
+        for (const event of decodeNftTrace(datagram)) this.#passages.take(event);
+        if (++this.#eventCount >= MAX_EVENTS) throw new OverrunError();
+      }
+    } catch (error) {
+      if (!(error instanceof OverrunError)) throw error;
+      this.#blindness = "the kernel has traced too many packets";
+      this.#events = null;
+    }
+    return this.#passages.all;
+  }
+
+  /** What was seen. Only the last sight has what takes long to read. */
+  sight(which: "interim" | "last"): PlaceSight {
+    const once = new Map(
+      this.passages().map((passage) => {
+        const { packet, isWrapped, hook, head, hasPassed, drop } = passage;
+        const fate = [hasPassed, drop?.chain, drop?.handle];
+        return [[packet, isWrapped, hook, head.protocol, head.outIndex, ...fate].join(), passage];
+      }),
+    );
+    const sightings = [...once.values()].flatMap((passage) =>
+      this.#sightingOf(passage, which) ?? []
+    );
+    return {
+      place: this.place.place,
+      blindness: this.#blindness,
+      sightings: sightings.slice(0, TRACE_LIMITS.sightings),
+      counted: which === "last"
+        ? grownCounters(this.#counters, readCounters(this.readNetFile))
+        : [],
+    };
+  }
+
+  /** Asks for a link or a route; null: there is none. */
+  find<T>(query: Query<T>): T | null {
+    try {
+      return this.#routes().get(query);
+    } catch (error) {
+      if (error instanceof NetlinkError) return null;
+      throw error;
+    }
+  }
+
+  /** Takes the table out of the kernel, and closes all. */
+  close(): Promise<void> {
+    return this.#opened.disposeAsync();
+  }
+
+  #routes(): Connection {
+    return this.#routing ??= this.#opened.adopt(
+      new Connection(this.#host.openTransport(this.namespace)),
+      (one) => one.close(),
+    );
+  }
+
+  async #install(filter: Connection, leftovers: Leftovers): Promise<void> {
+    const table = planTraceTable(this.#table, this.place);
+    let forget = () => {};
+    try {
+      await filter.transactOffThread(createNftTable({ ...table, owned: true }));
+    } catch (error) {
+      // Before Linux 5.13, the flag is unknown.
+      const isOld = error instanceof NetlinkError && ["EINVAL", "EOPNOTSUPP"].includes(error.code);
+      if (!isOld) throw error;
+      forget = leftovers.note({ location: this.place.location, table: this.#table });
+      await filter.transactOffThread(createNftTable(table)).catch((error) => {
+        forget();
+        throw error;
+      });
+    }
+    this.#opened.defer(async () => {
+      await filter.transactOffThread([deleteNftTable(this.#table)]).catch((error) => {
+        // A different program has flushed all tables.
+        if (!(error instanceof NetlinkError && error.code === "ENOENT")) throw error;
+      });
+      forget();
+    });
+  }
+
+  #sightingOf(passage: Passage, which: "interim" | "last"): TraceSighting | null {
+    const { packet, isWrapped, hook, head, hasPassed } = passage;
+    if (packet === "size" || packet === "sizeAnswer") return null;
+    const index = head.outIndex ?? head.inIndex;
+    const hasLeft = hook === "postrouting" && hasPassed && this.#table.family === "inet";
+    return {
+      packet,
+      isWrapped,
+      hook,
+      protocol: head.protocol,
+      port: portOf(head),
+      interfaceName: index === undefined ? null : this.find(getLink(index))?.name ?? null,
+      hasPassed,
+      droppedBy: this.#ruleOf(passage, which),
+      silentNeighbour: which === "last" && hasLeft && index !== undefined
+        ? this.#silentNeighbour(head.destination, index)
+        : null,
+    };
+  }
+
+  #ruleOf({ drop, program }: Passage, which: "interim" | "last"): DroppingRule | null {
+    if (drop === null) return null;
+    const { table, chain, handle } = drop;
+    const handles = which === "last" && handle !== null
+      ? this.#filter?.dump(dumpNftHandles(table, chain))
+      : undefined;
+    const position = handle === null ? null : (handles ?? []).indexOf(handle) + 1;
+    // A packet can pass the chains of one program, and be dropped by those of the next.
+    const isOfProgram = program === "ufw" ? table.name === "filter" : table.name === program;
+    return {
+      family: table.family,
+      table: table.name,
+      chain,
+      position,
+      program: isOfProgram ? program : null,
+    };
+  }
+
+  #silentNeighbour(destination: IpAddress, index: number): string | null {
+    const next = this.find(getRoute({ destination, index }))?.nextHops[0]?.gateway ?? destination;
+    const entry = this.#routes().dump(dumpNeighbours({ family: next.family, index }))
+      .find(({ address }) => address.equals(next));
+    return entry?.state === "incomplete" || entry?.state === "failed" ? `${next}` : null;
+  }
+}

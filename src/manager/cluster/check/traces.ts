@@ -1,0 +1,89 @@
+import { type Id, newId, type Random } from "../../../base/mod.ts";
+import type {
+  Network,
+  ProjectedRules,
+  Trace,
+  TraceRequest,
+  TraceSight,
+  TraceTask,
+} from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
+import {
+  conductTrace,
+  noSight,
+  type TraceNetwork,
+  type TraceWorld,
+} from "../../../protocol/trace/mod.ts";
+import { type ClusterState, isAllowed } from "../../state/mod.ts";
+import type { HostQuestions } from "../nodes/host_questions.ts";
+import { hostnameOf } from "../nodes/lookup.ts";
+
+/** How long a host may take for one step, beside the time that it waits for an answer. */
+const PATIENCE_MS = 3_000;
+
+/** What {@linkcode traceByHosts} needs. */
+export interface LeaderTracePorts {
+  readonly random: Random;
+  readonly state: ClusterState;
+  /** Whether an order would reach the node. */
+  readonly isReachable: (nodeId: Id) => boolean;
+  readonly questions: HostQuestions;
+}
+
+/** Conducts a trace with the hosts of both ends. Nothing is in the log. */
+export function traceByHosts(request: TraceRequest, ports: LeaderTracePorts): Promise<Trace> {
+  const { random, state, isReachable, questions } = ports;
+  const ask = async (nodeId: Id, task: TraceTask): Promise<TraceSight> => {
+    if (!isReachable(nodeId)) return noSight("does not answer the leader");
+    if ((state.nodes.get(nodeId)?.facts.featureLevel ?? 0) < Level.edge) {
+      return noSight("runs a version that cannot trace");
+    }
+    const patienceMs = PATIENCE_MS + (task.step === "send" ? task.waitMs : 0);
+    const order = { orderId: newId(random), task };
+    const report = await questions.askOne(nodeId, "trace", order, patienceMs);
+    return report?.sight ?? noSight("has not answered in time");
+  };
+  return conductTrace(request, { world: worldOf(ports), random, ask });
+}
+
+function worldOf({ state, isReachable }: LeaderTracePorts): TraceWorld {
+  return {
+    networks: [...state.networks.values()].map((network) => networkOf(state, network)),
+    onlyNodeId: null,
+    rulesOf: (networkId) => rulesOf(state, networkId),
+    hostnameOf: (nodeId) => hostnameOf(state, nodeId),
+    nodeIdOf: (name) =>
+      [...state.nodes.values()].find(({ id, facts }) =>
+        id === name || facts.hostname.toLowerCase() === name
+      )?.id,
+    isSilent: (nodeId) => !isReachable(nodeId),
+  };
+}
+
+function networkOf(state: ClusterState, network: Network): TraceNetwork {
+  const { id, name, subnet, subnet6, internal, kubernetes } = network;
+  return {
+    id,
+    name,
+    subnet,
+    internal,
+    ...(subnet6 !== undefined && { subnet6 }),
+    ...(kubernetes !== undefined && { kubernetes }),
+    endpoints: state.endpointsOf(id),
+    routes: state.routes(id).map((route) => (
+      { ...route, endpointId: state.endpointOfRoute(route)?.id ?? null }
+    )),
+  };
+}
+
+function rulesOf(state: ClusterState, networkId: Id): ProjectedRules | undefined {
+  const { defaultAction = "allow" } = state.networks.get(networkId) ?? {};
+  if (defaultAction === "allow") return undefined;
+  const hosts = state.nodesOfNetwork(networkId).flatMap((id) => state.nodes.get(id) ?? []);
+  const rules = state.rules(networkId).map(({ trusted, ...rule }) =>
+    trusted === undefined
+      ? rule
+      : { ...rule, nodeIds: hosts.filter((node) => isAllowed(trusted, node)).map(({ id }) => id) }
+  );
+  return { defaultAction, rules };
+}

@@ -1,0 +1,104 @@
+/** What the target has made of a probe. */
+import type { TraceSighting } from "../../model/mod.ts";
+import { addressIn } from "./ends.ts";
+import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
+import { countWords } from "./losses.ts";
+import { commandOf, serviceWords, type TracePlan } from "./plan.ts";
+import { placeAt, PROTOCOLS, type Station, type TraceLeg, workloadAt } from "./way.ts";
+
+/** Whether a socket at this address gets the probe. One at `::` takes IPv4 too, unless it has asked not to. */
+export function hears(listener: string, { to: { address } }: TracePlan): boolean {
+  return [`${address}`, "::", ...address.family === 4 ? ["0.0.0.0"] : []].includes(listener);
+}
+
+function whereAt(plan: TracePlan, station: Station): string {
+  const workload = workloadAt(plan, station);
+  return workload === null ? `on ${station.side.hostname}` : `in ${workload}`;
+}
+
+/** For a probe that has passed all filters of its target. Null: something listens, or that is not known. */
+export function judgeListeners(
+  { plan }: TraceLeg,
+  station: Station,
+  isRefused: boolean,
+): TraceFinding | null {
+  const { to, service: { protocol, port } } = plan;
+  const { listeners } = station.side.sight;
+  if (protocol === "icmp" || listeners === null) return null;
+  if (!isRefused && listeners.some((one) => hears(one, plan))) return null;
+  const where = whereAt(plan, station);
+  const remedy = { where, command: `ss -ln${protocol === "tcp" ? "t" : "u"}p` };
+  const service = serviceWords(plan);
+  if (listeners.length === 0) {
+    return {
+      cause: "listener",
+      step: bad("listener", `nothing listens on ${service}`),
+      summary: `The probe arrives, and nothing ${where} listens on ${service}.`,
+      remedy,
+    };
+  }
+  const isLoopback = listeners.every((one) => one === "::1" || one.startsWith("127."));
+  const isOtherFamily = listeners.every((one) => addressIn(one)?.family !== to.address.family);
+  const only = isLoopback ? "loopback" : isOtherFamily ? "the other family" : "other addresses";
+  const all = to.address.family === 4 ? "0.0.0.0" : "::";
+  return {
+    cause: "listener",
+    step: bad("listener", `port ${port} is bound only to ${only}: ${listeners.join(", ")}`),
+    summary: `The probe arrives at ${to.address}, and the server ${where} listens only on ` +
+      `${listeners.join(" and ")}. Let it listen on ${all}.`,
+    remedy,
+  };
+}
+
+/** For a probe that has arrived, and that the target's kernel has not answered. */
+export function unanswered({ plan }: TraceLeg, station: Station): TraceFinding {
+  const where = whereAt(plan, station);
+  return {
+    cause: "lost",
+    step: bad("answer", `${plan.to.label} sends none`),
+    summary:
+      `The probe arrives ${where}, and no answer leaves. The route back may be missing, or ` +
+      `the server may accept no more connections.${countWords(placeAt(station)?.counted ?? [])}`,
+    remedy: { where, command: `ip route get ${plan.from.address}` },
+  };
+}
+
+/** For a refusal that has come back from a place that was not watched. */
+export function judgeRefusal(
+  { plan, sides }: TraceLeg,
+  { packet, protocol }: TraceSighting,
+): TraceFinding {
+  const { to, network, service, world } = plan;
+  const remedy = world.onlyNodeId !== null && to.endpoint !== undefined
+    ? onManager(commandOf(plan))
+    : undefined;
+  if (packet === "error") {
+    return {
+      cause: "refused",
+      step: bad("answer", `an ICMP error says that ${to.label} cannot be reached`),
+      summary:
+        `A router on the way to ${to.label} has no route to it, or a firewall rejects the probe.`,
+      remedy,
+    };
+  }
+  const step = bad("answer", `${to.label} refuses ${serviceWords(plan)}`);
+  // TCP itself refuses by a reset. ICMP comes from a filter.
+  if (service.protocol === "tcp" && protocol !== PROTOCOLS.tcp) {
+    const isHost = to.kind === "host";
+    const { hostname } = sides[1];
+    return {
+      cause: "refused",
+      step,
+      summary: `A filter rejects the probe to ${to.label}.` +
+        (isHost ? ` The host does that unless --open names the port for ${network.name}.` : ""),
+      remedy: isHost ? onHost(hostname, "agent host ls") : remedy,
+    };
+  }
+  return {
+    cause: "refused",
+    step,
+    summary: `${to.label} answers that ${serviceWords(plan)} is closed: nothing listens at ` +
+      `${to.address}, or a firewall rejects the probe.`,
+    remedy,
+  };
+}

@@ -1,0 +1,155 @@
+/** The cause, if a filter has dropped a packet. */
+import type { DroppingRule, TraceRemedy, TraceSighting } from "../../model/mod.ts";
+import { formatOpenCommand, shellWord } from "../mod.ts";
+import { bad, onHost, type TraceFinding } from "./finding.ts";
+import { serviceWords, type TracePlan } from "./plan.ts";
+import { judgeRules } from "./rules.ts";
+import { PROTOCOLS, type Station, type TraceLeg, workloadAt } from "./way.ts";
+
+/** The names of the agent's own tables begin so. */
+const OWN_TABLES = "agent_";
+/** The tables that `iptables-nft` keeps in the families `ip` and `ip6`. */
+const IPTABLES = ["filter", "nat", "mangle", "raw", "security"];
+
+/** For a sighting that has not passed its hook. */
+export function judgeDrop(leg: TraceLeg, station: Station, sighting: TraceSighting): TraceFinding {
+  const rule = sighting.droppedBy;
+  if (rule?.table.startsWith(OWN_TABLES)) return ownDrop(leg, station, sighting, rule);
+  const { hostname } = station.side;
+  const workload = workloadAt(leg.plan, station);
+  const where = workload === null ? `on ${hostname}` : `in ${workload}`;
+  const dropped = leg.packet === "answer" ? "the answer is dropped" : "dropped";
+  const owner = workload === null ? "the host's firewall" : "its own firewall";
+  const what = packetWords(leg, sighting);
+  const cause = workload === null ? "host-firewall" : "workload-firewall";
+  const subject = workload ?? hostname;
+  if (rule === null) {
+    const isIpv6 = !sighting.isWrapped && leg.plan.to.address.family === 6;
+    return {
+      cause,
+      step: bad(subject, `${dropped} at the hook ${sighting.hook}, by no rule of nftables`),
+      summary:
+        `A filter ${where} drops ${what}. It is not of nftables: that leaves iptables-legacy, ` +
+        "a program that takes packets from a queue, or a full table of connections.",
+      remedy: { where, command: `${isIpv6 ? "ip6" : "ip"}tables-legacy-save -c` },
+    };
+  }
+  const program = rule.program === null ? "" : ` (${rule.program})`;
+  return {
+    cause,
+    step: bad(subject, `${dropped} by ${owner}${program}: ${ruleWords(rule)}`),
+    summary: `The firewall ${
+      workload === null ? `of ${hostname}` : where
+    }${program} drops ${what}.`,
+    remedy: { where, command: openingOf(rule, sighting) ?? listingOf(rule) },
+  };
+}
+
+function ownDrop(
+  leg: TraceLeg,
+  station: Station,
+  sighting: TraceSighting,
+  rule: DroppingRule,
+): TraceFinding {
+  const { plan } = leg;
+  const { hostname, sight } = station.side;
+  const refusal = station.place === "network" ? judgeRules(plan).refusal : null;
+  if (refusal !== null) return refusal;
+  const isAtHost = station.place === "host" && !station.isWrapped && sighting.hook === "input";
+  if (isAtHost && plan.to.kind === "host" && leg.packet === "probe" && !isOpen(plan, station)) {
+    const { protocol, port } = plan.service;
+    const added = protocol === "icmp" ? [] : [{ protocol, first: port, last: port }];
+    return {
+      cause: "open",
+      step: bad("open", `${hostname} has not opened ${serviceWords(plan)} to ${plan.network.name}`),
+      summary:
+        `A network reaches only those ports of a host that --open names, whatever the rules say.`,
+      remedy: onHost(
+        hostname,
+        formatOpenCommand(plan.network.name, [...sight.openPorts, ...added]),
+      ),
+    };
+  }
+  const step = bad(hostname, `dropped by the agent: ${ruleWords(rule)}`);
+  if (plan.to.kind === "outside" && leg.packet === "probe") return noWayOut(plan, step);
+  const reason = station.place === "network"
+    ? "A rule allows it, so the host may not have the newest rules."
+    : "Either it must not go this way, or the host lacks something that the cluster wants.";
+  return {
+    cause: "guard",
+    step,
+    summary: `The agent on ${hostname} drops ${packetWords(leg, sighting)}. ${reason}`,
+    remedy: onHost(hostname, "agent status"),
+  };
+}
+
+function isOpen({ service: { protocol, port } }: TracePlan, { side }: Station): boolean {
+  return protocol === "icmp" ||
+    side.sight.openPorts.some((one) =>
+      one.protocol === protocol && one.first <= port && port <= one.last
+    );
+}
+
+/** For a probe to the outside that has no route, or that the agent drops. */
+export function noWayOut(plan: TracePlan, step: TraceFinding["step"]): TraceFinding {
+  const { world, network, from, to } = plan;
+  if (network.internal) {
+    const summary = `${network.name} is internal, so ${from.label} has no way out. ` +
+      "Start it on a second network that is not.";
+    return { cause: "egress", step, summary };
+  }
+  return {
+    cause: "egress",
+    step,
+    summary:
+      `The way out of ${from.label} does not lead to ${to.label}. It never leads to the hosts' ` +
+      "own closed ports, or to the addresses of other networks.",
+    remedy: onHost(world.hostnameOf(from.endpoint.nodeId), "agent status"),
+  };
+}
+
+function ruleWords({ family, table, chain, position }: DroppingRule): string {
+  const rule = position === null
+    ? "its policy"
+    : position === 0
+    ? "a former rule"
+    : `rule ${position}`;
+  return `table ${family} ${table}, chain ${chain}, ${rule}`;
+}
+
+function packetWords({ plan, packet }: TraceLeg, sighting: TraceSighting): string {
+  const { network, from, to } = plan;
+  const { isWrapped, protocol, port } = sighting;
+  if (protocol === PROTOCOLS.esp) return `ESP (IP protocol 50), which carries ${network.name}`;
+  if (isWrapped || sighting.packet === "sealed") {
+    return `UDP port ${port}, which carries ${network.name}`;
+  }
+  const probe = `${serviceWords(plan)} from ${from.label} to ${to.label}`;
+  return packet === "probe" ? probe : `the answer to ${probe}`;
+}
+
+/** Only for what the default of an incoming chain drops. Any other rule was written on purpose, and an opening would come after it. */
+function openingOf(rule: DroppingRule, sighting: TraceSighting): TraceRemedy["command"] | null {
+  const { hook, protocol, port, packet, isWrapped } = sighting;
+  const isOuter = isWrapped || packet === "sealed";
+  if (hook !== "input" || (!isOuter && packet !== "probe")) return null;
+  const name = protocol === PROTOCOLS.tcp ? "tcp" : protocol === PROTOCOLS.udp ? "udp" : null;
+  const isEsp = protocol === PROTOCOLS.esp;
+  if (!isEsp && (name === null || port === null)) return null;
+  if (rule.program === "ufw" && !rule.chain.includes("-user-")) {
+    return isEsp ? "ufw allow proto esp from any" : `ufw allow ${port}/${name}`;
+  }
+  if (rule.program !== "firewalld" || rule.chain.endsWith("_deny")) return null;
+  const option = isEsp ? "--add-protocol=esp" : `--add-port=${port}/${name}`;
+  return `firewall-cmd ${option} && firewall-cmd --permanent ${option}`;
+}
+
+function listingOf({ family, table, chain, program }: DroppingRule): TraceRemedy["command"] {
+  if (program === "ufw") return "ufw status numbered";
+  if (program === "firewalld") return "firewall-cmd --list-all-zones";
+  // Tables of nft may have these names, too. Only those of iptables have chains with capital letters.
+  if (["ip", "ip6"].includes(family) && IPTABLES.includes(table) && /[A-Z]/.test(chain)) {
+    return `${family}tables -t ${table} -L ${shellWord(chain)} -nv --line-numbers`;
+  }
+  return `nft list chain ${[family, table, chain].map(shellWord).join(" ")}`;
+}

@@ -1,0 +1,151 @@
+/** What the names and addresses in a request stand for. */
+import { Cidr, closestTo, type Id, IpAddress, quote } from "../../base/mod.ts";
+import type { ProjectedRoute } from "../../model/mod.ts";
+import { ipv6AddressOf, WORKLOAD_DOMAIN } from "../mod.ts";
+import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
+import type { TraceEndpoint, TraceNetwork, TraceWorld } from "./world.ts";
+
+/** One end of a trace, on one network. */
+export interface End {
+  readonly kind: "workload" | "host" | "pod" | "routed" | "service" | "outside";
+  /** For people: the name that they gave, or the address. */
+  readonly label: string;
+  readonly network: TraceNetwork;
+  /** The endpoint that it has, or that it lies behind. */
+  readonly endpoint?: TraceEndpoint | undefined;
+  /** Of a pod or a routed machine. */
+  readonly route?: ProjectedRoute;
+  /** Absent: it was named, and has one of each family of its network. */
+  readonly address?: IpAddress;
+}
+
+/** Null: it is no address. */
+export function addressIn(text: string): IpAddress | null {
+  try {
+    return IpAddress.parse(text);
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * All that a text can stand for. An address that is on no network gives an empty list, and an unknown name a finding.
+ *
+ * @param other what the other end can be
+ */
+export function findEnds(
+  text: string,
+  world: TraceWorld,
+  other: readonly End[] = [],
+): readonly End[] | TraceFinding {
+  const address = addressIn(text);
+  if (address !== null) return endsAt(address, world);
+  const name = text.toLowerCase().replace(/\.$/, "").replace(`.${WORKLOAD_DOMAIN}`, "");
+  const whole = endsCalled(name, world.networks, world);
+  if (whole.length > 0) return whole;
+  const network = world.networks.find((one) => name.endsWith(`.${one.name}`));
+  const short = network === undefined ? name : name.slice(0, -network.name.length - 1);
+  const networks = network === undefined ? world.networks : [network];
+  const found = endsCalled(short, networks, world);
+  if (found.length > 0) return found;
+  const bare = short.replace(/^(host|name):/, "");
+  const nodeId = world.nodeIdOf(bare);
+  if (nodeId === undefined) return unknownName(bare, networks, world);
+  return unattached(nodeId, (network ?? other[0]?.network)?.name, world);
+}
+
+function endsCalled(name: string, networks: readonly TraceNetwork[], world: TraceWorld): End[] {
+  const bare = name.replace(/^(host|name):/, "");
+  const matching = (fits: (endpoint: TraceEndpoint) => boolean) =>
+    networks.flatMap((network) =>
+      network.endpoints.filter(fits).map((endpoint): End => (
+        { kind: endpoint.isHost ? "host" : "workload", label: bare, network, endpoint }
+      ))
+    );
+  const nodeId = world.nodeIdOf(bare);
+  const hosts = matching((one) => one.isHost === true && one.nodeId === nodeId);
+  const isOfHost = name.startsWith("host:");
+  if (isOfHost && nodeId !== undefined) return hosts;
+  const named = matching((one) =>
+    (one.name === bare || one.aliases.includes(bare) || one.id === bare) &&
+    (!isOfHost || one.isHost === true)
+  );
+  return named.length > 0 ? named : hosts;
+}
+
+function endsAt(address: IpAddress, world: TraceWorld): readonly End[] | TraceFinding {
+  const label = `${address}`;
+  const has = (prefix: string | undefined) =>
+    prefix !== undefined && Cidr.parse(prefix).contains(address);
+  for (const network of world.networks) {
+    const { name, subnet, subnet6, endpoints, routes = [], kubernetes } = network;
+    const at = { label, network, address };
+    if (has(subnet) || has(subnet6)) {
+      const endpoint = endpoints.find(({ ip }) =>
+        label === (address.family === 4 ? ip : ipv6AddressOf(network, ip))
+      );
+      if (endpoint === undefined) return nobodyAt(label, name);
+      const kind = endpoint.isHost ? "host" : "workload";
+      return [{ ...at, kind, label: endpoint.name ?? label, endpoint }];
+    }
+    const route = routes.find(({ prefix }) => has(prefix));
+    if (route !== undefined) {
+      const endpoint = endpoints.find(({ id }) => id === route.endpointId);
+      return [{ ...at, kind: route.isPods ? "pod" : "routed", endpoint, route }];
+    }
+    if (has(kubernetes?.podRange)) return nobodyAt(label, name);
+  }
+  return world.networks.filter(({ kubernetes }) => has(kubernetes?.serviceRange))
+    .map((network) => ({ kind: "service", label, network, address }));
+}
+
+function nobodyAt(address: string, network: string): TraceFinding {
+  return {
+    cause: "name",
+    step: bad("name", `${address} is an address of ${network} that nobody has`),
+    summary: `No workload of ${network} has the address ${address}.`,
+    remedy: onManager(`agent endpoint ls ${network}`),
+  };
+}
+
+function unknownName(
+  bare: string,
+  networks: readonly TraceNetwork[],
+  world: TraceWorld,
+): TraceFinding {
+  const [only] = networks.length === 1 ? networks : [];
+  const names = networks.flatMap(({ endpoints }) => endpoints)
+    .flatMap((one) => [one.name ?? [], one.aliases].flat());
+  const meant = closestTo(bare, names.slice(0, MAX_COMPARED));
+  const scope = only?.name ?? (world.onlyNodeId === null ? "any network" : "this host's networks");
+  const hint = meant !== undefined
+    ? ` Did you mean ${meant}?`
+    : bare.includes(".")
+    ? " For a machine outside, give its address."
+    : " A workload has a name only if it was started with one.";
+  return {
+    cause: "name",
+    step: bad("name", `nothing on ${scope} is called ${quote(bare)}`),
+    summary: `No workload or host on ${scope} is called ${quote(bare)}.${hint}`,
+    remedy: onManager(`agent endpoint ls ${only?.name ?? ""}`.trimEnd()),
+  };
+}
+
+/** Maximum number of names among which a similar one is looked for. */
+const MAX_COMPARED = 2_000;
+
+/** A host lacks an interface on a network, or on all. */
+export function unattached(
+  nodeId: Id,
+  network: string | undefined,
+  world: TraceWorld,
+): TraceFinding {
+  const hostname = world.hostnameOf(nodeId);
+  const text = `${hostname} has no interface on ${network ?? "any network"}`;
+  return {
+    cause: "network",
+    step: bad("network", text),
+    summary: `${text}. A host is on no network until it is attached.`,
+    remedy: onHost(hostname, `agent host attach ${network ?? "NETWORK"}`),
+  };
+}

@@ -1,0 +1,39 @@
+import type { Trace, TraceCause, TraceRemedy, TraceStep } from "../../model/mod.ts";
+
+/** Why a trace ends before its target. */
+export interface TraceFinding {
+  readonly cause: TraceCause;
+  /** The last line. */
+  readonly step: TraceStep;
+  readonly summary: string;
+  readonly remedy?: TraceRemedy | undefined;
+  /** Present if nothing may be wrong. */
+  readonly isUncertain?: true;
+}
+
+export function ok(subject: string, text: string): TraceStep {
+  return { subject, state: "ok", text };
+}
+
+export function bad(subject: string, text: string): TraceStep {
+  return { subject, state: "bad", text };
+}
+
+export function unknown(subject: string, text: string): TraceStep {
+  return { subject, state: "unknown", text };
+}
+
+export function onManager(command: string): TraceRemedy {
+  return { where: "on a manager", command };
+}
+
+export function onHost(hostname: string, command: string): TraceRemedy {
+  return { where: `on ${hostname}`, command };
+}
+
+/** The trace that ends with a finding. */
+export function endedBy(before: readonly TraceStep[], finding: TraceFinding): Trace {
+  const { cause, step, summary, remedy = null, isUncertain } = finding;
+  const outcome = isUncertain ? "unknown" : "failed";
+  return { outcome, steps: [...before, step], summary, cause, remedy };
+}

@@ -1,0 +1,55 @@
+import type { TraceCause, TraceSight } from "../../model/mod.ts";
+
+/** Maximum sizes of a trace. */
+export const TRACE_LIMITS = {
+  /** Source ports: one for the probe, and one for each size that is tried. */
+  ports: 32,
+  /** How long a host watches if nobody ends the trace. */
+  lifeMs: 15_000,
+  /** Traces at a time on one host. */
+  atOnce: 4,
+  /** Sightings in one namespace. */
+  sightings: 48,
+  /** Counters of one namespace. */
+  counts: 8,
+  /** Addresses of listeners. */
+  listeners: 16,
+  /** Length of a host's own words. */
+  characters: 400,
+} as const;
+
+/** All causes. */
+export const TRACE_CAUSES = [
+  "name",
+  "network",
+  "rule",
+  "open",
+  "egress",
+  "route",
+  "host-firewall",
+  "workload-firewall",
+  "guard",
+  "key",
+  "underlay",
+  "path",
+  "neighbour",
+  "way-back",
+  "listener",
+  "refused",
+  "mtu",
+  "lost",
+  "unseen",
+] as const satisfies readonly TraceCause[];
+
+/** The sight of a host that takes no part. `problem` follows its name. */
+export function noSight(problem: string): TraceSight {
+  return {
+    problem,
+    places: [],
+    route: null,
+    passedBytes: 0,
+    listeners: null,
+    openPorts: [],
+    path: null,
+  };
+}

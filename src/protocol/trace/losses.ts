@@ -1,0 +1,269 @@
+/** The cause, if no filter has dropped a packet and it has not arrived. */
+import type { KernelCount, TraceSighting } from "../../model/mod.ts";
+import { CARRIER_PORT } from "../mod.ts";
+import { judgeDrop } from "./drops.ts";
+import { bad, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
+import { commandOf } from "./plan.ts";
+import {
+  hasLeft,
+  type LastSeen,
+  placeAt,
+  PROTOCOLS,
+  type Side,
+  type Station,
+  type TraceLeg,
+  workloadAt,
+} from "./way.ts";
+
+/** Why a packet has not come further than where it was last seen. */
+export function judgeLoss(leg: TraceLeg, last: LastSeen): TraceFinding {
+  const { station, sighting } = last;
+  if (!sighting.hasPassed) return judgeDrop(leg, station, sighting);
+  const [near, far] = leg.sides;
+  const isOutbound = near !== far && station.side === near && hasLeft(sighting);
+  const isOfService = leg.plan.to.kind === "service";
+  const isBeyond = hasLeft(sighting) &&
+    (station === leg.stations.at(-1) || (isOfService && station.place === "host"));
+  if (isOfService && station.place === "network" && sighting.hook === "input") {
+    return untranslated(leg);
+  }
+  const isHandedOn = isOutbound && (station.isWrapped || station.place === "network");
+  const keyless = isHandedOn ? lacksKey(leg, near, "XfrmOut") : null;
+  if (keyless !== null) return keyless;
+  if (sighting.silentNeighbour !== null) return noNeighbour(leg, last);
+  if (isOutbound && station.isWrapped) return betweenHosts(leg, sighting);
+  if (isBeyond && leg.packet === "probe") return beyond(leg, last);
+  return lost(leg, last);
+}
+
+/** The range of Services has a route into the network, where it ends. */
+function untranslated({ plan: { to }, sides: [{ hostname }] }: TraceLeg): TraceFinding {
+  return {
+    cause: "route",
+    step: bad(hostname, `nothing has translated ${to.label} to a pod's address`),
+    summary: `No Service has this address and port, or kube-proxy does not work on ${hostname}.`,
+    remedy: { where: "with kubectl", command: "kubectl get services --all-namespaces" },
+  };
+}
+
+function nounOf({ packet }: TraceLeg): string {
+  return packet === "probe" ? "the probe" : "the answer";
+}
+
+function countsOf(side: Side, ...places: readonly Station["place"][]): readonly KernelCount[] {
+  return places.flatMap((place) => placeAt({ side, place })?.counted ?? []);
+}
+
+/** A sentence with a space before it, or nothing. */
+export function countWords(counts: readonly KernelCount[]): string {
+  const words = counts.map(({ name, packets, meaning }) => `${packets} × ${name} (${meaning})`);
+  return counts.length === 0
+    ? " The kernel has counted no loss there."
+    : ` Meanwhile the kernel has counted there: ${words.join("; ")}.`;
+}
+
+function lacksKey(leg: TraceLeg, side: Side, prefix: "XfrmIn" | "XfrmOut"): TraceFinding | null {
+  const counts = countsOf(side, "host", "far").filter(({ name }) => name.startsWith(prefix));
+  if (counts.length === 0) return null;
+  const [near, far] = leg.sides;
+  const text = prefix === "XfrmOut"
+    ? `has no key to encrypt ${nounOf(leg)} for ${far.hostname}`
+    : `has no key that fits the ESP of ${near.hostname}`;
+  return {
+    cause: "key",
+    step: bad(side.hostname, text),
+    summary: `${side.hostname} ${text}. Nothing is sent in the clear.${countWords(counts)} ` +
+      "Lost keys come back by themselves, unless a program keeps deleting them.",
+    remedy: onHost(side.hostname, "agent status"),
+  };
+}
+
+function noNeighbour(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
+  const { silentNeighbour, interfaceName } = sighting;
+  const workload = workloadAt(leg.plan, station);
+  const subject = workload ?? station.side.hostname;
+  return {
+    cause: "neighbour",
+    step: bad(subject, `${silentNeighbour} does not answer on ${interfaceName}`),
+    summary:
+      `${subject} cannot pass ${nounOf(leg)} on: no machine on ${interfaceName} says that it ` +
+      `has ${silentNeighbour}. That one is off, or is not on this link.`,
+    remedy: {
+      where: `${workload === null ? "on" : "in"} ${subject}`,
+      command: "ip neighbour",
+    },
+  };
+}
+
+function betweenHosts(leg: TraceLeg, sighting: TraceSighting): TraceFinding {
+  const { network, world } = leg.plan;
+  const [near, far] = leg.sides;
+  const sealed = sealedDrop(leg, near, ["output", "postrouting"]) ??
+    sealedDrop(leg, far, ["prerouting", "input"]);
+  if (sealed !== null) return sealed;
+  const check = onManager(`agent network check ${network.name}`);
+  const { path } = near.sight;
+  const relay = path?.relayId ? world.hostnameOf(path.relayId) : null;
+  const sent = `${nounOf(leg)} has left ${near.hostname}, and does not arrive`;
+  if (path?.way === "none") {
+    return {
+      cause: "path",
+      step: bad(near.hostname, `has no path to ${far.hostname}`),
+      summary: `${near.hostname} and ${far.hostname} have no direct path, and no relay that both ` +
+        `reach. See whether the relays run, and whether UDP port ${CARRIER_PORT} reaches them.`,
+      remedy: check,
+    };
+  }
+  const blindness = placeAt({ side: far, place: "host" })?.blindness ?? null;
+  const problem = far.sight.problem ?? (blindness && `cannot watch: ${blindness}`);
+  if (problem !== null) return unseen(leg, far.hostname, problem);
+  const keyless = lacksKey(leg, far, "XfrmIn");
+  if (keyless !== null) return keyless;
+  if (path !== null) {
+    const way = relay === null ? "The direct path" : `The path by the relay ${relay}`;
+    const isDead = path.relayId !== null && world.isSilent(path.relayId);
+    return {
+      cause: "path",
+      step: bad(far.hostname, sent),
+      summary: `${way} from ${near.hostname} to ${far.hostname} loses packets. ` +
+        (isDead
+          ? `${relay} does not answer the leader either.`
+          : `It is UDP port ${CARRIER_PORT}.`),
+      remedy: check,
+    };
+  }
+  const carrier = sighting.protocol === PROTOCOLS.esp
+    ? "ESP (IP protocol 50)"
+    : `UDP port ${sighting.port}`;
+  return {
+    cause: "underlay",
+    step: bad(far.hostname, sent),
+    summary: `Something between ${near.hostname} and ${far.hostname} drops ${carrier}, such as a ` +
+      `cloud's security group. No firewall of the two hosts does.${
+        countWords(countsOf(far, "host"))
+      }`,
+    remedy: check,
+  };
+}
+
+/** Whether a host drops the ESP of the pair. Some of that may have been within a hook when the host looked. */
+function sealedDrop(
+  leg: TraceLeg,
+  side: Side,
+  hooks: readonly TraceSighting["hook"][],
+): TraceFinding | null {
+  const station = { side, place: "host", isWrapped: true } as const;
+  const samples =
+    placeAt(station)?.sightings.filter(({ packet, hook }) =>
+      packet === "sealed" && hooks.includes(hook)
+    ) ?? [];
+  const dropped = samples.find(({ droppedBy }) => droppedBy !== null) ??
+    samples.find(({ hook }) => !samples.some((one) => one.hook === hook && one.hasPassed));
+  return dropped === undefined ? null : judgeDrop(leg, station, dropped);
+}
+
+/** The packet has gone to a host that takes no part. */
+function unseen({ plan }: TraceLeg, hostname: string, problem: string): TraceFinding {
+  const isUdp = plan.service.protocol === "udp";
+  return {
+    cause: "unseen",
+    step: unknown(hostname, problem),
+    summary: `The probe has left this side, and no answer has come${
+      isUdp ? ", which UDP does not need" : ""
+    }. What became of it is not known: ${hostname} ${problem}.`,
+    remedy: plan.world.onlyNodeId === null
+      ? onHost(hostname, "agent status")
+      : onManager(commandOf(plan)),
+    ...(isUdp && { isUncertain: true }),
+  };
+}
+
+/** The probe has gone where nothing is watched. */
+export function beyond({ plan }: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
+  const { network, to, service } = plan;
+  const via = workloadAt(plan, station) ?? station.side.hostname;
+  const how = hasLeft(sighting) ? `left ${via} by ${sighting.interfaceName}` : `come to ${via}`;
+  const left = `The probe has ${how}, and no answer has come`;
+  if (service.protocol === "udp") {
+    return {
+      cause: "unseen",
+      step: unknown(to.label, "no answer, and no refusal"),
+      summary: `${left}, which UDP does not need. The trace does not see where it went.`,
+      isUncertain: true,
+    };
+  }
+  const step = bad(to.label, "no answer");
+  if (to.route?.keepsSource || (to.kind === "routed" && !to.endpoint?.isHost)) {
+    return {
+      cause: "way-back",
+      step,
+      summary:
+        `${left}. It may still have its source address, so ${to.label} or its router needs a ` +
+        `route to ${network.subnet} by ${via}. If that is there, a firewall of ${to.label} drops it.`,
+      remedy: onHost(to.label, `ip route get ${plan.from.address}`),
+    };
+  }
+  const summary = `${left}. ${to.label} is off, or a firewall there or on the way drops it.`;
+  return { cause: "unseen", step, summary };
+}
+
+function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
+  const { plan, stations } = leg;
+  const { side, place } = station;
+  const workload = workloadAt(plan, station);
+  const subject = workload ?? side.hostname;
+  const { route } = side.sight;
+  const { interfaceName, hook } = sighting;
+  const isLeaving = hasLeft(sighting);
+  if (place === "source" && isLeaving && plan.from.kind === "workload" && route !== null) {
+    const isAstray = !route.isOfEndpoint || route.address !== `${plan.from.address}`;
+    if (isAstray && plan.to.kind !== "outside") {
+      return {
+        cause: "route",
+        step: bad(
+          subject,
+          `its route does not use its own address and link on ${plan.network.name}`,
+        ),
+        summary:
+          `${subject} sends to ${plan.to.label} from ${route.address} by ${interfaceName}. ` +
+          `${plan.network.name} takes only packets from ${plan.from.address}, by the link that has it.`,
+        remedy: { where: `in ${subject}`, command: `ip route get ${plan.to.address}` },
+      };
+    }
+  }
+  const later = stations.slice(stations.indexOf(station) + 1);
+  const next = isLeaving ? later.find((one) => placeAt(one) !== undefined) : undefined;
+  const blindness = [station, ...next ? [next] : []].map((one) => placeAt(one)?.blindness)
+    .find((one) => one);
+  const inside = {
+    network: `the namespace of ${plan.network.name}`,
+    gateway: "the gateway",
+    far: "agent_far",
+  };
+  const where = place === "network" || place === "gateway" || place === "far"
+    ? `in ${inside[place]} on ${side.hostname}`
+    : `${workload === null ? "on" : "in"} ${subject}`;
+  const how = isLeaving
+    ? `leaving by ${interfaceName}`
+    : `after the hook ${hook}, ${
+      hook === "output" || hook === "forward" ? "for" : "from"
+    } ${interfaceName}`;
+  const counts = [
+    ...countsOf(side, place),
+    ...next?.side === side ? countsOf(side, next.place) : [],
+  ];
+  const hint = blindness
+    ? ` Not all could be watched: ${blindness}.`
+    : hook === "prerouting" && place !== "network"
+    ? " Routing comes next: it needs a route, forwarding, and the consent of rp_filter."
+    : "";
+  return {
+    cause: "lost",
+    step: bad(subject, `${nounOf(leg)} was last seen ${how}`),
+    summary: `No firewall has dropped ${nounOf(leg)}. It was last seen ${where}, ${how}.${hint}` +
+      countWords(counts),
+    remedy: workload === null
+      ? onHost(side.hostname, "agent doctor")
+      : { where, command: "ip address; ip route; nstat" },
+  };
+}

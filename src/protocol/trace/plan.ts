@@ -1,0 +1,225 @@
+/** From a request to the two ends of a probe, and what is known before it is sent. */
+import { Cidr, IpAddress, type IpFamily, present } from "../../base/mod.ts";
+import type { Trace, TraceProbe, TraceRequest, TraceStep } from "../../model/mod.ts";
+import { formatTraceCommand, ipv6AddressOf } from "../mod.ts";
+import { addressIn, type End, findEnds, unattached } from "./ends.ts";
+import { bad, endedBy, ok, onHost, onManager, type TraceFinding } from "./finding.ts";
+import type { TraceEndpoint, TraceNetwork, TraceWorld } from "./world.ts";
+
+/** An end with the address of the probe. */
+export type ProbeEnd = End & { readonly address: IpAddress };
+
+/** What a request stands for. */
+interface Asked {
+  readonly from: ProbeEnd;
+  readonly to: ProbeEnd;
+  readonly service: Pick<TraceProbe, "protocol" | "port">;
+}
+
+/** A probe that can be sent. */
+export interface TracePlan extends Asked {
+  readonly world: TraceWorld;
+  readonly network: TraceNetwork;
+  readonly from: ProbeEnd & { readonly endpoint: TraceEndpoint };
+  /** The lines about the names. */
+  readonly steps: readonly TraceStep[];
+}
+
+/** No single machine beyond the sender has these, and clouds answer with credentials at a link-local one. */
+const NO_TARGETS = [
+  ...["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"],
+  ...["::/96", "::ffff:0:0/96", "fe80::/10", "ff00::/8"],
+];
+
+/** The plan, or the whole trace if the cause is known without a probe. */
+export function planTrace(request: TraceRequest, world: TraceWorld): TracePlan | Trace {
+  const pair = findPair(request, world);
+  if ("cause" in pair) return endedBy([], pair);
+  const { network } = pair.from;
+  const family = pair.to.address?.family ?? pair.from.address?.family ?? (request.ipv6 ? 6 : 4);
+  const [from, to] = [withAddress(pair.from, family), withAddress(pair.to, family)];
+  if (from === null || to === null) return endedBy([], lacksFamily(pair, family));
+  const steps = [from, to].map((end) => ok("name", describe(end, world) + pair.choiceOf(end)));
+  const { port = 0, protocol = "tcp" } = request;
+  const service = { protocol: port === 0 ? "icmp" : protocol, port } as const;
+  const obstacle = obstacleOf({ world, from, to, service });
+  if (obstacle !== null) return endedBy(steps, obstacle);
+  return {
+    world,
+    network,
+    from: { ...from, endpoint: present(from.endpoint, "The endpoint of the source") },
+    to,
+    service,
+    steps,
+  };
+}
+
+interface Pair {
+  readonly from: End;
+  readonly to: End;
+  /** Words for an end whose name others have, too. */
+  choiceOf(end: End): string;
+}
+
+function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding {
+  const named = findEnds(request.from, world);
+  if ("cause" in named) return named;
+  const sources = named.filter(({ kind }) => ["workload", "host", "pod"].includes(kind));
+  const [first] = sources;
+  if (first === undefined) {
+    return wrongName(`${request.from} is no workload, pod or host, so no probe can start there`);
+  }
+  const found = findEnds(request.to, world, sources);
+  if ("cause" in found) return found;
+  const targets = found.length > 0 ? found : outsideEnds(request.to, sources);
+  if ("cause" in targets) return targets;
+  const shared = [...new Set(sources.map(({ network }) => network))]
+    .filter((network) => targets.some((one) => one.network === network));
+  const [network] = shared;
+  if (network === undefined) return apart(sources, targets, world);
+  if (shared.length > 1) {
+    const names = shared.map(({ name }) => name).sort();
+    return wrongName(
+      `${first.label} is on ${names.join(" and ")}: choose one, as in ${first.label}.${names[0]}`,
+    );
+  }
+  // Of replicas: one that this host can see, or else one whose host answers.
+  const rank = ({ endpoint }: End) =>
+    endpoint === undefined || endpoint.nodeId === world.onlyNodeId
+      ? 0
+      : 1 + Number(world.isSilent(endpoint.nodeId));
+  const on = (ends: readonly End[]) =>
+    ends.filter((end) => end.network === network).sort((one, other) => rank(one) - rank(other));
+  const [from, to] = [on(sources), on(targets)];
+  return {
+    from: present(from[0], "The source"),
+    to: present(to[0], "The target"),
+    choiceOf: ({ label }) => {
+      const { length } = label === first.label ? from : to;
+      return length > 1 ? ` (one of ${length} with this name)` : "";
+    },
+  };
+}
+
+function outsideEnds(text: string, sources: readonly End[]): readonly End[] | TraceFinding {
+  const address = present(addressIn(text), "The address");
+  if (NO_TARGETS.some((prefix) => Cidr.parse(prefix).contains(address))) {
+    return wrongName(`${address} is a loopback, link-local or group address, which is not traced`);
+  }
+  const inside = sources.filter(({ kind }) => kind !== "host");
+  if (inside.length === 0) {
+    return wrongName(`${address} is on no network, and a host is traced only into its networks`);
+  }
+  // A workload has one way out, if any of its networks has one.
+  const open = inside.filter(({ network }) => !network.internal);
+  const ends = open.length > 0 ? open : inside;
+  const isOneHost = new Set(ends.map(({ endpoint }) => endpoint?.nodeId)).size === 1;
+  return ends.slice(0, isOneHost ? 1 : undefined)
+    .map(({ network }) => ({ kind: "outside", label: `${address}`, network, address }));
+}
+
+function wrongName(text: string): TraceFinding {
+  return { cause: "name", step: bad("name", text), summary: `${text}.` };
+}
+
+function apart(sources: readonly End[], targets: readonly End[], world: TraceWorld): TraceFinding {
+  const [from, to] = [present(sources[0], "The source"), present(targets[0], "The target")];
+  for (const [end, other] of [[to, from], [from, to]] as const) {
+    if (end.kind !== "host" || end.endpoint === undefined) continue;
+    return unattached(end.endpoint.nodeId, other.network.name, world);
+  }
+  const namesOf = (ends: readonly End[]) =>
+    [...new Set(ends.map(({ network }) => network.name))].sort().join(" and ");
+  return {
+    cause: "network",
+    step: bad(
+      "network",
+      `${from.label} is on ${namesOf(sources)}, and ${to.label} on ${namesOf(targets)}`,
+    ),
+    summary: `${from.label} and ${to.label} have no common network, and networks are apart. ` +
+      `Start ${from.label} on ${to.network.name}, too.`,
+  };
+}
+
+/** Null: it has no address of that family. */
+function withAddress(end: End, family: IpFamily): ProbeEnd | null {
+  const { address, endpoint, network, kind } = end;
+  if (address?.family === family) return { ...end, address };
+  if (endpoint === undefined || (kind !== "workload" && kind !== "host")) return null;
+  const ip = family === 4 ? endpoint.ip : ipv6AddressOf(network, endpoint.ip);
+  return ip === undefined ? null : { ...end, address: IpAddress.parse(ip) };
+}
+
+function lacksFamily({ from, to }: Pair, family: IpFamily): TraceFinding {
+  const { name, subnet6 } = from.network;
+  const isOfNetwork = subnet6 === undefined && from.kind !== "pod";
+  const text = `${isOfNetwork ? name : from.label} has no IPv${family}`;
+  return {
+    cause: "network",
+    step: bad("network", text),
+    summary: `${text}, so ${from.label} does not reach ${to.label} by it.`,
+    remedy: isOfNetwork ? onManager(`agent network update ${name} --ipv6`) : undefined,
+  };
+}
+
+function describe(end: ProbeEnd, world: TraceWorld): string {
+  const { kind, label, address, network, endpoint, route } = end;
+  const hostname = endpoint === undefined ? "no host" : world.hostnameOf(endpoint.nodeId);
+  switch (kind) {
+    case "workload":
+      return `${label} is ${
+        label === `${address}` ? "a workload" : address
+      } on ${network.name}, on ${hostname}`;
+    case "host":
+      return `${label} is ${address} on ${network.name}, the interface of ${hostname}`;
+    case "pod":
+      return `${address} is a pod's address on ${network.name}, on ${hostname}`;
+    case "routed": {
+      const via = endpoint === undefined || endpoint.isHost ? "" : `${endpoint.name} on `;
+      return `${address} is behind the route ${route?.prefix} of ${network.name}, by ${via}${hostname}`;
+    }
+    case "service":
+      return `${address} is the address of a Service on ${network.name}`;
+    case "outside":
+      return `${address} is outside`;
+  }
+}
+
+function obstacleOf(probe: Asked & Pick<TracePlan, "world">): TraceFinding | null {
+  const { world, from, to } = probe;
+  const closed = [from, to].find(({ route, endpoint }) => route && endpoint === undefined);
+  if (closed !== undefined) {
+    const text = `The route ${closed.route?.prefix} has no endpoint now`;
+    return {
+      cause: "route",
+      step: bad("route", "its workload does not run, or its host is not attached"),
+      summary: `${text}, so it is closed.`,
+      remedy: onManager(`agent route ls ${to.network.name}`),
+    };
+  }
+  const nodeId = from.endpoint?.nodeId;
+  if (world.onlyNodeId === null || nodeId === undefined || nodeId === world.onlyNodeId) return null;
+  const hostname = world.hostnameOf(nodeId);
+  return {
+    cause: "unseen",
+    step: { subject: hostname, state: "unknown", text: "this host sends no probe from there" },
+    summary: `${from.label} is on a different host. Trace there, or on a manager with a leader.`,
+    remedy: onHost(hostname, commandOf(probe)),
+    isUncertain: true,
+  };
+}
+
+/** The command that repeats a trace. Addresses mean the same everywhere. */
+export function commandOf({ from, to, service }: Asked): string {
+  return formatTraceCommand(`${from.address}`, `${to.address}`, service);
+}
+
+/** `port 5432/tcp`, or `ping`. */
+export function serviceWords({ service: { protocol, port } }: Asked): string {
+  return protocol === "icmp" ? "ping" : `port ${port}/${protocol}`;
+}
+
+/** Whether the probe goes to a different host of the network. */
+export function crossesHosts({ from, to }: TracePlan): boolean {
+  return to.endpoint !== undefined && to.endpoint.nodeId !== from.endpoint.nodeId;
+}

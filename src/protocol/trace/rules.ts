@@ -1,0 +1,85 @@
+/** What the rules of a network say about a probe. */
+import { addressBits } from "../../base/mod.ts";
+import type { RuleEnd, TraceStep } from "../../model/mod.ts";
+import {
+  formatRule,
+  formatRuleCommand,
+  matcherOf,
+  ruleNamesOf,
+  type RuleParty,
+  spellRule,
+  trustsEnds,
+} from "../mod.ts";
+import { bad, ok, onManager, type TraceFinding } from "./finding.ts";
+import { type ProbeEnd, serviceWords, type TracePlan } from "./plan.ts";
+
+/** The line about the rules, and the finding for the case that they drop the probe. */
+export interface RulesVerdict {
+  readonly step: TraceStep;
+  /** Null: they allow it. */
+  readonly refusal: TraceFinding | null;
+}
+
+export function judgeRules(plan: TracePlan): RulesVerdict {
+  const { world, network, from, to, service } = plan;
+  const allowed = (text: string) => ({ step: ok("rules", text), refusal: null });
+  if (to.kind === "outside") return allowed("they do not govern the way out");
+  const projected = world.rulesOf(network.id);
+  if (projected === undefined) return allowed(`${network.name} is open`);
+  const parties = [partyOf(from), partyOf(to)] as const;
+  const port = service.protocol === "icmp" ? null : service.port;
+  const fitting = projected.rules
+    .filter((rule) => matcherOf(rule)({ protocol: service.protocol, port }, ...parties));
+  const rule = fitting.find((one) =>
+    trustsEnds(one, parties, (nodeId) => one.nodeIds?.some((id) => id === nodeId) ?? true)
+  );
+  if (rule !== undefined) {
+    return allowed(`allowed by "${formatRule(spellRule(rule, world.hostnameOf))}"`);
+  }
+  const refusal = refusalOf(plan, fitting[0]?.id);
+  if (projected.defaultAction === "deny") {
+    return { step: { ...refusal.step, state: "warn" }, refusal };
+  }
+  const text = `none allows it, and it passes only because ${network.name} counts`;
+  return { step: { subject: "rules", state: "warn", text }, refusal };
+}
+
+function refusalOf(plan: TracePlan, distrusting: string | undefined): TraceFinding {
+  const { world, network, from, to, service: { protocol, port } } = plan;
+  const what = `${serviceWords(plan)} from ${from.label} to ${to.label}`;
+  const closed = `${network.name} is closed, and no rule allows ${what}.`;
+  const finding = { cause: "rule", step: bad("rules", `none allows ${what}`) } as const;
+  const listing = onManager(`agent rule ls ${network.name}`);
+  if (distrusting !== undefined) {
+    const summary =
+      `${closed} The rule ${distrusting} would, but only on the hosts that it trusts.`;
+    return { ...finding, summary, remedy: listing };
+  }
+  const [source, target] = [ruleEndOf(from), ruleEndOf(to)];
+  if (source === null || target === null) {
+    const { address } = source === null ? from : to;
+    const summary = `${closed} The workload at ${address} has no name, and a rule needs one.`;
+    return { ...finding, summary, remedy: listing };
+  }
+  const ports = protocol === "icmp" ? [] : [{ first: port, last: port }];
+  const rule = spellRule({ from: source, to: target, protocol, ports }, world.hostnameOf);
+  return { ...finding, summary: closed, remedy: onManager(formatRuleCommand(network.name, rule)) };
+}
+
+function partyOf({ kind, address, endpoint }: ProbeEnd): RuleParty {
+  if (kind === "host") return { address, endpoint, names: [] };
+  if (kind !== "workload" || endpoint === undefined) return { address, names: [] };
+  return { address, endpoint, names: ruleNamesOf(endpoint) };
+}
+
+/** Null: a rule could name it only by an address that may pass to a different workload. */
+function ruleEndOf(party: ProbeEnd): RuleEnd | null {
+  const { kind, label, address, endpoint } = party;
+  if (kind === "host" && endpoint !== undefined) return { kind: "host", nodeId: endpoint.nodeId };
+  if (kind !== "workload") {
+    return { kind: "subnet", prefix: `${address}/${addressBits(address.family)}` };
+  }
+  const { names } = partyOf(party);
+  const name = names.includes(label) ? label : names[0];
+  return name === undefined ? null : { kind: "name", name };
+}

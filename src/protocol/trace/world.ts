@@ -1,0 +1,34 @@
+import type { Id } from "../../base/mod.ts";
+import type { ProjectedEndpoint, ProjectedNetwork, ProjectedRules } from "../../model/mod.ts";
+
+/** An endpoint, as far as a trace needs it. */
+export type TraceEndpoint = Pick<
+  ProjectedEndpoint,
+  "id" | "name" | "aliases" | "ip" | "nodeId" | "isHost"
+>;
+
+/** A network, as far as a trace needs it. */
+export interface TraceNetwork extends
+  Pick<
+    ProjectedNetwork,
+    "id" | "name" | "subnet" | "subnet6" | "internal" | "routes" | "kubernetes"
+  > {
+  /** All of them. */
+  readonly endpoints: readonly TraceEndpoint[];
+}
+
+/** All that the caller of a trace may know of the cluster. */
+export interface TraceWorld {
+  /** All, or those of one host. */
+  readonly networks: readonly TraceNetwork[];
+  /** The host that traces by itself, and sees no other; null: the leader traces. */
+  readonly onlyNodeId: Id | null;
+  /** Undefined: the network is open. */
+  rulesOf(networkId: Id): ProjectedRules | undefined;
+  /** What people call a host. */
+  hostnameOf(nodeId: Id): string;
+  /** Undefined: no such host is known. */
+  nodeIdOf(hostname: string): Id | undefined;
+  /** Whether the leader lacks the reports of a host. */
+  isSilent(nodeId: Id): boolean;
+}
