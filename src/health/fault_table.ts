@@ -391,6 +391,16 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: "agent endpoint ls",
     }),
   },
+  "port-not-open": {
+    notice: ({ host, subject, ports, all, ssh }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `A rule of ${subject} allows ${ports} of ${host}, which lacks --open`,
+      text:
+        "A port of a host needs both, so these connections are refused. Open it, or remove the rule.",
+      command: `${ssh}agent host attach ${subject} --open ${all.replaceAll("+", " --open ")}`,
+    }),
+  },
   "docker": {
     notice: ({ host, reason }) => ({
       subject: "workloads",

@@ -28,5 +28,6 @@ export { lackingNotices, nodeFaultNotices } from "./cluster_notices.ts";
 export type { HealthSubject, Notice, Observation } from "./notice.ts";
 export { headlineOf, leaderTimeMs, noticesOf } from "./notices.ts";
 export { roundTripWords, wayWords } from "./path_words.ts";
+export { formatRefused, refusalNotices } from "./rule_notices.ts";
 export { upgradeNotices } from "./upgrade_notices.ts";
 export { listed } from "./wording.ts";

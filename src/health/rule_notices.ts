@@ -1,8 +1,14 @@
+import { formatRulePorts } from "../protocol/mod.ts";
+import type { RefusedView, RuleCountsView } from "../protocol/schema/mod.ts";
 import type { Notice, Observation } from "./notice.ts";
 
-/** One notice for each network whose rules have no effect, or that is closed without any. */
-export function* ruleNotices({ networks = [] }: Observation): Iterable<Notice> {
-  for (const { name, ruleCount = 0, defaultAction = "allow" } of networks) {
+/** Maximum number of kinds of refused connections in a notice. */
+const MAX_KINDS = 3;
+
+/** One notice for each network whose rules have no effect, that is closed without any, or that has refused connections. */
+export function* ruleNotices({ networks = [], counts = [] }: Observation): Iterable<Notice> {
+  for (const { id, name, ruleCount = 0, defaultAction = "allow" } of networks) {
+    for (const one of counts) if (one.networkId === id) yield* refusalNotices(name, one);
     if (ruleCount > 0 && defaultAction === "allow") {
       yield {
         subject: "workloads",
@@ -23,4 +29,27 @@ export function* ruleNotices({ networks = [] }: Observation): Iterable<Notice> {
       };
     }
   }
+}
+
+/** A notice if the rules of a closed network have lately refused connections. */
+export function refusalNotices(name: string, { refused }: RuleCountsView): readonly Notice[] {
+  const recent = refused.filter(({ isOld }) => !isOld);
+  if (recent.length === 0) return [];
+  const kinds = recent.slice(0, MAX_KINDS).map(formatRefused).join("; ");
+  const more = recent.length > MAX_KINDS ? `; and ${recent.length - MAX_KINDS} more` : "";
+  return [{
+    subject: "workloads",
+    tone: "warn",
+    title: `The rules of ${name} have refused connections`,
+    text:
+      `No rule allows those ${kinds}${more}. If one should pass, the list has the command for it.`,
+    command: `agent rule ls ${name}`,
+  }];
+}
+
+/** `from web to db port 5432/tcp` */
+export function formatRefused({ from, to, protocol, port, lastPort }: RefusedView): string {
+  const ports = port === null ? [] : [{ first: port, last: lastPort ?? port }];
+  const key = port === null ? "protocol" : "port";
+  return `from ${from} to ${to} ${key} ${formatRulePorts({ protocol, ports })}`;
 }

@@ -16,3 +16,19 @@ Deno.test("a closed network without a rule is named", () => {
   assert.deepEqual(commands({ defaultAction: "deny" }), ["agent rule ls shop"]);
   assert.deepEqual(commands({ defaultAction: "count" }), []);
 });
+
+Deno.test("connections that rules have refused are named, unless they are old", () => {
+  const shop = network({ defaultAction: "deny", ruleCount: 1 });
+  const kind = { from: "web", to: "db", protocol: "tcp", count: 1, command: null, advice: null };
+  const textOf = (...refused: { port: number; isOld?: true }[]) => {
+    const counts = [{ networkId: shop.id, refused: refused.map((one) => ({ ...kind, ...one })) }];
+    return [...ruleNotices({ nowMs: NOW_MS, networks: [shop], counts })].map(({ text }) => text)
+      .join();
+  };
+  assert.equal(textOf({ port: 22, isOld: true }), "");
+  assert.match(
+    textOf({ port: 22, isOld: true }, { port: 80 }),
+    /those from web to db port 80\/tcp\. /,
+  );
+  assert.match(textOf(...[1, 2, 3, 4, 5].map((port) => ({ port }))), /port 3\/tcp; and 2 more\. /);
+});

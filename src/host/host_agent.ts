@@ -37,6 +37,7 @@ import type { OverlayStatus, PathFacts } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
 import { Reporter } from "./report/reporter.ts";
+import { unopenedPortFaults } from "./report/unopened_ports.ts";
 import type { OpenLease } from "./workloads/attachment_lives.ts";
 import { type AttachmentRecord, AttachmentStore, isOfHost } from "./workloads/attachment_store.ts";
 import { Attachments } from "./workloads/attachments.ts";
@@ -154,6 +155,7 @@ export class HostAgent {
     this.addFaults(() => lostNameFaults(this.#attachments.list(), this.projection()));
     this.addFaults(() => lostPortFaults(this.#attachments.list(), this.projection()));
     this.addFaults(() => this.#alone.spares.faults());
+    this.addFaults(() => unopenedPortFaults(this.interfaces.list(), this.#projection.value));
     this.addFaults(() => faultIf("projection-not-kept", this.#alone.kept.fault));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,

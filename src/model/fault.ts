@@ -94,6 +94,8 @@ export interface FaultArguments {
   "pods-broken": "reason";
   /** Something on this host may give pods a different network than the agent's, or a worse one. */
   "pods-at-risk": "reason";
+  /** Rules of the network that is the subject allow ports of this host that it has not opened. `all` has the open ones, too, joined by `+`. */
+  "port-not-open": "ports" | "all";
   /** The disk keeps this manager from working as one. */
   "store-unusable": "reason";
   /** The state directory has little room. */

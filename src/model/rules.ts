@@ -110,6 +110,8 @@ export interface RuleCounts {
 
 /** The sum of what the hosts of a network have counted. `allowed` has every rule. */
 export interface NetworkCounts extends RuleCounts {
+  /** The most frequent kinds first. `isOld`: the leader saw the same count some time ago. */
+  readonly refused: readonly (RefusedConnections & { readonly isOld?: true })[];
   /** The nodes whose counts it lacks. */
   readonly uncounted: readonly Id[];
 }

@@ -7,10 +7,9 @@ export function formatOpenPorts({ protocol, first, last }: OpenPorts): string {
   return `${first}${last === first ? "" : `-${last}`}${protocol === "udp" ? "/udp" : ""}`;
 }
 
-/** The command after which a host has exactly these ports open. */
-export function formatOpenCommand(networkName: string, ports: readonly OpenPorts[]): string {
-  const options = ports.map((one) => ` --open ${formatOpenPorts(one)}`);
-  return `agent host attach ${networkName}${options.join("")}`;
+/** The options of `agent host attach` after which a host has exactly these ports open. */
+export function formatOpenOptions(ports: readonly OpenPorts[]): string {
+  return ports.map((one) => `--open ${formatOpenPorts(one)}`).join(" ");
 }
 
 /** The command that traces a connection. */

@@ -119,7 +119,7 @@ export {
   spellRule,
 } from "./rules.ts";
 export { matcherOf, type RuleMatcher, type RuleParty, trustsEnds } from "./rule_match.ts";
-export { formatOpenCommand, formatOpenPorts, formatTraceCommand } from "./commands.ts";
+export { formatOpenOptions, formatOpenPorts, formatTraceCommand } from "./commands.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {

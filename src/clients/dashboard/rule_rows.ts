@@ -1,11 +1,6 @@
-import { listed } from "../../health/mod.ts";
-import { formatRule, formatRulePorts } from "../../protocol/mod.ts";
-import type {
-  NetworkView,
-  RefusedView,
-  RuleCountsView,
-  RulesView,
-} from "../../protocol/schema/mod.ts";
+import { formatRefused, listed } from "../../health/mod.ts";
+import { formatRule } from "../../protocol/mod.ts";
+import type { NetworkView, RuleCountsView, RulesView } from "../../protocol/schema/mod.ts";
 import type { CardRules } from "./summary.ts";
 import { clipped, counted, excerptOf, formatCount } from "./words.ts";
 
@@ -46,10 +41,4 @@ export function cardRules(
     note: seen === undefined ? `${hint} shows its rules.` : lacking,
     hint: `${hint} lists them.`,
   };
-}
-
-function formatRefused({ from, to, protocol, port, lastPort }: RefusedView): string {
-  const ports = port === null ? [] : [{ first: port, last: lastPort ?? port }];
-  const key = port === null ? "protocol" : "port";
-  return `from ${from} to ${to} ${key} ${formatRulePorts({ protocol, ports })}`;
 }

@@ -116,6 +116,10 @@ const refusedView = named(
     count: [wholeNumber, "First packets; one that is sent again counts again."],
     command: [z.string().nullable(), "Adds the rule that would allow them. Null: see `advice`."],
     advice: [z.string().nullable(), "Why no command is offered, for people; null: one is."],
+    isOld: [
+      z.literal(true).optional(),
+      "Present if this leader saw the same count 15 minutes ago, or earlier.",
+    ],
   }),
 );
 export type RefusedView = z.output<typeof refusedView>;

@@ -1,6 +1,6 @@
 /** The cause, if a filter has dropped a packet. */
 import type { DroppingRule, TraceRemedy, TraceSighting } from "../../model/mod.ts";
-import { formatOpenCommand, shellWord } from "../mod.ts";
+import { formatOpenOptions, shellWord } from "../mod.ts";
 import { bad, onHost, type TraceFinding } from "./finding.ts";
 import { serviceWords, type TracePlan } from "./plan.ts";
 import { judgeRules } from "./rules.ts";
@@ -66,7 +66,9 @@ function ownDrop(
         `A network reaches only those ports of a host that --open names, whatever the rules say.`,
       remedy: onHost(
         hostname,
-        formatOpenCommand(plan.network.name, [...sight.openPorts, ...added]),
+        `agent host attach ${plan.network.name} ${
+          formatOpenOptions([...sight.openPorts, ...added])
+        }`,
       ),
     };
   }

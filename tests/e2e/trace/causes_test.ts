@@ -321,6 +321,27 @@ const CAUSES: Cases = {
     await isBlamed(one, "web host2 8000", "rule", /--from web --to host:host2 --port 8000\/tcp/);
     await isBlamed(one, "web cache --ipv6", "rule", /--from web --to cache --protocol icmp/);
   },
+  "doctor and the check name those refusals, and doctor a rule that lacks --open": async (
+    { one, two, change },
+  ) => {
+    for (const words of [["doctor"], ["network", "check", "shop"]]) {
+      assert.match(
+        (await one.agent(...words)).stdout,
+        /! .*The rules of shop have refused connections: .*from web to host:host2 port 8000\/tcp/,
+      );
+    }
+    await serveAt(two, "admin", 9001);
+    await change("rule add shop --from web --to host:host2 --port 9001");
+    const lack =
+      /allows port 9001 of host2, which lacks --open.*→ (ssh -t host2 )?(agent host attach .*)/;
+    const said = (host: ClusterHost) =>
+      host.agent("doctor").then(({ stdout }) => lack.exec(stdout));
+    await waitFor("the manager's doctor to name it", () => said(one));
+    const [, , command] = await waitFor("the host's doctor to name it", () => said(two));
+    await two.must(...command.split(" ").slice(1));
+    await isHealthy(one, "web host2 9001");
+    await waitFor("the notice to go", async () => await said(one) === null);
+  },
 };
 
 Deno.test("a trace calls healthy pairs healthy, and names each planted cause", (t) =>

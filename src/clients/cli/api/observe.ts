@@ -3,6 +3,9 @@ import type { HostStatus } from "../../../model/mod.ts";
 import { RefusedError } from "../errors.ts";
 import { AgentClient } from "./client.ts";
 
+/** Maximum number of closed networks whose counts are read. For each, the leader asks all its hosts. */
+const MAX_COUNTED_NETWORKS = 32;
+
 /** Reads this host and, on a manager, the other managers and the authority. It reads no list of all nodes. */
 export async function observeHost(
   agent: AgentClient,
@@ -23,7 +26,18 @@ export async function observe(agent: AgentClient): Promise<Observation> {
   return { ...near, ...await observeCluster(agent).catch(failureOf) };
 }
 
-/** What `agent doctor` sees through the socket in this directory. */
+/** The same, with what the rules of the first closed networks have counted. */
+export async function observeWithCounts(agent: AgentClient): Promise<Observation> {
+  const seen = await observe(agent);
+  const closed = (seen.networks ?? [])
+    .filter(({ defaultAction }) => defaultAction === "deny")
+    .sort((one, other) => one.name < other.name ? -1 : 1)
+    .slice(0, MAX_COUNTED_NETWORKS);
+  const counting = Promise.all(closed.map(({ id }) => agent.ruleCounts(id)));
+  return { ...seen, ...await counting.then((counts) => ({ counts }), failureOf) };
+}
+
+/** What {@linkcode observe} sees through the socket in this directory. */
 export function observeSocket(runDir: string): Promise<Observation> {
   return observe(new AgentClient(runDir));
 }

@@ -1,13 +1,6 @@
 /** Hosts count refused connections by address. Here they get names, and the rule that would allow them. */
 import { addressBits, Cidr, type Id, IpAddress } from "../../../base/mod.ts";
-import type {
-  Network,
-  NetworkCounts,
-  PortRange,
-  RefusedConnections,
-  Rule,
-  RuleEnd,
-} from "../../../model/mod.ts";
+import type { Network, NetworkCounts, PortRange, Rule, RuleEnd } from "../../../model/mod.ts";
 import {
   CLIENT_PORTS,
   formatRuleCommand,
@@ -41,7 +34,7 @@ interface Party extends RuleParty {
 
 /** Connections of one kind that no rule allows. */
 interface Try {
-  readonly kind: RefusedConnections;
+  readonly kind: NetworkCounts["refused"][number];
   readonly from: Party;
   readonly to: Party;
   /** A rule that fits, but for its trusted hosts. */
@@ -74,8 +67,10 @@ export function viewOfCounts(
     const line = lineOf(network, one, answers.has(one) ? CLIENT_PORTS : null, subjects.hostnameOf);
     // Both families of a pair are one line, and so are the replicas of a service.
     const key = JSON.stringify(line);
-    const count = (refused.get(key)?.count ?? 0) + one.kind.count;
-    refused.set(key, { ...line, count: Math.min(count, Number.MAX_SAFE_INTEGER) });
+    const before = refused.get(key);
+    const count = Math.min((before?.count ?? 0) + one.kind.count, Number.MAX_SAFE_INTEGER);
+    const isOld = one.kind.isOld && (before === undefined || before.isOld);
+    refused.set(key, { ...line, count, ...(isOld && { isOld }) });
   }
   return {
     networkId: network.id,

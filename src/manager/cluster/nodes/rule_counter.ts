@@ -9,6 +9,16 @@ const MANY_HOSTS = 32;
 const REUSE_PER_HOST_MS = 5;
 /** Maximum number of kinds of refused connections in one count. Further ones are only in its total. */
 const MAX_KINDS = 16_384;
+/** How long a count has to stand still until its kind is old. */
+const OLD_AFTER_MS = 15 * 60_000;
+/** Maximum number of kinds of one network whose age is known. */
+const MAX_AGED_KINDS = 2_048;
+
+/** A count, and when it was first seen. */
+interface SeenCount {
+  readonly count: number;
+  readonly sinceMs: number;
+}
 
 /** What {@linkcode RuleCounter} needs. */
 export interface RuleCounterOptions {
@@ -26,6 +36,8 @@ export class RuleCounter {
   /** By network: the count that runs, or that still answers. */
   readonly #newest = new Map<Id, Promise<NetworkCounts>>();
   readonly #timers = new Set<() => void>();
+  /** By network and kind. Kernels keep no times, so the age of a refusal follows from earlier counts. */
+  readonly #seen = new Map<Id, ReadonlyMap<string, SeenCount>>();
 
   constructor(options: RuleCounterOptions) {
     this.#options = options;
@@ -64,7 +76,22 @@ export class RuleCounter {
       patienceMs: patienceForAll(nodeIds.length),
       onReport: (nodeId, { counts }) => tally.add(nodeId, counts),
     });
-    return tally.sum();
+    return this.#withAges(networkId, tally.sum());
+  }
+
+  #withAges(networkId: Id, counts: NetworkCounts): NetworkCounts {
+    const { clock, state } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const [before, now] = [this.#seen.get(networkId), new Map<string, SeenCount>()];
+    const refused = counts.refused.map((kind) => {
+      const known = before?.get(keyOf(kind));
+      const seen = known?.count === kind.count ? known : { count: kind.count, sinceMs: nowMs };
+      if (now.size < MAX_AGED_KINDS) now.set(keyOf(kind), seen);
+      return nowMs - seen.sinceMs < OLD_AFTER_MS ? kind : { ...kind, isOld: true } as const;
+    });
+    this.#seen.set(networkId, now);
+    for (const id of this.#seen.keys()) if (!state().networks.has(id)) this.#seen.delete(id);
+    return { ...counts, refused };
   }
 
   #schedule(delayMs: number, action: () => void): void {
@@ -96,7 +123,7 @@ class Tally {
       if (before !== undefined) this.#allowed.set(id, plus(before, count));
     }
     for (const kind of counts.refused) {
-      const key = `${kind.source} ${kind.destination} ${kind.protocol} ${kind.port}`;
+      const key = keyOf(kind);
       const before = this.#refused.get(key);
       if (before === undefined && this.#refused.size >= MAX_KINDS) continue;
       this.#refused.set(key, { ...kind, count: plus(before?.count ?? 0, kind.count) });
@@ -112,6 +139,10 @@ class Tally {
       uncounted: [...this.#uncounted],
     };
   }
+}
+
+function keyOf({ source, destination, protocol, port }: RefusedConnections): string {
+  return `${source} ${destination} ${protocol} ${port}`;
 }
 
 function plus(one: number, other: number): number {

@@ -68,3 +68,17 @@ Deno.test("hosts of an open network are not asked, and those of a large one not 
   counter.close();
   assert.equal((await again).uncounted.length, 1000);
 });
+
+Deno.test("a kind is old when its count has stood still for 15 minutes, until it grows again", async () => {
+  const { clock, counter, answer } = scene(["a"]);
+  const isOldAfter = async (minutes: number, count: number) => {
+    clock.pass(minutes * 60_000);
+    const counting = counter.count("shop");
+    answer("a", { ...COUNTS, refused: [{ ...KIND, count }] });
+    return (await counting).refused[0].isOld === true;
+  };
+  const steps = [[0, 2], [14, 2], [1, 2], [60, 3], [1, 3]];
+  const found = [];
+  for (const [minutes, count] of steps) found.push(await isOldAfter(minutes, count));
+  assert.deepEqual(found, [false, false, true, false, false]);
+});

@@ -1,6 +1,6 @@
 import { type CheckupLine, checkupOf, headlineOf } from "../../../../health/mod.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
-import { observe } from "../../api/observe.ts";
+import { observeWithCounts } from "../../api/observe.ts";
 import { command } from "../../command.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client } from "../../options.ts";
@@ -20,7 +20,7 @@ export const doctor = command("doctor", {
   parameters: client,
   run: async (ports, { runDir, format }) => {
     const agent = await clusterClient(ports, runDir);
-    const items = checkupOf(await observe(agent));
+    const items = checkupOf(await observeWithCounts(agent));
     const headline = headlineOf(items.flatMap(({ notices }) => notices));
     const text = () => `${formatFacts(items.flatMap(rowsOf))}\n${headline}\n`;
     print(ports, format, { headline, items }, text);

@@ -1,4 +1,4 @@
-import { roundTripWords, wayWords } from "../../../../health/mod.ts";
+import { refusalNotices, roundTripWords, wayWords } from "../../../../health/mod.ts";
 import type { CheckedPath, ProbeVerdict } from "../../../../model/mod.ts";
 import type { NetworkCheckView, NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
@@ -10,7 +10,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, reference } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { formatTable } from "../../table.ts";
-import { formatUnguarded } from "../host/notice_text.ts";
+import { formatNotices, formatUnguarded } from "../host/notice_text.ts";
 import { type Names, namesOf } from "./endpoint_rows.ts";
 
 const POLL_MS = 250;
@@ -21,7 +21,7 @@ const PATIENCE_MS = 60_000;
 export const check = command("check", {
   brief: "Test whether the hosts of a network reach each other.",
   description:
-    "Makes every host of a network send frames to every other one, on the same path as packets of workloads: small frames, and frames as large as the network's MTU allows. Shows which do not arrive, and whether the cause is a route, a firewall, the MTU, or on an encrypted network ESP or the key. For hosts of different sites it shows the path, direct or by which relay, and its round trip. It changes nothing. Ends with 5 when a frame does not arrive.",
+    "Makes every host of a network send frames to every other one, on the same path as packets of workloads: small frames, and frames as large as the network's MTU allows. Shows which do not arrive, and whether the cause is a route, a firewall, the MTU, or on an encrypted network ESP or the key. For hosts of different sites it shows the path, direct or by which relay, and its round trip. On a closed network it names the connections that rules have lately refused. It changes nothing. Ends with 5 when a frame does not arrive.",
   examples: ["agent network check shop", "agent network check shop --json"],
   parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
   run: async (ports, { runDir, format, network }) => {
@@ -40,9 +40,11 @@ export const check = command("check", {
 /** The result of a check as text. */
 async function describe(agent: AgentClient, finished: NetworkCheckView): Promise<string> {
   const nodes = await agent.nodes();
-  const { name } = await agent.network(finished.networkId);
+  const { id, name, defaultAction } = await agent.network(finished.networkId);
+  // The frames of a check need no rule.
+  const refusals = defaultAction === "deny" ? refusalNotices(name, await agent.ruleCounts(id)) : [];
   return formatCheck(finished, namesOf([], nodes)) + formatUnguardedOn(name, nodes) +
-    await describeErrors(agent, finished, nodes);
+    await describeErrors(agent, finished, nodes) + formatNotices(refusals);
 }
 
 /** What the hosts of the network report themselves. No frame shows that a firewall closes the way out. */
