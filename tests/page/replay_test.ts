@@ -160,7 +160,9 @@ async function ill(tab: Tab): Promise<void> {
 async function refusal(tab: Tab): Promise<void> {
   await tab.search.fill("5432");
   await shows(tab.find("status"), /^Found 3 hosts and 1 network\.$/);
-  const command = tab.find("list", "Refused").locator("code");
+  const commands = tab.find("list", "Refused").locator("code");
+  await shows(commands.last(), /^agent trace web1\.net1 db1 5432$/);
+  const command = commands.first();
   await shows(command, /^agent rule add net1 --from web1 --to db1 --port 5432\/tcp$/);
   await tab.page.setViewportSize(PHONE);
   const lines = await command.locator("span").evaluateAll((options) =>

@@ -1,7 +1,12 @@
 import { formatRefused, listed } from "../../health/mod.ts";
-import { formatRule } from "../../protocol/mod.ts";
-import type { NetworkView, RuleCountsView, RulesView } from "../../protocol/schema/mod.ts";
-import type { CardRules } from "./summary.ts";
+import { formatRule, formatTraceCommand } from "../../protocol/mod.ts";
+import type {
+  NetworkView,
+  RefusedView,
+  RuleCountsView,
+  RulesView,
+} from "../../protocol/schema/mod.ts";
+import type { CardRules, CountRow } from "./summary.ts";
 import { clipped, counted, excerptOf, formatCount } from "./words.ts";
 
 /** Maximum number of rules, and of refused kinds, on a card among others and on the only card. */
@@ -37,8 +42,17 @@ export function cardRules(
       text: formatRefused(kind),
       count: kind.count === 1 ? "once" : `${formatCount(kind.count)} times`,
       ...(kind.command === null ? { advice: kind.advice ?? "" } : { command: kind.command }),
+      ...traceOf(kind, name),
     })),
     note: seen === undefined ? `${hint} shows its rules.` : lacking,
     hint: `${hint} lists them.`,
   };
+}
+
+/** The source has its network's name, because the two may share a second one. No probe has other protocols, or the port 0. */
+function traceOf(kind: RefusedView, network: string): Pick<CountRow, "trace"> {
+  const { from, to, protocol, port } = kind;
+  if (protocol !== "icmp" && !(["tcp", "udp"].includes(protocol) && port)) return {};
+  const isAddress = /^[0-9.]+$|:.*:/.test(from);
+  return { trace: formatTraceCommand(isAddress ? from : `${from}.${network}`, to, kind) };
 }

@@ -66,6 +66,8 @@ export interface CountRow {
   readonly command?: string;
   /** Why there is no such command. */
   readonly advice?: string;
+  /** Tries such a connection, and says how far it comes. */
+  readonly trace?: string;
 }
 
 export interface CardRules {

@@ -26,11 +26,12 @@ function Counts({ title, list, hint }: {
     <div class="counts">
       <h4>{title}</h4>
       <ul aria-label={title}>
-        {list.items.map(({ text, count, command, advice }, at) => (
+        {list.items.map(({ text, count, command, advice, trace }, at) => (
           <li key={at}>
             <span>{text}</span> <small>{count}</small>{" "}
             {command && <Command kind="command" text={command} />}
             {advice && <small class="wide">{advice}</small>}
+            {trace && <Command kind="command" text={trace} />}
           </li>
         ))}
       </ul>
