@@ -1,5 +1,5 @@
 /**
- * Makes `docs/api.md` from the OpenAPI documents of a host's socket and of the managers' control port.
+ * Makes `docs/reference/api.md` from the OpenAPI documents of a host's socket and of the managers' control port.
  *
  * @module
  */
@@ -48,7 +48,7 @@ const INTRODUCTION = `# HTTP API reference
 
 Every host serves the API to its root, on a unix socket. It answers the [routes of a host](#routes-of-a-host) itself, and forwards
 the [routes of the cluster](#routes-of-the-cluster) to the leader, in its own name. Managers also serve the latter on TCP port 7443, with
-[mutual TLS](operators.md#pipelines-prometheus-and-curl). A viewer may call the \`GET\` routes of operators.
+[mutual TLS](../operate/operators.md#pipelines-prometheus-and-curl). A viewer may call the \`GET\` routes of operators.
 
 \`\`\`
 curl --unix-socket /run/agent/agent.sock http://agent/v1/networks -H 'content-type: application/json' -d '{"name":"shop"}'

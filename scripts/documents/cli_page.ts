@@ -1,5 +1,5 @@
 /**
- * Makes `docs/cli.md` from the table of commands.
+ * Makes `docs/reference/cli.md` from the table of commands.
  *
  * @module
  */
@@ -21,7 +21,7 @@ export function cliPage(): string {
   return page([
     "# Command line reference",
     "`agent COMMAND --help` and `man agent` have the same texts. `agent --version` shows the version.\n" +
-    "[operating.md](operating.md) has the commands of every day.",
+    "[operating.md](../start/operating.md) has the commands of every day.",
     ...(commands.sections ?? []).flatMap(({ heading, commands: some }) => [
       `**${heading}**`,
       overview(top.filter(({ command }) => some.includes(command))),

@@ -3,8 +3,15 @@ import assert from "node:assert/strict";
 const root = new URL("../../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, root));
 const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].concat(
-  [...Deno.readDirSync(new URL("docs/", root))].map(({ name }) => `docs/${name}`),
+  filesIn("docs/"),
 ).filter((path) => path.endsWith(".md"));
+
+/** The paths of all files in a folder and below it. */
+function filesIn(folder: string): string[] {
+  return [...Deno.readDirSync(new URL(folder, root))].flatMap(({ name, isDirectory }) =>
+    isDirectory ? filesIn(`${folder}${name}/`) : [`${folder}${name}`]
+  );
+}
 
 /** The anchor of a heading, as GitHub makes it. */
 function anchorOf(heading: string): string {
@@ -42,4 +49,11 @@ Deno.test("the pictures of the documents have less than 300 KB in all", () => {
     Deno.statSync(new URL(name, folder)).size
   );
   assert(sizes.reduce((sum, size) => sum + size) < 300_000, `${sizes}`);
+});
+
+Deno.test("the index of the manual lists every page", () => {
+  const index = read("docs/README.md");
+  for (const page of filesIn("docs/").filter((path) => path.endsWith(".md"))) {
+    assert(page === "docs/README.md" || index.includes(`](${page.slice("docs/".length)})`), page);
+  }
 });

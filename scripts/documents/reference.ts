@@ -8,8 +8,8 @@ import { cliPage } from "./cli_page.ts";
 
 /** The function that makes each page, by the page's path in the repository. */
 export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
-  "docs/cli.md": cliPage,
-  "docs/api.md": apiPage,
+  "docs/reference/cli.md": cliPage,
+  "docs/reference/api.md": apiPage,
 };
 
 if (import.meta.main) {

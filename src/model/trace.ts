@@ -48,7 +48,7 @@ export interface TraceRemedy {
   readonly command: string;
 }
 
-/** The kinds of causes. docs/troubleshooting.md explains each. */
+/** The kinds of causes. docs/operate/troubleshooting.md explains each. */
 export type TraceCause =
   | "name"
   | "network"

@@ -66,7 +66,7 @@ function remedyOf({ role }: ClosingPrefix): string {
     return "Give Kubernetes a different range for Services, and the network the same as --service-range";
   }
   if (role === "pod-range") {
-    return 'If that is an earlier pod network, see "Move from flannel" in docs/kubernetes.md. ' +
+    return 'If that is an earlier pod network, see "Move from flannel" in docs/attach/kubernetes.md. ' +
       "If not, make the network with a different --pod-range";
   }
   return "Route a smaller prefix. A host keeps the addresses to which it has a route of its own";

@@ -5,7 +5,7 @@ import { PODMAN_BACKEND, usePodman } from "./runtimes.ts";
 export const serving = (text: string) =>
   `busybox sh -c 'echo ${text} >/www/index.html; exec httpd -f -h /www'`;
 
-/** Does what docs/podman.md says to make networks known to Podman. */
+/** Does what docs/attach/podman.md says to make networks known to Podman. */
 export async function preparePodman(
   host: ClusterHost,
   ...networks: readonly string[]

@@ -123,7 +123,7 @@ async function scrapes(manager: ClusterHost, worker: ClusterHost): Promise<void>
   await User.prepare(worker);
   const { directory, serverName } = await new User(worker, "prometheus").logIn(manager, "viewer");
   const [documented = ""] =
-    /^scrape_configs:[^`]+/m.exec(Deno.readTextFileSync(`${ROOT}docs/monitoring.md`)) ?? [];
+    /^scrape_configs:[^`]+/m.exec(Deno.readTextFileSync(`${ROOT}docs/operate/monitoring.md`)) ?? [];
   const configuration = [
     documented.replace("SERVER_NAME", serverName).replaceAll("DIRECTORY", directory),
     `  - { job_name: plain, static_configs: [{ targets: ["${worker.address}:7444"] }] }`,

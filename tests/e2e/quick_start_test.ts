@@ -1,11 +1,11 @@
 // needs: root esp nft rules by-name
-/** Types the commands of docs/quick-start.md, and compares what they print with the page. */
+/** Types the commands of docs/start/quick-start.md, and compares what they print with the page. */
 import assert from "node:assert/strict";
 import { present } from "../../src/base/mod.ts";
 import { AGENT, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 
-const PAGE = Deno.readTextFileSync(new URL("../../docs/quick-start.md", import.meta.url));
+const PAGE = Deno.readTextFileSync(new URL("../../docs/start/quick-start.md", import.meta.url));
 const TOKEN = "AGTKN-1-…";
 /** A person types more slowly than a change reaches the hosts. So commands that only look are repeated. */
 const ONLY_LOOKS = / (ping|ls)\b/;

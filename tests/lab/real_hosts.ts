@@ -58,7 +58,7 @@ RULES`;
 const STRICT = 1;
 const LOOSE = 2;
 
-/** The rules that `ufw` (defaults, and the ports that docs/firewall.md names) and Docker install. */
+/** The rules that `ufw` (defaults, and the ports that docs/start/firewall.md names) and Docker install. */
 const firewall = `*filter
 :INPUT DROP
 :FORWARD DROP

@@ -11,7 +11,7 @@ import { Server } from "../service/server.ts";
 /** How long the services may take to answer after an outage. Guests are slow. */
 const HEAL_MS = 150_000;
 const DAY_SECONDS = 86_400;
-/** The two services of docs/services.md. */
+/** The two services of docs/attach/services.md. */
 const SERVICES = ["web", "site"];
 
 /** Two servers. The first has the service `web`, the second has `site`, both on an encrypted network. */
@@ -95,9 +95,11 @@ async function begins({ one, two }: Scene): Promise<void> {
   const { token } = JSON.parse(await one.sh("agent token create --json"));
   await two.sh(`./agent join ${one.address} --token ${token} && mv agent download`);
   const read = (path: string) => Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
-  const [unit = ""] = /^\[Unit\]\n[^`]+/m.exec(read("docs/services.md")) ?? [];
+  const [unit = ""] = /^\[Unit\]\n[^`]+/m.exec(read("docs/attach/services.md")) ?? [];
   await one.write("/etc/systemd/system/web.service", unit);
-  for (const [text, path = ""] of read("docs/services.md").matchAll(/^# (\/etc\S+)\n[^`]+/gm)) {
+  for (
+    const [text, path = ""] of read("docs/attach/services.md").matchAll(/^# (\/etc\S+)\n[^`]+/gm)
+  ) {
     await two.write(path, text);
   }
   await one.sh("systemctl enable --now web");

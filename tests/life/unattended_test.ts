@@ -1,12 +1,14 @@
 // needs: root netns vxlan nft
-/** Runs the examples of docs/unattended.md with Debian's Ansible and cloud-init. */
+/** Runs the examples of docs/operate/unattended.md with Debian's Ansible and cloud-init. */
 import assert from "node:assert/strict";
 import type { NodeView } from "../../src/protocol/schema/mod.ts";
 import { AGENT, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { addPrograms, unpackedTree } from "../lab/cluster/programs.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 
-const DOCUMENT = Deno.readTextFileSync(new URL("../../docs/unattended.md", import.meta.url));
+const DOCUMENT = Deno.readTextFileSync(
+  new URL("../../docs/operate/unattended.md", import.meta.url),
+);
 
 /** Only a seed on the disk, and only the modules of the example: the others would look at the machine. */
 const CLOUD_CONFIG = `

@@ -1,5 +1,5 @@
 /**
- * Nomad on the hosts of a lab, set up as docs/nomad.md says. The first host is its server, and all are its clients.
+ * Nomad on the hosts of a lab, set up as docs/attach/nomad.md says. The first host is its server, and all are its clients.
  *
  * @module
  */

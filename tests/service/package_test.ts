@@ -103,7 +103,7 @@ async function runsPackage(server: Server): Promise<void> {
   assert.equal(await server.sh(LIMIT), "524288\n");
   const status = await waitFor("the agent", () => server.sh("agent status --json"));
   assert.equal(JSON.parse(status).agentVersion, AGENT_VERSION);
-  // Without a path, as in docs/services.md.
+  // Without a path, as in docs/attach/services.md.
   const unit = "[Service]\nType=oneshot\nExecStart=agent exec vault ping -c 1 -w 20 vault\n";
   await server.write("/run/systemd/system/ping.service", unit);
   await server.sh("systemctl daemon-reload && systemctl start ping");

@@ -25,7 +25,7 @@ interface Scene {
 /** Each step needs the results of the steps before. */
 const STEPS: readonly (readonly [name: string, test: (scene: Scene) => Promise<void>])[] = [
   ["`agent init` and `agent join` install the service", installsService],
-  ["the service of docs/services.md is reached from both hosts", runsWeb],
+  ["the service of docs/attach/services.md is reached from both hosts", runsWeb],
   ["a workload on two networks forwards no packets, although its host does", forwardsNothing],
   ["an encrypted network carries packets between the hosts", encrypts],
   ["`agent network check` finds no fault", checks],
@@ -80,7 +80,7 @@ async function installsService({ one, two }: Scene): Promise<void> {
 
 async function runsWeb({ one, two }: Scene): Promise<void> {
   await one.sh("agent network create shop");
-  const page = Deno.readTextFileSync(new URL("../../docs/services.md", import.meta.url));
+  const page = Deno.readTextFileSync(new URL("../../docs/attach/services.md", import.meta.url));
   const [unit = ""] = /^\[Unit\]\n[^`]+/m.exec(page) ?? [];
   await one.write("/etc/systemd/system/web.service", unit);
   await one.sh("systemctl enable --now web");

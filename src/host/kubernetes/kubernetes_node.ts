@@ -201,7 +201,7 @@ export class KubernetesNode {
     if (podCount > 0) {
       const message =
         `This node has an earlier pod network, with pods on ${POD_BRIDGE} (${podCount}). ` +
-        'Drain the node, and remove that network: see "Move from flannel" in docs/kubernetes.md';
+        'Drain the node, and remove that network: see "Move from flannel" in docs/attach/kubernetes.md';
       throw new HostError("in-use", message);
     }
   }

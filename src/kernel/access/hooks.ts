@@ -1,5 +1,5 @@
 /**
- * Every base chain of the agent, in the order in which a packet meets them. `docs/packets.md` shows the whole way.
+ * Every base chain of the agent, in the order in which a packet meets them. `docs/develop/packets.md` shows the whole way.
  *
  * A verdict `accept` ends only its own chain. A chain of the type `nat` sees only the first packet of a connection. The kernel
  * runs those in their order, at its own priority for NAT, until one translates the connection.

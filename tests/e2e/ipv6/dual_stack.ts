@@ -18,7 +18,7 @@ const PREFIX = "fd00:64::";
 /** Of a network on which no host is. */
 const ELSEWHERE = "fd00:65::";
 
-/** By the rule in docs/ipv6.md. */
+/** By the rule in docs/network/ipv6.md. */
 const ip6Of = ({ ip }: { readonly ip: string }) => PREFIX + Number(ip.split(".")[3]).toString(16);
 const partyOf = ({ name, lab }: ClusterHost) => ({ name, netns: lab.netns });
 

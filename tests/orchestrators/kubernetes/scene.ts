@@ -1,4 +1,4 @@
-/** Kubernetes on two hosts, set up as docs/kubernetes.md says, with the pods and Services that the tests ask. */
+/** Kubernetes on two hosts, set up as docs/attach/kubernetes.md says, with the pods and Services that the tests ask. */
 import { loadBridgeNetfilter } from "../../containers/pods.ts";
 import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import type { TestLab } from "../../lab/hosts.ts";
