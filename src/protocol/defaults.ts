@@ -1,4 +1,5 @@
-import type { Settings } from "../model/mod.ts";
+import { publishedAt } from "../base/mod.ts";
+import type { PublishedPort, PublishRequest, Settings } from "../model/mod.ts";
 
 const SECOND_MS = 1000;
 const DAY_MS = 24 * 60 * 60 * SECOND_MS;
@@ -63,3 +64,9 @@ export const GATEWAY_UNREPORTED = "unavailable (this host has not reported it)";
  * SAs and room in its journal.
  */
 export const BOOT_KEY_PACE = { burst: 30, costMs: 5_000 } as const;
+
+/** The port that a request asks for, with all defaults. */
+export function publishedPortOf(asked: PublishRequest): PublishedPort {
+  const { mode = "host", protocol = "tcp", hostAddress, hostPort, port } = asked;
+  return { mode, protocol, hostAddress: publishedAt(hostAddress), hostPort, port };
+}

@@ -41,6 +41,7 @@ export {
   MAX_SPARES,
   MIN_IPV6_MTU_BYTES,
   MULTICAST_PACKETS_PER_SECOND,
+  publishedPortOf,
   UNTRIED,
 } from "./defaults.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";
@@ -143,4 +144,3 @@ export { questionIn, QUESTIONS, type QuestionWay } from "./questions.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { formatPiecesHeader, Header, NOT_LEADING, parsePiecesHeader, StreamFrame } from "./wire.ts";
 export { formatSpares } from "./spares.ts";
-export { publishedPortOf } from "./published_port.ts";
