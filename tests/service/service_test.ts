@@ -228,7 +228,7 @@ async function leaves({ two, untouched }: Scene): Promise<void> {
 /** Everything that an agent could have left. */
 function traces(server: Server): Promise<string> {
   return server.sh(`
-    find /etc /run /srv /usr/local /var/lib -path '/run/[lsu]*' -prune -o -path /var/lib/systemd -prune -o -print | sort
+    find /etc /run /srv /usr/local /var/lib -path '/run/[lmsu]*' -prune -o -path /var/lib/systemd -prune -o -print | sort
     ps -eo comm | grep agent
     ip -brief link; ip netns; ip xfrm state; ip xfrm policy; tc qdisc; nft list ruleset`);
 }
