@@ -33,6 +33,8 @@ export async function addNamespace(
   name: string,
   ...words: readonly string[]
 ): Promise<Workload> {
+  // Hosts share the machine's /etc, so a test beside this one would delete the resolv.conf of a namespace with the same name.
+  await host.sh("mkdir -p /etc/netns; mountpoint -q /etc/netns || mount -t tmpfs tmpfs /etc/netns");
   const made: Attachment = JSON.parse(await host.must("netns", "add", name, ...words, "--json"));
   return new Workload(host, name, made);
 }
