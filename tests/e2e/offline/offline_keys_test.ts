@@ -147,7 +147,9 @@ Deno.test("an encrypted network works without its manager", (t) =>
           JSON.parse(read(front, KEPT).split("\n")[1] ?? "").projection,
           nodeSigner({ current, pending: null, links: [] }),
         );
-        const question = present(own.find((text) => text.includes('"asks":true')), "a question");
+        // On a slow machine, the host has also asked the former member.
+        const isQuestion = ({ from, to, asks }) => from === nodeId && to === last.to && asks;
+        const question = present(recorded[messages.findIndex(isQuestion)], "a question");
         const answers = async () => (await wire.packets(`udp and src ${front.address}`)).length;
         const [before, sas] = [read(front, STATEMENTS), await sasOf(front)];
         const pinger = await Pinger.start(till, stock.ip);

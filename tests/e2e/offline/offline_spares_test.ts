@@ -120,7 +120,7 @@ Deno.test("new workloads start on spare endpoints", (t) =>
         assert.deepEqual((await pinger.stop()).lost, []);
         const named = new Map((await endpoints()).map(({ name, ip }) => [name, ip]));
         assert.deepEqual([named.get("stock"), named.get("till")], [stock.ip, till.ip]);
-        await waitFor("a content doctor", () => isWell(cloud));
+        await waitFor("a content doctor", () => isWell(cloud, /have refused connections/));
       },
     );
 

@@ -112,7 +112,7 @@ Deno.test("a shop works without its manager", (t) =>
       await waitFor("the guest to go", async () => (await endpoints()).length === left.length);
       assert.deepEqual((await endpoints()).map(({ id }) => id), left.map(({ id }) => id));
       assert.deepEqual((await pinger.stop()).lost, []);
-      await waitFor("a content doctor", () => isWell(cloud));
+      await waitFor("a content doctor", () => isWell(cloud, /have refused connections/));
     });
 
     await step("a rule and a member that are gone stay gone after a power cut", async () => {

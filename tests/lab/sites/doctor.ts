@@ -27,9 +27,9 @@ export function doctorFinds(host: ClusterHost, words: RegExp): Promise<Notice> {
   });
 }
 
-/** For `waitFor`. @throws with the notices, if there are any */
-export async function isWell(host: ClusterHost): Promise<true> {
-  const notices = await noticesOn(host);
+/** For `waitFor`. @throws with the notices, if there are any but those with an `expected` title */
+export async function isWell(host: ClusterHost, expected?: RegExp): Promise<true> {
+  const notices = (await noticesOn(host)).filter(({ title }) => !expected?.test(title));
   return notices.length === 0 || await failAfterPause(notices);
 }
 
