@@ -1,9 +1,8 @@
 import { AttributeReader } from "../attribute_reader.ts";
-import { AttributeWriter } from "../attribute_writer.ts";
-import { NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
 import type { Dump } from "../request.ts";
+import { dumpChain } from "./chain_dump.ts";
 import * as c from "./constants.ts";
-import { describeTable, encodeNfgenmsg, NFGENMSG_BYTES, type NftTableId } from "./nfgenmsg.ts";
+import { NFGENMSG_BYTES, type NftTableId } from "./nfgenmsg.ts";
 
 /** What a counter has counted. */
 export interface NftCounter {
@@ -15,21 +14,13 @@ export interface NftCounter {
 
 /** Asks for the counters in the rules of a chain: a list for each rule, in their order. */
 export function dumpNftCounters(table: NftTableId, chain: string): Dump<readonly NftCounter[]> {
-  return {
-    answer: "many",
-    describe: () => `dump chain ${chain} of ${describeTable(table)}`,
-    type: c.NFT_MSG_GETRULE,
-    flags: NLM_F_REQUEST | NLM_F_DUMP,
-    payload: new AttributeWriter(encodeNfgenmsg(table.family))
-      .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, chain).finish(),
-    decode({ payload }) {
-      const reader = new AttributeReader(payload, NFGENMSG_BYTES);
-      while (reader.next()) {
-        if (reader.type === c.NFTA_RULE_EXPRESSIONS) return readCounters(reader.nest());
-      }
-      return [];
-    },
-  };
+  return dumpChain<readonly NftCounter[]>(table, chain, ({ payload }) => {
+    const reader = new AttributeReader(payload, NFGENMSG_BYTES);
+    while (reader.next()) {
+      if (reader.type === c.NFTA_RULE_EXPRESSIONS) return readCounters(reader.nest());
+    }
+    return [];
+  });
 }
 
 function readCounters(expressions: AttributeReader): NftCounter[] {

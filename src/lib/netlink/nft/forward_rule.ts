@@ -2,8 +2,8 @@ import { encodeUtf8 } from "../../../base/mod.ts";
 import { AttributeReader } from "../attribute_reader.ts";
 import { AttributeWriter } from "../attribute_writer.ts";
 import { NLM_F_ACK, NLM_F_APPEND, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
-import { DecodeError } from "../errors.ts";
 import type { Dump, Request } from "../request.ts";
+import { decodeHandle, dumpChain } from "./chain_dump.ts";
 import * as c from "./constants.ts";
 import { hasAttributes } from "./contains.ts";
 import { writeExpression } from "./expression.ts";
@@ -127,24 +127,11 @@ export function dumpForwardRules(
   rules: readonly ForwardRule[],
 ): Dump<InstalledForwardRule> {
   const wanted = rules.map((rule) => [rule, encodeExpressions(rule)] as const);
-  return {
-    answer: "many",
-    describe: () => `dump chain ${name} of ${describeTable(table)}`,
-    type: c.NFT_MSG_GETRULE,
-    flags: NLM_F_REQUEST | NLM_F_DUMP,
-    payload: new AttributeWriter(encodeNfgenmsg(table.family))
-      .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, name).finish(),
-    decode({ payload }) {
-      const attributes = payload.subarray(NFGENMSG_BYTES);
-      const [rule] = wanted.find(([, encoded]) => hasAttributes(attributes, encoded)) ?? [];
-      if (rule === undefined) return null;
-      const reader = new AttributeReader(payload, NFGENMSG_BYTES);
-      while (reader.next()) {
-        if (reader.type === c.NFTA_RULE_HANDLE) return { ...rule, handle: reader.u64be() };
-      }
-      throw new DecodeError("A rule has no handle");
-    },
-  };
+  return dumpChain<InstalledForwardRule>(table, name, (message) => {
+    const attributes = message.payload.subarray(NFGENMSG_BYTES);
+    const [rule] = wanted.find(([, encoded]) => hasAttributes(attributes, encoded)) ?? [];
+    return rule === undefined ? null : { ...rule, handle: decodeHandle(message) };
+  });
 }
 
 /** Asks for the rules of a table that name all of these interfaces and chains. Of each, only its chain is answered. */

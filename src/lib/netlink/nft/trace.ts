@@ -1,17 +1,9 @@
 import { AttributeReader, type Filling } from "../attribute_reader.ts";
-import { AttributeWriter } from "../attribute_writer.ts";
-import { NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
-import { DecodeError } from "../errors.ts";
 import { decodeMessages, type Message } from "../message.ts";
 import type { Dump } from "../request.ts";
+import { decodeHandle, dumpChain } from "./chain_dump.ts";
 import * as c from "./constants.ts";
-import {
-  decodeFamily,
-  describeTable,
-  encodeNfgenmsg,
-  NFGENMSG_BYTES,
-  type NftTableId,
-} from "./nfgenmsg.ts";
+import { decodeFamily, NFGENMSG_BYTES, type NftTableId } from "./nfgenmsg.ts";
 
 /** A traced packet has matched a rule, or has come to the end of a chain. */
 export interface NftTraceEvent {
@@ -87,19 +79,5 @@ function isDrop(verdict: AttributeReader): boolean {
 
 /** Asks for the handles of a chain's rules, in their order. */
 export function dumpNftHandles(table: NftTableId, chain: string): Dump<bigint> {
-  return {
-    answer: "many",
-    describe: () => `dump chain ${chain} of ${describeTable(table)}`,
-    type: c.NFT_MSG_GETRULE,
-    flags: NLM_F_REQUEST | NLM_F_DUMP,
-    payload: new AttributeWriter(encodeNfgenmsg(table.family))
-      .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, chain).finish(),
-    decode({ payload }) {
-      const reader = new AttributeReader(payload, NFGENMSG_BYTES);
-      while (reader.next()) {
-        if (reader.type === c.NFTA_RULE_HANDLE) return reader.u64be();
-      }
-      throw new DecodeError("A rule has no handle");
-    },
-  };
+  return dumpChain(table, chain, decodeHandle);
 }
