@@ -14,7 +14,7 @@ import { exchangeFaults } from "./exchange_faults.ts";
 import { KeyExchange } from "./key_exchange.ts";
 import { PeerLine, type PeerLineOptions } from "./peer_line.ts";
 import { exchangedKeysOf } from "./peers.ts";
-import { isStatement, type Statement, type Statements } from "./statements.ts";
+import { isStatement, type Statement } from "./statements.ts";
 import { StatementsFile } from "./statements_file.ts";
 
 /** How long a change waits while no peer's statement is in use: a busy cluster sends many projections in a second. */
@@ -50,9 +50,16 @@ export class PeerKeys {
 
   /** Nothing happens before the first projection. */
   constructor(options: PeerKeysOptions) {
-    const { runFiles, datagrams, bootId, clock } = this.#options = options;
+    const { runFiles, datagrams, bootId, clock, logger } = this.#options = options;
     this.#file = runFiles && datagrams
-      ? new StatementsFile({ files: runFiles, name: STATEMENTS_FILE, bootId, isStatement })
+      ? new StatementsFile({
+        files: runFiles,
+        name: STATEMENTS_FILE,
+        subject: "keys",
+        bootId,
+        isStatement,
+        logger,
+      })
       : null;
     this.#line = new PeerLine(options, (datagram, source) => this.#receive(datagram, source));
     this.#ticks = new RepeatingTask(clock, () => this.#tick());
@@ -121,7 +128,7 @@ export class PeerKeys {
         ...this.#options,
         signer: this.#line,
         statements: file.read(incarnation),
-        store: (statements) => this.#store(incarnation, statements),
+        store: (statements) => file.write(incarnation, statements),
         installed: () => this.#options.overlay.status,
         send: (datagram, peer) => this.#line.send(datagram, peer),
       }, { projection, ownKey, isAlone });
@@ -160,20 +167,5 @@ export class PeerKeys {
       this.#ticks.later(CALM_MS);
     }
     if (this.#follow() !== this.#given || bootKeys.pair !== pair) onChange();
-  }
-
-  #store(incarnation: Id, statements: Statements): boolean {
-    try {
-      this.#file?.write(incarnation, statements);
-      return true;
-    } catch (error) {
-      this.#options.logger.warn(
-        "The keys of peers cannot be written down, so no new one is taken",
-        {
-          reason: messageOf(error),
-        },
-      );
-      return false;
-    }
   }
 }

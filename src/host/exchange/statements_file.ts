@@ -1,13 +1,23 @@
-import { decodeUtf8, encodeUtf8, type Id, isObject } from "../../base/mod.ts";
+import {
+  decodeUtf8,
+  encodeUtf8,
+  type Id,
+  isObject,
+  type Logger,
+  messageOf,
+} from "../../base/mod.ts";
 import type { RunFiles } from "../ports.ts";
 
 /** Where one kind of statements is. */
 export interface StatementsFileOptions<Said> {
   readonly files: RunFiles;
   readonly name: string;
+  /** What the statements are, for the log. */
+  readonly subject: "keys" | "names";
   /** The kernel's. */
   readonly bootId: string;
   readonly isStatement: (value: unknown) => value is Said;
+  readonly logger: Logger;
 }
 
 /** What peers have said, in the run directory. A process without it would take from the kernel what the one before has put there. */
@@ -34,11 +44,19 @@ export class StatementsFile<Said> {
     }
   }
 
-  /** @throws if it cannot be written */
-  write(incarnation: Id, statements: ReadonlyMap<Id, Said>): void {
-    const { files, name, bootId } = this.#options;
-    if (statements.size === 0) return files.remove(name);
+  /** False, with a warning in the log, if it cannot be written. */
+  write(incarnation: Id, statements: ReadonlyMap<Id, Said>): boolean {
+    const { files, name, subject, bootId, logger } = this.#options;
     const file = { v: 1, bootId, incarnation, peers: Object.fromEntries(statements) };
-    files.replace(name, encodeUtf8(`${JSON.stringify(file)}\n`));
+    try {
+      if (statements.size === 0) files.remove(name);
+      else files.replace(name, encodeUtf8(`${JSON.stringify(file)}\n`));
+      return true;
+    } catch (error) {
+      logger.warn(`The ${subject} of peers cannot be written down, so no new one is taken`, {
+        reason: messageOf(error),
+      });
+      return false;
+    }
   }
 }

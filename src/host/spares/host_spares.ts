@@ -63,7 +63,7 @@ export class HostSpares implements SpareSource {
 
   /** Reads what an earlier process has kept. */
   constructor(options: HostSparesOptions) {
-    const { store, runFiles: files, bootId, clock } = this.#options = options;
+    const { store, runFiles: files, bootId, clock, logger } = this.#options = options;
     this.#spares = new Spares(store);
     this.#keeper = new SpareKeeper({ ...options, spares: this.#spares });
     this.#line = new PeerLine(
@@ -71,7 +71,14 @@ export class HostSpares implements SpareSource {
       (datagram, source) => this.#run((one) => one.receive(datagram, source)),
     );
     this.#file = files
-      ? new StatementsFile({ files, name: SPARE_NAMES_FILE, bootId, isStatement: isSpareNames })
+      ? new StatementsFile({
+        files,
+        name: SPARE_NAMES_FILE,
+        subject: "names",
+        bootId,
+        isStatement: isSpareNames,
+        logger,
+      })
       : null;
     this.#ticks = new RepeatingTask(clock, () => this.#run((one) => this.#ticks.later(one.tick())));
   }
@@ -183,7 +190,7 @@ export class HostSpares implements SpareSource {
         ...this.#options,
         signer: this.#line,
         heard: this.#file?.read(incarnation) ?? NOTHING_HEARD,
-        store: (heard) => this.#store(incarnation, heard),
+        store: (heard) => this.#file?.write(incarnation, heard) ?? true,
         send: (datagram, peer) => this.#unsent.push([datagram, peer]),
       }, situation);
       this.#running = { exchange, incarnation };
@@ -214,19 +221,5 @@ export class HostSpares implements SpareSource {
     void overlay.settled().then(() => {
       for (const one of this.#ticks.isClosed ? [] : unsent) this.#line.send(...one);
     });
-  }
-
-  #store(incarnation: Id, heard: ReadonlyMap<Id, SpareNames>): boolean {
-    try {
-      this.#file?.write(incarnation, heard);
-      return true;
-    } catch (error) {
-      const reason = messageOf(error);
-      this.#options.logger.warn(
-        "The names of peers cannot be written down, so no new one is taken",
-        { reason },
-      );
-      return false;
-    }
   }
 }
