@@ -5,7 +5,7 @@
  * names each rule that the probe meets, also those of other programs. `protocol/trace` judges what was seen.
  *
  * Contract:
- * - Nothing is in the kernel, open or scheduled while nobody traces.
+ * - Nothing is in the kernel, open or scheduled while no trace runs.
  * - A table belongs to its socket, so it goes with a killed agent. Before Linux 5.13, the next agent deletes it.
  * - A probe is sent inside its workload, and passes all that the workload's packets pass.
  * - No byte of any packet leaves this folder.

@@ -4,7 +4,7 @@ import type { TraceCause, TraceSight } from "../../model/mod.ts";
 export const TRACE_LIMITS = {
   /** Source ports: one for the probe, and one for each size that is tried. */
   ports: 32,
-  /** How long a host watches if nobody ends the trace. */
+  /** How long a host watches if no request ends the trace. */
   lifeMs: 15_000,
   /** Traces at a time on one host. */
   atOnce: 4,

@@ -34,7 +34,7 @@ function cluster(spare: number, network = "subnet=10.9.0.0/28") {
   return { c, run, add };
 }
 
-Deno.test("a host has no more spares than its network asks for, and they leave a quarter of the subnet", () => {
+Deno.test("a host has at most the spares that its network asks for, and they leave a quarter of the subnet", () => {
   const { c, add } = cluster(5);
   assert.equal(add(host1, ..."abcdef"), "quota-exceeded");
   assert.equal(add(host1, ..."abcde"), "ok");
