@@ -13,6 +13,7 @@
 export { StateFiles } from "./files.ts";
 export {
   isThere,
+  LAST_ADDRESSES_FILE,
   MEMBERSHIP_ENTRIES,
   NAMES_FILE,
   PATHS_FILE,

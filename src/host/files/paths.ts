@@ -23,6 +23,9 @@ export const SUBNETS_FILE = "subnets.json";
 /** The file of both directories with the last projection. */
 export const PROJECTION_FILE = "projection.json";
 
+/** The file of the state directory with the addresses to which the names of managers have last led. */
+export const LAST_ADDRESSES_FILE = "manager-addresses.json";
+
 /** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
@@ -38,6 +41,8 @@ export const MEMBERSHIP_ENTRIES = [
   "agent.log",
   "encryption",
   SUBNETS_FILE,
+  LAST_ADDRESSES_FILE,
+  `${LAST_ADDRESSES_FILE}.new`,
   PROJECTION_FILE,
   `${PROJECTION_FILE}.new`,
   `${PROJECTION_FILE}.sealed`,

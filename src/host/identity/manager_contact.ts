@@ -9,6 +9,7 @@ import type { ReceivedProjection } from "../leader/projection_assembly.ts";
 import { type Greeting, greetManager } from "./greet_manager.ts";
 import type { IdentityStore } from "./identity.ts";
 import { KnownIncarnation } from "./known_incarnation.ts";
+import { LastAddresses } from "./last_addresses.ts";
 
 /** How long a manager may take to answer. The kernel gives up on an unused address of its link after this time, too. */
 const FIND_TIMEOUT_MS = 3_000;
@@ -38,6 +39,7 @@ export class ManagerContact {
       clock,
       screen: (peer, address) => keys.screen(peer, address, this.incarnation),
       onLaterRoots: () => {},
+      memory: new LastAddresses(options.files, logger),
       routeOf: (address) => this.link.routes.routeOf(address),
     });
     this.link = new LeaderLink({

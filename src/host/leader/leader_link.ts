@@ -22,6 +22,7 @@ import { ManagerList, type ManagerListOptions } from "./manager_list.ts";
 import { DialFailures, noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
 import { ReturnPace } from "./return_pace.ts";
 import { SearchPace } from "./search_pace.ts";
+import { SlowLink } from "./slow_link.ts";
 
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 1_000;
@@ -96,6 +97,7 @@ export class LeaderLink {
   readonly #dialFailures = new DialFailures();
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
+  readonly #slowLink = new SlowLink();
   /** The stream that was opened last, until it is closed. */
   #stream: LeaderStream | null = null;
 
@@ -107,7 +109,7 @@ export class LeaderLink {
     this.#managers = new ManagerList(options);
     this.routes = new ManagerRoutes(() => this.#managers.all, options.givenAddress);
     const { dialer, keys, clock, onConfirmed = () => {} } = options;
-    const slackMs = () => this.returns.slackMs;
+    const slackMs = () => this.returns.slackMs + this.slackMs;
     const ports = { dialer, keys, clock, slackMs, headers: () => this.#headers() };
     this.#watch = new LeaderWatch({
       ...ports,
@@ -129,6 +131,11 @@ export class LeaderLink {
   /** IP address and port at which the leader last answered, or null. */
   get leaderAddress(): string | null {
     return this.#leader === null ? null : this.#options.dialer.reachedAt(this.#leader);
+  }
+
+  /** Further time that all waits for a manager get, because this host's link is slow. */
+  get slackMs(): number {
+    return this.#slowLink.slackMs;
   }
 
   /** Whether a second manager has confirmed the leader. Also true if this node knows only one. */
@@ -227,7 +234,10 @@ export class LeaderLink {
     const signal = request.signal ? AbortSignal.any([request.signal, closing]) : closing;
     const returned = this.returns.turnOf(among === "all" ? "stream" : "request");
     if (returned !== null) await returned;
-    const { spreadMs, slackMs } = this.returns;
+    const { spreadMs } = this.returns;
+    // Without a stream the manager may as well hang, and a person must not wait longer for that news.
+    const linkSlackMs = among === "all" || this.#stream !== null ? this.slackMs : 0;
+    const slackMs = this.returns.slackMs + linkSlackMs;
     // The more hosts there are, the less each may ask of the managers.
     const longestPauseMs = Math.max(askedPauseMs ?? LONGEST_PAUSE_MS, spreadMs / 40);
     const patienceMs = longestPauseMs + spreadMs / 4;
@@ -247,7 +257,8 @@ export class LeaderLink {
       if (request.isNeedless?.()) throw noLeader(new Error("the leader has changed"));
       // A try at the named leader does not use up a turn: it may be dead while all others still name it.
       const address = this.#leader ?? this.#managers.at(turn++, among);
-      const leftMs = endMs - clock.monotonicMs();
+      const triedAtMs = clock.monotonicMs();
+      const leftMs = endMs - triedAtMs;
       let failure: Error;
       try {
         // A second try would cost a busy leader a handshake, and the same work again.
@@ -259,6 +270,7 @@ export class LeaderLink {
         const dialled = { ...whole, headers, address, signal, timeoutMs };
         const answer = await this.#watch.during(dialled, patienceMs, ask);
         this.#dialFailures.forget();
+        this.#slowLink.answered(clock.monotonicMs() - triedAtMs);
         keys.hear(answer);
         // A connection shows the key of its handshake for ever. The manager may have retired that key since.
         if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) {
@@ -296,6 +308,8 @@ export class LeaderLink {
         if (NOT_LEADING.includes(answer.status)) this.#leader = null;
       } catch (error) {
         if (!(error instanceof TlsDialError)) throw error;
+        const tookMs = clock.monotonicMs() - triedAtMs;
+        this.#slowLink.failed(address, error, { tookMs, slackMs: linkSlackMs });
         const isSlow = error.code === "timeout" && this.#stream?.address === address;
         if (isSlow && slowDeadlineMs > 0) {
           // A try that is given up has wasted the leader's work, so the next one gets more time.

@@ -211,7 +211,7 @@ export class ProjectionStream {
     });
     if (stream.status !== 200) throw await refusalOf(stream, clock);
     if (signal.aborted) return stream.close();
-    const session = new StreamSession(stream, clock, (frame) => {
+    const session = new StreamSession(stream, clock, link.slackMs, (frame) => {
       this.#endBefore(session);
       const projection = this.#takeFrom(address, frame, assembly);
       if (projection === null || certificates !== this.#certificates) return;

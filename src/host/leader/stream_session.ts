@@ -15,13 +15,19 @@ export class StreamSession {
   readonly ended: Promise<string>;
   readonly #stream: DialStream;
   readonly #clock: Clock;
+  readonly #slackMs: number;
   #cancelWatchdog: Cancel = () => {};
   /** The time between two heartbeats, as the leader has last named it. */
   #heartbeatMs = QUICK_PACE.heartbeatMs;
   #reason: string | null = null;
 
-  /** Begins to read. After `close`, `onFrame` is no longer called. */
-  constructor(stream: DialStream, clock: Clock, onFrame: (frame: Frame) => void) {
+  /**
+   * Begins to read. After `close`, `onFrame` is no longer called.
+   *
+   * @param slackMs how much longer it may be silent: on a slow link, TCP takes seconds to repeat a lost heartbeat
+   */
+  constructor(stream: DialStream, clock: Clock, slackMs: number, onFrame: (frame: Frame) => void) {
+    this.#slackMs = slackMs;
     this.#stream = stream;
     this.#clock = clock;
     this.#watch();
@@ -61,7 +67,7 @@ export class StreamSession {
   }
 
   #watch(): void {
-    const { deadAfterMs } = streamTimes(this.#heartbeatMs);
+    const deadAfterMs = streamTimes(this.#heartbeatMs).deadAfterMs + this.#slackMs;
     this.#cancelWatchdog();
     this.#cancelWatchdog = this.#clock.schedule(deadAfterMs, () => {
       this.close(`Nothing came from the leader for ${plainDuration(deadAfterMs)}`);

@@ -49,6 +49,7 @@ export type { Listener, ListenerOptions } from "./listening/listener.ts";
 export { createManagerStreams, startListener } from "./for_managers.ts";
 export { Dialer } from "./dialing/dialer.ts";
 export type {
+  AddressMemory,
   DialerOptions,
   DialRequest,
   DialResponse,

@@ -257,9 +257,10 @@ export class Site {
       echo ${seconds} >/proc/sys/net/netfilter/nf_conntrack_udp_$name; done`);
   }
 
-  /** Delays each packet that enters the site. So a round trip between two sites takes the sum of their delays. Needs netem. */
-  async setDelay(ms: number): Promise<void> {
-    const qdisc = `dev ${this.router.port} root netem delay ${ms}ms limit 10000`;
+  /** Delays each packet that enters the site, and may lose some. So a round trip between two sites takes the sum of their delays. Needs netem. */
+  async setDelay(ms: number, { lossPercent = 0 } = {}): Promise<void> {
+    const netem = `netem delay ${ms}ms loss ${lossPercent}% limit 10000`;
+    const qdisc = `dev ${this.router.port} root ${netem}`;
     await this.#lab.underlay.exec("sh", "-c", `tc qdisc replace ${qdisc}`);
   }
 

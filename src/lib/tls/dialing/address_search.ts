@@ -1,4 +1,4 @@
-import { type Clock, type Id, plainDuration } from "../../../base/mod.ts";
+import { type Clock, type Id, isNamedAddress, plainDuration } from "../../../base/mod.ts";
 import { TlsDialError } from "./dial_error.ts";
 import type { DialRoute } from "./dial_types.ts";
 import { type LookUp, resolveAddress } from "./look_up.ts";
@@ -18,6 +18,7 @@ export interface SearchPorts {
   readonly sight: (
     address: string,
     signal: AbortSignal,
+    onConnected: () => void,
   ) => Promise<{ readonly id: Id; readonly isProved: boolean }>;
 }
 
@@ -47,8 +48,10 @@ export async function searchAddresses(
   /** Null: no answer yet. */
   const faults = new Map<string, TlsDialError | null>();
   const found: FoundAddress[] = [];
+  const connected = new Set<string>();
   const tryIp = async (address: string) => {
-    const seen = await sight(address, ended.signal);
+    const seen = await sight(address, ended.signal, () => connected.add(address));
+    connected.delete(address);
     if (ended.signal.aborted) return;
     const isWanted = id === null || seen.id === id;
     if (!isWanted && isOther?.(seen.id)) {
@@ -87,19 +90,27 @@ export async function searchAddresses(
     for (const cancel of cancels) cancel();
   }
   if (found[0] !== undefined) return found[0];
-  throw failureOf(addresses[0] ?? "", faults, limits.timeoutMs);
+  throw failureOf(addresses[0] ?? "", faults, connected, limits.timeoutMs);
 }
 
 /** Silence comes first: it may hide a manager, whereas a refusal proves that there is none. */
 function failureOf(
   address: string,
   faults: ReadonlyMap<string, TlsDialError | null>,
+  connected: ReadonlySet<string>,
   timeoutMs: number,
 ): TlsDialError {
   const errors = [...faults.values()];
   const code = errors.includes(null) ? "timeout" : errors[0]?.code ?? "closed";
+  const silenceAt = (tried: string) =>
+    isNamedAddress(tried)
+      ? `The name server gives no answer for ${tried}`
+      : connected.has(tried)
+      ? `${tried} has accepted the connection, but does not answer`
+      : `Nothing answers at ${tried}`;
   const reasons = [...faults].map(([tried, error]) =>
-    error?.message ?? `Nothing answers at ${tried} within ${plainDuration(timeoutMs)}`
+    error?.message ?? `${silenceAt(tried)} within ${plainDuration(timeoutMs)}`
   );
-  return new TlsDialError(code, address, reasons.join(". "));
+  const isLate = [...connected].some((tried) => faults.get(tried) === null);
+  return new TlsDialError(code, address, reasons.join(". "), { isLate });
 }

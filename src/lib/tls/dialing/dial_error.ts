@@ -34,12 +34,20 @@ export class TlsDialError extends Error {
   readonly code: TlsDialErrorCode;
   /** The dialled address, `192.0.2.1:7443`. */
   readonly address: string;
+  /** Whether the time ran out after the host had accepted the connection: the link or the manager is slow. */
+  readonly isLate: boolean;
 
   /** `message` is one sentence for a person: what, why, and what to do next. */
-  constructor(code: TlsDialErrorCode, address: string, message: string, options?: ErrorOptions) {
+  constructor(
+    code: TlsDialErrorCode,
+    address: string,
+    message: string,
+    options?: ErrorOptions & { readonly isLate?: boolean },
+  ) {
     super(message, options);
     this.code = code;
     this.address = address;
+    this.isLate = options?.isLate ?? false;
   }
 }
 
@@ -111,6 +119,7 @@ export function lateAnswerError(address: string, timeoutMs: number): TlsDialErro
       plainDuration(timeoutMs)
     }; ` +
       "that manager is busy, or has stopped since",
+    { isLate: true },
   );
 }
 

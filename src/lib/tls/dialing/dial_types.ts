@@ -13,6 +13,14 @@ export interface DialRoute {
   readonly isOther?: (id: Id) => boolean;
 }
 
+/** Keeps, beyond this process, the IP address and port at which a name has led to a manager. Neither function throws. */
+export interface AddressMemory {
+  /** Undefined: none is known. */
+  recall(manager: string): string | undefined;
+  /** Replaces the earlier one. */
+  keep(manager: string, address: string): void;
+}
+
 /** Options of {@linkcode Dialer}. */
 export interface DialerOptions {
   /** `null`: show no certificate (when joining). */
@@ -33,6 +41,8 @@ export interface DialerOptions {
   readonly onLaterRoots?: (trust: Trust) => void;
   /** The route of the manager that is known under this address; null: only this address is dialled. */
   readonly routeOf?: (address: string) => DialRoute | null;
+  /** Its address is tried beside the others: the name server may be down. */
+  readonly memory?: AddressMemory;
   /** Resolves names; by default the C library does. */
   readonly lookUp?: LookUp;
 }

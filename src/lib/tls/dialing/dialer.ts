@@ -76,9 +76,9 @@ export class Dialer {
     this.#pooled = this.#newAgent("keep");
     this.#locator = new Locator({
       ...options,
-      sight: async (address, signal) => {
+      sight: async (address, signal, onConnected) => {
         const looker = { clusterId: this.#trust.clusterId, identity: this.#identity, signal };
-        const { id, certificate } = await sightManager(address, looker);
+        const { id, certificate } = await sightManager(address, { ...looker, onConnected });
         const verdict = verifyManager(address, certificate, this.#verifier, this.#clock.nowMs());
         return { id, isProved: !(verdict instanceof Error) || outdatedPeerOf(verdict) !== null };
       },

@@ -1,4 +1,4 @@
-import { type Id, isNamedAddress } from "../../../base/mod.ts";
+import { Backoff, type Id, isNamedAddress } from "../../../base/mod.ts";
 import { Deadline } from "../deadline.ts";
 import { type FoundAddress, searchAddresses, type SearchPorts } from "./address_search.ts";
 import { closedError, TlsDialError } from "./dial_error.ts";
@@ -6,12 +6,14 @@ import type { DialerOptions, DialRequest, DialRoute } from "./dial_types.ts";
 
 /** Maximum time for one search. It leaves a request of 4 s the time to tell what each address did. */
 const SEARCH_MS = 3_500;
+/** The same on a slow link. The time doubles while the manager accepts the connection and answers too late. */
+const LONGEST_SEARCH_MS = 14_000;
 /** Minimum time between the beginnings of two searches for one manager, while the first is under way. */
 const OVERLAP_MS = 500;
 /** Maximum number of managers whose address is remembered. */
 const MAX_PLACES = 32;
 
-type LocatorOptions = SearchPorts & Pick<DialerOptions, "routeOf">;
+type LocatorOptions = SearchPorts & Pick<DialerOptions, "routeOf" | "memory">;
 type Target = Pick<DialRequest, "address" | "route" | "signal" | "timeoutMs">;
 
 /** What is known of the whereabouts of one manager. */
@@ -20,6 +22,7 @@ interface Place {
   address: string | null;
   /** Whether the next dial searches first: one there has failed, or a different manager has answered. */
   isDoubted: boolean;
+  readonly searchTimes: Backoff;
   search: { readonly beganMs: number; readonly found: Promise<string> } | null;
 }
 
@@ -93,7 +96,9 @@ export class Locator {
     const deadline = new Deadline({
       clock: this.#ports.clock,
       address,
-      timeoutMs: Math.min(timeoutMs, 2 * SEARCH_MS),
+      timeoutMs: Math.min(timeoutMs, 2 * place.searchTimes.ms),
+      // The search goes on, and the next request may find its result.
+      isConnected: () => place.searchTimes.ms > SEARCH_MS,
       ...(signal && { signal }),
     });
     return new Promise<string>((resolve, reject) => {
@@ -104,7 +109,13 @@ export class Locator {
 
   #placeOf(route: DialRoute): Place {
     const key = keyOf(route);
-    const place = this.#places.get(key) ?? { address: null, isDoubted: false, search: null };
+    const place = this.#places.get(key) ??
+      {
+        address: null,
+        isDoubted: false,
+        searchTimes: new Backoff({ firstMs: SEARCH_MS, longestMs: LONGEST_SEARCH_MS }),
+        search: null,
+      };
     this.#places.delete(key);
     this.#places.set(key, place);
     const [oldest = key] = this.#places.keys();
@@ -113,20 +124,27 @@ export class Locator {
   }
 
   #search(route: DialRoute, place: Place): Promise<string> {
-    const beganMs = this.#ports.clock.monotonicMs();
+    const { clock, memory } = this.#ports;
+    const beganMs = clock.monotonicMs();
     if (place.search !== null && beganMs - place.search.beganMs < OVERLAP_MS) {
       return place.search.found;
     }
     // The last address stays a candidate: a name server may be what has failed.
-    const last = place.address === null ? [] : [place.address];
+    const last = place.address ?? memory?.recall(keyOf(route)) ?? [];
     const { signal } = this.#closing;
     const found: Promise<string> = searchAddresses(
-      { ...route, addresses: [...route.addresses, ...last] },
+      { ...route, addresses: route.addresses.concat(last) },
       this.#ports,
-      { timeoutMs: SEARCH_MS, signal },
+      { timeoutMs: place.searchTimes.ms, signal },
     ).then(({ address, isCertain }) => {
       Object.assign(place, { address, isDoubted: !isCertain });
+      if (clock.monotonicMs() - beganMs < SEARCH_MS / 2) place.searchTimes.reset();
+      if (isCertain && !route.addresses.includes(address)) memory?.keep(keyOf(route), address);
       return address;
+    }, (error: unknown) => {
+      if (error instanceof TlsDialError && error.isLate) place.searchTimes.next();
+      else place.searchTimes.reset();
+      throw error;
     }).finally(() => {
       if (place.search?.found === found) place.search = null;
       if (signal.aborted) throw closedError(route.addresses[0] ?? "");

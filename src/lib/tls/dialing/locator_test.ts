@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { HandClock } from "../../../base/testing/clock.ts";
 import {
   Dialer,
   type DialerOptions,
@@ -119,6 +120,41 @@ Deno.test("all addresses of a name are tried, and it is resolved again when the 
   hosts = [];
   dialer.closeAll();
   assert.equal((await dialer.get(name)).status, 200, "the last address outlives the name server");
+});
+
+Deno.test("a later process finds the manager where its name has last led, and names a silent name server", async () => {
+  await using manager = await serve(wanted);
+  const name = `manager.example:${manager.port}`;
+  const kept = new Map<string, string>();
+  const memory = { recall: (key: string) => kept.get(key), keep: kept.set.bind(kept) };
+  using first = dialerFor([name], { memory, lookUp: () => Promise.resolve(["127.0.0.1"]) });
+  await first.get();
+
+  const lookUp = () => new Promise<never>(() => {});
+  using second = dialerFor([name], { memory, lookUp });
+  assert.equal((await second.get()).peer.id, wanted.id);
+
+  const hand = new HandClock();
+  using forgetful = dialerFor([name], { clock: hand, lookUp });
+  const refused = assert.rejects(
+    forgetful.get(),
+    /name server gives no answer for manager\.example/,
+  );
+  hand.pass(3_500);
+  await refused;
+});
+
+Deno.test("a search gets twice the time after a manager has accepted the connection and answered too late", async () => {
+  using slow = await router();
+  const hand = new HandClock();
+  using dialer = dialerFor([slow.address], { clock: hand });
+  const messages: string[] = [];
+  await eventually(() => {
+    if (hand.timers === 0) dialer.get().catch(({ message }) => messages.push(message));
+    else hand.pass(100);
+    return messages.some((message) => /accepted the connection.* within 7 seconds/.test(message));
+  });
+  assert.match(messages[0] ?? "", /within 4 seconds/);
 });
 
 Deno.test("beside a dead address, an expired certificate and an unknown root are still told as such", async () => {

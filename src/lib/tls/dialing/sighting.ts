@@ -12,6 +12,8 @@ export interface SightingOptions {
   /** Shown, so that the handshake does not count against the strangers behind the same router. */
   readonly identity: TlsIdentity | null;
   readonly signal: AbortSignal;
+  /** The host has accepted the TCP connection. */
+  readonly onConnected?: () => void;
 }
 
 /** A server whose certificate names a manager of the cluster. Nothing of it is verified. */
@@ -38,7 +40,7 @@ export async function sightManager(address: string, options: SightingOptions): P
 
 function certificateAt(
   address: string,
-  { clusterId, identity, signal }: SightingOptions,
+  { clusterId, identity, signal, onConnected }: SightingOptions,
 ): Promise<Bytes> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(closedError(address));
@@ -56,6 +58,7 @@ function certificateAt(
       reject(closedError(address));
     };
     signal.addEventListener("abort", abort);
+    socket.once("connect", () => onConnected?.());
     socket.once("secureConnect", () => {
       signal.removeEventListener("abort", abort);
       resolve(presentedCertificate(socket) ?? new Uint8Array());
