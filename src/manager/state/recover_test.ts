@@ -97,7 +97,7 @@ Deno.test("a new host can replace all managers, also under the name of one of th
   const c = filled();
   c.check(`
     > recover second node=host4 id=other key=other secrets=new
-    node-exists /node/facts/hostname: A member is called "host4" already (<host4>, at 192.0.2.4). If that host is gone: agent node rm host4 | {"node":"<host4>"}
+    node-exists /node/facts/hostname: A member is called "host4" already (<host4>, at 192.0.2.4). Give this host a different hostname. Or, if that host is gone: agent node rm host4 | {"node":"<host4>"}
     > recover second node=host2 id=other key=other secrets=new
     1 <host1>,<host2>,<host3> 5 2 1 | rev 15 | changed managers <host4> <other> -<host1> -<host2> -<host3>
   `);

@@ -36,7 +36,7 @@ function rejectTaken({ id, facts }: Node, hostname: string, field: string): neve
   reject(
     "node-exists",
     `A member is called ${quote(hostname)} already (${id}, at ${facts.vtepAddress}). ` +
-      `If that host is gone: agent node rm ${facts.hostname}`,
+      `Give this host a different hostname. Or, if that host is gone: agent node rm ${facts.hostname}`,
     { field, details: { node: id } },
   );
 }

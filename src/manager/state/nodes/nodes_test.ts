@@ -64,7 +64,7 @@ Deno.test("a host's name is unique among members, in either case", () => {
     > token token
     token worker uses 10 | rev 2
     > join other hostname=HOST1
-    node-exists /node/facts/hostname: A member is called "HOST1" already (<host1>, at 192.0.2.1). If that host is gone: agent node rm host1 | {"node":"<host1>"}
+    node-exists /node/facts/hostname: A member is called "HOST1" already (<host1>, at 192.0.2.1). Give this host a different hostname. Or, if that host is gone: agent node rm host1 | {"node":"<host1>"}
     > join other hostname=aaaaaaaaaaaaaaaaaaaaaaaaaa
     invalid-value /node/facts/hostname: A host's name is 1 to 253 letters, digits, dots, hyphens and underscores, begins and ends with a letter or digit, and does not look like an id
     > join other hostname=-a
@@ -72,7 +72,7 @@ Deno.test("a host's name is unique among members, in either case", () => {
     > join host2
     <host2> host2 | rev 3 | changed <host2>
     > describe host2 hostname=host1
-    node-exists /facts/hostname: A member is called "host1" already (<host1>, at 192.0.2.1). If that host is gone: agent node rm host1 | {"node":"<host1>"}
+    node-exists /facts/hostname: A member is called "host1" already (<host1>, at 192.0.2.1). Give this host a different hostname. Or, if that host is gone: agent node rm host1 | {"node":"<host1>"}
     > describe host2 hostname=Host2
     <host2> | rev 4
     > describe host2 hostname=renamed
