@@ -60,7 +60,7 @@ const NO_RESULT: ReconcileResult = {
  * Keeps the kernel as desired. It works in rounds (look, plan, apply) over those sandboxes that may not be
  * right: all of them after {@linkcode setDesired}, at the start and every 30 seconds, and a single one when
  * the kernel tells of a change in it. A newer desired state ends a round at its next step, and begins a new
- * round.
+ * round. That one runs to its end, so changes that keep coming put off no later part and no sweep.
  */
 export class Reconciler {
   readonly #clock: Clock;
@@ -72,6 +72,8 @@ export class Reconciler {
   #version = 0;
   /** The version that was last tried in full. */
   #settledVersion = 0;
+  /** Whether a newer desired state has ended the last round. */
+  #wasOvertaken = false;
   #result = NO_RESULT;
   #waiters: { version: number; resolve: (result: ReconcileResult) => void }[] = [];
   #running: Promise<void> | null = null;
@@ -205,8 +207,10 @@ export class Reconciler {
 
   async #round(desired: Desired, version: number): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
-    const newest = () => this.#version === version && this.#state === "open";
-    const report = await this.#kernel.round(desired, newest);
+    const mustFinish = this.#wasOvertaken;
+    const goesOn = () => (mustFinish || this.#version === version) && this.#state === "open";
+    const report = await this.#kernel.round(desired, goesOn);
+    this.#wasOvertaken = report === null;
     if (report === null) return;
     this.#stats.rounds++;
     this.#stats.lastRoundMs = this.#clock.monotonicMs() - startedMs;

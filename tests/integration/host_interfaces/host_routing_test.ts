@@ -273,7 +273,7 @@ sceneTest(
         .test(JSON.stringify(lab.reconciler(1).result.faults));
     });
     await scene.sh(1, "nft delete table ip strict");
-    // Each newer state ends a round early, also the one that has deleted the table.
+    // A newer state ends a round early, also the one that has deleted the table.
     const { endpoints: [, ...others] } = shop();
     await lab.apply([1], [{ ...shop(), routes: [] }]);
     const detached = lab.desired(1, [{ name: "shop", endpoints: others }]);

@@ -1,10 +1,12 @@
-// needs: root netns esp nft by-name
+// needs: root netns esp nft rules by-name
 import assert from "node:assert/strict";
 import { IpsecCounters } from "../../../src/host/counters/mod.ts";
 import { systemClock } from "../../../src/lib/sys/mod.ts";
 import {
   BANK_ID,
   farOf,
+  networksOf,
+  projected,
   projectionOf,
   type Scene,
   setPaths,
@@ -173,6 +175,44 @@ overlayTest("a far side that cannot be made is named, and stops no near peer", 3
   }
   for (const host of [1, 2]) assert.deepEqual(await talks(lab, host, 3), BOTH);
 });
+
+overlayTest(
+  "a new rule holds and a removed member's SAs go, while changes keep coming",
+  3,
+  async (lab) => {
+    const three: Scene = { sites: ["cloud", "home", "shop"], epochs: [1] };
+    await start(lab, three);
+    const hasSas = async () => /240\.65\.0\.3/.test(await lab.in(farOf(lab, 1), "ip xfrm state"));
+    assert(await hasSas());
+    const two = Object.create(lab, {
+      hosts: { value: [1, 2] },
+      ring: { value: lab.ring.bind(lab) },
+    });
+    const rules = { defaultAction: "deny", rules: [] } as const;
+    const networks = networksOf(two, three).map((network) => ({ ...network, rules }));
+    const desired = lab.desired(1, networks, projected(two, 1, three));
+    const reconciler = lab.reconciler(1);
+    let isBusy = true;
+    // Each round reads the networks, so a newer state arrives during each.
+    const restless = () => ({
+      ...desired,
+      get networks() {
+        if (isBusy) queueMicrotask(() => reconciler.setDesired(restless()));
+        return desired.networks;
+      },
+    });
+    reconciler.setDesired(restless());
+    try {
+      await until(
+        "the rule",
+        async () => /agent_rules/.test(await lab.in(lab.sandbox(1, "shop"), "nft list tables")),
+      );
+      await until("the end of the SAs", async () => !await hasSas());
+    } finally {
+      isBusy = false;
+    }
+  },
+);
 
 overlayTest("the counters have the packets and refusals of the far side", 2, async (lab) => {
   await start(lab, TWO);
