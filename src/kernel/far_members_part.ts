@@ -21,6 +21,11 @@ export class FarMembersPart implements KernelPart {
     return this.#kept?.table.hasWork ?? false;
   }
 
+  /** Then the far devices of plain networks must not be there. */
+  get isRefused(): boolean {
+    return this.#kept?.table.isRefused ?? false;
+  }
+
   readAgain(): void {
     this.#kept?.table.readAgain();
   }

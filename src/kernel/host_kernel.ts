@@ -106,6 +106,7 @@ export class HostKernel {
     });
     const rules = new RulesPart({ host, sandboxes, slicer, support, onNews: onChange });
     this.rules = rules;
+    const farMembers = new FarMembersPart(farSide, { ...ofHost, support });
     this.#parts = [
       support,
       subnets,
@@ -120,8 +121,8 @@ export class HostKernel {
       tracking.table,
       ipsec,
       far,
-      new FarMembersPart(farSide, { ...ofHost, support }),
-      new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints }),
+      farMembers,
+      new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
       rules,
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
       new EndpointPart({

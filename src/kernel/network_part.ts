@@ -1,5 +1,6 @@
 import { messageOf, type Slicer } from "../base/mod.ts";
 import type { OpenFarSide } from "./far/mod.ts";
+import type { FarMembersPart } from "./far_members_part.ts";
 import type { GuardSupport } from "./filters/guard_support.ts";
 import type { NetworkSteps } from "./ipsec/mod.ts";
 import { type IpsecPart, noteOf } from "./ipsec_part.ts";
@@ -20,6 +21,7 @@ export interface NetworkPartOptions {
   readonly slicer: Slicer;
   readonly support: GuardSupport;
   readonly ipsec: IpsecPart;
+  readonly farMembers: Pick<FarMembersPart, "isRefused">;
   /** For the dry run, which shows a network together with its endpoints. */
   readonly endpoints: Endpoints;
 }
@@ -31,6 +33,7 @@ export class NetworkPart implements KernelPart {
   readonly #settled = new Set<string>();
   /** The far side with which the sandboxes were last set up. */
   #far: OpenFarSide | null = null;
+  #lacksFarFilter = false;
 
   constructor(options: NetworkPartOptions) {
     this.#options = options;
@@ -86,10 +89,11 @@ export class NetworkPart implements KernelPart {
     this.#options.sandboxes.close();
   }
 
-  /** When the far side has come, gone or been replaced, so must the devices that are made from it. */
+  /** When the far side or its filter has come, gone or been replaced, so must the devices that are made from it. */
   #followFarSide({ names, wanted, problems }: Round): void {
-    const { sandboxes } = this.#options;
-    if (sandboxes.far.open === this.#far) return;
+    const { sandboxes, farMembers } = this.#options;
+    if (sandboxes.far.open === this.#far && farMembers.isRefused === this.#lacksFarFilter) return;
+    this.#lacksFarFilter = farMembers.isRefused;
     this.#far = sandboxes.far.open;
     for (const [name, { far }] of wanted.networks) {
       if (far === undefined) continue;
@@ -99,10 +103,12 @@ export class NetworkPart implements KernelPart {
     }
   }
 
-  /** Without the far side, which tells why, endpoints in other sites are left out. */
+  /** Endpoints in other sites are left out without the far side, and on a plain network without its filter. Both tell why. */
   #networkOf(name: string, { wanted }: Round): DesiredNetwork | null {
     const network = wanted.networks.get(name) ?? null;
-    if (network === null || this.#options.sandboxes.far.open !== null) return network;
+    if (network === null) return null;
+    const isUnfiltered = network.encryption === null && this.#options.farMembers.isRefused;
+    if (this.#options.sandboxes.far.open !== null && !isUnfiltered) return network;
     const { far: _, ...near } = network;
     return near;
   }

@@ -58,6 +58,11 @@ export class HostTable implements KernelPart {
     return this.#tables.isStale;
   }
 
+  /** Whether the kernel has refused the last change. */
+  get isRefused(): boolean {
+    return this.#failure !== null;
+  }
+
   /** For questions about the table. @throws when the kernel has no netfilter */
   get connection(): Connection {
     return this.#tables.connection;

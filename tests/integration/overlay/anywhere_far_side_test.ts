@@ -177,6 +177,37 @@ overlayTest("a far side that cannot be made is named, and stops no near peer", 3
 });
 
 overlayTest(
+  "a plain network has no far device while the kernel refuses its filter",
+  2,
+  async (lab) => {
+    await start(lab, TWO);
+    const hasDevice = async () => /vxlan1/.test(await lab.in(lab.sandbox(1, "shop"), "ip link"));
+    // The kernel lets no other program change a table that has an owner.
+    const owner = new Deno.Command("ip", {
+      args: ["netns", "exec", farOf(lab, 1), "nft", "--interactive"],
+      stdin: "piped",
+      stdout: "null",
+    }).spawn();
+    const input = owner.stdin.getWriter();
+    try {
+      const theft = "delete table inet agent_vxlan; add table inet agent_vxlan { flags owner; }\n";
+      await input.write(new TextEncoder().encode(theft));
+      await until("the device is gone", async () => !await hasDevice());
+      assert.match(
+        `${await show(lab, 1, TWO)}`,
+        /filter of plain networks' packets from other sites/,
+      );
+      assert.deepEqual(await talks(lab, 1, 2), [true, false]);
+    } finally {
+      await input.close();
+      await owner.status;
+    }
+    await until("the device is back", hasDevice);
+    assert.deepEqual(await talks(lab, 1, 2), BOTH);
+  },
+);
+
+overlayTest(
   "a new rule holds and a removed member's SAs go, while changes keep coming",
   3,
   async (lab) => {
