@@ -8,7 +8,7 @@ import {
   type PathMembers,
 } from "../../lib/paths/mod.ts";
 import type { Projection, SiteHost } from "../../model/mod.ts";
-import { CARRIER_PORT, ingressPeersOf } from "../../protocol/mod.ts";
+import { CARRIER_PORT, ingressPeersOf, scopeOf } from "../../protocol/mod.ts";
 
 /** Number of characters of each public key in the id of a pair's key: 96 bits. */
 const KEY_ID_LENGTH = 16;
@@ -34,9 +34,17 @@ export function pathMembersOf(
   const known = sites.hosts.filter((one) =>
     one !== own && (own.isRelay || one.isRelay || isPeer(one))
   );
+  const isPublic = scopeOf(own.vtepAddress) !== "private";
   const hosts = known.map((host) => {
     const isNear = host.site === own.site;
-    const addresses = new Set([host.vtepAddress, ...isNear ? [] : addressesOf(host)]);
+    // A public host would ping a private address by its uplink, and some providers lock a server for that.
+    // Such a peer still calls from there. A relay does not.
+    const isHidden = !isNear && !host.isRelay && isPublic &&
+      scopeOf(host.vtepAddress) === "private";
+    const addresses = new Set([
+      ...isHidden ? [] : [host.vtepAddress],
+      ...isNear ? [] : addressesOf(host),
+    ]);
     addresses.delete(own.vtepAddress);
     return {
       nodeId: host.nodeId,

@@ -30,6 +30,18 @@ Deno.test("a relay of the own site is asked at its own address, and is no peer",
   ]);
 });
 
+Deno.test("a host with a public address pings no private address of a far host", () => {
+  const { sites, ...rest } = projectionOf("cloud", ["cloud", "home"]);
+  const hosts = sites?.hosts.map((host) =>
+    host.isRelay ? { ...host, vtepAddress: "192.0.2.1" } : host
+  );
+  assert.deepEqual(outline({ ...rest, sites: { ...sites, hosts } } as Projection), [
+    "vm 10.0.0.3:19998",
+    "home peer",
+    "shop",
+  ]);
+});
+
 Deno.test("a relay knows all hosts, also without a network", () => {
   assert.deepEqual(outline(projectionOf("cloud", []))?.map((line) => line.split(" ")[0]), [
     "vm",
