@@ -55,7 +55,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "kernel":
     "kernel/access kernel/far kernel/ipsec kernel/gateway kernel/host_namespace protocol lib/netlink lib/esp",
   "kernel/access": "protocol lib/netlink",
-  "kernel/ipsec": "kernel/access lib/netlink lib/esp",
+  "kernel/ipsec": "kernel/access protocol lib/netlink lib/esp lib/paths",
   "kernel/far": "kernel/access kernel/ipsec protocol lib/netlink lib/paths:type",
   "kernel/host_namespace": "kernel/access lib/netlink",
   "kernel/gateway": "kernel/access kernel/host_namespace kernel/far:type protocol lib/netlink",

@@ -1,7 +1,9 @@
-import { type Clock, type Id, messageOf } from "../base/mod.ts";
+import { type Clock, type Id, IpAddress, messageOf } from "../base/mod.ts";
 import type { EncryptionStatus, KnownFault } from "../model/mod.ts";
 import { faultIf } from "../protocol/mod.ts";
 import {
+  type BlockedPort,
+  CarrierExemptions,
   type DesiredCarrier,
   FAR_NAMESPACE,
   FarNamespace,
@@ -47,6 +49,7 @@ const NO_PORTS: ReadonlySet<number> = new Set();
 export class FarPart implements KernelPart, FarSide {
   readonly #options: FarPartOptions;
   readonly #namespace: FarNamespace;
+  readonly #exemptions: CarrierExemptions;
   /** Lives as long as the namespace is open. */
   #ipsec: HostIpsec | null = null;
   /** Whether the namespace was made right, and nothing has failed since. */
@@ -55,6 +58,7 @@ export class FarPart implements KernelPart, FarSide {
 
   constructor(options: FarPartOptions) {
     this.#options = options;
+    this.#exemptions = new CarrierExemptions(options.host);
     this.#namespace = new FarNamespace({
       ...options,
       describeHolder: (port) => findPortHolders(options.host, options.connection, port),
@@ -116,6 +120,7 @@ export class FarPart implements KernelPart, FarSide {
     if (far !== undefined) await this.#correct(far, round);
     const ipsec = this.#ipsec;
     if (ipsec === null) return;
+    await this.#exempt(round);
     await ipsec.begin(noteOf(FAR_NAMESPACE, round));
     for (const network of far?.networks ?? []) {
       if (!round.isNewest()) return;
@@ -220,6 +225,18 @@ export class FarPart implements KernelPart, FarSide {
     round.problems.set(problemOf(network.id), `${network.name} between sites`, failures);
   }
 
+  async #exempt(round: Round): Promise<void> {
+    const failures: string[] = [];
+    try {
+      const pause = () => this.#options.slicer.pause();
+      const done = await this.#exemptions.correct(blockedPortsOf(round.desired), pause);
+      round.note("host", done.length, []);
+    } catch (error) {
+      failures.push(messageOf(error));
+    }
+    round.problems.set("carrier exemptions", "the policies that let the carrier pass", failures);
+  }
+
   async #remove(): Promise<void> {
     this.#closeIpsec();
     this.#wasRight = false;
@@ -236,6 +253,16 @@ function carrierOf(
   { host: { index }, mtuBytes, hasIpv6 = false, isRelay }: DesiredFar,
 ): DesiredCarrier {
   return { index, mtuBytes, hasIpv6, isRelay };
+}
+
+/** Those of the host's namespace, while it has a far side. */
+function blockedPortsOf({ far, host, networks, gateway }: Desired): readonly BlockedPort[] {
+  if (far === undefined) return [];
+  const { family } = IpAddress.parse(host.vtepAddress);
+  return [
+    ...networks.filter(({ encryption }) => encryption !== null),
+    ...gateway.tunnels.filter(({ way }) => way === "sealed"),
+  ].map(({ port }) => ({ family, port }));
 }
 
 function problemOf(network: Id): string {

@@ -87,6 +87,7 @@ export {
 export { type PublishedPorts, readProjection, type SentRule } from "./projection.ts";
 export {
   CARRIER_PORT,
+  CARRIER_VNI,
   carrierMtuBytes,
   DEFAULT_SITE,
   FAR_PREFIX,

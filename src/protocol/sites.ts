@@ -9,6 +9,9 @@ export const DEFAULT_SITE = "default";
 /** UDP port of the carrier, on every host. */
 export const CARRIER_PORT = 19998;
 
+/** The carrier's VXLAN network identifier. Networks begin at 4096. */
+export const CARRIER_VNI = 1;
+
 /** All far addresses. The prefix is reserved (RFC 1112 section 4), so no router outside has a use for it. */
 export const FAR_PREFIX = "240.65.0.0/16";
 

@@ -19,7 +19,8 @@ export {
   CarrierTables,
   type SaPackets,
 } from "./carrier_tables.ts";
+export { type BlockedPort, CarrierExemptions } from "./exemptions.ts";
 export { FarNamespace, type FarNamespaceOptions } from "./far_namespace.ts";
 export type { FarSide, OpenFarSide } from "./far_side.ts";
-export { CARRIER_FAMILIES, CARRIER_VNI, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
+export { CARRIER_FAMILIES, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
 export type { DesiredCarrier } from "./plan.ts";

@@ -20,9 +20,6 @@ export const CARRIER_FAMILIES: readonly IpFamily[] = [4, 6];
 /** Alias of the namespace's `lo`, which marks it as ours. */
 export const FAR_MARK = "agent far side";
 
-/** The carrier's VXLAN network identifier. Networks begin at 4096. */
-export const CARRIER_VNI = 1;
-
 /** MAC address of the carrier of the node with this index. */
 export function carrierMacOf(index: number): MacText {
   return formatMac(Uint8Array.of(2, 0, 240, 65, index >> 8, index & 255));

@@ -19,7 +19,7 @@ import {
   type Request,
   setLink,
 } from "../../lib/netlink/mod.ts";
-import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
+import { CARRIER_PORT, CARRIER_VNI, farAddressOf } from "../../protocol/mod.ts";
 import {
   batch,
   deletion,
@@ -35,7 +35,7 @@ import {
   sourcePortSettings,
 } from "../access/mod.ts";
 import { BLOCKS, FAR_ADDRESSES, isAsMade, RELAY_POLICIES } from "./guards.ts";
-import { CARRIER_VNI, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
+import { carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 import { type FarStep, makeCarrier, setGuard, setUp, toXfrm } from "./steps.ts";
 
 /** What the far side depends on. */

@@ -6,11 +6,11 @@ import {
   type Request,
   setLink,
 } from "../../lib/netlink/mod.ts";
-import { CARRIER_PORT } from "../../protocol/mod.ts";
+import { CARRIER_PORT, CARRIER_VNI } from "../../protocol/mod.ts";
 import { batch, HOST, type Step, type StepContext } from "../access/mod.ts";
 import { FAR_TABLE } from "./guards.ts";
 import type { LiveFar } from "./live_far.ts";
-import { CARRIER_VNI, FAR_NAMESPACE as where } from "./names.ts";
+import { FAR_NAMESPACE as where } from "./names.ts";
 
 /** What these steps work with. */
 export interface FarContext extends StepContext {

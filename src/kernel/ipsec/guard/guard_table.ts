@@ -17,6 +17,8 @@ import {
   type NftTable,
   packetField,
 } from "../../../lib/netlink/mod.ts";
+import { DATAGRAM_MAGIC } from "../../../lib/paths/mod.ts";
+import { CARRIER_VNI } from "../../../protocol/mod.ts";
 import { HOOKS, isLack } from "../../access/mod.ts";
 import { IPPROTO_UDP } from "../operation.ts";
 
@@ -39,6 +41,7 @@ const ICMPV6_FIRST_INFORMATION = 128;
 
 /** Length of an ICMP header; the packet that the error is about follows. */
 const ICMP_BYTES = 8;
+const UDP_BYTES = 8;
 /** Lengths of IP headers without options (VXLAN packets have none), and offsets of the protocol in them. */
 const QUOTED = {
   4: { headerBytes: 20, protocolOffset: 9 },
@@ -47,6 +50,19 @@ const QUOTED = {
 
 const { l4proto, thSport, thDport, icmpType, icmpv6Type, rtIpsec, metaIpsec } = packetField;
 const isUdp = { field: l4proto, is: IPPROTO_UDP };
+
+/** A NAT may give a far host the port of a network. The carrier's packets, and the datagrams that find paths, may go there. */
+const OF_CARRIER: readonly NftRule[] = [
+  [{ field: payloadWord(0), is: 0x0800 }, { field: packetField.vxlanVni, is: CARRIER_VNI }],
+  [
+    { field: payloadWord(0), is: DATAGRAM_MAGIC >> 16 },
+    { field: payloadWord(2), is: DATAGRAM_MAGIC & 0xffff },
+  ],
+];
+
+function payloadWord(offset: number): NftField {
+  return { type: "integer16", from: "transport", offset: UDP_BYTES + offset };
+}
 
 /** The same ports as a different type: `nft` cannot compare bytes at an offset with an `inet_service`. */
 const QUOTED_SET = {
@@ -115,6 +131,7 @@ export function guardTable(ports: readonly number[]): NftTable {
         ...HOOKS.host.guardOut,
         rules: [
           [{ field: rtIpsec, is: 1 }, "accept"],
+          ...OF_CARRIER.map((rule): NftRule => [isUdp, ...rule, "accept"]),
           [isUdp, { fields: [thDport], in: "egress" }, "drop"],
           [isUdp, { fields: [thSport], in: "egress" }, "drop"],
           ...ICMP_ERRORS.map((type): NftRule => [
