@@ -190,8 +190,9 @@ function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier, end: 
       // A NAT lets answers in only at the port that packets came from.
       sourcePorts: onlyFrom(CARRIER_PORT, end),
       learning: false,
-      udpChecksum: false,
-      // This only chooses the family. Over IPv6 packets have a checksum: firewalls may drop others.
+      // Translators to IPv6 drop UDP without one. It cannot be changed, so a device of release 0.2.0 stays as it is.
+      udpChecksum: true,
+      // This only chooses the family.
       ...(family === 6 && { local: IpAddress.parse("::") }),
     },
   };

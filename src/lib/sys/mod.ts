@@ -48,7 +48,11 @@ export {
 } from "./sockets/inet_socket.ts";
 export { holdPort, type PortSocket, type PortToHold } from "./sockets/port_socket.ts";
 export { RawSender } from "./sockets/raw_sender.ts";
-export type { SharedPort } from "./sockets/raw_udp_socket.ts";
+export type {
+  SharedPort,
+  SharedPortChannel,
+  SharedPortListener,
+} from "./sockets/raw_udp_socket.ts";
 export type { TappedPort } from "./sockets/udp_tap.ts";
 export { createLogger, type LoggerOptions } from "./logger.ts";
 export { returnFreeMemory } from "./processes/memory.ts";

@@ -21,7 +21,12 @@ import {
   NotificationSocket,
   type SubscriptionOptions,
 } from "./sockets/notification_socket.ts";
-import { RawUdpSocket, type SharedPort } from "./sockets/raw_udp_socket.ts";
+import {
+  RawUdpSocket,
+  type SharedPort,
+  type SharedPortChannel,
+  type SharedPortListener,
+} from "./sockets/raw_udp_socket.ts";
 import { type TappedPort, UdpTap } from "./sockets/udp_tap.ts";
 
 /** struct pollfd: i32 fd, i16 events, i16 revents. */
@@ -136,9 +141,10 @@ export class Watcher implements AsyncDisposable {
    *
    * @throws {SyscallError} `EPERM` without `CAP_NET_RAW`
    */
-  openSharedPort(port: SharedPort, listener: DatagramListener): DatagramChannel {
+  openSharedPort(port: SharedPort, listener: SharedPortListener): SharedPortChannel {
     this.#assertOpen();
-    return this.#watchCopies(new RawUdpSocket(port), listener);
+    const socket = new RawUdpSocket(port);
+    return this.#watchCopies(socket, () => socket.receive(listener));
   }
 
   /**
@@ -149,7 +155,7 @@ export class Watcher implements AsyncDisposable {
   tapPort(port: TappedPort, listener: DatagramListener): DatagramChannel {
     this.#assertOpen();
     const tap = new UdpTap(port);
-    const { send, close } = this.#watchCopies(tap, listener);
+    const { send, close } = this.#watchCopies(tap, () => tap.receive(listener));
     let isOpen = true;
     return {
       send,
@@ -161,17 +167,20 @@ export class Watcher implements AsyncDisposable {
     };
   }
 
-  #watchCopies(socket: RawUdpSocket | UdpTap, listener: DatagramListener): DatagramChannel {
+  #watchCopies(
+    socket: Pick<RawUdpSocket, "fd" | "send">,
+    receive: () => boolean,
+  ): SharedPortChannel {
     const watched: Watched = {
       fd: socket.fd,
       onReadable: () => {
         for (let turn = 0; turn < DATAGRAMS_PER_TURN && this.#watched.has(watched); turn++) {
-          if (!socket.receive(listener)) return;
+          if (!receive()) return;
         }
       },
     };
     return {
-      send: (datagram, to) => this.#watched.has(watched) && socket.send(datagram, to),
+      send: (...sent) => this.#watched.has(watched) && socket.send(...sent),
       close: this.#watch(watched),
     };
   }

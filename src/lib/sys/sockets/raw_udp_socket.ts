@@ -1,4 +1,11 @@
-import { type Bytes, IpAddress, type IpFamily, socketAddress } from "../../../base/mod.ts";
+import {
+  type Bytes,
+  concatBytes,
+  IpAddress,
+  type IpFamily,
+  type SocketAddress,
+  socketAddress,
+} from "../../../base/mod.ts";
 import {
   BPF_JMP_JEQ_K,
   BPF_LD_H_IND,
@@ -9,7 +16,6 @@ import {
   IPPROTO_IPV6,
   IPPROTO_UDP,
   IPV6_CHECKSUM,
-  MSG_DONTWAIT,
   SOCK_CLOEXEC,
   SOCK_RAW,
 } from "../constants.ts";
@@ -17,14 +23,9 @@ import { closeDescriptor } from "../descriptor.ts";
 import { check } from "../errors.ts";
 import { libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
-import {
-  type DatagramChannel,
-  type DatagramListener,
-  encodeAddress,
-  enlargeQueue,
-  SOCKADDRS,
-} from "./inet_socket.ts";
+import { enlargeQueue, SOCKADDRS } from "./inet_socket.ts";
 import { setSocketOption } from "./netlink_socket.ts";
+import { AddressedMessages, MAX_PACKET_BYTES, usualAddressTo } from "./own_address.ts";
 import { attachFilter } from "./socket_filter.ts";
 
 /** A UDP port that a different socket holds, and the datagrams there that are meant for this process. */
@@ -39,20 +40,32 @@ export interface SharedPort {
   readonly magic: number;
 }
 
+/** Gets a datagram, its sender, and the address of this host at which it has arrived. */
+export type SharedPortListener = (datagram: Bytes, from: SocketAddress, to: string) => void;
+
+/** Sends datagrams from a shared port, and ends receiving them there. */
+export interface SharedPortChannel {
+  /**
+   * Sends one datagram; false if the socket is closed or there is no route. UDP may lose any datagram.
+   *
+   * @param from an address of this host; absent: the routes choose
+   */
+  send(datagram: Uint8Array, to: SocketAddress, from?: string): boolean;
+  /** Closing it again does nothing. */
+  close(): void;
+}
+
 const UDP_HEADER_BYTES = 8;
 const UDP_CHECKSUM_AT = 6;
-/** Maximum length of a received packet. The kernel cuts longer ones short, and they are left out. */
-const MAX_PACKET_BYTES = 512;
 
 /**
  * Sends from a UDP port without holding it, and gets a copy of some of what arrives there (raw(7)). The kernel runs the
- * filter for every UDP packet of the namespace, after its firewall. Only IPv6, which demands a checksum, gets one.
+ * filter for every UDP packet of the namespace, after its firewall.
  */
-export class RawUdpSocket implements Pick<DatagramChannel, "send"> {
+export class RawUdpSocket implements Pick<SharedPortChannel, "send"> {
   readonly fd: number;
   readonly #shared: SharedPort;
-  readonly #buffer: Bytes = new Uint8Array(MAX_PACKET_BYTES);
-  readonly #sender: Bytes = new Uint8Array(SOCKADDRS[6].bytes);
+  readonly #messages: AddressedMessages;
 
   /** @throws {SyscallError} `EPERM` without `CAP_NET_RAW`, `EAFNOSUPPORT` if the kernel lacks the family */
   constructor(shared: SharedPort) {
@@ -76,49 +89,59 @@ export class RawUdpSocket implements Pick<DatagramChannel, "send"> {
         setSocketOption(this.fd, IPPROTO_IPV6, IPV6_CHECKSUM, UDP_CHECKSUM_AT, "IPV6_CHECKSUM");
       }
       enlargeQueue(this.fd);
+      this.#messages = new AddressedMessages(this.fd, family);
     } catch (error) {
       closeDescriptor(this.fd);
       throw error;
     }
   }
 
-  /** Takes one packet from the queue. @returns false if there was none */
-  receive(listener: DatagramListener): boolean {
+  /** Takes one packet from the queue, and leaves out one that was cut short. @returns false if there was none */
+  receive(listener: SharedPortListener): boolean {
     const { family, port, magic } = this.#shared;
-    const [packet, sender] = [this.#buffer, this.#sender];
-    const senderBytes = Uint32Array.of(sender.length);
-    const got = libc.recvfrom(
-      this.fd,
-      packet,
-      BigInt(packet.length),
-      MSG_DONTWAIT,
-      sender,
-      senderBytes,
-    );
-    if (got === -1) return false;
+    const received = this.#messages.receive();
+    if (received === null) return false;
+    const { packet, from, to } = received;
     const view = new DataView(packet.buffer);
     const udpAt = family === 4 ? (view.getUint8(0) & 15) * 4 : 0;
     const dataAt = udpAt + UDP_HEADER_BYTES;
     // Packets may have been queued before the filter was attached.
-    const isMeant = got >= dataAt + 4 && view.getUint16(udpAt + 2) === port &&
+    const isMeant = packet.length >= dataAt + 4 && view.getUint16(udpAt + 2) === port &&
       view.getUint32(dataAt) === magic;
-    if (isMeant && view.getUint16(udpAt + 4) === got - udpAt) {
-      const { addressAt, addressEnd } = SOCKADDRS[family];
-      const address = IpAddress.fromBytes(sender.subarray(addressAt, addressEnd));
-      listener(packet.slice(dataAt, got), socketAddress(`${address}`, view.getUint16(udpAt)));
+    if (isMeant && view.getUint16(udpAt + 4) === packet.length - udpAt) {
+      listener(packet.slice(dataAt), socketAddress(`${from}`, view.getUint16(udpAt)), `${to}`);
     }
     return true;
   }
 
-  /** As {@linkcode DatagramChannel.send}. The kernel chooses the source address by its routes. */
-  send(...[datagram, { host, port }]: Parameters<DatagramChannel["send"]>): boolean {
-    const bytes = new Uint8Array(UDP_HEADER_BYTES + datagram.length);
-    const view = new DataView(bytes.buffer);
-    view.setUint16(0, this.#shared.port);
+  /** As {@linkcode SharedPortChannel.send}. */
+  send(datagram: Uint8Array, { host, port }: SocketAddress, source?: string): boolean {
+    const { namespace, family, port: ownPort } = this.#shared;
+    const to = IpAddress.parse(host);
+    const choose = () => usualAddressTo(to, ownPort);
+    const from = source !== undefined
+      ? IpAddress.parse(source)
+      : namespace === null
+      ? choose()
+      : inNamespace(namespace, choose);
+    if (from?.family !== family) return false;
+    const packet = concatBytes(new Uint8Array(UDP_HEADER_BYTES), datagram);
+    const view = new DataView(packet.buffer);
+    view.setUint16(0, ownPort);
     view.setUint16(2, port);
-    view.setUint16(4, bytes.length);
-    bytes.set(datagram, UDP_HEADER_BYTES);
-    const to = encodeAddress(host, 0);
-    return libc.sendto(this.fd, bytes, BigInt(bytes.length), MSG_DONTWAIT, to, to.length) !== -1;
+    view.setUint16(4, packet.length);
+    // The kernel makes that of IPv6. Over IPv4 it is optional, but translators drop UDP without one: RFC 7915, section 4.5.
+    if (family === 4) view.setUint16(UDP_CHECKSUM_AT, checksumOf(packet, from, to));
+    return this.#messages.send({ packet, from, to });
   }
+}
+
+/** RFC 768. */
+function checksumOf(packet: Bytes, from: IpAddress, to: IpAddress): number {
+  let sum = IPPROTO_UDP + packet.length;
+  for (const [at, byte] of concatBytes(from.toBytes(), to.toBytes(), packet).entries()) {
+    sum += at % 2 === 0 ? byte << 8 : byte;
+  }
+  // A sum in one's complement is a remainder. The result is never 0, which means that there is no checksum.
+  return 0xffff - sum % 0xffff;
 }

@@ -110,8 +110,8 @@ export class UdpTap implements Pick<DatagramChannel, "send"> {
   }
 
   /** As {@linkcode DatagramChannel.send}. */
-  send(...sent: Parameters<DatagramChannel["send"]>): boolean {
-    return this.#sender.send(...sent);
+  send(...[datagram, to]: Parameters<DatagramChannel["send"]>): boolean {
+    return this.#sender.send(datagram, to, `${this.#tapped.address}`);
   }
 
   /** Closes the descriptor that sends. Call it once. */
