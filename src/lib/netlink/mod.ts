@@ -147,7 +147,6 @@ export {
   type ConntrackTuple,
   conntrackTuple,
   type NftField,
-  type NftIpField,
   type NftMark,
   packetField,
 } from "./nft/field.ts";
@@ -179,6 +178,7 @@ export type { NftFamily, NftTableId } from "./nft/nfgenmsg.ts";
 export { decodeNftNotifications, type NftNotification } from "./nft/notification.ts";
 export { prefixSet } from "./nft/prefix_set.ts";
 export type { NftRejection } from "./nft/reject.ts";
+export type { NftRewrite } from "./nft/rewrite.ts";
 export { planNftReshape, reshapeNftTable } from "./nft/reshape.ts";
 export { netmask, type NftRule, type NftStatement, type NftVerdict } from "./nft/rule.ts";
 export type { NftSet, NftSetId } from "./nft/set.ts";

@@ -165,6 +165,8 @@ export const packetField = {
   thSport: { type: "inet_service", from: "transport", offset: 0 },
   /** Destination port of UDP, TCP and SCTP. */
   thDport: { type: "inet_service", from: "transport", offset: 2 },
+  /** The same as `thSport`, for the declaration of a set. */
+  udpSport: { type: "inet_service", from: "transport", offset: 0, named: { header: 6, field: 1 } },
   tcpFlags: { type: "tcp_flag", from: "transport", offset: 13 },
   /** Network identifier of a VXLAN packet, after the UDP header: RFC 7348, section 5. */
   vxlanVni: { type: "integer24", from: "transport", offset: 12 },
@@ -279,26 +281,4 @@ export function writeStore(
         ? writer.u32be(c.NFTA_META_KEY, META_KEYS[key]).u32be(c.NFTA_META_SREG, register)
         : writer.u32be(c.NFTA_CT_KEY, CT_KEYS.MARK).u32be(c.NFTA_CT_SREG, register),
   );
-}
-
-/** Offset of the checksum in the header of IPv4: RFC 791, section 3.1. */
-const IP_CHECKSUM_OFFSET = 10;
-
-/** A field of IPv4's header that a rule can rewrite. */
-export type NftIpField = typeof packetField.ipSaddr | typeof packetField.ipTtl;
-
-/** Writes the expression that sets such a field to the value in a register, and mends the checksums. */
-export function writeRewrite(
-  writer: AttributeWriter,
-  { type, offset }: NftIpField,
-  register: number,
-): void {
-  writeExpression(writer, "payload", () =>
-    writer.u32be(c.NFTA_PAYLOAD_SREG, register)
-      .u32be(c.NFTA_PAYLOAD_BASE, PAYLOAD_BASES.network)
-      .u32be(c.NFTA_PAYLOAD_OFFSET, offset)
-      .u32be(c.NFTA_PAYLOAD_LEN, valueBytes(type))
-      .u32be(c.NFTA_PAYLOAD_CSUM_TYPE, c.NFT_PAYLOAD_CSUM_INET)
-      .u32be(c.NFTA_PAYLOAD_CSUM_OFFSET, IP_CHECKSUM_OFFSET)
-      .u32be(c.NFTA_PAYLOAD_CSUM_FLAGS, type === "ipv4_addr" ? c.NFT_PAYLOAD_L4CSUM_PSEUDOHDR : 0));
 }

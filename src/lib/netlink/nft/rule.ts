@@ -2,19 +2,13 @@ import { addressBits, Cidr, IpAddress } from "../../../base/mod.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
-import {
-  type NftField,
-  type NftIpField,
-  type NftMark,
-  writeLoad,
-  writeRewrite,
-  writeStore,
-} from "./field.ts";
+import { type NftField, type NftMark, writeLoad, writeStore } from "./field.ts";
 import { writeLimit } from "./limit.ts";
 import { writeCounting, writeLookup } from "./lookup.ts";
 import { type NftNatTarget, writeNat } from "./nat.ts";
 import type { NftFamily } from "./nfgenmsg.ts";
 import { type NftRejection, writeReject } from "./reject.ts";
+import { type NftRewrite, writeRewrite } from "./rewrite.ts";
 import { encodeValue, type NftValue } from "./value.ts";
 
 /** Ends the evaluation of a base chain for a packet. */
@@ -48,8 +42,7 @@ export type NftStatement =
     readonly set: NftMark;
     readonly to: { readonly fields: readonly NftField[]; readonly map: string };
   }
-  /** Changes a field of this packet alone. */
-  | { readonly rewrite: NftIpField; readonly to: NftValue }
+  | NftRewrite
   /** More packets than this have come to this step. After a pause, as many may come at once. */
   | { readonly overPacketsPerSecond: number }
   /** Lowers the maximum segment size that a TCP packet announces. The kernel never raises it. */
@@ -90,10 +83,8 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     else if ("in" in statement) writeLookup(writer, statement.fields, statement.in);
     else if ("countIn" in statement) writeCounting(writer, statement.fields, statement.countIn);
     else if ("set" in statement) writeSet(writer, statement);
-    else if ("rewrite" in statement) {
-      writeConstant(writer, c.NFT_REG_1, encodeValue(statement.rewrite.type, statement.to));
-      writeRewrite(writer, statement.rewrite, c.NFT_REG_1);
-    } else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);
+    else if ("rewrite" in statement) writeRewrite(writer, statement);
+    else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);
     else if ("overPacketsPerSecond" in statement) {
       writeLimit(writer, statement.overPacketsPerSecond);
     } else if ("dnat" in statement) writeNat(writer, c.NFT_NAT_DNAT, statement.dnat);

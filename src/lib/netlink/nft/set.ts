@@ -37,6 +37,8 @@ export interface NftSet extends NftSetId {
   readonly elements: readonly NftKey[];
   /** The fields that its elements are values of, if `nft` has no type for one of them. */
   readonly typeOf?: readonly Extract<NftField, { offset: number }>[];
+  /** The same for the data of such a map. */
+  readonly dataTypeOf?: Extract<NftField, { offset: number }>;
 }
 
 /** Makes a set without elements. @throws {RangeError} */
@@ -77,12 +79,13 @@ export function createSet(table: NftTableId, set: NftSet): Request {
  * The format is records of u8 type, u8 length and value, with numbers in host byte order (`NFTNL_UDATA_SET_…` of
  * libnftnl, `expr_…_build_udata` of nftables).
  */
-function encodeUserData({ key, typeOf }: NftSet): Uint8Array {
+function encodeUserData({ key, typeOf, dataTypeOf }: NftSet): Uint8Array {
   const [NO_ORDER, HOST_ENDIAN, BIG_ENDIAN] = [0, 1, 2];
   // A concatenation has no byte order of its own.
   const order = key.length > 1 ? NO_ORDER : key.some(isInHostOrder) ? HOST_ENDIAN : BIG_ENDIAN;
   if (typeOf === undefined) return number(0, order);
-  return concatBytes(number(0, order), record(3, encodeTypeOf(typeOf)));
+  const ofData = dataTypeOf && [number(1, BIG_ENDIAN), record(4, encodeTypeOf([dataTypeOf]))];
+  return concatBytes(number(0, order), record(3, encodeTypeOf(typeOf)), ...ofData ?? []);
 }
 
 /** The expression of a declaration such as `typeof ip saddr . @th,96,24`. */

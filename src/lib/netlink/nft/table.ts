@@ -39,8 +39,11 @@ export interface NftBaseChain {
   readonly device?: string;
   /** Order of the chains at a hook, the lowest first. A verdict `accept` ends only the chain that gives it. */
   readonly priority: number;
-  /** `nat`: evaluated for the first packet of each connection. By default `filter`: for every packet. */
-  readonly type?: "filter" | "nat";
+  /**
+   * By default `filter`: evaluated for every packet. `nat`: for the first packet of each connection. `route`: a packet
+   * whose address has changed is routed again.
+   */
+  readonly type?: "filter" | "nat" | "route";
   /** What becomes of a packet that no rule accepts or drops; by default it is accepted. */
   readonly policy?: NftVerdict;
   /** In their order. */
