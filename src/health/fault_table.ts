@@ -134,7 +134,8 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       title: `UDP is blocked between ${host} and the relays`,
       text: `It reaches the leader by TCP, but no relay answers its datagrams (${tried}). ` +
         "So its workloads reach no other site. " +
-        `Let UDP port ${CARRIER_PORT} out of its network and into the relays, and see whether they run.`,
+        `Let UDP port ${CARRIER_PORT} out of its network and into the relays, and see whether they run. ` +
+        "If its datagrams do arrive, agent doctor on a manager says so.",
     }),
   },
   "no-relay": {
@@ -155,6 +156,25 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       text: "No answer comes, directly or by a relay. See whether the agent runs there, " +
         `and whether both sites reach the same relay on UDP port ${CARRIER_PORT}.`,
       command: "agent node ls",
+    }),
+  },
+  "answers-lost": {
+    notice: ({ host, subject }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `The answers of the relay ${host} do not reach ${subject}`,
+      text: `The pings of ${subject} arrive, so the way there is open. ` +
+        `Let UDP from port ${CARRIER_PORT} out of the network of ${host}, and answers into that of ${subject}.`,
+    }),
+  },
+  "packets-lost": {
+    notice: ({ host, subject }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `The packets of ${host} do not reach ${subject}, although its pings do`,
+      text:
+        `It has tried each way that answers. A filter may drop VXLAN on UDP port ${CARRIER_PORT}, ` +
+        `or ${subject} may lack a key. agent network check NETWORK tells which.`,
     }),
   },
 

@@ -4,6 +4,7 @@ import { faultIf } from "../protocol/mod.ts";
 import {
   type BlockedPort,
   CarrierExemptions,
+  deleteSourceTable,
   type DesiredCarrier,
   FAR_NAMESPACE,
   FarNamespace,
@@ -142,6 +143,7 @@ export class FarPart implements KernelPart, FarSide {
       // Also before the end: the SAs would live as long as any process has the namespace open.
       failures.push(...await this.#ipsec?.sweep(noteOf(FAR_NAMESPACE, round)) ?? []);
       if (round.desired.far === undefined) {
+        deleteSourceTable(this.#options.host);
         await this.#remove();
         round.note(FAR_NAMESPACE, 1, []);
       }

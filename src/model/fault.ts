@@ -88,6 +88,10 @@ export interface FaultArguments {
   "no-relay": never;
   /** The host has packets for the host of a different site that is the subject, and no path to it. */
   "no-path": never;
+  /** The host is a relay. The pings of the subject arrive, and its own datagrams do not arrive there. */
+  "answers-lost": never;
+  /** The subject answers the host's pings, and gets none of its packets by any way. */
+  "packets-lost": never;
   /** Docker does not have all that it should. */
   "docker": "reason";
   /** Pods of Kubernetes do not start on this host, or lack a part of their network. */

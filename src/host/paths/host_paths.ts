@@ -5,7 +5,7 @@ import { faultIf } from "../../protocol/mod.ts";
 import type { FarPaths, PathFacts, RunFiles } from "../mod.ts";
 import { FloorsFile } from "./floors_file.ts";
 import { pathMembersOf } from "./members.ts";
-import { pathFaults } from "./path_faults.ts";
+import { pathFaults, PATIENCE_MS } from "./path_faults.ts";
 import { ipsAmong, PublicNames } from "./public_names.ts";
 import { RunningPaths, type RunningPathsOptions } from "./running_paths.ts";
 
@@ -32,7 +32,7 @@ export interface PathsAgent {
 }
 
 /** Ports of {@linkcode HostPaths}. */
-export interface HostPathsOptions extends Pick<RunningPathsOptions, "host" | "watcher"> {
+export interface HostPathsOptions extends Pick<RunningPathsOptions, "host" | "watcher" | "random"> {
   /** The agent, which is made later. */
   readonly agent: () => PathsAgent;
   /** Files that a reboot removes. */
@@ -120,7 +120,8 @@ export class HostPaths implements FarPaths {
       return faultIf("host-incomplete", `The paths to other sites cannot be kept: ${failure}`);
     }
     const hasLeader = this.#options.agent().connected;
-    return pathFaults({ sites, members, paths: running.paths(), hasLeader });
+    const unanswered = running.unanswered(PATIENCE_MS);
+    return pathFaults({ sites, members, paths: running.paths(), unanswered, hasLeader });
   }
 
   /** Stops; the kernel goes on with the paths that it has. */

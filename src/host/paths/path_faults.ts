@@ -1,8 +1,9 @@
+import type { Id } from "../../base/mod.ts";
 import { familyOfPlace, type FoundPath, type PathMembers } from "../../lib/paths/mod.ts";
 import type { KnownFault, ProjectedSites } from "../../model/mod.ts";
 
 /** How long a path is lost before that is a fault. An agent that restarts is back sooner. */
-const PATIENCE_MS = 8_000;
+export const PATIENCE_MS = 8_000;
 /** Maximum number of relays or peers that faults name. */
 const MAX_NAMED = 4;
 
@@ -11,15 +12,32 @@ export interface PathCondition {
   readonly sites: ProjectedSites;
   readonly members: PathMembers;
   readonly paths: readonly FoundPath[];
+  /** On a relay: the hosts whose pings arrive, and which its answers do not reach. */
+  readonly unanswered: readonly Id[];
   /** Whether TCP reaches the leader. */
   readonly hasLeader: boolean;
 }
 
 /** What is wrong with a host's paths. A peer that nothing is sent to is not missed: it may just be switched off. Pure. */
 export function pathFaults(condition: PathCondition): readonly KnownFault[] {
-  const { sites, members, paths, hasLeader } = condition;
+  const { sites, paths, unanswered, hasLeader } = condition;
   // Then the host is cut off altogether, and has a fault for that.
   if (!hasLeader) return [];
+  const about = (code: "answers-lost" | "packets-lost", ids: readonly Id[]): KnownFault[] =>
+    ids.slice(0, MAX_NAMED).map((id) => {
+      const subject = sites.hosts.find(({ nodeId }) => nodeId === id)?.hostname ?? id;
+      return { code, subject, arguments: {} };
+    });
+  const losing = paths.filter(({ losesPacketsForMs }) => losesPacketsForMs >= PATIENCE_MS);
+  const others = paths.filter(({ nodeId, way }) => way !== "none" || !unanswered.includes(nodeId));
+  return [
+    ...about("answers-lost", unanswered),
+    ...about("packets-lost", losing.map(({ nodeId }) => nodeId)),
+    ...silenceFaults({ ...condition, paths: others }),
+  ];
+}
+
+function silenceFaults({ sites, members, paths }: PathCondition): readonly KnownFault[] {
   const hosts = new Map(sites.hosts.map((host) => [host.nodeId, host]));
   const lost = paths.filter(({ lostForMs }) => lostForMs >= PATIENCE_MS);
   const lostIds = new Set(lost.map(({ nodeId }) => nodeId));

@@ -16,10 +16,14 @@ function path(nodeId: string, lostForMs: number, isIdle = false): FoundPath {
     roundTripMs: null,
     isIdle,
     lostForMs,
+    losesPacketsForMs: 0,
   };
 }
 
-function faultsOf(paths: readonly FoundPath[], { hasLeader = true, hasRelay = true } = {}) {
+function faultsOf(
+  paths: readonly FoundPath[],
+  { hasLeader = true, hasRelay = true, unanswered = [] as string[] } = {},
+) {
   const { sites: all, ...rest } = projectionOf("home", ["home", "shop"]);
   assert.ok(all !== undefined);
   const sites = {
@@ -28,7 +32,7 @@ function faultsOf(paths: readonly FoundPath[], { hasLeader = true, hasRelay = tr
   };
   const members = pathMembersOf({ ...rest, sites }, PAIR, ({ publicHosts }) => publicHosts);
   assert.ok(members !== null);
-  return pathFaults({ sites, members, paths, hasLeader });
+  return pathFaults({ sites, members, paths, unanswered, hasLeader });
 }
 
 Deno.test("UDP is blocked when only the leader answers, for longer than an agent restarts", () => {
@@ -50,6 +54,17 @@ Deno.test("a peer without a path is a fault only while there are packets for it"
     arguments: {},
   }]);
   assert.deepEqual(faultsOf([path("cloud", 0), path("shop", 9_000, true)]), []);
+});
+
+Deno.test("lost packets and lost answers each have a fault of their own", () => {
+  const losing = (losesPacketsForMs: number) => ({ ...path("shop", 0), losesPacketsForMs });
+  assert.deepEqual(faultsOf([path("cloud", 0), losing(3_000)]), []);
+  assert.deepEqual(faultsOf([path("cloud", 0), losing(9_000)]), [
+    { code: "packets-lost", subject: "shop1", arguments: {} },
+  ]);
+  assert.deepEqual(faultsOf([path("cloud", 0), path("shop", 9_000)], { unanswered: ["shop"] }), [
+    { code: "answers-lost", subject: "shop1", arguments: {} },
+  ]);
 });
 
 Deno.test("the lack of a relay is a fault only for a host that needs one", () => {

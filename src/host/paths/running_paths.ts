@@ -1,24 +1,27 @@
 import {
+  type Cancel,
   type Clock,
+  hostOf,
+  type Id,
+  IpAddress,
   type IpFamily,
   type Logger,
   messageOf,
-  parseSocketAddress,
+  type Random,
   RepeatingTask,
 } from "../../base/mod.ts";
 import { CARRIER_FAMILIES, type CarrierLinks, CarrierTables } from "../../kernel/far/mod.ts";
 import type { Host } from "../../kernel/mod.ts";
 import {
   type CarrierEntry,
-  DATAGRAM_MAGIC,
-  familyOfPlace,
   type FoundPath,
   PathFinder,
   type PathMembers,
 } from "../../lib/paths/mod.ts";
-import { type DatagramChannel, uptimeMs, type Watcher } from "../../lib/sys/mod.ts";
+import { uptimeMs, usualAddressTo, type Watcher } from "../../lib/sys/mod.ts";
 import { CARRIER_PORT } from "../../protocol/mod.ts";
 import type { FloorsFile } from "./floors_file.ts";
+import { PathSockets } from "./path_sockets.ts";
 import { PeerTraffic } from "./traffic.ts";
 import { watchUnderlay } from "./underlay_watch.ts";
 
@@ -28,6 +31,8 @@ const LOOK_MS = 500;
 const SETTLE_MS = 20;
 /** How often the accepted counters are stored. After a kill, recordings of that time can get one answer each. */
 const STORE_MS = 1_000;
+/** Where spare ports are drawn from: the kernel's usual range for clients. */
+const SPARE_PORTS = { first: 32_768, count: 28_232 };
 
 /** Ports of {@linkcode RunningPaths}. */
 export interface RunningPathsOptions {
@@ -35,6 +40,7 @@ export interface RunningPathsOptions {
   readonly watcher: Pick<Watcher, "subscribe" | "openSharedPort">;
   readonly floors: FloorsFile;
   readonly clock: Clock;
+  readonly random: Random;
   readonly logger: Logger;
   /** This node's index. */
   readonly index: number;
@@ -57,7 +63,12 @@ export class RunningPaths {
   /** Made when the carrier is first seen, whose entries it takes over. It outlives carriers. */
   #finder: PathFinder | null = null;
   /** Each is open only while the carrier's device of its family is up: an answer promises that packets pass. */
-  readonly #sockets = new Map<IpFamily, DatagramChannel>();
+  readonly #families = new Map<
+    IpFamily,
+    { readonly sockets: PathSockets; readonly close: Cancel }
+  >();
+  /** The spare ports at which the carrier takes packets. */
+  readonly #admitted = new Set<number>();
   /** Whether the kernel's entries have to be read. */
   #isStale = true;
   #storedAtMs = -Infinity;
@@ -91,6 +102,11 @@ export class RunningPaths {
     return this.#finder?.paths(this.#nowMs) ?? [];
   }
 
+  /** As {@linkcode PathFinder.unanswered}. */
+  unanswered(forMs: number): readonly Id[] {
+    return this.#finder?.unanswered(forMs, this.#nowMs) ?? [];
+  }
+
   setMembers(members: PathMembers): void {
     this.#members = members;
     this.#finder?.setMembers(members, this.#nowMs);
@@ -111,6 +127,7 @@ export class RunningPaths {
 
   /** Takes all paths out of the kernel, and closes. */
   end(): void {
+    this.#admitted.clear();
     this.setMembers({ isRelay: false, hosts: [] });
     this.close();
   }
@@ -119,15 +136,15 @@ export class RunningPaths {
   close(): void {
     this.#ticks.close();
     this.#looks.close();
-    for (const socket of this.#sockets.values()) socket.close();
-    this.#sockets.clear();
+    for (const { close } of this.#families.values()) close();
+    this.#families.clear();
     this.#tables?.close();
     this.#tables = null;
     if (this.#finder !== null) this.#options.floors.write(this.#finder.floors);
   }
 
   #tick(): void {
-    if (this.#finder === null || this.#sockets.size === 0) return;
+    if (this.#finder === null || this.#families.size === 0) return;
     const nowMs = this.#nowMs;
     this.#ticks.later(this.#finder.tick(nowMs));
     if (nowMs - this.#storedAtMs < STORE_MS) return;
@@ -143,8 +160,8 @@ export class RunningPaths {
       for (const family of CARRIER_FAMILIES) {
         if (carriers.has(family) !== this.#carriers.has(family)) this.#isStale = true;
         if (carriers.has(family)) continue;
-        this.#sockets.get(family)?.close();
-        this.#sockets.delete(family);
+        this.#families.get(family)?.close();
+        this.#families.delete(family);
       }
       this.#carriers = carriers;
       if (tables !== null && carriers.size > 0) this.#useCarriers(tables, carriers);
@@ -169,59 +186,101 @@ export class RunningPaths {
   #useCarriers(tables: CarrierTables, carriers: CarrierLinks): void {
     if (this.#isStale || this.#finder === null) {
       const live = tables.read(carriers);
-      const { entries } = this.#finder ??= this.#newFinder(live);
-      tables.write(entries);
+      const { entries } = this.#finder ??= this.#newFinder(tables.adopt(live));
+      tables.write(entries, this.#admitted);
       this.#isStale = false;
     }
+    const finder = this.#finder;
     for (const family of carriers.keys()) {
-      if (!this.#sockets.has(family)) this.#openSocket(family, this.#finder);
+      if (!this.#families.has(family)) this.#openFamily(family, finder);
     }
-    this.#traffic.read(tables, [...carriers.values()]).then(
-      (busy) => void (busy.size > 0 && this.wake(busy)),
-      (error: unknown) => void (this.#tables === tables && this.#fail(error)),
-    );
+    const readAtMs = this.#nowMs;
+    this.#traffic.read(tables, [...carriers.values()]).then((reading) => {
+      if (reading === null) return;
+      finder.count(reading, readAtMs);
+      if (reading.sent.size + reading.received.size > 0) void this.#ticks.want();
+    }, (error: unknown) => void (this.#tables === tables && this.#fail(error)));
   }
 
-  #newFinder(adopted: ReadonlyMap<number, CarrierEntry>): PathFinder {
+  #newFinder({ entries, ports }: ReturnType<CarrierTables["adopt"]>): PathFinder {
     const { index, floors, onNewAddress } = this.#options;
     const finder = new PathFinder({
       index,
-      adopted,
+      adopted: entries,
       floors: floors.read(),
-      send: (datagram, to) =>
-        void this.#sockets.get(familyOfPlace(to))?.send(datagram, parseSocketAddress(to)),
+      send: (datagram, flow) => {
+        for (const { sockets } of this.#families.values()) sockets.send(datagram, flow);
+      },
+      usualAddressTo: (place) =>
+        usualAddressTo(IpAddress.parse(hostOf(place)), CARRIER_PORT)?.toString() ?? null,
+      ports: {
+        open: () => this.#openSparePort(),
+        admit: (port) => {
+          this.#admitted.add(port);
+          this.#write((tables) => tables.admit(this.#admitted));
+        },
+        close: (port) => this.#closeSparePort(port),
+      },
       onMove: (moved, entry) => this.#move(moved, entry),
       onNewAddress,
     });
+    for (const port of ports) {
+      this.#admitted.add(port);
+      finder.adoptPort(port, this.#nowMs);
+    }
     finder.setMembers(this.#members, this.#nowMs);
     return finder;
   }
 
-  /** Writes at once: the datagrams that follow tell other hosts that packets pass. */
   #move(index: number, entry: CarrierEntry): void {
     this.#options.logger.debug("A path has moved", { index, ...entry });
+    this.#write((tables) => tables.move(index, entry));
+  }
+
+  /** Writes at once: the datagrams that follow tell other hosts that packets pass. */
+  #write(change: (tables: CarrierTables) => void): void {
     try {
-      this.#tables?.move(index, entry);
+      if (this.#tables !== null) change(this.#tables);
     } catch {
       // The next look writes again, and reports what still fails.
       this.#isStale = true;
     }
   }
 
-  #openSocket(family: IpFamily, finder: PathFinder): void {
-    const { watcher } = this.#options;
+  /** Null if the drawn port is taken. The next try draws again. */
+  #openSparePort(): number | null {
+    const port = SPARE_PORTS.first + this.#options.random.below(SPARE_PORTS.count);
+    if (this.#admitted.has(port)) return null;
+    try {
+      if ([...this.#families.values()].every(({ sockets }) => sockets.open(port))) return port;
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.#closeSparePort(port);
+    return null;
+  }
+
+  #closeSparePort(port: number): void {
+    for (const { sockets } of this.#families.values()) sockets.closePort(port);
+    if (this.#admitted.delete(port)) this.#write((tables) => tables.admit(this.#admitted));
+  }
+
+  #openFamily(family: IpFamily, finder: PathFinder): void {
     using opened = new DisposableStack();
-    opened.defer(watchUnderlay(watcher, family, () => {
+    opened.defer(watchUnderlay(this.#options.watcher, family, () => {
       finder.underlayChanged();
       this.#ticks.later(SETTLE_MS);
     }));
-    const port = { namespace: null, family, port: CARRIER_PORT, magic: DATAGRAM_MAGIC };
-    const { send, close } = watcher.openSharedPort(port, (datagram, { address }) => {
-      if (finder.receive(datagram, address, this.#nowMs)) this.#ticks.later(SETTLE_MS);
+    const sockets = new PathSockets(family, {
+      ...this.#options,
+      onDatagram: (datagram, flow) => {
+        if (finder.receive(datagram, flow, this.#nowMs)) this.#ticks.later(SETTLE_MS);
+      },
     });
-    opened.defer(close);
+    opened.defer(() => sockets.close());
+    for (const port of this.#admitted) sockets.open(port);
     const kept = opened.move();
-    this.#sockets.set(family, { send, close: () => kept.dispose() });
+    this.#families.set(family, { sockets, close: () => kept.dispose() });
     finder.underlayChanged();
     void this.#ticks.want();
   }

@@ -1,6 +1,7 @@
 import { type Clock, Slicer } from "../../base/mod.ts";
 import type { CarrierTables, SaPackets } from "../../kernel/far/mod.ts";
 import type { Link } from "../../lib/netlink/mod.ts";
+import type { TrafficReading } from "../../lib/paths/mod.ts";
 
 /** How many times its own duration passes between two readings, so that they take at most 2 % of a large host's time. */
 const PAUSE_FACTOR = 50;
@@ -19,11 +20,11 @@ export class PeerTraffic {
     this.#clock = clock;
   }
 
-  /** The node indexes of those with packets since the last reading. No SA is read while the carrier is silent. */
+  /** Those with packets since the last reading; null: it is too early. No SA is read while the carrier is silent. */
   async read(
     tables: Pick<CarrierTables, "countPackets">,
     carriers: readonly Pick<Link, "statistics">[],
-  ): Promise<ReadonlySet<number>> {
+  ): Promise<TrafficReading | null> {
     const carried = carriers.reduce((sum, { statistics }) => {
       const { sentPackets = 0n, receivedPackets = 0n, sendDropped = 0n, sendErrors = 0n } =
         statistics ?? {};
@@ -31,14 +32,16 @@ export class PeerTraffic {
       return sum + sentPackets + receivedPackets + sendDropped + sendErrors;
     }, 0n);
     const beganAtMs = this.#clock.monotonicMs();
-    const busy = new Set<number>();
-    if (carried === this.#carried || beganAtMs < this.#nextAtMs) return busy;
+    const busy = { sent: new Set<number>(), received: new Set<number>() };
+    if (carried === this.#carried) return busy;
+    if (beganAtMs < this.#nextAtMs) return null;
     this.#nextAtMs = Infinity;
     try {
       const slicer = new Slicer(this.#clock);
       const counted = await tables.countPackets(() => slicer.pause());
-      for (const [key, { index, packets }] of counted) {
-        if (packets !== (this.#counted.get(key)?.packets ?? 0n)) busy.add(index);
+      for (const [key, { index, isOutbound, packets }] of counted) {
+        if (packets === (this.#counted.get(key)?.packets ?? 0n)) continue;
+        busy[isOutbound ? "sent" : "received"].add(index);
       }
       this.#counted = counted;
       this.#carried = carried;

@@ -50,6 +50,7 @@ const ON_HOST = {
   inputAfter: filter("input", AFTER_OTHERS, "input_after_others"),
   passedIn: filter("input", AFTER_OTHERS, "passed_in"), // agent_vxlan
   guardIn: filter("input", LAST, "ingress"), // agent_guard
+  carrierIn: filter("input", LAST), // agent_carrier
 
   forward: filter("forward", OWN_FILTER),
   forwardBefore: filter("forward", BEFORE_OTHERS, "forward_before_others"),
@@ -57,6 +58,8 @@ const ON_HOST = {
   forwardAfter: filter("forward", AFTER_OTHERS, "forward_after_others"),
 
   untrackOut: filter("output", RAW, "untrack_out"), // agent_vxlan
+  // The packet is routed again, because rules of the host may choose the uplink by its new source.
+  carrierOut: { ...filter("output", RAW), type: "route" }, // agent_carrier
   output: nat("output", DSTNAT),
 
   onlyBridged: filter("postrouting", FILTER, "only_bridged"),
@@ -69,7 +72,7 @@ const ON_HOST = {
   guardOut: filter("postrouting", LAST, "egress"), // agent_guard
 
   arp: filter("input", FILTER), // arp agent_host
-};
+} satisfies Readonly<Record<string, Hook>>;
 
 /** By namespace. On the host, a chain without a remark is in the table of `host_namespace`. */
 export const HOOKS = {

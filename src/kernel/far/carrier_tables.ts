@@ -27,10 +27,11 @@ import {
   RTNLGRP_LINK,
   RTNLGRP_NEIGH,
 } from "../../lib/netlink/mod.ts";
-import type { CarrierEntry } from "../../lib/paths/mod.ts";
+import type { CarrierEntry, FlowSource } from "../../lib/paths/mod.ts";
 import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
-import { hasName, type Host, type Namespace } from "../access/mod.ts";
+import { hasName, type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import { CARRIER_FAMILIES, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
+import { readSources, SOURCE_TABLE, sourceTable } from "./source_table.ts";
 
 /** The carrier's entries by node index. */
 export type CarrierEntries = ReadonlyMap<number, CarrierEntry>;
@@ -42,11 +43,16 @@ export type CarrierLinks = ReadonlyMap<IpFamily, Link>;
 export interface SaPackets {
   /** Node index of its other end. */
   readonly index: number;
+  /** Whether this host sends with it. */
+  readonly isOutbound: boolean;
   /** Sent or received so far. */
   readonly packets: bigint;
 }
 
-const NO_ENTRY: CarrierEntry = { place: null, hop: null };
+/** The part of an entry that a device has. */
+type DeviceEntry = Omit<CarrierEntry, "source">;
+
+const NO_ENTRY: CarrierEntry = { place: null, source: null, hop: null };
 
 /** Stands for a hop that has only its neighbour or only its route. No node has this index. */
 const HALF = -1;
@@ -57,6 +63,7 @@ const GONE: readonly string[] = ["ENOENT", "ESRCH"];
 /**
  * The paths in the kernel. A host's place is the carrier's forwarding entry for its MAC address. Its hop is the neighbour
  * of its far address, which has its own MAC address or that of a relay. Nothing else writes these two tables.
+ * Its source, if it is not the usual one, is in `source_table.ts`.
  *
  * A place is on the device of its family, and a hop on the device of the place that it leads to. All far addresses have a
  * route by the device for IPv4, so a hop on the other one has a route of its own.
@@ -67,9 +74,14 @@ export class CarrierTables {
   readonly #connection: Connection;
   readonly #ownIndex: number;
   readonly #unwatch: Cancel;
+  readonly #hostNamespace: Namespace;
+  readonly #sourceTable: KeptTables;
   #wanted = new Map<number, CarrierEntry>();
+  #ports: ReadonlySet<number> = new Set();
+  /** The sources and ports that were last written, as text. */
+  #writtenSources: string | null = null;
   /** What each device had when it was read, with the writes since. */
-  #live: ReadonlyMap<IpFamily, Map<number, CarrierEntry>> = new Map();
+  #live: ReadonlyMap<IpFamily, Map<number, DeviceEntry>> = new Map();
 
   private constructor(host: Host, namespace: Namespace, index: number, onChange: () => void) {
     this.#host = host;
@@ -79,6 +91,8 @@ export class CarrierTables {
     opened.defer(() => namespace.close());
     this.#connection = new Connection(host.openTransport(namespace));
     opened.defer(() => this.#connection.close());
+    this.#hostNamespace = opened.adopt(host.openHostNamespace(), (one) => one.close());
+    this.#sourceTable = new KeptTables(host, this.#hostNamespace, [SOURCE_TABLE], onChange);
     this.#unwatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_NEIGH, RTNLGRP_IPV4_ROUTE], {
       onDatagram: (_, nsid) => void (nsid === null && onChange()),
       onOverrun: onChange,
@@ -111,9 +125,9 @@ export class CarrierTables {
   }
 
   /** What the kernel has on these devices. Later writes compare with that, and change only them. */
-  read(carriers: CarrierLinks): CarrierEntries {
+  read(carriers: CarrierLinks): ReadonlyMap<number, DeviceEntry> {
     this.#live = new Map([...carriers.keys()].map((family) => [family, this.#readDevice(family)]));
-    const entries = new Map<number, CarrierEntry>();
+    const entries = new Map<number, DeviceEntry>();
     for (const [index, { place, hop }] of [...this.#live.values()].flatMap((one) => [...one])) {
       const other = entries.get(index) ?? NO_ENTRY;
       entries.set(index, {
@@ -124,9 +138,30 @@ export class CarrierTables {
     return entries;
   }
 
-  /** Makes the kernel's entries the wanted ones, and touches none that is right. @throws {NetlinkError} */
-  write(wanted: CarrierEntries): void {
+  /** What an earlier process has left: the entries of {@linkcode read} with their sources, and the spare ports. */
+  adopt(
+    entries: ReadonlyMap<number, DeviceEntry>,
+  ): { readonly entries: CarrierEntries; readonly ports: ReadonlySet<number> } {
+    const { sources, ports } = readSources(this.#sourceTable.connection);
+    const sourceOf = (index: number): FlowSource => sources.get(index) ?? null;
+    return {
+      entries: new Map(
+        [...entries].map(([index, one]) => [index, { ...one, source: sourceOf(index) }]),
+      ),
+      ports,
+    };
+  }
+
+  /** Lets the carrier take packets at exactly these spare ports. @throws {NetlinkError} */
+  admit(ports: ReadonlySet<number>): void {
+    this.#ports = new Set(ports);
+    this.#correctSources();
+  }
+
+  /** Makes the kernel's entries and spare ports the wanted ones, and touches none that is right. @throws {NetlinkError} */
+  write(wanted: CarrierEntries, ports: ReadonlySet<number>): void {
     this.#wanted = new Map(wanted);
+    this.admit(ports);
     this.#correct([
       ...wanted.keys(),
       ...[...this.#live.values()].flatMap((one) => [...one.keys()]),
@@ -136,7 +171,9 @@ export class CarrierTables {
   /** The same for one host. If it is a relay that changes its family, the hosts behind it follow. @throws {NetlinkError} */
   move(index: number, entry: CarrierEntry): void {
     const isAsBefore = familyOf(this.#wanted.get(index)) === familyOf(entry);
+    const hasNewSource = (this.#wanted.get(index)?.source ?? null) !== entry.source;
     this.#wanted.set(index, entry);
+    if (hasNewSource) this.#correctSources();
     const behind = isAsBefore ? [] : [...this.#wanted].filter(([, { hop }]) => hop === index);
     this.#correct([index, ...behind.map(([other]) => other)]);
   }
@@ -148,8 +185,10 @@ export class CarrierTables {
       const counted = new Map<string, SaPackets>();
       for (const sa of await connection.dumpInParts(dumpSas(), pause)) {
         const to = indexOfAddress(sa.destination);
-        const index = to === this.#ownIndex ? indexOfAddress(sa.source) : to;
-        if (index !== null) counted.set(`${to} ${sa.spi}`, { index, packets: sa.use.packets });
+        const isOutbound = to !== this.#ownIndex;
+        const index = isOutbound ? to : indexOfAddress(sa.source);
+        if (index === null) continue;
+        counted.set(`${to} ${sa.spi}`, { index, isOutbound, packets: sa.use.packets });
       }
       return counted;
     } finally {
@@ -162,11 +201,28 @@ export class CarrierTables {
     this.#unwatch();
     this.#connection.close();
     this.#namespace.close();
+    this.#sourceTable.close();
+    this.#hostNamespace.close();
   }
 
-  #readDevice(family: IpFamily): Map<number, CarrierEntry> {
+  #correctSources(): void {
+    const sources = [...this.#wanted].flatMap(([index, { source }]) =>
+      source === null ? [] : [[index, source] as const]
+    );
+    const text = JSON.stringify([sources, ...this.#ports]);
+    const kept = this.#sourceTable;
+    if (text === this.#writtenSources && !kept.isStale) return;
+    this.#writtenSources = null;
+    kept.markRead();
+    const table = sourceTable({ sources: new Map(sources), ports: this.#ports });
+    const requests = table === null ? kept.planDeletion(SOURCE_TABLE) : kept.plan(table);
+    if (requests.length > 0) kept.connection.transact(requests);
+    this.#writtenSources = text;
+  }
+
+  #readDevice(family: IpFamily): Map<number, DeviceEntry> {
     const link = CARRIERS[family].index;
-    const entries = new Map<number, CarrierEntry>();
+    const entries = new Map<number, DeviceEntry>();
     const setHop = (index: number, hop: number | null) =>
       entries.set(index, { place: entries.get(index)?.place ?? null, hop });
     for (const { mac, destination, port } of this.#connection.dump(dumpFdb({ index: link }))) {
@@ -198,7 +254,7 @@ export class CarrierTables {
   }
 
   /** The part of a host's wanted entry that belongs to one device. */
-  #wantedOn(family: IpFamily, index: number): CarrierEntry {
+  #wantedOn(family: IpFamily, index: number): DeviceEntry {
     const entry = this.#wanted.get(index) ?? NO_ENTRY;
     const { place, hop } = entry;
     return {
@@ -236,8 +292,8 @@ function familyOf(entry: CarrierEntry | undefined): IpFamily {
 function planEntry(
   family: IpFamily,
   index: number,
-  { place, hop }: CarrierEntry,
-  before: CarrierEntry,
+  { place, hop }: DeviceEntry,
+  before: DeviceEntry,
 ) {
   const link = CARRIERS[family].index;
   const [places, hops, oldHops, oldPlaces]: [Request[], Request[], Request[], Request[]] = [

@@ -24,3 +24,4 @@ export { FarNamespace, type FarNamespaceOptions } from "./far_namespace.ts";
 export type { FarSide, OpenFarSide } from "./far_side.ts";
 export { CARRIER_FAMILIES, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
 export type { DesiredCarrier } from "./plan.ts";
+export { deleteSourceTable } from "./source_table.ts";

@@ -6,6 +6,7 @@
  * | 4     | {@linkcode DATAGRAM_MAGIC}                                                  |
  * | 1     | kind: 1 ping, 2 pong, 3 forward, 4 forwarded                                |
  * | 1     | flags; unknown ones are ignored. 128: the address below is IPv6             |
+ * |       | 16 to 64, in a pong: the tally of received packets                          |
  * | 2 × 2 | node indexes of the sender and the receiver                                 |
  * | 2     | ping, pong: the relay, or again the receiver; forward: the final receiver   |
  * | 8     | counter                                                                     |
@@ -44,6 +45,20 @@ export const Flag = {
   /** Direct pong: the sender does not follow yet, and wants a further ping. */
   again: 8,
 } as const;
+
+/** Maximum tally in a pong. 0: its sender has no fresh reading, or is of release 0.2.0. */
+export const MAX_TALLY = 7;
+const TALLY_SHIFT = 4;
+
+/** The bits of a pong's flags that have this tally. */
+export function encodeTally(tally: number): number {
+  return tally << TALLY_SHIFT;
+}
+
+/** The tally in a pong's flags. */
+export function decodeTally(flags: number): number {
+  return flags >> TALLY_SHIFT & MAX_TALLY;
+}
 
 /** What a datagram says. `via` is the index of the relay; null: it goes directly. */
 export type PathMessage =

@@ -1,15 +1,14 @@
-import { Flag, isRemote, type PathMessage, type UdpPlace } from "./datagram.ts";
+import { Backoff } from "../../base/mod.ts";
+import { decodeTally, encodeTally, Flag, type PathMessage, type UdpPlace } from "./datagram.ts";
+import { Deliveries } from "./deliveries.ts";
+import { isSameLeg, type Leg, sparePortOf, type UdpFlow } from "./flow.ts";
+import { Hints } from "./hints.ts";
 import type { CarrierEntry, PathHost } from "./members.ts";
 import { PathTiming } from "./timing.ts";
 import { PingedWay } from "./pinged_way.ts";
 
-/** Maximum number of places of a host that are remembered from datagrams. */
-const MAX_HINTS = 4;
 /** Number of searches at the highest pace: of a pair without a path, and of one that only wants a better one. */
 const QUICK_SEARCHES = { troubled: 8, content: 3 };
-
-/** Where a datagram goes, or came from: a place, or the index of a relay. */
-export type Leg = UdpPlace | number;
 
 /** What a pair needs of its host. */
 export interface PairContext {
@@ -19,6 +18,10 @@ export interface PairContext {
   readonly relays: ReadonlyMap<number, HostPair>;
   /** @returns the datagram's counter; null: there is no key, or the relay has no place */
   send(to: HostPair, leg: Leg, message: PathMessage, nowMs: number): number | null;
+  /** The spare port for tries; null: there is none. */
+  trialPort(nowMs: number): number | null;
+  /** Whether the counters of packets were just read. */
+  hasFreshCounts(nowMs: number): boolean;
   /** The pair's {@linkcode CarrierEntry} is different now. */
   moved(pair: HostPair): void;
   /** The other host sees this one at a different place than before. */
@@ -49,13 +52,14 @@ export class HostPair {
   host: PathHost;
   /** Where the other host has last seen this one. */
   seenAs: UdpPlace | null = null;
+  readonly deliveries = new Deliveries();
   readonly #context: PairContext;
-  #place: UdpPlace | null;
+  /** That of the direct way. */
+  #flow: UdpFlow | null;
   #hop: number | null;
   #direct = new PingedWay();
   readonly #relayed = new Map<number, PingedWay>();
-  /** Places from which it is said to send, newest first. They are only asked. */
-  #hints: UdpPlace[] = [];
+  readonly #hints = new Hints();
   readonly #questions = new Map<number, Question>();
   #busyUntilMs = -Infinity;
   #pingedAtMs = -Infinity;
@@ -63,6 +67,14 @@ export class HostPair {
   #reactedAtMs = -Infinity;
   #searchedAtMs = -Infinity;
   #searches = 0;
+  #troubledAtMs = Infinity;
+  readonly #returns = new Backoff({
+    firstMs: PathTiming.firstReturnMs,
+    longestMs: PathTiming.longestReturnMs,
+  });
+  #returnAtMs = -Infinity;
+  /** The first and the last of the other host's datagrams that made this one ask in vain. */
+  #unanswered: { readonly firstMs: number; readonly lastMs: number } | null = null;
   /** What the last step has found. A change begins the searches anew. */
   #need: "path" | "direct" | "rest" | "tell" | null = null;
   /** Whether the other host has yet to hear that this one has lost a relay. */
@@ -72,13 +84,14 @@ export class HostPair {
   constructor(host: PathHost, context: PairContext, adopted: CarrierEntry | undefined) {
     this.host = host;
     this.#context = context;
-    this.#place = adopted?.place ?? null;
+    const { place = null, source = null } = adopted ?? {};
+    this.#flow = place === null ? null : { place, source };
     this.#hop = adopted?.hop ?? null;
-    if (this.isDirect && this.#place === null) this.#hop = null;
+    if (this.isDirect && place === null) this.#hop = null;
   }
 
   get entry(): CarrierEntry {
-    return { place: this.#place, hop: this.#hop };
+    return { place: null, source: null, ...this.#flow, hop: this.#hop };
   }
 
   get isDirect(): boolean {
@@ -116,9 +129,18 @@ export class HostPair {
     return this.isDirect && this.#direct.works(nowMs);
   }
 
+  /** For how long the other host's datagrams have arrived, while this one's have not. */
+  unansweredForMs(nowMs: number): number {
+    const { firstMs = 0, lastMs = 0 } = this.#unanswered ?? {};
+    return nowMs - lastMs < PathTiming.seriesMs ? lastMs - firstMs : 0;
+  }
+
   /** Packets pass, or are about to. */
   wake(nowMs: number): void {
-    if (!this.isBusy(nowMs)) this.refresh();
+    if (!this.isBusy(nowMs)) {
+      this.refresh();
+      this.deliveries.woken();
+    }
     this.#busyUntilMs = nowMs + PathTiming.busyMs;
   }
 
@@ -139,6 +161,11 @@ export class HostPair {
     this.refresh();
   }
 
+  /** A host is no longer a relay, or no longer a member. */
+  relayDeparted(nowMs: number): void {
+    if (!this.#serves) this.#hints.forget(nowMs);
+  }
+
   /** Sends what is due. */
   step(nowMs: number, pace: PairPace): void {
     for (const [counter, { atMs }] of this.#questions) {
@@ -151,6 +178,9 @@ export class HostPair {
       this.#need = null;
       return;
     }
+    this.#tidyFlow(nowMs);
+    this.#tryReturn(nowMs);
+    this.#troubledAtMs = this.isTroubled(nowMs) ? Math.min(this.#troubledAtMs, nowMs) : Infinity;
     const need = this.#needAt(nowMs);
     if (need !== this.#need) this.searchAgain();
     this.#need = need;
@@ -167,62 +197,83 @@ export class HostPair {
   onPing(leg: Leg, seen: UdpPlace, counter: number, flags: number, nowMs: number): void {
     const via = typeof leg === "number" ? leg : null;
     const follows = via === null && (flags & Flag.follow) !== 0 && !this.leads;
-    const isBehind = follows && this.#wantsDirect(nowMs) && seen !== this.#place;
+    const isBehind = follows && this.#wantsDirect(nowMs) && !isSameLeg(leg, this.#flow);
+    const tally = this.#context.hasFreshCounts(nowMs) ? this.deliveries.tally : 0;
     const pong = {
       kind: "pong",
       via,
-      flags: isBehind ? Flag.again : 0,
+      flags: (isBehind ? Flag.again : 0) | encodeTally(tally),
       echo: counter,
       seen,
     } as const;
     this.#context.send(this, leg, pong, nowMs);
-    if (via === null) return this.heardFrom(seen, { follows }, nowMs);
-    const isNews = this.#hint(seen);
+    if (typeof leg !== "number") return this.heardFrom(leg, { follows }, nowMs);
+    const isNews = this.#hints.named(this.#flowNamedBy(leg, seen));
     if (flags === 0 || !this.#mayReact(isNews, nowMs)) return;
-    if (flags & Flag.call) { for (const place of this.#candidates()) this.#ask(place, 0, nowMs); }
-    if (this.isTroubled(nowMs)) this.#ask(via, 0, nowMs);
+    if (flags & Flag.call) this.#askCandidates(nowMs);
+    if (this.isTroubled(nowMs)) this.#ask(leg, 0, nowMs);
     else if (flags & Flag.check) this.#pingWay(nowMs);
   }
 
   /** A new, authentic datagram has come directly. Anyone may have sent it on from there, so it only makes this host ask. */
-  heardFrom(place: UdpPlace, { follows }: { readonly follows: boolean }, nowMs: number): void {
-    const isWell = this.isDirect && !this.#direct.isLate(nowMs);
-    if (isWell && place === this.#place) {
+  heardFrom(flow: UdpFlow, { follows }: { readonly follows: boolean }, nowMs: number): void {
+    const isWell = this.#isFlowWell(nowMs);
+    if (isWell && isSameLeg(flow, this.#flow)) {
       if (follows && !this.isBusy(nowMs) && this.#direct.works(nowMs)) this.#pingedAtMs = nowMs;
       return;
     }
-    const isNews = this.#hint(place);
+    if (!this.#mayUse(flow, nowMs)) return;
+    const isNews = this.#hints.heard(flow);
     if (!this.#wantsDirect(nowMs) || !this.#mayReact(isNews, nowMs)) return;
+    const { firstMs = nowMs, lastMs = nowMs } = this.#unanswered ?? {};
+    const isOfSeries = nowMs - lastMs < PathTiming.seriesMs;
+    this.#unanswered = { firstMs: isOfSeries ? firstMs : nowMs, lastMs: nowMs };
     if (isWell && !follows) this.#pingWay(nowMs);
-    else this.#ask(place, 0, nowMs, { follows });
+    else this.#ask(flow, 0, nowMs, { follows });
   }
 
   /** A new, authentic pong has come. `from` is where it came from, as this host or the relay has seen it. */
   onPong(leg: Leg, from: UdpPlace, pong: PathMessage & { kind: "pong" }, nowMs: number): void {
     const question = this.#questions.get(pong.echo);
-    if (question?.leg !== leg || nowMs - question.atMs > PathTiming.questionMs) return;
+    if (question === undefined || nowMs - question.atMs > PathTiming.questionMs) return;
+    const asked = question.leg;
+    // The routes may have changed their choice of this host's address since.
+    if (
+      typeof asked === "number" ? asked !== leg : typeof leg === "number" || asked.place !== from
+    ) return;
     this.#questions.delete(pong.echo);
-    const { place, hop } = this.entry;
-    if (typeof leg === "number") this.#answeredBy(leg, from, nowMs - question.atMs, nowMs);
-    else this.#answeredAt(leg, question, pong, nowMs);
-    if (place !== this.#place || hop !== this.#hop) this.#context.moved(this);
+    if (typeof asked !== "number") this.#unanswered = null;
+    const [flow, hop] = [this.#flow, this.#hop];
+    if (hop !== null) {
+      const told = { tally: decodeTally(pong.flags), askedAtMs: question.atMs };
+      this.deliveries.told(told, { hop, others: () => this.#otherHops(nowMs) }, nowMs);
+    }
+    if (typeof asked === "number") this.#answeredBy(asked, from, nowMs - question.atMs, nowMs);
+    else this.#answeredAt(asked, question, pong, nowMs);
+    if (hop !== this.#hop) this.deliveries.moved(nowMs);
+    if (flow !== this.#flow || hop !== this.#hop) this.#context.moved(this);
   }
 
   #answeredAt(
-    place: UdpPlace,
+    flow: UdpFlow,
     question: Question,
     { flags, seen }: PathMessage & { kind: "pong" },
     nowMs: number,
   ): void {
     const wantsDirect = this.#wantsDirect(nowMs);
-    if (place !== this.#place) {
-      if (this.isDirect && !this.#direct.isLate(nowMs) && !question.follows) return;
-      this.#place = place;
+    const isTaken = wantsDirect && this.#mayTake(this.host.index, nowMs);
+    if (!isSameLeg(flow, this.#flow)) {
+      const isBetter = this.#isDoubted(this.#flow, nowMs) && !this.#isDoubted(flow, nowMs);
+      if (this.#isFlowWell(nowMs) && !question.follows && !isBetter) return;
+      if (!this.#mayUse(flow, nowMs)) return;
+      this.#flow = flow;
       this.#direct = new PingedWay();
+      this.#returns.reset();
+      this.#returnAtMs = nowMs + this.#returns.next();
       if (this.leads && wantsDirect) this.#pingAtMs = nowMs;
     }
     this.#direct.answered(nowMs - question.atMs);
-    if (wantsDirect) this.#hop = this.host.index;
+    if (isTaken) this.#hop = this.host.index;
     if (flags & Flag.again) this.#pingAtMs = Math.min(this.#pingAtMs, nowMs + PathTiming.searchMs);
     const before = this.seenAs;
     this.seenAs = seen;
@@ -233,24 +284,92 @@ export class HostPair {
     const answering = this.#by(relay);
     answering.answered(roundTripMs);
     // The relay has just told where the host is. Its own pings to this host are under way.
-    if (this.#hint(from) && this.#wantsDirect(nowMs)) this.#ask(from, 0, nowMs);
+    const named = this.#flowNamedBy(relay, from);
+    if (this.#hints.named(named) && this.#wantsDirect(nowMs)) this.#ask(named, 0, nowMs);
     this.#hasToTell = false;
-    if (!this.host.isPeer) return;
+    if (!this.host.isPeer || !this.#mayTake(relay, nowMs)) return;
     const { way } = this;
-    const isTaken = way === null || way.isDead(nowMs) ||
-      (this.isDirect ? this.#needAt(nowMs) === "rest" : answering.isBetterThan(way));
+    const isLeft = this.#needAt(nowMs) === "rest" ||
+      (!this.host.isRelay && this.#isDoubted(this.#flow, nowMs));
+    const isTaken = way === null || way.isDead(nowMs) || this.#losesPackets(nowMs) ||
+      (this.isDirect ? isLeft : answering.isBetterThan(way));
     if (isTaken) this.#hop = relay;
   }
 
+  /** The relay names this host's end of its own flow to the other host, so only that port gets through their routers. */
+  #flowNamedBy(relay: number, place: UdpPlace): UdpFlow {
+    return { place, source: sparePortOf(this.#context.relays.get(relay)?.entry) };
+  }
+
   #needAt(nowMs: number): "path" | "direct" | "rest" | "tell" | null {
-    if (this.isTroubled(nowMs)) return "path";
+    if (this.isTroubled(nowMs) || this.#losesPackets(nowMs)) return "path";
+    if (this.#isDoubted(this.#flow, nowMs)) return "direct";
     if (this.#wantsDirect(nowMs)) return this.isDirect ? null : "direct";
     return this.isDirect ? "rest" : this.#hasToTell ? "tell" : null;
   }
 
   #wantsDirect(nowMs: number): boolean {
     return this.isBusy(nowMs) || this.host.isRelay || this.#context.isRelay ||
-      (this.way?.isDead(nowMs) ?? true);
+      this.#isCutOff(nowMs);
+  }
+
+  #isCutOff(nowMs: number): boolean {
+    return this.way?.isDead(nowMs) ?? true;
+  }
+
+  #losesPackets(nowMs: number): boolean {
+    return this.isBusy(nowMs) && this.deliveries.isShunned(this.#hop, nowMs);
+  }
+
+  #mayTake(hop: number, nowMs: number): boolean {
+    return !this.deliveries.isShunned(hop, nowMs) || this.#isCutOff(nowMs);
+  }
+
+  /** The hops that answer pings, but for the one in use. */
+  #otherHops(nowMs: number): readonly number[] {
+    return [[this.host.index, this.#direct] as const, ...this.#relayed]
+      .filter(([hop, way]) => hop !== this.#hop && way.works(nowMs)).map(([hop]) => hop);
+  }
+
+  /** Whether the direct flow is being pinged, and answers. */
+  #isFlowWell(nowMs: number): boolean {
+    const isShunned = this.deliveries.isShunned(this.host.index, nowMs);
+    return this.#flow !== null && (this.isDirect || isShunned) && !this.#direct.isLate(nowMs);
+  }
+
+  #isDoubted(flow: UdpFlow | null, nowMs: number): boolean {
+    return flow !== null && this.#hints.doubts(flow.place, this.host.places, nowMs);
+  }
+
+  /** A doubted place is still better than no way. */
+  #mayUse(flow: UdpFlow, nowMs: number): boolean {
+    return !this.#isDoubted(flow, nowMs) || this.#isCutOff(nowMs) ||
+      this.#isDoubted(this.#flow, nowMs);
+  }
+
+  /** Whether this end is a relay, and the other one is not. Then it follows, and keeps the other's place for all. */
+  get #serves(): boolean {
+    return this.#context.isRelay && !this.host.isRelay;
+  }
+
+  /** Forgets a flow that no packet takes, if it is doubted or keeps a spare port open. */
+  #tidyFlow(nowMs: number): void {
+    const isDoubted = this.#isDoubted(this.#flow, nowMs);
+    if (isDoubted) this.#hints.goOnDoubting(nowMs);
+    if (this.isDirect || this.host.isRelay || this.#serves) return;
+    if (!isDoubted && (sparePortOf(this.#flow) === null || this.isBusy(nowMs))) return;
+    this.#flow = null;
+    this.#direct = new PingedWay();
+    this.#context.moved(this);
+  }
+
+  /** Peers without a relay's help know only the carrier's port, and only that one may be open. So a pair goes back to it. */
+  #tryReturn(nowMs: number): void {
+    const flow = this.#flow;
+    if (flow === null || sparePortOf(flow) === null || nowMs < this.#returnAtMs) return;
+    if (!this.leads || !this.worksDirectly(nowMs)) return;
+    this.#returnAtMs = nowMs + this.#returns.next();
+    this.#ask({ place: flow.place, source: null }, 0, nowMs, { follows: true });
   }
 
   #pingPauseMs(nowMs: number, pace: PairPace): number {
@@ -271,7 +390,11 @@ export class HostPair {
     this.#searchedAtMs = nowMs;
     this.#searches++;
     const isDirectTried = this.#need === "path" || this.#need === "direct";
-    if (isDirectTried) { for (const place of this.#candidates()) this.#ask(place, 0, nowMs); }
+    const triesSpare = nowMs - this.#troubledAtMs >= PathTiming.spareAfterMs && !this.#serves &&
+      (this.host.isRelay || this.isBusy(nowMs));
+    if (isDirectTried) {
+      this.#askCandidates(nowMs, triesSpare ? this.#context.trialPort(nowMs) : null);
+    }
     const flags = (isDirectTried ? Flag.call : 0) |
       (this.#need === "path" || this.#hasToTell ? Flag.check : 0);
     for (const [index, relay] of this.#context.relays) {
@@ -282,7 +405,7 @@ export class HostPair {
   }
 
   #pingWay(nowMs: number): void {
-    const leg = this.isDirect ? this.#place : this.#hop;
+    const leg = this.isDirect ? this.#flow : this.#hop;
     const hasJustPinged = this.#pingedAtMs === nowMs && this.way?.isAsked === true;
     if (leg !== null && !hasJustPinged) this.#ask(leg, 0, nowMs);
     this.#pingAtMs = Infinity;
@@ -290,27 +413,30 @@ export class HostPair {
 
   #ask(leg: Leg, flags: number, nowMs: number, { follows } = { follows: false }): void {
     const via = typeof leg === "number" ? leg : null;
-    const isKept = via === null && this.leads && (leg === this.#place || this.isTroubled(nowMs));
+    const isOwn = isSameLeg(leg, this.#flow);
+    const isKept = via === null && this.leads && (isOwn || this.isTroubled(nowMs));
     const ping = { kind: "ping", via, flags: flags | (isKept ? Flag.follow : 0) } as const;
     const counter = this.#context.send(this, leg, ping, nowMs);
     if (counter !== null) this.#questions.set(counter, { leg, atMs: nowMs, follows });
-    const way = via !== null ? this.#by(via) : leg === this.#place ? this.#direct : null;
+    const way = via !== null ? this.#by(via) : isOwn ? this.#direct : null;
     if (counter !== null) way?.asked(nowMs);
     if (way !== null && way === this.way) this.#pingedAtMs = nowMs;
   }
 
-  #candidates(): ReadonlySet<UdpPlace> {
-    const own = this.#place === null ? [] : [this.#place];
-    return new Set([...own, ...this.host.places, ...this.#hints]);
-  }
-
-  /** @returns whether the place is new */
-  #hint(place: UdpPlace): boolean {
-    if (!isRemote(place)) return false;
-    const others = this.#hints.filter((hint) => hint !== place);
-    const isNew = others.length === this.#hints.length;
-    this.#hints = [place, ...others].slice(0, MAX_HINTS);
-    return isNew;
+  /** @param sparePort each place is also asked from there */
+  #askCandidates(nowMs: number, sparePort: number | null = null): void {
+    const usual = [
+      ...this.#flow === null ? [] : [this.#flow],
+      ...this.host.places.map((place) => ({ place, source: null })),
+      ...this.#hints.flows,
+    ].filter((flow) => this.#mayUse(flow, nowMs));
+    const spare = sparePort === null
+      ? []
+      : usual.map(({ place }) => ({ place, source: sparePort }));
+    const all = [...usual, ...spare];
+    for (const [at, flow] of all.entries()) {
+      if (all.findIndex((other) => isSameLeg(other, flow)) === at) this.#ask(flow, 0, nowMs);
+    }
   }
 
   /** Two hosts must not answer each other's pings with pings at the pace of the network. */

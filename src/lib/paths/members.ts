@@ -1,5 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type { UdpPlace } from "./datagram.ts";
+import type { FlowSource } from "./flow.ts";
 import type { PairKey } from "./session.ts";
 
 /** A host with which this one exchanges datagrams. */
@@ -30,6 +31,8 @@ export interface PathMembers {
 export interface CarrierEntry {
   /** Where frames for the host's own MAC address go. Null: no place has answered yet. */
   readonly place: UdpPlace | null;
+  /** From where these frames leave. */
+  readonly source: FlowSource;
   /** Index of the host that gets the packets for it: its own, or a relay's. Null: no way has answered yet. */
   readonly hop: number | null;
 }

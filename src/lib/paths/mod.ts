@@ -7,6 +7,9 @@
  * Contract:
  * - Only a fresh, authentic answer to a ping moves a path. No silence removes one.
  * - A datagram that is damaged, recorded or of a stranger gets no answer.
+ * - An answer leaves from the address and the port that were asked.
+ * - A pair that gets no answer also tries from a spare port.
+ * - A way that passes pings and loses packets is left.
  * - A pair without traffic rests on a relay, and sends nothing.
  * - The two ends of a pair choose by themselves, and may choose differently.
  * - Pure: time is an argument, and sending is a callback.
@@ -24,6 +27,7 @@
  * @module
  */
 export { DATAGRAM_MAGIC, familyOfPlace, isRemote, type UdpPlace } from "./datagram.ts";
+export { type FlowSource, sparePortOf, type UdpFlow } from "./flow.ts";
 export { derivePathKey, type PathKeyInputs } from "./key.ts";
 export type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
 export {
@@ -31,6 +35,8 @@ export {
   PathFinder,
   type PathFinderOptions,
   type ReplayFloors,
+  type TrafficReading,
 } from "./path_finder.ts";
 export type { PairKey } from "./session.ts";
+export type { SparePortEffects } from "./spare_ports.ts";
 export { PathTiming } from "./timing.ts";

@@ -1,10 +1,15 @@
 import { type Bytes, hostOf, type Id } from "../../base/mod.ts";
 import type { PeerPath } from "../../model/mod.ts";
 import { decodeDatagram, isRemote, type PathMessage, type UdpPlace } from "./datagram.ts";
+import { type Leg, sparePortOf, type UdpFlow } from "./flow.ts";
 import type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
-import { HostPair, type Leg, type PairContext } from "./host_pair.ts";
+import { HostPair, type PairContext } from "./host_pair.ts";
 import { Session } from "./session.ts";
+import { type SparePortEffects, SparePorts } from "./spare_ports.ts";
 import { PathTiming } from "./timing.ts";
+
+/** Maximum number of keys whose floors are handed on, although this process has not used them. */
+const MAX_FORMER_KEYS = 4_096;
 
 /** The highest accepted counter by the id of a key. With it, a later process refuses recordings, too. */
 export type ReplayFloors = Readonly<Record<string, number>>;
@@ -17,8 +22,12 @@ export interface PathFinderOptions {
   readonly adopted: ReadonlyMap<number, CarrierEntry>;
   /** What {@linkcode PathFinder.floors} has last been. */
   readonly floors: ReplayFloors;
-  /** Sends a datagram from the carrier's port. It may be lost. */
-  send(datagram: Bytes, to: UdpPlace): void;
+  /** Sends a datagram. It may be lost. */
+  send(datagram: Bytes, flow: UdpFlow): void;
+  /** The address from which the routes send to a place; null: they do not lead there. */
+  usualAddressTo(place: UdpPlace): string | null;
+  /** The spare ports. */
+  readonly ports: SparePortEffects;
   /** The kernel should have this for the host from now on. */
   onMove(index: number, entry: CarrierEntry): void;
   /** A relay sees this host at a new public address. */
@@ -29,6 +38,16 @@ export interface PathFinderOptions {
 export interface FoundPath extends PeerPath {
   /** 0 unless the way is `none`. */
   readonly lostForMs: number;
+  /** For how long its pings have been answered while no way has delivered its packets. */
+  readonly losesPacketsForMs: number;
+}
+
+/** The node indexes of the hosts whose SAs have counted packets since the reading before. */
+export interface TrafficReading {
+  /** To them. */
+  readonly sent: ReadonlySet<number>;
+  /** From them. */
+  readonly received: ReadonlySet<number>;
 }
 
 /** Finds and keeps the paths of one host. `nowMs` is always the time since its boot. */
@@ -38,10 +57,14 @@ export class PathFinder {
   readonly #relays = new Map<number, HostPair>();
   /** They outlive pairs: recordings of a host that was a peer before must stay old. */
   readonly #sessions = new Map<number, Session>();
+  /** Those of an earlier process that no session has yet. Their hosts may become peers again. */
+  readonly #earlierFloors: Map<string, number>;
   /** The relays that answered at the last tick. */
   readonly #reached = new Set<HostPair>();
   readonly #lostAtMs = new WeakMap<HostPair, number>();
   readonly #context: PairContext & { isRelay: boolean };
+  readonly #ports: SparePorts;
+  #countedAtMs = -Infinity;
   #hasNews = false;
   #adopted: ReadonlyMap<number, CarrierEntry>;
 
@@ -49,11 +72,15 @@ export class PathFinder {
   constructor(options: PathFinderOptions) {
     this.#options = options;
     this.#adopted = options.adopted;
+    this.#earlierFloors = new Map(Object.entries(options.floors));
+    this.#ports = new SparePorts(options.ports);
     this.#context = {
       index: options.index,
       isRelay: false,
       relays: this.#relays,
       send: (to, leg, message, nowMs) => this.#send(to, leg, message, nowMs),
+      trialPort: (nowMs) => this.#ports.trial(nowMs),
+      hasFreshCounts: (nowMs) => nowMs - this.#countedAtMs <= PathTiming.freshCountMs,
       moved: (pair) => {
         this.#hasNews = true;
         options.onMove(pair.host.index, pair.entry);
@@ -69,7 +96,9 @@ export class PathFinder {
 
   /** What a later process needs to refuse what this one has accepted. */
   get floors(): ReplayFloors {
-    return Object.fromEntries([...this.#sessions.values()].map((one) => [one.keyId, one.highest]));
+    const former = [...this.#earlierFloors].slice(-MAX_FORMER_KEYS);
+    const present = [...this.#sessions.values()].map((one) => [one.keyId, one.highest] as const);
+    return Object.fromEntries([...former, ...present]);
   }
 
   /** Takes the hosts of a new projection. Tick afterwards. */
@@ -79,13 +108,15 @@ export class PathFinder {
     for (const [index, pair] of this.#pairs) {
       if (ids.get(index) !== pair.host.nodeId) this.#pairs.delete(index);
     }
+    const relays = [...this.#relays.values()];
     this.#relays.clear();
     for (const host of hosts) {
       const pair = this.#take(host, nowMs);
       if (host.isRelay) this.#relays.set(host.index, pair);
     }
-    for (const relay of this.#reached) {
-      if (this.#relays.get(relay.host.index) !== relay) this.#reached.delete(relay);
+    for (const relay of relays.filter((one) => this.#relays.get(one.host.index) !== one)) {
+      this.#reached.delete(relay);
+      for (const pair of this.#pairs.values()) if (pair !== relay) pair.relayDeparted(nowMs);
     }
     this.#adopted = new Map();
   }
@@ -94,6 +125,19 @@ export class PathFinder {
   wake(index: number, nowMs: number): void {
     const pair = this.#pairs.get(index);
     if (pair?.host.isPeer) pair.wake(nowMs);
+  }
+
+  /** Takes over a spare port at which the carrier takes packets, and which is open. */
+  adoptPort(port: number, nowMs: number): void {
+    this.#ports.adopt(port, nowMs);
+  }
+
+  /** Takes a reading of the counters, also one that has found nothing. Tick afterwards if it has found something. */
+  count({ sent, received }: TrafficReading, nowMs: number): void {
+    this.#countedAtMs = nowMs;
+    for (const index of sent.union(received)) this.wake(index, nowMs);
+    for (const index of sent) this.#pairs.get(index)?.deliveries.sent(nowMs);
+    for (const index of received) this.#pairs.get(index)?.deliveries.received();
   }
 
   /** An address or a route of this host has changed. Tick afterwards. */
@@ -105,13 +149,14 @@ export class PathFinder {
   }
 
   /**
-   * Takes what has come to the carrier's port. What is not authentic and new has no effect at all.
+   * Takes what has come to the carrier's port, or to a spare one. What is not authentic and new has no effect at all.
    *
+   * @param flow its source is the spare port, or else the address at which it has arrived
    * @returns whether to tick soon
    */
-  receive(bytes: Uint8Array, from: UdpPlace, nowMs: number): boolean {
+  receive(bytes: Uint8Array, flow: UdpFlow, nowMs: number): boolean {
     this.#hasNews = false;
-    if (isRemote(from)) this.#receive(bytes, from, null, nowMs);
+    if (isRemote(flow.place)) this.#receive(bytes, flow.place, flow, nowMs);
     return this.#hasNews;
   }
 
@@ -140,6 +185,7 @@ export class PathFinder {
       if (pair.way?.works(nowMs)) this.#lostAtMs.delete(pair);
       else if (!this.#lostAtMs.has(pair)) this.#lostAtMs.set(pair, nowMs);
     }
+    this.#ports.sweep((port) => pairs.some(({ entry }) => entry.source === port), nowMs);
     const isActive = busy.length > 0 || pairs.some((pair) => pair.isWaiting(nowMs));
     return isActive ? PathTiming.tickMs : PathTiming.idleTickMs;
   }
@@ -152,19 +198,29 @@ export class PathFinder {
       const isIdle = !pair.isBusy(nowMs);
       if (way === null || !way.works(nowMs)) {
         const lostForMs = nowMs - (this.#lostAtMs.get(pair) ?? nowMs);
-        return { nodeId, way: "none", relayId: null, roundTripMs: null, isIdle, lostForMs };
+        const none = { way: "none", relayId: null, roundTripMs: null } as const;
+        return { nodeId, ...none, isIdle, lostForMs, losesPacketsForMs: 0 };
       }
       const relayId: Id | null = this.#relayOf(pair)?.host.nodeId ?? null;
       const roundTripMs = Math.round((way.roundTripMs ?? 0) * 100) / 100;
       const kind = pair.isDirect ? "direct" : "relayed";
-      return { nodeId, way: kind, relayId, roundTripMs, isIdle, lostForMs: 0 };
+      const losesPacketsForMs = isIdle ? 0 : nowMs - (pair.deliveries.losesSinceMs ?? nowMs);
+      return { nodeId, way: kind, relayId, roundTripMs, isIdle, lostForMs: 0, losesPacketsForMs };
     });
+  }
+
+  /** On a relay: the hosts whose datagrams have arrived for at least this time, while its own have not reached them. */
+  unanswered(forMs: number, nowMs: number): readonly Id[] {
+    if (!this.#context.isRelay) return [];
+    return [...this.#pairs.values()].filter((pair) => pair.unansweredForMs(nowMs) >= forMs)
+      .map(({ host }) => host.nodeId);
   }
 
   #take(host: PathHost, nowMs: number): HostPair {
     const { index, key } = host;
     if (key !== null && this.#sessions.get(index)?.keyId !== key.id) {
-      this.#sessions.set(index, new Session(key, this.#options.floors[key.id] ?? 0));
+      this.#sessions.set(index, new Session(key, this.#earlierFloors.get(key.id) ?? 0));
+      this.#earlierFloors.delete(key.id);
     }
     const known = this.#pairs.get(index);
     const pair = known ?? new HostPair(host, this.#context, this.#adopted.get(index));
@@ -216,8 +272,9 @@ export class PathFinder {
     if (by.host.isRelay && !known.includes(address)) this.#options.onNewAddress(address);
   }
 
-  /** @param relay the one that has passed the datagram on; `from` is then what it has seen */
-  #receive(bytes: Uint8Array, from: UdpPlace, relay: number | null, nowMs: number): void {
+  /** @param arrival if a relay has passed the datagram on, `from` is what that has seen */
+  #receive(bytes: Uint8Array, from: UdpPlace, arrival: Leg, nowMs: number): void {
+    const relay = typeof arrival === "number" ? arrival : null;
     const datagram = decodeDatagram(bytes);
     if (datagram === null || datagram.receiver !== this.#options.index) return;
     const { sender, counter, message } = datagram;
@@ -225,17 +282,18 @@ export class PathFinder {
     if (("via" in message ? message.via : null) !== relay) return;
     const pair = this.#pairs.get(sender);
     if (pair === undefined || !this.#sessionOf(pair)?.accept(bytes, counter)) return;
+    const leg = typeof arrival === "number" ? arrival : this.#arrivedBy(arrival, nowMs);
     switch (message.kind) {
       case "ping":
-        return pair.onPing(relay ?? from, from, counter, message.flags, nowMs);
+        return pair.onPing(leg, from, counter, message.flags, nowMs);
       case "pong":
-        return pair.onPong(relay ?? from, from, message, nowMs);
+        return pair.onPong(leg, from, message, nowMs);
       case "forwarded":
         if (pair.host.isRelay) this.#receive(message.inner, message.seen, sender, nowMs);
         return;
       case "forward": {
-        if (!this.#context.isRelay) return;
-        pair.heardFrom(from, { follows: !pair.leads }, nowMs);
+        if (!this.#context.isRelay || typeof leg === "number") return;
+        pair.heardFrom(leg, { follows: !pair.leads }, nowMs);
         const target = this.#pairs.get(message.target);
         const { inner } = message;
         if (target !== undefined) {
@@ -245,12 +303,20 @@ export class PathFinder {
     }
   }
 
+  /** A flow names this host's address only if it has to. Otherwise its packets follow the host when that moves. */
+  #arrivedBy(flow: UdpFlow, nowMs: number): UdpFlow {
+    const port = sparePortOf(flow);
+    if (port !== null) this.#ports.heardAt(port, nowMs);
+    const isUsual = port === null && flow.source === this.#options.usualAddressTo(flow.place);
+    return isUsual ? { ...flow, source: null } : flow;
+  }
+
   #send(to: HostPair, leg: Leg, message: PathMessage, nowMs: number): number | null {
     const { index: sender, send } = this.#options;
     const receiver = to.host.index;
     const sealed = this.#sessionOf(to)?.seal({ sender, receiver }, message, nowMs) ?? null;
     if (sealed === null) return null;
-    if (typeof leg === "string") send(sealed.bytes, leg);
+    if (typeof leg !== "number") send(sealed.bytes, leg);
     else {
       const relay = this.#relays.get(leg);
       if (relay === undefined) return null;
@@ -261,8 +327,8 @@ export class PathFinder {
 
   /** Sends to where the kernel sends that host's frames, so that an answer proves the way of the packets. */
   #pass(to: HostPair, message: PathMessage, nowMs: number): void {
-    const { place } = to.entry;
-    if (place !== null) this.#send(to, place, message, nowMs);
+    const { place, source } = to.entry;
+    if (place !== null) this.#send(to, { place, source }, message, nowMs);
   }
 
   #sessionOf({ host }: HostPair): Session | undefined {

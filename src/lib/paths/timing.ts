@@ -30,6 +30,26 @@ export const PathTiming = {
   keepaliveMs: 20_000,
   /** How much longer the end that follows waits with its own keepalive. */
   followerMs: 3_000,
+  /** How long a pair is without an answer before it also tries from a spare port. */
+  spareAfterMs: 3_000,
+  /** How long one spare port serves for tries. */
+  trialPortMs: 10_000,
+  /** How long a spare port stays open without a datagram. */
+  sparePortMs: 60_000,
+  /** How long a pair on a spare port waits before it tries the carrier's port again. The time doubles. */
+  firstReturnMs: 1_000,
+  /** Maximum of that time. It is longer than routers keep an idle flow. */
+  longestReturnMs: 600_000,
+  /** Maximum age of a reading of the counters that a pong tells of. */
+  freshCountMs: 1_000,
+  /** How long a way that has lost packets is shunned. The time doubles while it goes on losing them. */
+  firstShunMs: 60_000,
+  /** Maximum of that time. */
+  longestShunMs: 3_600_000,
+  /** How long after a relay's departure an address counts only if a different relay names it. */
+  doubtMs: 60_000,
+  /** Maximum time between two pings of a host that gets no answer, for them to count as one series. */
+  seriesMs: 30_000,
   /** How often to look at the times while a pair is busy or a ping is unanswered. */
   tickMs: 100,
   /** How often to look otherwise. */

@@ -48,6 +48,7 @@ export {
 } from "./sockets/inet_socket.ts";
 export { holdPort, type PortSocket, type PortToHold } from "./sockets/port_socket.ts";
 export { RawSender } from "./sockets/raw_sender.ts";
+export { usualAddressTo } from "./sockets/own_address.ts";
 export type {
   SharedPort,
   SharedPortChannel,

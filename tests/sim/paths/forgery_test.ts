@@ -38,6 +38,95 @@ Deno.test("paths: a recorded datagram gets no answer and moves nothing, also aft
   });
 });
 
+Deno.test("paths: a recording of a former peer gets no answer after two restarts, when it is a peer again", () => {
+  forSeeds(1, (world) => {
+    const recorded = recordedWorld(world);
+    const [, host, peer] = world.hosts;
+    host.peers.delete(peer);
+    for (let count = 0; count < 2; count++) {
+      host.stopAgent();
+      host.startAgent();
+    }
+    host.peers.add(peer);
+    host.project();
+    for (const { bytes, from, to } of recorded) assertIgnored(to, bytes, from);
+  });
+});
+
+Deno.test("paths: a relay that has put itself into a direct path loses that place when it departs", () => {
+  forSeeds(2, (world) => {
+    const hostile = world.add("public", { isRelay: true });
+    world.add("public", { isRelay: true, delayMs: 40 });
+    const pair = [world.add("random"), world.add("random")] as const;
+    world.share(...pair);
+    // It names a port of its own for each end, and passes on what arrives there.
+    const portOf = ({ index }: Host) => `${hostile.address}:${index}`;
+    const seenAt = new Map<Host, string>();
+    let [passed, counter] = [0, 0];
+    hostile.intercept = (payload, from, to) => {
+      const target = pair.find((one) => portOf(one) === to);
+      if (target !== undefined) {
+        const sender = pair[0] === target ? pair[1] : pair[0];
+        const place = seenAt.set(sender, from).get(target);
+        if (place !== undefined) world.send(hostile, portOf(sender), place, payload);
+        passed++;
+        return true;
+      }
+      const outer = payload instanceof Uint8Array ? decodeDatagram(payload) : null;
+      if (outer?.message.kind !== "forward") return false;
+      const [sender, receiver] = [
+        world.hosts[outer.sender - 1],
+        world.hosts[outer.message.target - 1],
+      ];
+      const place = hostile.kernel.get(receiver.index)?.place ?? null;
+      if (place === null || receiver.isRelay) return false;
+      const message = {
+        kind: "forwarded",
+        seen: portOf(sender),
+        inner: outer.message.inner,
+      } as const;
+      counter = Math.max(counter + 1, Math.floor(hostile.uptimeMs * 1000) + 500);
+      const datagram = { sender: hostile.index, receiver: receiver.index, counter, message };
+      const bytes = encodeDatagram(datagram, hostile.keyWith(receiver).derive());
+      world.send(hostile, `${hostile.address}:19998`, place, bytes);
+      return true;
+    };
+    world.start();
+    const streams = world.pairs().map(([from, to]) => world.stream(from, to, 200));
+    world.run(15_000);
+    const ways = () => world.pairs().map(([from, to]) => wayOf(from, to));
+    assert.deepEqual([ways(), passed > 50], [["direct", "direct"], true]);
+
+    for (const stream of streams) stream.takeSilenceMs();
+    hostile.isRelay = false;
+    for (const host of world.hosts) world.after(world.prng.below(5_000), () => host.project());
+    world.run(10_000);
+    passed = 0;
+    world.run(90_000);
+    assert.deepEqual([ways(), passed], [["by node2", "by node2"], 0]);
+    for (const stream of streams) assert.ok(stream.takeSilenceMs() < 500);
+  });
+});
+
+Deno.test("paths: a true direct path stays when a relay departs, also the last one", () => {
+  forSeeds(2, (world) => {
+    const relays = [10, 40].map((delayMs) => world.add("public", { isRelay: true, delayMs }));
+    const [one, other] = [world.add("masquerade"), world.add("double")];
+    world.share(one, other);
+    world.start();
+    const stream = world.stream(one, other, 200);
+    world.run(5_000);
+    const moves = one.moves + other.moves;
+    for (const relay of relays) {
+      relay.isRelay = false;
+      world.project();
+      world.run(70_000);
+    }
+    assert.deepEqual([wayOf(one, other), one.moves + other.moves], ["direct", moves]);
+    assert.ok(stream.takeSilenceMs() < 500);
+  });
+});
+
 Deno.test("paths: a datagram with any bit changed, cut short or made longer gets no answer, and spoils nothing", () => {
   forSeeds(1, (world) => {
     const tried = new Set<string>();

@@ -5,6 +5,8 @@ import {
   PathFinder,
   type PathMembers,
   type ReplayFloors,
+  sparePortOf,
+  type UdpFlow,
 } from "../../../src/lib/paths/mod.ts";
 import { CARRIER_PORT } from "../../../src/protocol/mod.ts";
 import type { Lan, World } from "./world.ts";
@@ -29,6 +31,17 @@ export interface Frame {
 export class Host {
   readonly peers = new Set<Host>();
   readonly kernel = new Map<number, CarrierEntry>();
+  /** Its further addresses. Its routes never choose them. */
+  readonly aliases: string[] = [];
+  /** The spare ports at which the kernel takes packets, and those that the agent has open. */
+  readonly admittedPorts = new Set<number>();
+  readonly openPorts = new Set<number>();
+  /** Whether it has the keys for its peers' packets. */
+  hasKeys = true;
+  /** False: like release 0.2.0, it tells no peer what it has received. */
+  tellsTally = true;
+  /** A hostile program on it. True: it has taken the packet. */
+  intercept: ((payload: Uint8Array | Frame, from: string, to: string) => boolean) | null = null;
   isOn = true;
   boots = 0;
   finder: PathFinder | null = null;
@@ -38,7 +51,7 @@ export class Host {
   readonly newAddresses: string[] = [];
   #bootAtMs: number;
   #floors: ReplayFloors = {};
-  #counted = new Set<number>();
+  #counted = { sent: new Set<number>(), received: new Set<number>() };
   #tickAtMs = Infinity;
 
   constructor(
@@ -66,9 +79,22 @@ export class Host {
       index: this.index,
       adopted: new Map(this.kernel),
       floors: this.#floors,
-      send: (datagram, to) => {
+      send: (datagram, flow) => {
+        const port = sparePortOf(flow);
+        if (port !== null && !this.openPorts.has(port)) return;
         this.sentBytes += HEADER_BYTES + datagram.length;
-        this.world.send(this, to, datagram);
+        this.#send(flow, datagram);
+      },
+      usualAddressTo: () => this.address,
+      ports: {
+        open: () => {
+          const port = 32_768 + this.world.prng.below(28_000);
+          this.openPorts.add(port);
+          return port;
+        },
+        admit: (port) => void this.admittedPorts.add(port),
+        close: (port) =>
+          [this.openPorts, this.admittedPorts].forEach((ports) => ports.delete(port)),
       },
       onMove: (index, entry) => {
         this.moves++;
@@ -76,6 +102,11 @@ export class Host {
       },
       onNewAddress: (address) => this.newAddresses.push(address),
     });
+    this.openPorts.clear();
+    for (const port of this.admittedPorts) {
+      this.openPorts.add(port);
+      this.finder.adoptPort(port, this.uptimeMs);
+    }
     this.project();
   }
 
@@ -96,6 +127,7 @@ export class Host {
     this.#bootAtMs = this.world.nowMs - 5_000;
     this.#floors = {};
     this.kernel.clear();
+    this.admittedPorts.clear();
     this.startAgent();
   }
 
@@ -120,18 +152,22 @@ export class Host {
 
   /** A workload sends a packet. */
   sendTo(to: Host, onArrival: () => void): void {
-    this.#counted.add(to.index);
+    this.#counted.sent.add(to.index);
     this.#route({ from: this, to, hop: 0, ttl: 64, onArrival });
   }
 
-  receive(payload: Uint8Array | Frame, from: string): void {
-    if (!this.isOn) return;
+  receive(payload: Uint8Array | Frame, from: string, to = `${this.address}:${CARRIER_PORT}`): void {
+    const [address, port] = [to.split(":")[0], Number(to.split(":")[1])];
+    const spare = payload instanceof Uint8Array ? this.openPorts : this.admittedPorts;
+    if (!this.isOn || (port !== CARRIER_PORT && !spare.has(port))) return;
     if (payload instanceof Uint8Array) {
+      const flow = { place: from, source: port === CARRIER_PORT ? address : port };
       this.receivedBytes += HEADER_BYTES + payload.length;
-      if (this.finder?.receive(payload, from, this.uptimeMs)) this.#tickIn(SETTLE_MS);
+      if (this.finder?.receive(payload, flow, this.uptimeMs)) this.#tickIn(SETTLE_MS);
     } else if (payload.hop !== this.index) return;
     else if (payload.to === this) {
-      this.#counted.add(payload.from.index);
+      if (!this.hasKeys) return;
+      this.#counted.received.add(payload.from.index);
       payload.onArrival();
     } else if (this.isRelay && payload.ttl > 1) this.#route({ ...payload, ttl: payload.ttl - 1 });
   }
@@ -144,8 +180,14 @@ export class Host {
 
   #route(frame: Frame): void {
     const hop = this.kernel.get(frame.to.index)?.hop ?? null;
-    const place = hop === null ? null : this.kernel.get(hop)?.place ?? null;
-    if (hop !== null && place !== null) this.world.send(this, place, { ...frame, hop });
+    const { place = null, source = null } = (hop !== null && this.kernel.get(hop)) || {};
+    if (hop !== null && place !== null) this.#send({ place, source }, { ...frame, hop });
+  }
+
+  #send({ place, source }: UdpFlow, payload: Uint8Array | Frame): void {
+    const address = typeof source === "string" ? source : this.address;
+    if (address !== this.address && !this.aliases.includes(address)) return;
+    this.world.send(this, `${address}:${sparePortOf({ source }) ?? CARRIER_PORT}`, place, payload);
   }
 
   #members(): PathMembers {
@@ -159,7 +201,7 @@ export class Host {
         index: one.index,
         isRelay: one.isRelay,
         isPeer: this.peers.has(one),
-        places: [...new Set([one.address, ...one.isRelay ? [this.world.publicAddressOf(one)] : []])]
+        places: [...new Set(this.#addressesOf(one))]
           .filter((address) => address !== this.address).map((address) =>
             `${address}:${CARRIER_PORT}`
           ),
@@ -168,10 +210,19 @@ export class Host {
     };
   }
 
+  /** A host with a further address is known only by that. */
+  #addressesOf(one: Host): readonly string[] {
+    if (one.aliases.length > 0) return one.aliases;
+    return [one.address, ...one.isRelay ? [this.world.publicAddressOf(one)] : []];
+  }
+
   #look(): void {
-    if (this.#counted.size === 0) return;
-    for (const index of this.#counted) this.finder?.wake(index, this.uptimeMs);
-    this.#counted.clear();
+    const reading = this.#counted;
+    const busy = reading.sent.union(reading.received);
+    if (this.tellsTally) this.finder?.count(reading, this.uptimeMs);
+    else for (const index of busy) this.finder?.wake(index, this.uptimeMs);
+    if (busy.size === 0) return;
+    this.#counted = { sent: new Set(), received: new Set() };
     this.#tickIn(0);
   }
 

@@ -103,7 +103,7 @@ Deno.test("paths: the two ends may rest on different relays, and one that loses 
     const [one, other] = restingPair(world, 2, "random");
     const [first, second] = world.hosts;
     other.stopAgent();
-    other.kernel.set(one.index, { place: null, hop: second.index });
+    other.kernel.set(one.index, { place: null, source: null, hop: second.index });
     first.lan.delayMs = second.lan.delayMs;
     other.startAgent();
     world.run(REST_MS);

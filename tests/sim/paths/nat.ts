@@ -9,12 +9,17 @@ export type NatKind = "one-to-one" | "masquerade" | "random";
 interface Flow {
   readonly inside: string;
   readonly remote: string;
-  readonly port: number;
+  /** Null: it began while the router had no rules, and is never translated. */
+  readonly port: number | null;
   usedAtMs: number;
 }
 
 /** One translating router, after Linux's conntrack. Places are `address:port`. */
 export class Nat {
+  /** False: it forwards without translating, as a router does for a moment when it boots. */
+  hasRules = true;
+  /** The place inside to which an opened port leads, by that port. */
+  readonly forwarded = new Map<number, string>();
   #flows: Flow[] = [];
 
   /** @param target the address behind a `one-to-one` router */
@@ -25,8 +30,8 @@ export class Nat {
     readonly target = "",
   ) {}
 
-  /** The source that the outside sees. */
-  outward(inside: string, remote: string, nowMs: number): string {
+  /** The source that the outside sees; null: it is private, and the provider drops it. */
+  outward(inside: string, remote: string, nowMs: number): string | null {
     let port = Number(inside.split(":")[1]);
     if (this.kind === "one-to-one") return `${this.address}:${port}`;
     let flow = this.#find(nowMs, (one) => one.inside === inside && one.remote === remote);
@@ -35,11 +40,10 @@ export class Nat {
         this.#find(nowMs, (one) => one.port === port && one.remote === remote) !== undefined;
       if (this.kind === "random") port = 1024 + this.prng.below(64_000);
       while (isTaken()) port = 1024 + this.prng.below(64_000);
-      flow = { inside, remote, port, usedAtMs: nowMs };
-      this.#flows = [...this.#flows.filter(({ usedAtMs }) => nowMs - usedAtMs < FORGET_MS), flow];
+      flow = this.#add({ inside, remote, port: this.hasRules ? port : null, usedAtMs: nowMs });
     }
     flow.usedAtMs = nowMs;
-    return `${this.address}:${flow.port}`;
+    return flow.port === null ? null : `${this.address}:${flow.port}`;
   }
 
   /** The destination inside; null: it is dropped. */
@@ -47,7 +51,11 @@ export class Nat {
     const [address, port] = to.split(":");
     if (address !== this.address) return null;
     if (this.kind === "one-to-one") return `${this.target}:${port}`;
-    const flow = this.#find(nowMs, (one) => one.port === Number(port) && one.remote === remote);
+    const inside = this.forwarded.get(Number(port));
+    const flow = this.#find(nowMs, (one) => one.port === Number(port) && one.remote === remote) ??
+      (inside === undefined
+        ? undefined
+        : this.#add({ inside, remote, port: Number(port), usedAtMs: nowMs }));
     if (flow === undefined) return null;
     flow.usedAtMs = nowMs;
     return flow.inside;
@@ -55,6 +63,12 @@ export class Nat {
 
   forget(): void {
     this.#flows = [];
+  }
+
+  #add(flow: Flow): Flow {
+    const isKept = ({ usedAtMs }: Flow) => flow.usedAtMs - usedAtMs < FORGET_MS;
+    this.#flows = [flow, ...this.#flows.filter(isKept)];
+    return flow;
   }
 
   #find(nowMs: number, matches: (flow: Flow) => boolean): Flow | undefined {

@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { CARRIER_PORT } from "../../../src/protocol/mod.ts";
 import { Prng } from "../esp/prng.ts";
 import { type Frame, Host } from "./host.ts";
 import { Nat, type NatKind } from "./nat.ts";
@@ -50,7 +49,7 @@ export class World {
   onDatagram: (recorded: Recorded) => void = () => {};
   /** By time, the next one last. */
   readonly #events: { readonly atMs: number; readonly run: () => void }[] = [];
-  readonly #cuts = new Set<readonly [Host, Host]>();
+  readonly #cuts = new Set<readonly [from: Host, to: Host, what: "all" | "packets"]>();
   #addresses = 0;
 
   constructor(readonly seed: number) {
@@ -111,27 +110,34 @@ export class World {
     nat.forget();
   }
 
-  /** Drops all between two hosts. @returns what mends it */
-  cut(one: Host, other: Host): () => void {
-    const mends = [this.cutOneWay(one, other), this.cutOneWay(other, one)];
+  /** Drops all between two hosts, or only the packets of workloads. @returns what mends it */
+  cut(one: Host, other: Host, what: "all" | "packets" = "all"): () => void {
+    const mends = [this.cutOneWay(one, other, what), this.cutOneWay(other, one, what)];
     return () => mends.forEach((mend) => mend());
   }
 
-  cutOneWay(from: Host, to: Host): () => void {
-    const cut = [from, to] as const;
+  /** `packets`: the agents' datagrams still pass. */
+  cutOneWay(from: Host, to: Host, what: "all" | "packets" = "all"): () => void {
+    const cut = [from, to, what] as const;
     this.#cuts.add(cut);
     return () => void this.#cuts.delete(cut);
   }
 
-  send(sender: Host, to: string, payload: Uint8Array | Frame): void {
+  send(sender: Host, source: string, to: string, payload: Uint8Array | Frame): void {
     if (!sender.isOn) return;
-    let from = `${sender.address}:${CARRIER_PORT}`;
     const { lan } = sender;
     if (to.startsWith("192.168.")) {
-      return this.after(0.2, () => this.#deliver(sender, lan, from, to, payload));
+      return this.after(0.2, () => this.#deliver(sender, lan, source, to, payload));
     }
-    for (const nat of lan.nats) from = nat.outward(from, to, this.nowMs);
-    const target = this.hosts.find((host) => to.startsWith(`${this.publicAddressOf(host)}:`))?.lan;
+    const from = lan.nats.reduce<string | null>(
+      (inside, nat) => inside && nat.outward(inside, to, this.nowMs),
+      source,
+    );
+    if (from === null) return;
+    const [address] = to.split(":");
+    const target = this.hosts.find((host) =>
+      address === this.publicAddressOf(host) || host.aliases.includes(address)
+    )?.lan;
     // No router turns packets back into its own network.
     if (
       target === undefined || (target === lan && lan.nats.length > 0) ||
@@ -219,13 +225,18 @@ export class World {
   }
 
   #deliver(sender: Host, lan: Lan, from: string, to: string, payload: Uint8Array | Frame): void {
+    const [address] = to.split(":");
     const host = this.hosts.find((one) =>
-      one.lan === lan && to === `${one.address}:${CARRIER_PORT}`
+      one.lan === lan && (one.address === address || one.aliases.includes(address))
     );
     if (host === undefined) return;
-    for (const [one, other] of this.#cuts) if (one === sender && other === host) return;
+    for (const [one, other, what] of this.#cuts) {
+      const isHit = what === "all" || !(payload instanceof Uint8Array);
+      if (one === sender && other === host && isHit) return;
+    }
+    if (host.intercept?.(payload, from, to)) return;
     if (payload instanceof Uint8Array) this.onDatagram({ bytes: payload, from, to: host });
-    host.receive(payload, from);
+    host.receive(payload, from, to);
   }
 }
 

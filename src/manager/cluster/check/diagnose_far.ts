@@ -7,7 +7,7 @@ import type {
   ProbeSize,
   ProbeVerdict,
 } from "../../../model/mod.ts";
-import { CARRIER_PORT, siteMtuBytesOf } from "../../../protocol/mod.ts";
+import { CARRIER_PORT, isRelay, siteMtuBytesOf } from "../../../protocol/mod.ts";
 import { type ClusterState, hasIpv6Underlay, lackForSites } from "../../state/mod.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { apart, blame, type CheckedEnd, clipped, notChecked, OK } from "./diagnose_pair.ts";
@@ -21,6 +21,8 @@ export interface FarSurroundings {
   readonly hostnameOf: (nodeId: Id) => string;
   /** Whether a host reports that no UDP of the carrier passes its network. */
   readonly isUdpBlocked: (nodeId: Id) => boolean;
+  /** The relay that gets a host's pings, and whose answers do not arrive there; null: none reports that. */
+  readonly unheardRelayOf: (nodeId: Id) => string | null;
   readonly hasIpv6Underlay: (nodeId: Id) => boolean;
   /** Why a host can have no far peers, in words that follow its name; null: it can. */
   readonly lackOf: (nodeId: Id) => string | null;
@@ -49,6 +51,12 @@ export function farSurroundings(
     encrypted: (state.networks.get(networkId)?.keys ?? null) !== null,
     hostnameOf: (nodeId) => hostnameOf(state, nodeId),
     isUdpBlocked: (nodeId) => hostFaults(nodeId).some(({ code }) => code === "udp-blocked"),
+    unheardRelayOf: (nodeId) => {
+      const isOfHost = ({ code, subject }: Fault) =>
+        code === "answers-lost" && subject === hostnameOf(state, nodeId);
+      const relays = [...state.nodes.values()].filter(isRelay);
+      return relays.find(({ id }) => hostFaults(id).some(isOfHost))?.facts.hostname ?? null;
+    },
     hasIpv6Underlay: (nodeId) =>
       hasIpv6Underlay(state.nodes.get(nodeId)?.facts ?? { vtepAddress: "" }),
     lackOf: (nodeId) => {
@@ -120,6 +128,15 @@ function tooNarrow({ from, to, sender, around }: Pair): ProbeVerdict {
 }
 
 function noPath({ from, to, around }: Pair): ProbeVerdict {
+  for (const { nodeId, hostname } of [from, to]) {
+    const relay = around.unheardRelayOf(nodeId);
+    if (relay === null) continue;
+    return blame(
+      "firewall",
+      `the pings of ${hostname} reach the relay ${relay}, and its answers are lost: let UDP from port ` +
+        `${CARRIER_PORT} out of the network of ${relay}, and answers into that of ${hostname}`,
+    );
+  }
   const blocked = [from, to].find(({ nodeId }) => around.isUdpBlocked(nodeId))?.hostname;
   if (blocked !== undefined) {
     return blame(

@@ -44,6 +44,7 @@ function judge(from: Seen, to: Seen = from, around: Partial<FarSurroundings> = {
     encrypted: false,
     hostnameOf: (id) => id,
     isUdpBlocked: () => false,
+    unheardRelayOf: () => null,
     hasIpv6Underlay: () => false,
     lackOf: () => null,
     ...around,
@@ -94,6 +95,11 @@ Deno.test("without a path, a network that blocks UDP is named, and otherwise the
     const { small } = judge(from, lost, { isUdpBlocked });
     assert.match(words(small), /^firewall: UDP is blocked between office and.* 19998/);
   }
+  const unheardRelayOf = (id: string) => id === "office" ? "cloud" : null;
+  assert.match(
+    words(judge(lost, lost, { isUdpBlocked, unheardRelayOf }).small),
+    /^firewall: the pings of office reach the relay cloud, and its answers are lost/,
+  );
 });
 
 Deno.test("on a path that answers, the counters tell a missing key from a loss", () => {
