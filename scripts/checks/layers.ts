@@ -67,7 +67,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/dataplane": "host:type host/files host/names:type kernel kernel/access kernel/ipsec:type",
   "host/underlay": "host host/counters kernel protocol lib/probe lib/sys",
   "host/paths":
-    "host:type host/files kernel:type kernel/far protocol lib/esp lib/netlink lib/paths lib/sys",
+    "host:type host/files kernel:type kernel/far protocol lib/esp lib/netlink lib/paths lib/sys lib/tls:type",
   "host/counters":
     "host:type kernel:type kernel/far kernel/ipsec protocol lib/esp lib/netlink lib/sys",
   "host/names": "host:type host/files host/machine kernel protocol lib/netlink lib/sys",

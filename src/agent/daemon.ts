@@ -87,11 +87,12 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     directory: paths.store,
     logger,
     onAutolock: () => agent?.factsChanged(),
+    onPackets: (stream) => agent === null ? stream.close() : host.farPaths.accept(stream),
     onStranger: (address) => agent?.consider(address),
     stop: (code) => stop.resolve(code),
   });
   await manager.start();
-  const host = await startHost(
+  const host: RunningHost = await startHost(
     options,
     machine,
     files,

@@ -9,8 +9,10 @@ import {
 import { IdentityStore, type NodeRecord, type OwnLeader } from "../host/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
+import { PACKET_PROTOCOL } from "../lib/paths/mod.ts";
 import { limitSegments, systemClock, systemRandom } from "../lib/sys/mod.ts";
 import {
+  type ByteStream,
   createManagerStreams,
   Dialer,
   type Listener,
@@ -40,7 +42,7 @@ import {
 } from "../manager/store/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
 import type { AppCounters, AppOptions } from "../protocol/http/mod.ts";
-import { NOT_LEADING, scopeOf, siteOf } from "../protocol/mod.ts";
+import { Level, NOT_LEADING, scopeOf, siteOf } from "../protocol/mod.ts";
 import { ManagerKeys } from "../protocol/trust/mod.ts";
 import { followAutolock } from "./follow_autolock.ts";
 import { AGENT_VERSION } from "./version.ts";
@@ -66,6 +68,8 @@ export interface ManagerOptions extends Pick<AppOptions, "metrics"> {
   readonly logger: Logger;
   /** A peer with a manager's certificate was refused: there may be a manager at this address. */
   readonly onStranger: (address: string) => void;
+  /** A member has connected for its packets. */
+  readonly onPackets: (stream: ByteStream) => void;
   /** The store can no longer acknowledge anything. `lost`: the disk has lost acknowledged data, or this program is too old for it. `error` is the store's own. */
   readonly onFailure: (kind: "failed" | "lost", error?: Error) => void;
 }
@@ -169,7 +173,7 @@ export class Manager implements OwnLeader {
     };
     const manager: Manager = new Manager(parts, trust);
     try {
-      await manager.#listen(identity, options.metrics);
+      await manager.#listen(identity, options);
     } catch (error) {
       await manager.close();
       throw error;
@@ -268,7 +272,7 @@ export class Manager implements OwnLeader {
     return { kind: "node", id: this.#parts.record.nodeId, role: "manager" } as const;
   }
 
-  async #listen(identity: TlsIdentity, metrics: AppOptions["metrics"]): Promise<void> {
+  async #listen(identity: TlsIdentity, { metrics, onPackets }: ManagerOptions): Promise<void> {
     const { record, logger, streams, known, store } = this.#parts;
     const denials = new RefusalLog(systemClock, logger);
     const app = createClusterApp(this.#plane, {
@@ -293,7 +297,12 @@ export class Manager implements OwnLeader {
           principal: principalOf(this.#plane.state, peer),
           address: peer.address,
         }).then((response) => known.describe(request, response, store.leader?.id)),
-      upgrade: streams.upgrade,
+      upgrades: [streams.upgrade, {
+        protocol: PACKET_PROTOCOL,
+        isForWorkers: true,
+        // An older leader would refuse the reports of such paths.
+        accept: (one) => this.#plane.state.level >= Level.edge ? onPackets(one) : one.close(),
+      }],
     });
     try {
       limitSegments(this.#listener.port, MAX_SEGMENT_BYTES);

@@ -7,14 +7,14 @@ import type { Trust } from "../lib/ca/mod.ts";
 import { systemClock, systemRandom } from "../lib/sys/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type { OwnManager } from "../model/mod.ts";
-import type { AppCounters, AppOptions } from "../protocol/http/mod.ts";
-import type { Manager } from "./manager.ts";
+import type { AppCounters } from "../protocol/http/mod.ts";
+import type { Manager, ManagerOptions } from "./manager.ts";
 
 /** How often a manager whose disk is full looks for room. */
 const RESUME_MS = 2_000;
 
 /** Ports and callbacks of {@linkcode ManagerRole}. */
-export interface ManagerRoleOptions extends Pick<AppOptions, "metrics"> {
+export interface ManagerRoleOptions extends Pick<ManagerOptions, "metrics" | "onPackets"> {
   readonly files: LockableFiles;
   /** The disk now follows a changed setting of autolock. */
   readonly onAutolock?: (() => void) | undefined;
@@ -198,6 +198,7 @@ export class ManagerRole implements OwnLeader {
       onStranger,
       onAutolock: this.#options.onAutolock,
       metrics: this.#options.metrics,
+      onPackets: this.#options.onPackets,
       onFailure: (kind, error) => {
         if (kind === "lost") {
           this.#isLost = true;

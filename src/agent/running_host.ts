@@ -89,6 +89,7 @@ export interface RunningHost {
   readonly kubernetes: KubernetesNode;
   readonly addressWatch: AddressWatch;
   readonly tracer: Tracer;
+  readonly farPaths: Pick<HostPaths, "accept">;
   /** Status with the present counters. */
   status(): Promise<HostStatus>;
   /** What metrics need beside the status. */
@@ -264,6 +265,7 @@ export async function startHost(
     kubernetes,
     addressWatch,
     tracer,
+    farPaths,
     status: async () => {
       const { summary, peers } = await ipsec.count(agent.projection());
       return {

@@ -133,9 +133,19 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       tone: "bad",
       title: `UDP is blocked between ${host} and the relays`,
       text: `It reaches the leader by TCP, but no relay answers its datagrams (${tried}). ` +
-        "So its workloads reach no other site. " +
+        "No manager relays its packets by TCP either, so its workloads reach no other site. " +
         `Let UDP port ${CARRIER_PORT} out of its network and into the relays, and see whether they run. ` +
         "If its datagrams do arrive, agent doctor on a manager says so.",
+    }),
+  },
+  "by-tcp": {
+    notice: ({ host, relays }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `${host} sends its packets by TCP`,
+      text:
+        `No answer to its UDP comes from ${relays}. TCP is slower, and works only while the agents at both ends run. ` +
+        `Let UDP port ${CARRIER_PORT} out of its network and into the relays: it then goes back by itself.`,
     }),
   },
   "no-relay": {

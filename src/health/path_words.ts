@@ -1,14 +1,15 @@
 import type { Id } from "../base/mod.ts";
 import type { CheckedPath } from "../model/mod.ts";
 
-/** `direct`, `relayed by cloud`, `relayed by cloud (idle)` or `no path`. */
+/** `direct`, `relayed by cloud`, `relayed by cloud (TCP, idle)` or `no path`. */
 export function wayWords(
-  { way, relayId, isIdle }: CheckedPath & { readonly isIdle?: boolean },
+  { way, relayId, isIdle, isByTcp }: CheckedPath & { readonly isIdle?: boolean },
   hostnameOf: (nodeId: Id) => string,
 ): string {
   if (way === "none") return "no path";
   const words = relayId === null ? way : `relayed by ${hostnameOf(relayId)}`;
-  return isIdle ? `${words} (idle)` : words;
+  const notes = [...isByTcp ? ["TCP"] : [], ...isIdle ? ["idle"] : []];
+  return notes.length === 0 ? words : `${words} (${notes.join(", ")})`;
 }
 
 /** `0.4 ms` or `23 ms`; null when the path has no round trip. */

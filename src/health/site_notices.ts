@@ -1,6 +1,7 @@
 import { parseSocketAddress } from "../base/mod.ts";
 import { scopeOf, siteOf } from "../protocol/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
+import { faultNotices } from "./fault_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";
 
@@ -27,4 +28,11 @@ function isHiddenManager({ role, publicAddresses = [], controlAddress }: NodeVie
 function isServedFromAfar(node: NodeView, leader: NodeView): boolean {
   return node.alive && siteOf(node) !== siteOf(leader) &&
     !node.hostFaults?.some(({ code }) => CUT_OFF.includes(code));
+}
+
+/** A notice for each host that sends its packets by TCP. */
+export function tcpNotices(nodes: readonly NodeView[]): readonly Notice[] {
+  return nodes.filter(({ alive }) => alive).flatMap(({ hostname, hostFaults = [] }) =>
+    faultNotices(hostFaults.filter(({ code }) => code === "by-tcp"), { hostname, isRemote: true })
+  );
 }

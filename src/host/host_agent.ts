@@ -238,6 +238,11 @@ export class HostAgent {
     void this.#reporter.send();
   }
 
+  /** Makes a connection to a manager for a different protocol than HTTP; null: the node is no known manager. */
+  openUpgrade(manager: Id, protocol: string): ReturnType<ManagerContact["openUpgrade"]> {
+    return this.#contact.openUpgrade(manager, protocol);
+  }
+
   /** A known manager, perhaps this host, has a new address. */
   relocate(manager: ManagerAddress): void {
     this.#contact.relocate(manager);

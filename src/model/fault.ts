@@ -84,6 +84,8 @@ export interface FaultArguments {
   "port-lost": "port";
   /** The host reaches the leader, but no relay answers its datagrams at the addresses `tried`. */
   "udp-blocked": "tried";
+  /** The host reaches these `relays` only by TCP. */
+  "by-tcp": "relays";
   /** The host has no direct path to a peer in a different site, and the cluster has no relay. */
   "no-relay": never;
   /** The host has packets for the host of a different site that is the subject, and no path to it. */

@@ -21,7 +21,7 @@ export interface CheckOrder {
 }
 
 /** The path that the frames to a host of a different site took. */
-export type CheckedPath = Pick<PeerPath, "way" | "relayId" | "roundTripMs">;
+export type CheckedPath = Pick<PeerPath, "way" | "relayId" | "roundTripMs" | "isByTcp">;
 
 /** What only a check between two sites finds. */
 export interface CheckedFar {

@@ -59,6 +59,8 @@ export interface PeerPath {
   readonly roundTripMs: number | null;
   /** Whether the pair has had no traffic for a while. It then rests on a relay, and looks for no direct path. */
   readonly isIdle: boolean;
+  /** True if the packets go by TCP between a relay and one of the two hosts. Absent: they do not. */
+  readonly isByTcp?: boolean;
 }
 
 /** `translated`: the joining host has seen the probe come from a different address, so a NAT is in between. */

@@ -56,6 +56,7 @@ export const Level = {
    * - Hosts of a site exchange their boot keys without a leader.
    * - A network can have spare endpoints.
    * - A host takes part in traces.
+   * - A path between sites can be by TCP.
    */
   edge: 9,
 } as const;

@@ -89,6 +89,7 @@ export {
   CARRIER_PORT,
   CARRIER_VNI,
   carrierMtuBytes,
+  checkedPathOf,
   DEFAULT_SITE,
   FAR_PREFIX,
   farAddressOf,

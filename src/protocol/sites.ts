@@ -1,6 +1,13 @@
 /** The rules of sites that managers and hosts must agree on. */
 import type { Id } from "../base/mod.ts";
-import type { Node, PeerPath, ProjectedSites, Projection, Settings } from "../model/mod.ts";
+import type {
+  CheckedPath,
+  Node,
+  PeerPath,
+  ProjectedSites,
+  Projection,
+  Settings,
+} from "../model/mod.ts";
 import { overlayMtuBytes } from "./encapsulation.ts";
 
 /** The site of every node that has not been given a different one. */
@@ -52,11 +59,19 @@ export function farAddressOf(index: number): string {
   return `240.65.${index >> 8}.${index & 255}`;
 }
 
-/** The order in which paths are shown, from 0: no path, relayed, direct, idle. */
-export function pathRank({ way, isIdle }: Pick<PeerPath, "way" | "isIdle">): number {
+/** The order in which paths are shown, from 0: no path, by TCP, relayed, direct, idle. */
+export function pathRank(
+  { way, isIdle, isByTcp }: Pick<PeerPath, "way" | "isIdle" | "isByTcp">,
+): number {
   if (way === "none") return 0;
-  if (isIdle) return 3;
-  return way === "relayed" ? 1 : 2;
+  if (isIdle) return 4;
+  if (isByTcp) return 1;
+  return way === "relayed" ? 2 : 3;
+}
+
+/** Only the fields that say how packets travel. */
+export function checkedPathOf({ way, relayId, roundTripMs, isByTcp }: CheckedPath): CheckedPath {
+  return { way, relayId, roundTripMs, ...isByTcp && { isByTcp } };
 }
 
 /** How this host reaches a member: by its underlay address, or by its far address inside the carrier. */

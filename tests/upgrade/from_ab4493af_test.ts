@@ -61,5 +61,12 @@ Deno.test("a cluster of ab4493af with two sites is upgraded and goes back, and n
     await capture.end();
     assert.notDeepEqual(await capture.packets("esp"), []);
     assert(!await capture.contains(MARKER));
+
+    // The far host runs the release, and its peer now has only TCP.
+    await near.sh(`nft 'table inet no_udp {
+      chain in { type filter hook input priority -500; iif != lo udp dport 19998 drop; }
+      chain out { type filter hook output priority -500; oif != lo udp dport 19998 drop; }
+    }'`);
+    await waitFor("packets by TCP", () => plain[1].reaches(plain[0].ip));
   });
 });

@@ -1,7 +1,8 @@
-import { Dialer } from "../../lib/tls/mod.ts";
+import type { Id } from "../../base/mod.ts";
+import { type ByteStream, Dialer } from "../../lib/tls/mod.ts";
 import type { FollowOptions, ManagerAddress } from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
-import { ManagerKeys } from "../../protocol/trust/mod.ts";
+import { dialAddressOf, ManagerKeys } from "../../protocol/trust/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { DialOrders } from "../leader/dial_trial.ts";
 import { LeaderLink } from "../leader/leader_link.ts";
@@ -13,6 +14,8 @@ import { LastAddresses } from "./last_addresses.ts";
 
 /** How long a manager may take to answer. The kernel gives up on an unused address of its link after this time, too. */
 const FIND_TIMEOUT_MS = 3_000;
+/** How long a manager may take to switch protocols, on a link that is not slow. */
+const UPGRADE_TIMEOUT_MS = 4_000;
 
 /** The managers that this node believes, and its connections to them. */
 export class ManagerContact {
@@ -80,6 +83,19 @@ export class ManagerContact {
     if (!managers.some((manager) => manager.id === id)) return false;
     const found = await greetManager(this.dialer, address, FIND_TIMEOUT_MS, managers);
     return !(found instanceof Error) && found.peer.id === id && this.#keys.knows(found.peer);
+  }
+
+  /** Makes a connection for a different protocol than HTTP, on the ways of all others; null: no such manager is known. */
+  openUpgrade(id: Id, protocol: string): Promise<ByteStream> | null {
+    const manager = this.incarnation.managers.find((one) => one.id === id);
+    if (manager === undefined) return null;
+    const address = dialAddressOf(manager);
+    const timeoutMs = UPGRADE_TIMEOUT_MS + this.link.slackMs;
+    return this.dialer.openUpgrade({ address, path: "/", protocol, timeoutMs }).then((stream) => {
+      if (stream.peer.id === id) return stream;
+      stream.close();
+      throw new Error(`A different manager answers at ${address}`);
+    });
   }
 
   /** Replaces all managers by the one that a person has named. */

@@ -45,5 +45,6 @@ Deno.test("paths have series only with several sites, and for a bounded number o
       'agent_path_round_trip_seconds{peer="home1",site="home"} 0.025',
     ],
   );
-  assert.equal(lines.length, 6 + 2 * 32);
+  assert(lines.includes("agent_paths_by_tcp 0"));
+  assert.equal(lines.length, 7 + 2 * 32);
 });

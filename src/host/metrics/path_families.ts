@@ -19,6 +19,11 @@ export function* ofPaths({ paths }: HostStatus): Iterable<string> {
     "Hosts of other sites, by how this one reaches them. Idle pairs rest on a relay.",
     ...counts,
   );
+  yield family(
+    "paths_by_tcp",
+    "Hosts of other sites that this one reaches by TCP to or from a relay.",
+    [paths.filter(({ isByTcp }) => isByTcp).length],
+  );
   const shown = paths.toSorted((a, b) => pathRank(a) - pathRank(b)).slice(0, MAX_PATH_PEERS);
   yield family(
     "path_info",

@@ -1,7 +1,9 @@
 import { type Clock, type Id, type Logger, RepeatingTask } from "../../base/mod.ts";
 import type { BootKeyPair } from "../../lib/esp/mod.ts";
+import { PACKET_PROTOCOL } from "../../lib/paths/mod.ts";
+import type { ByteStream } from "../../lib/tls/mod.ts";
 import type { KnownFault, PeerPath, Projection, SiteHost } from "../../model/mod.ts";
-import { faultIf } from "../../protocol/mod.ts";
+import { checkedPathOf, faultIf } from "../../protocol/mod.ts";
 import type { FarPaths, PathFacts, RunFiles } from "../mod.ts";
 import { FloorsFile } from "./floors_file.ts";
 import { pathMembersOf } from "./members.ts";
@@ -29,6 +31,8 @@ export interface PathsAgent {
   readonly reachedManagers: ReadonlyMap<Id, string>;
   /** Makes all connections to managers anew. */
   reconnect(): void;
+  /** Makes a connection to a manager for a different protocol than HTTP; null: the node is no known manager. */
+  openUpgrade(manager: Id, protocol: string): Promise<ByteStream> | null;
 }
 
 /** Ports of {@linkcode HostPaths}. */
@@ -85,9 +89,14 @@ export class HostPaths implements FarPaths {
     return sites.hosts.flatMap(({ nodeId, site }) => {
       const path = paths.get(nodeId);
       if (path === undefined || site === sites.own) return [];
-      const { way, relayId, roundTripMs, isIdle } = path;
-      return [{ nodeId, way, relayId, roundTripMs, isIdle }];
+      return [{ nodeId, ...checkedPathOf(path), isIdle: path.isIdle }];
     });
+  }
+
+  /** Takes a connection that a member has made to this manager for its packets. */
+  accept(stream: ByteStream): void {
+    if (this.#running === null) stream.close();
+    else this.#running.accept(stream.peer.id, stream);
   }
 
   /** As {@linkcode FarPaths.wake}. */
@@ -121,7 +130,8 @@ export class HostPaths implements FarPaths {
     }
     const hasLeader = this.#options.agent().connected;
     const unanswered = running.unanswered(PATIENCE_MS);
-    return pathFaults({ sites, members, paths: running.paths(), unanswered, hasLeader });
+    const byTcp = running.relaysByTcp();
+    return pathFaults({ sites, members, paths: running.paths(), unanswered, byTcp, hasLeader });
   }
 
   /** Stops; the kernel goes on with the paths that it has. */
@@ -150,6 +160,7 @@ export class HostPaths implements FarPaths {
         ...this.#options,
         floors: this.#floors,
         index: projection.node.index,
+        dial: (relay) => this.#options.agent().openUpgrade(relay, PACKET_PROTOCOL),
         onNewAddress: (address) => this.#onNewAddress(address),
       }, members);
       this.#doubts.later(DOUBT_MS);

@@ -6,6 +6,7 @@
  * - A host that has no peer in a different site, and is no relay of a cluster with several sites, has no socket.
  * - The paths that an earlier process has left in the kernel stay until a different way answers.
  * - Entries that the kernel loses are written again.
+ * - Only packets that go by TCP pass through this process, and they are ESP.
  *
  * ```ts
  * import { HostPaths, type HostPathsOptions } from "./mod.ts";

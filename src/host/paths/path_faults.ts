@@ -14,25 +14,30 @@ export interface PathCondition {
   readonly paths: readonly FoundPath[];
   /** On a relay: the hosts whose pings arrive, and which its answers do not reach. */
   readonly unanswered: readonly Id[];
+  /** The relays that the host reaches only by TCP. */
+  readonly byTcp: readonly Id[];
   /** Whether TCP reaches the leader. */
   readonly hasLeader: boolean;
 }
 
 /** What is wrong with a host's paths. A peer that nothing is sent to is not missed: it may just be switched off. Pure. */
 export function pathFaults(condition: PathCondition): readonly KnownFault[] {
-  const { sites, paths, unanswered, hasLeader } = condition;
+  const { sites, paths, unanswered, byTcp, hasLeader } = condition;
   // Then the host is cut off altogether, and has a fault for that.
   if (!hasLeader) return [];
+  const nameOf = (id: Id): string =>
+    sites.hosts.find(({ nodeId }) => nodeId === id)?.hostname ?? id;
+  const relays = byTcp.slice(0, MAX_NAMED).map(nameOf).join(", ");
   const about = (code: "answers-lost" | "packets-lost", ids: readonly Id[]): KnownFault[] =>
-    ids.slice(0, MAX_NAMED).map((id) => {
-      const subject = sites.hosts.find(({ nodeId }) => nodeId === id)?.hostname ?? id;
-      return { code, subject, arguments: {} };
-    });
+    ids.slice(0, MAX_NAMED).map((id) => ({ code, subject: nameOf(id), arguments: {} }));
   const losing = paths.filter(({ losesPacketsForMs }) => losesPacketsForMs >= PATIENCE_MS);
   const others = paths.filter(({ nodeId, way }) => way !== "none" || !unanswered.includes(nodeId));
   return [
     ...about("answers-lost", unanswered),
     ...about("packets-lost", losing.map(({ nodeId }) => nodeId)),
+    ...byTcp.length === 0
+      ? []
+      : [{ code: "by-tcp", subject: null, arguments: { relays } } as const],
     ...silenceFaults({ ...condition, paths: others }),
   ];
 }

@@ -22,7 +22,7 @@ function path(nodeId: string, lostForMs: number, isIdle = false): FoundPath {
 
 function faultsOf(
   paths: readonly FoundPath[],
-  { hasLeader = true, hasRelay = true, unanswered = [] as string[] } = {},
+  { hasLeader = true, hasRelay = true, unanswered = [] as string[], byTcp = [] as string[] } = {},
 ) {
   const { sites: all, ...rest } = projectionOf("home", ["home", "shop"]);
   assert.ok(all !== undefined);
@@ -32,7 +32,7 @@ function faultsOf(
   };
   const members = pathMembersOf({ ...rest, sites }, PAIR, ({ publicHosts }) => publicHosts);
   assert.ok(members !== null);
-  return pathFaults({ sites, members, paths, unanswered, hasLeader });
+  return pathFaults({ sites, members, paths, unanswered, byTcp, hasLeader });
 }
 
 Deno.test("UDP is blocked when only the leader answers, for longer than an agent restarts", () => {
@@ -72,4 +72,10 @@ Deno.test("the lack of a relay is a fault only for a host that needs one", () =>
     "no-relay",
   ]);
   assert.deepEqual(faultsOf([path("shop", 0)], { hasRelay: false }), []);
+});
+
+Deno.test("a host names the relays that it reaches only by TCP", () => {
+  assert.deepEqual(faultsOf([path("cloud", 0)], { byTcp: ["cloud"] }), [
+    { code: "by-tcp", subject: null, arguments: { relays: "cloud1" } },
+  ]);
 });

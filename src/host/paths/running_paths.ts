@@ -15,13 +15,16 @@ import type { Host } from "../../kernel/mod.ts";
 import {
   type CarrierEntry,
   type FoundPath,
+  isTcp,
   PathFinder,
   type PathMembers,
 } from "../../lib/paths/mod.ts";
 import { uptimeMs, usualAddressTo, type Watcher } from "../../lib/sys/mod.ts";
 import { CARRIER_PORT } from "../../protocol/mod.ts";
+import { DivertedFrames } from "./diverted_frames.ts";
 import type { FloorsFile } from "./floors_file.ts";
 import { PathSockets } from "./path_sockets.ts";
+import { type CarrierConnection, TcpCarrier, type TcpCarrierOptions } from "./tcp_carrier.ts";
 import { PeerTraffic } from "./traffic.ts";
 import { watchUnderlay } from "./underlay_watch.ts";
 
@@ -35,9 +38,9 @@ const STORE_MS = 1_000;
 const SPARE_PORTS = { first: 32_768, count: 28_232 };
 
 /** Ports of {@linkcode RunningPaths}. */
-export interface RunningPathsOptions {
+export interface RunningPathsOptions extends Pick<TcpCarrierOptions, "dial"> {
   readonly host: Host;
-  readonly watcher: Pick<Watcher, "subscribe" | "openSharedPort">;
+  readonly watcher: Pick<Watcher, "subscribe" | "openSharedPort" | "copySentFrames">;
   readonly floors: FloorsFile;
   readonly clock: Clock;
   readonly random: Random;
@@ -55,6 +58,7 @@ export class RunningPaths {
   readonly #options: RunningPathsOptions;
   readonly #bootAtMs: number;
   readonly #traffic: PeerTraffic;
+  readonly #tcp: TcpCarrier;
   readonly #ticks: RepeatingTask;
   readonly #looks: RepeatingTask;
   #members: PathMembers;
@@ -82,6 +86,18 @@ export class RunningPaths {
     this.#traffic = new PeerTraffic(clock);
     this.#ticks = new RepeatingTask(clock, () => this.#tick());
     this.#looks = new RepeatingTask(clock, () => this.#look());
+    this.#tcp = new TcpCarrier({
+      ...options,
+      divert: (listener) => new DivertedFrames(options.watcher, listener),
+      onDatagram: (datagram, index) => {
+        if (this.#finder?.receiveByTcp(datagram, index, this.#nowMs)) this.#ticks.later(SETTLE_MS);
+      },
+      onChange: (index, state) => {
+        this.#finder?.setTcp(index, state);
+        this.#ticks.later(SETTLE_MS);
+      },
+    });
+    this.#tcp.setMembers(members.hosts);
     this.lookNow();
   }
 
@@ -107,8 +123,20 @@ export class RunningPaths {
     return this.#finder?.unanswered(forMs, this.#nowMs) ?? [];
   }
 
+  /** As {@linkcode PathFinder.relaysByTcp}. */
+  relaysByTcp(): readonly Id[] {
+    return this.#finder?.relaysByTcp(this.#nowMs) ?? [];
+  }
+
+  /** Takes a connection that a member has made for its packets. Only a relay keeps it. */
+  accept(nodeId: Id, connection: CarrierConnection): void {
+    if (this.#members.isRelay && this.#finder !== null) this.#tcp.accept(nodeId, connection);
+    else connection.close();
+  }
+
   setMembers(members: PathMembers): void {
     this.#members = members;
+    this.#tcp.setMembers(members.hosts);
     this.#finder?.setMembers(members, this.#nowMs);
     this.#isStale = true;
     this.lookNow();
@@ -136,6 +164,7 @@ export class RunningPaths {
   close(): void {
     this.#ticks.close();
     this.#looks.close();
+    this.#tcp.close();
     for (const { close } of this.#families.values()) close();
     this.#families.clear();
     this.#tables?.close();
@@ -165,6 +194,8 @@ export class RunningPaths {
       }
       this.#carriers = carriers;
       if (tables !== null && carriers.size > 0) this.#useCarriers(tables, carriers);
+      if (carriers.has(4)) this.#tcp.check();
+      else this.#tcp.disconnectAll();
       this.#failure = null;
     } catch (error) {
       this.#fail(error);
@@ -187,7 +218,8 @@ export class RunningPaths {
     if (this.#isStale || this.#finder === null) {
       const live = tables.read(carriers);
       const { entries } = this.#finder ??= this.#newFinder(tables.adopt(live));
-      tables.write(entries, this.#admitted);
+      tables.write(new Map([...entries].map(([at, one]) => [at, inKernel(one)])), this.#admitted);
+      for (const [at, one] of entries) this.#tcp.carry(at, { isByTcp: isTcp(one) });
       this.#isStale = false;
     }
     const finder = this.#finder;
@@ -221,6 +253,7 @@ export class RunningPaths {
         },
         close: (port) => this.#closeSparePort(port),
       },
+      tcp: this.#tcp,
       onMove: (moved, entry) => this.#move(moved, entry),
       onNewAddress,
     });
@@ -234,7 +267,12 @@ export class RunningPaths {
 
   #move(index: number, entry: CarrierEntry): void {
     this.#options.logger.debug("A path has moved", { index, ...entry });
-    this.#write((tables) => tables.move(index, entry));
+    this.#write((tables) => {
+      // The old way ends first: a frame that took both would count as a replay.
+      if (!isTcp(entry)) this.#tcp.carry(index, { isByTcp: false });
+      tables.move(index, inKernel(entry));
+      if (isTcp(entry)) this.#tcp.carry(index, { isByTcp: true });
+    });
   }
 
   /** Writes at once: the datagrams that follow tell other hosts that packets pass. */
@@ -292,4 +330,9 @@ export class RunningPaths {
     }
     this.#failure = reason;
   }
+}
+
+/** The kernel has no place for a host that is reached by TCP. */
+function inKernel(entry: CarrierEntry): CarrierEntry {
+  return isTcp(entry) ? { ...entry, place: null } : entry;
 }

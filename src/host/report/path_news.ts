@@ -52,5 +52,5 @@ export class PathNews {
 }
 
 function outlineOf(paths: readonly PeerPath[]): string {
-  return paths.map(({ nodeId, way, relayId, isIdle }) => [nodeId, way, relayId, isIdle]).join();
+  return paths.map((one) => [one.nodeId, one.way, one.relayId, one.isIdle, one.isByTcp]).join();
 }

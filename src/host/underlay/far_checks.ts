@@ -1,7 +1,7 @@
 import type { Id } from "../../base/mod.ts";
 import { checkPairs, type CheckPorts, type NetworkToCheck } from "../../kernel/mod.ts";
 import type { CheckedPath, CheckedPeer } from "../../model/mod.ts";
-import { farMtuBytes, type WayBetweenSites } from "../../protocol/mod.ts";
+import { checkedPathOf, farMtuBytes, type WayBetweenSites } from "../../protocol/mod.ts";
 import type { FarPaths } from "../mod.ts";
 
 /** The values of `siteMtuBytes` that a check tries when frames of full size are lost. */
@@ -37,9 +37,9 @@ export async function checkFarPeers(
   const { peers, largestBytes } = await checkPairs(ports, { ...network, mtuBytes, far }, checkId);
   const paths = new Map(ports.farPaths.list()?.map((path) => [path.nodeId, path]));
   return peers.map((peer) => {
-    const { way, relayId, roundTripMs } = paths.get(peer.nodeId) ?? NO_PATH;
+    const path = checkedPathOf(paths.get(peer.nodeId) ?? NO_PATH);
     const fittingMtuBytes = settings.get(largestBytes.get(peer.nodeId) ?? 0) ?? null;
-    return { ...peer, far: { path: { way, relayId, roundTripMs }, fittingMtuBytes } };
+    return { ...peer, far: { path, fittingMtuBytes } };
   });
 }
 

@@ -22,6 +22,6 @@ export {
 export { type BlockedPort, CarrierExemptions } from "./exemptions.ts";
 export { FarNamespace, type FarNamespaceOptions } from "./far_namespace.ts";
 export type { FarSide, OpenFarSide } from "./far_side.ts";
-export { CARRIER_FAMILIES, carrierMacOf, FAR_NAMESPACE } from "./names.ts";
+export { CARRIER_FAMILIES, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 export type { DesiredCarrier } from "./plan.ts";
 export { deleteSourceTable } from "./source_table.ts";

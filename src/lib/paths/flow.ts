@@ -16,6 +16,17 @@ export interface UdpFlow {
   readonly source: FlowSource;
 }
 
+/**
+ * Stands for the TCP connection between a host and a relay, wherever a place is named. No datagram of UDP comes from there,
+ * and hosts of release 0.2.0 ignore it as a hint.
+ */
+export const TCP_FLOW: UdpFlow = { place: "0.0.0.0:0", source: null };
+
+/** Whether the place is that of {@linkcode TCP_FLOW}. */
+export function isTcp(flow: { readonly place: UdpPlace | null } | null | undefined): boolean {
+  return flow?.place === TCP_FLOW.place;
+}
+
 /** Where a datagram goes, or came from: a flow, or the index of a relay. */
 export type Leg = UdpFlow | number;
 

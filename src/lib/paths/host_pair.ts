@@ -1,9 +1,10 @@
 import { Backoff } from "../../base/mod.ts";
 import { decodeTally, encodeTally, Flag, type PathMessage, type UdpPlace } from "./datagram.ts";
 import { Deliveries } from "./deliveries.ts";
-import { isSameLeg, type Leg, sparePortOf, type UdpFlow } from "./flow.ts";
+import { isSameLeg, isTcp, type Leg, sparePortOf, TCP_FLOW, type UdpFlow } from "./flow.ts";
 import { Hints } from "./hints.ts";
 import type { CarrierEntry, PathHost } from "./members.ts";
+import { type TcpEffects, TcpNeed } from "./tcp_need.ts";
 import { PathTiming } from "./timing.ts";
 import { PingedWay } from "./pinged_way.ts";
 
@@ -18,6 +19,7 @@ export interface PairContext {
   readonly relays: ReadonlyMap<number, HostPair>;
   /** @returns the datagram's counter; null: there is no key, or the relay has no place */
   send(to: HostPair, leg: Leg, message: PathMessage, nowMs: number): number | null;
+  readonly tcp: Pick<TcpEffects, "connect" | "disconnect">;
   /** The spare port for tries; null: there is none. */
   trialPort(nowMs: number): number | null;
   /** Whether the counters of packets were just read. */
@@ -60,6 +62,7 @@ export class HostPair {
   #direct = new PingedWay();
   readonly #relayed = new Map<number, PingedWay>();
   readonly #hints = new Hints();
+  readonly #tcp = new TcpNeed();
   readonly #questions = new Map<number, Question>();
   #busyUntilMs = -Infinity;
   #pingedAtMs = -Infinity;
@@ -68,6 +71,8 @@ export class HostPair {
   #searchedAtMs = -Infinity;
   #searches = 0;
   #troubledAtMs = Infinity;
+  /** Since when the direct flow to a relay has not answered. */
+  #silentAtMs = Infinity;
   readonly #returns = new Backoff({
     firstMs: PathTiming.firstReturnMs,
     longestMs: PathTiming.longestReturnMs,
@@ -129,7 +134,12 @@ export class HostPair {
     return this.isDirect && this.#direct.works(nowMs);
   }
 
-  /** For how long the other host's datagrams have arrived, while this one's have not. */
+  /** Whether the other host answers on the direct flow, and that is TCP. */
+  answersByTcp(nowMs: number): boolean {
+    return isTcp(this.#flow) && this.#direct.works(nowMs);
+  }
+
+  /** For how long the other host's datagrams have arrived by UDP, while this one's have not. */
   unansweredForMs(nowMs: number): number {
     const { firstMs = 0, lastMs = 0 } = this.#unanswered ?? {};
     return nowMs - lastMs < PathTiming.seriesMs ? lastMs - firstMs : 0;
@@ -152,6 +162,12 @@ export class HostPair {
 
   searchAgain(): void {
     this.#searches = 0;
+  }
+
+  /** The two hosts have a new TCP connection, or none any more. */
+  setTcp({ isOpen }: { readonly isOpen: boolean }): void {
+    this.#tcp.isOpen = isOpen;
+    if (isOpen || isTcp(this.#flow)) this.refresh();
   }
 
   /** This host no longer reaches a relay, on which either end may rest. */
@@ -191,6 +207,7 @@ export class HostPair {
     const isKept = need !== "path" || this.host.isRelay;
     const isDue = isKept && nowMs - this.#pingedAtMs >= this.#pingPauseMs(nowMs, pace);
     if (isDue || nowMs >= this.#pingAtMs) this.#pingWay(nowMs);
+    if (this.host.isRelay) this.#stepTcp(nowMs);
   }
 
   /** A new, authentic ping has come. `seen` is where it came from, as this host or the relay has seen it. */
@@ -227,7 +244,7 @@ export class HostPair {
     if (!this.#wantsDirect(nowMs) || !this.#mayReact(isNews, nowMs)) return;
     const { firstMs = nowMs, lastMs = nowMs } = this.#unanswered ?? {};
     const isOfSeries = nowMs - lastMs < PathTiming.seriesMs;
-    this.#unanswered = { firstMs: isOfSeries ? firstMs : nowMs, lastMs: nowMs };
+    if (!isTcp(flow)) this.#unanswered = { firstMs: isOfSeries ? firstMs : nowMs, lastMs: nowMs };
     if (isWell && !follows) this.#pingWay(nowMs);
     else this.#ask(flow, 0, nowMs, { follows });
   }
@@ -242,7 +259,7 @@ export class HostPair {
       typeof asked === "number" ? asked !== leg : typeof leg === "number" || asked.place !== from
     ) return;
     this.#questions.delete(pong.echo);
-    if (typeof asked !== "number") this.#unanswered = null;
+    if (typeof asked !== "number" && !isTcp(asked)) this.#unanswered = null;
     const [flow, hop] = [this.#flow, this.#hop];
     if (hop !== null) {
       const told = { tally: decodeTally(pong.flags), askedAtMs: question.atMs };
@@ -261,13 +278,16 @@ export class HostPair {
     nowMs: number,
   ): void {
     const wantsDirect = this.#wantsDirect(nowMs);
-    const isTaken = wantsDirect && this.#mayTake(this.host.index, nowMs);
+    const isWorse = isTcp(flow) && !this.isDirect && this.#worksByUdp(nowMs);
+    const isTaken = wantsDirect && !isWorse && this.#mayTake(this.host.index, nowMs);
     if (!isSameLeg(flow, this.#flow)) {
-      const isBetter = this.#isDoubted(this.#flow, nowMs) && !this.#isDoubted(flow, nowMs);
+      const isBetter = (this.#isDoubted(this.#flow, nowMs) && !this.#isDoubted(flow, nowMs)) ||
+        (isTcp(this.#flow) && !this.#serves);
       if (this.#isFlowWell(nowMs) && !question.follows && !isBetter) return;
       if (!this.#mayUse(flow, nowMs)) return;
       this.#flow = flow;
       this.#direct = new PingedWay();
+      this.#direct.isByTcp = isTcp(flow);
       this.#returns.reset();
       this.#returnAtMs = nowMs + this.#returns.next();
       if (this.leads && wantsDirect) this.#pingAtMs = nowMs;
@@ -275,6 +295,7 @@ export class HostPair {
     this.#direct.answered(nowMs - question.atMs);
     if (isTaken) this.#hop = this.host.index;
     if (flags & Flag.again) this.#pingAtMs = Math.min(this.#pingAtMs, nowMs + PathTiming.searchMs);
+    if (isTcp(flow)) return;
     const before = this.seenAs;
     this.seenAs = seen;
     if (before !== null && before !== seen) this.#context.seenElsewhere(this, before, nowMs);
@@ -283,13 +304,14 @@ export class HostPair {
   #answeredBy(relay: number, from: UdpPlace, roundTripMs: number, nowMs: number): void {
     const answering = this.#by(relay);
     answering.answered(roundTripMs);
+    answering.isByTcp = isTcp({ place: from }) || isTcp(this.#context.relays.get(relay)?.entry);
     // The relay has just told where the host is. Its own pings to this host are under way.
     const named = this.#flowNamedBy(relay, from);
     if (this.#hints.named(named) && this.#wantsDirect(nowMs)) this.#ask(named, 0, nowMs);
     this.#hasToTell = false;
     if (!this.host.isPeer || !this.#mayTake(relay, nowMs)) return;
     const { way } = this;
-    const isLeft = this.#needAt(nowMs) === "rest" ||
+    const isLeft = this.#needAt(nowMs) === "rest" || (this.#direct.isByTcp && !answering.isByTcp) ||
       (!this.host.isRelay && this.#isDoubted(this.#flow, nowMs));
     const isTaken = way === null || way.isDead(nowMs) || this.#losesPackets(nowMs) ||
       (this.isDirect ? isLeft : answering.isBetterThan(way));
@@ -304,7 +326,7 @@ export class HostPair {
   #needAt(nowMs: number): "path" | "direct" | "rest" | "tell" | null {
     if (this.isTroubled(nowMs) || this.#losesPackets(nowMs)) return "path";
     if (this.#isDoubted(this.#flow, nowMs)) return "direct";
-    if (this.#wantsDirect(nowMs)) return this.isDirect ? null : "direct";
+    if (this.#wantsDirect(nowMs)) return this.isDirect && !isTcp(this.#flow) ? null : "direct";
     return this.isDirect ? "rest" : this.#hasToTell ? "tell" : null;
   }
 
@@ -315,6 +337,11 @@ export class HostPair {
 
   #isCutOff(nowMs: number): boolean {
     return this.way?.isDead(nowMs) ?? true;
+  }
+
+  #worksByUdp(nowMs: number): boolean {
+    const { way } = this;
+    return way !== null && way.works(nowMs) && !way.isByTcp && !this.#losesPackets(nowMs);
   }
 
   #losesPackets(nowMs: number): boolean {
@@ -338,7 +365,7 @@ export class HostPair {
   }
 
   #isDoubted(flow: UdpFlow | null, nowMs: number): boolean {
-    return flow !== null && this.#hints.doubts(flow.place, this.host.places, nowMs);
+    return flow !== null && !isTcp(flow) && this.#hints.doubts(flow.place, this.host.places, nowMs);
   }
 
   /** A doubted place is still better than no way. */
@@ -372,6 +399,18 @@ export class HostPair {
     this.#ask({ place: flow.place, source: null }, 0, nowMs, { follows: true });
   }
 
+  #stepTcp(nowMs: number): void {
+    const isSilent = !this.#direct.works(nowMs) || this.#direct.isLate(nowMs);
+    this.#silentAtMs = isSilent ? Math.min(this.#silentAtMs, nowMs) : Infinity;
+    const due = this.#tcp.step({
+      isUsed: isTcp(this.#flow),
+      silentForMs: Math.max(0, nowMs - this.#silentAtMs),
+      searchedAtMs: this.#searchedAtMs,
+    }, nowMs);
+    if (due === "connect") this.#context.tcp.connect(this.host);
+    if (due === "disconnect") this.#context.tcp.disconnect(this.host.index);
+  }
+
   #pingPauseMs(nowMs: number, pace: PairPace): number {
     if (this.isBusy(nowMs)) return pace.busyPingMs;
     if (!this.isDirect) return Infinity;
@@ -382,7 +421,8 @@ export class HostPair {
     const isTroubled = this.#need === "path";
     const quick = isTroubled ? QUICK_SEARCHES.troubled : QUICK_SEARCHES.content;
     const busyMs = isTroubled ? PathTiming.urgentMs : PathTiming.improveMs;
-    const longestMs = this.isBusy(nowMs) ? Math.max(busyMs, pace.busyPingMs) : pace.searchMs;
+    const idleMs = Math.min(pace.searchMs, isTcp(this.#flow) ? PathTiming.keepaliveMs : Infinity);
+    const longestMs = this.isBusy(nowMs) ? Math.max(busyMs, pace.busyPingMs) : idleMs;
     return Math.min(longestMs, PathTiming.searchMs * 2 ** Math.max(0, this.#searches - quick));
   }
 
@@ -390,8 +430,8 @@ export class HostPair {
     this.#searchedAtMs = nowMs;
     this.#searches++;
     const isDirectTried = this.#need === "path" || this.#need === "direct";
-    const triesSpare = nowMs - this.#troubledAtMs >= PathTiming.spareAfterMs && !this.#serves &&
-      (this.host.isRelay || this.isBusy(nowMs));
+    const lacksUdp = isTcp(this.#flow) || nowMs - this.#troubledAtMs >= PathTiming.spareAfterMs;
+    const triesSpare = lacksUdp && !this.#serves && (this.host.isRelay || this.isBusy(nowMs));
     if (isDirectTried) {
       this.#askCandidates(nowMs, triesSpare ? this.#context.trialPort(nowMs) : null);
     }
@@ -429,11 +469,12 @@ export class HostPair {
       ...this.#flow === null ? [] : [this.#flow],
       ...this.host.places.map((place) => ({ place, source: null })),
       ...this.#hints.flows,
-    ].filter((flow) => this.#mayUse(flow, nowMs));
+    ].filter((flow) => !isTcp(flow) && this.#mayUse(flow, nowMs));
     const spare = sparePort === null
       ? []
       : usual.map(({ place }) => ({ place, source: sparePort }));
-    const all = [...usual, ...spare];
+    const triesTcp = isTcp(this.#flow) || (this.#tcp.isOpen && this.#silentAtMs < Infinity);
+    const all = [...usual, ...spare, ...triesTcp ? [TCP_FLOW] : []];
     for (const [at, flow] of all.entries()) {
       if (all.findIndex((other) => isSameLeg(other, flow)) === at) this.#ask(flow, 0, nowMs);
     }

@@ -29,7 +29,7 @@ export interface PathMembers {
 
 /** What the carrier needs to reach one host. */
 export interface CarrierEntry {
-  /** Where frames for the host's own MAC address go. Null: no place has answered yet. */
+  /** Where frames for the host's own MAC address go. Null: no place has answered yet. It may stand for TCP: see `isTcp`. */
   readonly place: UdpPlace | null;
   /** From where these frames leave. */
   readonly source: FlowSource;

@@ -10,6 +10,7 @@
  * - An answer leaves from the address and the port that were asked.
  * - A pair that gets no answer also tries from a spare port.
  * - A way that passes pings and loses packets is left.
+ * - A host that gets no answer from a relay also tries TCP. Any way by UDP replaces one by TCP.
  * - A pair without traffic rests on a relay, and sends nothing.
  * - The two ends of a pair choose by themselves, and may choose differently.
  * - Pure: time is an argument, and sending is a callback.
@@ -27,7 +28,7 @@
  * @module
  */
 export { DATAGRAM_MAGIC, familyOfPlace, isRemote, type UdpPlace } from "./datagram.ts";
-export { type FlowSource, sparePortOf, type UdpFlow } from "./flow.ts";
+export { type FlowSource, isTcp, sparePortOf, type UdpFlow } from "./flow.ts";
 export { derivePathKey, type PathKeyInputs } from "./key.ts";
 export type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
 export {
@@ -37,6 +38,13 @@ export {
   type ReplayFloors,
   type TrafficReading,
 } from "./path_finder.ts";
+export {
+  PACKET_PROTOCOL,
+  type PacketKind,
+  PacketStream,
+  type StreamedPacket,
+} from "./packet_stream.ts";
 export type { PairKey } from "./session.ts";
 export type { SparePortEffects } from "./spare_ports.ts";
+export type { TcpEffects } from "./tcp_need.ts";
 export { PathTiming } from "./timing.ts";

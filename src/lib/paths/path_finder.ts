@@ -1,11 +1,12 @@
 import { type Bytes, hostOf, type Id } from "../../base/mod.ts";
 import type { PeerPath } from "../../model/mod.ts";
 import { decodeDatagram, isRemote, type PathMessage, type UdpPlace } from "./datagram.ts";
-import { type Leg, sparePortOf, type UdpFlow } from "./flow.ts";
+import { isTcp, type Leg, sparePortOf, TCP_FLOW, type UdpFlow } from "./flow.ts";
 import type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
 import { HostPair, type PairContext } from "./host_pair.ts";
 import { Session } from "./session.ts";
 import { type SparePortEffects, SparePorts } from "./spare_ports.ts";
+import type { TcpEffects } from "./tcp_need.ts";
 import { PathTiming } from "./timing.ts";
 
 /** Maximum number of keys whose floors are handed on, although this process has not used them. */
@@ -28,6 +29,8 @@ export interface PathFinderOptions {
   usualAddressTo(place: UdpPlace): string | null;
   /** The spare ports. */
   readonly ports: SparePortEffects;
+  /** The connections for hosts whose UDP does not pass. */
+  readonly tcp: TcpEffects;
   /** The kernel should have this for the host from now on. */
   onMove(index: number, entry: CarrierEntry): void;
   /** A relay sees this host at a new public address. */
@@ -78,6 +81,7 @@ export class PathFinder {
       index: options.index,
       isRelay: false,
       relays: this.#relays,
+      tcp: options.tcp,
       send: (to, leg, message, nowMs) => this.#send(to, leg, message, nowMs),
       trialPort: (nowMs) => this.#ports.trial(nowMs),
       hasFreshCounts: (nowMs) => nowMs - this.#countedAtMs <= PathTiming.freshCountMs,
@@ -160,6 +164,19 @@ export class PathFinder {
     return this.#hasNews;
   }
 
+  /** Takes what has come by TCP from the host with this index. @returns whether to tick soon */
+  receiveByTcp(bytes: Uint8Array, index: number, nowMs: number): boolean {
+    this.#hasNews = false;
+    const isOwn = decodeDatagram(bytes)?.sender === index;
+    if (isOwn) this.#receive(bytes, TCP_FLOW.place, TCP_FLOW, nowMs);
+    return this.#hasNews;
+  }
+
+  /** There is a new TCP connection with the host of this index, or none any more. Tick afterwards. */
+  setTcp(index: number, state: { readonly isOpen: boolean }): void {
+    this.#pairs.get(index)?.setTcp(state);
+  }
+
   /** Sends what is due. @returns the time until the next tick */
   tick(nowMs: number): number {
     this.#noteRelays(nowMs);
@@ -205,7 +222,8 @@ export class PathFinder {
       const roundTripMs = Math.round((way.roundTripMs ?? 0) * 100) / 100;
       const kind = pair.isDirect ? "direct" : "relayed";
       const losesPacketsForMs = isIdle ? 0 : nowMs - (pair.deliveries.losesSinceMs ?? nowMs);
-      return { nodeId, way: kind, relayId, roundTripMs, isIdle, lostForMs: 0, losesPacketsForMs };
+      const found = { nodeId, way: kind, relayId, roundTripMs, isIdle } as const;
+      return { ...found, ...way.isByTcp && { isByTcp: true }, lostForMs: 0, losesPacketsForMs };
     });
   }
 
@@ -213,6 +231,12 @@ export class PathFinder {
   unanswered(forMs: number, nowMs: number): readonly Id[] {
     if (!this.#context.isRelay) return [];
     return [...this.#pairs.values()].filter((pair) => pair.unansweredForMs(nowMs) >= forMs)
+      .map(({ host }) => host.nodeId);
+  }
+
+  /** The relays that this host reaches only by TCP. Of two relays, the one that leads names the other. */
+  relaysByTcp(nowMs: number): readonly Id[] {
+    return [...this.#relays.values()].filter((relay) => relay.leads && relay.answersByTcp(nowMs))
       .map(({ host }) => host.nodeId);
   }
 
@@ -305,6 +329,7 @@ export class PathFinder {
 
   /** A flow names this host's address only if it has to. Otherwise its packets follow the host when that moves. */
   #arrivedBy(flow: UdpFlow, nowMs: number): UdpFlow {
+    if (isTcp(flow)) return flow;
     const port = sparePortOf(flow);
     if (port !== null) this.#ports.heardAt(port, nowMs);
     const isUsual = port === null && flow.source === this.#options.usualAddressTo(flow.place);
@@ -312,16 +337,16 @@ export class PathFinder {
   }
 
   #send(to: HostPair, leg: Leg, message: PathMessage, nowMs: number): number | null {
-    const { index: sender, send } = this.#options;
+    const { index: sender, send, tcp } = this.#options;
     const receiver = to.host.index;
     const sealed = this.#sessionOf(to)?.seal({ sender, receiver }, message, nowMs) ?? null;
     if (sealed === null) return null;
-    if (typeof leg !== "number") send(sealed.bytes, leg);
-    else {
+    if (typeof leg === "number") {
       const relay = this.#relays.get(leg);
       if (relay === undefined) return null;
       this.#pass(relay, { kind: "forward", target: receiver, inner: sealed.bytes }, nowMs);
-    }
+    } else if (isTcp(leg)) tcp.send(sealed.bytes, receiver);
+    else send(sealed.bytes, leg);
     return sealed.counter;
   }
 

@@ -8,6 +8,8 @@ const BETTER_MARGIN_MS = 5;
 
 /** What pings have shown of one way to a host: the direct one, or that by one relay. */
 export class PingedWay {
+  /** Whether a part of it was TCP at its last answer. */
+  isByTcp = false;
   /** When the first ping since the last answer was sent. */
   #askedAtMs: number | null = null;
   #samples: number[] = [];
@@ -49,8 +51,9 @@ export class PingedWay {
     return this.#samples.length > 0 && !this.isDead(nowMs);
   }
 
-  /** Whether the shorter round trip is worth a change of path. One sample is not enough. */
+  /** Whether it is worth a change of path: it needs no TCP, or has a shorter round trip. One sample of that is not enough. */
   isBetterThan(other: PingedWay): boolean {
+    if (this.isByTcp !== other.isByTcp) return other.isByTcp;
     const [own, others] = [this.roundTripMs, other.roundTripMs];
     if (own === null || others === null) return false;
     if (Math.min(this.#samples.length, other.#samples.length) < 2) return false;

@@ -40,6 +40,10 @@ export const PathTiming = {
   firstReturnMs: 1_000,
   /** Maximum of that time. It is longer than routers keep an idle flow. */
   longestReturnMs: 600_000,
+  /** How long a relay is without an answer by UDP before a host also connects by TCP. The spare port has had its try by then. */
+  tcpAfterMs: 5_000,
+  /** How long a connection stays open after its pair has gone back to UDP. The relay follows meanwhile. */
+  tcpLingerMs: 10_000,
   /** Maximum age of a reading of the counters that a pong tells of. */
   freshCountMs: 1_000,
   /** How long a way that has lost packets is shunned. The time doubles while it goes on losing them. */

@@ -93,6 +93,7 @@ export const NETLINK_GET_STRICT_CHK = 12;
 
 // linux/if_packet.h, linux/if_ether.h, linux/filter.h, linux/bpf_common.h
 export const SOL_PACKET = 263;
+export const PACKET_OUTGOING = 4;
 export const PACKET_IGNORE_OUTGOING = 23;
 export const ETH_P_ALL = 3;
 export const ETH_P_IP = 0x0800;
@@ -103,6 +104,7 @@ export const BPF_LD_H_IND = 0x48;
 export const BPF_LD_W_IND = 0x40;
 export const BPF_LDX_W_IMM = 0x01;
 export const BPF_LDX_B_MSH = 0xb1;
+export const BPF_JMP_JA = 0x05;
 export const BPF_JMP_JEQ_K = 0x15;
 export const BPF_RET_K = 0x06;
 

@@ -48,6 +48,12 @@ export {
 } from "./sockets/inet_socket.ts";
 export { holdPort, type PortSocket, type PortToHold } from "./sockets/port_socket.ts";
 export { RawSender } from "./sockets/raw_sender.ts";
+export { LoopbackSender } from "./sockets/loopback_sender.ts";
+export type {
+  SendingInterface,
+  SentFramesChannel,
+  SentFramesListener,
+} from "./sockets/sent_frames.ts";
 export { usualAddressTo } from "./sockets/own_address.ts";
 export type {
   SharedPort,

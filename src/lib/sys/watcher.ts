@@ -3,6 +3,7 @@ import { EFD_CLOEXEC, EFD_NONBLOCK, POLLIN, SYS_pidfd_open } from "./constants.t
 import { closeDescriptor, readDescriptor, writeDescriptor } from "./descriptor.ts";
 import { check, isErrno, SyscallError } from "./errors.ts";
 import { lastErrno, libc, pinnedBytes } from "./libc.ts";
+import { BATCH_DATAGRAMS } from "./sockets/datagram_batch.ts";
 import {
   type FrameChannel,
   type FrameFilter,
@@ -27,6 +28,12 @@ import {
   type SharedPortChannel,
   type SharedPortListener,
 } from "./sockets/raw_udp_socket.ts";
+import {
+  type SendingInterface,
+  SentFrames,
+  type SentFramesChannel,
+  type SentFramesListener,
+} from "./sockets/sent_frames.ts";
 import { type TappedPort, UdpTap } from "./sockets/udp_tap.ts";
 
 /** struct pollfd: i32 fd, i16 events, i16 revents. */
@@ -107,6 +114,35 @@ export class Watcher implements AsyncDisposable {
         if (!this.#watched.has(watched)) throw new TypeError("Cannot send a frame: it is closed");
         socket.send(frame);
       },
+      close,
+    };
+  }
+
+  /**
+   * Receives copies of some of the frames that an interface sends.
+   *
+   * @throws {SyscallError} `ENODEV` when there is no such interface
+   */
+  copySentFrames(sender: SendingInterface, listener: SentFramesListener): SentFramesChannel {
+    this.#assertOpen();
+    const socket = new SentFrames(sender);
+    const watched: Watched = {
+      fd: socket.fd,
+      onReadable: () => {
+        for (let turn = 0; turn < UDP_BATCHES_PER_TURN && this.#watched.has(watched); turn++) {
+          const frames = socket.receive();
+          if (frames === "lost") {
+            close();
+            return listener.onLost();
+          }
+          listener.onFrames(frames);
+          if (frames.length < BATCH_DATAGRAMS) return;
+        }
+      },
+    };
+    const close = this.#watch(watched);
+    return {
+      select: (endings) => void (this.#watched.has(watched) && socket.select(endings)),
       close,
     };
   }

@@ -7,6 +7,7 @@ const pathFields = {
   way: z.enum(["direct", "relayed", "none"]),
   relayId: id.nullable(),
   roundTripMs: z.number().min(0).max(60_000).nullable(),
+  isByTcp: z.boolean().exactOptional(),
 };
 
 /** The path that the frames of a check took. */
@@ -40,7 +41,7 @@ export const pathsView = named(
         ...pathFields,
         isIdle: z.boolean(),
       })),
-      "One for each direction, at most 1,000: first those without a path, then relayed, direct and idle ones.",
+      "One for each direction, at most 1,000: first those without a path, then those by TCP, relayed, direct and idle ones.",
     ],
     total: [wholeNumber, "Number of all directions. A silent host has none."],
   }),

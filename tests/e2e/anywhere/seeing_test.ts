@@ -65,19 +65,25 @@ Deno.test("a check, the status and the metrics say direct or relayed, by whom, a
       });
     });
 
-    await t.step("a network that blocks UDP is named, on its host and on the manager", async () => {
-      const mend = await internet.blockUdp(world.site("home"));
-      for (const host of [home, manager]) {
-        await doctorFinds(host, /^UDP is blocked between home1/);
-      }
-      const { status, stdout } = await manager.agent("network", "check", "shop");
-      assert.equal(status, 5);
-      assert.match(stdout, /^home1 +office1 +firewall +firewall +no path/m);
-      assert.match(stdout, /UDP is blocked between home1 and the relays/);
-      assert.doesNotMatch(stdout, /protocol 50|ip route|rp_filter/);
-      await mend();
-      await waitFor("all to be well", async () => await isWell(home) && await isWell(manager));
-    });
+    await t.step(
+      "blocked UDP is named on its host and on the manager, where TCP does not help",
+      async () => {
+        // The connections that the host has go on, and it can make no further one.
+        const mendTcp = await internet.isolate(world.site("home"), "tcp flags == syn");
+        const mend = await internet.blockUdp(world.site("home"));
+        for (const host of [home, manager]) {
+          await doctorFinds(host, /^UDP is blocked between home1/);
+        }
+        const { status, stdout } = await manager.agent("network", "check", "shop");
+        assert.equal(status, 5);
+        assert.match(stdout, /^home1 +office1 +firewall +firewall +no path/m);
+        assert.match(stdout, /UDP is blocked between home1 and the relays/);
+        assert.doesNotMatch(stdout, /protocol 50|ip route|rp_filter/);
+        await mend();
+        await mendTcp();
+        await waitFor("all to be well", async () => await isWell(home) && await isWell(manager));
+      },
+    );
   });
 });
 

@@ -2,6 +2,7 @@ import { encodeUtf8, SecretBytes, sha256 } from "../../../src/base/mod.ts";
 import {
   type CarrierEntry,
   type FoundPath,
+  isTcp,
   PathFinder,
   type PathMembers,
   type ReplayFloors,
@@ -42,6 +43,11 @@ export class Host {
   tellsTally = true;
   /** A hostile program on it. True: it has taken the packet. */
   intercept: ((payload: Uint8Array | Frame, from: string, to: string) => boolean) | null = null;
+  /** Whether it is a manager, which takes TCP connections. */
+  takesTcp = false;
+  /** The hosts with which its agent has a connection, and how many it has tried to make. */
+  readonly connected = new Set<Host>();
+  dials = 0;
   isOn = true;
   boots = 0;
   finder: PathFinder | null = null;
@@ -77,7 +83,10 @@ export class Host {
   startAgent(): void {
     this.finder = new PathFinder({
       index: this.index,
-      adopted: new Map(this.kernel),
+      // The kernel has no place for TCP.
+      adopted: new Map(
+        [...this.kernel].map(([index, one]) => [index, isTcp(one) ? { ...one, place: null } : one]),
+      ),
       floors: this.#floors,
       send: (datagram, flow) => {
         const port = sparePortOf(flow);
@@ -96,6 +105,11 @@ export class Host {
         close: (port) =>
           [this.openPorts, this.admittedPorts].forEach((ports) => ports.delete(port)),
       },
+      tcp: {
+        connect: ({ index }) => this.#dial(this.world.hosts[index - 1]),
+        disconnect: (index) => this.hangUp(this.world.hosts[index - 1]),
+        send: (datagram, index) => this.#sendByTcp(index, datagram),
+      },
       onMove: (index, entry) => {
         this.moves++;
         this.kernel.set(index, entry);
@@ -110,7 +124,13 @@ export class Host {
     this.project();
   }
 
+  /** Ends the TCP connection at both ends. */
+  hangUp(other: Host): void {
+    if (this.connected.has(other)) this.#setTcp(other, { isOpen: false });
+  }
+
   stopAgent(): void {
+    for (const other of this.connected) this.hangUp(other);
     this.#floors = this.finder?.floors ?? this.#floors;
     this.finder = null;
   }
@@ -181,7 +201,39 @@ export class Host {
   #route(frame: Frame): void {
     const hop = this.kernel.get(frame.to.index)?.hop ?? null;
     const { place = null, source = null } = (hop !== null && this.kernel.get(hop)) || {};
-    if (hop !== null && place !== null) this.#send({ place, source }, { ...frame, hop });
+    if (hop === null || place === null) return;
+    if (isTcp({ place })) this.#sendByTcp(hop, { ...frame, hop });
+    else this.#send({ place, source }, { ...frame, hop });
+  }
+
+  #dial(relay: Host): void {
+    if (!relay.takesTcp) return;
+    this.dials++;
+    this.world.after(6 * (this.lan.delayMs + relay.lan.delayMs), () => {
+      if (this.finder !== null && relay.finder !== null) this.#setTcp(relay, { isOpen: true });
+    });
+  }
+
+  #setTcp(other: Host, { isOpen }: { readonly isOpen: boolean }): void {
+    for (const [one, peer] of [[this, other], [other, this]]) {
+      if (isOpen) one.connected.add(peer);
+      else one.connected.delete(peer);
+      one.finder?.setTcp(peer.index, { isOpen });
+      one.#tickIn(SETTLE_MS);
+    }
+  }
+
+  /** No router and no cut stops it. */
+  #sendByTcp(index: number, payload: Uint8Array | Frame): void {
+    const other = this.world.hosts[index - 1];
+    if (!this.connected.has(other)) return;
+    this.world.after(this.lan.delayMs + other.lan.delayMs, () => {
+      if (!this.connected.has(other)) return;
+      if (!(payload instanceof Uint8Array)) other.receive(payload, "");
+      else if (other.finder?.receiveByTcp(payload, this.index, other.uptimeMs)) {
+        other.#tickIn(SETTLE_MS);
+      }
+    });
   }
 
   #send({ place, source }: UdpFlow, payload: Uint8Array | Frame): void {

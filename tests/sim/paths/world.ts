@@ -252,8 +252,9 @@ export function forSeeds(count: number, scenario: (world: World) => void): void 
   }
 }
 
-/** How the host sends to its peer: `direct`, `by node1` or `none`. */
+/** How the host sends to its peer: `direct`, `by node1`, `by node1, TCP` or `none`. */
 export function wayOf(from: Host, to: Host): string {
   const path = from.pathTo(to);
-  return path?.way === "relayed" ? `by ${path.relayId}` : path?.way ?? "unknown";
+  const way = path?.way === "relayed" ? `by ${path.relayId}` : path?.way ?? "unknown";
+  return path?.isByTcp ? `${way}, TCP` : way;
 }

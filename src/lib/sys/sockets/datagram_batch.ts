@@ -19,6 +19,8 @@ export const SOCKADDR_IN_BYTES = 16;
 /** Longer than any datagram. Pages that are never written take no memory. */
 const SLOT_BYTES = 1 << 16;
 
+const NO_HEAD = new Uint8Array();
+
 const IOVECS = BATCH_DATAGRAMS * HEADER_BYTES;
 const PEERS = IOVECS + BATCH_DATAGRAMS * IOVEC_BYTES;
 const SLOTS = PEERS + BATCH_DATAGRAMS * SOCKADDR_IN_BYTES;
@@ -30,13 +32,16 @@ export class DatagramBatch {
   readonly #view = new DataView(this.#memory.buffer);
   #queued = 0;
 
-  constructor() {
+  /** @param peers `none`: the socket is connected, or its senders do not matter */
+  constructor(peers: "each" | "none" = "each") {
     const base = addressOf(this.#memory);
     const point = (at: number, to: number) => this.#view.setBigUint64(at, base + BigInt(to), true);
     for (let slot = 0; slot < BATCH_DATAGRAMS; slot++) {
       const [header, iovec] = [slot * HEADER_BYTES, IOVECS + slot * IOVEC_BYTES];
-      point(header, PEERS + slot * SOCKADDR_IN_BYTES);
-      this.#view.setUint32(header + NAMELEN, SOCKADDR_IN_BYTES, true);
+      if (peers === "each") {
+        point(header, PEERS + slot * SOCKADDR_IN_BYTES);
+        this.#view.setUint32(header + NAMELEN, SOCKADDR_IN_BYTES, true);
+      }
       point(header + IOVEC, iovec);
       this.#view.setUint32(header + IOVEC_COUNT, 1, true);
       point(iovec, SLOTS + slot * SLOT_BYTES);
@@ -44,16 +49,20 @@ export class DatagramBatch {
     }
   }
 
-  /** Replaces the content with datagrams that are queued on a socket, and returns their number. */
+  /** Replaces the content with datagrams that are queued on a socket, and returns their number; −1 with an errno. */
   receive(fd: number): number {
-    // Errors are about earlier datagrams, such as one that was sent to a closed port.
-    return Math.max(0, libc.recvmmsg(fd, this.#memory, BATCH_DATAGRAMS, MSG_DONTWAIT, null));
+    return libc.recvmmsg(fd, this.#memory, BATCH_DATAGRAMS, MSG_DONTWAIT, null);
   }
 
   /** A copy of a received datagram. */
   datagram(slot: number): Bytes {
+    return this.peek(slot).slice();
+  }
+
+  /** A received datagram, which the next {@linkcode receive} overwrites. */
+  peek(slot: number): Bytes {
     const start = SLOTS + slot * SLOT_BYTES;
-    return this.#memory.slice(
+    return this.#memory.subarray(
       start,
       start + this.#view.getUint32(slot * HEADER_BYTES + RECEIVED, true),
     );
@@ -67,14 +76,24 @@ export class DatagramBatch {
 
   /** Queues a reply to a datagram of a received batch, and sends a full batch. Flush before a different socket uses it. */
   queue(fd: number, datagram: Uint8Array, received: DatagramBatch, place: number): void {
-    if (datagram.length > SLOT_BYTES) return;
-    const slot = this.#queued++;
-    const [from, to] = [PEERS + place * SOCKADDR_IN_BYTES, PEERS + slot * SOCKADDR_IN_BYTES];
+    const [from, to] = [
+      PEERS + place * SOCKADDR_IN_BYTES,
+      PEERS + this.#queued * SOCKADDR_IN_BYTES,
+    ];
     // Family and port, then the address.
     this.#view.setInt32(to, received.#view.getInt32(from));
     this.#view.setInt32(to + 4, received.#view.getInt32(from + 4));
-    this.#memory.set(datagram, SLOTS + slot * SLOT_BYTES);
-    this.#view.setUint32(IOVECS + slot * IOVEC_BYTES + IOVEC_LENGTH, datagram.length, true);
+    this.queueParts(fd, NO_HEAD, datagram);
+  }
+
+  /** The same for a connected socket, and a datagram in two parts. */
+  queueParts(fd: number, head: Uint8Array, body: Uint8Array): void {
+    const length = head.length + body.length;
+    if (length > SLOT_BYTES) return;
+    const slot = this.#queued++;
+    if (head.length > 0) this.#memory.set(head, SLOTS + slot * SLOT_BYTES);
+    this.#memory.set(body, SLOTS + slot * SLOT_BYTES + head.length);
+    this.#view.setUint32(IOVECS + slot * IOVEC_BYTES + IOVEC_LENGTH, length, true);
     if (this.#queued === BATCH_DATAGRAMS) this.flush(fd);
   }
 

@@ -84,7 +84,6 @@ export class FrameSocket {
     { namespace, interfaceIndex, etherType }: FrameFilter,
     frames: "received" | "all" = "received",
   ) {
-    const what = `interface ${interfaceIndex}`;
     // Protocol 0: the socket receives nothing before the filter is installed.
     this.fd = inNamespace(
       namespace,
@@ -99,12 +98,7 @@ export class FrameSocket {
         frames === "received" ? 1 : 0,
         "PACKET_IGNORE_OUTGOING",
       );
-      const address = new Uint8Array(SOCKADDR_LL_BYTES);
-      const view = new DataView(address.buffer);
-      view.setUint16(0, AF_PACKET, true);
-      view.setUint16(2, ETH_P_ALL);
-      view.setInt32(4, interfaceIndex, true);
-      check(libc.bind(this.fd, address, SOCKADDR_LL_BYTES), "bind", what);
+      bindToInterface(this.fd, interfaceIndex);
     } catch (error) {
       closeDescriptor(this.fd);
       throw error;
@@ -132,4 +126,14 @@ export class FrameSocket {
       { code: BPF_RET_K, otherwise: 0, operand: 0 },
     ]);
   }
+}
+
+/** Lets a packet socket get the frames of all types at an interface. @throws {SyscallError} */
+export function bindToInterface(fd: number, index: number): void {
+  const address = new Uint8Array(SOCKADDR_LL_BYTES);
+  const view = new DataView(address.buffer);
+  view.setUint16(0, AF_PACKET, true);
+  view.setUint16(2, ETH_P_ALL);
+  view.setInt32(4, index, true);
+  check(libc.bind(fd, address, SOCKADDR_LL_BYTES), "bind", `interface ${index}`);
 }

@@ -85,7 +85,8 @@ export class UdpSocket {
   receive(listener: DatagramListener): boolean {
     batches ??= { incoming: new DatagramBatch(), outgoing: new DatagramBatch() };
     const { incoming, outgoing } = batches;
-    const count = incoming.receive(this.fd);
+    // Errors are about earlier datagrams, such as one that was sent to a closed port.
+    const count = Math.max(0, incoming.receive(this.fd));
     for (this.#slot = 0; this.#slot < count && !this.#isClosed; this.#slot++) {
       const { ip, port } = incoming.sender(this.#slot);
       this.#sender = socketAddress(this.#hostOf(ip), port);
@@ -186,9 +187,9 @@ function openBound({ namespace, ip, port, mark }: LocalAddress, type: number): n
 }
 
 /** Gives a socket room for a burst. */
-export function enlargeQueue(fd: number): void {
+export function enlargeQueue(fd: number, bytes = QUEUE_BYTES): void {
   try {
-    setSocketOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, QUEUE_BYTES, "SO_RCVBUFFORCE");
+    setSocketOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes, "SO_RCVBUFFORCE");
   } catch (error) {
     // Root of a user namespace keeps the usual size.
     if (!isErrno(error, "EPERM")) throw error;

@@ -56,10 +56,10 @@ export interface ListenerOptions {
    */
   handle(request: Request, peer: PeerInfo, standing: Standing): Response | Promise<Response>;
   /**
-   * A protocol that peers with a manager's certificate may use instead of HTTP. The listener checks such a
+   * The protocols that members may use instead of HTTP. The listener checks such a
    * connection as it does every other.
    */
-  readonly upgrade?: Upgrade;
+  readonly upgrades?: readonly Upgrade[];
 }
 
 /** How often the time limits of requests are checked, as a share of the shortest. Each check wakes an idle manager. */
@@ -307,7 +307,7 @@ export class Listener {
     if (guest === null) return;
     guest.requestsServed++;
     const refusal = answerUpgrade(guest, incoming, head, {
-      offered: this.#closed === null ? this.#options.upgrade : undefined,
+      offers: this.#closed === null ? this.#options.upgrades ?? [] : [],
       nowMs: this.#options.clock.nowMs(),
     });
     if (refusal !== null) this.#refusals.note(refusal, { peer: guest.peer.address });

@@ -76,6 +76,11 @@ export class ByteStream {
     if (!this.#isClosed && !this.#socket.destroyed) this.#socket.write(bytes);
   }
 
+  /** Number of written bytes that the kernel has not taken yet. */
+  get unwrittenBytes(): number {
+    return this.#socket.writableLength;
+  }
+
   /** Ends the stream, without waiting for unwritten bytes. */
   close(): void {
     this.#socket.destroy();
@@ -88,25 +93,32 @@ export class ByteStream {
   }
 }
 
-/** A protocol that managers speak on the cluster's port instead of HTTP. */
+/** A protocol that members speak on the cluster's port instead of HTTP. */
 export interface Upgrade {
   /** Its name in the `Upgrade` header, as `agent-raft/1`. */
   readonly protocol: string;
-  /** Receives a stream that a manager has opened. To refuse the stream, close it. */
+  /** Whether workers may speak it, too. By default only managers may. */
+  readonly isForWorkers?: boolean;
+  /** Receives a stream that a member has opened. To refuse the stream, close it. */
   accept(stream: ByteStream): void;
 }
 
-/** Gives a manager its stream, or returns why not. The request is answered either way. */
+/** Gives a member its stream, or returns why not. The request is answered either way. */
 export function answerUpgrade(
   { socket, peer, standing }: Guest,
   incoming: IncomingMessage,
   head: Uint8Array,
-  { offered, nowMs }: { readonly offered: Upgrade | undefined; readonly nowMs: number },
+  { offers, nowMs }: { readonly offers: readonly Upgrade[]; readonly nowMs: number },
 ): string | null {
   const date = httpDate(nowMs);
   const identity = standing === "outdated" ? peer.outdated : peer.identity;
+  const offered = offers.find(({ protocol }) => asksFor(incoming, protocol));
   // Otherwise a worker could write anything to the log.
-  if ((standing !== "member" && standing !== "outdated") || identity?.role !== "manager") {
+  const roles = offered?.isForWorkers ? ["manager", "worker"] : ["manager"];
+  if (
+    (standing !== "member" && standing !== "outdated") || !identity ||
+    !roles.includes(identity.role)
+  ) {
     refuse(socket, 403, date);
     return "Refused an upgrade: only managers may have one";
   }
@@ -116,7 +128,7 @@ export function answerUpgrade(
     refuse(socket, 403, date);
     return `Refused an upgrade: one of the two managers finds a certificate expired or not yet valid, and ${fault}`;
   }
-  if (offered === undefined || !asksFor(incoming, offered.protocol)) {
+  if (offered === undefined) {
     refuse(socket, 426, date);
     return "Refused an upgrade: this manager does not speak that protocol, or is stopping";
   }

@@ -88,7 +88,7 @@ export class ManagerStreams {
     this.#limits = { ...DEFAULT_STREAM_LIMITS, ...options.limits };
   }
 
-  /** For {@linkcode ListenerOptions.upgrade}. */
+  /** For {@linkcode ListenerOptions.upgrades}. */
   get upgrade(): Upgrade {
     return { protocol: PROTOCOL, accept: (stream) => this.#accept(stream) };
   }

@@ -79,7 +79,7 @@ class End implements AsyncDisposable {
     const listener = await listen(cluster, card.identity, {
       logger,
       clock,
-      upgrade: streams.upgrade,
+      upgrades: [streams.upgrade],
       ...(authorize && { authorize }),
     });
     const address = `127.0.0.1:${listener.port}`;
@@ -277,11 +277,11 @@ Deno.test(
     const deaf = await cluster.card("manager");
     let arrivedBytes = 0;
     const server = await listen(cluster, deaf.identity, {
-      upgrade: {
+      upgrades: [{
         protocol: "agent-raft/1",
         accept: (stream) =>
           stream.start({ onData: (bytes) => arrivedBytes += bytes.length, onClose: () => {} }),
-      },
+      }],
     });
     book.set(deaf.id, `127.0.0.1:${server.port}`);
     one.streams.setPeers([deaf.id]);
@@ -334,13 +334,13 @@ Deno.test(
     const silent = await cluster.card("manager");
     let streams = 0;
     const server = await listen(cluster, silent.identity, {
-      upgrade: {
+      upgrades: [{
         protocol: "agent-raft/1",
         accept: (stream) => {
           streams++;
           stream.start({ onData: () => {}, onClose: () => {} });
         },
-      },
+      }],
     });
     book.set(silent.id, `127.0.0.1:${server.port}`);
     one.streams.setPeers([silent.id]);

@@ -1,6 +1,6 @@
 import type { Id } from "../../../base/mod.ts";
 import type { PeerPath } from "../../../model/mod.ts";
-import { pathRank } from "../../../protocol/mod.ts";
+import { checkedPathOf, pathRank } from "../../../protocol/mod.ts";
 import type { PathsView } from "../../../protocol/schema/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { areFar } from "./check_scope.ts";
@@ -17,11 +17,11 @@ export function reportedPaths(
   let total = 0;
   for (const from of state.nodes.keys()) {
     for (const path of pathsOf(from)) {
-      const { nodeId: to, way, relayId, roundTripMs, isIdle } = path;
+      const { nodeId: to, isIdle } = path;
       if (!state.nodes.has(to) || !areFar(state, from, to)) continue;
       total++;
       const same = byRank[pathRank(path)] ??= [];
-      if (same.length < MAX_PATHS) same.push({ from, to, way, relayId, roundTripMs, isIdle });
+      if (same.length < MAX_PATHS) same.push({ from, to, ...checkedPathOf(path), isIdle });
     }
   }
   return { items: byRank.flat().slice(0, MAX_PATHS), total };

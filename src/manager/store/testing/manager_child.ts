@@ -78,7 +78,7 @@ async function main(options: ChildOptions): Promise<void> {
     logger,
     authorize: (peer) => peer.identity === null ? "refused" : "member",
     handle: () => new Response(null, { status: 404 }),
-    upgrade: streams.upgrade,
+    upgrades: [streams.upgrade],
   });
   const machine = options.record ? new Recorder() : new Counter();
   const store = openStore<number>({

@@ -176,7 +176,7 @@ export class TestManager {
       authorize: ({ identity }) =>
         identity === null || this.cut.has(identity.id) ? "refused" : "member",
       handle: () => new Response(null, { status: 404 }),
-      upgrade: streams.upgrade,
+      upgrades: [streams.upgrade],
     });
     this.port = listener.port;
     this.machine = new Recorder();

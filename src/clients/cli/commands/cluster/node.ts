@@ -1,5 +1,10 @@
 import { plainDuration } from "../../../../base/mod.ts";
-import { lackingNotices, nodeFaultNotices, upgradeNotices } from "../../../../health/mod.ts";
+import {
+  lackingNotices,
+  nodeFaultNotices,
+  tcpNotices,
+  upgradeNotices,
+} from "../../../../health/mod.ts";
 import { siteOf } from "../../../../protocol/mod.ts";
 import type { NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
@@ -207,6 +212,7 @@ function formatNodes(nodes: readonly NodeView[]): string {
   );
   return table + faults.join("") + formatNotices(lackingNotices("encryption", nodes)) +
     formatNotices(lackingNotices("gateway", nodes)) + formatNotices(upgradeNotices(nodes)) +
+    formatNotices(tcpNotices(nodes)) +
     nodes.map(formatUnguarded).join("");
 }
 

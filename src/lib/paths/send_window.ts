@@ -1,0 +1,68 @@
+/** Maximum number of bytes that are under way. It allows 80 Mbit/s at a round trip of 100 ms. */
+export const MAX_WINDOW_BYTES = 1 << 20;
+const FIRST_WINDOW_BYTES = 128 << 10;
+/** A workload's TCP sends bursts of this size. Also, a busy processor makes round trips long whatever the window is. */
+const MIN_WINDOW_BYTES = 64 << 10;
+/** How much longer than one and a half of the shortest round trip one may take before the window shrinks. */
+const QUEUE_MS = 30;
+/** How long beyond four round trips bytes may wait for any acknowledgement. */
+const STALL_MS = 4_000;
+/** The round trip that counts until one is measured. */
+const UNKNOWN_ROUND_TRIP_MS = 2_000;
+
+/**
+ * Limits what a TCP connection has under way. TCP drops nothing, so without a limit a flood would fill every buffer, and delay
+ * all else on the link. The window shrinks while round trips are longer than on the idle link.
+ */
+export class SendWindow {
+  #limitBytes = FIRST_WINDOW_BYTES;
+  #sentBytes = 0;
+  #acknowledgedBytes = 0;
+  /** The round trip that is being measured. */
+  #sample: { readonly upToBytes: number; readonly atMs: number } | null = null;
+  #shortestMs: number | null = null;
+  #wasFull = false;
+  #progressAtMs = 0;
+
+  get #openBytes(): number {
+    return this.#sentBytes - this.#acknowledgedBytes;
+  }
+
+  /** Counts these bytes as sent, if they fit into the window and `reserveBytes`. One packet always fits into an empty one. */
+  take(bytes: number, reserveBytes: number, nowMs: number): boolean {
+    if (this.#openBytes === 0) this.#progressAtMs = nowMs;
+    else if (this.#openBytes + bytes > this.#limitBytes + reserveBytes) {
+      this.#wasFull = true;
+      return false;
+    }
+    this.#sentBytes += bytes;
+    this.#sample ??= { upToBytes: this.#sentBytes, atMs: nowMs };
+    return true;
+  }
+
+  /** @returns false if the other end cannot have got these bytes */
+  acknowledge(bytes: number, nowMs: number): boolean {
+    if (bytes === 0 || bytes > this.#openBytes) return false;
+    this.#acknowledgedBytes += bytes;
+    this.#progressAtMs = nowMs;
+    if (this.#sample !== null && this.#acknowledgedBytes >= this.#sample.upToBytes) {
+      this.#adapt(nowMs - this.#sample.atMs);
+      this.#sample = null;
+    }
+    return true;
+  }
+
+  /** Whether the connection is as good as dead. TCP itself would go on trying for a quarter of an hour. */
+  isStalled(nowMs: number): boolean {
+    const patienceMs = STALL_MS + 4 * (this.#shortestMs ?? UNKNOWN_ROUND_TRIP_MS);
+    return this.#openBytes > 0 && nowMs - this.#progressAtMs > patienceMs;
+  }
+
+  #adapt(roundTripMs: number): void {
+    this.#shortestMs = Math.min(this.#shortestMs ?? Infinity, roundTripMs);
+    const isQueued = roundTripMs > 1.5 * this.#shortestMs + QUEUE_MS;
+    const wantedBytes = this.#limitBytes * (isQueued ? 0.75 : this.#wasFull ? 1.25 : 1);
+    this.#limitBytes = Math.max(MIN_WINDOW_BYTES, Math.min(MAX_WINDOW_BYTES, wantedBytes));
+    this.#wasFull = false;
+  }
+}
