@@ -7,10 +7,11 @@ import {
   type HostAgent,
   protectDirectory,
   readCheckedRecord,
+  resumeProxy,
 } from "../host/mod.ts";
 import { parseGivenAddress } from "../host/underlay/mod.ts";
 import { LockableFiles } from "../lib/autolock/mod.ts";
-import { createLogger, lockFile, systemRandom } from "../lib/sys/mod.ts";
+import { createLogger, lockFile, systemClock, systemRandom } from "../lib/sys/mod.ts";
 import type { Directories } from "../model/mod.ts";
 import { faultIf } from "../protocol/mod.ts";
 import { hostApp } from "./host_api.ts";
@@ -67,6 +68,12 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   });
   if (await untilUnlocked(files, options, logger) === "stopped") return 0;
   checkCredentials(options, files, record);
+  resumeProxy({
+    environment: Deno.env,
+    files,
+    clock: systemClock,
+    warn: (why) => logger.warn(why),
+  });
 
   let agent: HostAgent | null = null;
   // The control port is open before the rest of the host runs.

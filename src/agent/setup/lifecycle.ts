@@ -1,4 +1,4 @@
-import { decodeBase64url, isNamedAddress, type SocketAddress } from "../../base/mod.ts";
+import { decodeBase64url, isNamedAddress } from "../../base/mod.ts";
 import type {
   BeginOptions,
   InitOptions,
@@ -25,6 +25,7 @@ import {
   holdsMembership,
   IdentityStore,
   joinCluster,
+  keepProxy,
   type NodeRecord,
   recordedPlace,
   resolveManager,
@@ -171,12 +172,13 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
   });
 }
 
-/** The manager that `agent join` names. */
-export async function managerOf({ address }: JoinOptions): Promise<SocketAddress> {
-  return parseGivenAddress(
-    await resolveManager(address, systemClock),
-    DEFAULT_SETTINGS.controlPort,
-  );
+/** The manager that `agent join` names. `host` is null if only a proxy knows its IP address. */
+export async function managerOf(
+  options: JoinOptions,
+): Promise<{ readonly address: string; readonly host: string | null }> {
+  const address = await resolveManager(options.address, systemClock);
+  if (isNamedAddress(address)) return { address, host: null };
+  return parseGivenAddress(address, DEFAULT_SETTINGS.controlPort);
 }
 
 /** Deletes the files of a membership, and nothing else in its directories. The agent must not run. */
@@ -227,7 +229,8 @@ export async function becomeMember(
   // Otherwise the cluster would have a member that cannot keep its certificate, and the token would be used.
   requireRoom(options.stateDir);
   const answer = lockFile(pathsOf(options).lock);
-  const store = new IdentityStore(new StateFiles(options.stateDir));
+  const files = new StateFiles(options.stateDir);
+  const store = new IdentityStore(files);
   if (answer.kind === "held" || holdsMembership(options)) {
     if (answer.kind === "locked") answer.lock.release();
     throw new LifecycleError(
@@ -240,7 +243,8 @@ export async function becomeMember(
   let joined: Joined;
   try {
     // A killed `agent leave` may have left it, and it would take the place of the new keys.
-    new StateFiles(options.stateDir).remove(AUTOLOCK_FILE);
+    files.remove(AUTOLOCK_FILE);
+    keepProxy({ environment: Deno.env, files, clock: systemClock, warn: say });
     await removeLeftGateway(say);
     joined = await become(store);
   } catch (error) {

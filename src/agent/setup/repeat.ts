@@ -18,6 +18,7 @@ import {
   isTokenOfCluster,
   type NodeRecord,
   readCheckedRecord,
+  resumeProxy,
   untilAnswered,
 } from "../../host/mod.ts";
 import { Service, systemd } from "../../host/service/mod.ts";
@@ -38,6 +39,7 @@ export async function joinOnce(options: JoinOptions, say: Say): Promise<Membersh
   if (!hasRecord(options)) return joinExisting(options, say);
   const files = new StateFiles(options.stateDir);
   const record = readCheckedRecord(options, files);
+  resumeProxy({ environment: Deno.env, files, clock, warn: say });
   const member = { clusterId: record.clusterId, files, clock };
   const isSame = await untilAnswered(
     { waitMs: options.waitMs, clock, onStep: say },

@@ -19,6 +19,7 @@ export {
   PATHS_FILE,
   pathsOf,
   PROJECTION_FILE,
+  PROXY_FILE,
   readIfThere,
   removeIfEmpty,
   removeIfThere,

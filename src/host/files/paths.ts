@@ -26,6 +26,9 @@ export const PROJECTION_FILE = "projection.json";
 /** The file of the state directory with the addresses to which the names of managers have last led. */
 export const LAST_ADDRESSES_FILE = "manager-addresses.json";
 
+/** The file of the state directory with the HTTP proxy that the host has joined through. */
+export const PROXY_FILE = "proxy.json";
+
 /** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
@@ -43,6 +46,8 @@ export const MEMBERSHIP_ENTRIES = [
   SUBNETS_FILE,
   LAST_ADDRESSES_FILE,
   `${LAST_ADDRESSES_FILE}.new`,
+  PROXY_FILE,
+  `${PROXY_FILE}.new`,
   PROJECTION_FILE,
   `${PROJECTION_FILE}.new`,
   `${PROJECTION_FILE}.sealed`,

@@ -1,4 +1,4 @@
-import { type Clock, decodeBase32, messageOf } from "../../base/mod.ts";
+import { type Clock, decodeBase32, isNamedAddress, messageOf } from "../../base/mod.ts";
 import { Dialer, isUnknownRoot } from "../../lib/tls/mod.ts";
 import type { FollowOptions } from "../../model/mod.ts";
 import { fetchPinnedTrust, JoinError, resolveManager } from "../../protocol/trust/mod.ts";
@@ -31,6 +31,9 @@ export async function greetNamedManager(
       ? new HostError("unavailable", cause.message, { cause })
       : cause;
   });
+  if (isNamedAddress(address)) {
+    throw new HostError("invalid-value", "Behind a proxy, give the manager's IP address");
+  }
   if (root !== undefined) await takeRoot(address, root, parts);
   const dialer = new Dialer({
     ...parts.store.readTls(),

@@ -16,9 +16,9 @@ import {
 } from "../../lib/ca/mod.ts";
 import {
   decodeShownRoots,
+  dialTargetsOf,
   fetchRootUnverified,
   type LookUp,
-  resolveAddress,
   TlsDialError,
 } from "../../lib/tls/mod.ts";
 import { DEFAULT_SETTINGS, UNNAMED_LEVEL } from "../mod.ts";
@@ -41,7 +41,7 @@ export interface FirstManager {
 
 /**
  * Replaces a manager's name by that of its addresses at which a manager answers first. Any other text stays as it
- * is. The name proves nothing: the token's pin or the certificate identifies the cluster.
+ * is, and so does a name that a proxy resolves. The name proves nothing: the token's pin or the certificate identifies the cluster.
  *
  * @throws {JoinError} `no-answer`
  */
@@ -54,7 +54,7 @@ export async function resolveManager(
   const { address: named, host: name } = parseNamedAddress(given, DEFAULT_SETTINGS.controlPort);
   const found = new AbortController();
   try {
-    const addresses = await resolveAddress(named, lookUp);
+    const addresses = await dialTargetsOf(named, lookUp);
     return await Promise.any(addresses.map(async (address) => {
       if (address.startsWith("[") && addresses.some((other) => !other.startsWith("["))) {
         await pause(clock, IPV4_LEAD_MS, found.signal);

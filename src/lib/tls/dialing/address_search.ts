@@ -1,7 +1,14 @@
-import { type Clock, type Id, isNamedAddress, plainDuration } from "../../../base/mod.ts";
+import {
+  type Clock,
+  type Id,
+  isNamedAddress,
+  parseNamedAddress,
+  plainDuration,
+} from "../../../base/mod.ts";
 import { TlsDialError } from "./dial_error.ts";
 import type { DialRoute } from "./dial_types.ts";
-import { type LookUp, resolveAddress } from "./look_up.ts";
+import type { LookUp } from "./look_up.ts";
+import { dialTargetsOf, proxyFor } from "./proxy.ts";
 
 /** How long a server that may be the manager waits for one that certainly is. */
 const GRACE_MS = 1_000;
@@ -24,7 +31,7 @@ export interface SearchPorts {
 
 /** Where a manager answers. */
 export interface FoundAddress {
-  /** An IP address with a port. */
+  /** An IP address with a port; through a proxy, also a name. */
   readonly address: string;
   /** False: its root is unknown, or it is an unknown manager, as after a restore. */
   readonly isCertain: boolean;
@@ -74,7 +81,7 @@ export async function searchAddresses(
   const tried = new Set<string>();
   const tries = addresses.map((given) =>
     noting(given, async () => {
-      const ips = await resolveAddress(given, lookUp);
+      const ips = await dialTargetsOf(given, lookUp);
       faults.delete(given);
       const fresh = ips.filter((ip) => !tried.has(ip) && tried.add(ip));
       await Promise.all(fresh.map((ip) => noting(ip, () => tryIp(ip))));
@@ -102,12 +109,14 @@ function failureOf(
 ): TlsDialError {
   const errors = [...faults.values()];
   const code = errors.includes(null) ? "timeout" : errors[0]?.code ?? "closed";
-  const silenceAt = (tried: string) =>
-    isNamedAddress(tried)
-      ? `The name server gives no answer for ${tried}`
-      : connected.has(tried)
+  const silenceAt = (tried: string): string => {
+    const proxy = proxyFor(parseNamedAddress(tried))?.server.address;
+    if (proxy !== undefined) return `Nothing answers at ${tried} through the proxy ${proxy}`;
+    if (isNamedAddress(tried)) return `The name server gives no answer for ${tried}`;
+    return connected.has(tried)
       ? `${tried} has accepted the connection, but does not answer`
       : `Nothing answers at ${tried}`;
+  };
   const reasons = [...faults].map(([tried, error]) =>
     error?.message ?? `${silenceAt(tried)} within ${plainDuration(timeoutMs)}`
   );

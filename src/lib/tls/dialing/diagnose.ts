@@ -3,6 +3,7 @@ import type { Bytes, Clock, SocketAddress } from "../../../base/mod.ts";
 import type { PeerVerifier } from "../../ca/mod.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import { connectionError, protocolError, TlsDialError } from "./dial_error.ts";
+import { wayTo } from "./proxy.ts";
 import { verifyManager } from "./verified_agent.ts";
 
 const DIAGNOSIS_TIMEOUT_MS = 3_000;
@@ -36,14 +37,13 @@ export async function diagnose(
 
 /** The server's certificate, not verified; `null` when the server shows none. */
 function fetchCertificate(
-  { host, port }: SocketAddress,
+  server: SocketAddress,
   servername: string,
   clock: Clock,
 ): Promise<Bytes | null> {
   return new Promise((resolve) => {
     const socket = connect({
-      host,
-      port,
+      ...wayTo(server),
       servername,
       minVersion: "TLSv1.3",
       rejectUnauthorized: false,

@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import { type Clock, parseSocketAddress } from "../../../base/mod.ts";
+import { type Clock, parseNamedAddress } from "../../../base/mod.ts";
 import {
   digestOfRoots,
   managerServerName,
@@ -262,7 +262,7 @@ export class Dialer {
   ): Deadline {
     const { address, signal, timeoutMs = DEFAULT_TIMEOUT_MS } = request;
     const isConnected = () => {
-      const dialled = parseSocketAddress(address).address;
+      const dialled = parseNamedAddress(address).address;
       return ![...this.#connecting].some(([socket, to]) =>
         to.address === dialled && socket.connecting
       );
@@ -323,7 +323,7 @@ export class Dialer {
     deadline: Deadline,
     run: (way: DialWay) => Promise<Result>,
   ): Promise<Result> {
-    const server = parseSocketAddress(address);
+    const server = parseNamedAddress(address);
     const servername = managerServerName(this.#trust.clusterId);
     try {
       return await run({ server, servername, agent, links: this.#links, deadline });

@@ -6,13 +6,14 @@ import {
   type Clock,
   decodeBase64url,
   decodeUtf8,
-  parseSocketAddress,
+  parseNamedAddress,
 } from "../../../base/mod.ts";
 import type { ReplacedRoot } from "../../../model/mod.ts";
 import type { ShownRoots } from "../../ca/mod.ts";
 import { Deadline } from "../deadline.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import { closedError, connectionError, protocolError, tooLargeError } from "./dial_error.ts";
+import { wayTo } from "./proxy.ts";
 
 /** Options of {@linkcode fetchRootUnverified}. */
 export interface RootFetchOptions {
@@ -47,12 +48,11 @@ const MAX_BODY_BYTES = 192 * 1024;
  */
 export function fetchRootUnverified(options: RootFetchOptions): Promise<UnverifiedRoot> {
   const { address } = options;
-  const { host, port } = parseSocketAddress(address);
+  const server = parseNamedAddress(address);
   const deadline = new Deadline(options);
   return new Promise<UnverifiedRoot>((resolve, reject) => {
     const sent = httpsRequest({
-      host,
-      port,
+      ...wayTo(server),
       method: "GET",
       path: "/v1/ca",
       agent: false,

@@ -1,10 +1,11 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
-import { type Bytes, type Id, parseSocketAddress } from "../../../base/mod.ts";
+import { type Bytes, type Id, parseNamedAddress } from "../../../base/mod.ts";
 import { managerServerName, parseMemberUri } from "../../ca/mod.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import type { TlsIdentity } from "../peer.ts";
 import { closedError, connectionError, protocolError, TlsDialError } from "./dial_error.ts";
+import { wayTo } from "./proxy.ts";
 
 /** Who looks, and for what. */
 export interface SightingOptions {
@@ -44,10 +45,8 @@ function certificateAt(
 ): Promise<Bytes> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(closedError(address));
-    const { host, port } = parseSocketAddress(address);
     const socket = connect({
-      host,
-      port,
+      ...wayTo(parseNamedAddress(address)),
       servername: managerServerName(clusterId),
       minVersion: "TLSv1.3",
       rejectUnauthorized: false,

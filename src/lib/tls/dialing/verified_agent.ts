@@ -36,6 +36,7 @@ import {
   TlsDialError,
 } from "./dial_error.ts";
 import type { DialerOptions } from "./dial_types.ts";
+import { wayTo } from "./proxy.ts";
 
 /** A connection to a manager. */
 export interface DialedConnection extends OpenConnection {
@@ -184,18 +185,17 @@ export class VerifiedAgent extends Agent {
     });
   }
 
-  #connectionOptions({ address, host, port }: SocketAddress): ConnectionOptions {
+  #connectionOptions(server: SocketAddress): ConnectionOptions {
     const { identity, outdated } = this.#options;
     const trust = this.#options.trust();
     return {
-      host,
-      port,
+      ...wayTo(server),
       servername: managerServerName(trust.clusterId),
       secureContext: contextOf(trust, identity),
       // The runtime cannot ignore the dates alone.
       rejectUnauthorized: outdated === null,
       checkServerIdentity: (_name, certificate) => {
-        const peer = this.#verify(address, new Uint8Array(certificate.raw));
+        const peer = this.#verify(server.address, new Uint8Array(certificate.raw));
         return peer instanceof Error ? peer : undefined;
       },
     };
