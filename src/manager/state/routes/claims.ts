@@ -118,10 +118,13 @@ export function requireOutsideRoutes(tables: Tables, node: Placed, field: string
     const remedy = route === undefined
       ? ""
       : `, or remove the route: agent route rm ${claim.network.name} ${claim.prefix}`;
+    const mayVisit = route !== undefined && before !== undefined && !isMoved && !own.isPublic;
     reject(
       "address-taken",
       `The address ${own.address} of ${node.facts.hostname} is in ${wordsOf(claim)}. ` +
-        `Give the host a different address${remedy}`,
+        (mayVisit
+          ? "If the host only visits there, this ends when it leaves. Otherwise give it a different address"
+          : `Give the host a different address${remedy}`),
       { field, details: { network: claim.network.id, route: claim.prefix } },
     );
   }

@@ -120,7 +120,12 @@ Deno.test("with several sites, the hosts of the router's site may stand in its L
     `route shop ${LAN} @host4`,
     "join host6 level=6 site=store vtep=192.168.7.6",
   );
-  assertRefused(talk, "join host7 level=6 site=home vtep=192.168.7.7", /^address-taken/);
+  assertRefused(talk, "join host7 level=6 site=home vtep=192.168.7.7", /^address-taken.*route rm/);
+  assertRefused(
+    talk,
+    "describe host2 level=6 vtep=192.168.7.2",
+    /^address-taken.*only visits there/,
+  );
   assertRefused(talk, "place host5 site=home", /^address-taken \/site/);
   assertRefused(talk, "place host4 site=home", /^subnet-in-use-on-host \/site.* host5/);
   // One site is left. Its hosts still report.
