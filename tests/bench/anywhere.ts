@@ -1,10 +1,11 @@
 // needs: root netns vxlan esp nft
 /**
  * Hosts behind NATs, beside Debian's Nebula on the same hosts: throughput on a direct and on a relayed path against
- * ESP within a site; the first reply after a join; the silence after events; and what an idle host sends.
+ * ESP within a site; the first reply after a join; the silence after events; and what an idle host sends. Last, hosts
+ * without UDP, beside OpenVPN over TCP; with --by-tcp only they.
  *
  * Usage: scripts/bench anywhere [--quick] [--turns N] [--joins N] [--events N] [--nebula-events N] [--idle-seconds N]
- *   [--site-mtu BYTES]
+ *   [--site-mtu BYTES] [--by-tcp]
  *
  * The lab's links pass 1500 bytes, which the near pair uses. Far pairs use the setting `site-mtu`, by default 1400.
  * With --quick each part runs once or twice.
@@ -13,6 +14,7 @@
  */
 import { parseArgs } from "node:util";
 import { withWorld } from "../lab/sites/world.ts";
+import { measureByTcp } from "./anywhere/by_tcp.ts";
 import { measureHealing, measureNebulaHealing } from "./anywhere/healing.ts";
 import { Nebula } from "./anywhere/nebula.ts";
 import { measureFirstReplies, measureIdle } from "./anywhere/newcomers.ts";
@@ -35,6 +37,7 @@ const { values } = parseArgs({
   args: Deno.args,
   options: {
     "quick": { type: "boolean" },
+    "by-tcp": { type: "boolean" },
     "turns": text,
     "joins": text,
     "events": text,
@@ -73,13 +76,15 @@ await withWorld(layout, async (world) => {
       "Nebula is a process, so it may use them. But its system calls are very slow in this guest.",
     );
   }
-  const throughput = await measureThroughput(scene, nebula, turns);
-  const firstReplies = await measureFirstReplies(scene, nebula, joins);
-  // Before the events: a peer's new address makes the leader check that pair, which wakes it.
-  const idle = await measureIdle(scene, idleSeconds * 1000);
-  const healing = await measureHealing(scene, events);
-  const nebulaHealing = await measureNebulaHealing(scene, nebula, nebulaEvents);
-  const figures = { ...throughput, ...firstReplies, ...healing, ...nebulaHealing, ...idle };
+  const byUdp = values["by-tcp"] ? {} : {
+    ...await measureThroughput(scene, nebula, turns),
+    ...await measureFirstReplies(scene, nebula, joins),
+    // Before the events: a peer's new address makes the leader check that pair, which wakes it.
+    ...await measureIdle(scene, idleSeconds * 1000),
+    ...await measureHealing(scene, events),
+    ...await measureNebulaHealing(scene, nebula, nebulaEvents),
+  };
+  const figures = { ...byUdp, ...await measureByTcp(scene, turns) };
   console.log(
     JSON.stringify({ bench: "anywhere", ...about, kernel_aes: kernelHasAes, ...figures }),
   );

@@ -8,7 +8,8 @@ import { nebulaHop, NETWORK, type Scene, settled, startNebula } from "./scene.ts
 
 const NEAR = "near";
 
-async function pathTo(
+/** Starts a server at the far end, unless one runs there. */
+export async function pathTo(
   from: ClusterHost,
   to: ClusterHost,
   netns: string,
