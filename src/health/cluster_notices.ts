@@ -6,7 +6,7 @@ import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { routeNotices } from "./route_notices.ts";
 import { ruleNotices } from "./rule_notices.ts";
-import { siteNotices } from "./site_notices.ts";
+import { quicNotices, siteNotices } from "./site_notices.ts";
 import { upgradeNotices } from "./upgrade_notices.ts";
 import * as say from "./wording.ts";
 
@@ -30,6 +30,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   for (const node of nodes) yield* nodeNotices(node, observation);
   yield* managerNotices(observation);
   yield* siteNotices(observation);
+  yield* quicNotices(observation);
   yield* abilityNotices(observation);
   yield* portNotices(nodes);
   yield* routeNotices(observation);

@@ -557,6 +557,15 @@ export const FAULT_TABLE: { readonly [Code in FaultCode]: FaultRow<FaultArgument
       command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
     }),
   },
+  "no-pieces": {
+    notice: ({ host, subject, reason }) => ({
+      subject: "mtu",
+      tone: "warn",
+      title: `QUIC from ${host} does not reach other sites on ${subject}`,
+      text: `The kernel has refused a table of the family bridge: ${reason}. Boot a kernel with ` +
+        "NF_TABLES_BRIDGE. Or raise site-mtu to 1462, if all paths between sites carry that.",
+    }),
+  },
   "leader-busy": {
     notice: ({ host, share }) => ({
       subject: "limits",

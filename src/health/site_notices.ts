@@ -1,5 +1,5 @@
 import { parseSocketAddress } from "../base/mod.ts";
-import { scopeOf, siteOf } from "../protocol/mod.ts";
+import { QUIC_MTU_BYTES, scopeOf, siteMtuBytesOf, siteOf } from "../protocol/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
 import { faultNotices } from "./fault_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
@@ -18,6 +18,29 @@ export function* siteNotices({ nodes = [], managers }: Observation): Iterable<No
   for (const { hostname, controlAddress } of hidden) {
     yield say.managerHidden(hostname, controlAddress);
   }
+}
+
+/** One notice for the networks that are too narrow for QUIC, unless a person has chosen that. */
+export function* quicNotices(
+  { nodes = [], networks = [], cluster }: Observation,
+): Iterable<Notice> {
+  if (cluster === undefined || new Set(nodes.map(siteOf)).size < 2) return;
+  const narrow = networks.filter(({ mtuBytes, effectiveMtuBytes = Infinity }) =>
+    effectiveMtuBytes < QUIC_MTU_BYTES && (mtuBytes ?? Infinity) >= QUIC_MTU_BYTES
+  );
+  if (narrow.length === 0) return;
+  const leastBytes = Math.min(...narrow.map(({ effectiveMtuBytes = 0 }) => effectiveMtuBytes));
+  yield {
+    subject: "mtu",
+    tone: "warn",
+    title: `QUIC does not fit into ${say.listed(narrow.map(({ name }) => name))}`,
+    text:
+      `It needs an MTU of ${QUIC_MTU_BYTES}, so HTTP/3 fails there. One of the hosts has a version ` +
+      `before 0.3, or a link that is narrower than site-mtu (${
+        siteMtuBytesOf(cluster.settings)
+      }) ` +
+      `or than 1412 bytes. Mend that, or accept it: agent network update NETWORK --mtu ${leastBytes}`,
+  };
 }
 
 function isHiddenManager({ role, publicAddresses = [], controlAddress }: NodeView): boolean {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { NodeView } from "../protocol/schema/mod.ts";
 import { noticesOf } from "./mod.ts";
-import { host, node, WELL } from "./testing/observation.ts";
+import { host, network, node, WELL } from "./testing/observation.ts";
 
 const hidden = (index: number, changes: Partial<NodeView> = {}): NodeView =>
   node(index, { controlAddress: `10.0.0.${index}:7443`, ...changes });
@@ -27,4 +27,17 @@ Deno.test("the command of a check's verdict is the command of its notice", () =>
   const command = "agent node update host2 --new-site host2";
   const faults = [{ outcome: "esp", text: "ESP is dropped", command }] as const;
   assert.equal(noticesOf({ ...WELL, host: host({ faults }) })[0]?.command, command);
+});
+
+Deno.test("a network between sites that is too narrow for QUIC needs a look, unless a person has chosen its MTU", () => {
+  const titles = ({ effectiveMtuBytes = 1264, mtuBytes = null as number | null, site = "home" }) =>
+    noticesOf({
+      ...WELL,
+      nodes: [node(1), node(3, { role: "worker", site })],
+      networks: [network({ name: "shop", mtuBytes, effectiveMtuBytes })],
+    }).map(({ title }) => title).filter((title) => /^QUIC/.test(title));
+  assert.deepEqual(titles({}), ["QUIC does not fit into shop"]);
+  assert.deepEqual(titles({ effectiveMtuBytes: 1308 }), []);
+  assert.deepEqual(titles({ mtuBytes: 1264 }), []);
+  assert.deepEqual(titles({ site: "default" }), []);
 });

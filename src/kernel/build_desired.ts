@@ -4,6 +4,7 @@ import {
   defaultMac,
   FAR_PREFIX,
   farAddressOf,
+  farMtuBytes,
   ipv6AddressOf,
   nameServerIn,
   projectedOptionsOf,
@@ -148,7 +149,7 @@ function buildNetwork(
 
 /** An endpoint whose host is neither near nor can be reached in ESP is left out. */
 function buildRemotes(
-  { node, transit }: Projection,
+  { node, transit, sites }: Projection,
   network: ProjectedNetwork,
   reachOf: ReachOf,
 ): Pick<DesiredNetwork, "remotes" | "far"> {
@@ -165,10 +166,9 @@ function buildRemotes(
   }
   const farPort = encryption === null ? transit?.port : port;
   if (far.length === 0 || farPort === undefined) return { remotes: near };
-  return {
-    remotes: near,
-    far: { port: farPort, vtepAddress: farAddressOf(node.index), remotes: far },
-  };
+  const device = { port: farPort, vtepAddress: farAddressOf(node.index), remotes: far };
+  const wholeBytes = sites === undefined ? Infinity : farMtuBytes(sites);
+  return { remotes: near, far: wholeBytes < network.mtuBytes ? { ...device, wholeBytes } : device };
 }
 
 function nameServerOf({ subnet, vni }: ProjectedNetwork): NameServerAddress {

@@ -3,6 +3,7 @@ import type { Host } from "./access/mod.ts";
 import { DropPart } from "./drop_part.ts";
 import { EndpointPart } from "./endpoint_part.ts";
 import type { FarSide } from "./far/mod.ts";
+import { PiecesPart } from "./filters/pieces.ts";
 import { GuardSupport } from "./filters/guard_support.ts";
 import { HostGateway } from "./gateway/mod.ts";
 import { FarMembersPart } from "./far_members_part.ts";
@@ -124,6 +125,7 @@ export class HostKernel {
       farMembers,
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
       rules,
+      new PiecesPart(host, sandboxes, onChange),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
       new EndpointPart({
         host,

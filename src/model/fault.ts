@@ -118,6 +118,8 @@ export interface FaultArguments {
   "connection-table-filling": "share";
   /** The same for the rules of the network that is the subject. */
   "rules-table-filling": "share";
+  /** On the network that is the subject, a datagram that must not be fragmented cannot go to other sites in pieces. */
+  "no-pieces": "reason";
   /** The leader's thread has been nearly full for minutes. */
   "leader-busy": "share";
   /** Nothing listens at the address of `agent run --metrics`. */

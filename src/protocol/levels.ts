@@ -57,6 +57,7 @@ export const Level = {
    * - A network can have spare endpoints.
    * - A host takes part in traces.
    * - A path between sites can be by TCP.
+   * - A host sends a packet to a different site in pieces, if it is larger than `siteMtuBytes` allows.
    */
   edge: 9,
 } as const;

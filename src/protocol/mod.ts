@@ -97,6 +97,7 @@ export {
   isRelay,
   MAX_REPORTED_PATHS,
   pathRank,
+  QUIC_MTU_BYTES,
   type Reach,
   reachIn,
   type ReachOf,

@@ -28,6 +28,9 @@ export const MAX_REPORTED_PATHS = 1024;
 /** What the size of packets between sites depends on. */
 export type WayBetweenSites = Pick<ProjectedSites, "mtuBytes" | "hasIpv6">;
 
+/** Minimum MTU for QUIC over IPv4. Its first datagrams have up to 1,280 bytes, and must not be fragmented. */
+export const QUIC_MTU_BYTES = 1308;
+
 /** The setting `siteMtuBytes`. Its default passes the links of the large clouds, PPPoE and most mobile networks. */
 export function siteMtuBytesOf({ siteMtuBytes = 1400 }: Pick<Settings, "siteMtuBytes">): number {
   return siteMtuBytes;

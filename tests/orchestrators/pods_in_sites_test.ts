@@ -16,8 +16,8 @@ const layout = { cloud: { nat: "one-to-one" }, shop: { nat: "masquerade" } } as 
 
 const inPod = (node: ClusterHost, script: string) => node.sh(`ip netns exec pod ${script}`);
 
-/** What the default of `site-mtu` leaves. */
-const MTU_BYTES = 1264;
+/** That of a network between sites. */
+const MTU_BYTES = 1308;
 
 async function enable(node: ClusterHost): Promise<void> {
   await node.must(

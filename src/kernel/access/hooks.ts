@@ -81,6 +81,7 @@ export const HOOKS = {
     portSecurity: filter("ingress", FILTER),
     portMulticast: filter("ingress", FILTER + 1, "groups"),
     rules: closed("forward", FILTER),
+    pieces: filter("forward", FILTER + 1),
   },
   gateway: {
     sources: closed("prerouting", BEFORE_DEFRAG, "sources"),

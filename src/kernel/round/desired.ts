@@ -64,6 +64,8 @@ export interface FarDevice {
   readonly vtepAddress: string;
   /** Ordered by id. */
   readonly remotes: readonly RemoteEndpoint[];
+  /** Maximum size of a packet that passes in one piece. Absent: the network's MTU. */
+  readonly wholeBytes?: number;
 }
 
 /** The subnets of the cluster's networks, as far as this host knows them. */

@@ -1,7 +1,7 @@
 // needs: root vxlan esp nft by-name
-/** No narrow link between sites is a black hole: TCP of full size works, or the doctor names the path and the setting. */
+/** No narrow link between sites is a black hole: TCP of full size and QUIC's first datagram pass, or the doctor names the path and the setting. */
 import assert from "node:assert/strict";
-import type { Workload } from "../../lab/cluster/cluster.ts";
+import type { ClusterHost, Workload } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { doctorFinds, follow, isWell } from "../../lab/sites/doctor.ts";
 import type { Mend, NarrowLink } from "../../lab/sites/internet.ts";
@@ -21,7 +21,20 @@ async function streamBothWays(one: Workload, other: Workload): Promise<void> {
   }
 }
 
-Deno.test("TCP of full size passes narrow links between sites, or the doctor's setting heals them", (t) =>
+/** As large as QUIC's first datagram, and with the flag "don't fragment". */
+async function echoBothWays(one: Workload, other: Workload): Promise<void> {
+  for (const [from, to] of [[one, other], [other, one]] as const) {
+    await from.sh(`ping -c 1 -W 20 -M do -s 1280 ${to.ip}`);
+  }
+}
+
+/** How many ESP packets the host's kernel has cut into pieces. */
+async function countCut(host: ClusterHost): Promise<number> {
+  const line = await host.sh(`ip netns exec ${FAR} nstat -asz IpFragOKs`);
+  return Number(/IpFragOKs +(\d+)/.exec(line)?.[1]);
+}
+
+Deno.test("TCP of full size and QUIC pass narrow links between sites, or the doctor's setting heals them", (t) =>
   withWorldCluster(LAYOUT, async (world) => {
     const { manager, internet } = world;
     const narrow = async (link: NarrowLink): Promise<Mend> => {
@@ -39,9 +52,15 @@ Deno.test("TCP of full size passes narrow links between sites, or the doctor's s
     const relayed = [await add("mobile1", "vault"), await add("home1", "vault")] as const;
     await world.takesWay(...direct, "direct");
     await world.takesWay(...relayed, "by cloud");
+    const home = world.host("home1");
     const works = async (): Promise<void> => {
+      const before = await countCut(home);
       await streamBothWays(...direct);
       await streamBothWays(...relayed);
+      assert.equal(await countCut(home), before, "TCP passes in one piece");
+      await echoBothWays(...direct);
+      await echoBothWays(...relayed);
+      assert.ok(await countCut(home) > before, "the datagrams pass in pieces");
       await Promise.all(["shop", "vault"].map((name) => manager.must("network", "check", name)));
     };
 
@@ -57,6 +76,15 @@ Deno.test("TCP of full size passes narrow links between sites, or the doctor's s
         );
       }
     }
+
+    await t.step("a deleted table of corrections comes back", async () => {
+      await home.sh("ip netns exec agent-shop nft delete table bridge agent_pieces");
+      await waitFor(
+        "the table",
+        () => home.sh("ip netns exec agent-shop nft list table bridge agent_pieces"),
+      );
+      await works();
+    });
 
     await t.step("1300 bytes, and fragments pass: it works", async () => {
       const mend = await narrow({ mtuBytes: 1300 });
@@ -85,4 +113,12 @@ Deno.test("TCP of full size passes narrow links between sites, or the doctor's s
         await works();
       },
     );
+
+    await t.step("a network whose MTU passes in one piece has no such table", async () => {
+      await manager.must("network", "update", "shop", "--mtu", "1100");
+      await waitFor(
+        "the table to go",
+        async () => !/pieces/.test(await home.sh("ip netns exec agent-shop nft list tables")),
+      );
+    });
   }));

@@ -10,7 +10,7 @@ const LAYOUT = {
   mobile: { nat: "random" },
 } as const;
 
-Deno.test("IPv6 has its 1280 bytes between sites that carry less, on direct and on relayed paths", () =>
+Deno.test("IPv6 has the full MTU between sites that carry less, on direct and on relayed paths", () =>
   withWorldCluster(LAYOUT, async (world) => {
     const { manager } = world;
     using talks = new Talks();
@@ -25,8 +25,8 @@ Deno.test("IPv6 has its 1280 bytes between sites that carry less, on direct and 
       const other = await world.host("home1").addWorkload(network, [network]);
       await world.takesWay(one, other, way);
       const ip6 = other.attachment.interfaces[0]?.ip6 ?? "";
-      await waitFor("the MTU", () => one.sh("ip link show eth0 | grep 'mtu 1280'"));
-      await one.sh(`ping -c 1 -W 20 -M do -s 1232 ${ip6}`);
+      await waitFor("the MTU", () => one.sh("ip link show eth0 | grep 'mtu 1308'"));
+      await one.sh(`ping -c 1 -W 20 -M do -s 1260 ${ip6}`);
       await talks.expect({
         pass: [ip6, other.ip].map((ip) =>
           talks.open(one, other, ip, 7, { protocol: "udp", bytes: 4000 })

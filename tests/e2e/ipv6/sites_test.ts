@@ -53,13 +53,15 @@ async function findsPaths({ world, wire, home, office, shop }: Scene): Promise<v
 }
 
 async function fitsMtu({ wire, home, office, shop }: Scene): Promise<void> {
-  assert.match(await home.plain.sh("ip link show eth0"), / mtu 1244 /);
+  assert.match(await home.plain.sh("ip link show eth0"), / mtu 1308 /);
   const mark = await wire.mark();
   for (const { plain } of [home, shop]) {
-    await waitFor(
-      "a full ping",
-      () => plain.sh(`ping -c 1 -W 2 -M do -s ${1244 - 28} ${office.plain.ip}`),
-    );
+    for (const bytes of [1244, 1308]) {
+      await waitFor(
+        `a ping of ${bytes} bytes`,
+        () => plain.sh(`ping -c 1 -W 2 -M do -s ${bytes - 28} ${office.plain.ip}`),
+      );
+    }
   }
   const packets = (await wire.packets(mark)).filter(({ kind }) => kind !== "tcp");
   assert.equal(

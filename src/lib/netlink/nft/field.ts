@@ -142,6 +142,10 @@ export const packetField = {
     named: { header: 12, field: 11 },
   },
   ipDaddr: { type: "ipv4_addr", from: "network", offset: 16 },
+  /** Size of the whole packet. */
+  ipLength: { type: "integer16", from: "network", offset: 2 },
+  /** The flags and the offset of a fragment. */
+  ipFragOff: { type: "integer16", from: "network", offset: 6 },
   /** One byte, as a protocol is. */
   ipTtl: { type: "inet_proto", from: "network", offset: 8 },
   ip6Saddr: {

@@ -7,7 +7,7 @@ import { encodeValue, type NftValue, valueBytes } from "./value.ts";
 
 /** Changes a field of one packet, without conntrack. */
 export interface NftRewrite {
-  /** An address, a port, or IPv4's time to live. */
+  /** An address, a port, or IPv4's flags or time to live. */
   readonly rewrite: Extract<NftField, { offset: number }>;
   /** A value, or what a map has for these fields. If the map lacks them, the rule ends. */
   readonly to: NftValue | { readonly fields: readonly NftField[]; readonly map: string };
@@ -20,8 +20,8 @@ const IPV4_CHECKSUM_AT = 10;
 export function writeRewrite(writer: AttributeWriter, { rewrite: field, to }: NftRewrite): void {
   if (typeof to === "object" && "map" in to) writeLookup(writer, to.fields, to.map, c.NFT_REG_1);
   else writeConstant(writer, c.NFT_REG_1, encodeValue(field.type, to));
-  const isTtl = field === packetField.ipTtl;
-  const isOfIpv4 = isTtl || field.type === "ipv4_addr";
+  const isOnlyOfHeader = field === packetField.ipTtl || field === packetField.ipFragOff;
+  const isOfIpv4 = isOnlyOfHeader || field.type === "ipv4_addr";
   writeExpression(writer, "payload", () =>
     writer.u32be(c.NFTA_PAYLOAD_SREG, c.NFT_REG_1)
       .u32be(c.NFTA_PAYLOAD_BASE, PAYLOAD_BASES[field.from])
@@ -29,5 +29,5 @@ export function writeRewrite(writer: AttributeWriter, { rewrite: field, to }: Nf
       .u32be(c.NFTA_PAYLOAD_LEN, valueBytes(field.type))
       .u32be(c.NFTA_PAYLOAD_CSUM_TYPE, isOfIpv4 ? c.NFT_PAYLOAD_CSUM_INET : 0)
       .u32be(c.NFTA_PAYLOAD_CSUM_OFFSET, isOfIpv4 ? IPV4_CHECKSUM_AT : 0)
-      .u32be(c.NFTA_PAYLOAD_CSUM_FLAGS, isTtl ? 0 : c.NFT_PAYLOAD_L4CSUM_PSEUDOHDR));
+      .u32be(c.NFTA_PAYLOAD_CSUM_FLAGS, isOnlyOfHeader ? 0 : c.NFT_PAYLOAD_L4CSUM_PSEUDOHDR));
 }

@@ -3,8 +3,10 @@ import { Cidr, IpAddress, present } from "../../../base/mod.ts";
 import type { Network, Node, NodeFacts, Settings } from "../../../model/mod.ts";
 import {
   farMtuBytes,
+  Level,
   MIN_IPV6_MTU_BYTES,
   overlayMtuBytes,
+  QUIC_MTU_BYTES,
   siteMtuBytesOf,
   siteOf,
 } from "../../../protocol/mod.ts";
@@ -104,16 +106,28 @@ export function networkMtuBytes(tables: Tables, network: Network, hosts: readonl
   return Math.max(leastBytes, Math.min(network.mtuBytes ?? Infinity, carriedBytes));
 }
 
-/** The largest packet of a network that passes between these hosts. Between sites it has more headers than in any site. */
+/**
+ * The largest packet of a network that passes between these hosts. Between sites it has more headers than in any site. If that
+ * leaves too little for QUIC, the hosts send larger packets in pieces.
+ */
 function carriedMtuBytes(tables: Tables, network: Network, hosts: readonly Node[]): number {
   const { settings } = tables.requireCluster();
   const { hasIpv6 } = tables.sites;
   const underlayBytes = commonMtuBytes(settings, hosts);
   // All members of a site have the same address family.
   const { vtepAddress } = present(hosts[0], "A host of a network").facts;
-  return areInSeveralSites(hosts)
-    ? farMtuBytes({ mtuBytes: Math.min(underlayBytes, siteMtuBytesOf(settings)), hasIpv6 })
-    : overlayMtuBytes(underlayBytes, { vtepAddress, encrypted: network.keys !== null });
+  const encrypted = network.keys !== null;
+  if (!areInSeveralSites(hosts)) return overlayMtuBytes(underlayBytes, { vtepAddress, encrypted });
+  const siteBytes = siteMtuBytesOf(settings);
+  const wholeBytes = farMtuBytes({ mtuBytes: Math.min(underlayBytes, siteBytes), hasIpv6 });
+  // Pieces are as large as the setting allows, and within a site nothing is cut.
+  const nearBytes = overlayMtuBytes(underlayBytes, {
+    vtepAddress: hasIpv6 ? "::" : "0.0.0.0",
+    encrypted,
+  });
+  const fitsQuic = underlayBytes >= siteBytes && nearBytes >= QUIC_MTU_BYTES &&
+    hosts.every(({ facts }) => facts.featureLevel >= Level.edge);
+  return fitsQuic ? Math.max(wholeBytes, QUIC_MTU_BYTES) : wholeBytes;
 }
 
 function isIn(prefixes: readonly string[], address: IpAddress): boolean {

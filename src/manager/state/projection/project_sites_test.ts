@@ -61,6 +61,24 @@ Deno.test("a network has the MTU of the way between sites while its hosts are in
   assert.deepEqual(mtus(), [1450, 1416, 1000]);
 });
 
+Deno.test("a network between sites has room for QUIC while all its hosts can send in pieces", () => {
+  const talk = twoSites("network shop", "network bank encrypted=x", "network small mtu=1000");
+  sayAll(talk, "endpoint shop/a@host1 bank/b@host1 small/c@host1");
+  sayAll(talk, "endpoint shop/e@host3 bank/f@host3 small/g@host3", "describe host1 level=9");
+  const mtus = () => ["shop", "bank", "small"].map((name) => mtuOf(talk, name));
+  assert.deepEqual(mtus(), [1264, 1264, 1000]);
+  sayAll(talk, "describe host3 level=9");
+  assert.deepEqual(mtus(), [1308, 1308, 1000]);
+  sayAll(talk, "set siteMtuBytes=1460");
+  assert.deepEqual(mtus(), [1324, 1324, 1000]);
+  // The link is narrower than a piece.
+  sayAll(talk, "set siteMtuBytes=1400", "describe host3 level=9 mtu=1380");
+  assert.deepEqual(mtus(), [1244, 1244, 1000]);
+  // It is too narrow for ESP within its site.
+  sayAll(talk, "set siteMtuBytes=1380");
+  assert.deepEqual(mtus(), [1308, 1244, 1000]);
+});
+
 Deno.test("all networks between sites leave room for IPv6 while any member has such an underlay", () => {
   const talk = twoSites("network shop", "endpoint shop/a@host1 shop/b@host3");
   const seen = () => [mtuOf(talk, "shop"), projected(talk, "host1").sites?.hasIpv6];
