@@ -1,5 +1,5 @@
 /**
- * Records a real cluster of five hosts, well and ill. It needs ESP: run `scripts/pictures --record`.
+ * Records a real cluster of five hosts in two sites, well and ill. It needs ESP: run `scripts/pictures --record`.
  *
  * @module
  */
@@ -15,6 +15,7 @@ import { writeRecording } from "./recording.ts";
 
 async function openShop(cluster: Cluster): Promise<void> {
   const { manager } = cluster;
+  await manager.must("node", "update", "host5", "--new-site", "office");
   await manager.must("network", "create", "shop", "--encrypted");
   await manager.must("network", "create", "payments", "--encrypted", "--internal");
   await manager.must("network", "create", "metrics");
@@ -25,6 +26,9 @@ async function openShop(cluster: Cluster): Promise<void> {
   const api = await add(3, "api", ["shop", "payments"]);
   const db = await add(4, "db", ["shop", "metrics"], { aliases: ["postgres"] });
   const ledger = await add(5, "ledger", ["payments"]);
+  await manager.must("route", "add", "payments", "192.168.7.0/24", "--via", "ledger");
+  await manager.must("rule", "add", "payments", "--from", "api", "--to", "ledger");
+  await manager.must("network", "update", "payments", "--default", "deny");
   await manager.must("network", "rotate", "shop");
   await manager.socket.patch("/v1/nodes/host4", { labels: { rack: "b" } });
   const flows = [[web, api, 7000], [api, db, 4000], [web, db, 500], [api, ledger, 200]] as const;

@@ -3,12 +3,13 @@
  *
  * @module
  */
+import type { NetworkView, Page } from "../../src/protocol/schema/mod.ts";
 import { type ClusterHost, RUN_DIR } from "../lab/cluster/cluster.ts";
 
-/** All paths under `/v1` that `agent dashboard` reads. */
+/** The paths under `/v1` that `agent dashboard` reads, beside those of each network. */
 const PATHS = [
   ...["self", "attachments", "cluster", "ca/status", "managers", "nodes", "networks"],
-  ...["endpoints", "checks", "traffic", "events"],
+  ...["endpoints", "checks", "traffic", "paths", "events"],
 ];
 const TIMESTAMP = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 
@@ -23,6 +24,13 @@ const fileOf = (name: "well" | "ill") => new URL(`recordings/${name}.json`, impo
 export async function writeRecording(name: "well" | "ill", { socket }: ClusterHost): Promise<void> {
   const answers: Record<string, unknown> = {};
   for (const path of PATHS) answers[path] = await socket.get(`/v1/${path}`);
+  for (
+    const { id } of await socket.get<Page<NetworkView>>("/v1/networks").then(({ items }) => items)
+  ) {
+    for (const path of [`networks/${id}/rules`, `networks/${id}/rules/counts`]) {
+      answers[path] = await socket.get(`/v1/${path}`);
+    }
+  }
   Deno.writeTextFileSync(fileOf(name), `${JSON.stringify({ atMs: Date.now(), answers })}\n`);
 }
 

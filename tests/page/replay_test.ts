@@ -98,15 +98,20 @@ async function well(tab: Tab): Promise<void> {
     /^host1.* and host4 on metrics [\d.]+ kB\/s$/,
   );
   assert.equal(await talks.getByRole("img").locator("path.rate").count(), 4);
-  await shows(tab.find("row").last(), /^host5 192\.0\.2\.5 Well worker ledger \S+ 90 days left$/);
-  await shows(tab.find("table"), /host4 \S+ Well worker rack=b db /);
+  await shows(
+    tab.find("row").last(),
+    /^host5 192\.0\.2\.5 in office Well worker ledger \S+ 90 days left$/,
+  );
+  await shows(tab.find("table"), /host4 \S+ in default Well worker rack=b db /);
   const shop = tab.find("article", "shop");
   await shows(
     shop,
     /· encrypted web 10\.64\.0\.2 host2 publishes 80\/tcp as 8080 on its host .* also called postgres/,
   );
   await shows(shop, /Key 2, .* is on all its hosts Checked .*: (\d) of \1 directions passed$/);
-  await shows(tab.find("region", "Lately"), /rekeyed network shop.* created network shop/);
+  await shows(tab.find("region", "Between sites"), /host3 and host5 direct/);
+  await shows(tab.find("article", "payments"), /192\.168\.7\.0\/24.* api .*ledger/);
+  await shows(tab.find("region", "Lately"), /rekeyed network shop.* created network metrics/);
   await tab.assertFlawless();
 }
 
@@ -148,7 +153,7 @@ async function ill(tab: Tab): Promise<void> {
   await shows(notices, /the firewall of host4/);
   await shows(
     tab.find("table"),
-    /host4 \S+ Packets do not arrive .* host5 \S+ Silent .* host2 \S+ Well/,
+    /host4 \S+ in default Packets do not arrive .* host5 \S+ in office Silent .* host2 \S+ in default Well/,
   );
   await shows(
     tab.find("article").first(),
