@@ -1,5 +1,6 @@
 import type { Fault } from "../model/mod.ts";
-import { FAULT_TABLE, type FaultRow } from "./fault_table.ts";
+import { FAULT_TABLE } from "./fault_table.ts";
+import type { FaultRow } from "./faults/row.ts";
 import type { Notice } from "./notice.ts";
 import * as say from "./wording.ts";
 

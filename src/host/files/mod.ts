@@ -28,5 +28,6 @@ export {
   SPARE_NAMES_FILE,
   STATEMENTS_FILE,
   SUBNETS_FILE,
+  TRACE_TABLES_FILE,
 } from "./paths.ts";
 export { RunDirectory } from "./run_files.ts";

@@ -66,6 +66,9 @@ export const STATEMENTS_FILE = "peer_keys.json";
 /** The file of the run directory with the names that peers have given to their spare endpoints. */
 export const SPARE_NAMES_FILE = "peer_names.json";
 
+/** The file of the run directory with the tables of traces that no socket owns. */
+export const TRACE_TABLES_FILE = "trace-tables.json";
+
 /** Files of the run directory that belong to a membership, except the socket. */
 export const RUN_ENTRIES = [
   "boot.id",
@@ -76,6 +79,7 @@ export const RUN_ENTRIES = [
   PROJECTION_FILE,
   SPARE_NAMES_FILE,
   STATEMENTS_FILE,
+  TRACE_TABLES_FILE,
 ] as const;
 
 /** The text of a file; null when it does not exist. */

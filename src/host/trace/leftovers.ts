@@ -2,10 +2,9 @@
 import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
 import type { Host } from "../../kernel/mod.ts";
 import { Connection, deleteNftTable, hasNftTable, type NftTableId } from "../../lib/netlink/mod.ts";
+import { TRACE_TABLES_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import { type Location, openLocation } from "./places.ts";
-
-const FILE = "trace-tables.json";
 
 interface Entry {
   readonly location: Location;
@@ -33,7 +32,7 @@ export class Leftovers {
 
   /** Deletes the tables that an earlier process has left. */
   sweep(host: Host): void {
-    const bytes = this.#files.read(FILE);
+    const bytes = this.#files.read(TRACE_TABLES_FILE);
     if (bytes === null) return;
     try {
       const entries: readonly Entry[] = JSON.parse(decodeUtf8(bytes));
@@ -51,7 +50,7 @@ export class Leftovers {
   }
 
   #write(): void {
-    if (this.#entries.size === 0) this.#files.remove(FILE);
-    else this.#files.replace(FILE, encodeUtf8(JSON.stringify([...this.#entries])));
+    if (this.#entries.size === 0) this.#files.remove(TRACE_TABLES_FILE);
+    else this.#files.replace(TRACE_TABLES_FILE, encodeUtf8(JSON.stringify([...this.#entries])));
   }
 }

@@ -1,0 +1,146 @@
+import type { FaultCode } from "../../model/mod.ts";
+import { noContact, sentence } from "../wording.ts";
+import type { FaultRows } from "./row.ts";
+
+/** What goes wrong on a machine that the cluster does not know at its address. */
+const OF_WRONG_ADDRESS: readonly FaultCode[] = [
+  "interface-down",
+  "reports-refused",
+  "no-contact",
+  "objection",
+  "host-incomplete",
+  "network-incomplete",
+  "endpoint-incomplete",
+];
+
+/** Faults of a host's contact with the managers, and of its addresses. */
+export const MEMBERSHIP_FAULTS = {
+  // Managers
+
+  "no-contact": {
+    hides: ["objection"],
+    notice: ({ host, reason }) => noContact(host, reason === "" ? null : reason),
+  },
+  "interface-down": {
+    hides: ["no-contact", "objection"],
+    notice: ({ host, reason }) => noContact(host, reason),
+  },
+  "works-alone": {
+    notice: ({ host, since, held, spares }) => ({
+      subject: "managers",
+      tone: "warn",
+      title: `${host} works alone since ${since}`,
+      text: "Workloads that ran here can start again. " +
+        (spares
+          ? `New ones take a spare endpoint: ${spares}. All other changes`
+          : "New workloads, different names or ports, and all changes") +
+        ` wait for a leader. Ended workloads whose addresses are held: ${held}.`,
+    }),
+  },
+  "spares-lacking": {
+    notice: ({ host, subject, free, wanted, reason }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `${host} has ${free} of ${wanted} spare endpoints on ${subject}`,
+      text: sentence(reason),
+      command: `agent endpoint ls ${subject}`,
+    }),
+  },
+  "keys-wait": {
+    notice: ({ host, subject, reason }) => ({
+      subject: "keys",
+      tone: "bad",
+      title: `${host} lacks keys for ${subject}`,
+      text: `${reason} Its workloads there do not reach all hosts. Nothing is sent in the clear.`,
+    }),
+  },
+
+  // Hosts
+
+  "reports-refused": {
+    hides: ["objection"],
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `The leader does not hear ${host}`,
+      text: sentence(reason),
+    }),
+  },
+  "objection": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `The leader objects to ${host}`,
+      text: sentence(reason),
+    }),
+  },
+  "copied": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `A copy of ${host} runs`,
+      text: sentence(reason),
+    }),
+  },
+  "error": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} reports an error`,
+      text: sentence(reason),
+    }),
+  },
+  "unexamined": {
+    notice: ({ host, reason }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `${host} cannot look for all kinds of faults`,
+      text: sentence(reason),
+    }),
+  },
+  "more": {
+    notice: ({ host, count }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `${host} has ${count} more faults`,
+      text: "They are of the same kinds as its others, and show when those are mended.",
+    }),
+  },
+
+  // Addresses
+
+  "copy": {
+    // A copy with the original's address would do more harm.
+    hides: ["wrong-address", ...OF_WRONG_ADDRESS],
+    notice: (values) => FAULT_TABLE["wrong-address"].notice(values),
+  },
+  "wrong-address": {
+    hides: OF_WRONG_ADDRESS,
+    notice: ({ host, reason }) => ({
+      subject: "addresses",
+      tone: "bad",
+      title: `The cluster does not know ${host} at its present address`,
+      text: sentence(reason),
+    }),
+  },
+  "public-cleartext": {
+    notice: ({ host, subject, peer }) => ({
+      subject: "addresses",
+      tone: "warn",
+      title: `Packets of ${subject} travel in the clear between public addresses`,
+      text:
+        `${host} and the host at ${peer} are in one site, and the network is not encrypted. If you do not trust ` +
+        "all that is between them, use an encrypted network, or give one a site of its own: " +
+        "`agent node update HOST --new-site NAME`.",
+    }),
+  },
+  "no-metrics": {
+    notice: ({ host, reason, ssh }) => ({
+      subject: "addresses",
+      tone: "warn",
+      title: `${host} cannot listen for Prometheus`,
+      text: `${sentence(reason)} The agent keeps trying. Check the address that follows --metrics.`,
+      command: `${ssh}systemctl edit agent`,
+    }),
+  },
+} satisfies Partial<FaultRows>;

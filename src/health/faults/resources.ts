@@ -1,0 +1,117 @@
+import { sentence } from "../wording.ts";
+import type { FaultRows } from "./row.ts";
+
+const ARP_TABLE_FULL: FaultRows["arp-table-full"] = {
+  notice: ({ host, subject, ssh }) => ({
+    subject: "limits",
+    tone: "bad",
+    title: `The ${neighbourTableOf(subject).name} of ${host} is full`,
+    text:
+      "Within the last 5 minutes, the kernel had no room for a neighbour, and dropped the packets to it. The host " +
+      "and all its workloads share one limit. Raise it, and keep the setting in /etc/sysctl.d.",
+    command: `${ssh}sysctl ${neighbourTableOf(subject).limit}2=32768 ${
+      neighbourTableOf(subject).limit
+    }3=65536`,
+  }),
+};
+
+/** Faults of a host's disks and limits. */
+export const RESOURCE_FAULTS = {
+  // Disk
+
+  "store-unusable": {
+    notice: ({ host, reason }) => ({
+      subject: "disk",
+      tone: "bad",
+      title: `The manager ${host} cannot use its store`,
+      text: sentence(reason),
+    }),
+  },
+  "projection-not-kept": {
+    notice: ({ host, reason }) => ({
+      subject: "disk",
+      tone: "warn",
+      title: `${host} may need a leader to bring its networks back`,
+      text: sentence(reason),
+    }),
+  },
+  "state-directory-full": {
+    notice: ({ host, path, free, ssh }) => ({
+      subject: "disk",
+      tone: "warn",
+      title: `${host} has only ${free} free in ${path}`,
+      text: "Without room, a manager pauses and no workload can be attached. Make room there.",
+      command: `${ssh}df -h ${path}`,
+    }),
+  },
+  "run-directory-full": {
+    notice: (values) => ({
+      ...FAULT_TABLE["state-directory-full"].notice(values),
+      text: "Without room, this host installs no new key of an encrypted network. Make room there.",
+    }),
+  },
+
+  // Limits
+
+  "arp-table-full": ARP_TABLE_FULL,
+  "arp-table-filling": {
+    notice: (values) => ({
+      ...ARP_TABLE_FULL.notice(values),
+      tone: "warn",
+      title: `The ${neighbourTableOf(values.subject).name} of ${values.host} is filling up`,
+      text:
+        "Within the last 5 minutes, the kernel had to evict neighbours. When the table is full, it drops the " +
+        "packets to further ones. Raise the limit, and keep the setting in /etc/sysctl.d.",
+    }),
+  },
+  "connection-table-filling": {
+    notice: ({ host, share, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The connection table of ${host} is ${share} full`,
+      text:
+        "When it is full, the kernel drops new connections to published ports and to the outside. Raise the " +
+        "limit, for instance as below, and keep the setting in /etc/sysctl.d.",
+      command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
+    }),
+  },
+  "rules-table-filling": {
+    notice: ({ host, subject, share, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The connection table of the network ${subject} on ${host} is ${share} full`,
+      text:
+        "Its rules need an entry for each connection. When the table is full, the kernel drops new ones. Raise " +
+        "the limit, for instance as below, and keep the setting in /etc/sysctl.d.",
+      command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
+    }),
+  },
+  "leader-busy": {
+    notice: ({ host, share }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The leader ${host} has used ${share} of its thread for 5 minutes`,
+      text:
+        "When the thread is full, workloads start slowly, and the leader may lose an election. Further managers " +
+        "do not help. Upgrade all hosts, spread the workloads over smaller networks, or give the managers a faster CPU.",
+    }),
+  },
+  "few-descriptors": {
+    notice: ({ host, share, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The agent of ${host} uses ${share} of the files that it may open`,
+      text: "At the limit, no workload can be attached. Raise LimitNOFILE, and restart the agent.",
+      command: `${ssh}systemctl edit agent`,
+    }),
+  },
+} satisfies Partial<FaultRows>;
+
+/** A table of neighbours, by the subject of its fault. */
+function neighbourTableOf(
+  subject: string | null,
+): { readonly name: string; readonly limit: string } {
+  return subject === "IPv6"
+    ? { name: "table of IPv6 neighbours", limit: "net.ipv6.neigh.default.gc_thresh" }
+    : { name: "ARP table", limit: "net.ipv4.neigh.default.gc_thresh" };
+}
