@@ -1,6 +1,6 @@
-/** Rules about addresses that managers and hosts both apply. */
+/** Rules about addresses and names that managers and hosts both apply. */
 import { type Cidr, formatMac, IpAddress, type MacText, parseMac } from "../base/mod.ts";
-import type { NodeAddresses, PublishedPort } from "../model/mod.ts";
+import type { EndpointNames, NodeAddresses, PublishedPort } from "../model/mod.ts";
 
 /** Whole ranges for private use that are longer than /8 (RFC 1918, RFC 6598). */
 const PRIVATE_RANGES = ["172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"];
@@ -74,4 +74,9 @@ export function isForIpv6({ hostAddress }: Pick<PublishedPort, "hostAddress">): 
 /** Whether both addresses are equal. */
 export function sameAddresses(left: NodeAddresses, right: NodeAddresses): boolean {
   return left.controlAddress === right.controlAddress && left.vtepAddress === right.vtepAddress;
+}
+
+/** Whether the name is also one of the aliases. Endpoints of other hosts may then have it, too. */
+export function sharesName({ name, aliases }: EndpointNames): boolean {
+  return name !== null && aliases.includes(name);
 }

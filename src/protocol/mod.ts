@@ -28,6 +28,7 @@ export {
   linkLocalOf,
   nameServerIn,
   sameAddresses,
+  sharesName,
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";
 export {

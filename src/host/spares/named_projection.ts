@@ -10,6 +10,7 @@ import type {
   Projection,
   PublishedPort,
 } from "../../model/mod.ts";
+import { sharesName } from "../../protocol/mod.ts";
 import type { SpareNames } from "./name_message.ts";
 import type { Spare, SpareUse } from "./spare.ts";
 
@@ -18,15 +19,14 @@ type Claim = EndpointNames & { readonly nodeId: Id };
 
 /** The names of a claim that the leader would refuse because of a different endpoint. */
 export function takenNames(claim: Claim, other: Claim): readonly string[] {
-  const shares = ({ name, aliases }: Claim): boolean => name !== null && aliases.includes(name);
   const { name, aliases } = claim;
   const hasName = name !== null &&
-    (shares(claim)
-      ? other.name === name && (!shares(other) || other.nodeId === claim.nodeId)
+    (sharesName(claim)
+      ? other.name === name && (!sharesName(other) || other.nodeId === claim.nodeId)
       : other.name === name || other.aliases.includes(name));
   return [
     ...hasName ? [name] : [],
-    ...aliases.filter((alias) => other.name === alias && !shares(other)),
+    ...aliases.filter((alias) => other.name === alias && !sharesName(other)),
   ];
 }
 

@@ -15,12 +15,12 @@ import type {
   Token,
   Transit,
 } from "../../model/mod.ts";
-import { Level, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import { Level, sharesName, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import { EventList } from "./events/event_list.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./levels.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
-import { NameIndex, sharesName } from "./networks/name_index.ts";
+import { NameIndex } from "./networks/name_index.ts";
 import { PortIndex } from "./networks/port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./networks/prefix_index.ts";
 import { RoundRobin } from "./networks/round_robin.ts";

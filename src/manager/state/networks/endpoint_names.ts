@@ -9,10 +9,9 @@
  */
 import { type Id, present, quote } from "../../../base/mod.ts";
 import type { Endpoint, EndpointNames, Network } from "../../../model/mod.ts";
-import { Level } from "../../../protocol/mod.ts";
+import { Level, sharesName } from "../../../protocol/mod.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
-import { sharesName } from "./name_index.ts";
 
 /** An endpoint with the names that it wants. */
 export type NameClaim = EndpointNames & Pick<Endpoint, "id" | "networkId" | "nodeId">;

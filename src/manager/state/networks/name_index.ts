@@ -1,9 +1,4 @@
-import type { Endpoint, EndpointNames } from "../../../model/mod.ts";
-
-/** Whether the name is also one of the aliases. Endpoints of other hosts may then have it, too. */
-export function sharesName({ name, aliases }: EndpointNames): boolean {
-  return name !== null && aliases.includes(name);
-}
+import type { Endpoint } from "../../../model/mod.ts";
 
 /** The names and aliases of one network's endpoints. */
 export class NameIndex {
