@@ -13,6 +13,16 @@ const OF_WRONG_ADDRESS: readonly FaultCode[] = [
   "endpoint-incomplete",
 ];
 
+const WRONG_ADDRESS: FaultRows["wrong-address"] = {
+  hides: OF_WRONG_ADDRESS,
+  notice: ({ host, reason }) => ({
+    subject: "addresses",
+    tone: "bad",
+    title: `The cluster does not know ${host} at its present address`,
+    text: sentence(reason),
+  }),
+};
+
 /** Faults of a host's contact with the managers, and of its addresses. */
 export const MEMBERSHIP_FAULTS = {
   // Managers
@@ -112,17 +122,9 @@ export const MEMBERSHIP_FAULTS = {
   "copy": {
     // A copy with the original's address would do more harm.
     hides: ["wrong-address", ...OF_WRONG_ADDRESS],
-    notice: (values) => FAULT_TABLE["wrong-address"].notice(values),
+    notice: (values) => WRONG_ADDRESS.notice(values),
   },
-  "wrong-address": {
-    hides: OF_WRONG_ADDRESS,
-    notice: ({ host, reason }) => ({
-      subject: "addresses",
-      tone: "bad",
-      title: `The cluster does not know ${host} at its present address`,
-      text: sentence(reason),
-    }),
-  },
+  "wrong-address": WRONG_ADDRESS,
   "public-cleartext": {
     notice: ({ host, subject, peer }) => ({
       subject: "addresses",

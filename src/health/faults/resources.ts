@@ -15,6 +15,16 @@ const ARP_TABLE_FULL: FaultRows["arp-table-full"] = {
   }),
 };
 
+const STATE_DIRECTORY_FULL: FaultRows["state-directory-full"] = {
+  notice: ({ host, path, free, ssh }) => ({
+    subject: "disk",
+    tone: "warn",
+    title: `${host} has only ${free} free in ${path}`,
+    text: "Without room, a manager pauses and no workload can be attached. Make room there.",
+    command: `${ssh}df -h ${path}`,
+  }),
+};
+
 /** Faults of a host's disks and limits. */
 export const RESOURCE_FAULTS = {
   // Disk
@@ -35,18 +45,10 @@ export const RESOURCE_FAULTS = {
       text: sentence(reason),
     }),
   },
-  "state-directory-full": {
-    notice: ({ host, path, free, ssh }) => ({
-      subject: "disk",
-      tone: "warn",
-      title: `${host} has only ${free} free in ${path}`,
-      text: "Without room, a manager pauses and no workload can be attached. Make room there.",
-      command: `${ssh}df -h ${path}`,
-    }),
-  },
+  "state-directory-full": STATE_DIRECTORY_FULL,
   "run-directory-full": {
     notice: (values) => ({
-      ...FAULT_TABLE["state-directory-full"].notice(values),
+      ...STATE_DIRECTORY_FULL.notice(values),
       text: "Without room, this host installs no new key of an encrypted network. Make room there.",
     }),
   },
