@@ -77,8 +77,8 @@ export async function measureByTcp(scene: Scene, turns: number): Promise<Record<
   };
   console.log(`\n${"by TCP".padEnd(18)}${"Mbit/s".padEnd(20)}round trip under load, ms`);
   for (const [name, { rates, roundTrips }] of Object.entries(rows)) {
-    console.log(`  ${name.padEnd(16)}${range(rates, 0).padEnd(20)}${range(roundTrips, 1)}`);
-    result[`${name}_mbit_s`] = Math.round(median(rates));
+    console.log(`  ${name.padEnd(16)}${range(rates, 1).padEnd(20)}${range(roundTrips, 1)}`);
+    result[`${name}_mbit_s`] = Number(median(rates).toFixed(1));
     result[`${name}_loaded_ms`] = Number(median(roundTrips).toFixed(1));
   }
   console.log(
