@@ -82,6 +82,7 @@ export async function searchAddresses(
   const tries = addresses.map((given) =>
     noting(given, async () => {
       const ips = await dialTargetsOf(given, lookUp);
+      if (ended.signal.aborted) return;
       faults.delete(given);
       const fresh = ips.filter((ip) => !tried.has(ip) && tried.add(ip));
       await Promise.all(fresh.map((ip) => noting(ip, () => tryIp(ip))));
