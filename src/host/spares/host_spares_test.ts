@@ -25,12 +25,14 @@ async function withSpares() {
   const endpoints = () => plane.state.endpointsOf(id);
   const disk = `${host.directory}/projection.json`;
   await change("network.update", { id, spare: 2 });
-  await (await start({ networks })).sleeper.end();
+  const first = await start({ networks });
+  await first.sleeper.end();
   await eventually(() => endpoints().length === 2 && endpoints().every(({ isSpare }) => isSpare));
   await eventually(() => {
     const projected = host.agent.projection().networks[0].endpoints;
     return projected.length === 2 && existsSync(disk) &&
-      projected.every(({ id }) => Deno.readTextFileSync(disk).includes(id));
+      projected.every(({ id }) => Deno.readTextFileSync(disk).includes(id)) &&
+      !Deno.readTextFileSync(disk).includes(first.interfaces[0].endpointId);
   });
   let port = 0;
   return {

@@ -1,5 +1,6 @@
 // needs: root netns vxlan esp nft
 /** The shortest way through sites, for the usual run. The other files here run by name. */
+import { assertTablesLoad } from "../../lab/cluster/firewalls.ts";
 import { withWorldCluster } from "../../lab/sites/world.ts";
 import { UdpPair } from "../../lab/traffic/udp_pair.ts";
 import { NETWORKS, populate } from "./scene.ts";
@@ -20,4 +21,5 @@ Deno.test("hosts behind NATs join by a name and talk by a relay, and nothing is 
       await pair.stream(100_000);
     }
     await wire.assertSealed({ atLeast: 300 });
+    for (const host of world.hosts) await assertTablesLoad(host, "agent_host");
   }));

@@ -31,7 +31,7 @@ Deno.test("a worker on a poor link", (t) =>
       async () => {
         await site.setDelay(2_000, { lossPercent: 5 });
         await connectsAfterRestart();
-        const client = await host.attachWorkload("client", ["shop"]);
+        const client = await host.addWorkload("client", ["shop"]);
         const answers = async () =>
           (await client.tries(`ping -c 1 -W 4 ${server.ip}`)).status === 0;
         await waitFor("an answer of the server", answers, SLOW_MS);

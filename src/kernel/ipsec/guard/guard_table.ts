@@ -53,15 +53,15 @@ const isUdp = { field: l4proto, is: IPPROTO_UDP };
 
 /** A NAT may give a far host the port of a network. The carrier's packets, and the datagrams that find paths, may go there. */
 const OF_CARRIER: readonly NftRule[] = [
-  [{ field: payloadWord(0), is: 0x0800 }, { field: packetField.vxlanVni, is: CARRIER_VNI }],
   [
-    { field: payloadWord(0), is: DATAGRAM_MAGIC >> 16 },
-    { field: payloadWord(2), is: DATAGRAM_MAGIC & 0xffff },
+    { field: payloadStart("integer16"), is: 0x0800 },
+    { field: packetField.vxlanVni, is: CARRIER_VNI },
   ],
+  [{ field: payloadStart("integer32"), is: DATAGRAM_MAGIC }],
 ];
 
-function payloadWord(offset: number): NftField {
-  return { type: "integer16", from: "transport", offset: UDP_BYTES + offset };
+function payloadStart(type: "integer16" | "integer32"): NftField {
+  return { type, from: "transport", offset: UDP_BYTES };
 }
 
 /** The same ports as a different type: `nft` cannot compare bytes at an offset with an `inet_service`. */

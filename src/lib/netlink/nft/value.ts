@@ -23,6 +23,7 @@ export type NftType =
   | "ipv6_addr"
   | "integer16"
   | "integer24"
+  | "integer32"
   | "mark"
   | "tcp_flag";
 
@@ -53,9 +54,10 @@ const TYPES: Readonly<Record<NftType, { readonly id: number; readonly bytes: num
   inet_service: { id: 13, bytes: 2 },
   ipv4_addr: { id: 7, bytes: 4 },
   ipv6_addr: { id: 8, bytes: 16 },
-  // In `nft` both are the type `integer`, whose length a set has to state: see `NftSet.typeOf`.
+  // In `nft` these are the type `integer`, whose length a set has to state: see `NftSet.typeOf`.
   integer16: { id: 4, bytes: 2 },
   integer24: { id: 4, bytes: 3 },
+  integer32: { id: 4, bytes: 4 },
   mark: { id: 19, bytes: 4 },
   tcp_flag: { id: 15, bytes: 1 },
 };
@@ -108,9 +110,9 @@ export function encodeValue(type: NftType, value: NftValue): Uint8Array {
       checkRange(type, value, 0, 0xffffffff);
       return new Uint8Array(Uint32Array.of(value).buffer);
     }
-    if (bytes <= 3) {
+    if (bytes <= 3 || type === "integer32") {
       checkRange(type, value, 0, 2 ** (8 * bytes) - 1);
-      return Uint8Array.of(value >>> 16, value >>> 8, value).subarray(3 - bytes);
+      return Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value).subarray(4 - bytes);
     }
   } else if (value instanceof IpAddress) {
     const address = value.toBytes();
