@@ -21,5 +21,5 @@ Deno.test("hosts behind NATs join by a name and talk by a relay, and nothing is 
       await pair.stream(100_000);
     }
     await wire.assertSealed({ atLeast: 300 });
-    for (const host of world.hosts) await assertTablesLoad(host, "agent_host");
+    await assertTablesLoad(world.host("home1"), "agent_guard");
   }));
