@@ -11,6 +11,7 @@ Deno.test("a check, the status and the metrics say direct or relayed, by whom, a
     cloud: { nat: "one-to-one" },
     office: { nat: "masquerade", hosts: 2 },
     home: { nat: "masquerade" },
+    edge: { nat: "public" },
   } as const;
   return withWorldCluster(layout, async (world) => {
     const { manager, internet } = world;
@@ -68,8 +69,10 @@ Deno.test("a check, the status and the metrics say direct or relayed, by whom, a
     await t.step(
       "blocked UDP is named on its host and on the manager, where TCP does not help",
       async () => {
-        // The connections that the host has go on, and it can make no further one.
-        const mendTcp = await internet.isolate(world.site("home"), "tcp flags == syn");
+        // A relay that is no manager has no TCP port.
+        await manager.must("node", "update", "edge1", "--relay");
+        await manager.must("node", "update", "cloud1", "--no-relay");
+        await world.takesWay(inOffice, atHome, "by edge");
         const mend = await internet.blockUdp(world.site("home"));
         for (const host of [home, manager]) {
           await doctorFinds(host, /^UDP is blocked between home1/);
@@ -80,7 +83,6 @@ Deno.test("a check, the status and the metrics say direct or relayed, by whom, a
         assert.match(stdout, /UDP is blocked between home1 and the relays/);
         assert.doesNotMatch(stdout, /protocol 50|ip route|rp_filter/);
         await mend();
-        await mendTcp();
         await waitFor("all to be well", async () => await isWell(home) && await isWell(manager));
       },
     );
