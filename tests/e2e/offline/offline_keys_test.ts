@@ -11,7 +11,7 @@ import { waitFor } from "../../lab/cluster/wait.ts";
 import { KeyLedger } from "../../lab/esp/key_ledger.ts";
 import { isWell } from "../../lab/sites/doctor.ts";
 import { Capture } from "../../lab/traffic/capture.ts";
-import { MARKER } from "../../lab/traffic/frames.ts";
+import { MARKER, recordsOf } from "../../lab/traffic/frames.ts";
 import { MARKER_HEX, Pinger } from "../../lab/traffic/pinger.ts";
 import { addNamespace, alone, KEPT, onDisk } from "./scene.ts";
 
@@ -22,8 +22,9 @@ for text in sys.argv[2:]:
 
 /** The datagrams of the exchange in a capture. */
 function datagramsIn(capture: Capture): readonly string[] {
-  const text = new TextDecoder("latin1").decode(capture.bytes());
-  return text.match(/agent-keys\/1 \{[ -~]*\n[\w-]{122} [\w-]{94,96}(?![\w-])/g) ?? [];
+  return recordsOf(capture.bytes()).flatMap((packet) =>
+    new TextDecoder("latin1").decode(packet).match(/agent-keys\/1 \{[ -~]*\n[ -~]+$/) ?? []
+  );
 }
 
 Deno.test("an encrypted network works without its manager", (t) =>

@@ -34,11 +34,17 @@ const ECHO_TYPES = [0, 8];
 /** The frames of a file in pcap's format. Ignores an incomplete last frame. */
 export function parsePcap(file: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer>[] {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
-  const frames: Uint8Array<ArrayBuffer>[] = [];
-  if (file.length < 24) return frames;
+  if (file.length < 24) return [];
   if (view.getUint32(0, true) !== 0xa1b2c3d4 || view.getUint32(20, true) !== 1) {
     throw new Error("Cannot read the capture: it is not a pcap file of Ethernet frames");
   }
+  return recordsOf(file);
+}
+
+/** The same for any kind of link. */
+export function recordsOf(file: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer>[] {
+  const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
+  const frames: Uint8Array<ArrayBuffer>[] = [];
   for (let at = 24; at + 16 <= file.length;) {
     const length = view.getUint32(at + 8, true);
     if (at + 16 + length > file.length) break;
