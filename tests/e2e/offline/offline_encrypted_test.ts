@@ -1,7 +1,7 @@
 // needs: root netns vxlan esp nft by-name
 /** Encrypted pairs without a leader, within a site and between two. */
 import assert from "node:assert/strict";
-import type { ClusterHost } from "../../lab/cluster/cluster.ts";
+import type { ClusterHost, Workload } from "../../lab/cluster/cluster.ts";
 import { sasOf } from "../../lab/cluster/encryption.ts";
 import { powerCycle } from "../../lab/cluster/power.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
@@ -15,6 +15,12 @@ import { farSideOf } from "../anywhere/scene.ts";
 import { addNamespace, alone, assertSameAddresses, KEPT, onDisk } from "./scene.ts";
 
 const layout = { cloud: { nat: "one-to-one" }, shop: { nat: "masquerade", hosts: 2 } } as const;
+
+/** Pings that have arrived, and whose answer the kernel could not make. In a busy guest, that hits all hosts at once. */
+async function unmadeAnswers(workload: Workload): Promise<number> {
+  const counters = await workload.sh("nstat --ignore --noupdate --zeros IcmpOutErrors");
+  return Number(/^IcmpOutErrors +(\d+)/m.exec(counters)?.[1] ?? assert.fail(counters));
+}
 
 Deno.test("encrypted pairs without a leader", (t) =>
   withWorldCluster(layout, async (world) => {
@@ -73,7 +79,10 @@ Deno.test("encrypted pairs without a leader", (t) =>
         db = await add(back, "db");
         await waitFor("the till", () => db.reaches(till.ip));
         assert.deepEqual(await sasOf(back), sas);
-        for (const pinger of pingers) assert.deepEqual((await pinger.stop()).lost, []);
+        for (const [at, [, to]] of pairs().entries()) {
+          const { lost } = await pingers[at].stop();
+          assert(lost.length <= await unmadeAnswers(to), `${to.name} has not answered ${lost}`);
+        }
       });
 
       await step(
