@@ -23,7 +23,7 @@ await withHosts(1, async (_lab, hosts) => {
   await shows(headline, /need a look/);
   await page.setViewportSize({ ...PHONE, height: 1000 });
   await page.screenshot({ path: "docs/pictures/phone.png" });
-  await page.setViewportSize({ ...DESKTOP, height: 1000 });
+  await page.setViewportSize({ ...DESKTOP, height: 1280 });
   await page.emulateMedia({ colorScheme: "dark" });
   await page.screenshot({ path: "docs/pictures/ill.png" });
 });
