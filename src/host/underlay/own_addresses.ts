@@ -106,9 +106,8 @@ export class OwnAddresses {
     this.#earlier = new Set(addressesOf(present));
     this.#isSaved &&= this.move === null &&
       JSON.stringify(interfaces) === JSON.stringify(this.#known.interfaces);
-    if (this.roams) {
-      this.#roaming.confirm(this.move === null ? [] : this.#known.interfaces ?? []);
-    }
+    // Also if it does not roam yet: it may do so before the next confirmation.
+    this.#roaming.confirm(this.roams && this.move !== null ? this.#known.interfaces ?? [] : []);
     this.#hasMoved = this.hasMoved;
     this.#known = { ...this.current, interfaces };
     this.move = null;

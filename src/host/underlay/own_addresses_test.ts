@@ -161,7 +161,7 @@ function laptop(text: string, more: Partial<NodeRecord> = { isAloneInSite: true 
     addresses.confirm();
     return addresses.change ?? addresses.current.vtepAddress;
   };
-  return { change, disown: () => addresses.disown() };
+  return { change, disown: () => addresses.disown(), beAlone: () => addresses.roams = true };
 }
 
 Deno.test("a worker that is alone in its site follows its way out, and back", () => {
@@ -196,6 +196,12 @@ Deno.test("a host that roams is the same with new hardware while its agent runs"
   const { change } = laptop(CABLE);
   assert.equal(change("eth0 dd 192.0.2.22/24", "192.0.2.22"), "192.0.2.22");
   assert.equal(change("usb0 ee 10.7.0.2/32", "10.7.0.2"), "10.7.0.2");
+});
+
+Deno.test("a host that has just become alone in its site is the same with new hardware", () => {
+  const { change, beAlone } = laptop(CABLE, {});
+  beAlone();
+  assert.equal(change("eth0 dd 192.0.2.22/24", "192.0.2.22"), "192.0.2.22");
 });
 
 Deno.test("a copy of a host that roams takes no address", () => {
