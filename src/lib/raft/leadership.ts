@@ -174,8 +174,7 @@ export class Leadership {
     const { log, limits, term } = this.#core;
     while (peer.canAppend(limits)) {
       const { last, commit } = log;
-      const isEmpty = peer.next > last.index;
-      if (isEmpty && !this.#owesCommit(peer)) return;
+      if (peer.next > last.index && peer.toldCommit >= commit) return;
       const prev = { term: log.term(peer.next - 1), index: peer.next - 1 };
       if (prev.term === null) {
         // A silent peer may be gone: read no snapshot from the disk for it.
@@ -186,21 +185,9 @@ export class Leadership {
       const place = { term: prev.term, index: prev.index };
       this.#core.send(peer.id, { kind: "append", term, prev: place, entries, commit });
       peer.toldCommit = commit;
-      if (isEmpty) peer.hadEmptyAppend = true;
       peer.appended(prev.index + entries.length, sizeOf(entries));
     }
     if (peer.state === "snapshot" && !peer.awaited) this.#sendPart(peer);
-  }
-
-  /**
-   * Whether a peer that has all entries gets an append without any, for the commit index. One in a tick is
-   * enough: in a run of writes, each entry brings the index of the one before. A membership never waits,
-   * because it may end this leadership.
-   */
-  #owesCommit(peer: Progress): boolean {
-    const { log, history } = this.#core;
-    if (peer.toldCommit >= log.commit) return false;
-    return !peer.hadEmptyAppend || peer.toldCommit < history.currentIndex;
   }
 
   #sendPart(peer: Progress): void {

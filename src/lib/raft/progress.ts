@@ -31,8 +31,6 @@ export class Progress {
   round = 0;
   /** The commit index that was last sent to it. */
   toldCommit = 0;
-  /** Whether an append without entries was sent to it in this tick. */
-  hadEmptyAppend = false;
   /** The snapshot that is being sent, and where the piece under way begins. */
   snapshot: { readonly meta: SnapshotMeta; offset: number } | null = null;
   /** Whether an append in state `probe`, or a piece of a snapshot, is not answered yet. */
@@ -62,7 +60,6 @@ export class Progress {
   /** A tick passes. */
   tick(): void {
     this.silentTicks++;
-    this.hadEmptyAppend = false;
     if (this.#waits) this.waitingTicks++;
   }
 

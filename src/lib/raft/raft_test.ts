@@ -89,39 +89,6 @@ Deno.test("a follower that does not answer is sent only one window of entries", 
   assert.equal(ready?.early.filter(({ kind }) => kind === "append").length, 2);
 });
 
-Deno.test("the commit index goes alone at once, but only once in a tick, unless it is of a membership", () => {
-  const [raft, storage] = leader({ heartbeatTicks: 5, electionTicks: 30 }, "b");
-  /** b accepts all that it gets. Returns the commit indexes that came without an entry. */
-  const toldAlone = () => {
-    const told = [];
-    for (let ready = raft.ready(); ready !== null; ready = raft.ready()) {
-      storage.save(ready);
-      raft.advance();
-      for (const message of ready.early) {
-        if (message.kind !== "append" || message.to !== "b") continue;
-        const { prev, entries, commit } = message;
-        if (entries.length === 0) told.push(commit);
-        const match = prev.index + entries.length;
-        raft.step({ kind: "append-accepted", from: "b", to: "a", term: 1, match });
-      }
-    }
-    return told;
-  };
-  const write = () => {
-    raft.propose(new Uint8Array(1));
-    return toldAlone();
-  };
-  const tick = () => {
-    raft.tick();
-    return toldAlone();
-  };
-  raft.step({ kind: "append-accepted", from: "b", to: "a", term: 1, match: 1 });
-  assert.deepEqual([toldAlone(), tick()], [[1], []]);
-  assert.deepEqual([write(), write(), write(), tick()], [[2], [], [], [4]]);
-  assert.ok(raft.changeMembership({ kind: "add-learner", id: "c" }).ok);
-  assert.deepEqual(toldAlone(), [5]);
-});
-
 Deno.test("committed entries are applied in batches", () => {
   const [raft, storage] = leader({ maxApplyBytes: 200 });
   for (let count = 0; count < 5; count++) raft.propose(new Uint8Array(10));
