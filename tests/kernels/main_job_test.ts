@@ -124,7 +124,8 @@ const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     { world },
   ) {
     for (const host of world.hosts) {
-      await waitFor(`the doctor of ${host.name}`, () => isWell(host));
+      // The step about rules has made them refuse some.
+      await waitFor(`the doctor of ${host.name}`, () => isWell(host, /have refused connections/));
       assert.deepEqual(await host.plan(), []);
       assert.deepEqual(host.log(10_000).match(/.*repaired what was changed.*/g), null);
     }
