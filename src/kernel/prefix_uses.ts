@@ -77,20 +77,25 @@ export function planPrefixUses(
     sight.interfaces.flatMap(({ addresses }) => addresses.map(({ address }) => address)),
   );
   const peers = peersOf(sight, own);
+  const behindWayOut = sight.flows
+    .filter(({ source, answeredTo }) => !own.has(`${source}`) && own.has(`${answeredTo}`))
+    .map(({ answeredBy }) => answeredBy);
   const servers = sight.nameServers.filter((text) => !text.includes(":") && !own.has(text))
     .map((text) => IpAddress.parse(text));
   return closing.flatMap(({ prefix: text, role }, index) => {
     const prefix = Cidr.parse(text);
     const { closed, routes } = effectOf(prefix, role, sight);
+    const isClosed = (ip: IpAddress) => closed.some((part) => part.contains(ip));
     const lost = (kind: PrefixUse["kind"], addresses: readonly IpAddress[]): PrefixUse[] =>
-      [...new Set(addresses.filter((ip) => closed.some((part) => part.contains(ip))).map(String))]
-        .map((ip) => ({ index, kind, prefix: `${ip}/32` }));
+      [...new Set(addresses.map(String))].map((ip) => ({ index, kind, prefix: `${ip}/32` }));
+    // The host keeps its own route into a subnet, but the way out of workloads does not.
+    const ofWorkloads = role === "subnet" ? behindWayOut.filter((ip) => prefix.contains(ip)) : [];
     const isService = (ip: IpAddress) =>
       role === "service-range" && ip.value === prefix.address.value + DNS_SERVICE_OFFSET;
     return [
       routes.map((route) => ({ index, ...route })),
-      lost("name-server", servers.filter((ip) => !isService(ip))),
-      lost("connection", peers),
+      lost("name-server", servers.filter((ip) => isClosed(ip) && !isService(ip))),
+      lost("connection", [...peers.filter(isClosed), ...ofWorkloads]),
     ].flatMap((uses) => uses.slice(0, MAX_OF_KIND));
   });
 }
@@ -119,8 +124,6 @@ function effectOf(
   ));
   switch (role) {
     case "subnet":
-      // The host keeps such a route, and its workloads lose it.
-      return { closed: guard.closed, routes: own };
     case "route":
     case "own-lan":
       return { closed: guard.closed, routes: [] };

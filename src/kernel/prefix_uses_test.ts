@@ -45,6 +45,19 @@ Deno.test("a host loses the machines of a routed prefix, unless it has a route t
   for (const [seen, expected] of cases) assert.equal(lost("route", lan, seen), expected);
 });
 
+Deno.test("a host keeps its route into a subnet, and only its workloads lose that", () => {
+  const [routes, desk] = [[route("172.17.0.0/16")], "172.17.0.20"];
+  const cases: readonly (readonly [Partial<UseSight>, string])[] = [
+    [{ routes }, ""],
+    [{ routes, nameServers: [desk], sockets: [socket(desk)], flows: [flow(OWN, desk)] }, ""],
+    [{ routes, flows: [flow("169.254.1.2", desk, desk, OWN)] }, `connection ${desk}/32`],
+    [{ sockets: [socket(desk)] }, `connection ${desk}/32`],
+  ];
+  for (const [seen, expected] of cases) {
+    assert.equal(lost("subnet", "172.17.0.0/24", seen), expected);
+  }
+});
+
 Deno.test("the host that routes a LAN keeps it by a summary route, and not by half a default route", () => {
   const lostWith = (prefix: string) =>
     lost("own-lan", "172.20.0.0/16", { routes: [route(prefix)], sockets: [socket("172.20.0.9")] });
