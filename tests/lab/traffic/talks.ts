@@ -192,7 +192,8 @@ function openSocket(
 ): number {
   const family = AF[IpAddress.parse(ip).family];
   const fd = inside(netns, () => libc.socket(family, SOCK[protocol] | SOCK_NONBLOCK_CLOEXEC, 0));
-  libc.setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, Int32Array.of(1), 4);
+  // With this option, a UDP port that the kernel chooses may be that of a different client, which then gets the answers of both.
+  if (own !== undefined) libc.setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, Int32Array.of(1), 4);
   libc.setsockopt(fd, SOL_SOCKET, SO_LINGER, Int32Array.of(1, 0), 8);
   const address = own && socketAddress(own.ip, own.port);
   if (address !== undefined && libc.bind(fd, address, address.length) < 0) {
