@@ -38,6 +38,12 @@ export interface Ends {
   readonly remote: IpAddress;
 }
 
+/** A connection of one of the host's addresses with a different machine. */
+interface Peer extends Ends {
+  /** Whether a workload has opened it, by the host's NAT. */
+  readonly isByWayOut: boolean;
+}
+
 /** What was read of a host. */
 export interface UseSight {
   readonly routes: readonly Route[];
@@ -77,9 +83,6 @@ export function planPrefixUses(
     sight.interfaces.flatMap(({ addresses }) => addresses.map(({ address }) => address)),
   );
   const peers = peersOf(sight, own);
-  const behindWayOut = sight.flows
-    .filter(({ source, answeredTo }) => !own.has(`${source}`) && own.has(`${answeredTo}`))
-    .map(({ answeredBy }) => answeredBy);
   const servers = sight.nameServers.filter((text) => !text.includes(":") && !own.has(text))
     .map((text) => IpAddress.parse(text));
   return closing.flatMap(({ prefix: text, role }, index) => {
@@ -89,13 +92,14 @@ export function planPrefixUses(
     const lost = (kind: PrefixUse["kind"], addresses: readonly IpAddress[]): PrefixUse[] =>
       [...new Set(addresses.map(String))].map((ip) => ({ index, kind, prefix: `${ip}/32` }));
     // The host keeps its own route into a subnet, but the way out of workloads does not.
-    const ofWorkloads = role === "subnet" ? behindWayOut.filter((ip) => prefix.contains(ip)) : [];
+    const isCutOff = ({ remote, isByWayOut }: Peer) =>
+      isClosed(remote) || (isByWayOut && role === "subnet" && prefix.contains(remote));
     const isService = (ip: IpAddress) =>
       role === "service-range" && ip.value === prefix.address.value + DNS_SERVICE_OFFSET;
     return [
       routes.map((route) => ({ index, ...route })),
       lost("name-server", servers.filter((ip) => isClosed(ip) && !isService(ip))),
-      lost("connection", [...peers.filter(isClosed), ...ofWorkloads]),
+      lost("connection", peers.filter(isCutOff).map(({ remote }) => remote)),
     ].flatMap((uses) => uses.slice(0, MAX_OF_KIND));
   });
 }
@@ -144,19 +148,19 @@ function effectOf(
 }
 
 /** The other machines that an address of the host talks to. The address of a Service is translated, and no machine's. */
-function peersOf({ sockets, flows }: UseSight, own: ReadonlySet<string>): readonly IpAddress[] {
+function peersOf({ sockets, flows }: UseSight, own: ReadonlySet<string>): readonly Peer[] {
   const translated = new Set(
     flows.filter(({ destination, answeredBy }) => !destination.equals(answeredBy))
       .map(({ destination }) => `${destination}`),
   );
   return [
-    ...sockets.filter(({ remote }) => !translated.has(`${remote}`)),
-    ...flows.flatMap(({ source, destination, answeredBy, answeredTo }): Ends[] => [
-      { local: destination, remote: source },
-      { local: answeredTo, remote: answeredBy },
+    ...sockets.filter(({ remote }) => !translated.has(`${remote}`))
+      .map((ends): Peer => ({ ...ends, isByWayOut: false })),
+    ...flows.flatMap(({ source, destination, answeredBy, answeredTo }): Peer[] => [
+      { local: destination, remote: source, isByWayOut: false },
+      { local: answeredTo, remote: answeredBy, isByWayOut: !own.has(`${source}`) },
     ]),
-  ].filter(({ local, remote }) => own.has(`${local}`) && !own.has(`${remote}`))
-    .map(({ remote }) => remote);
+  ].filter(({ local, remote }) => own.has(`${local}`) && !own.has(`${remote}`));
 }
 
 async function readFlows(host: Host, prefixes: readonly Cidr[], slicer: Slicer): Promise<Flow[]> {
