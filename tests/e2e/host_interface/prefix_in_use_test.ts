@@ -11,6 +11,7 @@ const DESK = "192.168.7.20";
 const STORE = "192.168.8.20";
 const ADMINISTRATOR = "10.100.7.20";
 const BRANCH = "172.22.0.9";
+const PRINTER = "192.168.11.20";
 
 async function refuses(host: ClusterHost, words: RegExp, line: string): Promise<void> {
   const { status, stderr } = await host.agent(...line.split(" "));
@@ -20,7 +21,7 @@ async function refuses(host: ClusterHost, words: RegExp, line: string): Promise<
 
 Deno.test("a command that would cut off something in use refuses", (t) =>
   withScene({}, async ({ one, two, outside, near, far }) => {
-    for (const ip of [DESK, STORE, ADMINISTRATOR, BRANCH]) {
+    for (const ip of [DESK, STORE, ADMINISTRATOR, BRANCH, PRINTER]) {
       await outside.sh(`ip address add ${ip}/32 dev lo`);
     }
     await Promise.all([serve(outside), serve(two)]);
@@ -52,6 +53,16 @@ Deno.test("a command that would cut off something in use refuses", (t) =>
     await t.step("a route over a machine that a workload reaches by its way out", async () => {
       await answers(near, STORE, 80, `host3 sees ${one.address}`);
       await refuses(one, /host1 has a connection with 192\.168\.8\.20\./, route("192.168.8.0/24"));
+    });
+
+    await t.step("a subnet behind a host's own route, once a workload uses it", async () => {
+      const create = "network create print --subnet 192.168.11.0/24";
+      await one.sh(`ip route add 192.168.11.0/24 via ${outside.address}`);
+      await answers(near, PRINTER, 80, `host3 sees ${one.address}`);
+      await refuses(one, /host1 has a connection with 192\.168\.11\.20\./, create);
+      await one.must(...create.split(" "), "--force");
+      await waitFor("the guard", () => closed(near, PRINTER).then(() => true));
+      await answers(one, PRINTER, 80, `host3 sees ${one.address}`);
     });
 
     await t.step("a route over a name server, unless the host has a route to it", async () => {
