@@ -69,6 +69,7 @@ Deno.test("encrypted pairs without a leader", (t) =>
       });
 
       await step("an agent that restarts keeps its keys, and loses no packet", async () => {
+        const before = await Promise.all(pairs().map(([, to]) => unmadeAnswers(to)));
         const pingers = await Promise.all(pairs().map(([from, to]) => Pinger.start(from, to.ip)));
         const sas = await sasOf(back);
         await cloud.killAgent();
@@ -81,7 +82,8 @@ Deno.test("encrypted pairs without a leader", (t) =>
         assert.deepEqual(await sasOf(back), sas);
         for (const [at, [, to]] of pairs().entries()) {
           const { lost } = await pingers[at].stop();
-          assert(lost.length <= await unmadeAnswers(to), `${to.name} has not answered ${lost}`);
+          const unmade = await unmadeAnswers(to) - before[at];
+          assert(lost.length <= unmade, `${to.name} has not answered ${lost}`);
         }
       });
 
