@@ -4,6 +4,7 @@ import { type Tracking, UNTRACKED_COUNTERS } from "./filters/untracked.ts";
 import { VXLAN_TABLE, vxlanFilter } from "./filters/vxlan_filter.ts";
 import type { Desired } from "./round/desired.ts";
 import type { KernelPart } from "./round/kernel_part.ts";
+import { missingAddresses } from "./route.ts";
 
 /** Packets that were counted before and after other programs' filters. */
 interface Counts {
@@ -15,14 +16,22 @@ interface Counts {
 export class TrackingPart implements KernelPart {
   /** The part that keeps the filter of plain networks. It comes after this one. */
   readonly table: HostTable;
+  readonly #host: HostTableOptions["host"];
   readonly #support: HostTableOptions["support"];
   /** Null before the first look. */
   #tracking: Tracking | null = null;
   readonly #counts = new Map<string, Counts>();
+  /** The VTEP address at the last poll; null if the host was found without it. */
+  #address: string | null = null;
 
   constructor(options: HostTableOptions) {
+    this.#host = options.host;
     this.#support = options.support;
-    this.table = new HostTable(vxlanFilter(() => this.#tracking ?? "tracked"), options);
+    const filter = vxlanFilter(() => ({
+      tracking: this.#tracking ?? "tracked",
+      checksSource: !this.#support.lacks("source"),
+    }));
+    this.table = new HostTable(filter, options);
   }
 
   look(): Promise<void> {
@@ -36,18 +45,31 @@ export class TrackingPart implements KernelPart {
     return Promise.resolve();
   }
 
-  /** Has the packets tracked from now on if the host's firewall has let none of them pass since the last call. */
+  /**
+   * Has the packets tracked from now on if the host's firewall has let none of them pass since the last call. Packets for an
+   * address that the host has lost do not pass either, so a time in which it has moved proves nothing.
+   */
   poll({ networks, gateway }: Desired): readonly string[] {
-    const hasTable = gateway.tunnels.some(({ way }) => way === "plain") ||
-      networks.some(({ encryption }) => encryption === null);
-    if (
-      this.#tracking === "untracked" && hasTable &&
-      UNTRACKED_COUNTERS.some((one) => this.#areDropped(one))
-    ) {
+    const address = networks.find(({ encryption }) => encryption === null)?.vtepAddress ??
+      gateway.tunnels.find(({ way }) => way === "plain")?.local.vtepAddress;
+    if (this.#tracking !== "untracked" || address === undefined) return [];
+    const areDropped = UNTRACKED_COUNTERS.some((one) => this.#areDropped(one));
+    const before = this.#address;
+    this.#address = areDropped && this.#lacks(address) ? null : address;
+    if (areDropped && before === address && this.#address === address) {
       this.#tracking = "tracked";
       this.table.rebuild();
     }
     return [];
+  }
+
+  /** Also true when that cannot be read. The next poll asks again. */
+  #lacks(address: string): boolean {
+    try {
+      return missingAddresses(this.#host, [address]).length > 0;
+    } catch {
+      return true;
+    }
   }
 
   #areDropped({ before, after }: typeof UNTRACKED_COUNTERS[number]): boolean {

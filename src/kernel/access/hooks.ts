@@ -57,6 +57,8 @@ const ON_HOST = {
   vxlanForward: filter("forward", FILTER), // agent_vxlan
   forwardAfter: filter("forward", AFTER_OTHERS, "forward_after_others"),
 
+  // Before the counter of the next one, which would take a drop for a firewall's.
+  ownSource: filter("output", RAW - 1, "own_source"), // agent_vxlan
   untrackOut: filter("output", RAW, "untrack_out"), // agent_vxlan
   // The packet is routed again, because rules of the host may choose the uplink by its new source.
   carrierOut: { ...filter("output", RAW), type: "route" }, // agent_carrier

@@ -18,7 +18,7 @@ import { vxlanTable } from "./vxlan_filter.ts";
 
 /** One of the nftables tables that guard networks. */
 interface GuardKind {
-  readonly name: "senders" | "members" | "untracked" | "cleartext" | "arp" | "rate";
+  readonly name: "senders" | "members" | "untracked" | "source" | "cleartext" | "arp" | "rate";
   /** Which networks it guards. */
   readonly guards: (network: Pick<DesiredNetwork, "encryption" | "multicast">) => boolean;
   /** What can happen without it. */
@@ -59,7 +59,16 @@ const GUARDS: readonly GuardKind[] = [
     name: "untracked",
     guards: () => false,
     risk: "packets of plain networks take room in the table of conntrack",
-    table: present(vxlanTable([PLAIN], "untracked"), "The table of a plain network"),
+    table: present(vxlanTable([PLAIN], { tracking: "untracked" }), "The table of a plain network"),
+  },
+  {
+    name: "source",
+    guards: () => false,
+    risk: "packets of plain networks leave from an IPv6 address that the host has lost",
+    table: present(
+      vxlanTable([{ ...PLAIN, vtepAddress: "2001:db8::1" }], { checksSource: true }),
+      "The table of a plain network",
+    ),
   },
   {
     name: "cleartext",

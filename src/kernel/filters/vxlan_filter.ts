@@ -15,6 +15,7 @@ import {
   type NftSet,
   type NftTable,
   packetField,
+  RTN_LOCAL,
 } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
@@ -49,10 +50,20 @@ function asNetwork({ local, port, peers }: DesiredTunnel): FilteredNetwork {
   };
 }
 
+/** The parts of the table that not every host has. By default it has neither. */
+export interface VxlanOptions {
+  readonly tracking?: Tracking;
+  /**
+   * Whether packets leave only from an address that the host has. Over IPv4 the kernel sees to that. Over IPv6 it goes on
+   * sending from a lost address, so a laptop would send its plain networks through the router of a café.
+   */
+  readonly checksSource?: boolean;
+}
+
 /** The table for these networks; null when none of them is plain. Pure. */
 export function vxlanTable(
   networks: readonly FilteredNetwork[],
-  tracking: Tracking = "tracked",
+  { tracking = "tracked", checksSource = false }: VxlanOptions = {},
 ): NftTable | null {
   const plain = networks.filter(({ encryption }) => encryption === null);
   const [first] = plain;
@@ -96,19 +107,24 @@ export function vxlanTable(
     { ...HOOKS.host.vxlanInput, rules: rulesWith("toPort") },
     { ...HOOKS.host.vxlanForward, rules: rulesWith("ofOwnNetwork") },
   ];
+  if (checksSource && family === 6) {
+    const isLost = { field: packetField.fibSaddrType, isNot: RTN_LOCAL };
+    const rules = packets.map(({ ofOwnNetwork }): NftRule => [...ofOwnNetwork, isLost, "drop"]);
+    chains.push({ ...HOOKS.host.ownSource, rules });
+  }
   if (tracking === "untracked") chains.push(...untrackingChains(family, packets));
   return { ...VXLAN_TABLE, sets: [members, own], chains };
 }
 
 /** Plain networks take packets from their members only. */
-export function vxlanFilter(tracking: () => Tracking): HostFilter {
+export function vxlanFilter(options: () => VxlanOptions): HostFilter {
   return {
     table: VXLAN_TABLE,
     title: "the filter of plain networks' packets",
     build: ({ networks, gateway: { tunnels } }) =>
       vxlanTable(
         [...networks, ...tunnels.filter(({ way }) => way === "plain").map(asNetwork)],
-        tracking(),
+        options(),
       ),
     guards: (_endpoint, { encryption }) => encryption === null,
   };

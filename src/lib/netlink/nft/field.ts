@@ -54,8 +54,8 @@ export type NftField =
     }
     /** Metadata of the packet's route (`NFT_RT_…`). */
     | { readonly from: "rt"; readonly key: "XFRM" }
-    /** What the routing tables say about the packet's destination (`NFT_FIB_RESULT_…`). */
-    | { readonly from: "fib"; readonly key: "ADDRTYPE" }
+    /** What the routing tables say about one of the packet's addresses (`NFT_FIB_RESULT_…`). */
+    | { readonly from: "fib"; readonly key: "ADDRTYPE"; readonly of: "SADDR" | "DADDR" }
   );
 
 /** A field that a rule can also set. */
@@ -92,6 +92,7 @@ const CT_KEYS = {
   SRC_IP6: 21,
   DST_IP6: 22,
 } as const;
+const FIB_FLAGS = { SADDR: c.NFTA_FIB_F_SADDR, DADDR: c.NFTA_FIB_F_DADDR } as const;
 const RT_KEYS = { XFRM: 4 } as const;
 
 /** Fields, named as `nft` writes them: `etherSaddr` is `ether saddr`. */
@@ -123,7 +124,9 @@ export const packetField = {
   /** Bits of {@linkcode conntrackStatus}. */
   ctStatus: { type: "ct_status", from: "ct", key: "STATUS" },
   /** Type of the route to the packet's destination (`RTN_…`): `RTN_LOCAL` when it is an address of this host. */
-  fibDaddrType: { type: "fib_addrtype", from: "fib", key: "ADDRTYPE" },
+  fibDaddrType: { type: "fib_addrtype", from: "fib", key: "ADDRTYPE", of: "DADDR" },
+  /** The same for its source. */
+  fibSaddrType: { type: "fib_addrtype", from: "fib", key: "ADDRTYPE", of: "SADDR" },
   /** Protocol after the IP header and its extensions: 17 for UDP. */
   l4proto: { type: "inet_proto", from: "meta", key: "L4PROTO" },
   /** In a table of family `inet`: 2 for IPv4, 10 for IPv6 (`NFPROTO_…`). */
@@ -250,10 +253,14 @@ function writeWholeLoad(writer: AttributeWriter, field: NftField, register: numb
       });
       break;
     case "fib":
-      writeExpression(writer, "fib", () =>
-        writer.u32be(c.NFTA_FIB_FLAGS, c.NFTA_FIB_F_DADDR)
-          .u32be(c.NFTA_FIB_RESULT, c.NFT_FIB_RESULT_ADDRTYPE)
-          .u32be(c.NFTA_FIB_DREG, register));
+      writeExpression(
+        writer,
+        "fib",
+        () =>
+          writer.u32be(c.NFTA_FIB_FLAGS, FIB_FLAGS[field.of])
+            .u32be(c.NFTA_FIB_RESULT, c.NFT_FIB_RESULT_ADDRTYPE)
+            .u32be(c.NFTA_FIB_DREG, register),
+      );
       break;
     case "rt":
       writeExpression(
