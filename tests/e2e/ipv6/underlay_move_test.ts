@@ -64,9 +64,12 @@ Deno.test("a laptop with an IPv6 underlay sends nothing plain from an address th
       assert.match(await laptop.sh("nft list table inet agent_vxlan"), /chain untrack_out/);
     });
 
-    await t.step("a saved ruleset loads, and is what the agent wants", async () => {
+    await t.step("a saved ruleset loads, and guards without the agent", async () => {
+      await laptop.killAgent();
       await laptop.sh("nft list ruleset >/run/saved && nft flush ruleset && nft -f /run/saved");
       await allReach(workloads);
       assert.match(await laptop.sh("nft list ruleset"), /fib saddr type != local drop/);
+      await goOut();
+      await assertSilent();
     });
   }));
