@@ -93,6 +93,8 @@ export class LeaderLink {
   readonly #closing = new AbortController();
   readonly #managers: ManagerList;
   #leader: string | null = null;
+  /** Counts the answers that were accepted as a leader's. */
+  #adoptions = 0;
   readonly #pace: SearchPace;
   readonly #dialFailures = new DialFailures();
   readonly #choice: LeaderChoice;
@@ -128,9 +130,10 @@ export class LeaderLink {
     });
   }
 
-  /** IP address and port at which the leader last answered, or null. */
+  /** IP address and port at which the leader last answered, or null. It is never null while a stream is open. */
   get leaderAddress(): string | null {
-    return this.#leader === null ? null : this.#options.dialer.reachedAt(this.#leader);
+    const address = this.#leader ?? this.#stream?.address;
+    return address === undefined ? null : this.#options.dialer.reachedAt(address);
   }
 
   /** Further time that all waits for a manager get, because this host's link is slow. */
@@ -257,6 +260,7 @@ export class LeaderLink {
       if (request.isNeedless?.()) throw noLeader(new Error("the leader has changed"));
       // A try at the named leader does not use up a turn: it may be dead while all others still name it.
       const address = this.#leader ?? this.#managers.at(turn++, among);
+      const adoptions = this.#adoptions;
       const triedAtMs = clock.monotonicMs();
       const leftMs = endMs - triedAtMs;
       let failure: Error;
@@ -290,6 +294,8 @@ export class LeaderLink {
           if (keys.has(answer.peer)) dialer.retire(answer.peer);
           rejection = rejectionOf(address, { refuses });
         }
+        // A different request has found the leader meanwhile: this older answer must not undo that.
+        if (this.#adoptions !== adoptions && (this.#leader ?? address) !== address) continue;
         const said = this.routes.leaderIn(answer.headers);
         if (said !== null && keys.has(answer.peer)) this.#choice.name(said, answer.peer.id);
         // After a rejected claim, the managers that were asked may have named the leader.
@@ -332,6 +338,7 @@ export class LeaderLink {
   async #adopt(claimant: Claimant): Promise<boolean> {
     if (!await this.#choice.accepts(claimant)) return false;
     this.#leader = claimant.address;
+    this.#adoptions++;
     // The stream of a leader that has died without a word would stay open for seconds.
     if (this.#stream?.stream.peer.id !== claimant.id) this.#stream?.stream.close();
     return true;

@@ -155,6 +155,37 @@ Deno.test(
   },
 );
 
+for (const status of [421, 503]) {
+  Deno.test(
+    `a late ${status} does not undo a leader that was found meanwhile`,
+    sanitized,
+    async () => {
+      await using test = await setUp(3);
+      test.elect(2);
+      const late = Promise.withResolvers<Response>();
+      test.answer(0, () => late.promise);
+      const first = test.ask();
+      await eventually(() => test.asked.length === 1);
+      test.link.tryFirst(test.addresses[2] ?? "");
+      await test.ask();
+      late.resolve(new Response(null, { status }));
+      assert.equal((await during(test.clock, first)).text(), "2");
+      assert.deepEqual(test.asked, [0, 2, 2]);
+    },
+  );
+}
+
+Deno.test("the leader of an open stream has an address while it is busy", sanitized, async () => {
+  await using test = await setUp(3);
+  test.answer(0, () => new Response(new ReadableStream()));
+  const { stream } = await test.link.openStream({ method: "GET", path: "/", deadlineMs: 10_000 });
+  test.answer(0, () => new Response(null, { status: 503 }));
+  await assert.rejects(during(test.clock, test.ask(5)), unavailable);
+  assert.equal(test.link.leaderAddress, test.addresses[0]);
+  stream.close();
+  assert.equal(test.link.leaderAddress, null);
+});
+
 Deno.test("a manager that is down is skipped", sanitized, async () => {
   await using test = await setUp(3);
   await test.ask();
