@@ -33,7 +33,6 @@ const ONE_PEER_RUNS = 15;
 const REPAIR_RUNS = 15;
 /** Every so many ticks of a second the reconciler reads everything anew. */
 const FULL_CHECK_TICKS = 30;
-const TICK_MS = 1_000;
 const PATIENCE_MS = 10_000;
 
 interface Options {
@@ -61,22 +60,22 @@ function parse(args: string[]): Options {
   };
 }
 
-/** The machine's time, but the reconciler's seconds pass when this program says so. */
+/** The machine's time, but what waits for a later time runs when this program says so. */
 class TickingClock implements Clock {
-  #tick: (() => void) | null = null;
+  readonly #waiting = new Set<() => void>();
   nowMs = () => systemClock.nowMs();
   monotonicMs = () => systemClock.monotonicMs();
 
   schedule(delayMs: number, callback: () => void): () => void {
-    if (delayMs !== TICK_MS) return systemClock.schedule(delayMs, callback);
-    this.#tick = callback;
-    return () => {
-      this.#tick = null;
-    };
+    if (delayMs === 0) return systemClock.schedule(delayMs, callback);
+    this.#waiting.add(callback);
+    return () => void this.#waiting.delete(callback);
   }
 
   tick(): void {
-    this.#tick?.();
+    const due = [...this.#waiting];
+    this.#waiting.clear();
+    for (const callback of due) callback();
   }
 }
 
@@ -120,7 +119,7 @@ class Measured {
     }
     const { stats } = this.reconciler;
     if (stats.rounds !== rounds + 1 || stats.lastNoopMs !== stats.lastRoundMs) {
-      throw new Error("There was something to do");
+      throw new Error(`Not one round without work, but ${stats.rounds - rounds} rounds`);
     }
     return stats.lastRoundMs;
   }
