@@ -12,6 +12,8 @@ import type { Nebula } from "./nebula.ts";
 import { firstReply, joinAndAsk, PATIENCE_MS, type Scene, startNebula } from "./scene.ts";
 
 const DAY_MS = 86_400_000;
+/** How long a host must be idle before it counts as resting. Until then its peers may still ping, and the leader repeat its check of a new pair. */
+const REST_MS = 40_000;
 
 /** More hosts join, and ask the office. Each member has work with a join, and here one CPU does it for all in turn. */
 export async function measureFirstReplies(
@@ -58,10 +60,13 @@ export async function measureIdle(
 ): Promise<Record<string, number>> {
   const site = world.sites.at(-1);
   const host = world.hosts.at(-1);
+  let busyAtMs = performance.now();
   await waitFor("the newest host to rest", async () => {
+    await pause(2_000);
     const status = await host?.socket.get<HostStatus>("/v1/self");
-    return status?.paths?.every(({ isIdle }) => isIdle) === true;
-  }, 2 * PATIENCE_MS);
+    if (status?.paths?.every(({ isIdle }) => isIdle) !== true) busyAtMs = performance.now();
+    return performance.now() - busyAtMs >= REST_MS;
+  }, 6 * PATIENCE_MS);
   await using wire = await world.watch();
   const beganMs = performance.now();
   await pause(windowMs);
