@@ -1,15 +1,23 @@
+import { IpAddress } from "../base/mod.ts";
 import { dumpNftCounters, NetlinkError } from "../lib/netlink/mod.ts";
+import type { KnownFault } from "../model/mod.ts";
 import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
 import { type Tracking, UNTRACKED_COUNTERS } from "./filters/untracked.ts";
 import { VXLAN_TABLE, vxlanFilter } from "./filters/vxlan_filter.ts";
 import type { Desired } from "./round/desired.ts";
-import type { KernelPart } from "./round/kernel_part.ts";
+import type { KernelPart, Round } from "./round/kernel_part.ts";
 import { missingAddresses } from "./route.ts";
 
 /** Packets that were counted before and after other programs' filters. */
 interface Counts {
   readonly arrived: bigint;
   readonly passed: bigint;
+}
+
+/** The address from which the host sends plain packets, if it has a use for them. */
+function plainAddressOf({ networks, gateway }: Desired): string | undefined {
+  return networks.find(({ encryption }) => encryption === null)?.vtepAddress ??
+    gateway.tunnels.find(({ way }) => way === "plain")?.local.vtepAddress;
 }
 
 /** Decides whether conntrack follows the packets of plain networks: see `filters/untracked.ts`. */
@@ -23,6 +31,7 @@ export class TrackingPart implements KernelPart {
   readonly #counts = new Map<string, Counts>();
   /** The VTEP address at the last poll; null if the host was found without it. */
   #address: string | null = null;
+  #sendsPlainByIpv6 = false;
 
   constructor(options: HostTableOptions) {
     this.#host = options.host;
@@ -45,13 +54,27 @@ export class TrackingPart implements KernelPart {
     return Promise.resolve();
   }
 
+  apply({ desired }: Round): Promise<void> {
+    const address = plainAddressOf(desired);
+    const hasPeers = desired.gateway.tunnels.some(({ way }) => way === "plain") ||
+      desired.networks.some(({ encryption, remotes }) => encryption === null && remotes.length > 0);
+    this.#sendsPlainByIpv6 = hasPeers && address !== undefined &&
+      IpAddress.parse(address).family === 6;
+    return Promise.resolve();
+  }
+
+  faults(): readonly KnownFault[] {
+    return this.#sendsPlainByIpv6 && this.#support.lacks("source")
+      ? [{ code: "source-unchecked", subject: null, arguments: {} }]
+      : [];
+  }
+
   /**
    * Has the packets tracked from now on if the host's firewall has let none of them pass since the last call. Packets for an
    * address that the host has lost do not pass either, so a time in which it has moved proves nothing.
    */
-  poll({ networks, gateway }: Desired): readonly string[] {
-    const address = networks.find(({ encryption }) => encryption === null)?.vtepAddress ??
-      gateway.tunnels.find(({ way }) => way === "plain")?.local.vtepAddress;
+  poll(desired: Desired): readonly string[] {
+    const address = plainAddressOf(desired);
     if (this.#tracking !== "untracked" || address === undefined) return [];
     const areDropped = UNTRACKED_COUNTERS.some((one) => this.#areDropped(one));
     const before = this.#address;

@@ -64,6 +64,8 @@ export interface FaultArguments {
   "no-ipv6": "networks";
   /** The plain network that is the subject runs from this host's public address to the public address `peer`, in one site. */
   "public-cleartext": "peer";
+  /** The host has plain networks over IPv6, and its kernel cannot keep them from leaving from an address that it has lost. */
+  "source-unchecked": never;
   /** The workload that is the subject forwards packets between its networks. */
   "joins-networks": "networks" | "netns";
   /** Port security has lately dropped packets of the workload that is the subject, for their source address. */

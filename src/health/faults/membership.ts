@@ -136,6 +136,18 @@ export const MEMBERSHIP_FAULTS = {
         "`agent node update HOST --new-site NAME`.",
     }),
   },
+  "source-unchecked": {
+    notice: ({ host, ssh }) => ({
+      subject: "kernel",
+      tone: "warn",
+      title: `If ${host} moves to a different LAN, its plain networks go there in the clear`,
+      text:
+        "Over IPv6 a kernel goes on sending from an address that it has lost. The rule against that needs the module " +
+        "nft_fib_inet. Install it, use encrypted networks, or give the host a site of its own: " +
+        "`agent node update HOST --new-site NAME`.",
+      command: `${ssh}modprobe nft_fib_inet`,
+    }),
+  },
   "no-metrics": {
     notice: ({ host, reason, ssh }) => ({
       subject: "addresses",
