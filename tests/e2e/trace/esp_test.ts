@@ -67,11 +67,12 @@ Deno.test("a trace on an encrypted network names dropped ESP and flushed SAs", (
     );
 
     await t.step("a program keeps flushing the SAs", async () => {
-      // The agent replaces lost SAs at once. So each new one is flushed, too, until the lab ends.
+      // The agent replaces lost SAs at once. So each new one is flushed, too, until the lab ends. The lab has one CPU,
+      // on which the flusher comes first. Otherwise a probe could leave between a new SA and its flush.
       const flusher = `ip xfrm monitor SA | while read -r word _; do
         [ "$word" != src ] || { ip xfrm state flush; touch /run/flushed; }
       done`;
-      two.start(["sh", "-c", flusher], { output: "null" });
+      two.start(["chrt", "--fifo", "1", "sh", "-c", flusher], { output: "null" });
       await waitFor(
         "a new SA to be flushed",
         () => two.sh("ip xfrm state flush; test -e /run/flushed && echo yes"),
