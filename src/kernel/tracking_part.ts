@@ -3,7 +3,7 @@ import { dumpNftCounters, NetlinkError } from "../lib/netlink/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
 import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
 import { type Tracking, UNTRACKED_COUNTERS } from "./filters/untracked.ts";
-import { VXLAN_TABLE, vxlanFilter } from "./filters/vxlan_filter.ts";
+import { plainNetworksOf, VXLAN_TABLE, vxlanFilter } from "./filters/vxlan_filter.ts";
 import type { Desired } from "./round/desired.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
 import { missingAddresses } from "./route.ts";
@@ -12,12 +12,6 @@ import { missingAddresses } from "./route.ts";
 interface Counts {
   readonly arrived: bigint;
   readonly passed: bigint;
-}
-
-/** The address from which the host sends plain packets, if it has a use for them. */
-function plainAddressOf({ networks, gateway }: Desired): string | undefined {
-  return networks.find(({ encryption }) => encryption === null)?.vtepAddress ??
-    gateway.tunnels.find(({ way }) => way === "plain")?.local.vtepAddress;
 }
 
 /** Decides whether conntrack follows the packets of plain networks: see `filters/untracked.ts`. */
@@ -55,11 +49,9 @@ export class TrackingPart implements KernelPart {
   }
 
   apply({ desired }: Round): Promise<void> {
-    const address = plainAddressOf(desired);
-    const hasPeers = desired.gateway.tunnels.some(({ way }) => way === "plain") ||
-      desired.networks.some(({ encryption, remotes }) => encryption === null && remotes.length > 0);
-    this.#sendsPlainByIpv6 = hasPeers && address !== undefined &&
-      IpAddress.parse(address).family === 6;
+    this.#sendsPlainByIpv6 = plainNetworksOf(desired).some(({ vtepAddress, remotes }) =>
+      remotes.length > 0 && IpAddress.parse(vtepAddress).family === 6
+    );
     return Promise.resolve();
   }
 
@@ -74,7 +66,7 @@ export class TrackingPart implements KernelPart {
    * address that the host has lost do not pass either, so a time in which it has moved proves nothing.
    */
   poll(desired: Desired): readonly string[] {
-    const address = plainAddressOf(desired);
+    const address = plainNetworksOf(desired).at(0)?.vtepAddress;
     if (this.#tracking !== "untracked" || address === undefined) return [];
     const areDropped = UNTRACKED_COUNTERS.some((one) => this.#areDropped(one));
     const before = this.#address;

@@ -21,7 +21,7 @@ import { HOOKS } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
 import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
-import type { DesiredNetwork } from "../round/desired.ts";
+import type { Desired, DesiredNetwork } from "../round/desired.ts";
 import type { HostFilter } from "./host_table.ts";
 import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
@@ -48,6 +48,14 @@ function asNetwork({ local, port, peers }: DesiredTunnel): FilteredNetwork {
     encryption: null,
     remotes: peers,
   };
+}
+
+/** All that this host sends in the clear: its plain networks, and the plain tunnel as one more. */
+export function plainNetworksOf({ networks, gateway }: Desired): readonly FilteredNetwork[] {
+  return [
+    ...networks.filter(({ encryption }) => encryption === null),
+    ...gateway.tunnels.filter(({ way }) => way === "plain").map(asNetwork),
+  ];
 }
 
 /** The parts of the table that not every host has. By default it has neither. */
@@ -121,11 +129,7 @@ export function vxlanFilter(options: () => VxlanOptions): HostFilter {
   return {
     table: VXLAN_TABLE,
     title: "the filter of plain networks' packets",
-    build: ({ networks, gateway: { tunnels } }) =>
-      vxlanTable(
-        [...networks, ...tunnels.filter(({ way }) => way === "plain").map(asNetwork)],
-        options(),
-      ),
+    build: (desired) => vxlanTable(plainNetworksOf(desired), options()),
     guards: (_endpoint, { encryption }) => encryption === null,
   };
 }
