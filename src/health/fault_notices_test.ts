@@ -83,3 +83,9 @@ Deno.test("an older leader has no list, and its last errors are still shown", ()
   const [notice] = noticesOf({ ...WELL, nodes: [node(2, { lastError: "EPERM" })] });
   assert.deepEqual([notice?.title, notice?.text], ["host2 reports an error", "EPERM."]);
 });
+
+Deno.test("a kernel that cannot check an IPv6 source is a warning that names the module", () => {
+  const [notice] = ofOther({ code: "source-unchecked", subject: null, arguments: {} });
+  assert.deepEqual([notice.tone, notice.command], ["warn", "ssh -t host2 modprobe nft_fib_inet"]);
+  assert.match(notice.title, /in the clear/);
+});
