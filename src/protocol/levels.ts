@@ -60,6 +60,8 @@ export const Level = {
    * - A host sends a packet to a different site in pieces, if it is larger than `siteMtuBytes` allows.
    */
   edge: 9,
+  /** Release 0.4.0. */
+  services: 10,
 } as const;
 
 /** The highest level that this program understands. */
