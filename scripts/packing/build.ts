@@ -12,15 +12,17 @@ import { compileAndTry } from "./compiled.ts";
 import { pageFiles } from "./page_assets.ts";
 import { packSelfExtracting, type Runtime } from "./self_extracting.ts";
 
-const usage = `Usage: scripts/build [--target x86_64|aarch64|all] [--form auto|self-extracting]
+const usage =
+  `Usage: scripts/build [--target x86_64|aarch64|all] [--form auto|compiled|self-extracting]
                      [--entry FILE] [--output DIR]
 
 Builds DIR/agent for the architecture of this machine, and DIR/agent-x86_64 or DIR/agent-aarch64 for a
 different one. The default is this machine, main.ts and dist. A file that is up to date is not built again.
 Uses "deno compile" if its runtime is available, and tries each part of the result. If that fails, for a different
-architecture, or with --form self-extracting, it makes a self-extracting file.`;
+architecture, or with --form self-extracting, it makes a self-extracting file. With --form compiled, it fails then.`;
 
 const ARCHITECTURES = ["x86_64", "aarch64"];
+const FORMS = ["auto", "compiled", "self-extracting"];
 
 function say(text: string): void {
   process.stderr.write(`build: ${text}\n`);
@@ -63,12 +65,13 @@ async function buildFor(
   info: BuildInfo,
 ): Promise<string> {
   const partial = `${output}.partial`;
-  const reason = form !== "auto"
+  const reason = form === "self-extracting"
     ? "it was asked for"
     : architecture !== Deno.build.arch
     ? `a compiled program for ${architecture} cannot be tried on this machine`
     : await compileAndTry(program, info, partial);
   if (reason !== undefined) {
+    if (form === "compiled") throw new Error(`--form compiled is not possible: ${reason}`);
     await packSelfExtracting(partial, {
       stub: Deno.readTextFileSync(`${root}/scripts/packing/stub.sh`),
       program: withHiddenImports(program),
@@ -102,8 +105,8 @@ function parse(args: string[]) {
       throw new Error(`--target ${name} is none of x86_64, aarch64, all`);
     }
   }
-  if (!["auto", "self-extracting"].includes(values.form)) {
-    throw new Error(`--form ${values.form} is none of auto, self-extracting`);
+  if (!FORMS.includes(values.form)) {
+    throw new Error(`--form ${values.form} is none of ${FORMS.join(", ")}`);
   }
   Deno.mkdirSync(values.output, { recursive: true });
   return { ...values, output: Deno.realPathSync(values.output), architectures };
