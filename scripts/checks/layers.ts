@@ -85,6 +85,26 @@ export const allowed: Readonly<Record<string, string>> = {
     "clients/cni clients/dashboard clients/login health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca",
 };
 
+/**
+ * The parts of `host` itself, lowest first. A part imports only those of its own line and of earlier ones, also their types.
+ * The folders of the table above stand on all of them.
+ */
+export const hostParts: readonly string[] = [
+  "ports.ts host_error.ts abort.ts c7976cd",
+  "keys",
+  "host_agent_options.ts",
+  "leader",
+  "workloads spares",
+  "identity",
+  "offline",
+  "report",
+  "host_agent.ts",
+  "mod.ts",
+];
+
+/** `host` imports `host/files`, which therefore takes the types that it implements from here. */
+const hostPorts = "src/host/ports.ts";
+
 /** These never import each other. What they must agree on is in `protocol`. */
 const sides = ["manager", "host", "clients"];
 
@@ -119,7 +139,9 @@ export function isTest(path: string): boolean {
 /** All violations, one sentence each, in the order of the files. */
 export function checkLayers(files: readonly SourceFile[]): string[] {
   return [
-    ...files.flatMap((file) => [...checkImports(file), ...checkPrivileges(file)]),
+    ...files.flatMap((
+      file,
+    ) => [...checkImports(file), ...checkHostParts(file), ...checkPrivileges(file)]),
     ...findCycles(files),
   ];
 }
@@ -145,10 +167,30 @@ function* checkImports(file: SourceFile): Generator<string> {
     } else if (own !== undefined && other !== own) {
       const reason = refusal(file.path, own, other, kind);
       if (reason !== undefined) yield `${what}: ${reason}`;
-      const isEntry = path === `src/${other}/mod.ts` || other === withoutEntry;
+      const isEntry = path === `src/${other}/mod.ts` || other === withoutEntry ||
+        (own === "host/files" && path === hostPorts);
       if (!isEntry && other !== composition && !isTest(path)) {
         yield `${what}: another folder is entered through its mod.ts`;
       }
+    }
+  }
+}
+
+function* checkHostParts(file: SourceFile): Generator<string> {
+  if (folderOf(file.path) !== "host" || isTest(file.path)) return;
+  const partOf = (path: string): string => path.split("/")[2] ?? "";
+  const rankOf = (path: string): number =>
+    hostParts.findIndex((line) => line.split(" ").includes(partOf(path)));
+  for (const { path } of file.imports) {
+    if (folderOf(path) !== "host" || partOf(path) === partOf(file.path)) continue;
+    const what = `${file.path} imports ${path}`;
+    const unknown = [file.path, path].find((one) => rankOf(one) < 0);
+    if (unknown !== undefined) {
+      yield `${what}: ${partOf(unknown)} is in no table of scripts/checks/layers.ts`;
+    } else if (rankOf(path) > rankOf(file.path)) {
+      yield `${what}: within host, ${partOf(file.path)} is below ${partOf(path)}`;
+    } else if (partOf(path) === "offline" && !path.endsWith("/offline/mod.ts")) {
+      yield `${what}: another folder is entered through its mod.ts`;
     }
   }
 }
@@ -201,11 +243,14 @@ function withoutComments(text: string): string {
 
 /**
  * One cycle of run-time imports, if there is any: in a cycle, a module can run before its imports are ready.
+ * Within src/host, imports of types count, too.
  */
 function findCycles(files: readonly SourceFile[]): string[] {
   const graph = new Map(files.map(({ path, imports }) => [
     path,
-    imports.filter(({ kind }) => kind === "code").map((target) => target.path),
+    imports.filter(({ kind }) => kind === "code" || path.startsWith("src/host/")).map((target) =>
+      target.path
+    ),
   ]));
   const finished = new Set<string>();
   const path: string[] = [];

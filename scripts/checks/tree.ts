@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { allowed, folderOf, isTest, privileged, type SourceFile } from "./layers.ts";
+import { allowed, folderOf, hostParts, isTest, privileged, type SourceFile } from "./layers.ts";
 import { pureFiles } from "./pure_files.ts";
 
 /** Maximum number of files in one folder of src, without tests. */
@@ -28,6 +28,7 @@ function* idleRules(paths: readonly string[]): Generator<string> {
     yield `the table of layers names ${folder}, and there is no src/${folder}/mod.ts`;
   }
   for (const folder of entries.filter((entry) => !Object.hasOwn(allowed, entry))) {
+    if (hostParts.some((part) => folder === `host/${part}`)) continue;
     yield `src/${folder} has a mod.ts, and is not in the table of layers`;
   }
   for (const place of Object.values(privileged)) {

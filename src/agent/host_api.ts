@@ -17,10 +17,10 @@ export function hostApp(
 ): HostApp {
   return createHostApp({
     newId: () => agent.newId(),
-    attach: (order) => agent.attach(order),
-    openLease: (id) => agent.openLease(id),
-    attachments: () => agent.attachments(),
-    detach: (id) => agent.detach(id),
+    attach: (order) => agent.workloads.attach(order),
+    openLease: (id) => agent.workloads.openLease(id),
+    attachments: () => agent.workloads.attachments(),
+    detach: (id) => agent.workloads.detach(id),
     interfaces: agent.interfaces,
     plan: () => agent.plan(),
     trace: (request) => tracer.traceAlone(request),

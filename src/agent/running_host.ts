@@ -243,7 +243,7 @@ export async function startHost(
   });
   subnets.resume(agent.managerAddresses);
   const tracer: Tracer = new Tracer({ host, agent, farPaths, files: runFiles, ...ports });
-  const podman = new PodmanResolvers(watcher, nameServer, () => agent.attachments());
+  const podman = new PodmanResolvers(watcher, nameServer, () => agent.workloads.attachments());
   const announcements = new Announcements({ addresses, datagrams, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
   const docker = new DockerSetting({ agent, files, resolvers, logger });
@@ -280,7 +280,7 @@ export async function startHost(
     },
     measured: () => ({
       machine: host,
-      attachments: agent.attachments(),
+      attachments: agent.workloads.attachments(),
       projection: agent.projection(),
       reconciler: overlay.stats,
       runDir: options.runDir,

@@ -2,22 +2,14 @@ import { hostOf, type Id, isNamedAddress, newId, parseSocketAddress } from "../b
 import type { Trust } from "../lib/ca/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
-  Attachment,
-  AttachmentRequest,
-  AttachRequest,
-  EndpointNames,
   FollowOptions,
-  HandoverClaim,
   HostStatus,
   JoinableNetwork,
   ManagerAddress,
-  Projection,
   WorkloadTarget,
 } from "../model/mod.ts";
-import { DEFAULT_SETTINGS, faultIf, joiningFaults } from "../protocol/mod.ts";
-import { WorkingAlone } from "./alone/working_alone.ts";
+import { DEFAULT_SETTINGS, faultIf } from "../protocol/mod.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
-import { HostError } from "./host_error.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
 import { ManagerContact } from "./identity/manager_contact.ts";
 import { greetNamedManager } from "./identity/named_manager.ts";
@@ -28,26 +20,21 @@ import { Echoes } from "./leader/echo.ts";
 import { witness } from "./leader/witness.ts";
 import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
 import { LeaderRequests } from "./leader/leader_requests.ts";
-import { NewestProjection } from "./leader/newest_projection.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
 import { reportUses } from "./leader/prefix_uses.ts";
 import { reportRuleCounts } from "./leader/rule_counts.ts";
 import { reportSight } from "./leader/trace_orders.ts";
-import type { OverlayStatus, PathFacts } from "./ports.ts";
+import { DesiredState } from "./offline/mod.ts";
+import type { MergedProjection, OverlayStatus, PathFacts } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
 import { Reporter } from "./report/reporter.ts";
 import { unopenedPortFaults } from "./report/unopened_ports.ts";
-import type { OpenLease } from "./workloads/attachment_lives.ts";
-import { type AttachmentRecord, AttachmentStore, isOfHost } from "./workloads/attachment_store.ts";
-import { Attachments } from "./workloads/attachments.ts";
-import { hasNames, possibleAliases } from "./workloads/aliases.ts";
-import { projectedEndpoints } from "./workloads/held_endpoints.ts";
-import { HostInterfaces } from "./workloads/host_interfaces.ts";
-import { viewAttachment } from "./workloads/host_views.ts";
-import { lostNameFaults, lostPortFaults } from "./workloads/lost_names.ts";
+import { AttachmentStore } from "./workloads/attachment_store.ts";
+import type { HostInterfaces } from "./workloads/host_interfaces.ts";
+import { HostWorkloads } from "./workloads/host_workloads.ts";
 
-/** A node's half of the agent: one for each host, managers included. */
+/** A node's half of the agent: one for each host, managers included. It only wires the parts. */
 export class HostAgent {
   /** The node's record as it was when this process started. */
   readonly record: NodeRecord;
@@ -55,24 +42,22 @@ export class HostAgent {
   readonly place: OwnPlace;
   /** The host's own interfaces on networks. */
   readonly interfaces: HostInterfaces;
+  /** Its workloads. */
+  readonly workloads: HostWorkloads;
   readonly #options: HostAgentOptions;
   readonly #identity: IdentityStore;
   readonly #contact: ManagerContact;
   readonly #requests: LeaderRequests;
   readonly #joinable: JoinableNetworks;
-  readonly #attachments: Attachments;
   readonly #reporter: Reporter;
   readonly #checker: Checker;
   readonly #echoes: Echoes;
   readonly #stream: ProjectionStream;
   readonly #renewal: Renewal;
-  readonly #projection: NewestProjection;
-  readonly #alone: WorkingAlone;
+  readonly #desired: DesiredState;
   readonly #condition: HostCondition;
   readonly #faultSources: FaultSources;
   #role: NodeRecord["role"];
-  /** As `connected`, but also there while the parts are made. */
-  #hasStream = false;
 
   /** Reads the node's identity from disk, and begins to work. */
   constructor(options: HostAgentOptions) {
@@ -90,7 +75,6 @@ export class HostAgent {
       // A question would end the wait, so all hosts with Docker would come back at once.
       () => this.connected || link.returns.isWaiting ? this.#reporter.networksDigest : null,
     );
-    this.#projection = new NewestProjection(clock);
     this.#reporter = new Reporter({
       link,
       ownLeader: options.ownLeader,
@@ -106,35 +90,28 @@ export class HostAgent {
     this.#checker = new Checker({
       link,
       logger,
-      projection: () => this.#projection.value,
+      projection: () => this.#desired.leader.value,
       check: options.check,
       // The leader's verdict comes with the answer to a report.
       onReported: () => this.#reporter.sendSoon(),
     });
     const store = new AttachmentStore(options.attachmentsPath);
-    this.#alone = new WorkingAlone(options, {
+    this.#desired = new DesiredState(options, {
       record: this.record,
       identity: this.#identity,
       store,
-      projection: this.#projection,
-      isConnected: () => this.connected,
+      places: () => this.workloads,
       isRefused: () => this.refusalAsCopy !== null,
-      apply: () => this.#attachments.projectionChanged(),
+    });
+    this.workloads = new HostWorkloads(options, {
+      nodeId: this.record.nodeId,
+      store,
+      desired: this.#desired,
       requests: this.#requests,
-      attachments: () => this.#attachments,
-      tellLeader: () => this.#reporter.send(),
-    });
-    this.#attachments = this.#openAttachments(store);
-    this.interfaces = new HostInterfaces(options, {
-      attachments: this.#attachments,
-      projection: this.#projection,
       reporter: this.#reporter,
-      askForPods: (id, signal) => this.#requests.askForPods(id, signal),
-      askWhatCloses: (network, signal) =>
-        this.#requests.closingPrefixes(this.record.nodeId, network, signal),
-      newId: () => this.newId(),
-      detach: (id) => this.detach(id),
+      hurry: () => link.returns.hurry(),
     });
+    this.interfaces = this.workloads.interfaces;
     this.#renewal = new Renewal({
       link,
       ownLeader: options.ownLeader,
@@ -151,18 +128,14 @@ export class HostAgent {
     });
     this.#stream = this.#openStream();
     this.#faultSources = new FaultSources(clock);
-    this.addFaults(() => joiningFaults(this.#joining()));
-    this.addFaults(() => lostNameFaults(this.#attachments.list(), this.projection()));
-    this.addFaults(() => lostPortFaults(this.#attachments.list(), this.projection()));
-    this.addFaults(() => this.#alone.spares.faults());
-    this.addFaults(() => unopenedPortFaults(this.interfaces.list(), this.#projection.value));
-    this.addFaults(() => faultIf("projection-not-kept", this.#alone.kept.fault));
+    this.addFaults(() => this.workloads.faults());
+    this.addFaults(() => unopenedPortFaults(this.interfaces.list(), this.#desired.leader.value));
+    this.addFaults(() => faultIf("projection-not-kept", this.#desired.kept.fault));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
       requests: this.#requests,
-      projection: this.#projection,
-      attachments: this.#attachments,
-      alone: this.#alone,
+      desired: this.#desired,
+      workloads: this.workloads,
       renewal: this.#renewal,
       stream: this.#stream,
       reporter: this.#reporter,
@@ -183,22 +156,17 @@ export class HostAgent {
 
   /** Resolves when the kernel has the projection that an earlier process has kept; never if a leader comes first. */
   get startedAlone(): Promise<void> {
-    return this.#alone.time.applied;
+    return this.#desired.connection.applied;
   }
 
   /** Whether the host has had no leader for some seconds, and goes on with its last projection. */
   get worksAlone(): boolean {
-    return this.#alone.time.sinceMs !== null;
-  }
-
-  /** Whether new workloads take spare endpoints now. */
-  get lendsSpares(): boolean {
-    return this.#alone.spares.areLent;
+    return this.#desired.connection.isOffline;
   }
 
   /** The cluster's pool of addresses, as far as this node knows. */
   get addressPool(): string {
-    return this.#projection.value?.addressPool ?? this.record.addressPool ??
+    return this.#desired.leader.value?.addressPool ?? this.record.addressPool ??
       DEFAULT_SETTINGS.addressPool;
   }
 
@@ -223,7 +191,7 @@ export class HostAgent {
 
   /** Whether the stream from the leader is up. */
   get connected(): boolean {
-    return this.#stream.connected;
+    return this.#desired.connection.isConnected;
   }
 
   /** The leader's words while it refuses this machine as a copy, or null. */
@@ -255,9 +223,9 @@ export class HostAgent {
 
   /** The overlay's status has changed. */
   overlayChanged(status: OverlayStatus): void {
-    if (status.gone.size > 0) this.#attachments.endpointsGone(status.gone);
+    this.workloads.endpointsGone(status.gone);
     this.#condition.overlayChanged(status);
-    this.#alone.keys.changed();
+    this.#desired.peers.changed();
     void this.#reporter.send();
   }
 
@@ -276,58 +244,6 @@ export class HostAgent {
     return newId(this.#options.random);
   }
 
-  /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
-  async attach(request: AttachRequest): Promise<Attachment> {
-    this.#contact.link.returns.hurry();
-    try {
-      await this.#untilDecided(request.signal);
-      const asked = await this.#withPossibleAliases(request.request);
-      return this.#view(await this.#attachments.attach(asked, request));
-    } catch (cause) {
-      const lacksLeader = cause instanceof HostError && cause.code === "unavailable";
-      if (!lacksLeader || !this.worksAlone) throw cause;
-      const message = `${cause.message}. Without a leader and a spare endpoint, only a workload ` +
-        "that ran here starts, with the same name, networks, aliases and ports";
-      throw new HostError("unavailable", message, { cause });
-    }
-  }
-
-  /** The names of the containers on a network whose endpoints are held for their runtime. */
-  async heldNames(networkId: Id | null, signal: AbortSignal): Promise<readonly string[]> {
-    await this.#untilDecided(signal);
-    const projection = this.#projection.value;
-    if (projection === null) return [];
-    return this.#attachments.held().filter(({ workload }) => workload.target.kind === "handover")
-      .flatMap((record) => projectedEndpoints(record, projection))
-      .flatMap(({ network, own }) =>
-        (networkId ?? network.id) === network.id ? own.name ?? [] : []
-      );
-  }
-
-  /** Opens a lease of an attachment. Closing it only triggers a check of the workload. */
-  openLease(id: Id): OpenLease {
-    return this.#attachments.openLease(id);
-  }
-
-  /** Notes what a runtime has said about an interface that was handed over to it. */
-  claim(id: Id, claim: HandoverClaim): void {
-    this.#attachments.claim(id, claim);
-  }
-
-  /** Replaces the names of an endpoint of this host. Only those of a spare need no leader. @throws {HostError} */
-  async rename(
-    endpointId: Id,
-    { name, aliases: all }: EndpointNames,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { spares } = this.#alone;
-    if (spares.isUnclaimed(endpointId)) return spares.rename(endpointId, { name, aliases: all });
-    const names = { name, aliases: await possibleAliases(all, this.#reporter) };
-    // The caller asks again and again for what was left out.
-    if (names.aliases !== all && hasNames(this.projection(), endpointId, names)) return;
-    await this.#requests.renameEndpoint(endpointId, names, signal);
-  }
-
   /** The networks that this host may join. @throws {HostError} */
   joinableNetworks(
     signal: AbortSignal,
@@ -336,25 +252,9 @@ export class HostAgent {
     return this.#joinable.list(age, signal);
   }
 
-  /** The attachments of all workloads, ordered by id. */
-  attachments(): readonly Attachment[] {
-    return this.#attachments.list().filter((record) => !isOfHost(record)).map((record) =>
-      this.#view(record)
-    );
-  }
-
-  /** The workload that has an endpoint of this host; null: none has. */
+  /** As {@linkcode HostWorkloads.targetOf}. */
   targetOf(endpointId: Id): WorkloadTarget | null {
-    return this.#attachments.list().find(({ phase, endpoints }) =>
-      phase === "present" && endpoints.some((one) => one.endpointId === endpointId)
-    )?.workload.target ?? null;
-  }
-
-  /** Takes a workload off its networks, and tells the leader. */
-  async detach(id: Id): Promise<void> {
-    await this.#attachments.detach(id);
-    // Without a leader, a later report tells it. Waiting would only delay the end of each container.
-    if (this.#stream.connected) await this.#reporter.send();
+    return this.workloads.targetOf(endpointId);
   }
 
   /** The operations that the reconciler would do now. */
@@ -362,14 +262,14 @@ export class HostAgent {
     return { operations: await this.#options.overlay.plan() };
   }
 
-  /** The newest projection. */
-  projection(): Projection | null {
-    return this.#alone.named;
+  /** What this host should have. */
+  projection(): MergedProjection | null {
+    return this.#desired.merged;
   }
 
   /** What the search for paths to other sites goes by. */
   get pathFacts(): PathFacts {
-    return this.#alone.pathFacts;
+    return this.#desired.pathFacts;
   }
 
   /** Sends a request to the leader with the node's own certificate. */
@@ -420,44 +320,10 @@ export class HostAgent {
     this.#renewal.close();
     this.#reporter.close();
     this.#checker.close();
-    this.#alone.close();
+    this.#desired.close();
     this.#echoes.close();
-    this.#attachments.close();
+    this.workloads.close();
     this.#contact.close();
-  }
-
-  /** A new process that could start a workload by itself first finds out whether it has a leader. */
-  async #untilDecided(signal: AbortSignal): Promise<void> {
-    const { spares, time } = this.#alone;
-    if (spares.exist || this.#attachments.held().length > 0) await time.untilDecided(signal);
-  }
-
-  async #withPossibleAliases(asked: AttachmentRequest): Promise<AttachmentRequest> {
-    const { container, aliases = [] } = asked;
-    if (container === undefined || !aliases.some((alias) => alias.includes("."))) return asked;
-    // The cluster's level allows them if it allows spares, or if the predecessor has them.
-    if (this.#alone.spares.exist || this.#attachments.predecessorOf(asked) !== null) return asked;
-    return { ...asked, aliases: await possibleAliases(aliases, this.#reporter) };
-  }
-
-  #openAttachments(store: AttachmentStore): Attachments {
-    const { workloads, overlay, clock, random } = this.#options;
-    return new Attachments({
-      requireResources: (attachments) => this.#options.requireResources?.(attachments),
-      store,
-      projection: this.#projection,
-      workloads,
-      overlay,
-      clock,
-      random,
-      createEndpoints: (wanted, signal) => this.#requests.createEndpoints(wanted, signal),
-      isConnected: () => this.#stream.connected,
-      amend: (projection) => this.#alone.amend(projection),
-      spares: this.#alone.spares,
-      holdsEndpoints: () => !this.#hasStream && this.#alone.kept.isInUse,
-      onChange: () => void this.#reporter.send(),
-      tellLeader: () => this.#reporter.send(),
-    });
   }
 
   #openStream(): ProjectionStream {
@@ -474,15 +340,13 @@ export class HostAgent {
           this.#identity.writeRecord({ ...this.#identity.readRecord(), addressPool });
         }
         this.place.take(projection);
-        this.#alone.take(projection);
-        this.#options.bootKeys.projected(projection);
-        this.#attachments.projectionChanged();
+        this.#desired.take(projection);
       },
       onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),
       // A change is reported once, when the kernel has it, unless that takes long.
       onReceived: (news) => {
-        this.#attachments.release();
-        this.#alone.spares.changed();
+        this.workloads.leaderAnswered();
+        this.#desired.peers.changed();
         if (news === "changed") this.#reporter.sendSoon();
         else void this.#reporter.send();
       },
@@ -500,8 +364,8 @@ export class HostAgent {
       },
       onReportWanted: () => void this.#reporter.send(),
       onConnected: (link) => {
-        this.#hasStream = link === "up";
-        if (link !== "up") return this.#alone.time.streamEnded();
+        this.#desired.connection.setStream(link);
+        if (link !== "up") return;
         this.#condition.streamOpened();
         // Usually the stream's first projection is answered before that.
         this.#reporter.sendSoon();
@@ -509,22 +373,11 @@ export class HostAgent {
       askMembership: () => this.#renewal.renew(),
       onRemoved: () => {
         this.#requests.removed();
-        this.#alone.removed();
+        this.#desired.removed();
+        this.workloads.removed();
         onRemoved();
       },
     });
-  }
-
-  /** A view searches the projection, so only these few get one. */
-  #joining(): readonly Attachment[] {
-    return this.#attachments.joining().map((record) => this.#view(record));
-  }
-
-  #view(record: AttachmentRecord): Attachment {
-    const { overlay, hostDns } = this.#options;
-    const dns = hostDns?.() ?? { search: [], options: [] };
-    const view = viewAttachment(record, this.projection(), overlay.status, dns);
-    return { ...view, joinsNetworks: this.#attachments.joinsNetworks(record) };
   }
 
   #onRenewed(identity: TlsIdentity, trust: Trust): void {
@@ -532,7 +385,7 @@ export class HostAgent {
     this.#contact.dialer.setIdentity(identity);
     this.#options.onIdentity(identity, trust);
     this.#role = this.#identity.readTls().role;
-    this.#alone.renewed();
+    this.#desired.peers.renewed();
     void this.#stream.replace();
   }
 }

@@ -15,7 +15,6 @@ import type {
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
 import type { BootKeys } from "./keys/boot_keys.ts";
-import type { TapPort } from "./leader/echo.ts";
 import type {
   AddressState,
   ControlDatagrams,
@@ -24,10 +23,11 @@ import type {
   NodeFiles,
   Overlay,
   OwnLeader,
+  PeerCounts,
   RunFiles,
+  TapPort,
   Workloads,
 } from "./ports.ts";
-import type { PeerCounts } from "./report/rate_meter.ts";
 
 /** Ports and callbacks of {@linkcode HostAgent}. */
 export interface HostAgentOptions {

@@ -35,12 +35,12 @@ Deno.test("a workload is attached, shown by the leader, and detached", sanitized
   const [first] = made.interfaces;
   assert(first !== undefined);
   assert.deepEqual([first.interface, first.networkName, first.ip], ["eth0", "shop", "10.64.0.2"]);
-  assert.deepEqual(host.agent.attachments(), [made]);
+  assert.deepEqual(host.agent.workloads.attachments(), [made]);
   const { liveness, state } = await manager.plane.leader().read();
   await eventually(() => liveness(host.record.nodeId).attached.has(first.endpointId));
   assert.equal(state.endpoints.get(first.endpointId)?.networkId, network.id);
-  await host.agent.detach(made.id);
+  await host.agent.workloads.detach(made.id);
   assert.equal(host.overlay.interfaces.size, 0);
   assert.equal(state.endpoints.size, 0);
-  assert.deepEqual(host.agent.attachments(), []);
+  assert.deepEqual(host.agent.workloads.attachments(), []);
 });

@@ -14,7 +14,7 @@
  *   const agent = new HostAgent(options);
  *   await agent.ready;
  *   const request = { pid, networks: [{ network: "shop" }] };
- *   return agent.attach({ request, requestId: "shop-1", origin: "client", bodyHash: "", signal });
+ *   return agent.workloads.attach({ request, requestId: "shop-1", origin: "client", bodyHash: "", signal });
  * }
  * ```
  *
@@ -44,7 +44,6 @@ export { resolveManager } from "../protocol/trust/mod.ts";
 export { untilAnswered } from "./identity/reach_manager.ts";
 export { type AskedMembership, contradictionOf, isTokenOfCluster } from "./identity/repeated.ts";
 export * from "./ports.ts";
-export type { PeerCounts } from "./report/rate_meter.ts";
 export {
   checkAttachments,
   checkCredentials,

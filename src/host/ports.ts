@@ -1,10 +1,11 @@
-import type { Bytes, Cancel, Id, SocketAddress } from "../base/mod.ts";
+import type { Bytes, Cancel, Id, IpAddress, SocketAddress } from "../base/mod.ts";
 import type { BootKeyPair } from "../lib/esp/mod.ts";
 import type {
   AttachmentRequest,
   CertifyReply,
   CertifyRequest,
   EncryptionStatus,
+  EndpointNames,
   HostInterface,
   KnownFault,
   LocalEndpoint,
@@ -12,11 +13,46 @@ import type {
   NodeAddresses,
   PeerPath,
   Projection,
+  PublishedPort,
   ReportReply,
   RuleCounts,
   UnguardedNetworks,
   WorkloadTarget,
 } from "../model/mod.ts";
+
+/** A projection as a leader has sent it. No value has `form`: it only lets the compiler tell the two forms apart. */
+export type LeaderProjection = Projection & { readonly form?: "leader" };
+
+/** A projection with what this host and its peers have said. It is never stored, and proves nothing about the leader. */
+export type MergedProjection = Projection & { readonly form?: "merged" };
+
+/** The names and ports under which a workload runs. */
+export interface PlaceUse extends EndpointNames {
+  readonly ports: readonly PublishedPort[];
+}
+
+/** What this host does with its endpoints. Null: its workload has stopped. One that is missing is as the leader says. */
+export type PlaceUses = ReadonlyMap<Id, PlaceUse | null>;
+
+/** Whether this host has a leader. */
+export interface ConnectionState {
+  /** Whether the stream from the leader is up. */
+  readonly isConnected: boolean;
+  /** Whether the stream is down, and the host may go on with its last projection. */
+  readonly isCutOff: boolean;
+  /** Whether that has lasted longer than an election. */
+  readonly isOffline: boolean;
+  /** Resolves when a new process has a projection, or knows that only a leader can bring one. */
+  untilDecided(signal: AbortSignal): Promise<void>;
+}
+
+/** The cluster's format level, which the leader names in its answers to reports. */
+export interface LevelSource {
+  readonly level: number;
+  readonly knowsLevel: boolean;
+  /** Sends a report now; resolves when it was accepted or has failed. */
+  send(): Promise<void>;
+}
 
 /** Small files of the node, named relative to the state directory. */
 export interface NodeFiles {
@@ -133,7 +169,7 @@ export interface OwnLeader {
 /** The data plane of this host. */
 export interface Overlay {
   /** Sets what the kernel should have. Returns at once; only the latest call counts. */
-  setDesired(projection: Projection, local: readonly LocalEndpoint[]): void;
+  setDesired(projection: MergedProjection, local: readonly LocalEndpoint[]): void;
   /** Resolves when the latest `setDesired` has been applied as far as possible. */
   settled(): Promise<OverlayStatus>;
   /** The newest status. */
@@ -205,4 +241,26 @@ export interface HostNames {
   update(): Promise<void>;
   /** `ok`, or why the host's programs do not find the names of this network, and what to do. */
   verdictOf(link: Pick<HostInterface, "interface" | "networkName" | "nameServer">): string;
+}
+
+/**
+ * Receives and sends at a UDP port of one address, whoever holds the port. It must get datagrams before the firewall: the
+ * filter of plain networks drops all that is not from their members.
+ */
+export type TapPort = (
+  port: { readonly address: IpAddress; readonly port: number; readonly magic: number },
+  listener: (datagram: Bytes, from: SocketAddress) => void,
+) => { send(datagram: Bytes, to: SocketAddress): boolean; close(): void };
+
+/** One reading of the bytes that IPsec has carried between this host and each peer. */
+export interface PeerCounts {
+  /** When they were read, by the monotonic clock. */
+  readonly atMs: number;
+  /** One for each network and peer. */
+  readonly peers: readonly {
+    readonly networkId: Id;
+    readonly nodeId: Id;
+    readonly sentBytes: number;
+    readonly receivedBytes: number;
+  }[];
 }

@@ -1,5 +1,5 @@
 /** Rules about addresses and names that managers and hosts both apply. */
-import { type Cidr, formatMac, IpAddress, type MacText, parseMac } from "../base/mod.ts";
+import { type Cidr, formatMac, type Id, IpAddress, type MacText, parseMac } from "../base/mod.ts";
 import type { EndpointNames, NodeAddresses, PublishedPort } from "../model/mod.ts";
 
 /** Whole ranges for private use that are longer than /8 (RFC 1918, RFC 6598). */
@@ -79,4 +79,27 @@ export function sameAddresses(left: NodeAddresses, right: NodeAddresses): boolea
 /** Whether the name is also one of the aliases. Endpoints of other hosts may then have it, too. */
 export function sharesName({ name, aliases }: EndpointNames): boolean {
   return name !== null && aliases.includes(name);
+}
+
+/** An endpoint with the names that it has or wants. */
+type Claim = EndpointNames & { readonly nodeId: Id };
+
+/** The names of a claim that the leader would refuse because of a different endpoint. */
+export function takenNames(claim: Claim, other: Claim): readonly string[] {
+  const { name, aliases } = claim;
+  const hasName = name !== null &&
+    (sharesName(claim)
+      ? other.name === name && (!sharesName(other) || other.nodeId === claim.nodeId)
+      : other.name === name || other.aliases.includes(name));
+  return [
+    ...hasName ? [name] : [],
+    ...aliases.filter((alias) => other.name === alias && !sharesName(other)),
+  ];
+}
+
+/** Whether two ports of a host have the same number. */
+export function isSamePort(
+  ...[one, other]: readonly Pick<PublishedPort, "protocol" | "hostPort">[]
+): boolean {
+  return one?.protocol === other?.protocol && one?.hostPort === other?.hostPort;
 }

@@ -24,11 +24,13 @@ export {
   IPV4_GROUPS,
   ipv6AddressOf,
   isForIpv6,
+  isSamePort,
   isSummaryRoute,
   linkLocalOf,
   nameServerIn,
   sameAddresses,
   sharesName,
+  takenNames,
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";
 export {

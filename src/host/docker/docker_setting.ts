@@ -131,7 +131,7 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
   return {
     // Docker's names replace those of the endpoint, and a reserved one would keep them.
     attach: (request, signal) =>
-      agent.attach({
+      agent.workloads.attach({
         request,
         requestId: agent.newId(),
         origin: "drawn",
@@ -139,13 +139,13 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
         ignoresReserved: true,
         signal,
       }),
-    claim: (id, claim) => agent.claim(id, claim),
-    detach: (id) => agent.detach(id),
-    attachments: () => agent.attachments(),
+    claim: (id, claim) => agent.workloads.claim(id, claim),
+    detach: (id) => agent.workloads.detach(id),
+    attachments: () => agent.workloads.attachments(),
     started: () => inTime(Promise.race([agent.ready, agent.startedAlone]), systemClock),
     worksAlone: () => agent.worksAlone,
-    lendsSpares: () => agent.lendsSpares,
-    heldNames: (networkId) => agent.heldNames(networkId, closing),
+    lendsSpares: () => agent.workloads.lendsSpares,
+    heldNames: (networkId) => agent.workloads.heldNames(networkId, closing),
     networkName: (networkId) =>
       agent.projection()?.networks.find(({ id }) => id === networkId)?.name,
     hasWayOut: (networkId) =>
@@ -154,6 +154,6 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
       agent.projection()?.networks.find(({ id }) => id === networkId)?.multicast !== undefined,
     joinableNetworks: () => agent.joinableNetworks(closing, "present"),
     announcedNetworks: () => agent.joinableNetworks(closing, "announced"),
-    rename: (endpointId, names) => agent.rename(endpointId, names, closing),
+    rename: (endpointId, names) => agent.workloads.rename(endpointId, names, closing),
   };
 }

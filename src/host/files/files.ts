@@ -1,6 +1,6 @@
 import type { Bytes } from "../../base/mod.ts";
 import { fsyncDirectory, writeFileDurably } from "../../lib/sys/mod.ts";
-import type { NodeFiles } from "../mod.ts";
+import type { NodeFiles } from "../ports.ts";
 
 /** Files of the state directory, readable by root alone. */
 export class StateFiles implements NodeFiles {

@@ -1,5 +1,5 @@
 import type { Bytes } from "../../base/mod.ts";
-import type { RunFiles } from "../mod.ts";
+import type { RunFiles } from "../ports.ts";
 import { StateFiles } from "./files.ts";
 
 /**

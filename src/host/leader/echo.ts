@@ -8,23 +8,14 @@ import {
   IpAddress,
   type Logger,
   messageOf,
-  type SocketAddress,
 } from "../../base/mod.ts";
 import { answerToProbe } from "../../lib/probe/mod.ts";
+import type { TapPort } from "../ports.ts";
 import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 
 /** How long to answer. The members begin when the leader has the report, and probe for three seconds. */
 const ANSWER_MS = 8_000;
-
-/**
- * Receives and sends at a UDP port of one address, whoever holds the port. It must get datagrams before the firewall: the
- * filter of plain networks drops all that is not from their members.
- */
-export type TapPort = (
-  port: { readonly address: IpAddress; readonly port: number; readonly magic: number },
-  listener: (datagram: Bytes, from: SocketAddress) => void,
-) => { send(datagram: Bytes, to: SocketAddress): boolean; close(): void };
 
 /** Ports of {@linkcode Echoes}. */
 export interface EchoesOptions {

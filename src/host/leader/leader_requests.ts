@@ -21,10 +21,23 @@ import { Header } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { OwnLeader } from "../ports.ts";
-import type { WantedEndpoint } from "../workloads/attachment_draft.ts";
 import type { LeaderLink, LeaderRequest } from "./leader_link.ts";
 import { readClosing } from "./closing_prefixes.ts";
 import { RequestMarks } from "./request_marks.ts";
+
+/** An endpoint that the leader is asked to create. */
+export interface WantedEndpoint {
+  readonly id: Id;
+  readonly network: string;
+  readonly name?: string;
+  readonly aliases?: readonly string[];
+  readonly publish?: readonly PublishRequest[];
+  readonly ip?: string;
+  readonly mac?: string;
+  readonly isHost?: true;
+  readonly hasPods?: true;
+  readonly isSpare?: true;
+}
 
 /** The answer is the whole state, so it has higher limits of size and time. */
 const BACKUP_PATH = "/v1/cluster/backup";
@@ -44,6 +57,7 @@ const FORWARDED_HEADERS = [
   "content-type",
   Header.idempotencyKey,
   "if-match",
+  "if-none-match",
   "accept",
   Header.request,
   Header.user,

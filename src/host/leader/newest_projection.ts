@@ -1,10 +1,10 @@
 import { type Clock, findOrdered, type Id } from "../../base/mod.ts";
-import type { Projection } from "../../model/mod.ts";
+import type { LeaderProjection } from "../ports.ts";
 
 /** The newest projection that a leader has sent to this node. */
 export class NewestProjection {
   readonly #clock: Clock;
-  #value: Projection | null = null;
+  #value: LeaderProjection | null = null;
   #isKept = false;
   readonly #waiters = new Set<() => void>();
 
@@ -14,7 +14,7 @@ export class NewestProjection {
   }
 
   /** Null before the first. */
-  get value(): Projection | null {
+  get value(): LeaderProjection | null {
     return this.#value;
   }
 
@@ -24,18 +24,18 @@ export class NewestProjection {
   }
 
   /** The projection, if this process has received it. */
-  get received(): Projection | null {
+  get received(): LeaderProjection | null {
     return this.#isKept ? null : this.#value;
   }
 
   /** Takes the projection that an earlier process has kept. */
-  setKept(projection: Projection): void {
+  setKept(projection: LeaderProjection): void {
     this.#value = projection;
     this.#isKept = true;
   }
 
   /** Replaces the projection. */
-  set(projection: Projection): void {
+  set(projection: LeaderProjection): void {
     this.#isKept = false;
     this.#value = projection;
     for (const wake of [...this.#waiters]) wake();

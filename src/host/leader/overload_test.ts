@@ -107,6 +107,7 @@ Deno.test("a workload waits a minute for its projection while the stream is up, 
       requireResources: () => {},
       createEndpoints: () => Promise.resolve(["shop"]),
       isConnected: () => isConnected,
+      refresh: () => {},
       onChange: () => {},
       tellLeader: () => Promise.resolve(),
     });

@@ -10,15 +10,14 @@ import type {
 } from "../../model/mod.ts";
 import { clockSkew, faultIf, Level, limitFaults, singleFaultsOf } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
-import type { WorkingAlone } from "../alone/working_alone.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { ManagerContact } from "../identity/manager_contact.ts";
 import type { Renewal } from "../identity/renewal.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
-import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { ProjectionStream } from "../leader/projection_stream.ts";
+import type { DesiredState } from "../offline/mod.ts";
 import type { OverlayStatus } from "../ports.ts";
-import type { Attachments } from "../workloads/attachments.ts";
+import type { HostWorkloads } from "../workloads/host_workloads.ts";
 import type { FaultSources } from "./fault_sources.ts";
 import { PathNews } from "./path_news.ts";
 import { outlineOf, reportOf, type ReportParts } from "./report.ts";
@@ -39,9 +38,8 @@ const CLOCK_STEP_MS = 2_000;
 interface Parts {
   readonly contact: ManagerContact;
   readonly requests: LeaderRequests;
-  readonly projection: NewestProjection;
-  readonly attachments: Attachments;
-  readonly alone: WorkingAlone;
+  readonly desired: DesiredState;
+  readonly workloads: HostWorkloads;
   readonly renewal: Renewal;
   readonly stream: ProjectionStream;
   readonly reporter: Reporter;
@@ -81,7 +79,7 @@ export class HostCondition {
 
   /** How this host's clock differs from the leader's; empty without a leader. */
   get skew(): ClockSkew {
-    return this.#parts.stream.connected ? this.#skew : {};
+    return this.#parts.desired.connection.isConnected ? this.#skew : {};
   }
 
   get refusalAsCopy(): string | null {
@@ -109,8 +107,8 @@ export class HostCondition {
     const paths = this.#parts.level() >= Level.sites ? this.#pathNews.next() : {};
     const report = { ...this.#describe(this.#options.bootKeys), ...paths };
     // With a kept projection, the next process would hand out an endpoint that this report deletes.
-    if (report.gone.length > 0 && !this.#parts.attachments.isSaved) {
-      this.#parts.alone.kept.discard();
+    if (report.gone.length > 0 && !this.#parts.workloads.isSaved) {
+      this.#parts.desired.kept.discard();
     }
     return report;
   }
@@ -132,7 +130,7 @@ export class HostCondition {
   #describe(bootKeys: ReportParts["bootKeys"]): NodeReport {
     const { overlay: { status }, ipsec, pathRevision, facts, addresses, clock } = this
       .#options;
-    const { stream, attachments, alone, renewal, faultSources, level } = this.#parts;
+    const { stream, workloads, renewal, faultSources, level } = this.#parts;
     const addressFault = addresses.fault();
     const report = reportOf({
       received: stream.received,
@@ -140,9 +138,7 @@ export class HostCondition {
       faults: [...this.#ownFaults(addressFault), ...faultSources.recent()],
       level: level(),
       // A machine without the node's addresses may be a copy, which must not delete the original's endpoints.
-      gone: addressFault === null
-        ? [...new Set([...attachments.gone(), ...alone.spares.gone()])]
-        : [],
+      gone: addressFault === null ? workloads.gone() : [],
       bootKeys,
       ipsec: ipsec(),
       pathRevision: pathRevision(),
@@ -154,7 +150,7 @@ export class HostCondition {
   /** The answer to a report may make the boot key usable or useless: the data plane must know both. */
   answered(report: NodeReport, reply: ReportReply): void {
     const { bootKeys } = this.#options;
-    const { requests, renewal, attachments, alone, stream, reporter } = this.#parts;
+    const { requests, renewal, workloads, desired, stream, reporter } = this.#parts;
     const before = bootKeys.pair;
     this.#peerFaults = reply.faults;
     if (reply.steadyMs !== undefined) requests.setSteadyTime(reply.steadyMs);
@@ -169,10 +165,9 @@ export class HostCondition {
       this.#objection = reply.objection ?? null;
       this.#options.addresses.answered(report.facts, reply);
       if (this.#isApplied(this.#options.overlay.status)) this.#ready.resolve();
-      attachments.forget(report.gone);
-      alone.spares.forget(report.gone);
+      workloads.forget(report.gone);
     }
-    if (bootKeys.pair !== before) attachments.projectionChanged();
+    if (bootKeys.pair !== before) desired.changed();
     if (key === "same-key") return;
     stream.reopen();
     void reporter.send();
@@ -182,8 +177,9 @@ export class HostCondition {
     const { hostname, agentVersion, encryption, gateway, controlAddress, vtepAddress } = this
       .#options.facts();
     const { status } = this.#options.overlay;
-    const { stream: { connected, failure }, contact: { link, incarnation }, renewal } = this.#parts;
-    const { time: { sinceMs: aloneSinceMs }, spares: { counts: spares } } = this.#parts.alone;
+    const { stream: { failure }, contact: { link, incarnation }, renewal } = this.#parts;
+    const { sinceMs: aloneSinceMs, isConnected: connected } = this.#parts.desired.connection;
+    const spares = this.#parts.workloads.spareCounts;
     const faults = [
       ...this.#contactFaults(),
       ...this.#ownFaults(this.#options.addresses.fault()),
@@ -232,7 +228,8 @@ export class HostCondition {
 
   /** The faults between this host and the leader. No report has them: the leader knows them, or gets no report. */
   #contactFaults(): readonly KnownFault[] {
-    const { stream: { connected, failure }, reporter, alone, attachments } = this.#parts;
+    const { stream: { failure }, reporter, desired, workloads } = this.#parts;
+    const connected = desired.connection.isConnected;
     // Only without contact: an address on a dead interface can be reachable through a different one.
     const name = connected ? null : this.#options.addresses.deadInterface();
     return [
@@ -243,12 +240,13 @@ export class HostCondition {
       ),
       ...faultIf("reports-refused", reporter.refusal),
       ...faultIf("no-contact", connected ? null : failure?.message ?? ""),
-      ...alone.faults(attachments.held().length),
+      ...desired.connection.faults(workloads.heldCount, workloads.spareCounts),
+      ...desired.peers.faults(),
       ...faultIf("objection", this.#objection),
     ];
   }
 
   #isApplied({ applied }: OverlayStatus): boolean {
-    return applied === this.#parts.projection.received?.digest;
+    return applied === this.#parts.desired.leader.received?.digest;
   }
 }

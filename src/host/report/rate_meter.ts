@@ -1,21 +1,8 @@
-import type { Id } from "../../base/mod.ts";
 import type { PeerRate } from "../../model/mod.ts";
+import type { PeerCounts } from "../ports.ts";
 
 /** Maximum number of rates in a report. */
 const MAX_RATES = 16;
-
-/** One reading of the bytes that IPsec has carried between this host and each peer. */
-export interface PeerCounts {
-  /** When they were read, by the monotonic clock. */
-  readonly atMs: number;
-  /** One for each network and peer. */
-  readonly peers: readonly {
-    readonly networkId: Id;
-    readonly nodeId: Id;
-    readonly sentBytes: number;
-    readonly receivedBytes: number;
-  }[];
-}
 
 /** Turns readings that the agent makes anyway into rates. It exists only while the leader wants rates. */
 export class RateMeter {

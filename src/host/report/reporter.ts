@@ -15,8 +15,8 @@ import type {
 } from "../../model/mod.ts";
 import { Level, namedTimeMs, QUICK_PACE, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
-import type { OwnLeader } from "../ports.ts";
-import { type PeerCounts, RateMeter } from "./rate_meter.ts";
+import type { OwnLeader, PeerCounts } from "../ports.ts";
+import { RateMeter } from "./rate_meter.ts";
 
 /** How often to look for a change that no event announces. */
 const LOOK_MS = QUICK_PACE.reportMs;

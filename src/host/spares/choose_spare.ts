@@ -9,8 +9,8 @@ import type {
 } from "../../model/mod.ts";
 import { isForIpv6, publishedPortOf } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
-import type { WantedEndpoint } from "../workloads/attachment_draft.ts";
-import { isSamePort, takenNames } from "./named_projection.ts";
+import type { WantedEndpoint } from "../leader/leader_requests.ts";
+import { isSamePort, takenNames } from "../../protocol/mod.ts";
 import { endpointOf, isFree, rightsOf, type Spare, withUse } from "./spare.ts";
 
 /** What a choice depends on. */

@@ -70,7 +70,9 @@ Deno.test(
     );
     await first.sleeper.end();
     await host.reboot();
-    for (let round = 0; round < 3; round++) await host.agent.detach((await start({ networks })).id);
+    for (let round = 0; round < 3; round++) {
+      await host.agent.workloads.detach((await start({ networks })).id);
+    }
     const { interfaces: [{ endpointId, ip }], sleeper } = await start(WEB);
     assert.equal(ip, first.interfaces[0].ip);
 
@@ -112,7 +114,7 @@ Deno.test(
       [],
       undefined,
     ]);
-    assert.equal(host.agent.attachments().length, 1);
+    assert.equal(host.agent.workloads.attachments().length, 1);
   },
 );
 

@@ -5,15 +5,17 @@ import type {
   ProjectedEndpoint,
   ProjectedNetwork,
   Projection,
-  PublishedPort,
 } from "../../model/mod.ts";
 import { ruleNamesOf } from "../../protocol/mod.ts";
-import type { SpareNames } from "./name_message.ts";
+import type { PlaceUse, PlaceUses } from "../ports.ts";
 
-/** What the workload on a spare has asked for. */
-export interface SpareUse extends EndpointNames {
-  readonly ports: readonly PublishedPort[];
-}
+/** The names that a host has given to its spares, by endpoint. */
+export type SpareNames = Readonly<Record<Id, EndpointNames>>;
+
+/** Maximum number of earlier names that a spare remembers. */
+const MAX_KNOWN_NAMES = 64;
+/** Stands for the names beyond those. No workload has it, so the spare counts as known by a different name. */
+const FURTHER_NAMES = "*";
 
 /** An endpoint that the leader has made as a spare of this host. */
 export interface Spare {
@@ -26,7 +28,7 @@ export interface Spare {
    */
   readonly state: "spare" | "offered" | "claimed";
   /** Null: no workload has it. */
-  readonly use: SpareUse | null;
+  readonly use: PlaceUse | null;
   /** The names by which the rules of a peer may know its address. */
   readonly knownAs: readonly string[];
   /** The name, path or container of its last workload, which gets it again. */
@@ -44,13 +46,21 @@ export function rightsOf(names: EndpointNames | null): readonly string[] {
 }
 
 /** The spare with a new workload, or with new names. */
-export function withUse(spare: Spare, use: SpareUse, user: string | null): Spare {
+export function withUse(spare: Spare, use: PlaceUse, user: string | null): Spare {
+  const known = [...new Set([...spare.knownAs, ...rightsOf(use)])];
   return {
     ...spare,
     use,
-    knownAs: [...new Set([...spare.knownAs, ...rightsOf(use)])],
+    knownAs: known.length > MAX_KNOWN_NAMES ? [FURTHER_NAMES, ...rightsOf(use)] : known,
     lastUser: user,
   };
+}
+
+/** What runs on those that the leader still has as spares. */
+export function usesOf(spares: readonly Spare[]): PlaceUses {
+  return new Map(
+    spares.flatMap(({ id, state, use }) => state === "claimed" || use === null ? [] : [[id, use]]),
+  );
 }
 
 /** The names of those that have any. */

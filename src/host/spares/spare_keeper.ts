@@ -8,10 +8,11 @@ import {
 } from "../../base/mod.ts";
 import type { KnownFault, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
+import type { PlaceUse } from "../ports.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { Attachments } from "../workloads/attachments.ts";
-import { isFree, ownSparesOn, type SpareUse, wantedOn } from "./spare.ts";
+import { isFree, ownSparesOn, wantedOn } from "./spare.ts";
 import type { Spares } from "./spares.ts";
 
 /** How long to wait after a failure that may pass. */
@@ -173,7 +174,7 @@ export class SpareKeeper {
 }
 
 /** The use without what the leader's refusal points to; null: it points to nothing of it. */
-function without(use: SpareUse, field: string): SpareUse | null {
+function without(use: PlaceUse, field: string): PlaceUse | null {
   const [, list, position] = /^\/(aliases|claim\/publish)(?:\/(\d+))?/.exec(field) ?? [];
   const isKept = (_: unknown, at: number): boolean =>
     position !== undefined && at !== Number(position);

@@ -1,7 +1,7 @@
 import { type Id, isSameJson, messageOf } from "../../base/mod.ts";
 import type { EndpointNames, Projection, SpareCount } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
-import type { WantedEndpoint } from "../workloads/attachment_draft.ts";
+import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { AttachmentStore } from "../workloads/attachment_store.ts";
 import { chooseSpares, requireFreeNames, type SpareFacts, type SpareUser } from "./choose_spare.ts";
 import {

@@ -78,7 +78,7 @@ export function holdUntilTold(path: string) {
 export async function looked(host: TestHost): Promise<void> {
   using named = new NamedNamespace();
   const control = { netns: named.path, networks: [{ network: "shop" }], lease: true };
-  const lease = host.agent.openLease((await host.attach(control)).id);
+  const lease = host.agent.workloads.openLease((await host.attach(control)).id);
   lease.close();
   await lease.ended;
 }
@@ -99,5 +99,5 @@ export async function nothingIsLeft(
 ) {
   await eventually(() => manager.plane.state.endpoints.size === 0);
   await eventually(() => host.overlay.interfaces.size === 0);
-  assert.deepEqual(host.agent.attachments(), []);
+  assert.deepEqual(host.agent.workloads.attachments(), []);
 }

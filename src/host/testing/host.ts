@@ -124,9 +124,9 @@ export class TestHost {
   attach(
     request: AttachmentRequest,
     order: { readonly requestId?: string; readonly signal?: AbortSignal } = {},
-  ): ReturnType<HostAgent["attach"]> {
+  ): ReturnType<HostAgent["workloads"]["attach"]> {
     const { requestId = this.agent.newId(), signal = new AbortController().signal } = order;
-    return this.agent.attach({
+    return this.agent.workloads.attach({
       request,
       requestId,
       origin: "drawn",

@@ -2,7 +2,7 @@ import type { Id } from "../../base/mod.ts";
 import type { EndpointNames, Projection } from "../../model/mod.ts";
 import { Level } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
-import type { Reporter } from "../report/reporter.ts";
+import type { LevelSource } from "../ports.ts";
 
 /**
  * The aliases that the cluster's format level allows: below `Level.names`, none with a dot. A container starts without
@@ -12,7 +12,7 @@ import type { Reporter } from "../report/reporter.ts";
  */
 export async function possibleAliases(
   aliases: readonly string[],
-  reporter: Pick<Reporter, "level" | "knowsLevel" | "send">,
+  reporter: LevelSource,
 ): Promise<readonly string[]> {
   const plain = aliases.filter((alias) => !alias.includes("."));
   if (plain.length === aliases.length) return aliases;

@@ -5,26 +5,12 @@ import type {
   ProjectedEndpoint,
   ProjectedNetwork,
   Projection,
-  PublishRequest,
 } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
+import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { Spare } from "../spares/spare.ts";
 import { type AttachedEndpoint, type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import { linkNameOf } from "./host_interface_rules.ts";
-
-/** An endpoint that the leader is asked to create. */
-export interface WantedEndpoint {
-  readonly id: Id;
-  readonly network: string;
-  readonly name?: string;
-  readonly aliases?: readonly string[];
-  readonly publish?: readonly PublishRequest[];
-  readonly ip?: string;
-  readonly mac?: string;
-  readonly isHost?: true;
-  readonly hasPods?: true;
-  readonly isSpare?: true;
-}
 
 /** Facts that the choice of endpoints depends on. */
 export interface DraftFacts {

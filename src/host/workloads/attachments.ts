@@ -1,5 +1,10 @@
 import { assert, type Id, newId, present, shortageOf } from "../../base/mod.ts";
-import type { AttachmentRequest, HandoverClaim, HostTarget } from "../../model/mod.ts";
+import type {
+  AttachmentRequest,
+  HandoverClaim,
+  HostTarget,
+  LocalEndpoint,
+} from "../../model/mod.ts";
 import { unlessAborted } from "../abort.ts";
 import { HostError } from "../host_error.ts";
 import { OVERLOAD_DEADLINE_MS } from "../leader/leader_requests.ts";
@@ -43,6 +48,11 @@ export class Attachments {
     return this.#records.present();
   }
 
+  /** What the kernel should have of them. */
+  localEndpoints(): readonly LocalEndpoint[] {
+    return this.#records.localEndpoints();
+  }
+
   /** Endpoints that the leader should delete. */
   gone(): Id[] {
     return this.#records.gone();
@@ -73,7 +83,7 @@ export class Attachments {
     const held = this.held();
     for (const record of held) this.#letGo({ ...record, isHeld: false });
     if (held.length === 0) return;
-    this.#refresh();
+    this.#options.refresh();
     this.#options.onChange();
   }
 
@@ -105,7 +115,6 @@ export class Attachments {
       if (left.length === 0) this.#remove(record);
       else this.#records.note({ ...record, endpoints: left });
     }
-    this.#refresh();
   }
 
   /** Removes attachments whose endpoints have all gone from the kernel with their workload. */
@@ -159,7 +168,7 @@ export class Attachments {
     assert(record.workload.target.kind === "handover", "only a handover is claimed");
     const target = { ...record.workload.target, path: netns };
     this.#records.put({ ...record, container, workload: { ...record.workload, target } });
-    if (netns !== record.workload.target.path) this.#refresh();
+    if (netns !== record.workload.target.path) this.#options.refresh();
   }
 
   /**
@@ -170,7 +179,7 @@ export class Attachments {
   async retarget(id: Id, target: HostTarget, signal: AbortSignal): Promise<void> {
     const record = this.#require(id);
     this.#records.put({ ...record, workload: { ...record.workload, target } });
-    this.#refresh();
+    this.#options.refresh();
     await this.#orSayWhy(signal, (either) => this.#awaitKernel(record, either));
   }
 
@@ -327,7 +336,7 @@ export class Attachments {
 
   async #bringUp(record: AttachmentRecord, signal: AbortSignal): Promise<AttachmentRecord> {
     this.#lives.begin(record);
-    this.#refresh();
+    this.#options.refresh();
     await this.#awaitKernel(record, signal);
     return record;
   }
@@ -443,7 +452,7 @@ export class Attachments {
     if (record === undefined || isGoing(record)) return;
     this.#options.workloads.release(record.workload);
     this.#letGo(this.#going(record, phase));
-    this.#refresh();
+    this.#options.refresh();
     this.#options.onChange();
   }
 
@@ -466,12 +475,6 @@ export class Attachments {
     if (!isGoing(record)) this.#options.workloads.release(record.workload);
     this.#lives.end(record.id);
     this.#records.remove(record.id);
-  }
-
-  #refresh(): void {
-    const { projection: { value }, amend, overlay } = this.#options;
-    if (value === null) return;
-    overlay.setDesired(amend?.(value) ?? value, this.#records.localEndpoints());
   }
 }
 

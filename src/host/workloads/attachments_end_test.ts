@@ -24,7 +24,7 @@ Deno.test(
       new URL(request.url).pathname === "/v1/self/report"
         ? Promise.resolve(new Response(null, { status: 503 }))
         : next();
-    await host.agent.detach(made.id);
+    await host.agent.workloads.detach(made.id);
     assert.equal(manager.plane.state.endpoints.size, 1);
     manager.intercept = (_request, _principal, next) => next();
     const again = await host.attach(request);
@@ -43,7 +43,7 @@ Deno.test("an endpoint that is deleted at the leader ends the attachment", sanit
     networks: [{ network: "shop" }, { network: "bank" }],
     lease: true,
   });
-  const { ended } = host.agent.openLease(made.id);
+  const { ended } = host.agent.workloads.openLease(made.id);
   const [first, second] = made.interfaces.map(({ endpointId }) => endpointId);
   const remove = (id = "") =>
     commit(manager.plane, manager.cluster.manager, {
@@ -52,9 +52,12 @@ Deno.test("an endpoint that is deleted at the leader ends the attachment", sanit
     });
   await remove(first);
   await eventually(() => host.overlay.interfaces.size === 1);
-  assert.deepEqual(host.agent.attachments()[0]?.interfaces.map(({ endpointId }) => endpointId), [
-    second,
-  ]);
+  assert.deepEqual(
+    host.agent.workloads.attachments()[0]?.interfaces.map(({ endpointId }) => endpointId),
+    [
+      second,
+    ],
+  );
   await remove(second);
   await ended;
   await nothingIsLeft({ manager, host });
@@ -84,13 +87,13 @@ Deno.test(
     await using _ = manager;
     await using web = await Sleeper.start();
     const made = await host.attach({ pid: web.pid, networks: [{ network: "shop" }], lease: true });
-    const lease = host.agent.openLease(made.id);
+    const lease = host.agent.workloads.openLease(made.id);
     lease.close();
     lease.close();
     await using second = await Sleeper.start(`/proc/${web.pid}/ns/net`);
     await web.end();
     await host.overlay.settled();
-    assert.equal(host.agent.attachments().length, 1);
+    assert.equal(host.agent.workloads.attachments().length, 1);
     await second.end();
     await lease.ended;
     await nothingIsLeft({ manager, host });
@@ -106,9 +109,9 @@ Deno.test(
     using named = new NamedNamespace();
     const request = { netns: named.path, networks: [{ network: "shop" }], lease: true };
     const { id } = await host.attach(request);
-    const isAttached = () => host.agent.attachments().some((one) => one.id === id);
+    const isAttached = () => host.agent.workloads.attachments().some((one) => one.id === id);
     // The namespace is empty now, and again after the first process, but the lease is open.
-    const one = host.agent.openLease(id);
+    const one = host.agent.workloads.openLease(id);
     const first = await Sleeper.start(named.path);
     await first.end();
     await looked(host);
@@ -119,7 +122,7 @@ Deno.test(
     one.close();
     await looked(host);
     assert(isAttached());
-    const [other, third] = [host.agent.openLease(id), host.agent.openLease(id)];
+    const [other, third] = [host.agent.workloads.openLease(id), host.agent.workloads.openLease(id)];
     await second.end();
     await looked(host);
     assert(isAttached());
@@ -140,14 +143,14 @@ Deno.test("leases end when the agent stops, and attachments stay", sanitized, as
   const networks = [{ network: "shop" }];
   const process = await host.attach({ pid: web.pid, networks, lease: true });
   const path = await host.attach({ netns: named.path, networks, lease: true });
-  const leases = [process, path].map(({ id }) => host.agent.openLease(id));
+  const leases = [process, path].map(({ id }) => host.agent.workloads.openLease(id));
   await host.stop();
   for (const { ended } of leases) await ended;
   host.start();
   await host.agent.ready;
   // The lease on the path is gone, and its namespace is empty.
   await eventually(() => manager.plane.state.endpoints.size === 1);
-  assert.deepEqual(host.agent.attachments().map(({ id }) => id), [process.id]);
+  assert.deepEqual(host.agent.workloads.attachments().map(({ id }) => id), [process.id]);
 });
 
 Deno.test(
@@ -176,7 +179,7 @@ Deno.test(
     const request = { netns: named.path, name: "web", networks: [{ network: "shop" }] };
     const first = await host.attach(request);
     gate = Promise.withResolvers();
-    await host.agent.detach(first.id);
+    await host.agent.workloads.detach(first.id);
     const second = await host.attach(request).finally(gate.resolve);
     assert.notEqual(second.interfaces[0]?.endpointId, first.interfaces[0]?.endpointId);
   },

@@ -1,11 +1,22 @@
 import type { Clock, Id, Random } from "../../base/mod.ts";
-import type { AttachmentRequest, HostTarget, Projection } from "../../model/mod.ts";
+import type { AttachmentRequest, HostTarget } from "../../model/mod.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
-import type { Overlay, Workloads } from "../ports.ts";
+import type { ConnectionState, MergedProjection, Overlay, Workloads } from "../ports.ts";
 import type { Spare } from "../spares/spare.ts";
-import type { WantedEndpoint } from "./attachment_draft.ts";
+import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { AttachmentStore } from "./attachment_store.ts";
 import type { RequestKey } from "./once_by_request.ts";
+
+/** The host's desired state, as its workloads need it. */
+export interface DesiredPort {
+  readonly leader: NewestProjection;
+  readonly merged: MergedProjection | null;
+  readonly connection: ConnectionState;
+  /** The addresses of the peers on a network that may know an endpoint of this host by a name that it no longer has. */
+  unconfirmedOn(networkId: Id): readonly string[];
+  /** The workloads have changed: the kernel gets that. */
+  changed(): void;
+}
 
 /** The spare endpoints of this host. */
 export interface SpareSource {
@@ -24,7 +35,7 @@ export interface AttachmentsOptions {
   readonly store: AttachmentStore;
   readonly projection: NewestProjection;
   readonly workloads: Workloads;
-  readonly overlay: Overlay;
+  readonly overlay: Pick<Overlay, "settled">;
   readonly clock: Clock;
   readonly random: Random;
   /**
@@ -38,8 +49,8 @@ export interface AttachmentsOptions {
   ) => Promise<readonly Id[]>;
   /** Whether the stream from the leader is up. Then a late projection is waited for; absent: it is not. */
   readonly isConnected?: () => boolean;
-  /** The projection as the kernel should have it; absent: as it is. */
-  readonly amend?: (projection: Projection) => Projection;
+  /** Something has changed that the kernel should have. */
+  readonly refresh: () => void;
   /** Whether a workload that ends now has its endpoints held; absent: never. */
   readonly holdsEndpoints?: () => boolean;
   /** Absent: there are none. */

@@ -25,7 +25,7 @@ async function attempted() {
       manager.intercept = (_request, _principal, next) => next();
       await nothingIsLeft({ manager, host });
       const made = await host.attach(request);
-      await host.agent.detach(made.id);
+      await host.agent.workloads.detach(made.id);
       await nothingIsLeft({ manager, host });
       await manager[Symbol.asyncDispose]();
       await web.end();
@@ -98,7 +98,7 @@ Deno.test(
     host.overlay.gate = promise;
     const made = host.attach(request, { signal: client.signal });
     const refused = assert.rejects(made, refusal("unavailable"));
-    await eventually(() => host.agent.attachments().length === 1);
+    await eventually(() => host.agent.workloads.attachments().length === 1);
     client.abort();
     await refused;
     host.overlay.gate = null;
@@ -115,7 +115,7 @@ Deno.test("a client that disconnects after the answer changes nothing", sanitize
   const made = await host.attach(request, { signal: client.signal });
   client.abort();
   await host.overlay.settled();
-  assert.deepEqual(host.agent.attachments(), [made]);
+  assert.deepEqual(host.agent.workloads.attachments(), [made]);
 });
 
 Deno.test("a request whose answer was lost is sent again, and done once", sanitized, async () => {
@@ -153,7 +153,7 @@ Deno.test(
     assert.equal((await host.attach(request, order)).id, first.id);
     await assert.rejects(host.attach(other, order), refusal("request-reused"));
     // After the attachment is gone, its request id may be used again.
-    await host.agent.detach(first.id);
+    await host.agent.workloads.detach(first.id);
     assert.notEqual((await host.attach(request, order)).id, first.id);
   },
 );
@@ -174,7 +174,7 @@ Deno.test(
     await refused;
     host.start();
     await host.agent.ready;
-    assert.deepEqual(host.agent.attachments(), []);
+    assert.deepEqual(host.agent.workloads.attachments(), []);
     // The request reaches the leader after the new agent has reported its endpoint as gone.
     await told;
     release();
@@ -202,7 +202,7 @@ Deno.test("a restarted agent takes over the existing attachments", sanitized, as
   await host.agent.ready;
   const ids = (views: readonly { readonly id: string }[]) => views.map(({ id }) => id).sort();
   await eventually(() => manager.plane.state.endpoints.size === 2);
-  assert.deepEqual(ids(host.agent.attachments()), ids(kept));
+  assert.deepEqual(ids(host.agent.workloads.attachments()), ids(kept));
   assert.equal(host.overlay.interfaces.size, 2);
   await stays.end();
   await eventually(() => manager.plane.state.endpoints.size === 1);
@@ -219,7 +219,7 @@ Deno.test(
     const made = await host.attach(request);
     const reports = hold("/v1/self/report");
     manager.intercept = reports.intercept;
-    const detached = host.agent.detach(made.id);
+    const detached = host.agent.workloads.detach(made.id);
     await eventually(() => host.overlay.interfaces.size === 0 && reports.held() > 0);
     await host.stop();
     await detached;

@@ -67,7 +67,7 @@ Deno.test(
     );
     const made = await host.attach({ pid: web.pid, name: "web", networks: [{ network: "shop" }] });
     assert.equal(made.interfaces[0]?.endpointId, reserved);
-    await host.agent.detach(made.id);
+    await host.agent.workloads.detach(made.id);
     assert.deepEqual([...state.endpoints.keys()], [reserved]);
     assert.equal(host.overlay.interfaces.size, 0);
   },
@@ -196,7 +196,7 @@ Deno.test(
     // The named process ends, but the workload goes on.
     await web.end();
     await host.overlay.settled();
-    assert.deepEqual(host.agent.attachments().map(({ id }) => id), [made.id]);
+    assert.deepEqual(host.agent.workloads.attachments().map(({ id }) => id), [made.id]);
     await inside.end();
     await nothingIsLeft({ manager, host });
   },
@@ -212,6 +212,6 @@ Deno.test("a workload joins and leaves its networks one by one", sanitized, asyn
   const interfaces = () =>
     [...host.overlay.interfaces.values()].map((one) => `${one.interfaceName} ${one.target.kind}`);
   assert.deepEqual(interfaces(), ["eth0 pid", "eth1 pid"], "the data plane sees one workload");
-  await host.agent.detach(first.id);
+  await host.agent.workloads.detach(first.id);
   assert.deepEqual(interfaces(), ["eth1 path"]);
 });

@@ -9,7 +9,7 @@ import { describeUses, ipv6AddressOf, Level, nameServerIn } from "../../protocol
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
-import type { Reporter } from "../report/reporter.ts";
+import type { LevelSource } from "../ports.ts";
 import type { AttachmentRecord } from "./attachment_store.ts";
 import type { Attachments } from "./attachments.ts";
 import { joinRanges, nameOfHost } from "./host_interface_rules.ts";
@@ -17,7 +17,7 @@ import { joinRanges, nameOfHost } from "./host_interface_rules.ts";
 interface Parts {
   readonly attachments: Attachments;
   readonly projection: NewestProjection;
-  readonly reporter: Pick<Reporter, "level" | "knowsLevel" | "send">;
+  readonly reporter: LevelSource;
   /** Has the leader give an endpoint a prefix for pods. */
   readonly askForPods: (endpointId: Id, signal: AbortSignal) => Promise<void>;
   /** Asks the leader what this host would close on a network. */

@@ -45,7 +45,7 @@ test("equal requests make one interface, and each network has its own ports", as
   await attach("shop");
   await attach("bank", { openPorts: [] });
   assert.deepEqual(links(scene), [["ag-shop", DATABASE], ["ag-bank", []]]);
-  assert.deepEqual(host.agent.attachments(), []);
+  assert.deepEqual(host.agent.workloads.attachments(), []);
   await host.agent.interfaces.detach("shop");
   await host.agent.interfaces.detach("bank");
   await nothingIsLeft(scene);

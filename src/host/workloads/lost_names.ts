@@ -1,6 +1,6 @@
 import { findOrdered } from "../../base/mod.ts";
 import type { KnownFault, Projection } from "../../model/mod.ts";
-import { isSamePort } from "../spares/named_projection.ts";
+import { isSamePort } from "../../protocol/mod.ts";
 import type { AttachmentRecord } from "./attachment_store.ts";
 import { projectedEndpoints } from "./held_endpoints.ts";
 

@@ -84,7 +84,7 @@ const commands = {
       const agent = agentAt(place);
       const beganMs = performance.now();
       await inTurn();
-      await agent.attach({
+      await agent.workloads.attach({
         request: { netns: `/run/netns/w${workloads++}`, networks: [{ network }] },
         requestId: agent.newId(),
         origin: "drawn",

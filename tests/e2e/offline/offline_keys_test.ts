@@ -2,7 +2,7 @@
 /** Hosts of a site exchange their boot keys without a leader. */
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeBase64url, encodeUtf8, present } from "../../../src/base/mod.ts";
-import { decodeMessage, encodeMessage } from "../../../src/host/exchange/message.ts";
+import { decodeMessage, encodeMessage } from "../../../src/host/offline/keys/message.ts";
 import { nodeSigner } from "../../../src/lib/ca/mod.ts";
 import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "../../lab/cluster/cluster.ts";
 import { sasOf } from "../../lab/cluster/encryption.ts";

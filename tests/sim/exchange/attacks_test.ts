@@ -5,7 +5,7 @@ import {
   decodeMessage,
   encodeMessage,
   type KeyMessage,
-} from "../../../src/host/exchange/message.ts";
+} from "../../../src/host/offline/keys/message.ts";
 import { nodeSigner, signNextKey } from "../../../src/lib/ca/mod.ts";
 import { Journal } from "../../../src/lib/esp/mod.ts";
 import { type Host, newNodeKey } from "./host.ts";
@@ -157,10 +157,10 @@ Deno.test("exchange: forged, reflected and misdirected messages get no answer", 
     "cut off": encodeUtf8(genuine.slice(0, genuine.indexOf("\n"))),
     "of nothing": new Uint8Array([0xff]),
   };
-  const [sent, amended] = [site.recording.length, b.exchange?.amended];
+  const [sent, amended] = [site.recording.length, b.merged];
   for (const [what, bytes] of Object.entries(forgeries)) {
     b.receive(bytes, a.vtepAddress);
-    assert.deepEqual([site.recording.length, b.exchange?.amended === amended], [sent, true], what);
+    assert.deepEqual([site.recording.length, b.merged === amended], [sent, true], what);
   }
   const successor = encodeMessage(message, realm, withLink(a.nodeKey.privateKey));
   b.receive(successor, c.vtepAddress);

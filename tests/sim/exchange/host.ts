@@ -1,7 +1,7 @@
 import { type Bytes, encodeBase64url, type Id, newId, type Random } from "../../../src/base/mod.ts";
-import { afterBoot, grantsOf } from "../../../src/host/alone/after_boot.ts";
-import { type InstalledSas, KeyExchange } from "../../../src/host/exchange/key_exchange.ts";
-import type { Statements } from "../../../src/host/exchange/statements.ts";
+import { afterBoot, grantsOf } from "../../../src/host/offline/kept/after_boot.ts";
+import { type InstalledSas, KeyExchange } from "../../../src/host/offline/keys/key_exchange.ts";
+import { type Statements, withStatements } from "../../../src/host/offline/keys/statements.ts";
 import { buildIpsec } from "../../../src/kernel/build_ipsec.ts";
 import type { DesiredEncryption } from "../../../src/kernel/ipsec/mod.ts";
 import { checkCsr, createKeyAndCsr, type NodeSigner, nodeSigner } from "../../../src/lib/ca/mod.ts";
@@ -80,6 +80,18 @@ export class Host {
     return this.#projection;
   }
 
+  #merged = { from: [], value: undefined };
+
+  /** What the kernel should have. It stays the same object until that changes. */
+  get merged(): Projection | undefined {
+    if (this.exchange === null) return undefined;
+    const from = [this.#projection, this.exchange.statements, this.memory.bootKey];
+    if (from.some((one, at) => one !== this.#merged.from[at])) {
+      this.#merged = { from, value: withStatements(...from) };
+    }
+    return this.#merged.value;
+  }
+
   get isConnected(): boolean {
     return this.#lostAtMs === null;
   }
@@ -127,7 +139,7 @@ export class Host {
     this.exchange?.receive(datagram, source);
     this.#tickAtMs = Math.min(
       this.#tickAtMs,
-      this.exchange?.amended === this.#installed.projection ? Infinity : 0,
+      this.merged === this.#installed.projection ? Infinity : 0,
     );
   }
 
@@ -143,7 +155,7 @@ export class Host {
 
   /** A round of the reconciler, if one is due. */
   reconcile(): void {
-    const projection = this.exchange?.amended;
+    const projection = this.merged;
     if (projection === undefined) return;
     if (projection === this.#installed.projection && this.#isChecked === this.#mayInstall) return;
     const desired = buildIpsec(projection, reachIn(projection)).encryptions.get(NETWORK);
@@ -156,7 +168,7 @@ export class Host {
 
   get #mayInstall(): boolean {
     const isCommitted = this.isAnswered && this.#projection?.node.bootKey === this.memory.bootKey;
-    return isCommitted || (this.isAlone && this.exchange?.amended !== this.#projection);
+    return isCommitted || (this.isAlone && this.merged !== this.#projection);
   }
 
   #followed: readonly unknown[] = [];

@@ -1,8 +1,9 @@
 /** Hosts give their spares to changing workloads, on a network that loses, delays and repeats their messages. */
 import assert from "node:assert/strict";
 import { newId } from "../../../src/base/mod.ts";
-import { NameExchange } from "../../../src/host/spares/name_exchange.ts";
-import { withSpareNames } from "../../../src/host/spares/named_projection.ts";
+import { NameExchange } from "../../../src/host/offline/names/name_exchange.ts";
+import { withPlaces } from "../../../src/host/offline/merge/places.ts";
+import { usesOf } from "../../../src/host/spares/spare.ts";
 import { Spares } from "../../../src/host/spares/spares.ts";
 import { nodeSigner } from "../../../src/lib/ca/mod.ts";
 import { Prng } from "../esp/prng.ts";
@@ -96,7 +97,7 @@ class Site {
   }
 
   named(host) {
-    return withSpareNames(host.projection, host.spares.all, host.heard);
+    return withPlaces(host.projection, usesOf(host.spares.all), host.heard);
   }
 
   /** False: no spare is free for this name. */

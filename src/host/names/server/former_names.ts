@@ -1,5 +1,10 @@
 import { type Clock, type Id, isContainerId } from "../../../base/mod.ts";
-import type { NetworkNames } from "./directory.ts";
+import type { EndpointNames } from "../../../model/mod.ts";
+
+interface NetworkNames {
+  readonly id: Id;
+  readonly endpoints: readonly (EndpointNames & { readonly id: Id })[];
+}
 
 /** How long a name stays the cluster's after its workload has ended. */
 const KEPT_MS = 24 * 60 * 60 * 1000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { type Bytes, decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
-import { HandClock } from "../../base/testing/clock.ts";
-import { keepingLogger } from "../../base/testing/logger.ts";
-import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { type Bytes, decodeUtf8, encodeUtf8 } from "../../../base/mod.ts";
+import { HandClock } from "../../../base/testing/clock.ts";
+import { keepingLogger } from "../../../base/testing/logger.ts";
+import type { ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { KeptProjection, type KeptProjectionOptions } from "./kept_projection.ts";
 
 /** A directory with one file. */

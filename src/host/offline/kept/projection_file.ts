@@ -7,9 +7,9 @@ import {
   isObject,
   requireFormat,
   sha256,
-} from "../../base/mod.ts";
-import type { Projection } from "../../model/mod.ts";
-import { PROJECTION_FILE } from "../files/mod.ts";
+} from "../../../base/mod.ts";
+import type { Projection } from "../../../model/mod.ts";
+import { PROJECTION_FILE } from "../../files/mod.ts";
 
 const VERSION = 1;
 

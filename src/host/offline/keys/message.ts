@@ -1,14 +1,14 @@
 /** The one message of the exchange of keys. */
-import { type Bytes, type Id, isId, isObject } from "../../base/mod.ts";
-import type { NodeSigner } from "../../lib/ca/mod.ts";
-import { EPOCH_TAGS } from "../../lib/esp/mod.ts";
+import { type Bytes, type Id, isId, isObject } from "../../../base/mod.ts";
+import type { NodeSigner } from "../../../lib/ca/mod.ts";
+import { EPOCH_TAGS } from "../../../lib/esp/mod.ts";
 import {
   type Addressed,
   decodeSigned,
   encodeSigned,
   type Realm,
   type Unverified,
-} from "./signed_datagram.ts";
+} from "../signed_datagram.ts";
 
 const HEAD = "agent-keys/1";
 /** 32 bytes in base64url. The last character has two spare bits: if they counted, a key would have four spellings. */

@@ -7,21 +7,18 @@ import {
   isId,
   isObject,
   MAX_ALIASES,
-} from "../../base/mod.ts";
-import type { NodeSigner } from "../../lib/ca/mod.ts";
-import type { EndpointNames } from "../../model/mod.ts";
+} from "../../../base/mod.ts";
+import type { NodeSigner } from "../../../lib/ca/mod.ts";
+import type { SpareNames } from "../../spares/spare.ts";
 import {
   type Addressed,
   decodeSigned,
   encodeSigned,
   type Realm,
   type Unverified,
-} from "../exchange/signed_datagram.ts";
+} from "../signed_datagram.ts";
 
 const HEAD = "agent-names/1";
-
-/** The names that a host has given to its spares, by endpoint. */
-export type SpareNames = Readonly<Record<Id, EndpointNames>>;
 
 /** All names at once, so a lost message needs no repair of its own. */
 export interface NamesTold extends Addressed {

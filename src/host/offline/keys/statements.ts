@@ -1,14 +1,20 @@
 /** What peers have said of their keys, and how that changes a projection. All pure. */
-import { type Id, isObject } from "../../base/mod.ts";
-import { EPOCH_TAGS } from "../../lib/esp/mod.ts";
+import { type Id, isObject } from "../../../base/mod.ts";
+import { EPOCH_TAGS } from "../../../lib/esp/mod.ts";
 import type {
   InstalledEpochs,
   InstalledNetwork,
   ProjectedEncryption,
   Projection,
-} from "../../model/mod.ts";
+} from "../../../model/mod.ts";
 import { type EpochsByNetwork, isBootKey, isEpochsByNetwork, type KeyMessage } from "./message.ts";
-import { encryptionIn, type ExchangePeer, holderIn, type SharedNetwork } from "./peers.ts";
+import {
+  encryptionIn,
+  type ExchangePeer,
+  exchangePeersOf,
+  holderIn,
+  type SharedNetwork,
+} from "./peers.ts";
 
 /** What a peer has said in answer to a challenge. It overrides the projection until that says the same. */
 export interface Statement {
@@ -78,10 +84,12 @@ export function isReported({ shared }: ExchangePeer, own: OwnKeys): boolean {
  */
 export function withStatements(
   projection: Projection,
-  peers: ReadonlyMap<Id, ExchangePeer>,
-  statements: Statements,
+  all: Statements,
   ownKey: string,
 ): Projection {
+  if (all.size === 0) return projection;
+  const peers = exchangePeersOf(projection);
+  const statements = new Map([...all].filter(([id]) => peers.has(id)));
   if (statements.size === 0) return projection;
   const { node, networks, transit } = projection;
   const own = { present: ownKey, projected: node.bootKey };

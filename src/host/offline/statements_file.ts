@@ -10,7 +10,8 @@ import type { RunFiles } from "../ports.ts";
 
 /** Where one kind of statements is. */
 export interface StatementsFileOptions<Said> {
-  readonly files: RunFiles;
+  /** Absent: nothing is kept. */
+  readonly files: RunFiles | undefined;
   readonly name: string;
   /** What the statements are, for the log. */
   readonly subject: "keys" | "names";
@@ -32,7 +33,7 @@ export class StatementsFile<Said> {
   read(incarnation: Id): ReadonlyMap<Id, Said> {
     const { files, name, bootId, isStatement } = this.#options;
     try {
-      const file: unknown = JSON.parse(decodeUtf8(files.read(name) ?? new Uint8Array()));
+      const file: unknown = JSON.parse(decodeUtf8(files?.read(name) ?? new Uint8Array()));
       const counts = isObject(file) && file.v === 1 && file.bootId === bootId &&
         file.incarnation === incarnation;
       if (!counts || !isObject(file.peers)) return new Map();
@@ -49,8 +50,8 @@ export class StatementsFile<Said> {
     const { files, name, subject, bootId, logger } = this.#options;
     const file = { v: 1, bootId, incarnation, peers: Object.fromEntries(statements) };
     try {
-      if (statements.size === 0) files.remove(name);
-      else files.replace(name, encodeUtf8(`${JSON.stringify(file)}\n`));
+      if (statements.size === 0) files?.remove(name);
+      else files?.replace(name, encodeUtf8(`${JSON.stringify(file)}\n`));
       return true;
     } catch (error) {
       logger.warn(`The ${subject} of peers cannot be written down, so no new one is taken`, {

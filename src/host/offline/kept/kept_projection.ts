@@ -11,18 +11,18 @@
 import {
   type Bytes,
   type Clock,
+  type Id,
   type Logger,
   messageOf,
   RepeatingTask,
   shortageOf,
-} from "../../base/mod.ts";
-import type { Projection } from "../../model/mod.ts";
-import type { PeerKeys } from "../exchange/peer_keys.ts";
-import { PROJECTION_FILE } from "../files/mod.ts";
-import type { NodeRecord } from "../identity/identity.ts";
-import type { BootKeys } from "../keys/boot_keys.ts";
-import type { NodeFiles, RunFiles } from "../ports.ts";
-import type { AttachmentStore } from "../workloads/attachment_store.ts";
+} from "../../../base/mod.ts";
+import type { Projection } from "../../../model/mod.ts";
+import { PROJECTION_FILE } from "../../files/mod.ts";
+import type { NodeRecord } from "../../identity/identity.ts";
+import type { BootKeys } from "../../keys/boot_keys.ts";
+import type { LeaderProjection, NodeFiles, RunFiles } from "../../ports.ts";
+import type { AttachmentStore } from "../../workloads/attachment_store.ts";
 import { afterBoot, grantsOf } from "./after_boot.ts";
 import {
   decodeProjectionFile,
@@ -54,7 +54,7 @@ export interface KeptProjectionOptions {
   readonly bootId: string;
   readonly bootKeys: Pick<BootKeys, "has">;
   /** Whether this boot's key has been used with peers, so that a projection may have an earlier one. */
-  readonly peerKeys: Pick<PeerKeys, "hasStatements">;
+  readonly peerKeys: { hasStatements(incarnation: Id): boolean };
   /** The copies count only beside the attachments with which they were written. */
   readonly store: Pick<AttachmentStore, "isMarked" | "mark">;
   readonly clock: Clock;
@@ -111,7 +111,7 @@ export class KeptProjection {
   }
 
   /** Takes a projection of the leader. Call it before the kernel gets that. */
-  keep(projection: Projection): void {
+  keep(projection: LeaderProjection): void {
     if (this.#options.runFiles === undefined) return;
     if (projection.workAlone === "off") return this.discard();
     this.#found = null;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../../manager/state/conversation_test.ts";
-import { Level } from "../../protocol/mod.ts";
-import { takenNames, withSpareNames } from "./named_projection.ts";
+import { idOf, StateConversation } from "../../../manager/state/conversation_test.ts";
+import { Level, takenNames } from "../../../protocol/mod.ts";
+import { withPlaces } from "./places.ts";
 
 Deno.test("a host refuses exactly the names that the leader would", () => {
   const all = [null, "a", "b"].flatMap((name) =>
@@ -67,7 +67,7 @@ Deno.test("a peer names only its own spares, and takes no name from a different 
     4: said("admin"),
     5: said("admin"),
   };
-  const named = withSpareNames(projection, [], new Map([["peer", heard]])).networks[0].endpoints;
+  const named = withPlaces(projection, new Map(), new Map([["peer", heard]])).networks[0].endpoints;
   assert.deepEqual(
     named.map(({ name, aliases }) => ({ name, aliases })),
     [said(null, "new"), said("stock"), said(null), said("till"), said(null), said("bank")],

@@ -1,7 +1,7 @@
 /** What a projection still means after a boot. */
-import { encodeBase64url, encodeUtf8, type Id, sha256 } from "../../base/mod.ts";
-import type { ProjectedEncryption, Projection } from "../../model/mod.ts";
-import { exchangedKeysOf } from "../exchange/peers.ts";
+import { encodeBase64url, encodeUtf8, type Id, sha256 } from "../../../base/mod.ts";
+import type { ProjectedEncryption, Projection } from "../../../model/mod.ts";
+import { exchangedKeysOf } from "../keys/peers.ts";
 
 /**
  * The projection without boot keys and reports: peers tell theirs anew. It has the secrets only of networks on which a peer can

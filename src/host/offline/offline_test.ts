@@ -53,7 +53,7 @@ for (const event of ["crash", "restart of the agent", "reboot"] as const) {
       await web.end();
       if (event === "reboot") await host.reboot();
       else if (event !== "crash") host.start();
-      await eventually(() => host.agent.attachments().length === 0);
+      await eventually(() => host.agent.workloads.attachments().length === 0);
       await using successor = await Sleeper.start();
       const again = await host.attach({ ...WEB, pid: successor.pid });
       assert.deepEqual(endpointOf(again), endpointOf(made));
@@ -68,7 +68,7 @@ for (const event of ["crash", "restart of the agent", "reboot"] as const) {
       await manager.listen(port);
       host.start();
       await host.agent.ready;
-      assert.deepEqual(host.agent.attachments().map(endpointOf), [endpointOf(made)]);
+      assert.deepEqual(host.agent.workloads.attachments().map(endpointOf), [endpointOf(made)]);
       await successor.end();
       await nothingIsLeft({ manager, host });
     },
@@ -91,7 +91,7 @@ Deno.test("an endpoint that was reported gone is not used after a reboot", sanit
   await using scene = await withWeb();
   const { manager, host, web, made } = scene;
   const lagging = Deno.readFileSync(diskCopy(host));
-  await host.agent.detach(made.id);
+  await host.agent.workloads.detach(made.id);
   await nothingIsLeft(scene);
   await host.stop();
   await manager.stopListening();
@@ -114,7 +114,7 @@ Deno.test("a copy that lags behind ends no attachment", sanitized, async () => {
   Deno.writeFileSync(diskCopy(host), lagging);
   await host.reboot();
   await host.agent.startedAlone;
-  assert(host.agent.attachments().some((one) => one.id === id));
+  assert(host.agent.workloads.attachments().some((one) => one.id === id));
 });
 
 Deno.test("the copies are void after an older release has run", sanitized, async () => {
@@ -142,7 +142,7 @@ Deno.test("the setting deletes the copies, and no endpoint is held", sanitized, 
   await eventually(() => copies(host) === 0);
   await manager.stopListening();
   await eventually(() => !host.agent.connected);
-  await host.agent.detach(made.id);
+  await host.agent.workloads.detach(made.id);
   const signal = AbortSignal.timeout(500);
   await assert.rejects(host.attach({ ...WEB, pid: web.pid }, { signal }), refusal("unavailable"));
 });

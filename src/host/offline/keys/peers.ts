@@ -1,14 +1,14 @@
 /** The hosts with which this one may exchange keys, as a projection has them. All pure. */
-import { findOrdered, type Id } from "../../base/mod.ts";
-import type { ProjectedEncryption, ProjectedHolder, Projection } from "../../model/mod.ts";
+import { findOrdered, type Id } from "../../../base/mod.ts";
+import type { ProjectedEncryption, ProjectedHolder, Projection } from "../../../model/mod.ts";
 import {
   DEFAULT_SETTINGS,
   ingressPeersOf,
   reachIn,
   receivedFrom,
   TRANSIT_NAME,
-} from "../../protocol/mod.ts";
-import type { SigningPeer } from "./signed_datagram.ts";
+} from "../../../protocol/mod.ts";
+import type { SigningPeer } from "../signed_datagram.ts";
 
 /** An encrypted network, or the transit keys. */
 export interface ExchangedKeys {

@@ -1,5 +1,5 @@
-import type { KnownFault, Projection } from "../../model/mod.ts";
-import { reachIn } from "../../protocol/mod.ts";
+import type { KnownFault, Projection } from "../../../model/mod.ts";
+import { reachIn } from "../../../protocol/mod.ts";
 import type { ClosedPair } from "./key_exchange.ts";
 
 const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) => string>> = {

@@ -20,19 +20,13 @@ import {
   isSameJson,
   newId,
   type Random,
-} from "../../base/mod.ts";
-import type { NodeSigner } from "../../lib/ca/mod.ts";
-import type { Projection } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS, reachIn } from "../../protocol/mod.ts";
-import { SenderCheck, type SigningPeer } from "../exchange/signed_datagram.ts";
-import {
-  decodeNames,
-  encodeNames,
-  type NamesTold,
-  type NamesWanted,
-  type SpareNames,
-} from "./name_message.ts";
-import { namesOf, type Spare } from "./spare.ts";
+} from "../../../base/mod.ts";
+import type { NodeSigner } from "../../../lib/ca/mod.ts";
+import type { Projection } from "../../../model/mod.ts";
+import { DEFAULT_SETTINGS, reachIn } from "../../../protocol/mod.ts";
+import { SenderCheck, type SigningPeer } from "../signed_datagram.ts";
+import { decodeNames, encodeNames, type NamesTold, type NamesWanted } from "./name_message.ts";
+import { namesOf, type Spare, type SpareNames } from "../../spares/spare.ts";
 
 /** How long a host waits for an answer. The pause doubles. */
 const PAUSES = {

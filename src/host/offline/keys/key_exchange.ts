@@ -27,11 +27,11 @@ import {
   newId,
   Pace,
   type Random,
-} from "../../base/mod.ts";
-import type { NodeSigner } from "../../lib/ca/mod.ts";
-import { isWeakKey } from "../../lib/esp/mod.ts";
-import type { EncryptionStatus, Projection } from "../../model/mod.ts";
-import { BOOT_KEY_PACE, receivedFrom } from "../../protocol/mod.ts";
+} from "../../../base/mod.ts";
+import type { NodeSigner } from "../../../lib/ca/mod.ts";
+import { isWeakKey } from "../../../lib/esp/mod.ts";
+import type { EncryptionStatus, Projection } from "../../../model/mod.ts";
+import { BOOT_KEY_PACE, receivedFrom } from "../../../protocol/mod.ts";
 import { decodeMessage, encodeMessage, type EpochsByNetwork, type KeyMessage } from "./message.ts";
 import {
   encryptionIn,
@@ -40,7 +40,7 @@ import {
   holderIn,
   type SharedNetwork,
 } from "./peers.ts";
-import { SenderCheck } from "./signed_datagram.ts";
+import { SenderCheck } from "../signed_datagram.ts";
 import {
   isInDoubt,
   isReported,
@@ -49,7 +49,6 @@ import {
   type Statement,
   type Statements,
   withMessage,
-  withStatements,
 } from "./statements.ts";
 
 /** How long a host waits for an answer. The pause doubles. It stays short without a leader: the peer may have retired the epoch in use. */
@@ -126,7 +125,6 @@ export class KeyExchange {
   #statements: Statements;
   #situation: Situation;
   #peers: ReadonlyMap<Id, ExchangePeer> | null = null;
-  #amended: Projection | null = null;
 
   /** Sends nothing before the first tick. */
   constructor(options: KeyExchangeOptions, situation: Situation) {
@@ -138,13 +136,9 @@ export class KeyExchange {
     this.#dropOutdated();
   }
 
-  /** The projection that the kernel should have. It stays the same object until that changes. */
-  get amended(): Projection {
-    const { projection, ownKey } = this.#situation;
-    if (this.#statements.size === 0) return projection;
-    const ofPeers = (): Statements =>
-      new Map([...this.#statements].filter(([id]) => this.peers.has(id)));
-    return this.#amended ??= withStatements(projection, this.peers, ofPeers(), ownKey);
+  /** What peers have said, and the projection does not say yet. It stays the same object until that changes. */
+  get statements(): Statements {
+    return this.#statements;
   }
 
   /** The hosts that take part, by node. */
@@ -156,9 +150,8 @@ export class KeyExchange {
   set(situation: Situation): void {
     const before = this.#situation;
     this.#situation = situation;
-    if (situation.projection !== before.projection) this.#peers = this.#amended = null;
+    if (situation.projection !== before.projection) this.#peers = null;
     if (situation.ownKey !== before.ownKey) {
-      this.#amended = null;
       this.#informed.clear();
       this.#talks.clear();
     }
@@ -324,7 +317,6 @@ export class KeyExchange {
     if (!isSameJson(before ?? null, next.get(peer.nodeId) ?? null)) {
       if (!this.#options.store(next)) return false;
       this.#statements = next;
-      this.#amended = null;
     }
     Object.assign(this.#talkWith(peer), { echo: message.nonce, doubtSinceMs: null });
     return true;
@@ -364,7 +356,6 @@ export class KeyExchange {
     });
     if (left.length === this.#statements.size) return;
     this.#statements = new Map(left);
-    this.#amended = null;
     this.#options.store(this.#statements);
   }
 

@@ -1,0 +1,147 @@
+import type { Id } from "../../base/mod.ts";
+import type { LocalEndpoint } from "../../model/mod.ts";
+import type { HostAgentOptions } from "../host_agent_options.ts";
+import type { IdentityStore, NodeRecord } from "../identity/identity.ts";
+import { NewestProjection } from "../leader/newest_projection.ts";
+import type { LeaderProjection, MergedProjection, PathFacts, PlaceUses } from "../ports.ts";
+import type { Spare } from "../spares/spare.ts";
+import type { AttachmentStore } from "../workloads/attachment_store.ts";
+import { HostConnection } from "./connection.ts";
+import { KeptProjection } from "./kept/kept_projection.ts";
+import { merge } from "./merge/merge.ts";
+import { PeerExchange } from "./peer_exchange.ts";
+
+/** The workloads of this host, as the desired state needs them. */
+export interface OwnPlaces {
+  /** It stays the same object until it changes. */
+  readonly uses: PlaceUses;
+  readonly spares: readonly Spare[];
+  localEndpoints(): readonly LocalEndpoint[];
+  /** {@linkcode DesiredState.leader} has a new projection. The kernel gets that afterwards. */
+  projectionChanged(): void;
+  /** {@linkcode DesiredState.unconfirmedOn} may have changed. */
+  peersConfirmed(): void;
+}
+
+/** What {@linkcode DesiredState} needs of the host's agent. No function is called before the constructor has returned. */
+export interface DesiredStateParts {
+  readonly record: NodeRecord;
+  readonly identity: IdentityStore;
+  readonly store: AttachmentStore;
+  readonly places: () => OwnPlaces;
+  /** Whether the leader takes this machine for a copy. */
+  readonly isRefused: () => boolean;
+}
+
+/** The one owner of what this host should have. Nothing else gives the kernel a projection. */
+export class DesiredState {
+  /** The leader's last word. */
+  readonly leader: NewestProjection;
+  readonly kept: KeptProjection;
+  readonly connection: HostConnection;
+  readonly peers: PeerExchange;
+  readonly #options: HostAgentOptions;
+  readonly #places: () => OwnPlaces;
+  #merged: { readonly from: readonly unknown[]; readonly value: MergedProjection } | null = null;
+  /** What the kernel was given last. */
+  #given: PathFacts = { projection: null, pair: null };
+
+  /** Reads what an earlier process has kept. */
+  constructor(options: HostAgentOptions, parts: DesiredStateParts) {
+    const { addresses, overlay, clock, boot: { kernel: bootId } } = this.#options = options;
+    const ports = { ...options, ...parts, bootId };
+    const machine = () =>
+      parts.isRefused() ? "refused" : addresses.change === "foreign" ? "foreign" : "own";
+    this.#places = parts.places;
+    this.leader = new NewestProjection(clock);
+    this.peers = new PeerExchange({
+      ...ports,
+      leader: this.leader,
+      spares: () => parts.places().spares,
+      isOffline: () => this.connection.isOffline,
+      isNode: () => machine() === "own",
+      onStep: () => this.#afterExchange(),
+    });
+    this.kept = new KeptProjection({ ...ports, peerKeys: this.peers });
+    this.connection = new HostConnection({
+      ...ports,
+      kept: this.kept,
+      projection: this.leader,
+      machine,
+      apply: () => {
+        parts.places().projectionChanged();
+        this.changed();
+        return overlay.settled();
+      },
+      onOffline: () => this.peers.changed(),
+    });
+  }
+
+  /** Null before the first projection. It stays the same object until it changes, and reading it has no effect. */
+  get merged(): MergedProjection | null {
+    const leader = this.leader.value;
+    if (leader === null) return null;
+    const own = { bootKey: this.#options.bootKeys.publicKey, uses: this.#places().uses };
+    const peers = this.peers.word;
+    const from = [leader, ...Object.values(own), ...Object.values(peers)];
+    if (this.#merged === null || this.#merged.from.some((one, at) => one !== from[at])) {
+      this.#merged = { from, value: merge(leader, own, peers) };
+    }
+    return this.#merged.value;
+  }
+
+  /**
+   * Without a leader, the boot key needs no confirmation for paths: their counters go by the time since the boot. A kept
+   * projection serves only while it has that key, because other sites know no later one.
+   */
+  get pathFacts(): PathFacts {
+    const { bootKeys } = this.#options;
+    const { value, received } = this.leader;
+    const mayUse = bootKeys.pair !== null || this.connection.isOffline;
+    const pair = mayUse ? bootKeys.pairOf(value?.node.bootKey ?? null) : null;
+    return { projection: pair === null ? received : value, pair };
+  }
+
+  /** As {@linkcode PeerExchange.unconfirmedOn}. */
+  unconfirmedOn(networkId: Id): readonly string[] {
+    return this.peers.unconfirmedOn(networkId);
+  }
+
+  /** Takes a projection of the leader. The copies have it before the kernel does. */
+  take(projection: LeaderProjection): void {
+    this.kept.keep(projection);
+    this.leader.set(projection);
+    this.connection.projected();
+    this.#options.bootKeys.projected(projection);
+    this.#places().projectionChanged();
+    this.changed();
+  }
+
+  /** An input of the merge has changed: the kernel gets the result. */
+  changed(): void {
+    const { overlay, bootKeys } = this.#options;
+    this.peers.changed();
+    const projection = this.merged;
+    if (projection === null) return;
+    this.#given = { projection, pair: bootKeys.pair };
+    overlay.setDesired(projection, this.#places().localEndpoints());
+  }
+
+  /** This host is no longer a member. */
+  removed(): void {
+    this.kept.discard();
+    this.peers.close();
+  }
+
+  close(): void {
+    this.peers.close();
+    this.connection.close();
+    this.kept.close();
+  }
+
+  #afterExchange(): void {
+    this.#places().peersConfirmed();
+    const { projection, pair } = this.#given;
+    if (this.merged !== projection || this.#options.bootKeys.pair !== pair) this.changed();
+  }
+}
