@@ -13,6 +13,7 @@ export interface Schema {
   readonly allOf?: readonly Schema[];
   readonly type?: string | readonly string[];
   readonly description?: string;
+  readonly readOnly?: boolean;
   readonly const?: unknown;
   readonly enum?: readonly unknown[];
   readonly default?: unknown;
@@ -32,11 +33,16 @@ export type Schemas = Readonly<Record<string, Schema>>;
 export function fieldRows(schema: Schema, schemas: Schemas, path = ""): readonly string[][] {
   return formsOf(schema, schemas).flatMap(({ items, properties = {}, required = [] }) => {
     if (items !== undefined) return fieldRows(items, schemas, `${path}[]`);
-    return Object.entries(properties).flatMap(([name, field]) => {
-      const inner = path === "" ? name : `${path}.${name}`;
-      const type = typeOf(field, schemas) + (required.includes(name) ? "; required" : "");
-      return [[code(inner), type, meaningOf(field, schemas)], ...fieldRows(field, schemas, inner)];
-    });
+    return Object.entries(properties).filter(([, field]) => !field.readOnly).flatMap(
+      ([name, field]) => {
+        const inner = path === "" ? name : `${path}.${name}`;
+        const type = typeOf(field, schemas) + (required.includes(name) ? "; required" : "");
+        return [
+          [code(inner), type, meaningOf(field, schemas)],
+          ...fieldRows(field, schemas, inner),
+        ];
+      },
+    );
   });
 }
 

@@ -79,8 +79,16 @@ export interface Autolock {
   readonly revision: number;
 }
 
+/** What the hosts that join with a token get. */
+export interface TokenGrants {
+  /** They count like labels that a manager has set. Absent: none. */
+  readonly labels?: Labels;
+  /** Each host still has to prove that it is there. Absent: the host chooses. */
+  readonly site?: string;
+}
+
 /** A join token, without its secret. */
-export interface Token {
+export interface Token extends TokenGrants {
   /** Identifies it in the API, and reveals nothing of the secret. */
   readonly id: Id;
   /** SHA-256 of the secret, base64url. */

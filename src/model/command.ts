@@ -9,6 +9,7 @@ import type {
   NodeFacts,
   PublishedPort,
   Settings,
+  TokenGrants,
 } from "./cluster.ts";
 import type { NetworkOptionChanges, NetworkOptions } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
@@ -33,6 +34,12 @@ export interface NodeConditions {
   readonly ifRole?: "manager" | "worker";
   /** The address that the leader has had probed. */
   readonly ifVtepAddress?: string;
+}
+
+/** What a part of a network must still be when a command is applied. */
+export interface TagCondition {
+  /** The digest of its contents, which is its `ETag`. */
+  readonly ifTag?: number;
 }
 
 /** An endpoint to be made. Absent `ip` and `mac` are chosen by `apply`. */
@@ -111,7 +118,7 @@ export interface CommandBodies extends AuthorityCommands {
   /** Absent settings do not change. The revision is that of the settings. */
   readonly "cluster.update": { readonly settings: Partial<Settings>; readonly ifRevision?: number };
   /** The lifetime is 1 s … 10 years, the uses 1 … 100,000. */
-  readonly "token.create": {
+  readonly "token.create": TokenGrants & {
     readonly id: Id;
     readonly secretHash: string;
     readonly role: "manager" | "worker";
@@ -250,11 +257,11 @@ export interface CommandBodies extends AuthorityCommands {
   /** Rejected while the network has other endpoints than spares. Its routes and rules are deleted, too. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource`. */
-  readonly "route.add": Omit<NetworkRoute, "isPods">;
+  readonly "route.add": TagCondition & Omit<NetworkRoute, "isPods">;
   /** Rejected for the prefix of a node that has pods. */
-  readonly "route.delete": Pick<NetworkRoute, "networkId" | "prefix">;
+  readonly "route.delete": TagCondition & Pick<NetworkRoute, "networkId" | "prefix">;
   /** Changes the rules of a network in one step. A rule that it has already is no error. */
-  readonly "rules.change": {
+  readonly "rules.change": TagCondition & {
     readonly networkId: Id;
     readonly add: readonly RuleTerms[];
     /** Ids of rules that it has. */

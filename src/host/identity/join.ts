@@ -40,6 +40,7 @@ import {
   notesOnOwnSite,
   requireLevelFor,
   requireOwnSite,
+  tokenSiteIn,
 } from "./join_place.ts";
 import { postWithTrial } from "./join_trial.ts";
 import { ProbeResponder } from "./probe_responder.ts";
@@ -137,6 +138,12 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   const ask = (sent: JoinRequest) => postWithTrial(sent, post, { ...options, dialer });
   try {
     const answer = await ask(request);
+    const site = place.site === undefined ? tokenSiteIn(answer.json()) : null;
+    if (site !== null) {
+      options.onStep(`The token is for the site ${site}`);
+      const placed = await ask({ ...request, facts: await triedFacts(options), site });
+      return await keep(parseReply(placed), privateKey, options);
+    }
     const canChoose = async (family: IpFamily) => await options.hasWayOut?.(family) ?? true;
     const missed = place.site === undefined
       ? missedProbeIn(answer.json()) ?? await missedFamilyIn(answer.json(), canChoose)

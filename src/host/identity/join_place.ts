@@ -29,6 +29,12 @@ export function requireLevelFor(place: AskedPlace, level: number): void {
   );
 }
 
+/** The site that the token demands; null when the answer is not that refusal. */
+export function tokenSiteIn(problem: unknown): string | null {
+  const site = isObject(problem) && isObject(problem.details) ? problem.details.tokenSite : null;
+  return typeof site === "string" ? site : null;
+}
+
 /** Null when the answer is not that refusal. */
 export function missedProbeIn(problem: unknown): MissedProbe | null {
   if (!isObject(problem) || problem.code !== "address-unreachable") return null;

@@ -13,6 +13,7 @@ import type {
   NodeHeaders,
   Outcome,
   RequestOrigin,
+  TagCondition,
 } from "../../model/mod.ts";
 import {
   ApiProblem,
@@ -180,6 +181,12 @@ export class Found {
   revisionAsked(): { readonly ifRevision?: number } {
     const { ifRevision } = this.#call;
     return ifRevision === null ? {} : { ifRevision };
+  }
+
+  /** The same for a part of a network. */
+  tagAsked(): TagCondition {
+    const { ifRevision } = this.#call;
+    return ifRevision === null ? {} : { ifTag: ifRevision };
   }
 
   /**

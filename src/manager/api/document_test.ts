@@ -43,7 +43,7 @@ Deno.test("the schemas in the document are as strict as the checks", async () =>
   assert.deepEqual(schema.required, ["name"]);
   assert.match("shop", new RegExp(schema.properties.name.pattern));
   assert.doesNotMatch("a".repeat(26), new RegExp(schema.properties.name.pattern));
-  assert.equal(schema.properties.mtuBytes.minimum, 576);
+  assert.equal(schema.properties.mtuBytes.anyOf[0].minimum, 576);
   const parameters = json.paths["/v1/networks"].get.parameters;
   const limit = parameters.find((one: { name: string }) => one.name === "limit");
   assert.equal(limit.schema.type, "integer");

@@ -76,11 +76,11 @@ const CASES: readonly BadInput[] = [
   }, "/allowedNodes/tags"),
   create(
     "a node's id that is malformed",
-    { name: "a", allowedNodes: { ids: ["x"] } },
+    { name: "a", allowedNodes: { ids: [""] } },
     "/allowedNodes/ids/0",
   ),
   create("allowedNodes of an unknown kind", { name: "a", allowedNodes: "all" }, "/allowedNodes"),
-  create("a host's name for its id", { name: "a", unguardedNodes: ["host3"] }, "/unguardedNodes/0"),
+  create("a host's index for its id", { name: "a", unguardedNodes: [3] }, "/unguardedNodes/0"),
   create("a label that is a number", { name: "a", labels: { tier: 1 } }, "/labels/tier"),
   create(
     "a label of 257 characters",

@@ -27,8 +27,8 @@ const CASES: readonly (readonly [line: string, body: Json | undefined, detail: s
   ],
   [
     "POST /v1/networks",
-    { ...shop, unguardedNodes: ["a"] },
-    'Item 1 of "unguardedNodes": An id is 26 characters of a-z and 2-7',
+    { ...shop, unguardedNodes: [""] },
+    'Item 1 of "unguardedNodes": A node is named by its id or its hostname',
   ],
   [
     "POST /v1/networks",

@@ -7,6 +7,7 @@ import { subnet } from "./networks/subnet.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
+import { withTag } from "./spec/tags.ts";
 import {
   address,
   aliases,
@@ -84,7 +85,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     role,
     lifetimeMs: integer(...DURATIONS_MS.lifetime),
     uses: integer(1, 100_000),
-  }, { operatorId: id, rootNumber: revision }),
+  }, { operatorId: id, rootNumber: revision, labels, site }),
   "token.delete": identified,
   "node.join": object({ secretHash: sha256Text, node: joiningNode }, {}),
   "node.certify": object({ id, certificate: certificateRecord }, {}),
@@ -166,9 +167,9 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.delete": identified,
   "network.delete": identified,
-  "route.add": newRoute,
-  "route.delete": object({ networkId: id, prefix: routePrefix }, {}),
-  "rules.change": ruleChange,
+  "route.add": withTag(newRoute),
+  "route.delete": withTag(object({ networkId: id, prefix: routePrefix }, {})),
+  "rules.change": withTag(ruleChange),
   "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {
     byWorker: flag,
     silentNodes: nodeIds,

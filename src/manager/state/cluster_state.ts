@@ -61,6 +61,7 @@ import { AnsweredRequests } from "./requests.ts";
 import { addRoute, deleteRoute, endpointOfRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
 import { tryRuleChange } from "./rules/trial.ts";
+import { conditional, type TaggedPart, tagOf } from "./spec/tags.ts";
 import { ipv4Number, Tables } from "./tables.ts";
 
 const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
@@ -96,9 +97,9 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "operator.create": createOperator,
   "operator.login": logInOperator,
   "operator.delete": deleteOperator,
-  "route.add": addRoute,
-  "route.delete": deleteRoute,
-  "rules.change": changeRules,
+  "route.add": conditional("routes", addRoute),
+  "route.delete": conditional("routes", deleteRoute),
+  "rules.change": conditional("rules", changeRules),
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,
@@ -418,6 +419,11 @@ export class ClusterState {
   /** Number of rules, of all networks, that name a node. */
   ruleCountOfNode(nodeId: Id): number {
     return this.#tables.rules.countNaming(nodeId);
+  }
+
+  /** The `ETag` of a part of a network. */
+  tagOf(network: Network, part: TaggedPart): number {
+    return tagOf(this.#tables, network, part);
   }
 
   /** The outcome that `rules.change` would have now. It changes nothing. */

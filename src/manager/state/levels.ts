@@ -12,6 +12,7 @@ import type {
   Rejection,
   Settings,
   SilentNodes,
+  TagCondition,
 } from "../../model/mod.ts";
 import {
   isForIpv6,
@@ -82,6 +83,12 @@ const NODE_CONDITION: FeatureOf<NodeConditions> = {
   isIn: ({ ifRole, ifVtepAddress }) => ifRole !== undefined || ifVtepAddress !== undefined,
 };
 
+const TAG: FeatureOf<TagCondition> = {
+  level: Level.services,
+  what: "If-Match for rules or routes",
+  isIn: ({ ifTag }) => ifTag !== undefined,
+};
+
 /** An endpoint with `isHost`. */
 export const HOST_INTERFACE: Feature = { level: Level.routes, what: "A host's interface" };
 
@@ -140,6 +147,11 @@ const COMMAND_FEATURES: {
   "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL],
   "cluster.recover": [{ ...PLACE, isIn: ({ node }) => hasPlace(node) }],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
+  "token.create": [{
+    level: Level.services,
+    what: "A token with labels or a site",
+    isIn: ({ labels, site }) => labels !== undefined || site !== undefined,
+  }],
   "node.join": [{
     level: Level.faults,
     what: "A label in a join",
@@ -171,9 +183,9 @@ const COMMAND_FEATURES: {
     isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
       [labelsPatch, allowedNodesPatch, keepsMulticast].some((field) => field !== undefined),
   }],
-  "route.add": [{ ...ROUTES, isIn: () => true }],
-  "route.delete": [{ ...ROUTES, isIn: () => true }],
-  "rules.change": [{ level: Level.rules, what: "A rule", isIn: () => true }],
+  "route.add": [TAG, { ...ROUTES, isIn: () => true }],
+  "route.delete": [TAG, { ...ROUTES, isIn: () => true }],
+  "rules.change": [TAG, { level: Level.rules, what: "A rule", isIn: () => true }],
   "endpoints.create": [
     {
       level: Level.names,

@@ -51,6 +51,10 @@ export const ACCESS = {
   Record<string, { readonly callers: readonly Caller[]; readonly audience: string }>
 >;
 
+/** For a caller without a certificate. */
+export const HOW_TO_GET_ACCESS =
+  "To get one, run `agent operator add NAME` on a manager, and the `agent login` that it prints on your machine";
+
 /** Name of a rule in {@linkcode ACCESS}. */
 export type AccessRule = keyof typeof ACCESS;
 
@@ -88,10 +92,14 @@ export function denialOf(
     return new ApiProblem("not-permitted", detail, { headers: { "retry-after": "1" } });
   }
   if (caller !== "anonymous") return new ApiProblem("not-permitted", detail);
-  return new ApiProblem("not-authenticated", `${detail}. Show a certificate of this cluster`, {
-    // RFC 9110 section 11.6.1 asks for a challenge; there is no registered scheme for mutual TLS.
-    headers: { "www-authenticate": 'Certificate realm="agent"' },
-  });
+  return new ApiProblem(
+    "not-authenticated",
+    `${detail}. Show a certificate of this cluster. ${HOW_TO_GET_ACCESS}`,
+    {
+      // RFC 9110 section 11.6.1 asks for a challenge; there is no registered scheme for mutual TLS.
+      headers: { "www-authenticate": 'Certificate realm="agent"' },
+    },
+  );
 }
 
 /**

@@ -2,7 +2,7 @@ import * as z from "zod";
 import type { JsonObject } from "../../base/mod.ts";
 import { noQuery, nothing } from "../schema/parts.ts";
 import { notes } from "../schema/shape.ts";
-import { ACCESS } from "./access.ts";
+import { ACCESS, HOW_TO_GET_ACCESS } from "./access.ts";
 import { MAX_BODY_BYTES } from "./input.ts";
 import { wordsOfModel } from "./model_words.ts";
 import { type ProblemCode, PROBLEMS } from "./problem.ts";
@@ -42,6 +42,33 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   token: "Id of the token.",
 };
 
+const SOCKET = {
+  url: "http://agent",
+  description:
+    "The unix socket `/run/agent/agent.sock` of a member. Only root can open it, and needs no credentials.",
+};
+
+const CONTROL_PORT = {
+  url: "https://{serverName}:{port}",
+  description:
+    "The leader. Connect to its address, and verify this name. Other managers answer 421 with `Agent-Leader`.",
+  variables: {
+    serverName: { default: "SERVER_NAME", description: "As `agent login --json` prints it." },
+    port: { default: "7443", description: "The cluster's setting `controlPort`." },
+  },
+};
+
+const CERTIFICATE = {
+  type: "mutualTLS",
+  description: `A client certificate of this cluster. ${HOW_TO_GET_ACCESS}. ` +
+    "That writes `certificate.pem`, `key.pem` and `roots.pem` into `~/.config/agent/default`.",
+};
+
+const ETAG = {
+  description: "For `If-Match` of a change at the same path.",
+  schema: { type: "string" },
+};
+
 /** A route's description and schemas, for the document. */
 export type Described = RouteFacts & Pick<Route<never>, "body" | "query" | "reply">;
 
@@ -63,11 +90,17 @@ export function openApiDocument(
     const operation = operationOf(route, requests, answers);
     (paths[route.path] ??= {})[route.method.toLowerCase()] = { ...operation, responses };
   }
+  const isOfSocket = routes.some(({ access }) => access === "local-root");
   return {
     openapi: "3.1.0",
     info,
+    servers: isOfSocket ? [SOCKET, CONTROL_PORT] : [CONTROL_PORT],
+    security: [{ certificate: [] }, ...(isOfSocket ? [{}] : [])],
     paths,
-    components: { schemas: { ...answers, ...requests } },
+    components: {
+      schemas: { ...answers, ...requests },
+      securitySchemes: { certificate: CERTIFICATE },
+    },
   };
 }
 
@@ -82,6 +115,8 @@ function operationOf(route: Described, requests: Schemas, answers: Schemas): Jso
     description: route.access === "local-root"
       ? "On the host's own socket, for its root."
       : `For ${ACCESS[route.access].audience}.`,
+    ...(route.access === "local-root" && { servers: [SOCKET], security: [] }),
+    ...(route.access === "anyone" && { security: [] }),
     parameters: parametersOf(route),
     ...(hasBody
       ? {
@@ -112,15 +147,23 @@ function parametersOf(route: Described): JsonObject[] {
       schema: { type: "string" },
     });
   }
-  const { properties } = convert(route.query, "output");
+  const { properties, required = [] } = convert(route.query, "output");
   for (const [name, { description = "", ...schema }] of Object.entries(properties ?? {})) {
-    parameters.push({ name, in: "query", description, schema });
+    const isRequired = required.includes(name) && schema.default === undefined;
+    parameters.push({
+      name,
+      in: "query",
+      ...(isRequired && { required: true }),
+      description,
+      schema,
+    });
   }
   if (route.conditional !== undefined) {
     parameters.push({
       name: "If-Match",
       in: "header",
-      description: 'Revision that the object must have, as `ETag` gives it: `"42"`.',
+      description:
+        'The `ETag` that a `GET` of the object or the list has given: `"42"`. If that has changed, the answer is 412.',
       schema: { type: "string" },
     });
   }
@@ -141,10 +184,17 @@ function hasNamedRequests({ method, repeats }: Described): boolean {
   return method !== "GET" && repeats === undefined;
 }
 
+/** Whether a route's answer has an `ETag`. */
+export function hasEtag({ isTagged, reply }: Described): boolean {
+  return isTagged ??
+    (reply instanceof z.ZodObject && "id" in reply.shape && "revision" in reply.shape);
+}
+
 function responsesOf(route: Described, schemas: Schemas): JsonObject {
   const responses: Record<string, JsonObject> = {};
   responses[route.status] = {
     description: route.summary,
+    ...(hasEtag(route) && { headers: { ETag: ETAG } }),
     ...(route.status === 204 ? {} : {
       content: route.streamType === undefined
         ? { "application/json": { schema: answerSchemaOf(route.reply, schemas) } }
@@ -188,7 +238,11 @@ function requestSchemaOf(schema: z.ZodType, requests: Schemas, answers: Schemas)
   return rest;
 }
 
-type Converted = JsonObject & { readonly $defs?: Schemas; readonly properties?: Schemas };
+type Converted = JsonObject & {
+  readonly $defs?: Schemas;
+  readonly properties?: Schemas;
+  readonly required?: readonly string[];
+};
 
 /** JSON Schema with a description for each field, and with the references of OpenAPI. */
 function convert(

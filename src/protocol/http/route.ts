@@ -1,6 +1,6 @@
 import * as z from "zod";
 import type { AccessRule } from "./access.ts";
-import { formatEtag, parseIfMatch } from "./conditional.ts";
+import { formatEtag, parseIfMatch, refusalOfCondition } from "./conditional.ts";
 import { parseRequestMark, type RequestMark } from "./idempotency.ts";
 import { checkBody, checkQuery, MAX_BODY_BYTES, readJson } from "./input.ts";
 import { jsonResponse } from "./json_response.ts";
@@ -40,8 +40,10 @@ export interface RouteFacts {
   readonly summary: string;
   readonly access: AccessRule | "local-root";
   readonly status: 200 | 201 | 204;
-  /** Whether the route uses `If-Match`. */
+  /** Whether the route uses `If-Match`. Any other write refuses that header. */
   readonly conditional?: "if-match";
+  /** Its answer has an `ETag`, although it is no object with an id and a revision. */
+  readonly isTagged?: true;
   /**
    * How a retry of a write is recognized: by the id of the request, or with `by-content` by its content
    * alone.
@@ -92,7 +94,8 @@ export function defineRoute<Context, Body, Query, Reply>(
   return {
     ...spec,
     run: async ({ context, request, url, param }) => {
-      const ifRevision = spec.conditional === undefined ? null : parseIfMatch(request.headers);
+      const ifRevision = spec.method === "GET" ? null : parseIfMatch(request.headers);
+      if (ifRevision !== null && spec.conditional === undefined) throw refusalOfCondition();
       const query = checkQuery(spec.query, url.searchParams);
       // A route without a body schema does not read the body.
       const json = spec.body instanceof z.ZodUndefined

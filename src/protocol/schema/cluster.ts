@@ -1,11 +1,13 @@
 import * as z from "zod";
 import type { Incarnation, Settings } from "../../model/mod.ts";
+import { site } from "./node.ts";
 import {
   addressText,
   bytesText,
   common,
   duration,
   id,
+  labels,
   role,
   timestamp,
   wholeNumber,
@@ -167,6 +169,17 @@ export const healthView = shape({
   status: [z.literal("ok"), "Always `ok`: otherwise the answer is a problem document."],
 });
 
+const tokenGrants = {
+  labels: [
+    labels.optional(),
+    "Its nodes get these labels, which rules and `allowedNodes` trust. Absent: none.",
+  ],
+  site: [
+    site.optional(),
+    "Its nodes join this site, and no other. Only root on a manager may set it.",
+  ],
+} as const;
+
 export const tokenRequest = named(
   "TokenRequest",
   shape({
@@ -179,6 +192,7 @@ export const tokenRequest = named(
       z.int().min(1).max(100_000).optional(),
       "How many nodes may join with it; 1 by default.",
     ],
+    ...tokenGrants,
   }),
 );
 export type TokenRequest = z.output<typeof tokenRequest>;
@@ -187,6 +201,7 @@ const tokenFields = {
   id: common.id,
   role: [role, "Role of the nodes that join with it."],
   usesLeft: [wholeNumber, "How many further nodes may join with it."],
+  ...tokenGrants,
   dead: [
     z.literal(true).optional(),
     "True when its root was replaced: no node can join with it. Otherwise absent.",

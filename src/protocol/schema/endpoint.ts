@@ -28,7 +28,7 @@ export const publishRequests: z.ZodType<readonly PublishRequest[]> = listOf(
   `a workload can publish at most ${MAX_PUBLISHED_PORTS} ports, and a port for both TCP and UDP counts twice`,
 );
 
-export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
+export const publishedPorts: z.ZodType<readonly PublishedPort[]> = listOf(
   named(
     "PublishedPort",
     modelShape("PublishedPort", {
@@ -39,6 +39,8 @@ export const publishedPorts: z.ZodType<readonly PublishedPort[]> = z.array(
       port,
     }),
   ),
+  0,
+  MAX_PUBLISHED_PORTS,
 );
 
 export const aliases: z.ZodType<readonly string[]> = listOf(alias, 0, MAX_ALIASES);

@@ -15,16 +15,20 @@ import {
 import { modelShape, named, shape } from "./shape.ts";
 
 const ids = z.array(id).max(1000);
+const nodes = z.array(
+  z.string().regex(/^.{1,253}$/, { error: "A node is named by its id or its hostname" }),
+).max(1000);
 const rotationIntervalMs = duration("rotationInterval");
 const mtuBytes = z.int().min(576).max(65535);
 
 const BY_ID = "Nodes with one of these ids may attach.";
+const BY_NAME = "These nodes may attach: ids or hostnames.";
 const BY_LABELS = "Nodes that have all of these labels may attach, if there are any labels.";
 const UNGUARDED = "Nodes on which the network is allowed although their kernels cannot guard it.";
 
 const allowedNodesRequest = z.union([
   z.literal("any"),
-  shape({ ids: [ids.optional(), BY_ID], labels: [labels.optional(), BY_LABELS] }),
+  shape({ ids: [nodes.optional(), BY_NAME], labels: [labels.optional(), BY_LABELS] }),
 ]);
 export type AllowedNodesRequest = z.output<typeof allowedNodesRequest>;
 
@@ -92,11 +96,11 @@ const shownOptions = {
 const changeable = {
   labels: [labels.optional(), "Chosen by operators; none by default."],
   mtuBytes: [
-    mtuBytes.optional(),
+    mtuBytes.nullish(),
     "MTU of its workloads; by default the largest that the underlay of every member carries.",
   ],
   allowedNodes: [allowedNodesRequest.optional(), "Nodes that may attach; `any` by default."],
-  unguardedNodes: [ids.optional(), `${UNGUARDED} None by default.`],
+  unguardedNodes: [nodes.optional(), `${UNGUARDED} Ids or hostnames; none by default.`],
   rotationIntervalMs: [
     rotationIntervalMs.optional(),
     "How often an encrypted network gets a new key; by default the cluster's `keyRotationIntervalMs`.",
@@ -144,7 +148,7 @@ export type NetworkRequest = z.output<typeof networkRequest>;
 
 const allowedNodesPatch = z.union([
   z.literal("any"),
-  shape({ ids: [ids.nullish(), BY_ID], labels: [labelsPatch.optional(), BY_LABELS] }),
+  shape({ ids: [nodes.nullish(), BY_NAME], labels: [labelsPatch.optional(), BY_LABELS] }),
   z.null(),
 ]);
 
@@ -161,7 +165,10 @@ export const networkPatch = named(
       "MTU of its workloads. Null: the largest that the underlay carries.",
     ],
     allowedNodes: [allowedNodesPatch.optional(), "Nodes that may attach. Null: any."],
-    unguardedNodes: [ids.nullish(), `${UNGUARDED} Replaces the whole list; null: none.`],
+    unguardedNodes: [
+      nodes.nullish(),
+      `${UNGUARDED} Ids or hostnames. Replaces the whole list; null: none.`,
+    ],
     rotationIntervalMs: [
       rotationIntervalMs.nullish(),
       "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",

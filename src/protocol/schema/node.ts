@@ -55,7 +55,7 @@ const csr = bytesText(8192);
 const certificate = bytesText(16384);
 const roots = z.array(certificate).max(16);
 
-const site = readBy(parseSiteName);
+export const site = readBy(parseSiteName);
 const publicAddresses = listOf(
   readBy((text) => parsePublicAddress(text, 1)),
   0,

@@ -11,13 +11,14 @@ export const routeRequest = named(
   shape({
     prefix: [addressText, PREFIX],
     via: [
-      reference.optional(),
+      reference.nullish(),
       "Name, alias, address or id of an endpoint, or the name of a host. By default the own interface of `node`.",
     ],
     node: [
       reference.optional(),
       "Id or hostname of the endpoint's node. With it, the endpoint need not exist yet.",
     ],
+    nodeId: [reference.optional(), "The same, as answers name it."],
     keepsSource: [z.boolean().optional(), `${KEEPS_SOURCE} False by default.`],
   }),
 );

@@ -4,6 +4,7 @@ import type { CountReport } from "../../model/mod.ts";
 import { MAX_RULES, RULE_ID } from "../mod.ts";
 import { id, labels, lineOfText, listOf, recordOf, reference, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
+import { takingBack } from "./write_back.ts";
 
 const ruleId = z.string().regex(RULE_ID, {
   error: "The id of a rule is 12 characters of a-z and 2-7",
@@ -35,37 +36,16 @@ const ruleRequest = named(
     nodes: [
       listOf(
         reference,
-        1,
+        0,
         MAX_RULES.hosts,
         `A rule lists at most ${MAX_RULES.hosts} hosts: give them a label`,
       ).optional(),
-      "Ids or hostnames. The rule's names count only on these hosts, and on those of `nodeLabels`. Without both: on all.",
+      "Ids or hostnames. The rule's names count only on these hosts, and on those of `nodeLabels`. With both absent, or both empty: on all.",
     ],
     nodeLabels: [labels.optional(), "A host is trusted if a manager has given it all of these."],
   }),
 );
 export type RuleRequest = z.output<typeof ruleRequest>;
-
-const ruleRequests = listOf(
-  ruleRequest,
-  0,
-  MAX_RULES.network,
-  `A network has at most ${MAX_RULES.network} rules`,
-);
-
-export const ruleAddition = shape({ rules: [ruleRequests, "All are added, or none."] });
-
-export const ruleReplacement = shape({
-  rules: [ruleRequests, "All rules that the network has afterwards."],
-  defaultAction: [defaultAction.optional(), `${DEFAULT_ACTION} Absent: it does not change.`],
-});
-export type RuleReplacement = z.output<typeof ruleReplacement>;
-
-export const ruleChangeQuery = shape({
-  dryRun: [z.enum(["true", "false"]).optional(), "True: only says what would change."],
-});
-
-export const ruleQuery = shape({ id: [ruleId, "That of the rule."] });
 
 const ruleView = named(
   "Rule",
@@ -81,6 +61,33 @@ const ruleView = named(
   }),
 );
 export type RuleView = z.output<typeof ruleView>;
+
+const ruleRequests = listOf(
+  takingBack(ruleRequest, ruleView, null),
+  0,
+  MAX_RULES.network,
+  `A network has at most ${MAX_RULES.network} rules`,
+);
+
+export const ruleAddition = shape({ rules: [ruleRequests, "All are added, or none."] });
+
+export const ruleReplacement = shape({
+  rules: [
+    ruleRequests.optional(),
+    "All rules that the network has afterwards. Required, unless there is `items`.",
+  ],
+  items: [ruleRequests.optional(), "The same, as `GET` names it."],
+  defaultAction: [defaultAction.optional(), `${DEFAULT_ACTION} Absent: it does not change.`],
+});
+export type RuleReplacement = Omit<z.output<typeof ruleReplacement>, "rules" | "items"> & {
+  readonly rules: readonly RuleRequest[];
+};
+
+export const ruleChangeQuery = shape({
+  dryRun: [z.enum(["true", "false"]).optional(), "True: only says what would change."],
+});
+
+export const ruleQuery = shape({ id: [ruleId, "That of the rule."] });
 
 export const rulesView = shape({
   defaultAction: [defaultAction, DEFAULT_ACTION],

@@ -8,6 +8,8 @@ export interface Notes {
   readonly words?: Readonly<Record<string, string>>;
   /** The type of `model` whose comments describe the other fields: `Settings`, `Projection.node`. */
   readonly model?: string;
+  /** Of a field: a request may have it, and cannot set it. */
+  readonly readOnly?: true;
 }
 
 /** The words are kept beside the schemas. zod's own `describe` would copy a schema for each field. */

@@ -11,6 +11,7 @@ import {
 import type { ClusterPatch, ClusterView } from "../../../protocol/schema/mod.ts";
 import { joinReply, joinRequest } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
 import { type ClusterContext, clusterRoute, patching, submit } from "../cluster_context.ts";
 import type { View } from "../control.ts";
@@ -42,7 +43,7 @@ const updateCluster = clusterRoute({
   status: 200,
   conditional: "if-match",
   problems: ["revision-mismatch"],
-  body: clusterPatch,
+  body: takingBack(clusterPatch, clusterView),
   query: noQuery,
   reply: clusterView,
   handle: (call) =>

@@ -24,6 +24,7 @@ import {
   pageOf as pageSchema,
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
+import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
 import {
   type ClusterCall,
@@ -38,6 +39,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf } from "../page.ts";
+import { askedBy } from "../written_back.ts";
 import { findSilentNodes, rethrowWithRemedy } from "./name_takeover.ts";
 
 const NETWORK_IN_PATH = { in: "path", field: "network" } as const;
@@ -200,7 +202,7 @@ const renameEndpoint = clusterRoute({
     "subnet-exhausted",
     "upgrade-needed",
   ],
-  body: endpointPatch,
+  body: takingBack(endpointPatch, endpointView),
   query: noQuery,
   reply: endpointView,
   handle: (call) =>
@@ -210,7 +212,8 @@ const renameEndpoint = clusterRoute({
       if (object !== undefined) {
         assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
       }
-      const { name, aliases, hasPods, claim } = call.body;
+      const { name, aliases, hasPods, claim } = askedBy(call.body, () =>
+        object && viewOfIn(view)(object), ["id", "networkId", "nodeId", "ip", "mac", "ports"]);
       const asked = {
         ...(name !== undefined && { name }),
         ...(aliases !== undefined && { aliases: aliases ?? [] }),
@@ -229,7 +232,9 @@ const renameEndpoint = clusterRoute({
           ...(claim && { claim: { ports: claim.publish.map(publishedPortOf) } }),
           ...silent,
         },
-      }, { found, fieldOf: fieldOfPatch }).catch((error) => rethrowWithRemedy(view, silent, error));
+      }, { found, fieldOf: fieldOfPatch }).catch((error) =>
+        rethrowWithRemedy(view, silent, error)
+      );
       const endpoint = valueOf("endpoint.rename", value);
       return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
     }),

@@ -1,18 +1,7 @@
-import type { AllowedNodes, CommandBodies, MemberReport, Network } from "../../../model/mod.ts";
+import type { MemberReport, Network } from "../../../model/mod.ts";
 import { type Answer, ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
-import {
-  DEFAULT_KUBERNETES_RANGES,
-  joinableOf,
-  MULTICAST_PACKETS_PER_SECOND,
-  optionChangesOf,
-  optionsOf,
-} from "../../../protocol/mod.ts";
-import type {
-  AllowedNodesRequest,
-  NetworkPatch,
-  NetworkRequest,
-  NetworkView,
-} from "../../../protocol/schema/mod.ts";
+import { joinableOf, optionsOf } from "../../../protocol/mod.ts";
+import type { NetworkView } from "../../../protocol/schema/mod.ts";
 import {
   joinableNetwork,
   networkPatch,
@@ -27,6 +16,7 @@ import {
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
 import { closingQuery } from "../../../protocol/schema/prefix_uses.ts";
+import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { isAllowed, mergeNetworkUpdate, valueOf } from "../../state/mod.ts";
 import {
   type ClusterContext,
@@ -41,6 +31,16 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf } from "../page.ts";
+import {
+  allowedNodesOf,
+  changesOf,
+  encryptionOf,
+  intervalIn,
+  kubernetesOf,
+  newOptionsOf,
+  withNodeIds,
+} from "../spec/network_request.ts";
+import { askedBy } from "../written_back.ts";
 import { closingOf, listClosingPrefixes, requireUnused } from "./closing.ts";
 import { encryptionView } from "./encryption_view.ts";
 
@@ -63,26 +63,32 @@ const createNetwork = clusterRoute({
     "upgrade-needed",
     "not-found",
   ],
-  body: networkRequest,
+  body: takingBack(networkRequest, networkView),
   query: closingQuery,
   reply: networkView,
   handle: async (call) => {
-    const { name, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, internal } = call.body;
     const { control } = call.context;
-    const { state } = await control.leader().read();
+    const found = new Found(await control.leader().read(), call);
+    const { state } = found.view;
+    const { name, subnet, labels, mtuBytes = null, allowedNodes, unguardedNodes, internal } =
+      withNodeIds(call.body, found);
     const body = {
       id: control.newId(),
       name,
       ...(subnet === undefined ? {} : { subnet }),
       labels: labels ?? {},
-      ...(mtuBytes === undefined ? {} : { mtuBytes }),
+      ...(mtuBytes === null ? {} : { mtuBytes }),
       allowedNodes: allowedNodesOf(allowedNodes),
       ...(unguardedNodes === undefined ? {} : { unguardedNodes }),
       internal: internal ?? false,
       ...kubernetesOf(call.body),
       ...newOptionsOf(call.body),
     };
-    const encryption = encryptionOf(call.body);
+    const encryption = encryptionOf({
+      ...call.body,
+      rotationIntervalMs: call.body.rotationIntervalMs ??
+        intervalIn(call.body).rotationIntervalMs ?? undefined,
+    });
     await requireUnused(call, {
       command: { kind: "network.create", body },
       prefixes: closingOf(body, state.settings.addressPool),
@@ -91,7 +97,7 @@ const createNetwork = clusterRoute({
       ...originOf(call),
       network: { ...body, ...encryption },
     });
-    const network = valueOf("network.create", doneOf(outcome, { fieldOf: fieldOfCreation }));
+    const network = valueOf("network.create", doneOf(outcome, { found, fieldOf: fieldOfCreation }));
     return { ...answerOf(network, state), location: `/v1/networks/${network.id}` };
   },
 });
@@ -173,14 +179,23 @@ const updateNetwork = clusterRoute({
     "pool-exhausted",
     "upgrade-needed",
   ],
-  body: networkPatch,
+  body: takingBack(networkPatch, networkView),
   query: noQuery,
   reply: networkView,
   handle: (call) =>
     patching(call, async (found) => {
       const { view } = found;
       const { id, object } = found.network(call.param, IN_PATH);
-      const update = { id, ...changesOf(call.body) };
+      const patch = askedBy(call.body, () => object && liveViewOf(object, view), [
+        "id",
+        "name",
+        "vni",
+        "subnet",
+        "internal",
+        "encrypted",
+        "kubernetes",
+      ]);
+      const update = { id, ...changesOf(withNodeIds({ ...intervalIn(patch), ...patch }, found)) };
       const body = found.mergesInState ? { ...update, ...found.revisionAsked() } : {
         ...mergeNetworkUpdate(object ?? { labels: {}, allowedNodes: "any" }, update),
         ...found.revisionFor(object),
@@ -202,7 +217,8 @@ const rotateNetwork = clusterRoute({
     "Give an encrypted network a new key now; hosts move to it one by one, and lose no packet",
   access: "operator",
   status: 200,
-  problems: ["not-found", "not-encrypted", "epoch-conflict"],
+  conditional: "if-match",
+  problems: ["not-found", "not-encrypted", "revision-mismatch", "epoch-conflict"],
   body: nothing,
   query: noQuery,
   reply: networkView,
@@ -211,7 +227,13 @@ const rotateNetwork = clusterRoute({
     const view = await control.leader().read();
     const { state } = view;
     const found = new Found(view, call);
-    const { id } = found.network(call.param, IN_PATH);
+    const { id, object } = found.network(call.param, IN_PATH);
+    // A new key undoes no change, so the leader's check is enough.
+    if (object !== undefined && (call.ifRevision ?? object.revision) !== object.revision) {
+      throw new ApiProblem("revision-mismatch", `${object.name} has changed: read it again`, {
+        details: { revision: object.revision },
+      });
+    }
     const outcome = await control.leader().rotateNetwork({ ...originOf(call), networkId: id });
     const network = valueOf("network.rotate", doneOf(outcome, { found, fieldOf: () => null }));
     return answerOf(network, state);
@@ -302,70 +324,6 @@ function viewOf(
   };
 }
 
-function encryptionOf({ encrypted, rotationIntervalMs }: NetworkRequest) {
-  if (encrypted !== true) {
-    if (rotationIntervalMs === undefined) return {};
-    throw new ApiProblem(
-      "invalid-value",
-      '"rotationIntervalMs" is of encrypted networks only: add "encrypted": true, or leave it out',
-      { field: "/rotationIntervalMs" },
-    );
-  }
-  return { encryption: rotationIntervalMs === undefined ? {} : { rotationIntervalMs } };
-}
-
-function kubernetesOf({ kubernetes }: NetworkRequest) {
-  if (kubernetes === undefined) return {};
-  const defaults = DEFAULT_KUBERNETES_RANGES;
-  const { podRange = defaults.podRange, serviceRange = defaults.serviceRange } = kubernetes;
-  return { kubernetes: { podRange, serviceRange } };
-}
-
-/** What only repeats a default is left out, so that it needs no format level. */
-function newOptionsOf(request: NetworkRequest) {
-  const { ipv6, subnet6, multicast } = request;
-  return {
-    ...(ipv6 !== undefined && (ipv6 || subnet6 !== undefined) && { ipv6 }),
-    ...optionsOf({ ...request, multicast: multicast && multicastOf(multicast) }),
-  };
-}
-
-function multicastOf({ packetsPerSecond }: NonNullable<NetworkPatch["multicast"]>) {
-  return { packetsPerSecond: packetsPerSecond ?? MULTICAST_PACKETS_PER_SECOND.usual };
-}
-
-/** A client's patch in the fields of the command. */
-function changesOf(patch: NetworkPatch): Omit<CommandBodies["network.update"], "id"> {
-  const { labels, mtuBytes, allowedNodes, unguardedNodes, rotationIntervalMs, ipv6, multicast } =
-    patch;
-  return {
-    ...(labels !== undefined && { labelsPatch: labels }),
-    ...(mtuBytes !== undefined && { mtuBytes }),
-    ...(allowedNodes !== undefined && allowedChangeOf(allowedNodes ?? "any")),
-    ...(unguardedNodes !== undefined && { unguardedNodes: unguardedNodes ?? [] }),
-    ...(rotationIntervalMs !== undefined && { rotationIntervalMs }),
-    ...(ipv6 !== undefined && { ipv6 }),
-    ...optionChangesOf({ ...patch, multicast: multicast && multicastOf(multicast) }),
-    ...(multicast && multicast.packetsPerSecond === undefined && { keepsMulticast: true }),
-  };
-}
-
-function allowedChangeOf(patch: NonNullable<NetworkPatch["allowedNodes"]>) {
-  if (patch === "any") return { allowedNodes: patch };
-  const { ids, labels } = patch;
-  return {
-    allowedNodesPatch: {
-      ...(ids !== undefined && { ids: ids ?? [] }),
-      ...(labels !== undefined && { labels }),
-    },
-  };
-}
-
 /** The client's request has `encrypted` where the command has secrets. */
 const fieldOfCreation: FieldNames = (field) =>
   field.startsWith("/encryption") ? "/encrypted" : field;
-
-function allowedNodesOf(asked: AllowedNodesRequest | undefined): AllowedNodes {
-  if (asked === undefined || asked === "any") return "any";
-  return { ids: asked.ids ?? [], labels: asked.labels ?? {} };
-}

@@ -17,6 +17,7 @@ import {
   pageOf as pageSchema,
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
+import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { mergeNodeUpdate, valueOf } from "../../state/mod.ts";
 import {
   type ClusterContext,
@@ -28,6 +29,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf } from "../page.ts";
+import { askedBy } from "../written_back.ts";
 import { autolockView } from "./autolock_routes.ts";
 import { placeChangeOf } from "./node_place.ts";
 
@@ -90,7 +92,7 @@ const updateNode = clusterRoute({
     "encryption-unavailable",
     "upgrade-needed",
   ],
-  body: nodePatch,
+  body: takingBack(nodePatch, nodeView),
   query: departureQuery,
   reply: nodeView,
   handle: (call) =>
@@ -98,8 +100,14 @@ const updateNode = clusterRoute({
       const { view } = found;
       const { principal } = call.context;
       const { id, object } = found.node(call.param, IN_PATH);
-      const { labels, role } = call.body;
-      const place = object === undefined ? {} : placeChangeOf(call.body, object, view.state);
+      const patch = askedBy(call.body, () => object && viewOf(object, view), [
+        "id",
+        "hostname",
+        "controlAddress",
+        "vtepAddress",
+      ]);
+      const { labels, role } = patch;
+      const place = object === undefined ? {} : placeChangeOf(patch, object, view.state);
       // A site decides what is sent in the clear, and public addresses where hosts look for managers.
       if (Object.keys(place).length > 0) assertNoOperator(principal, "change the place of a node");
       if (role !== undefined && role !== (object?.role ?? "worker")) {

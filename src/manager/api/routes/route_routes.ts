@@ -11,6 +11,7 @@ import {
   routeRequest,
   routeView,
 } from "../../../protocol/schema/route.ts";
+import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
 import {
   type ClusterContext,
@@ -33,26 +34,28 @@ const addRoute = clusterRoute({
   summary: "Lead a prefix to an endpoint; it is no error if the route exists with that endpoint",
   access: "operator",
   status: 201,
+  conditional: "if-match",
   problems: [
     "not-found",
+    "revision-mismatch",
     "node-not-allowed",
     "subnet-taken",
     "subnet-in-use-on-host",
     "routes-exhausted",
     "upgrade-needed",
   ],
-  body: routeRequest,
+  body: takingBack(routeRequest, routeView, "state"),
   query: closingQuery,
   reply: routeView,
   handle: async (call) => {
-    const { prefix, via, keepsSource } = call.body;
+    const { prefix, via = null, node: host = call.body.nodeId, keepsSource } = call.body;
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const network = found.must(found.network(call.param, IN_PATH).object);
-    const node = call.body.node === undefined
+    const node = host === undefined
       ? undefined
-      : found.must(found.node(call.body.node, { field: "/node" }).object);
-    const target = via === undefined
+      : found.must(found.node(host, { field: "/node" }).object);
+    const target = via === null
       ? node && { nodeId: node.id, via: null }
       : findRouteTarget(view.state, network, { prefix, via, node });
     if (target === undefined) {
@@ -62,7 +65,13 @@ const addRoute = clusterRoute({
     }
     const command: Command = {
       kind: "route.add",
-      body: { networkId: network.id, prefix, ...target, ...(keepsSource && { keepsSource }) },
+      body: {
+        networkId: network.id,
+        prefix,
+        ...target,
+        ...(keepsSource && { keepsSource }),
+        ...found.tagAsked(),
+      },
     };
     if (!view.state.routes(network.id).some((route) => route.prefix === prefix)) {
       const hosts = new Set(
@@ -92,11 +101,15 @@ const listRoutes = clusterRoute({
   body: nothing,
   query: routePageQuery,
   reply: routePage,
+  isTagged: true,
   handle: async (call) => {
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
-    const { id } = found.must(found.network(call.param, IN_PATH).object);
-    return { body: pageOfRoutes(view, view.state.routes(id), call.query) };
+    const network = found.must(found.network(call.param, IN_PATH).object);
+    return {
+      body: pageOfRoutes(view, view.state.routes(network.id), call.query),
+      revision: view.state.tagOf(network, "routes"),
+    };
   },
 });
 
@@ -124,7 +137,8 @@ const deleteRoute = clusterRoute({
   summary: "Delete a route, or free the prefix of a node that has no pods any more",
   access: "operator",
   status: 204,
-  problems: ["not-found", "in-use", "upgrade-needed"],
+  conditional: "if-match",
+  problems: ["not-found", "in-use", "revision-mismatch", "upgrade-needed"],
   body: nothing,
   query: routeQuery,
   reply: nothing,
@@ -133,7 +147,7 @@ const deleteRoute = clusterRoute({
     const { id } = found.network(call.param, IN_PATH);
     await submit(call, {
       kind: "route.delete",
-      body: { networkId: id, prefix: call.query.prefix },
+      body: { networkId: id, prefix: call.query.prefix, ...found.tagAsked() },
     }, { found, fieldOf: () => null });
     return { body: undefined };
   },

@@ -33,7 +33,8 @@ const CHANGE = {
   access: "operator",
   status: 200,
   bodyLimitBytes: MAX_RULES_BODY_BYTES,
-  problems: ["not-found", "rules-exhausted"],
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "rules-exhausted"],
   query: ruleChangeQuery,
   reply: ruleChangeView,
 } as const;
@@ -53,7 +54,17 @@ const replaceRules = clusterRoute({
   operationId: "replaceRules",
   summary: "Replace all rules of a network, and its default, in one step",
   body: ruleReplacement,
-  handle: async (call) => ({ body: await change(call, { removesOthers: true }) }),
+  handle: async (call) => {
+    const { items, rules = items, defaultAction } = call.body;
+    if (rules === undefined || (items !== undefined && rules !== items)) {
+      const detail = rules === undefined
+        ? '"rules" is missing'
+        : 'Give only one of "rules" and "items"';
+      throw new ApiProblem("invalid-value", detail, { field: "/rules" });
+    }
+    const asked = { ...call, body: { rules, defaultAction } };
+    return { body: await change(asked, { removesOthers: true }, items && "/items") };
+  },
 });
 
 const listRules = clusterRoute({
@@ -67,6 +78,7 @@ const listRules = clusterRoute({
   body: nothing,
   query: noQuery,
   reply: rulesView,
+  isTagged: true,
   handle: async (call) => {
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
@@ -74,7 +86,10 @@ const listRules = clusterRoute({
     const rules = view.state.rules(network.id);
     const subjects = new RuleSubjects(view.state, network.id, rules);
     const items = rules.map((rule) => subjects.viewOf(rule));
-    return { body: { defaultAction: network.defaultAction ?? "allow", items } };
+    return {
+      body: { defaultAction: network.defaultAction ?? "allow", items },
+      revision: view.state.tagOf(network, "rules"),
+    };
   },
 });
 
@@ -110,7 +125,8 @@ const deleteRule = clusterRoute({
   summary: "Delete a rule; the connections that only it has allowed end",
   access: "operator",
   status: 204,
-  problems: ["not-found"],
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch"],
   body: nothing,
   query: ruleQuery,
   reply: nothing,
@@ -119,7 +135,7 @@ const deleteRule = clusterRoute({
     const { id } = found.network(call.param, IN_PATH);
     await submit(call, {
       kind: "rules.change",
-      body: { networkId: id, add: [], remove: [call.query.id] },
+      body: { networkId: id, add: [], remove: [call.query.id], ...found.tagAsked() },
     }, { found, fieldOf: () => null });
     return { body: undefined };
   },
@@ -134,21 +150,26 @@ export const ruleRoutes: readonly Route<ClusterContext>[] = [
   deleteRule,
 ];
 
-const fieldOf: FieldNames = (field) =>
-  field === "/networkId"
-    ? null
-    : field.replace(/^\/add/, "/rules").replace(/\/trusted.*/, "/nodes");
-
 async function change(
   call: ClusterCall<RuleReplacement, { readonly dryRun?: string | undefined }>,
   others: Pick<CommandBodies["rules.change"], "removesOthers">,
+  list: string = "/rules",
 ): Promise<RuleChangeView> {
   const view = await call.context.control.leader().read();
   const found = new Found(view, call);
   const { id: networkId } = found.network(call.param, IN_PATH);
   const { rules, defaultAction } = call.body;
-  const add = rules.map((rule, at) => termsOf(rule, found, `/rules/${at}`));
-  const body = { networkId, add, remove: [], ...others, ...(defaultAction && { defaultAction }) };
+  const add = rules.map((rule, at) => termsOf(rule, found, `${list}/${at}`));
+  const body = {
+    networkId,
+    add,
+    remove: [],
+    ...others,
+    ...found.tagAsked(),
+    ...(defaultAction && { defaultAction }),
+  };
+  const fieldOf: FieldNames = (field) =>
+    field === "/networkId" ? null : field.replace(/^\/add/, list).replace(/\/trusted.*/, "/nodes");
   const done = call.query.dryRun === "true"
     ? doneOf(view.state.tryRuleChange(body), { found, fieldOf })
     : await submit(call, { kind: "rules.change", body }, { found, fieldOf });
@@ -171,8 +192,9 @@ function termsOf(rule: RuleRequest, found: Found, at: string): RuleTerms {
     return end.kind === "host" ? { kind: "host", nodeId: nodeIdOf(end.node, field) } : end;
   };
   const ids = nodes.map((node) => nodeIdOf(node, `${at}/nodes`));
-  // An empty choice is refused by the state. It must not pass for all hosts.
-  const isLimited = rule.nodes !== undefined || nodeLabels !== undefined;
+  // An empty choice is refused by the state. It must not pass for all hosts, unless it is the form that answers have.
+  const isLimited = (rule.nodes === undefined) !== (nodeLabels === undefined) ||
+    ids.length + Object.keys(nodeLabels ?? {}).length > 0;
   return {
     from: endOf("from"),
     to: endOf("to"),

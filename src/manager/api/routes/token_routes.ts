@@ -45,8 +45,10 @@ const createToken = clusterRoute({
   reply: tokenCreated,
   handle: async (call) => {
     const { control, principal } = call.context;
-    const { role, lifetimeMs, uses } = call.body;
+    const { role, lifetimeMs, uses, labels = {}, site } = call.body;
     if (role === "manager") assertNoOperator(principal, "make a token for managers");
+    // Operators may label any node, but may not move one: a site decides what is sent in the clear.
+    if (site !== undefined) assertNoOperator(principal, "make a token for a site");
     const { outcome, text } = await control.leader().createToken({
       ...originOf(call),
       token: {
@@ -54,6 +56,8 @@ const createToken = clusterRoute({
         role: role ?? "worker",
         lifetimeMs: lifetimeMs ?? DEFAULT_LIFETIME_MS,
         uses: uses ?? 1,
+        ...(Object.keys(labels).length > 0 && { labels }),
+        ...(site !== undefined && { site }),
         ...(principal.kind === "operator" && { operatorId: principal.id }),
       },
     });
@@ -150,12 +154,14 @@ function presentViewOf(token: Token, { now, rootHistory }: View["state"]): Token
 
 /** The token without the hash of its secret, which no client may see. */
 function viewOf(token: Token, now: Moment): TokenView {
-  const { id, role, usesLeft, lifetimeMs, revision } = token;
+  const { id, role, usesLeft, lifetimeMs, labels, site, revision } = token;
   const createdAtMs = dateMs(token.created, now);
   return {
     id,
     role,
     usesLeft,
+    labels,
+    site,
     createdAt: formatTime(createdAtMs),
     expiresAt: formatTime(createdAtMs + lifetimeMs),
     revision,

@@ -4,7 +4,7 @@ import * as z from "zod";
 import type { Json, Principal } from "../../../base/mod.ts";
 import { keepingLogger, type LogLine } from "../../../base/testing/logger.ts";
 import { type Described, PROBLEMS } from "../../../protocol/http/mod.ts";
-import { openApiDocument } from "../../../protocol/http/testing/document.ts";
+import { hasEtag, openApiDocument } from "../../../protocol/http/testing/document.ts";
 import { type ClusterApp, clusterAppRoutes, createClusterApp } from "../cluster_app.ts";
 import { TestControl } from "./control.ts";
 
@@ -96,6 +96,7 @@ export async function checkAnswer(
   } else if (route !== undefined && !streams) {
     assert.equal(status, route.status, text);
     route.reply.parse(json);
+    assert.equal(headers.has("etag"), hasEtag(route), `The ETag of ${method} ${route.path}`);
   }
   return { status, headers, json, text };
 }

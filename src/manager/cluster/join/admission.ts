@@ -22,6 +22,7 @@ import { RejectedError } from "../rejected_error.ts";
 import type { Issuer } from "./issuer.ts";
 import { Placement } from "./placement.ts";
 import { PROBE_BYTES } from "./site_probe.ts";
+import { labelsAtJoin, requireTokenSite } from "./token_grants.ts";
 import type { Witnesses } from "./witnesses.ts";
 
 const MAX_CLOCK_SKEW_MS = 5 * 60_000;
@@ -29,6 +30,7 @@ const MAX_CLOCK_SKEW_MS = 5 * 60_000;
 /** What the leader has found out about a request. */
 interface Admitted extends Pick<Token, "role" | "secretHash"> {
   readonly publicKey: ReturnType<Issuer["readRequest"]>["publicKey"];
+  readonly labelled: ReturnType<typeof labelsAtJoin>;
   readonly site: string;
   readonly peerAddress: string;
 }
@@ -73,7 +75,10 @@ export class MemberAdmission {
   async join(request: JoinRequest, peerAddress: string, self: Node): Promise<JoinReply> {
     const { state } = this.#log;
     const secretHash = hashSecret(decodeSecret(request.secret));
-    const { role } = this.#findToken(secretHash);
+    const token = this.#findToken(secretHash);
+    const { role } = token;
+    const labelled = labelsAtJoin(token, request);
+    requireTokenSite(token, request);
     this.#checkClock(request.nowMs);
     const { publicKey, spkiHash } = this.#issuer.readRequest(request.csr);
     const joiner = {
@@ -84,13 +89,14 @@ export class MemberAdmission {
       port: state.settings.plainVxlanPort,
     };
     const admit = (site: string) =>
-      this.#admit(request, { secretHash, role, publicKey, site, peerAddress });
+      this.#admit(request, { secretHash, role, labelled, publicKey, site, peerAddress });
     // It has lost the answer, and keeps its place.
     const known = state.nodeBySpki(spkiHash);
     if (known !== undefined) return await admit(siteOf(known));
     const tryFirst = (site: string) => this.#trials.join(request, site, () => admit(site));
+    // The site of a token is no typo of the host, so the first host founds it.
     return await this.#placement.place(
-      request,
+      token.site === undefined ? request : { ...request, newSite: !state.sites.has(token.site) },
       joiner,
       self,
       role === "manager" ? tryFirst : admit,
@@ -98,18 +104,15 @@ export class MemberAdmission {
   }
 
   async #admit(
-    { facts, labels = {}, publicAddresses }: JoinRequest,
-    { secretHash, role, publicKey, site, peerAddress }: Admitted,
+    { facts, publicAddresses }: JoinRequest,
+    { secretHash, role, labelled, publicKey, site, peerAddress }: Admitted,
   ): Promise<JoinReply> {
     const id = newId(this.#random);
     const certificate = await this.#issuer.issueNode(this.#log.state, { id, role, publicKey });
-    // Labels decide on which networks a node may be. A manager can set them anyway.
-    const claimedLabels = role === "worker" ? Object.keys(labels).sort() : [];
-    const claims = claimedLabels.length > 0 && { claimedLabels };
     const place = placeOf({ site, publicAddresses });
     const joined = await this.#log.commit({ kind: "anonymous" }, {
       kind: "node.join",
-      body: { secretHash, node: { id, role, labels, ...claims, ...place, facts, certificate } },
+      body: { secretHash, node: { id, role, ...labelled, ...place, facts, certificate } },
     });
     this.#logger.info("A node has joined", {
       node: joined.id,

@@ -4,10 +4,12 @@ import { decodeBase64url, encodeBase32, encodeBase64url, equalBytes } from "../.
 import { HandClock } from "../../../base/testing/clock.ts";
 import { checkCsr, createKeyAndCsr, verifyPeer } from "../../../lib/ca/mod.ts";
 import type { JoinRequest } from "../../../model/mod.ts";
+import { OWN_LEVEL } from "../../../protocol/mod.ts";
 import { RejectedError } from "../mod.ts";
 import { factsOf, TestPlane, testRandom } from "../testing/plane.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
+const ABLE = { featureLevel: OWN_LEVEL, encryption: "ok" };
 
 /** A host that answers probes, like one that joins. No other test uses its address. */
 class Joiner implements AsyncDisposable {
@@ -66,11 +68,11 @@ function refusal(code: string, text = /./): (error: unknown) => boolean {
     error instanceof RejectedError && error.code === code && text.test(error.message);
 }
 
-async function setUp(answer?: (probe: Uint8Array) => Uint8Array | null) {
+async function setUp(answer?: (probe: Uint8Array) => Uint8Array | null, facts = {}) {
   const joiner = await Joiner.start(answer);
   const cluster = await TestPlane.found({
     settings: { plainVxlanPort: joiner.port },
-    facts: factsOf("first", { vtepAddress: "127.0.0.1" }),
+    facts: factsOf("first", { vtepAddress: "127.0.0.1", ...facts }),
   });
   return { joiner, cluster };
 }
@@ -263,3 +265,43 @@ Deno.test("an invalid request is refused before any address is probed", sanitize
   assert.equal(heard, 0);
   assert.equal(cluster.plane.state.nodes.size, 1);
 });
+
+Deno.test(
+  "a token's labels are trusted, and a host can neither change them nor add to them",
+  sanitized,
+  async () => {
+    const { joiner, cluster } = await setUp(undefined, ABLE);
+    await using _ = joiner;
+    await using __ = cluster;
+    const { secret } = await cluster.token({ labels: { role: "till" } });
+    const join = (labels: Record<string, string>) =>
+      cluster.plane.leader().join(joiner.request(secret, { labels }), joiner.address);
+    await assert.rejects(
+      join({ role: "vault" }),
+      refusal("invalid-value", /The token sets the label "role"/),
+    );
+    const node = cluster.plane.state.nodes.get((await join({ tier: "db" })).nodeId);
+    assert.deepEqual([node?.labels, node?.claimedLabels], [{ role: "till", tier: "db" }, ["tier"]]);
+  },
+);
+
+Deno.test(
+  "a token's site is the only one for its hosts, and replaces no proof",
+  sanitized,
+  async () => {
+    const { joiner, cluster } = await setUp(() => null, ABLE);
+    await using _ = joiner;
+    await using __ = cluster;
+    const join = async (site: string, asked: Partial<JoinRequest>) =>
+      cluster.plane.leader().join(
+        joiner.request((await cluster.token({ site })).secret, asked),
+        joiner.address,
+      );
+    for (const asked of [{}, { site: "default" }, { newSite: true }]) {
+      await assert.rejects(join("shop", asked), refusal("invalid-value", /--site shop$/));
+    }
+    await assert.rejects(join("default", { site: "default" }), refusal("address-unreachable"));
+    const facts = factsOf("till", ABLE);
+    assert.equal((await join("shop", { site: "shop", facts })).site, "shop");
+  },
+);

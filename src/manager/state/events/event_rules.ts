@@ -134,8 +134,8 @@ function showAuthority(tables: Tables): Shown {
 function showToken(tables: Tables, { id }: Identified): Shown | undefined {
   const token = tables.tokens.get(id);
   if (token === undefined) return undefined;
-  const { role, usesLeft, lifetimeMs } = token;
-  const fields = { role, uses: usesLeft, lifetimeMs };
+  const { role, usesLeft, lifetimeMs, site, labels = {} } = token;
+  const fields = { role, uses: usesLeft, lifetimeMs, site, ...sorted("labels.", labels) };
   return { kind: "token", id, name: "", fields };
 }
 

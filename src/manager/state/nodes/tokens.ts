@@ -28,6 +28,8 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         created: tables.now,
         lifetimeMs: Math.max(0, Math.min(body.lifetimeMs, limitMs)),
         ...(operatorId !== undefined && { operatorId }),
+        ...(body.labels !== undefined && { labels: body.labels }),
+        ...(body.site !== undefined && { site: body.site }),
         usesLeft: body.uses,
         revision,
         ...(body.rootNumber !== undefined && { rootNumber: body.rootNumber }),

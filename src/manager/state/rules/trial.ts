@@ -4,6 +4,7 @@ import { checkBody } from "../bodies.ts";
 import { featureAbove, refusalOfFeature } from "../levels.ts";
 import { jsonOf } from "../outcome.ts";
 import { Rejected } from "../rejected.ts";
+import { conditional } from "../spec/tags.ts";
 import type { Tables } from "../tables.ts";
 import { terms } from "./checks.ts";
 import { planRules } from "./rules.ts";
@@ -15,7 +16,7 @@ export function tryRuleChange(tables: Tables, given: CommandBodies["rules.change
     const body = checkBody(kind, given);
     const feature = featureAbove(tables.level, { kind, body });
     if (feature !== undefined) throw new Rejected(refusalOfFeature(tables, feature));
-    const value = jsonOf(kind, planRules(tables, body).value);
+    const value = jsonOf(kind, conditional("rules", planRules)(tables, body).value);
     return { ok: true, revision: tables.revision, value };
   } catch (error) {
     if (!(error instanceof Rejected)) throw error;

@@ -114,7 +114,7 @@ export const token: Check<Token> = object({
   lifetimeMs: integer(0, ANY),
   usesLeft: integer(0, 100_000),
   revision,
-}, { operatorId: id, rootNumber: revision });
+}, { operatorId: id, rootNumber: revision, labels, site });
 
 export const operator: Check<Operator> = object({
   id,

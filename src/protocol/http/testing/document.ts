@@ -1,5 +1,5 @@
 // The entry of the folder lacks this, so that a worker does not load it.
-export { openApiDocument } from "../document.ts";
+export { hasEtag, openApiDocument } from "../document.ts";
 
 /** Where the document has a field or a parameter without a description. */
 export function undescribed(document: unknown, at = ""): string[] {

@@ -5,15 +5,20 @@ import { command, group, option, severalArguments } from "../../command.ts";
 import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand, noteToken } from "../../join_command.ts";
-import { choice, client, duration, integer, reference } from "../../options.ts";
+import { choice, client, duration, integer, labelOptions, reference } from "../../options.ts";
+import { siteName } from "../../place_options.ts";
 import type { Ports } from "../../ports.ts";
-import { print } from "../../print.ts";
+import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
-import { formatTable } from "../../table.ts";
+import { formatLabels, formatTable } from "../../table.ts";
 
 const create = command("create", {
   brief: "Make a token, and print the command that joins with it.",
-  examples: ["agent token create", "agent token create --uses 20 --lifetime 1h"],
+  examples: [
+    "agent token create",
+    "agent token create --uses 20 --lifetime 1h",
+    "agent token create --uses 50 --label role=till --site shop7",
+  ],
   parameters: {
     ...client,
     role: option(
@@ -23,14 +28,27 @@ const create = command("create", {
     ),
     lifetimeMs: option("--lifetime", duration, "How long it can be used; 24h by default."),
     uses: option("--uses", integer("N", 1), "How many hosts may join with it; 1 by default."),
+    labels: labelOptions(
+      "--label",
+      "A label for its hosts, which rules and --allow-label trust; can be given several times.",
+    ),
+    site: option("--site", siteName, "The site of its hosts. The first host founds a new one."),
   },
-  run: async (ports, { runDir, format, ...request }) => {
+  run: async (ports, { runDir, format, labels, ...request }) => {
     const agent = await clusterClient(ports, runDir);
     const address = await agent.managerAddress();
-    const created = await agent.createToken(request);
+    // An older leader refuses the field.
+    const created = await agent.createToken({
+      ...request,
+      ...(Object.keys(labels).length > 0 && { labels }),
+    });
     const command = joinCommand(address, created.token);
     print(ports, format, { ...created, joinCommand: command }, () => `${command}\n`);
     noteToken(ports, created);
+    const { site } = created;
+    if (site !== undefined && !(await agent.nodes()).some((node) => node.site === site)) {
+      note(ports, `There is no site ${site} yet: the first host that joins founds it.`);
+    }
     return EXIT_CODES.ok;
   },
 });
@@ -42,12 +60,19 @@ const ls = command("ls", {
   run: async (ports, { runDir, format }) => {
     const agent = await clusterClient(ports, runDir);
     const tokens = await agent.tokens();
+    const hasGrants = tokens.some(({ site, labels }) => (site ?? labels) !== undefined);
     print(ports, format, { items: tokens, next: null }, () =>
       formatTable(
-        ["ID", "ROLE", "USES LEFT", "EXPIRES"],
+        ["ID", "ROLE", "USES LEFT", "EXPIRES", ...(hasGrants ? ["SITE", "LABELS"] : [])],
         tokens.map((
-          { id, role, usesLeft, expiresAt, dead },
-        ) => [id, role, String(usesLeft), dead ? "dead: its root was replaced" : expiresAt]),
+          { id, role, usesLeft, expiresAt, dead, site = "-", labels = {} },
+        ) => [
+          id,
+          role,
+          String(usesLeft),
+          dead ? "dead: its root was replaced" : expiresAt,
+          ...(hasGrants ? [site, formatLabels(labels)] : []),
+        ]),
       ));
     return EXIT_CODES.ok;
   },

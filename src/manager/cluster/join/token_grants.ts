@@ -1,0 +1,46 @@
+import { quote } from "../../../base/mod.ts";
+import type { JoinRequest, NewNode, Token } from "../../../model/mod.ts";
+import { RejectedError } from "../rejected_error.ts";
+
+/**
+ * The labels of a host that joins. They decide on which networks it may be, so those that a worker gives itself are only
+ * claims. A manager can set them anyway.
+ *
+ * @throws {RejectedError} when the host contradicts its token
+ */
+export function labelsAtJoin(
+  { role, labels: granted = {} }: Token,
+  { labels = {} }: JoinRequest,
+): Pick<NewNode, "labels" | "claimedLabels"> {
+  for (const [key, value] of Object.entries(granted)) {
+    if (!Object.hasOwn(labels, key) || labels[key] === value) continue;
+    throw new RejectedError({
+      code: "invalid-value",
+      message: `The token sets the label ${quote(key)} to ${
+        quote(value)
+      }: leave it out of the join`,
+      field: "/labels",
+    });
+  }
+  const claimedLabels = Object.keys(labels).filter((key) => !Object.hasOwn(granted, key)).sort();
+  return {
+    labels: { ...labels, ...granted },
+    ...(role === "worker" && claimedLabels.length > 0 && { claimedLabels }),
+  };
+}
+
+/**
+ * A host must ask for the site of its token. One that has named none reads it from the refusal, tries its IPsec, and asks
+ * again.
+ *
+ * @throws {RejectedError} when it does not
+ */
+export function requireTokenSite({ site }: Token, request: JoinRequest): void {
+  if (site === undefined || request.site === site) return;
+  throw new RejectedError({
+    code: "invalid-value",
+    message: `The token is for the site ${site}: join with --site ${site}`,
+    field: "/site",
+    details: { tokenSite: site },
+  });
+}
