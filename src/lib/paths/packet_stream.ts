@@ -98,7 +98,7 @@ export class PacketStream {
 
   /** Whether to give the connection up. */
   isDead(nowMs: number): boolean {
-    return this.#window.isStalled(nowMs) || nowMs - this.#heardAtMs > SILENCE_MS;
+    return this.#window.isStalled(nowMs, this.#heardAtMs) || nowMs - this.#heardAtMs > SILENCE_MS;
   }
 
   #take(kind: number, bytes: Uint8Array, nowMs: number): boolean {

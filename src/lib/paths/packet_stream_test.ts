@@ -34,7 +34,13 @@ Deno.test("frames beyond the window are dropped, and a datagram still passes", (
 });
 
 /** Floods a link that has an endless buffer. @returns its use and the longest wait in it, both in the last 5 of 20 s */
-function flood({ mbit, roundTripMs }: { readonly mbit: number; readonly roundTripMs: number }) {
+function flood(
+  { mbit, roundTripMs, laterMs = roundTripMs }: {
+    mbit: number;
+    roundTripMs: number;
+    laterMs?: number;
+  },
+) {
   const [sender, receiver, burst] = [open(), open(), frames(Math.ceil(mbit / 2))];
   const underWay: { readonly atMs: number; readonly bytes: Uint8Array }[] = [];
   let [freeAtMs, usedMs, queueMs] = [0, 0, 0];
@@ -46,7 +52,7 @@ function flood({ mbit, roundTripMs }: { readonly mbit: number; readonly roundTri
       queueMs = Math.max(queueMs, freeAtMs - nowMs);
       freeAtMs = Math.max(freeAtMs, nowMs) + takesMs;
       usedMs += takesMs;
-      underWay.push({ atMs: freeAtMs + roundTripMs, bytes });
+      underWay.push({ atMs: freeAtMs + (nowMs < 3_000 ? roundTripMs : laterMs), bytes });
     }
     while (underWay.length > 0 && underWay[0].atMs <= nowMs) {
       assert(receiver.stream.receive(underWay.splice(0, 1)[0].bytes, nowMs));
@@ -81,4 +87,19 @@ Deno.test("a connection is dead when nothing is acknowledged, or nothing comes",
   stream.send("frame", frames(1), 10_000);
   stream.send("frame", frames(1), 14_000);
   assert.deepEqual([stream.isDead(14_400), stream.isDead(14_401)], [false, true]);
+});
+
+Deno.test("a flood fills a link again after its round trip has grown", () => {
+  const { share, queueMs } = flood({ mbit: 40, roundTripMs: 20, laterMs: 100 });
+  assert(share > 0.9 && queueMs < 150, `${share} used, ${queueMs} ms`);
+});
+
+Deno.test("acknowledgements may be late while bytes arrive, but not for ever", () => {
+  const { stream } = open();
+  stream.send("frame", frames(1), 0);
+  for (let nowMs = 0; nowMs <= 60_000; nowMs += 1_000) {
+    assert(!stream.isDead(nowMs), `at ${nowMs} ms`);
+    assert(stream.receive(Uint8Array.of(1, 0, 1, 9), nowMs));
+  }
+  assert(stream.isDead(60_001));
 });

@@ -7,12 +7,19 @@ const MIN_WINDOW_BYTES = 64 << 10;
 const QUEUE_MS = 30;
 /** How long beyond four round trips bytes may wait for any acknowledgement. */
 const STALL_MS = 4_000;
+/** Maximum time for that while bytes arrive: on a slow link, acknowledgements wait behind the other end's window. */
+const LONGEST_STALL_MS = 60_000;
+/** How long round trips may be long at the smallest window before the shortest one is doubted (RFC 6817 lets it expire, too). */
+const DOUBT_MS = 5_000;
 /** The round trip that counts until one is measured. */
 const UNKNOWN_ROUND_TRIP_MS = 2_000;
 
 /**
  * Limits what a TCP connection has under way. TCP drops nothing, so without a limit a flood would fill every buffer, and delay
  * all else on the link. The window shrinks while round trips are longer than on the idle link.
+ *
+ * The link itself may get longer. To tell that from a queue, the smallest window is halved for one round trip: only a queue
+ * shrinks with it. A minimum that simply expired would take each lasting queue for the link.
  */
 export class SendWindow {
   #limitBytes = FIRST_WINDOW_BYTES;
@@ -21,6 +28,8 @@ export class SendWindow {
   /** The round trip that is being measured. */
   #sample: { readonly upToBytes: number; readonly atMs: number } | null = null;
   #shortestMs: number | null = null;
+  /** Since when round trips are long at the smallest window, and the shortest of those. */
+  #doubt: { readonly sinceMs: number; readonly shortestMs: number } | null = null;
   #wasFull = false;
   #progressAtMs = 0;
 
@@ -46,23 +55,32 @@ export class SendWindow {
     this.#acknowledgedBytes += bytes;
     this.#progressAtMs = nowMs;
     if (this.#sample !== null && this.#acknowledgedBytes >= this.#sample.upToBytes) {
-      this.#adapt(nowMs - this.#sample.atMs);
+      this.#adapt(nowMs - this.#sample.atMs, nowMs);
       this.#sample = null;
     }
     return true;
   }
 
   /** Whether the connection is as good as dead. TCP itself would go on trying for a quarter of an hour. */
-  isStalled(nowMs: number): boolean {
+  isStalled(nowMs: number, heardAtMs: number): boolean {
     const patienceMs = STALL_MS + 4 * (this.#shortestMs ?? UNKNOWN_ROUND_TRIP_MS);
-    return this.#openBytes > 0 && nowMs - this.#progressAtMs > patienceMs;
+    const waitedMs = nowMs - this.#progressAtMs;
+    return this.#openBytes > 0 && waitedMs > patienceMs &&
+      (nowMs - heardAtMs > patienceMs || waitedMs > LONGEST_STALL_MS);
   }
 
-  #adapt(roundTripMs: number): void {
+  #adapt(roundTripMs: number, nowMs: number): void {
+    const doubt = this.#doubt ?? { sinceMs: nowMs, shortestMs: roundTripMs };
+    const wasHalved = this.#limitBytes < MIN_WINDOW_BYTES;
+    if (wasHalved && roundTripMs > 0.75 * doubt.shortestMs) this.#shortestMs = doubt.shortestMs;
     this.#shortestMs = Math.min(this.#shortestMs ?? Infinity, roundTripMs);
     const isQueued = roundTripMs > 1.5 * this.#shortestMs + QUEUE_MS;
+    this.#doubt = isQueued && this.#limitBytes === MIN_WINDOW_BYTES
+      ? { ...doubt, shortestMs: Math.min(doubt.shortestMs, roundTripMs) }
+      : null;
     const wantedBytes = this.#limitBytes * (isQueued ? 0.75 : this.#wasFull ? 1.25 : 1);
     this.#limitBytes = Math.max(MIN_WINDOW_BYTES, Math.min(MAX_WINDOW_BYTES, wantedBytes));
+    if (this.#doubt !== null && nowMs - doubt.sinceMs >= DOUBT_MS) this.#limitBytes /= 2;
     this.#wasFull = false;
   }
 }
