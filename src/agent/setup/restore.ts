@@ -48,7 +48,9 @@ export function restoreBackup(
 
 function readBackup(path: string): Uint8Array {
   try {
-    return Deno.readFileSync(path);
+    const bytes = Deno.readFileSync(path);
+    if (bytes.length === 0) throw new Error(`${path} is empty`);
+    return bytes;
   } catch (cause) {
     const reason = messageOf(cause);
     throw new LifecycleError(`The backup cannot be read: ${reason}`, { cause });

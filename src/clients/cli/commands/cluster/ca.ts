@@ -1,4 +1,3 @@
-import { messageOf } from "../../../../base/mod.ts";
 import type { ExternalRoot } from "../../../../model/mod.ts";
 import type { AuthorityView, TokenCreated, TokenView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
@@ -6,6 +5,7 @@ import { clusterClient } from "../../api/cluster_client.ts";
 import { poll } from "../../api/poll.ts";
 import { command, flag, group, option, optionalArgument, severalArguments } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
+import { readInputFile } from "../../input_file.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand } from "../../join_command.ts";
 import { client, reference, text } from "../../options.ts";
@@ -140,15 +140,10 @@ function readExternal(ports: Ports, certificate?: string, key?: string): Externa
   if (certificate === undefined || key === undefined) {
     throw new CommandError(EXIT_CODES.usage, "Give both --external-cert and --external-key");
   }
-  try {
-    return { certificate: ports.process.readText(certificate), key: ports.process.readText(key) };
-  } catch (cause) {
-    throw new CommandError(
-      EXIT_CODES.failed,
-      `Cannot read the root or its key: ${messageOf(cause)}`,
-      { cause },
-    );
-  }
+  return {
+    certificate: readInputFile(ports, "the root", certificate),
+    key: readInputFile(ports, "the root's key", key),
+  };
 }
 
 /** A new token in the place of a dead one. */

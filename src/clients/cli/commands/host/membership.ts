@@ -1,9 +1,10 @@
-import { messageOf, parseSocketAddress, pastedSecret } from "../../../../base/mod.ts";
+import { parseSocketAddress, pastedSecret } from "../../../../base/mod.ts";
 import { parsePublicAddress } from "../../../../protocol/mod.ts";
 import type { TokenCreated } from "../../../../protocol/schema/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { argument, command, flag, option } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
+import { readInputFile } from "../../input_file.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand, noteToken } from "../../join_command.ts";
 import { duration, labelOptions, text } from "../../options.ts";
@@ -148,17 +149,7 @@ export function readToken(
     throw new CommandError(EXIT_CODES.usage, "Give the token by --token or by --token-file");
   }
   if (path === undefined) return pastedSecret(token ?? "");
-  let text: string;
-  try {
-    text = ports.process.readText(path);
-  } catch (error) {
-    throw new CommandError(
-      EXIT_CODES.failed,
-      `Cannot read the token from ${path}: ${messageOf(error)}`,
-      { cause: error },
-    );
-  }
-  return pastedSecret(text);
+  return pastedSecret(readInputFile(ports, "the token", path));
 }
 
 function announceNode(ports: Ports, { format }: Begin, membership: Membership): Promise<void> {

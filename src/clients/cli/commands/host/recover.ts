@@ -1,6 +1,7 @@
 import type { RecoveryReport } from "../../../../model/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { CommandError } from "../../errors.ts";
+import { readInputFile } from "../../input_file.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import type { Format } from "../../options.ts";
 import type { Lifecycle, Membership, Ports } from "../../ports.ts";
@@ -138,7 +139,7 @@ export async function restoreHere(
 
 function readKey(ports: Ports): string {
   note(ports, "The recovery key, then the end of the input (Ctrl-D):");
-  return ports.process.readText("-").trim();
+  return readInputFile(ports, "the recovery key", "-").trim();
 }
 
 async function showRunning(
