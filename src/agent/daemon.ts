@@ -68,7 +68,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   });
   if (await untilUnlocked(files, options, logger) === "stopped") return 0;
   checkCredentials(options, files, record);
-  resumeProxy({
+  const proxyFaults = resumeProxy({
     environment: Deno.env,
     files,
     clock: systemClock,
@@ -112,6 +112,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   const server = serveOnSocket(options, app);
   const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
   agent.addFaults(() => faultIf("no-metrics", scrapes?.fault()));
+  agent.addFaults(proxyFaults);
   started.resolve({ host, app });
   host.agent.ready.then(options.onReady);
   host.agent.startedAlone.then(() => {

@@ -56,6 +56,7 @@ import {
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import { lookUp } from "../lib/probe/mod.ts";
 import { bootId, returnFreeMemory, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
+import { proxyStatus } from "../lib/tls/mod.ts";
 import type { ClosingPrefix, Directories, HostStatus } from "../model/mod.ts";
 import { dockerFaults, faultIf, resourceFaults } from "../protocol/mod.ts";
 import type { ManagerRole } from "./manager_role.ts";
@@ -274,6 +275,7 @@ export async function startHost(
         paths: namedPaths(farPaths.list(), agent.projection()),
         manager: manager.status(),
         docker: docker.status(),
+        proxy: proxyStatus(),
         resources: readResources(options),
         counters: { reconciler: { ...overlay.stats }, ipsecPeers: peers },
       };

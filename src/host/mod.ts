@@ -39,7 +39,7 @@ export {
   ROOTS_FILE,
 } from "./identity/identity.ts";
 export { joinCluster, type JoinClusterOptions } from "./identity/join.ts";
-export { keepProxy, type ProxySources, resumeProxy } from "./identity/own_proxy.ts";
+export { keepProxy, type ProxySources, replaceProxy, resumeProxy } from "./identity/own_proxy.ts";
 export { resolveManager } from "../protocol/trust/mod.ts";
 export { untilAnswered } from "./identity/reach_manager.ts";
 export { type AskedMembership, contradictionOf, isTokenOfCluster } from "./identity/repeated.ts";

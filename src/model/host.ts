@@ -250,6 +250,8 @@ export interface HostStatus extends ClockSkew {
   readonly connected: boolean;
   /** `192.0.2.1:7443`; null when the leader is not known. */
   readonly leaderAddress: string | null;
+  /** The HTTP proxy through which it dials managers. Absent: it has none. */
+  readonly proxy?: ProxyStatus | undefined;
   /** Present when there is no contact because a manager's certificate is not valid by this host's clock. */
   readonly datesRefused?: true;
   /** Whether a second manager confirms the leader, if this host knows one. Absent without contact. */
@@ -292,6 +294,18 @@ export interface HostStatus extends ClockSkew {
   readonly resources?: HostResources | undefined;
   /** Counters of each part of the agent, for debugging. */
   readonly counters: JsonObject;
+}
+
+/** A host's HTTP proxy. Its password is never shown. */
+export interface ProxyStatus {
+  /** `proxy.example.com:3128`. */
+  readonly address: string;
+  /** The user whose password the host sends; null: none. */
+  readonly user: string | null;
+  /** What the proxy did in place of the last connection, such as `gives no answer`; null: nothing is known to be wrong. */
+  readonly problem: string | null;
+  /** Whether it has refused the password. The host then tries that only after long pauses. */
+  readonly passwordRefused: boolean;
 }
 
 /** Device and inode of the kernel's file for a network namespace: equal for all its descriptors and paths. */

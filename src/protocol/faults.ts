@@ -52,7 +52,10 @@ const ERRORS: readonly FaultCode[] = [
 
 /** One fault of the host as a whole; none without a reason. */
 export function faultIf(code: ReasonCode, reason: string | null | undefined): KnownFault[] {
-  return typeof reason === "string" ? [{ code, subject: null, arguments: { reason } }] : [];
+  // The compiler matches a union of codes with a union of objects only up to 25 members.
+  return typeof reason === "string"
+    ? [{ code, subject: null, arguments: { reason } } as KnownFault]
+    : [];
 }
 
 /** The reason of the most serious fault that keeps a host from doing what the cluster wants; or null. */

@@ -1,5 +1,5 @@
 /**
- * `agent init` and `agent join`, which can be repeated. On a member they only start the agent, if it does not run.
+ * `agent init` and `agent join`, which can be repeated. On a member they only keep a new proxy, and start the agent if it does not run.
  *
  * @module
  */
@@ -18,6 +18,7 @@ import {
   isTokenOfCluster,
   type NodeRecord,
   readCheckedRecord,
+  replaceProxy,
   resumeProxy,
   untilAnswered,
 } from "../../host/mod.ts";
@@ -39,7 +40,8 @@ export async function joinOnce(options: JoinOptions, say: Say): Promise<Membersh
   if (!hasRecord(options)) return joinExisting(options, say);
   const files = new StateFiles(options.stateDir);
   const record = readCheckedRecord(options, files);
-  resumeProxy({ environment: Deno.env, files, clock, warn: say });
+  // `confirm` warns of the variable, and the agent of the file.
+  resumeProxy({ environment: Deno.env, files, clock, warn: () => {} });
   const member = { clusterId: record.clusterId, files, clock };
   const isSame = await untilAnswered(
     { waitMs: options.waitMs, clock, onStep: say },
@@ -71,6 +73,10 @@ async function confirm(
   const isService = service.isInstalled();
   if (isService && options.service === "never") {
     throw refusal(record, "its agent is a service. Leave --no-service out");
+  }
+  const files = new StateFiles(options.stateDir);
+  if (replaceProxy({ environment: Deno.env, files, clock, warn: say })) {
+    say("This host uses the new HTTPS_PROXY and NO_PROXY from now on");
   }
   const { clusterId, nodeId, controlAddress } = record;
   const { lock, log: logPath } = pathsOf(options);

@@ -35,6 +35,14 @@ export const MEMBERSHIP_FAULTS = {
     hides: ["no-contact", "objection"],
     notice: ({ host, reason }) => noContact(host, reason),
   },
+  "proxy": {
+    notice: ({ host, reason }) => ({
+      subject: "managers",
+      tone: "warn",
+      title: `The proxy setting of ${host} does not work`,
+      text: `${sentence(reason)} The agent needs no restart for a change of proxy.json.`,
+    }),
+  },
   "works-alone": {
     notice: ({ host, since, held, spares }) => ({
       subject: "managers",

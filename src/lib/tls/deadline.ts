@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from "../../base/mod.ts";
-import { lateAnswerError, timeoutError } from "./dialing/dial_error.ts";
+import { lateAnswerError, timeoutError, TlsDialError } from "./dialing/dial_error.ts";
+import { proxySilence } from "./dialing/proxy.ts";
 
 /** Options of {@linkcode Deadline}. */
 export interface DeadlineOptions {
@@ -24,7 +25,7 @@ export class Deadline {
   constructor({ clock, address, timeoutMs, signal, isConnected }: DeadlineOptions) {
     this.#cancelTimer = clock.schedule(
       timeoutMs,
-      () => this.#end((isConnected?.() ? lateAnswerError : timeoutError)(address, timeoutMs)),
+      () => this.#end(silenceError(address, timeoutMs, { isLate: isConnected?.() ?? false })),
     );
     this.#onAbort = () => {
       const reason: unknown = signal?.reason;
@@ -60,4 +61,15 @@ export class Deadline {
     this.cancel();
     for (const listener of listeners) listener(error);
   }
+}
+
+/** The error of a dial whose time has run out. `isLate`: the connection was accepted. */
+export function silenceError(
+  address: string,
+  timeoutMs: number,
+  { isLate }: { readonly isLate: boolean },
+): TlsDialError {
+  const ofProxy = proxySilence(address, timeoutMs);
+  if (ofProxy !== null) return new TlsDialError("timeout", address, ofProxy, { isLate });
+  return (isLate ? lateAnswerError : timeoutError)(address, timeoutMs);
 }

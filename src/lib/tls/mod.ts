@@ -58,7 +58,13 @@ export type {
 } from "./dialing/dial_types.ts";
 export type { FoundAddress } from "./dialing/address_search.ts";
 export { type LookUp, resolveAddress } from "./dialing/look_up.ts";
-export { dialTargetsOf, type ProxyPorts, useProxy } from "./dialing/proxy.ts";
+export {
+  blameProxy,
+  dialTargetsOf,
+  type ProxyPorts,
+  proxyStatus,
+  useProxy,
+} from "./dialing/proxy.ts";
 export type { ProxySetting } from "./dialing/proxy_setting.ts";
 export type { UpgradeRequest } from "./dialing/dial_upgrade.ts";
 export { TlsDialError, type TlsDialErrorCode } from "./dialing/dial_error.ts";

@@ -154,6 +154,12 @@ export const hostStatus: z.ZodType<HostStatus> = named(
     connected: z.boolean(),
     leaderAddress: z.string().nullable(),
     clockAheadMs: z.number().exactOptional(),
+    proxy: modelShape("ProxyStatus", {
+      address: z.string(),
+      user: z.string().nullable(),
+      problem: z.string().nullable(),
+      passwordRefused: z.boolean(),
+    }).optional(),
     datesRefused: z.literal(true).exactOptional(),
     leaderConfirmed: z.boolean().optional(),
     aloneSince: timestamp.optional(),

@@ -15,6 +15,7 @@ import {
   type Trust,
 } from "../../lib/ca/mod.ts";
 import {
+  blameProxy,
   decodeShownRoots,
   dialTargetsOf,
   fetchRootUnverified,
@@ -86,9 +87,9 @@ export async function fetchPinnedTrust(
 export async function fetchRoots(
   options: FirstManager,
 ): Promise<{ readonly shown: ShownRoots; readonly probePort: number; readonly level: number }> {
-  let body: Bytes;
+  let body: Bytes, serverCertificate: Bytes;
   try {
-    ({ body } = await fetchRootUnverified({
+    ({ body, serverCertificate } = await fetchRootUnverified({
       address: options.address,
       timeoutMs: TIMEOUT_MS,
       clock: options.clock,
@@ -107,10 +108,12 @@ export async function fetchRoots(
       level: Number(level),
     };
   }
-  throw new JoinError(
-    "no-answer",
+  const stranger = new TlsDialError(
+    "peer-rejected",
+    options.address,
     `The server at ${options.address} is not a manager of an agent cluster`,
   );
+  throw new JoinError("no-answer", blameProxy(stranger, serverCertificate).message);
 }
 
 /** The shown root that has this pin. @throws {JoinError} when none has */

@@ -1,14 +1,8 @@
-import {
-  type Clock,
-  type Id,
-  isNamedAddress,
-  parseNamedAddress,
-  plainDuration,
-} from "../../../base/mod.ts";
+import { type Clock, type Id, isNamedAddress, plainDuration } from "../../../base/mod.ts";
 import { TlsDialError } from "./dial_error.ts";
 import type { DialRoute } from "./dial_types.ts";
 import type { LookUp } from "./look_up.ts";
-import { dialTargetsOf, proxyFor } from "./proxy.ts";
+import { dialTargetsOf, proxySilence } from "./proxy.ts";
 
 /** How long a server that may be the manager waits for one that certainly is. */
 const GRACE_MS = 1_000;
@@ -111,15 +105,14 @@ function failureOf(
   const errors = [...faults.values()];
   const code = errors.includes(null) ? "timeout" : errors[0]?.code ?? "closed";
   const silenceAt = (tried: string): string => {
-    const proxy = proxyFor(parseNamedAddress(tried))?.server.address;
-    if (proxy !== undefined) return `Nothing answers at ${tried} through the proxy ${proxy}`;
     if (isNamedAddress(tried)) return `The name server gives no answer for ${tried}`;
     return connected.has(tried)
       ? `${tried} has accepted the connection, but does not answer`
       : `Nothing answers at ${tried}`;
   };
   const reasons = [...faults].map(([tried, error]) =>
-    error?.message ?? `${silenceAt(tried)} within ${plainDuration(timeoutMs)}`
+    error?.message ?? proxySilence(tried, timeoutMs) ??
+      `${silenceAt(tried)} within ${plainDuration(timeoutMs)}`
   );
   const isLate = [...connected].some((tried) => faults.get(tried) === null);
   return new TlsDialError(code, address, reasons.join(". "), { isLate });

@@ -3,7 +3,7 @@ import type { Bytes, Clock, SocketAddress } from "../../../base/mod.ts";
 import type { PeerVerifier } from "../../ca/mod.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import { connectionError, protocolError, TlsDialError } from "./dial_error.ts";
-import { wayTo } from "./proxy.ts";
+import { blameProxy, wayTo } from "./proxy.ts";
 import { verifyManager } from "./verified_agent.ts";
 
 const DIAGNOSIS_TIMEOUT_MS = 3_000;
@@ -22,11 +22,11 @@ export async function diagnose(
 ): Promise<TlsDialError> {
   const { address } = server;
   const known = connectionError(address, cause);
-  if (known !== null) return known;
+  if (known !== null) return blameProxy(known);
   const certificate = await fetchCertificate(server, servername, clock);
-  if (certificate === null) return protocolError(address, cause);
+  if (certificate === null) return blameProxy(protocolError(address, cause));
   const verdict = verifyManager(address, certificate, verifier, clock.nowMs());
-  if (verdict instanceof Error) return verdict;
+  if (verdict instanceof Error) return blameProxy(verdict, certificate);
   return new TlsDialError(
     "peer-rejected",
     address,

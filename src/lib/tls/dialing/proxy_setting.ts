@@ -12,6 +12,9 @@ export interface ProxySetting {
 /** An HTTP proxy. */
 export interface Proxy {
   readonly server: SocketAddress;
+  /** Where a person changes the setting. */
+  readonly origin: string;
+  readonly user: string | null;
   /** The value of `Proxy-Authorization` (RFC 7617); null: it has no user. */
   readonly authorization: string | null;
   /** Whether `NO_PROXY` names this server. */
@@ -19,7 +22,12 @@ export interface Proxy {
 }
 
 /** @throws {TypeError} with words that quote nothing of the URL */
-export function parseProxy({ url: text, exceptions }: ProxySetting): Proxy {
+export function parseProxy(
+  { url: given, exceptions }: ProxySetting,
+  origin = "HTTPS_PROXY",
+): Proxy {
+  // A user of Windows is `DOMAIN\user`, and a URL takes that backslash for a slash.
+  const text = given.replaceAll("\\", "%5C");
   const url = URL.parse(text.includes("://") ? text : `http://${text}`);
   if (url?.protocol !== "http:" || url.pathname !== "/" || url.search + url.hash !== "") {
     throw new TypeError(
@@ -32,6 +40,9 @@ export function parseProxy({ url: text, exceptions }: ProxySetting): Proxy {
   const entries = exceptions.toLowerCase().split(/[\s,]+/).filter((entry) => entry !== "");
   return {
     server: socketAddress(url.hostname.replace(/^\[|\]$/g, ""), Number(url.port || 80)),
+    origin,
+    // A user without a password is often a token.
+    user: url.password === "" ? null : url.username.replace(/%5C/gi, "\\").replaceAll("%40", "@"),
     authorization: url.username === "" ? null : `Basic ${btoa(credentials)}`,
     excepts: (server) => entries.some((entry) => matches(entry, server)),
   };

@@ -13,7 +13,7 @@ import type { ShownRoots } from "../../ca/mod.ts";
 import { Deadline } from "../deadline.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import { closedError, connectionError, protocolError, tooLargeError } from "./dial_error.ts";
-import { wayTo } from "./proxy.ts";
+import { blameProxy, wayTo } from "./proxy.ts";
 
 /** Options of {@linkcode fetchRootUnverified}. */
 export interface RootFetchOptions {
@@ -66,7 +66,7 @@ export function fetchRootUnverified(options: RootFetchOptions): Promise<Unverifi
       reject(error);
     });
     sent.on("error", (cause) => {
-      reject(connectionError(address, cause) ?? protocolError(address, cause));
+      reject(blameProxy(connectionError(address, cause) ?? protocolError(address, cause)));
     });
     sent.once("response", (message) => {
       const parts: Uint8Array[] = [];

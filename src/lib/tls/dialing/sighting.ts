@@ -5,7 +5,7 @@ import { managerServerName, parseMemberUri } from "../../ca/mod.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import type { TlsIdentity } from "../peer.ts";
 import { closedError, connectionError, protocolError, TlsDialError } from "./dial_error.ts";
-import { wayTo } from "./proxy.ts";
+import { blameProxy, wayTo } from "./proxy.ts";
 
 /** Who looks, and for what. */
 export interface SightingOptions {
@@ -32,10 +32,13 @@ export async function sightManager(address: string, options: SightingOptions): P
   const certificate = await certificateAt(address, options);
   const id = claimedManager(certificate, options.clusterId);
   if (id !== null) return { id, certificate };
-  throw new TlsDialError(
-    "peer-rejected",
-    address,
-    `The server at ${address} is not a manager of this cluster`,
+  throw blameProxy(
+    new TlsDialError(
+      "peer-rejected",
+      address,
+      `The server at ${address} is not a manager of this cluster`,
+    ),
+    certificate,
   );
 }
 
@@ -46,7 +49,7 @@ function certificateAt(
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(closedError(address));
     const socket = connect({
-      ...wayTo(parseNamedAddress(address)),
+      ...wayTo(parseNamedAddress(address), onConnected),
       servername: managerServerName(clusterId),
       minVersion: "TLSv1.3",
       rejectUnauthorized: false,
@@ -65,7 +68,7 @@ function certificateAt(
       socket.end(() => socket.destroy());
     });
     socket.on("error", (cause) => {
-      reject(connectionError(address, cause) ?? protocolError(address, cause));
+      reject(blameProxy(connectionError(address, cause) ?? protocolError(address, cause)));
     });
     socket.once("close", () => {
       signal.removeEventListener("abort", abort);

@@ -23,18 +23,12 @@ import {
   type PeerVerifier,
   type Trust,
 } from "../../ca/mod.ts";
+import { silenceError } from "../deadline.ts";
 import type { ConnectionTable, OpenConnection } from "../listening/connection_table.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import { OUTDATED_FOR_MS, outdatedPeerOf } from "../outdated.ts";
 import type { TlsIdentity } from "../peer.ts";
-import {
-  closedError,
-  lateAnswerError,
-  notManagerError,
-  rejectionError,
-  timeoutError,
-  TlsDialError,
-} from "./dial_error.ts";
+import { closedError, notManagerError, rejectionError, TlsDialError } from "./dial_error.ts";
 import type { DialerOptions } from "./dial_types.ts";
 import { wayTo } from "./proxy.ts";
 
@@ -158,7 +152,7 @@ export class VerifiedAgent extends Agent {
       callback(error, socket);
     };
     const onTimeout = () =>
-      settle((socket.connecting ? timeoutError : lateAnswerError)(address, CONNECT_TIMEOUT_MS));
+      settle(silenceError(address, CONNECT_TIMEOUT_MS, { isLate: !socket.connecting }));
     cancel = clock.schedule(CONNECT_TIMEOUT_MS, onTimeout);
     // Never removed: without it, an error on an idle connection would be unhandled.
     socket.on("error", settle);

@@ -1,5 +1,5 @@
 import { noticesOf } from "../../../../health/mod.ts";
-import type { HostStatus } from "../../../../model/mod.ts";
+import type { HostStatus, ProxyStatus } from "../../../../model/mod.ts";
 import { formatSpares, siteOf } from "../../../../protocol/mod.ts";
 import type { ManagersView } from "../../../../protocol/schema/mod.ts";
 import { AgentClient } from "../../api/client.ts";
@@ -67,9 +67,15 @@ function formatStatus(view: HostStatus): string {
     ["Certificate until", view.certificateNotAfter],
     ["Agent version", view.agentVersion],
     ...(view.spares === undefined ? [] : [["Spare endpoints", formatSpares(view.spares)] as const]),
+    ...(view.proxy === undefined ? [] : [["Proxy", formatProxy(view.proxy)] as const]),
   ]) + formatPaths(view.paths) + formatIpsec(view.ipsec) +
     (view.interfaces?.length ? `\n${formatInterfaces(view.interfaces)}` : "") +
     (view.docker === undefined ? "" : `\n${formatDocker({ ...view.docker, problems: [] })}`);
+}
+
+function formatProxy({ address, user, problem }: ProxyStatus): string {
+  return address + (user === null ? "" : `, as ${user}`) +
+    (problem === null ? "" : `; it ${problem}`);
 }
 
 function formatIncarnation({ incarnation }: HostStatus): string {
