@@ -15,6 +15,7 @@ import type { NetworkOptionChanges, NetworkOptions } from "./network_options.ts"
 import type { NewOperator } from "./operator.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
 import type { DefaultAction, RuleTerms } from "./rules.ts";
+import type { ServiceCommands } from "./services.ts";
 import type { NodePlace } from "./sites.ts";
 
 /** The new addresses of a member. */
@@ -102,7 +103,7 @@ export interface NewNode extends Pick<NodePlace, "site" | "publicAddresses"> {
  * All commands: their names in the log, and their bodies. The leader has already put random values (ids,
  * serials) and signatures into the body. `ifRevision` makes a command conditional on the object's revision.
  */
-export interface CommandBodies extends AuthorityCommands {
+export interface CommandBodies extends AuthorityCommands, ServiceCommands {
   /** Always the first command, and never a later one. The node is the first manager. */
   readonly "cluster.create": {
     readonly clusterId: Id;

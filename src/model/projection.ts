@@ -3,6 +3,7 @@ import type { PublishedPort } from "./cluster.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute } from "./routes.ts";
 import type { ProjectedRules } from "./rules.ts";
+import type { ProjectedService, UnreadyReason } from "./services.ts";
 import type { ProjectedSites } from "./sites.ts";
 
 /** A port that every host of the cluster leads to the same endpoints. */
@@ -168,10 +169,12 @@ export interface RefusedSa {
   readonly epoch: number;
 }
 
-/** An endpoint to which a name leads only if no other endpoint has that name. */
+/** An endpoint that is not ready. `chooseBackends` says when it gets connections all the same. */
 export interface AbsentEndpoint {
   /** The endpoint's own. */
   readonly id: Id;
+  /** Absent: `silent`. */
+  readonly reason?: UnreadyReason;
 }
 
 /** A network as a member sees it. */
@@ -198,6 +201,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly endpoints: readonly ProjectedEndpoint[];
   /** The prefixes behind its endpoints, ascending. Absent: none. */
   readonly routes?: readonly ProjectedRoute[];
+  /** Ordered by name. Absent: none. */
+  readonly services?: readonly ProjectedService[];
   /** Absent: the network is open. */
   readonly rules?: ProjectedRules;
   /** Absent: it is no pod network. */
@@ -269,7 +274,7 @@ export interface Projection {
   readonly retained: readonly RetainedNetwork[];
   /** Reports about the networks above, ordered by id. They are not in the log. */
   readonly installed: readonly InstalledNetwork[];
-  /** Endpoints with aliases whose hosts are silent, or have not reported their workloads since. Not in the log. */
+  /** The endpoints behind aliases and services that are not ready. Not in the log. */
   readonly absent?: readonly AbsentEndpoint[];
   /**
    * Revision of the last removal of a network or node of which this node may have SAs; 0: there is none. By

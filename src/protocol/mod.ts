@@ -127,6 +127,14 @@ export {
 } from "./rules.ts";
 export { matcherOf, type RuleMatcher, type RuleParty, trustsEnds } from "./rule_match.ts";
 export { formatOpenOptions, formatOpenPorts, formatTraceCommand } from "./commands.ts";
+export {
+  CHECK_PATH,
+  formatServiceCheck,
+  formatServicePort,
+  isReplicaOf,
+  MAX_SERVICE_ITEMS,
+  MAX_SERVICES,
+} from "./services/terms.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {

@@ -6,6 +6,7 @@ import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { subnet } from "./networks/subnet.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
+import { namedService, newService } from "./services/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
 import { withTag } from "./spec/tags.ts";
 import {
@@ -170,6 +171,9 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "route.add": withTag(newRoute),
   "route.delete": withTag(object({ networkId: id, prefix: routePrefix }, {})),
   "rules.change": withTag(ruleChange),
+  "service.set": newService,
+  "service.delete": namedService,
+  "endpoint.drain": object({ id, isDrained: flag }, {}),
   "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {
     byWorker: flag,
     silentNodes: nodeIds,

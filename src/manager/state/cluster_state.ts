@@ -11,6 +11,7 @@ import type {
   Network,
   NetworkKeys,
   NetworkRoute,
+  NetworkService,
   Node,
   Operator,
   Outcome,
@@ -61,6 +62,7 @@ import { AnsweredRequests } from "./requests.ts";
 import { addRoute, deleteRoute, endpointOfRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
 import { tryRuleChange } from "./rules/trial.ts";
+import { deleteService, drainEndpoint, setService } from "./services/services.ts";
 import { conditional, type TaggedPart, tagOf } from "./spec/tags.ts";
 import { ipv4Number, Tables } from "./tables.ts";
 
@@ -100,6 +102,9 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "route.add": conditional("routes", addRoute),
   "route.delete": conditional("routes", deleteRoute),
   "rules.change": conditional("rules", changeRules),
+  "service.set": setService,
+  "service.delete": deleteService,
+  "endpoint.drain": drainEndpoint,
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,
@@ -409,6 +414,22 @@ export class ClusterState {
   endpointOfRoute(route: NetworkRoute): Endpoint | undefined {
     if (!this.#tables.networks.has(route.networkId)) return undefined;
     return endpointOfRoute(this.#tables, route);
+  }
+
+  /** The services of all networks, or those of one. */
+  services(networkId?: Id): readonly NetworkService[] {
+    const { services } = this.#tables;
+    return networkId === undefined ? services.all() : [...services.of(networkId).values()];
+  }
+
+  /** The services of which an endpoint is a replica. */
+  servedBy(endpoint: Endpoint): readonly NetworkService[] {
+    return this.#tables.services.servedBy(endpoint);
+  }
+
+  /** Whether a person has taken an endpoint out of its aliases and services. */
+  isDrained(endpointId: Id): boolean {
+    return this.#tables.services.drained.has(endpointId);
   }
 
   /** The rules of a network, ordered by id. */

@@ -124,6 +124,8 @@ export const IPV6_PORT: Feature = { level: Level.rules, what: "A port for IPv6 c
 /** An endpoint with `isSpare`. */
 export const SPARE: Feature = NETWORK_OPTIONS.spare;
 
+const SERVICE = [{ level: Level.services, what: "A service", isIn: () => true }];
+
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -186,6 +188,9 @@ const COMMAND_FEATURES: {
   "route.add": [TAG, { ...ROUTES, isIn: () => true }],
   "route.delete": [TAG, { ...ROUTES, isIn: () => true }],
   "rules.change": [TAG, { level: Level.rules, what: "A rule", isIn: () => true }],
+  "service.set": SERVICE,
+  "service.delete": SERVICE,
+  "endpoint.drain": SERVICE,
   "endpoints.create": [
     {
       level: Level.names,

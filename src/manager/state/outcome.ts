@@ -6,6 +6,7 @@ import type {
   Endpoint,
   Network,
   NetworkRoute,
+  NetworkService,
   Node,
   Operator,
   Settings,
@@ -102,6 +103,12 @@ export interface CommandValues {
     readonly removed: readonly string[];
     readonly defaultAction: DefaultAction;
   };
+  /** With its address. */
+  readonly "service.set": NetworkService;
+  /** The deleted service. */
+  readonly "service.delete": NetworkService;
+  /** As it is from now on. */
+  readonly "endpoint.drain": { readonly id: Id; readonly isDrained: boolean };
   /** In the order of the command. */
   readonly "endpoints.create": { readonly endpoints: readonly Endpoint[] };
   /** With its new names. */

@@ -7,6 +7,7 @@ import type {
   Network,
   NetworkKeys,
   NetworkRoute,
+  NetworkService,
   Node,
   Operator,
   RootHistory,
@@ -20,6 +21,7 @@ import { EventList } from "./events/event_list.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./levels.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
+import { formatIpv4 } from "./networks/ipam.ts";
 import { NameIndex } from "./networks/name_index.ts";
 import { PortIndex } from "./networks/port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./networks/prefix_index.ts";
@@ -29,6 +31,7 @@ import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_rout
 import { SiteIndex } from "./nodes/site_index.ts";
 import { ipv4Prefix, RouteTable } from "./routes/route_table.ts";
 import { RuleTable } from "./rules/rule_table.ts";
+import { ServiceTable } from "./services/service_table.ts";
 
 /** Data of the cluster as a whole. */
 export interface Cluster {
@@ -112,6 +115,7 @@ export class Tables {
   readonly endpoints: Map<Id, Endpoint> = new Map();
   readonly routes: RouteTable = new RouteTable();
   readonly rules: RuleTable = new RuleTable();
+  readonly services: ServiceTable = new ServiceTable();
   readonly tokens: Map<Id, Token> = new Map();
   readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
@@ -139,7 +143,7 @@ export class Tables {
   readonly sites: SiteIndex = new SiteIndex();
   /** The transit keys as their holders see them; null when they have changed since it was made. */
   projectedTransit: Piece | null = null;
-  /** Grows with each change of the sites or the transit keys, which all projections show. It is not replicated. */
+  /** Grows with each change of the sites, the transit keys or a published service, which all projections show. It is not replicated. */
   commonChanges = 0;
   /** Routes and own addresses of nodes. */
   readonly hostPrefixes: PrefixIndex = new PrefixIndex();
@@ -288,6 +292,7 @@ export class Tables {
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
     this.rules.set(network.id, []);
+    for (const service of this.services.of(network.id).values()) this.deleteService(service);
     for (const [index, held] of this.#prefixesOf(network)) index.remove(held, network.id);
     if (network.subnet6 !== undefined) {
       this.subnets6.delete(Cidr.parse(network.subnet6).address.value);
@@ -325,6 +330,32 @@ export class Tables {
     this.rules.set(networkId, rules);
   }
 
+  /** Adds a service, or replaces the one with the same name and address. */
+  putService(service: NetworkService): void {
+    this.networkIndex(service.networkId).projected = null;
+    this.#noteIngress([service, this.services.at(service.ip) ?? service]);
+    this.services.put(service);
+  }
+
+  deleteService(service: NetworkService): void {
+    const index = this.networkIndex(service.networkId);
+    index.projected = null;
+    index.lowestFree = Math.min(index.lowestFree, ipv4Number(service.ip));
+    this.#noteIngress([service]);
+    this.services.delete(service);
+  }
+
+  /** Whether a service has this address of a network. */
+  isVirtualIp(networkId: Id, ip: number): boolean {
+    return this.services.of(networkId).size > 0 && this.services.at(formatIpv4(ip)) !== undefined;
+  }
+
+  /** Whether an ingress port leads to an encrypted network. */
+  get hasEncryptedIngress(): boolean {
+    return this.encryptedIngressEndpoints > 0 ||
+      this.services.published().some(({ networkId }) => this.keysOf(networkId) !== null);
+  }
+
   addEndpoint(endpoint: Endpoint): void {
     assert(!this.endpoints.has(endpoint.id), "an endpoint is added once");
     const network = this.networkIndex(endpoint.networkId);
@@ -346,6 +377,7 @@ export class Tables {
     if (endpoint.aliases.length > 0) this.aliasedEndpoints++;
     if (this.#hasEncryptedIngress(endpoint)) this.encryptedIngressEndpoints++;
     this.ports.add(endpoint);
+    this.#noteIngress(this.services.servedBy(endpoint));
     count(node.networks, endpoint.networkId, 1);
   }
 
@@ -370,6 +402,8 @@ export class Tables {
     if (endpoint.aliases.length > 0) this.aliasedEndpoints--;
     if (this.#hasEncryptedIngress(endpoint)) this.encryptedIngressEndpoints--;
     this.ports.delete(endpoint);
+    this.#noteIngress(this.services.servedBy(endpoint));
+    this.services.drained.delete(endpoint.id);
     count(node.networks, endpoint.networkId, -1);
   }
 
@@ -381,6 +415,13 @@ export class Tables {
   deleteToken(token: Token): void {
     this.tokens.delete(token.id);
     this.tokenBySecret.delete(token.secretHash);
+  }
+
+  /** These services, or their replicas, change. Every host sees that if one of them is published. */
+  #noteIngress(services: readonly NetworkService[]): void {
+    if (services.every(({ published }) => published === undefined)) return;
+    this.ports.projected = null;
+    this.commonChanges++;
   }
 
   /** The prefixes that a network has for its whole life, each with its index. */

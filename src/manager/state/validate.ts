@@ -104,7 +104,8 @@ export const endpointName: Check<string> = (value, at) => {
   return value;
 };
 
-const alias: Check<string> = (value, at) => {
+/** A name that several endpoints can have. */
+export const alias: Check<string> = (value, at) => {
   if (typeof value !== "string" || !value.includes(".")) return endpointName(value, at);
   if (!isAlias(value)) {
     rejectValue(

@@ -3,6 +3,7 @@ import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../m
 import { isLan, optionsOf } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 import { showRules } from "./show_rules.ts";
+import { showDrain, showService } from "./show_services.ts";
 
 /** What events may show of an object. Fields are picked one by one, so that no secret gets in. */
 export interface Shown extends EventObject {
@@ -73,6 +74,9 @@ export const EVENT_RULES: {
   "route.add": { action: "added", show: showRoute },
   "route.delete": { action: "removed", show: showRoute },
   "rules.change": { action: "changed", show: showRules },
+  "service.set": { action: "set", show: showService },
+  "service.delete": { action: "removed", show: showService },
+  "endpoint.drain": { action: "changed", show: showDrain },
   "endpoints.create": {
     ...ENDPOINTS,
     action: "created",

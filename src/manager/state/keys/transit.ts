@@ -15,7 +15,7 @@ const NAME = "the transit keys";
 
 /** Whether there are packets that only the transit keys can encrypt. */
 export function needsTransit(tables: Tables): boolean {
-  return tables.sites.areSeveral || tables.encryptedIngressEndpoints > 0;
+  return tables.sites.areSeveral || tables.hasEncryptedIngress;
 }
 
 export const openTransit: Decide<"transit.open"> = (tables, { id, secret }) => {

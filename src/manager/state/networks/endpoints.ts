@@ -17,7 +17,8 @@ import { HostDraft } from "../routes/host_endpoints.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
 import { requireAllowed } from "./allowed.ts";
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
-import { defaultMacOwner, formatIpv4, isInside, isReserved, lowestFreeAddress } from "./ipam.ts";
+import { requireUsableAddress } from "./free_address.ts";
+import { defaultMacOwner, formatIpv4, lowestFreeAddress } from "./ipam.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 import { requireRoomForSpares, spareAdvice } from "./spares.ts";
 
@@ -47,7 +48,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   requireFreePorts(tables, body.endpoints);
   requireRoomForSpares(tables, body.endpoints);
   // Chosen addresses come first, so that no automatic one of the same command takes them.
-  for (const one of planned) one.ip = chosenAddress(one);
+  for (const one of planned) one.ip = chosenAddress(tables, one);
   for (const one of planned) one.ip ??= formerAddress(tables, one);
   for (const one of planned) one.ip ??= automaticAddress(tables, one);
   if (body.byWorker === true) requireWithinQuota(tables, body.endpoints);
@@ -256,21 +257,12 @@ function leaveNodes(tables: Tables, networkId: Id): void {
   tables.putNetwork({ ...network, keys: leave(keys, left) });
 }
 
-function chosenAddress({ asked, draft, field }: Planned): number | null {
+function chosenAddress(tables: Tables, { asked, draft, field }: Planned): number | null {
   if (asked.ip === undefined) return null;
   const { network, index } = draft;
   const at = `${field}/ip`;
   const ip = ipv4Number(asked.ip);
-  if (!isInside(index.prefix, ip)) {
-    reject("address-outside-subnet", `${asked.ip} is not in ${network.subnet}`, { field: at });
-  }
-  if (isReserved(index.prefix, ip)) {
-    rejectValue(
-      at,
-      `${asked.ip} is never given out: in ${network.subnet} the lowest address, the one above it ` +
-        "and the highest are reserved",
-    );
-  }
+  requireUsableAddress(tables, network, asked.ip, at);
   const holder = index.byIp.get(ip);
   if (holder !== undefined || draft.ips.has(ip)) {
     reject("address-taken", `${asked.ip} is taken in ${network.name}`, {
@@ -287,7 +279,7 @@ function formerAddress(
   { asked: { networkId, nodeId, name }, draft }: Planned,
 ): number | null {
   const ip = name === undefined ? undefined : tables.former.named(networkId, name, nodeId)?.ip;
-  if (ip === undefined || draft.ips.has(ip)) return null;
+  if (ip === undefined || draft.ips.has(ip) || tables.isVirtualIp(networkId, ip)) return null;
   draft.ips.add(ip);
   return ip;
 }
@@ -296,13 +288,14 @@ function formerAddress(
 function automaticAddress(tables: Tables, { draft, field }: Planned): number {
   const { index, ips, network } = draft;
   const former = tables.former.of(network.id);
+  const isTaken = (ip: number): boolean => ips.has(ip) || tables.isVirtualIp(network.id, ip);
   const lowest = lowestFreeAddress(
     index.prefix,
     draft.lowestFree,
-    (candidate) => index.byIp.has(candidate) || ips.has(candidate) || former.has(candidate),
+    (candidate) => index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate),
   );
   if (lowest !== null) draft.lowestFree = lowest + 1;
-  const ip = lowest ?? former.keys().find((candidate) => !ips.has(candidate));
+  const ip = lowest ?? former.keys().find((candidate) => !isTaken(candidate));
   if (ip === undefined) {
     reject(
       "subnet-exhausted",

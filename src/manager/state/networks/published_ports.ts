@@ -1,10 +1,17 @@
 import { type Id, present } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
-import type { Endpoint, NewEndpoint, Node, PublishedPort } from "../../../model/mod.ts";
+import type {
+  Endpoint,
+  NetworkService,
+  NewEndpoint,
+  Node,
+  PublishedPort,
+} from "../../../model/mod.ts";
 import { ALL_OF_IPV6, CARRIER_PORT, isForIpv6 } from "../../../protocol/mod.ts";
 import { ENCRYPTED_INGRESS, INGRESS_OVER_IPV6, IPV6_PORT, requireLevel } from "../levels.ts";
 import { hasIpv6Underlay } from "../nodes/site_index.ts";
 import { reject, rejectValue } from "../rejected.ts";
+import { ingressPortsOf } from "../services/ingress.ts";
 import type { Tables } from "../tables.ts";
 
 /** A port with the endpoint that it leads to, or will lead to after the same command. */
@@ -34,6 +41,7 @@ export function requireFreePorts(
       const one = { port, holder };
       if (isForIpv6(port)) requireLevel(tables, IPV6_PORT, node, `${field}/${index}/hostAddress`);
       if (port.mode === "ingress") requireIngress(tables, one, node, `${field}/${index}`);
+      requireNoService(tables, port, `${field}/${index}/hostPort`);
       const clash = [...publicationsOf(tables, port), ...earlier].find((other) =>
         conflict(one, other)
       );
@@ -41,6 +49,40 @@ export function requireFreePorts(
       earlier.push(one);
     });
   });
+}
+
+/** Rejects the ingress ports of a service that are taken on some host. */
+export function requireFreeServicePorts(
+  tables: Tables,
+  { networkId, name, published = [] }: Omit<NetworkService, "ip">,
+): void {
+  published.forEach((asked, index) => {
+    const port: PublishedPort = { ...asked, mode: "host", hostAddress: null };
+    const field = `/published/${index}/hostPort`;
+    requireNoClusterPort(tables, port, field);
+    requireNoService(tables, port, field, tables.services.of(networkId).get(name));
+    const clash = publicationsOf(tables, port).find((one) => one.port.protocol === port.protocol);
+    if (clash !== undefined) rejectTaken(tables, port, clash, field);
+  });
+}
+
+/** Rejects a port that a service other than `own` has on every host. */
+export function requireNoService(
+  tables: Tables,
+  { protocol, hostPort }: Pick<PublishedPort, "protocol" | "hostPort">,
+  field: string,
+  own?: NetworkService,
+): void {
+  const holder = tables.services.published().find(({ published }) =>
+    published?.some((one) => one.protocol === protocol && one.hostPort === hostPort)
+  );
+  if (holder === undefined || holder === own) return;
+  const { name } = present(tables.networks.get(holder.networkId), "The network of a service");
+  reject(
+    "port-taken",
+    `${protocol.toUpperCase()} port ${hostPort} of every host leads to the service ${holder.name} of ${name} already`,
+    { field },
+  );
 }
 
 /** The nodes whose projection shows that these endpoints come, go or move because every host has a port of theirs. */
@@ -54,7 +96,7 @@ export function nodesWithPortsOf(
 
 /** The nodes whose projection lists all members: every node while there is a port of every host, else none. */
 export function nodesWithIngress(tables: Tables): Iterable<Id> {
-  return tables.ports.ingress().length > 0 ? tables.nodes.keys() : [];
+  return ingressPortsOf(tables).length > 0 ? tables.nodes.keys() : [];
 }
 
 /** Whether the port that these endpoints share passes between hosts only in ESP. They are on one network. */
@@ -90,14 +132,17 @@ function requireIngress(
   if (port.hostAddress !== null && port.hostAddress !== ALL_OF_IPV6) {
     rejectValue(`${field}/hostAddress`, "A port of every host is published at all their addresses");
   }
-  if (isClusterPort(tables, port)) {
-    rejectValue(
-      `${field}/hostPort`,
-      `The cluster itself needs ${port.protocol.toUpperCase()} port ${port.hostPort} on its hosts: choose a different one`,
-    );
-  }
+  requireNoClusterPort(tables, port, `${field}/hostPort`);
   if (hasIpv6Underlay(facts)) requireLevel(tables, INGRESS_OVER_IPV6, node, `${field}/mode`);
   if (network.keys !== null) requireLevel(tables, ENCRYPTED_INGRESS, node, `${field}/mode`);
+}
+
+function requireNoClusterPort(tables: Tables, port: PublishedPort, field: string): void {
+  if (!isClusterPort(tables, port)) return;
+  rejectValue(
+    field,
+    `The cluster itself needs ${port.protocol.toUpperCase()} port ${port.hostPort} on its hosts: choose a different one`,
+  );
 }
 
 /** Every host would hold such a port, and could then not become a manager, or not join a network. */

@@ -3,6 +3,7 @@ import type { Node } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
 import { INGRESS_OVER_IPV6 } from "../levels.ts";
 import { lackForSites } from "../nodes/site_index.ts";
+import { ingressPortsOf } from "../services/ingress.ts";
 import type { Tables } from "../tables.ts";
 import { hasTunnel, isEncryptedPort } from "./published_ports.ts";
 
@@ -16,14 +17,14 @@ export interface UnservedPorts {
 
 /** The ports whose endpoints a node could reach only in ESP or over IPv6, which it or their hosts cannot do. */
 export function unservedPortsOf(tables: Tables, node: Node): readonly UnservedPorts[] {
-  const isAllPlain = !tables.sites.areSeveral && tables.encryptedIngressEndpoints === 0;
+  const isAllPlain = !tables.sites.areSeveral && !tables.hasEncryptedIngress;
   if (isAllPlain && !tables.sites.hasIpv6) return [];
   const lackOf = ({ facts }: Node) => {
     const lack = lackForSites(facts);
     return lack === null ? null : `${facts.hostname} ${lack}`;
   };
   const own = lackOf(node);
-  const unserved = tables.ports.ingress().flatMap(([{ protocol, hostPort }, endpoints]) => {
+  const unserved = ingressPortsOf(tables).flatMap(([{ protocol, hostPort }, endpoints]) => {
     const isEncrypted = isEncryptedPort(tables, endpoints);
     const reasons = endpoints.map(({ nodeId }) => {
       const host = present(tables.nodes.get(nodeId), "The node of an endpoint");

@@ -4,6 +4,7 @@ import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { Network, Node, NodePlace, Settings } from "../../../model/mod.ts";
 import { CARRIER_PORT, DEFAULT_SITE, Level, siteOf } from "../../../protocol/mod.ts";
 import { hostnamesOf } from "../levels.ts";
+import { requireNoService } from "../networks/published_ports.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { lackForSites } from "./site_index.ts";
@@ -44,6 +45,7 @@ export function requireUsableSite(tables: Tables, node: Placed, field: string): 
   if (others.every(({ facts }) => lackForSites(facts) !== null)) requireAble(others, what, field);
   if (tables.sites.areSeveral) return;
   requireCarrierPortFree(tables.requireCluster().settings, field);
+  requireNoService(tables, { protocol: "udp", hostPort: CARRIER_PORT }, field);
   const [publisher] = tables.ports.endpointsAt({ protocol: "udp", hostPort: CARRIER_PORT });
   if (publisher !== undefined) {
     reject(

@@ -24,6 +24,7 @@ import {
 } from "./project_keys.ts";
 import { projectRoutes } from "./project_routes.ts";
 import { projectRules } from "./project_rules.ts";
+import { projectServices } from "./project_services.ts";
 import { projectSites, projectTransit } from "./project_sites.ts";
 import { projectSubnets } from "./project_subnets.ts";
 
@@ -162,6 +163,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const endpoints = cutList(shown, ({ id }) => id);
   const encryption = keys === null ? null : projectEncryption(tables, networkId, keys);
   const routes = projectRoutes(tables, networkId);
+  const services = projectServices(tables, networkId);
   const rules = projectRules(tables, network, nodes);
   const spareHosts = hasSpares(tables, id) ? projectSpareHosts(tables, nodes) : null;
   const seen = {
@@ -178,6 +180,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     encryption: encryption?.value ?? null,
     endpoints: namePieces(endpoints),
     ...(routes.length > 0 && { routes: namePieces(routes) }),
+    ...(services.length > 0 && { services: namePieces(services) }),
     ...(kubernetes !== undefined && { kubernetes }),
     ...projectedOptionsOf(network),
     ...(rules !== null && { rules: rules.value }),
@@ -186,6 +189,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const piece = makePiece([seen], [
     ...endpoints,
     ...routes,
+    ...services,
     ...spareHosts ?? [],
     ...rules?.pieces ?? [],
     ...encryption?.pieces ?? [],

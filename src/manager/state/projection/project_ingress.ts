@@ -12,11 +12,12 @@ import type { ProjectedIngress } from "../networks/port_index.ts";
 import { hasTunnel, isEncryptedPort } from "../networks/published_ports.ts";
 import { hasIpv6Underlay, lackForSites } from "../nodes/site_index.ts";
 import { commonMtuBytes } from "../nodes/underlay.ts";
+import { ingressPortsOf } from "../services/ingress.ts";
 import type { Tables } from "../tables.ts";
 
 /** The endpoints behind ports of every host. */
 export function ingressEndpoints(state: ClusterState): readonly Endpoint[] {
-  return [...new Set(internalsOf(state).tables.ports.ingress().flatMap(([, sharing]) => sharing))];
+  return [...new Set(ingressPortsOf(internalsOf(state).tables).flatMap(([, sharing]) => sharing))];
 }
 
 /** The ports that lead to a node's own endpoints. */
@@ -72,7 +73,7 @@ function listPorts(
   const hostOf = ({ nodeId }: Endpoint) =>
     present(tables.nodes.get(nodeId), "The node of an endpoint");
   const idsOf = (nodes: readonly Node[]) => nodes.map(({ id }) => id);
-  return tables.ports.ingress().flatMap(([{ protocol, hostPort }, endpoints]): IngressPort[] => {
+  return ingressPortsOf(tables).flatMap(([{ protocol, hostPort }, endpoints]): IngressPort[] => {
     const isEncrypted = isEncryptedPort(tables, endpoints);
     const inClear = (nodes: readonly Node[]) =>
       nodes.filter((one) => !isEncrypted && siteOf(one) === site).map(({ facts }) =>

@@ -10,7 +10,9 @@ import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
 import { savedRoute } from "../routes/checks.ts";
 import { savedRules } from "../rules/checks.ts";
+import { savedService } from "../services/checks.ts";
 import { Tables } from "../tables.ts";
+import { id } from "../validate.ts";
 import { endpoint, head, network, node, operator, request, token } from "./snapshot_checks.ts";
 import {
   networkSecrets,
@@ -39,7 +41,9 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const { tables, requests } = internalsOf(state);
   const routes = tables.routes.all();
   const rules = tables.rules.all();
-  const snapshot: Head & Omit<Lists, "routes" | "rules"> = {
+  const services = tables.services.all();
+  const drained = [...tables.services.drained];
+  const snapshot: Head & Omit<Lists, "routes" | "rules" | "services" | "drained"> = {
     v: tables.level,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
@@ -51,6 +55,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     endpoints: [...tables.endpoints.values()],
     ...(routes.length > 0 && { routes }),
     ...(rules.length > 0 && { rules }),
+    ...(services.length > 0 && { services }),
+    ...(drained.length > 0 && { drained }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
@@ -114,7 +120,7 @@ export class SnapshotDecoder {
     decoding(() => {
       for (const key of Object.keys(LISTS)) {
         // A snapshot below their levels must not have these lists, so an empty one is left out.
-        const isOptional = key === "routes" || key === "rules";
+        const isOptional = ["routes", "rules", "services", "drained"].includes(key);
         assert(this.#members.delete(key) || isOptional, `it has the list ${key}`);
       }
       restoreHead(this.#internals.tables, head(Object.fromEntries(this.#members), ""));
@@ -152,6 +158,8 @@ const LISTS = {
   endpoints: list(endpoint, ({ tables }, one) => tables.addEndpoint(one)),
   routes: list(savedRoute, ({ tables }, one) => tables.putRoute(one)),
   rules: list(savedRules, ({ tables }, one) => tables.putRules(one.networkId, one.rules)),
+  services: list(savedService, ({ tables }, one) => tables.putService(one)),
+  drained: list(id, ({ tables }, one) => tables.services.drained.add(one)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
   operators: list(

@@ -1,0 +1,46 @@
+import type { Network } from "../../../model/mod.ts";
+import { reject, rejectValue } from "../rejected.ts";
+import { ipv4Number, type Tables } from "../tables.ts";
+import { isInside, isReserved } from "./ipam.ts";
+
+/** Checks that an endpoint could have this address, if no other endpoint has it. @throws {Rejected} */
+export function requireUsableAddress(
+  tables: Tables,
+  { id, name, subnet }: Network,
+  address: string,
+  field: string,
+): void {
+  const { prefix } = tables.networkIndex(id);
+  const ip = ipv4Number(address);
+  if (!isInside(prefix, ip)) {
+    reject("address-outside-subnet", `${address} is not in ${subnet}`, { field });
+  }
+  if (isReserved(prefix, ip)) {
+    rejectValue(
+      field,
+      `${address} is never given out: in ${subnet} the lowest address, the one above it ` +
+        "and the highest are reserved",
+    );
+  }
+  const service = tables.services.at(address);
+  if (service === undefined) return;
+  reject("address-taken", `${address} belongs to the service ${service.name} of ${name}`, {
+    field,
+  });
+}
+
+/** Checks that a service can have this address. @throws {Rejected} */
+export function requireFreeAddress(
+  tables: Tables,
+  network: Network,
+  address: string,
+  field: string,
+): void {
+  requireUsableAddress(tables, network, address, field);
+  const holder = tables.networkIndex(network.id).byIp.get(ipv4Number(address));
+  if (holder === undefined) return;
+  reject("address-taken", `${address} is taken in ${network.name}`, {
+    field,
+    details: { endpoint: holder.id },
+  });
+}

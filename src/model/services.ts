@@ -1,0 +1,72 @@
+import type { Id } from "../base/mod.ts";
+import type { PublishedPort } from "./cluster.ts";
+
+/** A port of a service. Its replicas listen on the same one. */
+export type ServicePort = Pick<PublishedPort, "protocol" | "port">;
+
+/** How a replica's own host finds out whether the replica works. */
+export interface ServiceCheck {
+  /** The TCP port to which it connects. */
+  readonly port: number;
+  /** It sends a GET for this path, and expects a status of 200 to 399. Absent: the connection is enough. */
+  readonly path?: string;
+}
+
+/** What a person says of a service. */
+export interface ServiceTerms {
+  /** The endpoints with this alias or name are its replicas. */
+  readonly name: string;
+  /** 1 … 32. */
+  readonly ports: readonly ServicePort[];
+  /** Ingress ports that lead to its ports. Absent: none. */
+  readonly published?: readonly Pick<PublishedPort, "protocol" | "hostPort" | "port">[];
+  /** Absent: only the runtime's health check counts. */
+  readonly check?: ServiceCheck;
+  /** Clients use the replicas of their own host or site while one is ready. Absent: they use all. */
+  readonly prefer?: "host" | "site";
+  /** True: when all replicas fail their checks, clients are refused. */
+  readonly failsClosed?: boolean;
+  /** IPv4 addresses behind routes of the network, which serve in place of replicas. Absent: none. */
+  readonly addresses?: readonly string[];
+}
+
+/** A service as the members of its network see it. */
+export interface ProjectedService extends ServiceTerms {
+  /** Its virtual IP, in the network's subnet. The IPv6 address follows from it, as that of an endpoint does. */
+  readonly ip: string;
+}
+
+/** A virtual IP for an alias. It outlasts all replicas. */
+export interface NetworkService extends ProjectedService {
+  /** Its name is unique in this network. */
+  readonly networkId: Id;
+}
+
+/**
+ * What a host says of a workload of its own that is not ready.
+ *
+ * - `starting`: it has not passed its checks yet.
+ * - `unhealthy`: it has passed its runtime's health check, and now fails it.
+ * - `check-failed`: the same for the check of a service.
+ * - `paused`, `stopping`: its runtime has frozen it, or has told it to stop.
+ */
+export type WorkloadTrouble = "starting" | "unhealthy" | "check-failed" | "paused" | "stopping";
+
+/**
+ * Why an endpoint is not ready.
+ *
+ * - `drained`: a person has taken it out.
+ * - `silent`: the leader does not hear its host's agent. The workload may well run.
+ * - `unreachable`: its host answers no packets.
+ */
+export type UnreadyReason = WorkloadTrouble | "drained" | "silent" | "unreachable";
+
+/** The commands about services. */
+export interface ServiceCommands {
+  /** Makes a service, or replaces the terms of one, which keeps its address. Absent `ip`: the highest free one. */
+  readonly "service.set": ServiceTerms & { readonly networkId: Id; readonly ip?: string };
+  /** Frees its address. Its name leads to the replicas' own addresses again. */
+  readonly "service.delete": Pick<NetworkService, "networkId" | "name">;
+  /** A drain also ends when the endpoint is renamed, or its workload stops. */
+  readonly "endpoint.drain": { readonly id: Id; readonly isDrained: boolean };
+}

@@ -1,0 +1,29 @@
+/** Rules about services that managers, hosts and clients share. */
+import type { EndpointNames, ServiceCheck, ServicePort, ServiceTerms } from "../../model/mod.ts";
+
+/** Maximum number of services of one network. */
+export const MAX_SERVICES = 2048;
+
+/** Maximum number of ports, of published ports and of fixed addresses of one service. */
+export const MAX_SERVICE_ITEMS = 32;
+
+/** The path of a check. It goes into a request line, so it has only visible ASCII. */
+export const CHECK_PATH: RegExp = /^\/[!-~]{0,255}$/;
+
+/** Whether an endpoint of the service's network is one of its replicas. */
+export function isReplicaOf(service: ServiceTerms, { name, aliases }: EndpointNames): boolean {
+  return service.addresses === undefined &&
+    (name === service.name || aliases.includes(service.name));
+}
+
+/** `80/tcp`. */
+export function formatServicePort({ protocol, port }: ServicePort): string {
+  return `${port}/${protocol}`;
+}
+
+/** As `--check` takes it: `tcp:5432`, `http:80/healthz`. */
+export function formatServiceCheck(
+  { port, path }: Pick<ServiceCheck, "port"> & { readonly path?: string | undefined },
+): string {
+  return path === undefined ? `tcp:${port}` : `http:${port}${path}`;
+}
