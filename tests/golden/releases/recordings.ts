@@ -1,15 +1,13 @@
 /** The archives that `record.ts` has made. */
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
+import type { RELEASES } from "../../../scripts/runner/supplies.ts";
 import { keepingLogger } from "../../../src/base/testing/logger.ts";
 import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
 import { ClusterMachine, openMigrated } from "../../../src/manager/cluster/mod.ts";
 import type { ClusterState } from "../../../src/manager/state/mod.ts";
 import { salvageStore } from "../../../src/manager/store/mod.ts";
 import type { StoredObjects } from "../../upgrade/stored_objects.ts";
-
-/** The released commits, oldest first. */
-export const RELEASES = ["c7976cd", "a1c3dc2"] as const;
 
 /** `recorded.json`. */
 export interface Recorded {

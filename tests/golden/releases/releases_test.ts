@@ -1,5 +1,6 @@
 // No check here looks at a date, so the recorded certificates and tokens may expire.
 import assert from "node:assert/strict";
+import { RELEASES } from "../../../scripts/runner/supplies.ts";
 import { decodeUtf8, encodeUtf8, isId, present } from "../../../src/base/mod.ts";
 import { keepingLogger } from "../../../src/base/testing/logger.ts";
 import { readLogin } from "../../../src/clients/login/files.ts";
@@ -10,10 +11,12 @@ import { hashSecret, parseToken } from "../../../src/lib/ca/mod.ts";
 import { systemClock as clock, systemRandom as random } from "../../../src/lib/sys/mod.ts";
 import { openBackup, parseRecoveryKey, recoverAnyStore } from "../../../src/manager/cluster/mod.ts";
 import type { ClusterState } from "../../../src/manager/state/mod.ts";
-import { formatOf, type Recording, RELEASES, stateIn, unpack } from "./recordings.ts";
+import { formatOf, type Recording, stateIn, unpack } from "./recordings.ts";
+
+const LEVELS = { c7976cd: 2, a1c3dc2: 2, ab4493af: 8, "648144cf": 9 };
 
 /** The state has what the API of the release has said. */
-function assertWhole(state: ClusterState, { objects, token }: Recording): void {
+function assertWhole(state: ClusterState, { objects, token }: Recording, level: number): void {
   const date = (timeMs: number) => new Date(timeMs).toISOString();
   const found = {
     networks: state.networks.values().map((one) => ({
@@ -44,14 +47,14 @@ function assertWhole(state: ClusterState, { objects, token }: Recording): void {
   }
   assert.equal(state.tokenBySecret(hashSecret(parseToken(token).secret))?.usesLeft, 1);
   assert.equal(state.generation, 1);
-  assert.equal(state.level, 2);
+  assert.equal(state.level, level);
 }
 
 for (const release of RELEASES) {
   Deno.test(`the store of ${release} opens whole`, async () => {
     using recording = unpack(release);
     const state = await stateIn(`${recording.directory}/manager/store`);
-    assertWhole(state, recording);
+    assertWhole(state, recording, LEVELS[release]);
     const isInternal = release === "c7976cd";
     assert.ok(state.networks.values().every(({ internal }) => internal === isInternal));
   });
@@ -59,7 +62,7 @@ for (const release of RELEASES) {
   Deno.test(`the backup of ${release} opens whole`, async () => {
     using recording = unpack(release);
     const bytes = Deno.readFileSync(`${recording.directory}/backup`);
-    assertWhole(await openBackup(bytes, parseRecoveryKey(recording.key), random), recording);
+    assertWhole(await openBackup(bytes, parseRecoveryKey(recording.key), random), recording, LEVELS[release]);
   });
 
   Deno.test(`a manager of ${release} is recovered, and a dry run converts nothing`, async () => {
@@ -121,8 +124,11 @@ for (const release of RELEASES) {
   });
 }
 
-Deno.test("the login of a1c3dc2 opens", () => {
-  using recording = unpack("a1c3dc2");
+// The first release had no logins.
+for (const release of RELEASES.slice(1)) {
+Deno.test(`the login of ${release} opens`, () => {
+  using recording = unpack(release);
   const { leader, managers, trust } = readLogin(`${recording.directory}/login`);
   assert.deepEqual([leader, managers.length, isId(trust.clusterId)], ["192.0.2.1:7443", 1, true]);
 });
+}

@@ -1,0 +1,101 @@
+/**
+ * What tests use beside Deno, and how `scripts/setup` gets it. Tests have no network, so all of it is fetched before
+ * they start. A test, or a module that supports tests, names its supplies in a line: `// uses: strace runtimes`.
+ *
+ * @module
+ */
+import { existsSync } from "node:fs";
+
+/** The released commits, oldest first. */
+export const RELEASES = ["c7976cd", "a1c3dc2", "ab4493af", "648144cf"] as const;
+
+/** Single commands, each with its Debian package. */
+const commands = {
+  "dbus-daemon": "dbus-daemon",
+  faketime: "faketime",
+  gcc: "gcc",
+  git: "git",
+  groff: "groff-base",
+  "musl-gcc": "musl-tools",
+  openssl: "openssl",
+  pkcheck: "polkitd",
+  shellcheck: "shellcheck",
+  ss: "iproute2",
+  strace: "strace",
+  "systemd-analyze": "systemd",
+} as const;
+
+const runtimesRelease = (): string => Deno.env.get("AGENT_LAB_RELEASE") ?? "";
+
+/** All else, each with the arguments of its calls of `scripts/setup`. */
+const recipes = {
+  /** The usual tools of hosts. Each file that needs root has them. */
+  lab: () => [["--for", "test"]],
+  guest: () => [["--for", "guest-lab"]],
+  actionlint: () => [["--actionlint"]],
+  "arm-runtime": () => [["--runtime", "aarch64"]],
+  avahi: () => [["--avahi"]],
+  browser: () => [["--for", "page"]],
+  orchestrators: () => [["--orchestrators"]],
+  packaging: () => [["--for", "package", "--runtime-licence"]],
+  prometheus: () => [["--program", "prometheus", "usr/bin/promtool"]],
+  provisioners: () => [["--provisioners"]],
+  qemu: () => [["--for", "kernels"], ["--stock-root", "x86_64"], ["--stock-root", "aarch64"]],
+  releases: () => RELEASES.map((commit) => ["--release", commit]),
+  resolved: () => [["--resolved"]],
+  runtimes: () => [["--host-programs"], ["--host-programs", runtimesRelease()]],
+  servers: () => [["--for", "guest-lab", "--server-image"]],
+  strongswan: () => [["--strongswan"]],
+  tinyproxy: () => [["--program", "tinyproxy-bin", "usr/bin/tinyproxy"]],
+} satisfies Record<string, () => string[][]>;
+
+export type Supply = keyof typeof commands | keyof typeof recipes;
+
+const isCommand = (word: string): word is keyof typeof commands => Object.hasOwn(commands, word);
+const isSupply = (word: string): word is Supply => isCommand(word) || Object.hasOwn(recipes, word);
+
+/** Reads the `// uses:` line of a module. @throws {TypeError} for an unknown word */
+export function parseUses(text: string): Supply[] {
+  const words = text.match(/^\/\/ uses:(.*)$/m)?.[1]?.match(/\S+/g) ?? [];
+  return words.map((word) => {
+    if (isSupply(word)) return word;
+    const known = Object.keys({ ...commands, ...recipes }).join(", ");
+    throw new TypeError(`Cannot read "// uses: ${word}": it is not one of ${known}`);
+  });
+}
+
+export function isOnPath(command: string): boolean {
+  return (Deno.env.get("PATH") ?? "").split(":").some((one) => existsSync(`${one}/${command}`));
+}
+
+/** Gets each supply once. */
+export class Supplies {
+  readonly #known = new Map<Supply, boolean>();
+  readonly #mayFetch: boolean;
+
+  constructor({ mayFetch }: { readonly mayFetch: boolean }) {
+    this.#mayFetch = mayFetch;
+  }
+
+  /** The first of these that cannot be had. `scripts/setup` says why. */
+  async firstMissing(wanted: readonly Supply[]): Promise<Supply | undefined> {
+    for (const supply of wanted) {
+      if (!this.#known.has(supply)) this.#known.set(supply, await this.#get(supply));
+      if (!this.#known.get(supply)) return supply;
+    }
+    return undefined;
+  }
+
+  async #get(supply: Supply): Promise<boolean> {
+    if (isCommand(supply) && isOnPath(supply)) return true;
+    if (!this.#mayFetch) return false;
+    const calls = isCommand(supply)
+      ? [["--for", `${supply}:${commands[supply]}`]]
+      : recipes[supply]();
+    for (const args of calls) {
+      const setup = new Deno.Command("scripts/setup", { args, stdin: "null", stdout: "null" });
+      if (!(await setup.spawn().status).success) return false;
+    }
+    return true;
+  }
+}
