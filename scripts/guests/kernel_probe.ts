@@ -74,14 +74,18 @@ export interface Needs {
   readonly realHosts: boolean;
   /** `all-cpus`: runs while nothing else does. */
   readonly allCpus: boolean;
-  /** `by-name`: too long for the usual run, so it runs only when its suite is named. */
+  /** `by-name`: too long for `.ci/run`, so it runs only when its suite is named, or with `all`. */
   readonly byName: boolean;
+  /** `main`: a part of the main job, which `./scripts/test` runs. */
+  readonly main: boolean;
+  /** `slow`: needs only Deno, but is too long for `deno task test`. */
+  readonly slow: boolean;
 }
 
 /** Reads a `// needs:` line; other lines need nothing. @throws {TypeError} for an unknown word */
 export function parseNeeds(line: string): Needs {
   const words = line.match(/^\/\/ needs:(.*)$/)?.[1]?.trim().split(/[\s,]+/).filter(Boolean) ?? [];
-  const others = ["root", "real-hosts", "all-cpus", "by-name"];
+  const others = ["root", "real-hosts", "all-cpus", "by-name", "main", "slow"];
   const named: Feature[] = [];
   for (const word of words) {
     const feature = features.find((name) => name === word);
@@ -97,5 +101,7 @@ export function parseNeeds(line: string): Needs {
     realHosts: words.includes("real-hosts"),
     allCpus: words.includes("all-cpus"),
     byName: words.includes("by-name"),
+    main: words.includes("main"),
+    slow: words.includes("slow"),
   };
 }

@@ -65,4 +65,6 @@ stty -F /dev/ttyS0 raw
 stty -F /dev/ttyS1 raw
 echo "$status" >"$run/status"
 sync
-halt -f -p
+# A machine without an init system has no `halt`.
+echo o >/proc/sysrq-trigger
+sleep 10

@@ -21,6 +21,15 @@ export interface ChildOptions {
   readonly apart?: "processes" | "machine";
 }
 
+let privileged: boolean | undefined;
+
+/** Whether this process may make namespaces. The root of a usual container may not. */
+export function isPrivileged(): boolean {
+  const args = ["--pid", "--fork", "--mount-proc", "true"];
+  privileged ??= Deno.uid() === 0 && new Deno.Command("unshare", { args }).outputSync().success;
+  return privileged;
+}
+
 /** Passes the status on, and keeps the shell's own remarks ("Killed") out of the command's stderr. */
 const supervise = 'exec 9>&2 2>/dev/null; "$@" 2>&9 9>&-; exit $?';
 
@@ -32,7 +41,7 @@ function bound(command: readonly string[], { cpu, apart }: ChildOptions): string
     : "";
   // Only root may make a process namespace. A shell is its first process, because the first process of a
   // namespace has no default signal actions and must reap orphans.
-  const namespace = Deno.uid() === 0
+  const namespace = isPrivileged()
     ? [
       "unshare",
       "--pid",

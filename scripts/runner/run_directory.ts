@@ -36,6 +36,8 @@ function removeIfAbandoned(path: string): void {
     lock = Deno.openSync(`${path}/lock`, { write: true });
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return;
+    // It belongs to a different user.
+    if (error instanceof Deno.errors.PermissionDenied) return;
     throw error;
   }
   try {

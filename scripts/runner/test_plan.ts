@@ -19,6 +19,9 @@ export type Place = "host" | "guest" | "whole-host";
 /** The files of one suite that one `deno test` runs. */
 export interface TestRun {
   readonly suite: string;
+  /** See {@linkcode groupOf}. */
+  readonly group: string;
+  readonly needsLab: boolean;
   readonly place: Place;
   /** The kernel of its guest. Absent: that of the lab. */
   readonly kernel?: StockKernel;
@@ -29,69 +32,46 @@ export interface TestRun {
   readonly files: readonly string[];
 }
 
-/** Order of the known suites; others follow by name. */
-const order = [
-  "unit",
-  "golden",
-  "scenarios",
-  "sim",
-  "integration",
-  "e2e",
-  "upgrade",
-  "pki",
-  "containers",
-];
-
 /** `src` and `scripts` have their tests beside the code; each folder of `tests` is a suite. */
 export function suiteOf(path: string): string {
   const [top, folder] = path.split("/");
   return top === "tests" && folder !== undefined ? folder : "unit";
 }
 
-/** Suites that run only when they are named, and what they need. */
-export const namedOnly: Readonly<Record<string, string>> = {
-  page: "the dashboard in a browser; installs Chromium, which takes 350 MB",
-  service: "servers with systemd; needs 2 GB of memory, both CPUs and some minutes",
-  package: "the .deb, the .rpm and the installation by npm; installs rpm, and builds three times",
-  life: "years in the life of a cluster: addresses, clocks, clones, power cuts; takes many minutes",
-  kernels:
-    "Debian's oldest, stable and newest kernels, and ARM; installs QEMU, and takes many minutes",
-  orchestrators: "the real Nomad and Kubernetes; needs micromamba, which fetches 250 MB",
-};
+/** Suites that call the source, and not the built program. */
+const inProcess = ["unit", "golden", "scenarios", "sim", "bench", "workflow"];
 
-/** The files of a suite; without one, all that neither {@linkcode namedOnly} nor `by-name` leaves out. */
-export function filesOf(files: readonly TestFile[], suite: string | undefined): TestFile[] {
-  return files.filter(({ path, firstLine }) =>
-    suite === undefined
-      ? !(suiteOf(path) in namedOnly) && !parseNeeds(firstLine).byName
-      : suiteOf(path) === suite
-  );
+export function needsProgram({ path }: TestFile): boolean {
+  return !inProcess.includes(suiteOf(path));
 }
 
-/** What runs only when its suite is named, although the suite is part of the usual run. */
-export function runsByName(files: readonly TestFile[]): { path: string; what: string }[] {
-  return files.filter(({ path }) => !(suiteOf(path) in namedOnly)).flatMap(
-    ({ path, firstLine }) => {
-      const { byName, realHosts } = parseNeeds(firstLine);
-      return byName || realHosts ? [{ path, what: byName ? path : `${path} on real hosts` }] : [];
-    },
-  );
+/** Whether a file needs root, and the tools of the lab's hosts. */
+export function needsLab(file: TestFile): boolean {
+  return needsProgram(file) || parseNeeds(file.firstLine).root;
 }
-
-/** Suites whose files run separately, each with its own time limit: they are long, and mostly wait. */
-const longSuites = ["e2e", "upgrade", "pki", "containers", "life", "orchestrators"];
 
 /**
- * Splits files into runs. Files that need features which this kernel lacks run in the guest. There each file
- * is a separate run too, because the guest is slow and the output should show the progress.
+ * The name of the files that run in one process. Short files of one folder do, because loading their modules takes
+ * longer than their tests. Each other file is a group by itself, with its own time limit.
  */
+export function groupOf(file: TestFile): string {
+  const suite = suiteOf(file.path);
+  if (suite === "kernels") return suite;
+  const parts = file.path.replace(/_test\.ts$/, "").split("/").slice(suite === "unit" ? 0 : 2);
+  const { root, slow, byName, allCpus } = parseNeeds(file.firstLine);
+  if (needsProgram(file) || slow || byName || allCpus) return `${suite} ${parts.join("/")}`;
+  const depth = /^src\/(lib|manager)\//.test(file.path) ? 3 : parts[0] === "src" ? 2 : 1;
+  const folder = parts.slice(0, -1).slice(0, depth).join("/");
+  return `${suite} ${folder}`.trimEnd() + (root ? ", as root" : "");
+}
+
+/** Splits files into runs. Files that need features which this kernel lacks run in the guest. */
 export function planRuns(files: readonly TestFile[], missingHere: ReadonlySet<Feature>): TestRun[] {
   const runs = new Map<string, TestRun & { files: string[] }>();
-  for (const { path, firstLine } of files) {
-    const { features, realHosts, allCpus } = parseNeeds(firstLine);
+  for (const file of files) {
+    const { features, realHosts, allCpus } = parseNeeds(file.firstLine);
     const lacksSome = features.some((feature) => missingHere.has(feature));
-    const suite = suiteOf(path);
-    const file = path.split("/").slice(2).join("/").replace(/_test\.ts$/, "");
+    const [suite, group] = [suiteOf(file.path), groupOf(file)];
     for (const hostKind of realHosts ? ["bare", "real"] as const : ["bare"] as const) {
       // Real hosts need modules loaded, which would stay in this kernel.
       const place: Place = lacksSome || hostKind === "real"
@@ -99,29 +79,15 @@ export function planRuns(files: readonly TestFile[], missingHere: ReadonlySet<Fe
         : allCpus
         ? "whole-host"
         : "host";
-      const isAlone = place !== "host" || longSuites.includes(suite);
-      const title = suite + (isAlone ? ` ${file}` : "") +
-        (hostKind === "real" ? ", real hosts" : "") +
+      const title = group + (hostKind === "real" ? ", real hosts" : "") +
         (place === "guest" ? " (in the guest)" : "");
-      const run = runs.get(title) ?? { suite, place, hostKind, title, files: [] };
-      run.files.push(path);
+      const run = runs.get(title) ??
+        { suite, group, needsLab: needsLab(file), place, hostKind, title, files: [] };
+      run.files.push(file.path);
       runs.set(title, run);
     }
   }
-  const rank = ({ suite }: TestRun) => order.includes(suite) ? order.indexOf(suite) : order.length;
-  return [...runs.values()].sort((a, b) => rank(a) - rank(b) || (a.title < b.title ? -1 : 1));
-}
-
-/** Those runs of these files that the usual run leaves out. */
-export function planRunsByName(
-  files: readonly TestFile[],
-  missingHere: ReadonlySet<Feature>,
-): TestRun[] {
-  const usual = filesOf(files, undefined);
-  return [
-    ...planRuns(files.filter((file) => !usual.includes(file)), missingHere),
-    ...planRuns(usual, missingHere).filter(({ hostKind }) => hostKind === "real"),
-  ];
+  return [...runs.values()];
 }
 
 /** The runs of the suite `kernels`: all its files on each kernel, or on the one that is named. */
@@ -131,6 +97,8 @@ export function planKernelRuns(
 ): Required<TestRun>[] {
   return (named === undefined ? stockKernels : [named]).map((kernel) => ({
     suite: "kernels",
+    group: "kernels",
+    needsLab: true,
     place: "guest",
     kernel,
     hostKind: "bare",

@@ -1,16 +1,9 @@
 import assert from "node:assert/strict";
-import {
-  filesOf,
-  planRuns,
-  planRunsByName,
-  readReport,
-  runsByName,
-  suiteOf,
-  type TestRun,
-} from "./test_plan.ts";
+import { groupOf, planRuns, readReport, suiteOf, type TestRun } from "./test_plan.ts";
 
 const run: TestRun = {
   suite: "unit",
+  group: "unit",
   place: "host",
   hostKind: "bare",
   title: "unit",
@@ -36,30 +29,16 @@ Deno.test("each folder of tests is a suite, all beside the code is unit", () => 
   assert.equal(suiteOf("tests/e2e/join_test.ts"), "e2e");
 });
 
-Deno.test("the suite of servers runs only when it is named", () => {
-  const files = [
-    "tests/service/service_test.ts",
-    "tests/e2e/join_test.ts",
-    "src/base/addresses/ip_test.ts",
-  ]
-    .map((path) => ({ path, firstLine: "" }));
-  const paths = (suite?: string) => filesOf(files, suite).map(({ path }) => path);
-  assert.deepEqual(paths(), ["tests/e2e/join_test.ts", "src/base/addresses/ip_test.ts"]);
-  assert.deepEqual(paths("service"), ["tests/service/service_test.ts"]);
-});
-
-Deno.test("a long file runs only when its suite is named", () => {
-  const files = [
-    { path: "tests/e2e/long_test.ts", firstLine: "// needs: root by-name" },
-    { path: "tests/e2e/join_test.ts", firstLine: "// needs: root" },
+Deno.test("short files of one folder run together, and all others alone", () => {
+  const rows = [
+    ["src/base/addresses/ip_test.ts", "", "unit src/base"],
+    ["src/lib/raft/log_test.ts", "", "unit src/lib/raft"],
+    ["src/host/pace_test.ts", "// needs: root", "unit src/host, as root"],
+    ["tests/sim/raft/upgrade_test.ts", "// needs: slow", "sim raft/upgrade"],
+    ["tests/golden/netlink/links_test.ts", "", "golden netlink"],
+    ["tests/e2e/reach/reach_test.ts", "// needs: root", "e2e reach/reach"],
   ];
-  assert.deepEqual(filesOf(files, undefined), [files[1]]);
-  assert.deepEqual(filesOf(files, "e2e"), files);
-  const real = { path: "tests/e2e/esp_test.ts", firstLine: "// needs: root real-hosts" };
-  assert.deepEqual(runsByName([...files, real]).map(({ what }) => what), [
-    "tests/e2e/long_test.ts",
-    "tests/e2e/esp_test.ts on real hosts",
-  ]);
+  for (const [path, firstLine, group] of rows) assert.equal(groupOf({ path, firstLine }), group);
 });
 
 Deno.test("a file that needs what this kernel lacks is run in the guest", () => {
@@ -68,28 +47,11 @@ Deno.test("a file that needs what this kernel lacks is run in the guest", () => 
     { path: "tests/e2e/join_test.ts", firstLine: "// needs: root netns" },
     { path: "src/base/addresses/ip_test.ts", firstLine: 'import "x";' },
   ];
-  assert.deepEqual(planRuns(files, new Set(["esp"])), [
-    {
-      suite: "unit",
-      place: "host",
-      hostKind: "bare",
-      title: "unit",
-      files: ["src/base/addresses/ip_test.ts"],
-    },
-    {
-      suite: "e2e",
-      place: "guest",
-      hostKind: "bare",
-      title: "e2e esp (in the guest)",
-      files: ["tests/e2e/esp_test.ts"],
-    },
-    {
-      suite: "e2e",
-      place: "host",
-      hostKind: "bare",
-      title: "e2e join",
-      files: ["tests/e2e/join_test.ts"],
-    },
+  const runs = planRuns(files, new Set(["esp"]));
+  assert.deepEqual(runs.map((run) => [run.suite, run.place, run.hostKind, run.title, run.files]), [
+    ["e2e", "guest", "bare", "e2e esp (in the guest)", ["tests/e2e/esp_test.ts"]],
+    ["e2e", "host", "bare", "e2e join", ["tests/e2e/join_test.ts"]],
+    ["unit", "host", "bare", "unit src/base", ["src/base/addresses/ip_test.ts"]],
   ]);
   assert.equal(planRuns(files, new Set()).length, 3);
 });
@@ -152,15 +114,4 @@ Deno.test("reports are read", async (t) => {
   for (const [name, xml, outcome, expected] of rows) {
     await t.step(name, () => assert.deepEqual(readReport(xml, run, outcome), expected));
   }
-});
-
-Deno.test("the usual run and the runs by name are all of a suite, each once", () => {
-  const files = ["root", "root by-name", "root real-hosts", "root real-hosts by-name"]
-    .map((needs, n) => ({ path: `tests/e2e/file${n}_test.ts`, firstLine: `// needs: ${needs}` }));
-  assert.deepEqual(planRunsByName(files, new Set()).map(({ title }) => title).sort(), [
-    "e2e file1",
-    "e2e file2, real hosts (in the guest)",
-    "e2e file3",
-    "e2e file3, real hosts (in the guest)",
-  ]);
 });

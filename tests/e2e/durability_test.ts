@@ -1,4 +1,5 @@
 // needs: root vxlan
+// uses: strace
 import assert from "node:assert/strict";
 import type { EndpointView, Page } from "../../src/protocol/schema/mod.ts";
 import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";

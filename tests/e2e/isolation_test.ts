@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan main
 import assert from "node:assert/strict";
 import type { NetworkView } from "../../src/protocol/schema/mod.ts";
 import { type Cluster, withCluster, type Workload } from "../lab/cluster/cluster.ts";

@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan main
 import assert from "node:assert/strict";
 import { makeToken } from "../../src/lib/ca/mod.ts";
 import type { NodeView, TokenCreated, TokenView } from "../../src/protocol/schema/mod.ts";

@@ -1,4 +1,5 @@
 // needs: root netns vxlan
+// uses: prometheus
 import assert from "node:assert/strict";
 import { ruleFile } from "../../scripts/documents/alert_rules.ts";
 import { formatMetrics } from "../../src/host/metrics/mod.ts";

@@ -1,4 +1,5 @@
 // needs: root netns vxlan
+// uses: groff
 import assert from "node:assert/strict";
 import { AGENT, type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";

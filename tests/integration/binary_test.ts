@@ -1,4 +1,5 @@
 // needs: root
+// uses: arm-runtime runtimes
 /**
  * Tests of the self-extracting form of the binary, with a small program: how it unpacks, what it refuses, and the
  * environment of the program.

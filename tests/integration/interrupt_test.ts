@@ -47,7 +47,7 @@ const SCENES = [
     until: /^/,
   },
   // In the middle of the tests: an existing build is not repeated.
-  { what: "test", args: ["unit", "src/base"], until: /ok build/ },
+  { what: "test", args: ["e2e", "isolation"], until: /ok build/ },
 ] as const;
 
 for (const { what, args, until } of SCENES) {

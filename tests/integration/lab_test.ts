@@ -1,4 +1,5 @@
 // needs: root by-name
+// uses: guest
 /**
  * Tests of `scripts/lab`: a command in the guest works like one here, and nothing remains of either.
  *

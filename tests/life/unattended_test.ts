@@ -1,4 +1,5 @@
 // needs: root netns vxlan nft
+// uses: provisioners
 /** Runs the examples of docs/operate/unattended.md with Debian's Ansible and cloud-init. */
 import assert from "node:assert/strict";
 import type { NodeView } from "../../src/protocol/schema/mod.ts";

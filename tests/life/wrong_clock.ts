@@ -1,3 +1,4 @@
+// uses: faketime
 /**
  * Gives the agent of a host a wall clock of its own, by libfaketime. Its monotonic clock stays the machine's.
  *

@@ -1,3 +1,4 @@
+// uses: orchestrators
 /**
  * The lab of Nomad and Kubernetes: a cluster whose hosts have the container runtimes, and the host `outside`. That is
  * their default router, their name server and a stranger. It forwards nothing, so no packet leaves the lab.

@@ -1,3 +1,4 @@
+// uses: browser
 /**
  * Debian's Chromium, without a screen. Code that runs in it is text, because the tests have no types of the DOM.
  *

@@ -1,3 +1,4 @@
+// uses: servers
 /**
  * Servers to test on: each a User Mode Linux guest with a kernel, a disk and a systemd of its own, on the
  * underlay of a {@linkcode TestLab}.

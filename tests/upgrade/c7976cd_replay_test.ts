@@ -1,3 +1,4 @@
+// uses: git releases
 // The state machine of c7976cd, taken from the git history, says what each entry has to do.
 import assert from "node:assert/strict";
 import {

@@ -1,3 +1,4 @@
+// uses: git releases
 /** What the tests of upgrades share: other programs than the present one, and hosts that change theirs. */
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";

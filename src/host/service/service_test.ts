@@ -1,3 +1,4 @@
+// uses: systemd-analyze
 import assert from "node:assert/strict";
 import { InstalledService } from "./installed_service.ts";
 import { Service, ServiceError, type ServiceMachine } from "./service.ts";

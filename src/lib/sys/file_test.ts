@@ -1,3 +1,4 @@
+// uses: strace
 import assert from "node:assert/strict";
 import { fsyncDirectory, lockFile, writeFileDurably } from "./file.ts";
 import { killed, readUntil, spawnScript, until } from "./testing/script.ts";

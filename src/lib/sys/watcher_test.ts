@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { inNewNamespace, openCurrentNamespace } from "./namespaces/namespace.ts";
 import { openNetlinkSocket } from "./sockets/netlink_socket.ts";

@@ -1,3 +1,4 @@
+// needs: slow
 import assert from "node:assert/strict";
 import type { StreamStats } from "../../lib/tls/mod.ts";
 import { WIDE_AREA_TIMING } from "./mod.ts";

@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { encodeUtf8, newId } from "../../base/mod.ts";
 import { createStore, DataLostError, openSingleStore, StoreFailedError } from "./mod.ts";

@@ -1,4 +1,4 @@
-// needs: root netns vxlan esp nft
+// needs: root netns vxlan esp nft main
 import assert from "node:assert/strict";
 import type { NetworkView } from "../../../src/protocol/schema/mod.ts";
 import { leaderOf, voters } from "../../lab/cluster/managers.ts";

@@ -1,4 +1,5 @@
 // needs: root vxlan nft
+// uses: resolved dbus-daemon
 import assert from "node:assert/strict";
 import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { addPrograms, unpackedTree } from "../../lab/cluster/programs.ts";

@@ -1,4 +1,5 @@
 // needs: root netns vxlan nft by-name
+// uses: avahi
 import assert from "node:assert/strict";
 import { preparePodman } from "../../containers/podman.ts";
 import { startDocker, withRuntimeCluster } from "../../containers/runtimes.ts";

@@ -1,4 +1,4 @@
-// needs: root vxlan nft by-name
+// needs: root vxlan nft
 /** A shop with two hosts, whose manager cannot be reached. Nothing was set for that. */
 import assert from "node:assert/strict";
 import type { EndpointView, Page } from "../../../src/protocol/schema/mod.ts";

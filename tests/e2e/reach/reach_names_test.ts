@@ -1,4 +1,5 @@
 // needs: root vxlan
+// uses: gcc musl-gcc
 import assert from "node:assert/strict";
 import { concatBytes, IpAddress, parseMac } from "../../../src/base/mod.ts";
 import {

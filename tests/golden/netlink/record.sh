@@ -31,6 +31,7 @@ record() {
 
 begin() {
   for file in "$@"; do
+    # shellcheck disable=SC2154 # each part sets it
     echo "# $version, Linux $(uname -r), $(uname -m); recorded by record.sh" >"$here/recordings/$file.txt"
     echo >>"$here/recordings/$file.txt"
   done

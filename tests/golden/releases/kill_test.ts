@@ -1,3 +1,4 @@
+// needs: slow
 import assert from "node:assert/strict";
 import { decodeUtf8 } from "../../../src/base/mod.ts";
 import { encodeSnapshot } from "../../../src/manager/state/mod.ts";

@@ -1,3 +1,4 @@
+// uses: dbus-daemon pkcheck
 /**
  * Real firewalls on a host of the lab: Debian's ufw, firewalld and Docker.
  *

@@ -1,3 +1,4 @@
+// uses: strace
 import assert from "node:assert/strict";
 import type { ClusterHost } from "./cluster.ts";
 import { pause, waitFor } from "./wait.ts";

@@ -1,3 +1,4 @@
+// uses: runtimes
 /**
  * Debian's container runtimes and firewalls on a host of the lab. They are not installed on the machine. The
  * host has mounts of its own that show them, and that take all their writes.

@@ -1,3 +1,4 @@
+// uses: strongswan
 import assert from "node:assert/strict";
 import type { TestProcess } from "../hosts.ts";
 import type { ClusterHost } from "./cluster.ts";

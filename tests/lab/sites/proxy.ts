@@ -1,3 +1,4 @@
+// uses: tinyproxy
 /**
  * A company's network, whose only way out is Debian's tinyproxy on its router.
  *

@@ -1,3 +1,4 @@
+// uses: openssl
 import assert from "node:assert/strict";
 import type { ExternalRoot } from "../../../model/mod.ts";
 import { withFiles } from "./openssl.ts";

@@ -1,3 +1,4 @@
+// uses: openssl
 /** Runs `openssl`, which reads our certificates independently. */
 import { strict as assert } from "node:assert";
 

@@ -1,3 +1,5 @@
+// needs: root
+// uses: strace
 import assert from "node:assert/strict";
 import { SyscallError } from "../errors.ts";
 import { runScript, spawnScript } from "../testing/script.ts";

@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { namespaceCookie, openCurrentNamespace } from "../mod.ts";
 import { inNewNamespace } from "./namespace.ts";

@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { SyscallError } from "../errors.ts";
 import { runScript } from "../testing/script.ts";

@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { decodeUtf8 } from "../../../base/mod.ts";
 import { killed, readUntil, runScript, spawnScript } from "../testing/script.ts";

@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { OverrunError } from "../../netlink/mod.ts";
 import { inNewNamespace, openCurrentNamespace } from "../namespaces/namespace.ts";

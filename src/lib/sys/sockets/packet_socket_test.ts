@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { SyscallError } from "../errors.ts";
 import { inNewNamespace, openCurrentNamespace } from "../namespaces/namespace.ts";

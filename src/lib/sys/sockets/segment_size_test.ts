@@ -1,3 +1,4 @@
+// uses: ss
 import assert from "node:assert/strict";
 import { limitSegments } from "./segment_size.ts";
 

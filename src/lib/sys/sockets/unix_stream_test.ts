@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { killed, readUntil, spawnScript } from "../testing/script.ts";
 import { BlockingUnixStream } from "./unix_stream.ts";

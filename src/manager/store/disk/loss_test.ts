@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { DataLostError, StoreFailedError } from "../mod.ts";
 import {

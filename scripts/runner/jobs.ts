@@ -1,0 +1,170 @@
+/**
+ * The commands that the runner starts, and what their ends mean.
+ *
+ * @module
+ */
+import { Buffer } from "node:buffer";
+import { existsSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import { Child, type ChildOptions, isPrivileged } from "./child.ts";
+import { isOnPath, type Supply } from "./supplies.ts";
+import { casesOf, type Place, readReport, type TestRun } from "./test_plan.ts";
+
+/** How long one job may take. */
+const LIMIT_SECONDS = 1500;
+
+export interface Job {
+  readonly title: string;
+  /** Its name in `times.json`. */
+  readonly group: string;
+  readonly place: Place;
+  run(setting: Setting): Promise<Outcome>;
+}
+
+/** Where a job runs. */
+export interface Setting {
+  readonly cpu: number;
+  /** The directory of the whole run. */
+  readonly work: string;
+  readonly signal: AbortSignal;
+}
+
+export interface Outcome {
+  readonly passed: number;
+  readonly failed: number;
+  /** How many generated cases its tests have checked. */
+  readonly cases: number;
+  readonly seconds: number;
+  /** What explains its failures; empty without any. */
+  readonly details: string;
+}
+
+/** The static checks: the arguments for Deno, and what else each uses. */
+export const staticChecks: Readonly<Record<string, { args: string[]; uses?: Supply[] }>> = {
+  format: { args: ["fmt", "--check"] },
+  lint: { args: ["lint"] },
+  types: { args: ["task", "check-types"] },
+  "types of the page": { args: ["task", "check-page"] },
+  documentation: { args: ["task", "check-docs"] },
+  layers: { args: ["task", "check-layers"] },
+  imports: { args: ["task", "check-imports"] },
+  shell: { args: ["task", "check-shell"], uses: ["shellcheck"] },
+};
+
+/** Runs a command to its end, with both outputs as one text. */
+async function capture(
+  command: readonly string[],
+  options: Omit<ChildOptions, "stdio">,
+  signal: AbortSignal,
+): Promise<{ status: number; output: string; seconds: number }> {
+  const began = performance.now();
+  const child = new Child(command, {
+    ...options,
+    env: { ...Deno.env.toObject(), NO_COLOR: "1", ...options.env },
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  const parts: Uint8Array[] = [];
+  for (const stream of [child.process.stdout, child.process.stderr]) {
+    stream?.on("data", (part: Uint8Array) => parts.push(part));
+  }
+  const end = (): void => void child.end({ graceMs: 3000 });
+  const timer = setTimeout(() => {
+    parts.push(Buffer.from(`\nended after ${LIMIT_SECONDS} s, its limit\n`));
+    end();
+  }, LIMIT_SECONDS * 1000);
+  signal.addEventListener("abort", end);
+  const status = await child.status;
+  signal.removeEventListener("abort", end);
+  clearTimeout(timer);
+  const seconds = (performance.now() - began) / 1000;
+  return { status, output: Buffer.concat(parts).toString(), seconds };
+}
+
+/** A command that is itself one test. */
+export function checkJob(title: string, command: readonly string[]): Job {
+  return {
+    title,
+    group: title,
+    place: "host",
+    run: async ({ cpu, signal }) => {
+      const { status, output, seconds } = await capture(command, { cpu }, signal);
+      return status === 0
+        ? { passed: 1, failed: 0, cases: 0, seconds, details: "" }
+        : { passed: 0, failed: 1, cases: 0, seconds, details: relevant(output) };
+    },
+  };
+}
+
+export interface TestOptions {
+  /** A part of the names of the tests to run. */
+  readonly filter: string | undefined;
+  /** The directory for the data of coverage. */
+  readonly coverage: string | undefined;
+}
+
+/** One `deno test`, in this kernel or in a guest. */
+export function testJob(run: TestRun, options: TestOptions): Job {
+  const { title, group, place } = run;
+  return { title, group, place, run: (setting) => runTests(run, options, setting) };
+}
+
+async function runTests(
+  run: TestRun,
+  { filter, coverage }: TestOptions,
+  { cpu, work, signal }: Setting,
+): Promise<Outcome> {
+  const deno = Deno.execPath();
+  const name = run.title.replaceAll(/\W+/g, "-");
+  const report = `${work}/${name}.xml`;
+  // All files are in one module graph, so that shared modules are loaded only once.
+  const entry = `${work}/${name}_test.ts`;
+  const isApart = isPrivileged() && isOnPath("ip");
+  const guards = isApart && !run.needsLab ? ["scripts/runner/loopback_only.ts"] : [];
+  const imports = [...guards, ...run.files].map((file) =>
+    `import ${JSON.stringify(pathToFileURL(file))};\n`
+  );
+  Deno.writeTextFileSync(entry, imports.join(""));
+  // A host keeps only two programs unpacked. A third one would delete what the other tests are using.
+  const runtime = `${work}/runtime${run.suite === "upgrade" ? `-${name}` : ""}`;
+  const filters = filter === undefined ? [] : [`--filter=${filter}`];
+  const command = [
+    deno,
+    "test",
+    "--allow-all",
+    "--no-check",
+    `--config=${Deno.cwd()}/deno.json`,
+    `--junit-path=${report}`,
+    ...coverage === undefined ? [] : [`--coverage=${coverage}`, "--coverage-raw-data-only"],
+    ...filters,
+    entry,
+  ];
+  const lab = ["scripts/lab", "--kernel", "guest", "--cpu", `${cpu}`, "--share", work, "--"];
+  const stockGuest = [deno, "run", "-A", "--no-check", "scripts/guests/stock_guest.ts"];
+  const env = { AGENT_LAB_HOSTS: run.hostKind };
+  const { status, output, seconds } = run.kernel !== undefined
+    ? await capture([...stockGuest, run.kernel, entry, report, ...filters], { cpu }, signal)
+    : run.place === "guest"
+    ? await capture([...lab, ...command], { env }, signal)
+    : await capture(command, {
+      cpu: run.place === "whole-host" ? undefined : cpu,
+      // Temporary files go to a directory that is removed even if the test is killed.
+      env: { ...env, TMPDIR: work, AGENT_LAB_RUNTIME: runtime },
+      apart: isApart ? "machine" : "processes",
+    }, signal);
+  const xml = existsSync(report) ? Deno.readTextFileSync(report) : undefined;
+  const verdict = readReport(xml, run, { status, filtered: filter !== undefined });
+  const failed = verdict.failed + verdict.problems.length;
+  const details = failed === 0 ? "" : [relevant(output), ...verdict.problems].join("\n");
+  return { passed: verdict.passed, failed, cases: casesOf(output), seconds, details };
+}
+
+/**
+ * The relevant part of a failed run's output: the hosts' logs, then Deno's list of errors. Without such a
+ * list, the last 60 lines.
+ */
+function relevant(output: string): string {
+  const errors = output.lastIndexOf("\n ERRORS ");
+  if (errors < 0) return output.split("\n").slice(-60).join("\n").trimEnd();
+  const logs = output.match(/^--- log of [^]*?(?=^-+ (?:post-test )?output end -+$)/gm) ?? [];
+  return [...logs, output.slice(errors + 1)].join("").trimEnd();
+}

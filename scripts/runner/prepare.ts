@@ -1,0 +1,124 @@
+/**
+ * From a request to its jobs: chooses the files, and sets up what they use.
+ *
+ * @module
+ */
+import { type Feature, features, missingFeatures, parseNeeds } from "../guests/kernel_probe.ts";
+import { type StockKernel, stockKernels } from "../guests/stock_kernels.ts";
+import { mustRun } from "../packing/commands.ts";
+import { isPrivileged } from "./child.ts";
+import { checkJob, type Job, staticChecks, testJob } from "./jobs.ts";
+import type { Request } from "./request.ts";
+import { filesOfShard, filesOfSize, tierOf } from "./sizes.ts";
+import { Supplies, type Supply } from "./supplies.ts";
+import { usesOf } from "./test_files.ts";
+import {
+  needsLab,
+  needsProgram,
+  planKernelRuns,
+  planRuns,
+  suiteOf,
+  type TestFile,
+  type TestRun,
+} from "./test_plan.ts";
+import { secondsOf } from "./times.ts";
+
+/** What a request means in this tree. */
+export interface Choice {
+  readonly files: readonly TestFile[];
+  /** The filter, if it is a part of the names of tests. */
+  readonly testName: string | undefined;
+  readonly kernel: StockKernel | undefined;
+  readonly hasStatic: boolean;
+  readonly includes: (run: TestRun) => boolean;
+}
+
+export function choose(all: readonly TestFile[], { size, suite, filter, shard }: Request): Choice {
+  const wide = size === undefined
+    ? all.filter(({ path }) => suiteOf(path) === suite)
+    : filesOfSize(all, size);
+  const named = new Set(wide.filter((file) => tierOf(file) === "by-name").map(({ path }) => path));
+  const isByName = filter === "by-name";
+  const kernel = suite === "kernels" ? stockKernels.find((one) => one === filter) : undefined;
+  const matching = wide.filter(({ path, firstLine }) =>
+    isByName ? named.has(path) || parseNeeds(firstLine).realHosts : path.includes(filter ?? "")
+  );
+  const isOfFiles = isByName || matching.length > 0;
+  const files = isOfFiles ? matching : wide;
+  const isWhole = filter === undefined && (size === "main" || size === "all");
+  return {
+    files: shard === undefined ? files : filesOfShard(files, shard, secondsOf),
+    testName: isOfFiles || kernel !== undefined ? undefined : filter,
+    kernel,
+    hasStatic: (isWhole || suite === "static") && (shard?.index ?? 1) === 1,
+    includes: ({ hostKind, files }) =>
+      hostKind === "real"
+        ? size === undefined || size === "all"
+        : !isByName || files.some((path) => named.has(path)),
+  };
+}
+
+export interface Prepared {
+  /** Comes before all others. Absent: no test runs the program. */
+  readonly build: Job | undefined;
+  /** The longest first. */
+  readonly jobs: readonly Job[];
+  /** The files and checks that cannot run here, each with what it lacks. */
+  readonly unable: ReadonlyMap<string, Supply | "root">;
+}
+
+export interface PrepareOptions {
+  readonly mayFetch: boolean;
+  readonly form: string;
+  readonly coverage: string | undefined;
+}
+
+export async function prepare(choice: Choice, options: PrepareOptions): Promise<Prepared> {
+  const supplies = new Supplies(options);
+  const unable = new Map<string, Supply | "root">();
+  const has = async (name: string, wanted: readonly Supply[]): Promise<boolean> => {
+    const missing = await supplies.firstMissing(wanted);
+    if (missing !== undefined) unable.set(name, missing);
+    return missing === undefined;
+  };
+  const jobs: Job[] = [];
+  for (const [name, { args, uses = [] }] of choice.hasStatic ? Object.entries(staticChecks) : []) {
+    const title = `static: ${name}`;
+    if (await has(title, uses)) jobs.push(checkJob(title, [Deno.execPath(), ...args]));
+  }
+  const files: TestFile[] = [];
+  for (const file of choice.files) {
+    const lab: Supply[] = needsLab(file) ? ["lab"] : [];
+    if (needsLab(file) && !isPrivileged()) unable.set(file.path, "root");
+    else if (await has(file.path, [...lab, ...usesOf(file.path)])) files.push(file);
+  }
+  const testOptions = { filter: choice.testName, coverage: options.coverage };
+  const { stock = [], usual = [] } = Object.groupBy(
+    files,
+    ({ path }) => suiteOf(path) === "kernels" ? "stock" : "usual",
+  );
+  const missing = new Set<Feature>(usual.some(needsLab) ? await missingFeatures(features) : []);
+  for (const run of planRuns(usual, missing).filter(choice.includes)) {
+    if (await has(run.title, run.place === "guest" ? ["guest"] : [])) {
+      jobs.push(testJob(run, testOptions));
+    }
+  }
+  for (const run of stock.length > 0 ? planKernelRuns(stock, choice.kernel) : []) {
+    if (!await has(run.title, ["qemu"])) continue;
+    const title = `${run.title}, Linux ${await releaseOf(run.kernel)}`;
+    jobs.push({ ...testJob(run, testOptions), title });
+  }
+  const targets = stock.length > 0 ? ["--target", "all"] : [];
+  const build = checkJob("build", ["scripts/build", "--form", options.form, ...targets]);
+  return {
+    build: files.some(needsProgram) ? build : undefined,
+    jobs: jobs.sort((a, b) => secondsOf(b.group) - secondsOf(a.group)),
+    unable,
+  };
+}
+
+/** Looks the kernel up, and fetches it if it is missing. */
+async function releaseOf(kernel: StockKernel): Promise<string> {
+  const files = await mustRun(["scripts/setup", "--stock-kernel", kernel]);
+  return Deno.readTextFileSync(`${files.trim()}/release`).trim();
+}

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { choose } from "./prepare.ts";
+import { parseRequest } from "./request.ts";
+import { leftOutBy } from "./sizes.ts";
+import { allTestFiles, usesOf } from "./test_files.ts";
+import { planRuns } from "./test_plan.ts";
+
+const FILES = Object.entries({
+  "src/base/ip_test.ts": "",
+  "src/host/pace_test.ts": "root",
+  "tests/sim/raft_test.ts": "slow",
+  "tests/e2e/join_test.ts": "root main",
+  "tests/e2e/esp_test.ts": "root real-hosts",
+  "tests/e2e/long_test.ts": "root by-name",
+  "tests/e2e/both_test.ts": "root real-hosts by-name",
+  "tests/service/boot_test.ts": "root",
+}).map(([path, needs]) => ({ path, firstLine: `// needs: ${needs}` }));
+
+const request = (line) => parseRequest(line.split(" ").filter(Boolean), ["e2e", "service"]);
+
+function titles(line) {
+  const { files, includes } = choose(FILES, request(line));
+  return planRuns(files, new Set()).filter(includes).map(({ title }) => title).sort();
+}
+
+Deno.test("each size has its files", () => {
+  assert.deepEqual(titles("quick"), ["unit src/base"]);
+  assert.deepEqual(titles(""), ["e2e join", "unit src/base"]);
+  assert.deepEqual(titles("rest"), ["e2e esp", "sim raft", "unit src/host, as root"]);
+});
+
+Deno.test("the runs of CI and the runs by name are all runs, each once", () => {
+  assert.deepEqual(titles("service"), ["service boot"]);
+  assert.deepEqual(titles("e2e by-name"), [
+    "e2e both",
+    "e2e both, real hosts (in the guest)",
+    "e2e esp, real hosts (in the guest)",
+    "e2e long",
+  ]);
+  assert.deepEqual(["", "rest", "e2e by-name", "service"].flatMap(titles).sort(), titles("all"));
+});
+
+Deno.test("a filter is a part of a path, or else of a test's name", () => {
+  assert.deepEqual(titles("e2e long"), ["e2e long"]);
+  assert.deepEqual(titles("e2e leader"), titles("e2e"));
+  assert.equal(choose(FILES, request("e2e leader")).testName, "leader");
+});
+
+Deno.test("a size says in two lines what it leaves out", () => {
+  assert.deepEqual(leftOutBy(FILES, "rest"), [
+    "Left out: 3 of 8 files (e2e 2, service 1).",
+    "To run them: ./scripts/test SUITE, or ./scripts/test all",
+  ]);
+});
+
+Deno.test("the shards of this tree have each file once, and the static checks once", () => {
+  const all = allTestFiles();
+  for (const count of [1, 2, 7]) {
+    const shards = Array.from(
+      { length: count },
+      (_, index) => choose(all, request(`all --shard ${index + 1}/${count}`)),
+    );
+    assert(shards.every(({ files }) => files.length > 0));
+    const paths = shards.flatMap(({ files }) => files.map(({ path }) => path));
+    assert.deepEqual(paths.sort(), all.map(({ path }) => path));
+    assert.equal(shards.filter(({ hasStatic }) => hasStatic).length, 1);
+  }
+});
+
+Deno.test("the README's command needs no history, and only single commands beside the lab", () => {
+  const uses = choose(allTestFiles(), request("")).files.flatMap(({ path }) => usesOf(path));
+  const small = ["openssl", "ss", "strace", "systemd-analyze"];
+  assert.deepEqual(uses.filter((one) => !small.includes(one)), []);
+});
+
+Deno.test("a file uses what the modules that it imports use", () => {
+  const texts = {
+    "tests/e2e/a_test.ts": '// needs: root\n// uses: groff\nimport {\n  b,\n} from "../lab/b.ts";',
+    "tests/lab/b.ts": 'import { c } from "./c.ts";\nimport type { D } from "./d.ts";',
+    "tests/lab/c.ts": '// uses: runtimes\nimport { b } from "./b.ts";',
+    "tests/lab/d.ts": "// uses: dokcer",
+  };
+  const read = (path) => texts[path];
+  assert.deepEqual(usesOf("tests/e2e/a_test.ts", read), ["groff", "runtimes"]);
+  assert.throws(() => usesOf("tests/lab/d.ts", read), /dokcer": it is not one of/);
+});
+
+Deno.test("a wrong command line is refused with its cause", () => {
+  for (const shard of ["0/2", "3/2", "2", "1/1000"]) {
+    assert.throws(() => request(`all --shard ${shard}`), /is not K\/N/);
+  }
+  assert.throws(() => request("e3e"), /no suite "e3e"/);
+  assert.throws(() => request("e2e a b"), /second filter/);
+  assert.throws(() => request("--form auto"), /none of self-extracting, compiled/);
+  assert.throws(() => request("e2e --release sid"), /only the suite containers/);
+});

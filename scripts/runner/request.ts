@@ -1,0 +1,100 @@
+/**
+ * The command line of `scripts/test`.
+ *
+ * @module
+ */
+import { parseArgs } from "node:util";
+import { stockKernels } from "../guests/stock_kernels.ts";
+import { isSize, type Shard, type Size } from "./sizes.ts";
+
+export const usage: string = `Usage: scripts/test [SIZE | SUITE [FILTER]] [OPTIONS]
+
+Sizes:
+  quick   the tests that need only Deno; "deno task test" runs these
+  main    the default: quick, the static checks, and the main job on real hosts
+  rest    what .ci/run runs after main
+  all     every file
+
+A SUITE is static (format, lint, types, documentation, layers, imports, shell), unit (beside the code in src and
+scripts), or a folder of tests. FILTER is a part of a file's path, or else of a test's name. In the suite kernels it
+can also be one of ${
+  stockKernels.join(", ")
+}. The filter "by-name" chooses what .ci/run leaves out of a suite.
+
+  --shard K/N       runs part K of N
+  --continue        goes on with an interrupted run of the same files and arguments; its results stand
+  --list            prints the files, and runs nothing
+  --form FORM       self-extracting (default) or compiled
+  --release NAME    the suite containers uses Docker and Podman of Debian's trixie or sid
+  --coverage        reports which lines of src ran within the tests' own processes
+  --save-times      notes how long each job took, so that later runs start the longest first
+
+The first line of a test file names its needs ("// needs: root esp netem"). If this kernel lacks one of them,
+the file runs in a User Mode Linux guest.
+
+The last line is "N passed, N failed"; the exit status is 1 if any failed. After a named suite with a table
+of generated cases, such as security, that line ends with their number.`;
+
+/** Maximum number of shards. */
+const MAX_SHARDS = 100;
+
+export interface Request {
+  /** Either a size or a suite. */
+  readonly size: Size | undefined;
+  readonly suite: string | undefined;
+  readonly filter: string | undefined;
+  readonly shard: Shard | undefined;
+  readonly form: string | undefined;
+  readonly release: string | undefined;
+  readonly continues: boolean;
+  readonly lists: boolean;
+  readonly coverage: boolean;
+  readonly savesTimes: boolean;
+}
+
+/** @throws {Error} with a message for the user */
+export function parseRequest(args: readonly string[], suites: readonly string[]): Request {
+  const { values, positionals: [what = "main", filter, surplus] } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      shard: { type: "string" },
+      form: { type: "string" },
+      release: { type: "string" },
+      continue: { type: "boolean", default: false },
+      list: { type: "boolean", default: false },
+      coverage: { type: "boolean", default: false },
+      "save-times": { type: "boolean", default: false },
+    },
+  });
+  if (!isSize(what) && !suites.includes(what)) {
+    throw new Error(`there is no suite "${what}"; there are ${suites.join(", ")}, and all`);
+  }
+  if (surplus !== undefined) throw new Error(`"${surplus}" is a second filter; give only one`);
+  if (values.release !== undefined && what !== "containers") {
+    throw new Error("only the suite containers takes --release");
+  }
+  if (values.form !== undefined && !["self-extracting", "compiled"].includes(values.form)) {
+    throw new Error(`--form ${values.form} is none of self-extracting, compiled`);
+  }
+  return {
+    size: isSize(what) ? what : undefined,
+    suite: isSize(what) ? undefined : what,
+    filter,
+    shard: values.shard === undefined ? undefined : parseShard(values.shard),
+    form: values.form,
+    release: values.release,
+    continues: values.continue,
+    lists: values.list,
+    coverage: values.coverage,
+    savesTimes: values["save-times"],
+  };
+}
+
+function parseShard(text: string): Shard {
+  const [index = 0, count = 0] = text.match(/^(\d+)\/(\d+)$/)?.slice(1).map(Number) ?? [];
+  if (index < 1 || index > count || count > MAX_SHARDS) {
+    throw new Error(`--shard ${text} is not K/N with 1 ≤ K ≤ N ≤ ${MAX_SHARDS}, such as 2/4`);
+  }
+  return { index, count };
+}
