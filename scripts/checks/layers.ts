@@ -75,7 +75,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/kubernetes": "host host/files kernel protocol lib/sys",
   "host/metrics": "health kernel:type protocol protocol/http:type",
   "host/trace":
-    "host:type host/counters host/files host/machine kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
+    "host:type host/counters host/files host/machine host/names kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
   "host/service": "host/files lib/sys",
 
   "clients/cni": "",

@@ -244,3 +244,4 @@ export type { Sa, SaRefusals } from "./xfrm/sa_message.ts";
 export type { PortMatch, Selector } from "./xfrm/selector.ts";
 export { parseXfrmStat } from "./xfrm/stat.ts";
 export type { NewTemplate, Template } from "./xfrm/template.ts";
+export { dumpQdiscs, dumpTcFilters, getHasXdp, type TcObject } from "./rtnl/traffic_control.ts";

@@ -122,3 +122,20 @@ export const RLIMIT_NOFILE = 7;
 // asm-generic/unistd.h; numbers since 424 are the same on every architecture. Called by number, because
 // only glibc 2.36 and newer have a wrapper.
 export const SYS_pidfd_open = 434;
+
+// linux/tcp.h, net/tcp_states.h, sys/socket.h
+export const TCP_INFO = 11;
+export const TCP_REPAIR = 19;
+export const TCP_REPAIR_QUEUE = 20;
+export const TCP_QUEUE_SEQ = 21;
+export const TCP_SEND_QUEUE = 2;
+export const TCP_ESTABLISHED = 1;
+export const TCP_FIN_WAIT2 = 5;
+export const SO_LINGER = 13;
+export const SHUT_WR = 1;
+
+// linux/openat2.h, linux/magic.h. The call has the same number on x86-64 and ARM64.
+export const SYS_openat2 = 437;
+export const RESOLVE_NO_MAGICLINKS = 0x02;
+export const RESOLVE_IN_ROOT = 0x10;
+export const FUSE_SUPER_MAGIC = 0x65735546;

@@ -47,6 +47,8 @@ export {
   type LocalAddress,
 } from "./sockets/inet_socket.ts";
 export { holdPort, type PortSocket, type PortToHold } from "./sockets/port_socket.ts";
+export { ClientSocket, type ClientTarget } from "./sockets/client_socket.ts";
+export { readUntrustedFile, type UntrustedFile } from "./untrusted_file.ts";
 export { RawSender } from "./sockets/raw_sender.ts";
 export { LoopbackSender } from "./sockets/loopback_sender.ts";
 export type {

@@ -185,3 +185,13 @@ export const FRA_PRIORITY = 6;
 export const FRA_FWMARK = 10;
 export const FRA_TABLE = 15;
 export const FRA_FWMASK = 16;
+
+// Traffic control and XDP: linux/rtnetlink.h, linux/pkt_sched.h, linux/if_link.h
+export const RTM_GETQDISC = 38;
+export const RTM_GETTFILTER = 46;
+export const TCA_KIND = 1;
+export const TC_H_MAJ_MASK = 0xffff0000;
+export const TC_H_MIN_INGRESS = 0xfff2;
+export const TC_H_MIN_EGRESS = 0xfff3;
+export const IFLA_XDP = 43;
+export const IFLA_XDP_ATTACHED = 2;
