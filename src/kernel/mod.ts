@@ -60,6 +60,7 @@ export type { NameService } from "./name_part.ts";
 export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
 export { pathDigest } from "./check/path_digest.ts";
+export { carriesPackets } from "./check/peer_routes.ts";
 export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";
 export { deleteUnguardedLinks } from "./host_interfaces/unguarded.ts";
 export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";

@@ -18,6 +18,16 @@ export interface CheckOrder {
   readonly nodeIds: readonly Id[] | null;
   /** The hosts of other sites that the receiver checks. Absent: none. */
   readonly farPeers?: readonly Id[];
+  /** Number of frames that each host sends once to each peer. Absent: the report has no `loss` and no `strayInterface`. */
+  readonly countFrames?: number;
+}
+
+/** What has become of the small frames that were sent only once. */
+export interface FrameLoss {
+  /** Their number. */
+  readonly sent: number;
+  /** Those that have not arrived. */
+  readonly lost: number;
 }
 
 /** The path that the frames to a host of a different site took. */
@@ -70,6 +80,10 @@ export interface CheckedPeer {
   readonly esp: CheckedEsp | null;
   /** Absent: it is in this host's site. If present, the fields about the route say nothing. */
   readonly far?: CheckedFar;
+  /** Of its counted frames. Absent: all have come, or none. */
+  readonly loss?: FrameLoss;
+  /** The interface of the route to it, if a different one has this host's address. */
+  readonly strayInterface?: string;
 }
 
 /** `POST /v1/self/check`: what a node has found. */
@@ -127,6 +141,8 @@ export interface DirectionVerdict {
   readonly full: ProbeVerdict;
   /** How the sender reaches the receiver. Absent: they are in one site, or the sender took no part. */
   readonly path?: CheckedPath;
+  /** Present if the hosts have counted, and a part of the frames was lost. */
+  readonly loss?: FrameLoss;
 }
 
 /**

@@ -12,13 +12,15 @@ export interface TraceRequest {
   readonly port?: number | undefined;
   /** Of the port; `tcp` by default. */
   readonly protocol?: "tcp" | "udp" | undefined;
-  /** Whether names stand for their IPv6 addresses. */
+  /** Whether names stand only for their IPv6 addresses. */
   readonly ipv6?: boolean | undefined;
+  /** Whether to leave out the connection, the DNS query and the count of loss, which a server can notice. */
+  readonly probeOnly?: boolean | undefined;
 }
 
 /** What a trace has found. */
 export interface Trace {
-  /** `unknown`: nothing has stopped the probe as far as it was seen, and its protocol needs no answer. */
+  /** `unknown`: nothing has stopped the probe as far as it was seen, and nothing proves that it has reached its target. */
   readonly outcome: "reached" | "failed" | "unknown";
   /** In the order of the way. They end where the probe did. */
   readonly steps: readonly TraceStep[];
@@ -32,9 +34,9 @@ export interface Trace {
 
 /** One line of a trace. */
 export interface TraceStep {
-  /** `name`, `network`, `rules`, `route`, `open`, `listener`, `answer`, `size`, or the name of a host or a workload. */
+  /** `name`, `lookup`, `address`, `network`, `rules`, `route`, `open`, `listener`, `answer`, `size`, `loss`, `connect`, or the name of a host or a workload. */
   readonly subject: string;
-  /** `unknown`: it cannot be seen from here. */
+  /** `unknown`: it was not tried, or cannot be seen from here. */
   readonly state: "ok" | "warn" | "bad" | "unknown";
   /** For people. */
   readonly text: string;
@@ -78,7 +80,7 @@ export type TraceProbe = {
   readonly destination: string;
   /** Of the destination; 0 for a ping. */
   readonly port: number;
-  /** Source port of the probe, or the identifier of a ping. The packets that try sizes have the following ones. */
+  /** Source port of the probe, or the identifier of a ping. The packets that try sizes or count have the following ones. */
   readonly firstPort: number;
   /** 16 random bits. */
   readonly tag: number;
@@ -104,7 +106,12 @@ export type TraceWatch = {
   readonly target: TracedEnd | null;
   /** The other host; null: there is none. */
   readonly peerId: Id | null;
+  /** Asks for the optional fields of a sight, which a leader of 0.3.0 would refuse. The source resolves `name`. */
+  readonly detail?: { readonly name: string | null } | undefined;
 };
+
+/** Probes from many ports. Those of `repeat` follow a loss, and only they are watched on their way. */
+export type CountRound = "count" | "repeat";
 
 /** One step of a host in a trace. It answers each with all that it has seen so far. */
 export type TraceTask =
@@ -116,7 +123,10 @@ export type TraceTask =
     | { readonly step: "watch"; readonly watch: TraceWatch }
     /** Sends the probe, or one packet of each of these sizes. Waits for the answer to the first, at most `waitMs`. */
     | { readonly step: "send"; readonly sizes: readonly number[]; readonly waitMs: number }
-    | { readonly step: "look" | "end" }
+    /** Begins the connection or a round of counted probes, unless it has begun. Waits for its end, at most `waitMs`. */
+    | { readonly step: "connect" | CountRound; readonly waitMs: number }
+    /** `queue`: from now on, the sight says what waits at the target's socket. */
+    | { readonly step: "look" | "queue" | "end" }
   );
 
 /** The leader has a host take a step of a trace. */
@@ -153,6 +163,55 @@ export interface TraceSight {
   readonly openPorts: readonly OpenPorts[];
   /** How it reaches the other host; null: that is in its site. */
   readonly path: CheckedPath | null;
+  /** Absent: the host knows only the steps `watch`, `send`, `look` and `end`, or was not asked for this. */
+  readonly detail?: SightDetail;
+}
+
+/** What a host has found beside the way of the probe. */
+export interface SightDetail {
+  /** What the source gets for the target's name; null: it was not resolved. Only in the last answer. */
+  readonly lookup: NameLookup | null;
+  /** Null: this host has begun none. */
+  readonly connection: TracedConnection | null;
+  /** For each round, the counted probes that the source has an answer to. For UDP, those that have come from the other host. */
+  readonly passed: readonly number[];
+  /** Connections or bytes that the target's server has not taken from its socket; null: that was not read. */
+  readonly queued: number | null;
+  /** The link that has the host's address; null: no link that carries packets has it. Only in the last answer. */
+  readonly underlay: UnderlayLink | null;
+}
+
+/** The link of a host that has its underlay address. */
+export interface UnderlayLink {
+  /** Its name. */
+  readonly interfaceName: string;
+  /** The host's address. */
+  readonly address: string;
+  /** Null: it has none. */
+  readonly mac: string | null;
+}
+
+/** What a workload's resolver makes of a name. */
+export type NameLookup =
+  | { readonly by: "hosts"; readonly addresses: readonly string[] }
+  /** `server` is the last one that was asked. */
+  | {
+    readonly by: "dns";
+    readonly server: string;
+    readonly addresses: readonly string[];
+    readonly silentServers: readonly string[];
+  }
+  /** No server was asked: the workload has its host's `resolv.conf`, or its `nsswitch.conf` lacks `dns`. */
+  | { readonly by: "host" }
+  | { readonly by: "nsswitch" }
+  | { readonly by: "nothing"; readonly problem: string };
+
+/** How far the connection of a trace has come. */
+export interface TracedConnection {
+  /** `established`: the SYN-ACK has come. `acknowledged`: the server's kernel has the FIN. `served`: its program has sent or closed. */
+  readonly stage: "unsent" | "sent" | "established" | "acknowledged" | "served";
+  /** Name of the errno that has ended it; null: none has. */
+  readonly error: string | null;
 }
 
 /** How the source would send. */
@@ -180,6 +239,18 @@ export interface PlaceSight {
   readonly sightings: readonly TraceSighting[];
   /** The kernel's counters of lost packets that have grown meanwhile. Only in the last answer. */
   readonly counted: readonly KernelCount[];
+  /** Those of the links on the way. Absent: they were not read. */
+  readonly filters?: readonly TracedFilter[];
+}
+
+/** Something that acts on the packets of a link outside netfilter. */
+export interface TracedFilter {
+  /** The link. */
+  readonly interfaceName: string;
+  /** A program of XDP, a filter at one of the places of tc, or a queueing discipline. */
+  readonly at: "xdp" | "ingress" | "egress" | "root" | "qdisc";
+  /** As `tc` calls it. */
+  readonly kind: string;
 }
 
 /** A packet of a trace has come to a hook of netfilter. */
@@ -205,6 +276,34 @@ export interface TraceSighting {
   readonly droppedBy: DroppingRule | null;
   /** The next hop, if that has not answered ARP or neighbour discovery. */
   readonly silentNeighbour: string | null;
+  /** `syn` and `fin`: the connection's first packet and its later ones, with their answers. Absent: the lone probe. */
+  readonly round?: CountRound | "syn" | "fin";
+  /** Number of packets with this fate. */
+  readonly packets?: number;
+  /** Present if its destination has changed within the hook. */
+  readonly translation?: Translation;
+  /** The neighbour entry by which it has left. */
+  readonly nextHop?: TracedHop;
+}
+
+/** The new destination of a packet. */
+export interface Translation {
+  /** An IP address. */
+  readonly address: string;
+  /** Null: its protocol has none. */
+  readonly port: number | null;
+  /** The rule of nftables that has set it; null: none was seen. */
+  readonly rule: DroppingRule | null;
+}
+
+/** An entry of ARP or neighbour discovery. */
+export interface TracedHop {
+  /** An IP address. */
+  readonly address: string;
+  /** Its MAC address, as the entry has it. */
+  readonly mac: string;
+  /** Whether a program has set it, so that the kernel never checks it. */
+  readonly isPermanent: boolean;
 }
 
 /** A rule of any program. */

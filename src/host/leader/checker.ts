@@ -3,6 +3,9 @@ import type { CheckOrder, CheckReport, Projection } from "../../model/mod.ts";
 import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
 
+/** Maximum number of frames to one peer that an order can ask for. */
+const MAX_COUNT_FRAMES = 256;
+
 /** Ports of {@linkcode Checker}. */
 export interface CheckerOptions {
   readonly link: LeaderLink;
@@ -64,10 +67,18 @@ export class Checker {
 
 /** @returns null when the frame's header is not an order */
 function orderOf(header: Readonly<Record<string, unknown>>): CheckOrder | null {
-  const { networkId, checkId, nodeIds, farPeers } = header;
+  const { networkId, checkId, nodeIds, farPeers, countFrames } = header;
   if (typeof networkId !== "string" || typeof checkId !== "string") return null;
   if (nodeIds !== null && !isIdList(nodeIds)) return null;
-  return { networkId, checkId, nodeIds, ...(isIdList(farPeers) && { farPeers }) };
+  const counts = typeof countFrames === "number" && countFrames >= 0 &&
+    countFrames <= MAX_COUNT_FRAMES;
+  return {
+    networkId,
+    checkId,
+    nodeIds,
+    ...(isIdList(farPeers) && { farPeers }),
+    ...(counts && { countFrames }),
+  };
 }
 
 function isIdList(value: unknown): value is readonly Id[] {

@@ -8,7 +8,7 @@
  * - Nothing is in the kernel, open or scheduled while no trace runs.
  * - A table belongs to its socket, so it goes with a killed agent. Before Linux 5.13, the next agent deletes it.
  * - A probe is sent inside its workload, and passes all that the workload's packets pass.
- * - No byte of any packet leaves this folder.
+ * - No payload of a packet leaves this folder. Of a workload's files and DNS answers, only addresses do.
  *
  * ```ts
  * import { Tracer, type TracerOptions } from "./mod.ts";

@@ -78,15 +78,35 @@ export function grownCounters(
 /** The states of a TCP socket that listens, and of a UDP socket without a peer (net/tcp_states.h). */
 const WAITING = { tcp: "0A", udp: "07" } as const;
 
+/** The address of each socket that waits on a port, and its `rx_queue`. */
+function waitingSockets(
+  read: ReadNetFile,
+  protocol: "tcp" | "udp",
+  port: number,
+): readonly RegExpExecArray[] {
+  const hex = port.toString(16).toUpperCase().padStart(4, "0");
+  const line = new RegExp(
+    `^ *[0-9]+: ([0-9A-F]+):${hex} \\S+ ${WAITING[protocol]} (?:\\w+:(\\w+))?`,
+    "gm",
+  );
+  return [protocol, `${protocol}6`].flatMap((name) => [...(read(name) ?? "").matchAll(line)]);
+}
+
+/** What the servers of a port have not taken yet: connections for TCP, bytes for UDP. */
+export function readQueued(read: ReadNetFile, protocol: "tcp" | "udp", port: number): number {
+  return waitingSockets(read, protocol, port).reduce(
+    (sum, [, , queue = "0"]) => sum + parseInt(queue, 16),
+    0,
+  );
+}
+
 /** The addresses at which sockets wait on a port, in both families. */
 export function readListeners(
   read: ReadNetFile,
   protocol: "tcp" | "udp",
   port: number,
 ): readonly string[] {
-  const hex = port.toString(16).toUpperCase().padStart(4, "0");
-  const line = new RegExp(`^ *[0-9]+: ([0-9A-F]+):${hex} \\S+ ${WAITING[protocol]} `, "gm");
-  const found = [protocol, `${protocol}6`].flatMap((name) => [...(read(name) ?? "").matchAll(line)])
+  const found = waitingSockets(read, protocol, port)
     .map(([, words = ""]) => {
       // The kernel prints each word in the machine's order of bytes, which is little-endian on all that run the agent.
       const bytes = (words.replace(/^0{16}FFFF0000/, "").match(/.{8}/g) ?? [])

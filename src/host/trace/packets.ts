@@ -1,8 +1,8 @@
 /** The packets of a trace: how they are made, and by which bytes they and their answers are known. Pure. */
 import { IpAddress, type IpFamily } from "../../base/mod.ts";
 import { IPPROTO } from "../../lib/netlink/mod.ts";
-import type { TraceProbe, TraceSighting } from "../../model/mod.ts";
-import { TRACE_LIMITS } from "../../protocol/trace/mod.ts";
+import type { CountRound, TraceProbe, TraceSighting } from "../../model/mod.ts";
+import { COUNT_ROUNDS, TRACE_LIMITS } from "../../protocol/trace/mod.ts";
 
 /** Length of an IP header without options. */
 export const IP_BYTES = { 4: 20, 6: 40 } as const;
@@ -17,6 +17,8 @@ const ICMP_BYTES = 8;
 const [SYN, RST, ACK] = [0x02, 0x04, 0x10];
 /** Some firewalls drop a SYN that announces no segment size. This one fits every path. */
 const SEGMENT_BYTES = 1220;
+/** The lower half of the connection's first sequence number. That of a probe is 0. */
+const CONNECTION_SEQUENCE = 0xc000;
 
 /** Bytes after the IP header that have a value, or one of a range. */
 export interface Test {
@@ -31,6 +33,7 @@ export interface Test {
 export interface Signature {
   /** `size` and `sizeAnswer`: the packets that try sizes. */
   readonly packet: Exclude<TraceSighting["packet"], "sealed"> | "size" | "sizeAnswer";
+  readonly round?: TraceSighting["round"];
   readonly protocol: number;
   readonly tests: readonly Test[];
 }
@@ -51,7 +54,7 @@ function icmpOf(family: IpFamily): number {
 /**
  * What follows the IP header: a SYN, a datagram with the tag, or a ping.
  *
- * @param number 0 for the probe, and above for the packets that try sizes
+ * @param number 0 for the probe, and above for the packets that try sizes or count
  * @param packetBytes of the whole packet, which is filled with zeros; 0: as small as it can be
  */
 export function encodeProbe(
@@ -97,14 +100,71 @@ export function answerPortOffset({ protocol }: TraceProbe): number {
   return protocol === "icmp" ? 4 : 2;
 }
 
-/** All kinds of packets of a trace. Of two that fit, the later one counts. No address is in them, because NAT changes those. */
+/** The connection's port is not known before its SYN has left. So its packets are known by their sequence numbers. */
+export function firstSequenceOf({ tag }: TraceProbe): number {
+  return tag * 0x10000 + CONNECTION_SEQUENCE;
+}
+
+/** The number of the first packet of a round. */
+export function firstNumberOf(round: CountRound): number {
+  return (1 + COUNT_ROUNDS.indexOf(round)) * TRACE_LIMITS.ports;
+}
+
+const word = (offset: number, first: number): Test => ({ offset, bytes: 2, first });
+const byte = (offset: number, first: number): Test => ({ offset, bytes: 1, first });
+const flags = (first: number, mask: number): Test => ({ ...byte(13, first), mask });
+
+/** The packets of the counts and of the connection. */
+export function roundSignaturesOf(probe: TraceProbe): readonly Signature[] {
+  const counted = COUNT_ROUNDS.flatMap((round) =>
+    exchangeSignatures(probe, firstNumberOf(round), TRACE_LIMITS.ports).map((one) => ({
+      ...one,
+      round,
+    }))
+  );
+  if (probe.protocol !== "tcp") return counted;
+  const of = (
+    round: "syn" | "fin",
+    packet: Signature["packet"],
+    after: number,
+    set: number,
+  ): Signature => {
+    const at = packet === "probe" ? 4 : 8;
+    const tests = [
+      word(at, probe.tag),
+      word(at + 2, CONNECTION_SEQUENCE + after),
+      flags(set, SYN | RST),
+    ];
+    return { round, packet, protocol: IPPROTO.tcp, tests };
+  };
+  return [
+    ...counted,
+    of("syn", "probe", 0, SYN),
+    of("syn", "answer", 1, SYN),
+    of("syn", "closed", 1, RST),
+    of("fin", "probe", 1, 0),
+    of("fin", "answer", 2, 0),
+  ];
+}
+
+/** The probe and the sizes. Of two that fit, the later one counts. No address is in them, because NAT changes those. */
 export function signaturesOf(probe: TraceProbe): readonly Signature[] {
-  const { firstPort, tag } = probe;
+  const sizes = exchangeSignatures(probe, 1, TRACE_LIMITS.ports - 1)
+    .filter(({ packet }) => packet === "probe" || packet === "answer")
+    .map((one): Signature => ({ ...one, packet: one.packet === "probe" ? "size" : "sizeAnswer" }));
+  return [...exchangeSignatures(probe, 0, 1), ...sizes];
+}
+
+/** Some packets of {@linkcode encodeProbe}, and all that can come back for them. */
+function exchangeSignatures(
+  probe: TraceProbe,
+  firstNumber: number,
+  count: number,
+): readonly Signature[] {
+  const { tag } = probe;
+  const firstPort = probe.firstPort + firstNumber;
   const family = familyOf(probe);
   const [protocol, icmp, types] = [protocolOf(probe), icmpOf(family), ICMP[family]];
-  const word = (offset: number, first: number): Test => ({ offset, bytes: 2, first });
-  const byte = (offset: number, first: number): Test => ({ offset, bytes: 1, first });
-  const flags = (first: number, mask: number): Test => ({ ...byte(13, first), mask });
   // The tag is the upper half of the sequence number, and so of the number that acknowledges it.
   const { portAt, there, back } = {
     tcp: {
@@ -120,19 +180,18 @@ export function signaturesOf(probe: TraceProbe): readonly Signature[] {
     },
   }[probe.protocol];
   const answerAt = answerPortOffset(probe);
-  const sizes = (offset: number): Test => (
-    { ...word(offset, firstPort + 1), last: firstPort + TRACE_LIMITS.ports - 1 }
-  );
+  const ports = (offset: number): Test => ({
+    ...word(offset, firstPort),
+    last: firstPort + count - 1,
+  });
   // An error quotes the IP header, and at least 8 bytes after it.
-  const quoted = [word(portAt, firstPort), ...there.filter(({ offset }) => offset < 8)]
+  const quoted = [ports(portAt), ...there.filter(({ offset }) => offset < 8)]
     .map((test) => ({ ...test, offset: ICMP_BYTES + IP_BYTES[family] + test.offset }));
-  const reset = [word(answerAt, firstPort), word(8, tag), flags(RST, RST)];
+  const reset = [ports(answerAt), word(8, tag), flags(RST, RST)];
   const closedPort = word(0, types.unreachable << 8 | types.closedPort);
   return [
-    { packet: "probe", protocol, tests: [word(portAt, firstPort), ...there] },
-    { packet: "answer", protocol, tests: [word(answerAt, firstPort), ...back] },
-    { packet: "size", protocol, tests: [sizes(portAt), ...there] },
-    { packet: "sizeAnswer", protocol, tests: [sizes(answerAt), ...back] },
+    { packet: "probe", protocol, tests: [ports(portAt), ...there] },
+    { packet: "answer", protocol, tests: [ports(answerAt), ...back] },
     { packet: "error", protocol: icmp, tests: [byte(0, types.unreachable), ...quoted] },
     { packet: "error", protocol: icmp, tests: [byte(0, types.exceeded), ...quoted] },
     { packet: "closed", protocol: icmp, tests: [closedPort, ...quoted] },

@@ -5,12 +5,17 @@ import type { DroppingRule, TraceSighting } from "../../model/mod.ts";
 import { IP_BYTES } from "./packets.ts";
 import { chainOf, TRACED_HOOKS, type TraceMark } from "./table.ts";
 
+/** A rule that a packet has matched, or the policy of a chain. */
+export type MetRule = Pick<NftTraceEvent, "table" | "chain" | "handle">;
+
 /** A marked packet at one hook. */
 export interface Passage extends TraceMark {
   readonly hook: TraceSighting["hook"];
   readonly head: Head;
   hasPassed: boolean;
-  drop: Pick<NftTraceEvent, "table" | "chain" | "handle"> | null;
+  drop: MetRule | null;
+  /** The headers after its destination has changed. */
+  translation: { readonly head: Head; readonly rule: MetRule | null } | null;
   program: DroppingRule["program"];
 }
 
@@ -30,6 +35,8 @@ interface Followed {
   head: Head | null;
   mark: (TraceMark & { readonly protocol: number | undefined }) | null;
   passage: Passage | null;
+  /** The rule of its last event; null: that was the end of a chain. */
+  rule: MetRule | null;
 }
 
 /** Events of packets that something else has marked leave no passage. */
@@ -46,11 +53,13 @@ export class Passages {
 
   take(event: NftTraceEvent): void {
     const { packetId, table, chain, handle, isDropped } = event;
-    const packet = this.#packets.get(packetId) ?? { head: null, mark: null, passage: null };
+    const packet = this.#packets.get(packetId) ??
+      { head: null, mark: null, passage: null, rule: null };
     this.#packets.set(packetId, packet);
-    if (table.name === this.#table.name && table.family === this.#table.family) {
-      return this.#takeOwn(event, packet);
-    }
+    const isOwn = table.name === this.#table.name && table.family === this.#table.family;
+    if (!isOwn || chain.endsWith("_last")) noteTranslation(event, packet);
+    packet.rule = handle === null ? null : event;
+    if (isOwn) return this.#takeOwn(event, packet);
     const { passage } = packet;
     if (passage === null) return;
     if (table.name === "firewalld") passage.program = "firewalld";
@@ -82,15 +91,27 @@ export class Passages {
     }
     packet.passage = packet.mark === null || head === null ? null : {
       packet: packet.mark.packet,
+      round: packet.mark.round,
       isWrapped: packet.mark.isWrapped,
       hook,
       head,
       hasPassed: false,
       drop: null,
+      translation: null,
       program: null,
     };
     if (packet.passage !== null) this.all.push(packet.passage);
   }
+}
+
+/** A rule of NAT ends its base chain, and the first event of the next one has the new headers. */
+function noteTranslation(event: NftTraceEvent, { passage, rule }: Followed): void {
+  if (passage?.packet !== "probe" || passage.hasPassed || passage.translation !== null) return;
+  const head = headOf(event);
+  if (head?.protocol !== passage.head.protocol) return;
+  const isSame = head.destination.equals(passage.head.destination) &&
+    portOf(head) === portOf(passage.head);
+  if (!isSame) passage.translation = { head, rule };
 }
 
 /** The destination port; null: the protocol has none. */

@@ -39,7 +39,7 @@ export function openLocation(host: Host, location: Location): Namespace | null {
 
 /** @throws with words that follow the host's name, if it lacks the network or one of the ends */
 export async function findPlaces(
-  { probe, networkId, source, target, peerId }: TraceWatch,
+  { probe, networkId, source, target, peerId, detail }: TraceWatch,
   projection: Projection | null,
   ports: PlacePorts,
 ): Promise<readonly PlaceToWatch[]> {
@@ -71,7 +71,12 @@ export async function findPlaces(
   if (peer?.side === "far" || (peerId === null && target === null)) {
     places.push({ place: "far", location: { name: FAR_NAMESPACE }, probe, hasVxlan: true });
   }
-  return places;
+  const origin = source && (places.find(({ place }) => place === "source") ?? places[0]);
+  return places.map((one) => ({
+    ...one,
+    hasRounds: detail !== undefined,
+    isOrigin: one === origin,
+  }));
 }
 
 /** Null: there is no such pod. */

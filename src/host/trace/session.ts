@@ -1,12 +1,23 @@
-import { type Clock, IpAddress, pause } from "../../base/mod.ts";
+import { type Clock, IpAddress, pause, type Random } from "../../base/mod.ts";
 import { endpointOfAlias } from "../../kernel/mod.ts";
-import { getLink, getRoute } from "../../lib/netlink/mod.ts";
+import { getLink, getRoute, type Link } from "../../lib/netlink/mod.ts";
 import { RawSender, SyscallError } from "../../lib/sys/mod.ts";
-import type { SourceRoute, TracePlace, TraceSight, TraceWatch } from "../../model/mod.ts";
-import { TRACE_LIMITS } from "../../protocol/trace/mod.ts";
+import type {
+  CountRound,
+  NameLookup,
+  PlaceSight,
+  SourceRoute,
+  TracePlace,
+  TraceSight,
+  TraceWatch,
+} from "../../model/mod.ts";
+import { COUNT_ROUNDS, hasEnded, TRACE_LIMITS } from "../../protocol/trace/mod.ts";
 import { own } from "../machine/mod.ts";
-import { readListeners } from "./net_files.ts";
-import { answerPortOffset, encodeProbe, protocolOf } from "./packets.ts";
+import { lookUp } from "./lookup.ts";
+import { readListeners, readQueued } from "./net_files.ts";
+import { answerPortOffset, encodeProbe, firstNumberOf, protocolOf } from "./packets.ts";
+import { portOf } from "./passages.ts";
+import { TrialConnection } from "./trial_connection.ts";
 import type { WatchedPlace } from "./watched_place.ts";
 
 /** How often the events are read while an answer is awaited. */
@@ -23,6 +34,10 @@ export class TraceSession {
   readonly #sizes = new Map<number, number>();
   /** It stays open, so that the source learns of a narrow path from ICMP as it would by any socket. */
   #sender: RawSender | null = null;
+  readonly #counted = new Set<CountRound>();
+  #connection: TrialConnection | null = null;
+  #lookup: Promise<NameLookup> | null = null;
+  #readsQueue = false;
 
   /** Takes over the places. */
   constructor(watch: TraceWatch, places: readonly WatchedPlace[], clock: Clock) {
@@ -33,16 +48,104 @@ export class TraceSession {
 
   /** Sends the probe, or a packet of each size. Resolves when the first has an answer, was dropped here, or after `waitMs`. */
   async send(sizes: readonly number[], waitMs: number): Promise<void> {
+    const [awaitedBytes] = sizes;
+    if (awaitedBytes === undefined) {
+      const before = this.#decisions();
+      if (this.#put([[0, 0]])) await this.#until(() => this.#decisions() > before, waitMs);
+      return;
+    }
+    const packets = sizes.map((bytes, at) => [this.#sizes.size + 1 + at, bytes] as const).filter((
+      [number],
+    ) => number < TRACE_LIMITS.ports);
+    for (const [number, bytes] of packets) {
+      this.#sizes.set(this.watch.probe.firstPort + number, bytes);
+    }
+    if (this.#put(packets)) await this.#until(() => this.#passedBytes() >= awaitedBytes, waitMs);
+  }
+
+  /** Sends the probes of a round, once. Resolves when all have an answer, or after `waitMs`. */
+  async count(round: CountRound, waitMs: number): Promise<void> {
+    const { ports } = TRACE_LIMITS;
+    if (!this.#counted.has(round)) {
+      this.#put(Array.from({ length: ports }, (_, at) => [firstNumberOf(round) + at, 0]));
+    }
+    this.#counted.add(round);
+    await this.#until(() => this.#passed(round) === ports, waitMs);
+  }
+
+  /** Begins the connection, once. Resolves when it has ended, or after `waitMs`. */
+  async connect(waitMs: number): Promise<void> {
+    const origin = this.#end("source");
+    if (origin === undefined) return;
+    const connection = this.#connection ??= new TrialConnection(
+      own(origin.namespace),
+      this.watch.probe,
+    );
+    await this.#until(() => hasEnded(connection.advance()), waitMs);
+  }
+
+  /** Begins to resolve the name of the watch. The last sight waits for the result. */
+  beginLookup(random: Random): void {
+    const [name, source] = [this.watch.detail?.name, this.#at("source")];
+    if (name && source) this.#lookup = lookUp(name, source, { clock: this.#clock, random });
+  }
+
+  /** Has the later sights say what waits at the target's socket. */
+  watchQueue(): void {
+    this.#readsQueue = true;
+  }
+
+  /** What the namespaces have shown. `hostAddress` is this host's on the underlay. */
+  async sight(
+    which: "interim" | "last",
+    hostAddress: string | undefined,
+  ): Promise<Omit<TraceSight, "problem" | "openPorts" | "path">> {
+    const isLast = which === "last";
+    // Read before the lookup is awaited, so that both hosts tell of the same packets.
+    const connection = this.#connection?.advance() ?? null;
+    const isDetailed = isLast && this.watch.detail !== undefined;
+    const link = isDetailed && hostAddress !== undefined
+      ? this.#at("host")?.linkWith(hostAddress)
+      : null;
+    const sight = {
+      places: this.#places.map((place) => ({
+        ...place.sight(which),
+        ...(isDetailed && this.#filtersAt(place, link?.interfaceName)),
+      })),
+      route: this.#route(),
+      passedBytes: this.#passedBytes(),
+      listeners: isLast ? this.#listeners() : null,
+    };
+    if (this.watch.detail === undefined) return sight;
+    const found = {
+      connection,
+      passed: COUNT_ROUNDS.map((round) => this.#passed(round)),
+      queued: this.#queued(),
+      underlay: link ?? null,
+    };
+    return { ...sight, detail: { ...found, lookup: isLast ? await this.#lookup : null } };
+  }
+
+  /** Closes all, also if one fails. */
+  async close(): Promise<void> {
+    this.#sender?.close();
+    this.#connection?.close();
+    await this.#lookup;
+    const results = await Promise.allSettled(this.#places.map((place) => place.close()));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  /** Returns whether the source has a route. */
+  #put(packets: readonly (readonly [number: number, packetBytes: number])[]): boolean {
     const { probe } = this.watch;
     const [origin, route] = [this.#end("source"), this.#route()];
-    if (origin === undefined || route === null) return;
-    const [source, destination] = [route.address, probe.destination].map(IpAddress.parse);
-    if (source === undefined || destination === undefined) return;
+    if (origin === undefined || route === null) return false;
+    const [source, destination] = [
+      IpAddress.parse(route.address),
+      IpAddress.parse(probe.destination),
+    ];
     const sender = this.#sender ??= new RawSender(own(origin.namespace), source, protocolOf(probe));
-    for (const packetBytes of sizes.length === 0 ? [0] : sizes) {
-      const number = sizes.length === 0 ? 0 : this.#sizes.size + 1;
-      if (number >= TRACE_LIMITS.ports) break;
-      if (number > 0) this.#sizes.set(probe.firstPort + number, packetBytes);
+    for (const [number, packetBytes] of packets) {
       try {
         sender.send(encodeProbe(probe, source, { number, packetBytes }), destination);
       } catch (error) {
@@ -50,30 +153,22 @@ export class TraceSession {
         if (!(error instanceof SyscallError)) throw error;
       }
     }
-    const [awaitedBytes] = sizes;
-    const isOver = () =>
-      awaitedBytes === undefined ? this.#isDecided(origin) : this.#passedBytes() >= awaitedBytes;
+    return true;
+  }
+
+  async #until(isOver: () => boolean, waitMs: number): Promise<void> {
     const endMs = this.#clock.monotonicMs() + waitMs;
     while (!isOver() && this.#clock.monotonicMs() < endMs) await pause(this.#clock, LOOK_MS);
   }
 
-  /** What the namespaces have shown. */
-  sight(
-    which: "interim" | "last",
-  ): Pick<TraceSight, "places" | "route" | "passedBytes" | "listeners"> {
-    return {
-      places: this.#places.map((place) => place.sight(which)),
-      route: this.#route(),
-      passedBytes: this.#passedBytes(),
-      listeners: which === "last" ? this.#listeners() : null,
-    };
-  }
-
-  /** Closes all, also if one fails. */
-  async close(): Promise<void> {
-    this.#sender?.close();
-    const results = await Promise.allSettled(this.#places.map((place) => place.close()));
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+  #filtersAt(watched: WatchedPlace, underlayName: string | undefined): Pick<PlaceSight, "filters"> {
+    const { source, target, peerId } = this.watch;
+    const isOfEnd = ({ alias }: Link) =>
+      [source, target].some((end) => end !== null && end.endpointId === endpointOfAlias(alias));
+    const isToPeer = ({ name, info }: Link) =>
+      watched.place.place === "host" ? name === underlayName : info?.kind === "vxlan";
+    const filters = watched.filters((link) => isOfEnd(link) || (peerId !== null && isToPeer(link)));
+    return filters === null ? {} : { filters };
   }
 
   #at(wanted: TracePlace): WatchedPlace | undefined {
@@ -101,14 +196,43 @@ export class TraceSession {
     };
   }
 
-  #isDecided(origin: WatchedPlace): boolean {
-    return this.#places.some((place) =>
-      place.passages().some(({ packet, isWrapped, hook, hasPassed, drop }) =>
-        packet !== "sealed" &&
+  /** How often the probe was dropped on this host, or has got something back. */
+  #decisions(): number {
+    return this.#places.flatMap((watched) =>
+      watched.passages().filter(({ packet, round, isWrapped, hook, hasPassed, drop }) =>
+        packet !== "sealed" && round === undefined &&
         (drop !== null ||
-          (place === origin && packet !== "probe" && !isWrapped && hook === "input" && hasPassed))
+          (watched.place.isOrigin && packet !== "probe" && !isWrapped && hook === "input" &&
+            hasPassed))
       )
+    ).length;
+  }
+
+  #passed(round: CountRound): number {
+    const origin = this.#end("source");
+    const at = origin === undefined ? 0 : answerPortOffset(this.watch.probe) / 2;
+    const passages = (origin ?? this.#at("network"))?.passages().filter((one) =>
+      one.round === round && !one.isWrapped &&
+      (origin === undefined
+        ? one.packet === "probe"
+        : one.packet === "answer" && one.hook === "input" && one.hasPassed)
     );
+    return Math.min(new Set(passages?.map(({ head }) => head.words[at])).size, TRACE_LIMITS.ports);
+  }
+
+  /** The port at which the probe has come to the target's sockets, after any NAT; null: it has not. */
+  #arrivalPort(): number | null {
+    const arrival = this.#end("target")?.passages().find(({ packet, isWrapped, hook, hasPassed }) =>
+      packet === "probe" && !isWrapped && hook === "input" && hasPassed
+    );
+    return arrival === undefined ? null : portOf(arrival.head);
+  }
+
+  #queued(): number | null {
+    const { protocol } = this.watch.probe;
+    const [target, port] = [this.#end("target"), this.#readsQueue ? this.#arrivalPort() : null];
+    if (target === undefined || protocol === "icmp" || port === null) return null;
+    return readQueued(target.readNetFile, protocol, port);
   }
 
   #passedBytes(): number {
@@ -124,14 +248,12 @@ export class TraceSession {
 
   /** A busy server has long lists of sockets. So they are read only if the probe has come, and was not accepted. */
   #listeners(): readonly string[] | null {
-    const { protocol, port } = this.watch.probe;
-    const target = this.#end("target");
-    const passages = target?.passages().filter(({ isWrapped }) => !isWrapped) ?? [];
-    const hasCome = passages.some(({ packet, hook, hasPassed }) =>
-      packet === "probe" && hook === "input" && hasPassed
-    );
-    if (target === undefined || protocol === "icmp" || !hasCome) return null;
-    if (passages.some(({ packet }) => packet === "answer")) return null;
+    const { protocol } = this.watch.probe;
+    const [target, port] = [this.#end("target"), this.#arrivalPort()];
+    if (target === undefined || protocol === "icmp" || port === null) return null;
+    if (target.passages().some(({ packet, isWrapped }) => packet === "answer" && !isWrapped)) {
+      return null;
+    }
     return readListeners(target.readNetFile, protocol, port);
   }
 }

@@ -19,7 +19,14 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { TraceProbe, TraceSighting } from "../../model/mod.ts";
 import { CARRIER_PORT } from "../../protocol/mod.ts";
-import { familyOf, IP_BYTES, type Signature, signaturesOf, type Test } from "./packets.ts";
+import {
+  familyOf,
+  IP_BYTES,
+  roundSignaturesOf,
+  type Signature,
+  signaturesOf,
+  type Test,
+} from "./packets.ts";
 
 /** The hooks, in the order of the chains. */
 export const TRACED_HOOKS: readonly TraceSighting["hook"][] = [
@@ -33,6 +40,7 @@ export const TRACED_HOOKS: readonly TraceSighting["hook"][] = [
 /** What a chain says of the packets that it marks. */
 export interface TraceMark {
   readonly packet: Signature["packet"] | "sealed";
+  readonly round?: TraceSighting["round"];
   readonly isWrapped: boolean;
 }
 
@@ -43,8 +51,12 @@ export interface TableWish {
   readonly hasVxlan?: boolean;
   /** The other host: its underlay address, or its far address inside the carrier. */
   readonly peer?: { readonly side: "near" | "far"; readonly address: IpAddress } | undefined;
-  /** Whether the packets that try sizes end here, so that no server gets them. */
+  /** Whether the packets that try sizes or count end here, so that no server gets them. */
   readonly keepsSizes?: boolean;
+  /** Whether the trace can have counts and a connection. */
+  readonly hasRounds?: boolean;
+  /** Whether the probes start here. */
+  readonly isOrigin?: boolean;
 }
 
 /** Before all other chains, and after them. */
@@ -57,19 +69,27 @@ const SEALED_PER_SECOND = 20;
 const SEALED: TraceMark = { packet: "sealed", isWrapped: true };
 
 /** The name of the chain that sets a mark. */
-export function chainOf({ packet, isWrapped }: TraceMark): string {
-  return isWrapped ? `wrapped_${packet}` : packet;
+export function chainOf({ packet, round, isWrapped }: TraceMark): string {
+  return [isWrapped && "wrapped", round, packet].filter(Boolean).join("_");
+}
+
+/** Whether the table drops such packets. */
+export function isKept(
+  { packet, round }: Omit<TraceMark, "isWrapped">,
+  { keepsSizes = false }: TableWish,
+): boolean {
+  return keepsSizes && (packet === "size" || (packet === "probe" && round !== undefined));
 }
 
 /** It has no verdict for any packet but those of {@linkcode TableWish.keepsSizes}. */
 export function planTraceTable(id: NftTableId, wish: TableWish): NftTable {
   const marking = markingRules(wish);
-  const marks = [...new Set(marking.map(({ mark }) => chainOf(mark)))];
+  const marks = [...new Map(marking.map(({ mark }) => [chainOf(mark), mark]))];
   const sealed = sealedRules(wish);
   const chains: NftChain[] = [
-    ...marks.map((name): NftChain => ({
+    ...marks.map(([name, mark]): NftChain => ({
       name,
-      rules: name === "size" && wish.keepsSizes ? [["trace"], ["drop"]] : [["trace"]],
+      rules: isKept(mark, wish) ? [["trace"], ["drop"]] : [["trace"]],
     })),
     {
       name: chainOf(SEALED),
@@ -98,16 +118,23 @@ export function marksOf(wish: TableWish): readonly TraceMark[] {
   return [...markingRules(wish).map(({ mark }) => mark), SEALED];
 }
 
-function markingRules({ probe, hasVxlan }: TableWish): { mark: TraceMark; tests: NftRule }[] {
+function markingRules(wish: TableWish): { mark: TraceMark; tests: NftRule }[] {
+  const { probe, hasVxlan, hasRounds, isOrigin } = wish;
   const family = familyOf(probe);
-  const signatures = signaturesOf(probe);
-  const plain = signatures.map(({ packet, protocol, tests }) => ({
-    mark: { packet, isWrapped: false },
+  // Each traced packet costs some events for each chain. So the first count is seen only where it ends.
+  const signatures = [...signaturesOf(probe), ...hasRounds ? roundSignaturesOf(probe) : []]
+    .filter((one) =>
+      one.round !== "count" || isKept(one, wish) || (isOrigin && one.packet === "answer")
+    );
+  const plain = signatures.map(({ packet, round, protocol, tests }) => ({
+    mark: { packet, round, isWrapped: false },
     tests: [{ field: packetField.l4proto, is: protocol }, ...tests.map((one) => matchOf(one, 0))],
   }));
-  const wrapped = signatures.filter(({ packet }) => hasVxlan && !packet.startsWith("size"))
-    .map(({ packet, protocol, tests }) => ({
-      mark: { packet, isWrapped: true },
+  const wrapped = signatures.filter(({ packet, round }) =>
+    hasVxlan && round !== "count" && !packet.startsWith("size")
+  )
+    .map(({ packet, round, protocol, tests }) => ({
+      mark: { packet, round, isWrapped: true },
       tests: [
         { field: packetField.l4proto, is: IPPROTO.udp },
         matchOf({ offset: -2, bytes: 2, first: family === 4 ? ETH_P.ip : ETH_P.ipv6 }, INNER_IP),

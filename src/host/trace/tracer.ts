@@ -11,7 +11,7 @@ import {
 import type { Host } from "../../kernel/mod.ts";
 import type { Trace, TraceRequest, TraceSight, TraceTask, TraceWatch } from "../../model/mod.ts";
 import { traceTask } from "../../protocol/schema/trace.ts";
-import { conductTrace, noSight, TRACE_LIMITS } from "../../protocol/trace/mod.ts";
+import { conductTrace, noSight, ProbePorts, TRACE_LIMITS } from "../../protocol/trace/mod.ts";
 import type { FarPaths, HostAgent, RunFiles } from "../mod.ts";
 import { Leftovers } from "./leftovers.ts";
 import { worldOfHost } from "./own_world.ts";
@@ -44,6 +44,7 @@ interface Running {
 export class Tracer {
   readonly #options: TracerOptions;
   readonly #leftovers: Leftovers;
+  readonly #sourcePorts = new ProbePorts();
   readonly #running = new Map<Id, Running>();
 
   /** Deletes what a killed agent has left. */
@@ -69,6 +70,7 @@ export class Tracer {
     return conductTrace(request, {
       world: worldOfHost(agent.projection(), { nodeId, hostname: host.hostname() }),
       random,
+      sourcePorts: this.#sourcePorts,
       ask: (asked, task) => asked === nodeId ? this.#take(task) : Promise.resolve(noSight(unseen)),
     });
   }
@@ -116,13 +118,20 @@ export class Tracer {
     const { session } = running;
     if (session === null) return noSight("has ended its watch");
     if (task.step === "send") await session.send(task.sizes, task.waitMs);
+    else if (task.step === "connect") await session.connect(task.waitMs);
+    else if (task.step === "count" || task.step === "repeat") {
+      await session.count(task.step, task.waitMs);
+    } else if (task.step === "queue") session.watchQueue();
     const { agent, farPaths } = this.#options;
     const { target, peerId } = session.watch;
     const workload = target && agent.targetOf(target.endpointId);
     const path = farPaths.list()?.find(({ nodeId }) => nodeId === peerId);
     return {
       problem: null,
-      ...session.sight(task.step === "end" ? "last" : "interim"),
+      ...await session.sight(
+        task.step === "end" ? "last" : "interim",
+        session.watch.detail && agent.projection()?.node.vtepAddress,
+      ),
       openPorts: workload?.kind === "host" ? workload.openPorts : [],
       path: path ? { way: path.way, relayId: path.relayId, roundTripMs: path.roundTripMs } : null,
     };
@@ -151,6 +160,7 @@ export class Tracer {
       throw error;
     }
     await Promise.all(watched.map((place) => place.begin(this.#leftovers)));
+    session.beginLookup(this.#options.random);
     return session;
   }
 

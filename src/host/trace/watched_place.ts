@@ -1,14 +1,18 @@
-import { type IpAddress, messageOf, truncate } from "../../base/mod.ts";
-import type { Host, Namespace } from "../../kernel/mod.ts";
+import { IpAddress, messageOf, truncate } from "../../base/mod.ts";
+import { carriesPackets, type Host, type Namespace } from "../../kernel/mod.ts";
 import {
   Connection,
   createNftTable,
   decodeNftTrace,
   deleteNftTable,
+  dumpAddresses,
+  dumpLinks,
   dumpNeighbours,
   dumpNftHandles,
   getLink,
   getRoute,
+  type Link,
+  type Neighbour,
   NetlinkError,
   NFNLGRP_NFTRACE,
   type NftTableId,
@@ -16,17 +20,26 @@ import {
   type Query,
 } from "../../lib/netlink/mod.ts";
 import { type NetlinkSocket, openNetlinkSocket } from "../../lib/sys/mod.ts";
-import type { DroppingRule, PlaceSight, TraceSighting } from "../../model/mod.ts";
+import type {
+  DroppingRule,
+  PlaceSight,
+  TracedFilter,
+  TraceSighting,
+  UnderlayLink,
+} from "../../model/mod.ts";
 import { TRACE_LIMITS } from "../../protocol/trace/mod.ts";
 import { own } from "../machine/mod.ts";
 import type { Leftovers } from "./leftovers.ts";
+import { readLinkFilters } from "./link_filters.ts";
 import { grownCounters, readCounters, type ReadNetFile } from "./net_files.ts";
-import { type Passage, Passages, portOf } from "./passages.ts";
+import { type MetRule, type Passage, Passages, portOf } from "./passages.ts";
 import type { PlaceToWatch } from "./places.ts";
-import { marksOf, planTraceTable } from "./table.ts";
+import { isKept, marksOf, planTraceTable } from "./table.ts";
 
 /** Maximum number of events that are read in one namespace. A workload that has seen the probe could send many like it. */
-const MAX_EVENTS = 8_000;
+const MAX_EVENTS = 40_000;
+/** Maximum number of links in one namespace whose filters are read. */
+const MAX_LINKS = 16;
 
 /** A namespace in which the kernel traces a probe. */
 export class WatchedPlace {
@@ -86,24 +99,64 @@ export class WatchedPlace {
 
   /** What was seen. Only the last sight has what takes long to read. */
   sight(which: "interim" | "last"): PlaceSight {
-    const once = new Map(
-      this.passages().map((passage) => {
-        const { packet, isWrapped, hook, head, hasPassed, drop } = passage;
-        const fate = [hasPassed, drop?.chain, drop?.handle];
-        return [[packet, isWrapped, hook, head.protocol, head.outIndex, ...fate].join(), passage];
-      }),
-    );
-    const sightings = [...once.values()].flatMap((passage) =>
-      this.#sightingOf(passage, which) ?? []
-    );
+    const told = this.passages().filter((one) => one.round !== "count" && !isKept(one, this.place));
+    const sightings = [...Map.groupBy(told, ({ round }) => round).values()].flatMap((ofRound) => {
+      const alike = Map.groupBy(
+        ofRound,
+        ({ packet, isWrapped, hook, head, hasPassed, drop }) =>
+          [
+            packet,
+            isWrapped,
+            hook,
+            head.protocol,
+            head.outIndex,
+            hasPassed,
+            drop?.chain,
+            drop?.handle,
+          ].join(),
+      );
+      return [...alike.values()].slice(0, TRACE_LIMITS.sightings).flatMap((passages) =>
+        this.#sightingOf(passages, which) ?? []
+      );
+    });
     return {
       place: this.place.place,
       blindness: this.#blindness,
-      sightings: sightings.slice(0, TRACE_LIMITS.sightings),
+      sightings,
       counted: which === "last"
         ? grownCounters(this.#counters, readCounters(this.readNetFile))
         : [],
     };
+  }
+
+  /** The link that has an address; null: none has, or only one that carries no packets. */
+  linkWith(address: string): UnderlayLink | null {
+    const wanted = IpAddress.parse(address);
+    const entry = this.#routes().dump(dumpAddresses({ family: wanted.family })).find((one) =>
+      one.address.equals(wanted)
+    );
+    const link = entry && this.find(getLink(entry.index));
+    if (!link || !carriesPackets(link)) {
+      return null;
+    }
+    return { interfaceName: link.name, address, mac: link.address };
+  }
+
+  /** The filters of the links that packets were seen at, and of those that they would come by. Null: they cannot be read. */
+  filters(isOnWay: (link: Link) => boolean): readonly TracedFilter[] | null {
+    const seen = new Set(this.passages().flatMap(({ head }) => [head.inIndex, head.outIndex]));
+    try {
+      const links = this.#routes().dump(dumpLinks()).filter((link) =>
+        seen.has(link.index) || isOnWay(link)
+      );
+      return readLinkFilters(this.#routes(), links.slice(0, MAX_LINKS)).slice(
+        0,
+        TRACE_LIMITS.filters,
+      );
+    } catch (error) {
+      if (error instanceof NetlinkError) return null;
+      throw error;
+    }
   }
 
   /** Asks for a link or a route; null: there is none. */
@@ -152,12 +205,18 @@ export class WatchedPlace {
     });
   }
 
-  #sightingOf(passage: Passage, which: "interim" | "last"): TraceSighting | null {
-    const { packet, isWrapped, hook, head, hasPassed } = passage;
+  /** Only the first packet of a flow meets the rules of NAT, so the first passage stands for all. */
+  #sightingOf(alike: readonly Passage[], which: "interim" | "last"): TraceSighting | null {
+    const [passage] = alike;
+    if (passage === undefined) return null;
+    const { packet, round, isWrapped, hook, head, hasPassed, drop, translation, program } = passage;
     if (packet === "size" || packet === "sizeAnswer") return null;
     const index = head.outIndex ?? head.inIndex;
     const hasLeft = hook === "postrouting" && hasPassed && this.#table.family === "inet";
-    return {
+    const next = which === "last" && hasLeft && index !== undefined
+      ? this.#neighbourFor(head.destination, index)
+      : undefined;
+    const sighting = {
       packet,
       isWrapped,
       hook,
@@ -165,16 +224,42 @@ export class WatchedPlace {
       port: portOf(head),
       interfaceName: index === undefined ? null : this.find(getLink(index))?.name ?? null,
       hasPassed,
-      droppedBy: this.#ruleOf(passage, which),
-      silentNeighbour: which === "last" && hasLeft && index !== undefined
-        ? this.#silentNeighbour(head.destination, index)
+      droppedBy: this.#ruleOf(drop, program, which),
+      silentNeighbour: next?.state === "incomplete" || next?.state === "failed"
+        ? `${next.address}`
         : null,
+    };
+    if (!this.place.hasRounds) return sighting;
+    return {
+      ...sighting,
+      packets: alike.length,
+      ...(round && { round }),
+      ...(translation &&
+        {
+          translation: {
+            address: `${translation.head.destination}`,
+            port: portOf(translation.head),
+            rule: this.#ruleOf(translation.rule, program, which),
+          },
+        }),
+      ...(next?.mac &&
+        {
+          nextHop: {
+            address: `${next.address}`,
+            mac: next.mac,
+            isPermanent: next.state === "permanent",
+          },
+        }),
     };
   }
 
-  #ruleOf({ drop, program }: Passage, which: "interim" | "last"): DroppingRule | null {
-    if (drop === null) return null;
-    const { table, chain, handle } = drop;
+  #ruleOf(
+    rule: MetRule | null,
+    program: Passage["program"],
+    which: "interim" | "last",
+  ): DroppingRule | null {
+    if (rule === null) return null;
+    const { table, chain, handle } = rule;
     const handles = which === "last" && handle !== null
       ? this.#filter?.dump(dumpNftHandles(table, chain))
       : undefined;
@@ -190,10 +275,9 @@ export class WatchedPlace {
     };
   }
 
-  #silentNeighbour(destination: IpAddress, index: number): string | null {
+  #neighbourFor(destination: IpAddress, index: number): Neighbour | undefined {
     const next = this.find(getRoute({ destination, index }))?.nextHops[0]?.gateway ?? destination;
-    const entry = this.#routes().dump(dumpNeighbours({ family: next.family, index }))
+    return this.#routes().dump(dumpNeighbours({ family: next.family, index }))
       .find(({ address }) => address.equals(next));
-    return entry?.state === "incomplete" || entry?.state === "failed" ? `${next}` : null;
   }
 }

@@ -30,7 +30,8 @@ export async function checkAsOrdered(
   if (projection === null || network === undefined) {
     return { ...report, ...nothing, problem: "this host is not on the network" };
   }
-  const near = networkToCheck(order, projection, network);
+  const { countFrames } = order;
+  const near = { ...networkToCheck(order, projection, network), countFrames };
   const far = farNetworkToCheck(order, projection, network);
   const encapsulation = { vtepAddress: near.self.vtepAddress, encrypted: near.encryption !== null };
   const neededMtuBytes = underlayMtuBytesFor(near.mtuBytes, encapsulation);
@@ -40,7 +41,8 @@ export async function checkAsOrdered(
     return fallback;
   };
   const between = projection.sites ?? { mtuBytes: 0 };
-  const checkingFar = far && checkFarPeers(ports, far, { checkId, between }).catch(orElse([]));
+  const checkingFar = far &&
+    checkFarPeers(ports, { ...far, countFrames }, { checkId, between }).catch(orElse([]));
   const { peers, refused } = far !== null && near.peers.length === 0
     ? nothing
     : await checkNearPeers(ports, network, near, checkId).catch(orElse(nothing));

@@ -102,9 +102,9 @@ class PairCheck {
     this.#network = network;
     this.#opened = opened;
     const { host, random } = ports;
-    const { self: { nodeId }, mtuBytes } = network;
+    const { self: { nodeId }, mtuBytes, countFrames } = network;
     const peers = chooseWays(network, host.processors(), random);
-    const ends = { checkId, nodeId, mtuBytes, peers, ...network.far };
+    const ends = { checkId, nodeId, mtuBytes, countFrames, peers, ...network.far };
     this.#conversation = new Conversation(ends, random);
     const sandbox = this.#keep(openSandbox(host, network.name));
     this.#sandbox = this.#keep(new Connection(host.openTransport(sandbox)));
@@ -228,13 +228,12 @@ class PairCheck {
       : null;
     const peers: CheckedPeer[] = [];
     await this.#eachPeer(({ nodeId, vtepAddress }) => {
-      const { heard, answered } = this.#conversation.exchanged(nodeId);
+      const exchanged = this.#conversation.exchanged(nodeId);
       const [was, is] = [before.get(nodeId), after.get(nodeId)];
       peers.push({
         nodeId,
-        heard,
-        answered,
-        hasSent: answered.small === "all" || this.#isSent(nodeId),
+        ...exchanged,
+        hasSent: exchanged.answered.small === "all" || this.#isSent(nodeId),
         ...routes?.to(vtepAddress) ?? UNROUTED,
         esp: was === undefined || is === undefined ? null : espBetween(was, is),
       });

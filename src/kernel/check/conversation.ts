@@ -6,7 +6,7 @@ import {
   present,
   type Random,
 } from "../../base/mod.ts";
-import type { ProbeSize, Share } from "../../model/mod.ts";
+import type { FrameLoss, ProbeSize, Share } from "../../model/mod.ts";
 import { decodeProbe, encodeProbe, NONCE_BYTES, pairTag, type Probe } from "./frame.ts";
 import type { Way, WaysToPeer } from "./ways.ts";
 
@@ -21,12 +21,16 @@ export interface CheckEnds {
   readonly peers: readonly WaysToPeer[];
   /** The sizes that {@linkcode Conversation.lesser} tries. */
   readonly lesserBytes?: readonly number[];
+  /** Number of frames that each end sends once, when its peer has first answered. */
+  readonly countFrames?: number | undefined;
 }
 
 /** What is known of the frames to and from a peer. */
 export interface Exchanged {
   readonly heard: Readonly<Record<ProbeSize, Share>>;
   readonly answered: Readonly<Record<ProbeSize, Share>>;
+  /** Present if only a part of the peer's counted frames has come. */
+  readonly loss?: FrameLoss;
 }
 
 /** A frame to send now. */
@@ -61,6 +65,8 @@ interface Talk {
   readonly heard: Readonly<Record<ProbeSize, Set<number>>>;
   /** Number of ways that the peer tries; 0 while it is not known. */
   readonly heardOf: Record<ProbeSize, number>;
+  /** The numbers of the counted frames that have come. */
+  readonly counted: Set<number>;
   reminders: number;
 }
 
@@ -68,6 +74,7 @@ interface Talk {
 export class Conversation {
   readonly #mtuBytes: number;
   readonly #lesserBytes: readonly number[];
+  readonly #countFrames: number;
   readonly #random: Random;
   readonly #talks = new Map<Id, Talk>();
   /** By the tag in frames from the peer. */
@@ -77,10 +84,11 @@ export class Conversation {
 
   /** Each frame has its own random number: only its receiver can return that. */
   constructor(
-    { checkId, nodeId: own, mtuBytes, peers, lesserBytes = [] }: CheckEnds,
+    { checkId, nodeId: own, mtuBytes, peers, lesserBytes = [], countFrames = 0 }: CheckEnds,
     random: Random,
   ) {
     this.#lesserBytes = lesserBytes;
+    this.#countFrames = countFrames;
     this.#random = random;
     this.#mtuBytes = mtuBytes;
     this.#waiting = new Set(peers.map(({ nodeId }) => nodeId));
@@ -99,6 +107,7 @@ export class Conversation {
         padded: [],
         heard: { small: new Set(), full: new Set() },
         heardOf: { small: 0, full: 0 },
+        counted: new Set(),
         reminders: 0,
       };
       this.#talks.set(nodeId, talk);
@@ -113,12 +122,17 @@ export class Conversation {
 
   /** Which frames have passed to and from a peer. */
   exchanged(nodeId: Id): Exchanged {
-    const { questions, heard, heardOf } = present(this.#talks.get(nodeId), "a peer of the check");
+    const { questions, heard, heardOf, counted } = present(
+      this.#talks.get(nodeId),
+      "a peer of the check",
+    );
     const answered = (size: ProbeSize) => {
       const asked = questions.filter(({ kind }) => kind === size);
       return shareOf(asked.filter(({ isAnswered }) => isAnswered).length, asked.length);
     };
+    const loss = { sent: this.#countFrames, lost: this.#countFrames - counted.size };
     return {
+      ...(counted.size > 0 && loss.lost > 0 && { loss }),
       heard: {
         small: shareOf(heard.small.size, heardOf.small),
         full: shareOf(heard.full.size, heardOf.full),
@@ -166,13 +180,20 @@ export class Conversation {
     const talk = this.#byPair.get(encodeHex(probe.pair));
     if (talk === undefined) return [];
     const { kind, way, ways, nonce } = probe;
+    if (kind === "counted") {
+      if (way < this.#countFrames) talk.counted.add(way);
+      this.#noteProgress(talk);
+      return [];
+    }
     if (kind === "answer") {
       const question = [...talk.questions, ...talk.padded].find((one) =>
         equalBytes(one.nonce, nonce)
       );
-      if (question !== undefined) question.isAnswered = true;
+      if (question === undefined) return [];
+      const isFirst = !talk.questions.some(({ isAnswered }) => isAnswered);
+      question.isAnswered = true;
       this.#noteProgress(talk);
-      return [];
+      return isFirst ? this.#countedFrames(talk, question) : [];
     }
     talk.heard[kind].add(way);
     talk.heardOf[kind] = ways;
@@ -182,7 +203,20 @@ export class Conversation {
     return [{ frame: answer, processor: null }, ...reminds ? this.#due(talk) : []];
   }
 
-  #noteProgress({ nodeId }: Talk): void {
+  /** An answer shows that the peer listens, and that the way of its question works. */
+  #countedFrames(
+    { ways, outPair: pair }: Talk,
+    { way: working, nonce }: Question,
+  ): readonly DueFrame[] {
+    const { mac, processor } = present(ways[working], "a way");
+    return Array.from({ length: this.#countFrames }, (_, way) => {
+      const probe = { kind: "counted", way, ways: this.#countFrames, pair, nonce } as const;
+      return { frame: encodeProbe(probe, mac, this.#mtuBytes), processor };
+    });
+  }
+
+  #noteProgress({ nodeId, counted }: Talk): void {
+    if (counted.size < this.#countFrames) return;
     const { heard, answered } = this.exchanged(nodeId);
     const shares = [heard.small, heard.full, answered.small, answered.full];
     if (shares.every((share) => share === "all")) this.#waiting.delete(nodeId);

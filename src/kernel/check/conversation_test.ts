@@ -158,3 +158,18 @@ Deno.test("when only the full frame is lost, lesser ones find the largest size t
   assert.deepEqual(one.lesser("two").map(({ frame }) => frame.length), [14 + 1300]);
   assert.deepEqual(two.exchanged("one").heard, { small: "all", full: "none" });
 });
+
+Deno.test("counted frames follow the first answer, are never repeated, and show a partial loss", () => {
+  const [one, two] = [
+    converse("one", ["two"], { countFrames: 10 }),
+    converse("two", ["one"], { countFrames: 10 }),
+  ];
+  const counted = due(one, "two").flatMap((frame) => one.hear(two.hear(frame)[0].frame));
+  assert.equal(counted.length, 10);
+  assert.equal(two.exchanged("one").loss, undefined);
+  for (const { frame } of [...counted.slice(4), counted[9]]) assert.deepEqual(two.hear(frame), []);
+  for (const frame of due(two, "one")) two.hear(one.hear(frame)[0].frame);
+  assert.deepEqual([two.exchanged("one").loss, two.isComplete], [{ sent: 10, lost: 4 }, false]);
+  for (const { frame } of counted) two.hear(frame);
+  assert.deepEqual([two.exchanged("one").loss, two.isComplete], [undefined, true]);
+});

@@ -18,6 +18,8 @@ export interface NetworkToCheck {
   readonly peers: readonly PeerToCheck[];
   /** Null when it is not encrypted. */
   readonly encryption: EncryptionToCheck | null;
+  /** As in the order of the check. */
+  readonly countFrames?: number | undefined;
   /** Present when the peers are in other sites. Then all addresses are far ones. */
   readonly far?: {
     /** Sizes below the MTU, to try with a peer that answers only small frames. */

@@ -11,6 +11,7 @@ const shares = shape({
   full: [share, "How many of the frames as large as the MTU allows came through."],
 });
 const epochs = listOf(z.int().min(1).max(Number.MAX_SAFE_INTEGER), 0, 8);
+const loss = modelShape("FrameLoss", { sent: wholeNumber, lost: wholeNumber }).exactOptional();
 
 const checkedPeer: z.ZodType<CheckedPeer> = modelShape("CheckedPeer", {
   nodeId: id,
@@ -30,6 +31,8 @@ const checkedPeer: z.ZodType<CheckedPeer> = modelShape("CheckedPeer", {
   }).nullable(),
   far: modelShape("CheckedFar", { path: checkedPath, fittingMtuBytes: wholeNumber.nullable() })
     .exactOptional(),
+  loss,
+  strayInterface: lineOfText(1, 16).exactOptional(),
 });
 
 export const checkReport: z.ZodType<CheckReport> = named(
@@ -59,6 +62,7 @@ const direction: z.ZodType<DirectionVerdict> = modelShape("DirectionVerdict", {
   small: verdict,
   full: verdict,
   path: checkedPath.exactOptional(),
+  loss,
 });
 
 const summary = {

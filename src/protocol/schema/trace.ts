@@ -6,7 +6,7 @@ import { TRACE_CAUSES, TRACE_LIMITS } from "../trace/mod.ts";
 import { port, protocol } from "./endpoint.ts";
 import { openPorts } from "./host_interface.ts";
 import { addressText, id, lineOfText, listOf, wholeNumber } from "./parts.ts";
-import { modelShape, named } from "./shape.ts";
+import { modelShape, named, shape } from "./shape.ts";
 
 /** A name has 253 characters, and that of its network may follow. */
 const end = lineOfText(1, 340);
@@ -19,6 +19,7 @@ export const traceRequest: z.ZodType<TraceRequest> = named(
     port: port.optional(),
     protocol: protocol.optional(),
     ipv6: z.boolean().optional(),
+    probeOnly: z.boolean().optional(),
   }).refine((request) => request.protocol === undefined || request.port !== undefined, {
     path: ["port"],
     error: "TCP and UDP need a port",
@@ -41,6 +42,7 @@ export const trace: z.ZodType<Trace> = named(
 );
 
 const sixteenBits = z.int().min(0).max(0xffff);
+const waitMs = z.int().min(0).max(TRACE_LIMITS.lifeMs);
 const tracedEnd = z.object({ endpointId: id, podAddress: addressText.optional() }).nullable();
 
 export const traceTask: z.ZodType<TraceTask> = z.union([
@@ -59,21 +61,32 @@ export const traceTask: z.ZodType<TraceTask> = z.union([
       source: tracedEnd,
       target: tracedEnd,
       peerId: id.nullable(),
+      detail: z.object({ name: end.nullable() }).optional(),
     }),
   }),
   z.object({
     traceId: id,
     step: z.literal("send"),
     sizes: z.array(sixteenBits).max(TRACE_LIMITS.ports),
-    waitMs: z.int().min(0).max(TRACE_LIMITS.lifeMs),
+    waitMs,
   }),
-  z.object({ traceId: id, step: z.enum(["look", "end"]) }),
+  z.object({ traceId: id, step: z.enum(["connect", "count", "repeat"]), waitMs }),
+  z.object({ traceId: id, step: z.enum(["look", "queue", "end"]) }),
 ]);
 
 const words = lineOfText(0, TRACE_LIMITS.characters);
 const interfaceName = lineOfText(0, 16);
 /** Of a table or a chain. */
 const nftName = lineOfText(0, 256);
+const mac = lineOfText(17, 17);
+
+const rule = modelShape("DroppingRule", {
+  family: lineOfText(1, 8),
+  table: nftName,
+  chain: nftName,
+  position: wholeNumber.nullable(),
+  program: z.enum(["ufw", "firewalld"]).nullable(),
+}).nullable();
 
 const sighting = modelShape("TraceSighting", {
   packet: z.enum(["probe", "answer", "closed", "error", "sealed"]),
@@ -83,25 +96,62 @@ const sighting = modelShape("TraceSighting", {
   port: sixteenBits.nullable(),
   interfaceName: interfaceName.nullable(),
   hasPassed: z.boolean(),
-  droppedBy: modelShape("DroppingRule", {
-    family: lineOfText(1, 8),
-    table: nftName,
-    chain: nftName,
-    position: wholeNumber.nullable(),
-    program: z.enum(["ufw", "firewalld"]).nullable(),
-  }).nullable(),
+  droppedBy: rule,
   silentNeighbour: addressText.nullable(),
+  round: z.enum(["count", "repeat", "syn", "fin"]).exactOptional(),
+  packets: wholeNumber.exactOptional(),
+  translation: modelShape("Translation", {
+    address: addressText,
+    port: sixteenBits.nullable(),
+    rule,
+  }).exactOptional(),
+  nextHop: modelShape("TracedHop", { address: addressText, mac, isPermanent: z.boolean() })
+    .exactOptional(),
+});
+
+const addresses = listOf(addressText, 0, TRACE_LIMITS.addresses);
+const BY = "Where the resolver has ended.";
+
+const detail = modelShape("SightDetail", {
+  lookup: z.union([
+    shape({ by: [z.literal("hosts"), BY], addresses: [addresses, "Those in `/etc/hosts`."] }),
+    shape({
+      by: [z.literal("dns"), BY],
+      server: [addressText, "The last name server that was asked."],
+      addresses: [addresses, "Those in its answer."],
+      silentServers: [addresses, "The name servers that did not answer."],
+    }),
+    shape({ by: [z.enum(["host", "nsswitch"]), BY] }),
+    shape({ by: [z.literal("nothing"), BY], problem: [words, "Why the name was not resolved."] }),
+  ]).nullable(),
+  connection: modelShape("TracedConnection", {
+    stage: z.enum(["unsent", "sent", "established", "acknowledged", "served"]),
+    error: lineOfText(1, 32).nullable(),
+  }).nullable(),
+  passed: listOf(z.int().min(0).max(TRACE_LIMITS.ports), 0, 2),
+  queued: wholeNumber.nullable(),
+  underlay: modelShape("UnderlayLink", { interfaceName, address: addressText, mac: mac.nullable() })
+    .nullable(),
 });
 
 const placeSight = modelShape("PlaceSight", {
   place: z.enum(["source", "target", "host", "network", "gateway", "far"]),
   blindness: words.nullable(),
-  sightings: listOf(sighting, 0, TRACE_LIMITS.sightings),
+  sightings: listOf(sighting, 0, TRACE_LIMITS.sightings * TRACE_LIMITS.rounds),
   counted: listOf(
     modelShape("KernelCount", { name: lineOfText(1, 64), packets: wholeNumber, meaning: words }),
     0,
     TRACE_LIMITS.counts,
   ),
+  filters: listOf(
+    modelShape("TracedFilter", {
+      interfaceName,
+      at: z.enum(["xdp", "ingress", "egress", "root", "qdisc"]),
+      kind: lineOfText(0, 16),
+    }),
+    0,
+    TRACE_LIMITS.filters,
+  ).exactOptional(),
 });
 
 export const traceReport: z.ZodType<TraceReport> = modelShape("TraceReport", {
@@ -124,5 +174,6 @@ export const traceReport: z.ZodType<TraceReport> = modelShape("TraceReport", {
       relayId: id.nullable(),
       roundTripMs: z.number().min(0).nullable(),
     }).nullable(),
+    detail: detail.exactOptional(),
   }),
 });

@@ -4,16 +4,11 @@ import { addressIn } from "./ends.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
 import { countWords } from "./losses.ts";
 import { commandOf, serviceWords, type TracePlan } from "./plan.ts";
-import { placeAt, PROTOCOLS, type Station, type TraceLeg, workloadAt } from "./way.ts";
+import { placeAt, PROTOCOLS, type Station, type TraceLeg, whereAt } from "./way.ts";
 
 /** Whether a socket at this address gets the probe. One at `::` takes IPv4 too, unless it has asked not to. */
 export function hears(listener: string, { to: { address } }: TracePlan): boolean {
   return [`${address}`, "::", ...address.family === 4 ? ["0.0.0.0"] : []].includes(listener);
-}
-
-function whereAt(plan: TracePlan, station: Station): string {
-  const workload = workloadAt(plan, station);
-  return workload === null ? `on ${station.side.hostname}` : `in ${workload}`;
 }
 
 /** For a probe that has passed all filters of its target. Null: something listens, or that is not known. */
@@ -37,6 +32,19 @@ export function judgeListeners(
       remedy,
     };
   }
+  // Only a socket at `::` can have asked not to get the probe.
+  if (listeners.some((one) => hears(one, plan) && addressIn(one)?.family === to.address.family)) {
+    return {
+      cause: "listener",
+      step: bad(
+        "listener",
+        `${service} is refused, though a socket listens on ${listeners.join(", ")}`,
+      ),
+      summary:
+        `The probe arrives ${where}, and the kernel there refuses it. The server may be bound to a different interface.`,
+      remedy,
+    };
+  }
   const isLoopback = listeners.every((one) => one === "::1" || one.startsWith("127."));
   const isOtherFamily = listeners.every((one) => addressIn(one)?.family !== to.address.family);
   const only = isLoopback ? "loopback" : isOtherFamily ? "the other family" : "other addresses";
@@ -53,13 +61,19 @@ export function judgeListeners(
 /** For a probe that has arrived, and that the target's kernel has not answered. */
 export function unanswered({ plan }: TraceLeg, station: Station): TraceFinding {
   const where = whereAt(plan, station);
+  const isFull = placeAt(station)?.counted.some(({ name }) => name === "TcpExtListenOverflows");
+  const guess = isFull
+    ? "The server probably accepts no more connections."
+    : `The route back may be missing${
+      plan.service.protocol === "icmp" ? ", or pings may be ignored" : ""
+    }.`;
   return {
     cause: "lost",
     step: bad("answer", `${plan.to.label} sends none`),
-    summary:
-      `The probe arrives ${where}, and no answer leaves. The route back may be missing, or ` +
-      `the server may accept no more connections.${countWords(placeAt(station)?.counted ?? [])}`,
-    remedy: { where, command: `ip route get ${plan.from.address}` },
+    summary: `The probe arrives ${where}, and no answer leaves. ${guess}${
+      countWords(placeAt(station)?.counted ?? [])
+    }`,
+    remedy: { where, command: isFull ? "ss -lntp" : `ip route get ${plan.from.address}` },
   };
 }
 

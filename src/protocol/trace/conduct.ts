@@ -1,31 +1,26 @@
-/** The steps of a trace, in their order. */
-import { type Id, newId, type Random } from "../../base/mod.ts";
-import type {
-  Trace,
-  TracedEnd,
-  TraceRequest,
-  TraceSight,
-  TraceTask,
-  TraceWatch,
-} from "../../model/mod.ts";
-import { judgeTrace, passedBytesOf, progressOf } from "./judge.ts";
+/**
+ * The steps of a trace, for each address of its target:
+ *
+ * 1. The hosts watch. For the first address, the source resolves the name.
+ * 2. The probe is sent until it comes through, or is stopped twice.
+ * 3. Larger packets try the size.
+ * 4. Probes from many ports count the loss. After a loss, a second round shows where it is.
+ * 5. The source connects. This comes last, because a server such as `nc -l` ends after one connection.
+ */
+import { present } from "../../base/mod.ts";
+import type { CountRound, Trace, TraceRequest } from "../../model/mod.ts";
+import { isRefusal, joinAddresses, type TracedAddress } from "./addresses.ts";
+import { isAnswered, progressOf } from "./cause.ts";
+import { hasEnded, isConnected } from "./connection.ts";
+import { judgeCount, passedIn } from "./count.ts";
+import { judgeSize, judgeTrace, passedBytesOf } from "./judge.ts";
 import { TRACE_LIMITS } from "./limits.ts";
-import { crossesHosts, planTrace, type ProbeEnd, type TracePlan } from "./plan.ts";
-import type { Sights } from "./way.ts";
-import type { TraceWorld } from "./world.ts";
-
-/** What {@linkcode conductTrace} needs. */
-export interface TracePorts {
-  /** What the caller may know. */
-  readonly world: TraceWorld;
-  /** Randomness. */
-  readonly random: Random;
-  /** Has a host take a step. Never rejects: the sight says why a host takes no part. */
-  ask(nodeId: Id, task: TraceTask): Promise<TraceSight>;
-}
+import { crossesHosts, planTrace, type TracePlan } from "./plan.ts";
+import { type TracePorts, TracingHosts } from "./tracing_hosts.ts";
+import { legsOf, type Observations, type Sights, whyUntried } from "./way.ts";
 
 /** How long to wait after each probe. The last is enough for a satellite, and for a path that has to be woken. */
-const PROBE_WAITS_MS = [100, 300, 900];
+const PROBE_WAITS_MS = [100, 300, 900] as const;
 /** The same after the packet of full size, and after those of all sizes. */
 const SIZE_WAITS_MS = [150, 800];
 /** The sizes that are tried if the full one is lost. */
@@ -33,113 +28,161 @@ const LESSER_BYTES = [
   ...[8000, 4000, 2000, 1500, 1450, 1430, 1410, 1390, 1370, 1350, 1330, 1300, 1280],
   ...[1250, 1230, 1200, 1150, 1100, 1000, 900, 800, 700, 576],
 ];
-/** Above the ports that Linux gives to clients. */
-const FIRST_SOURCE_PORT = 61_024;
+/** How often the full size is sent among those, so that chance does not lose it each time. */
+const FULL_REPEATS = 7;
+/** How long to wait for a count, in parts. The last one is only for a path from which nothing has come yet. */
+const COUNT_WAITS_MS = [40, 260, 900];
+/** The same for the connection. TCP repeats a lost SYN after 1 s. The last one is only for a connection that has just advanced. */
+const CONNECT_WAITS_MS = [100, 300, 1_000, 900];
+/** Maximum number of addresses that are traced at a time. A host of 0.3.0 takes part in no more. */
+const ADDRESSES_AT_ONCE = 4;
 
-/** Sends a probe, and says how far it and its answer came. */
+/** Does what a client of the source would, and says how far its packets and their answers came. */
 export async function conductTrace(request: TraceRequest, ports: TracePorts): Promise<Trace> {
   const plan = planTrace(request, ports.world);
   if ("outcome" in plan) return plan;
-  const hosts = new TracingHosts(plan, ports);
-  await hosts.watch();
-  const hasTriedSizes = await sendProbes(plan, hosts) && await trySizes(plan, hosts);
-  await hosts.end();
-  return judgeTrace(plan, { ...hosts.sights, hasTriedSizes });
+  const name = plan.isProbeOnly ? null : plan.name?.text ?? null;
+  const traced: TracedAddress[] = [];
+  for (const batch of batchesOf([plan, ...plan.others])) {
+    traced.push(
+      ...await Promise.all(
+        batch.map((one) => traceAddress(one, one === plan ? name : null, ports)),
+      ),
+    );
+    // Each further silence would take as long, and most likely has the same cause.
+    if (traced.every((one) => one.trace.outcome !== "reached" && !isRefusal(one))) break;
+  }
+  const untried = plan.others.filter((other) => traced.every((one) => one.plan !== other));
+  return joinAddresses(present(traced[0], "The first trace"), traced.slice(1), untried);
 }
 
-/** Returns whether the probe has come through. */
+/** The two addresses of one server are never in the same batch. */
+function* batchesOf(plans: readonly TracePlan[]): Generator<readonly TracePlan[]> {
+  for (const ofFamily of Map.groupBy(plans, ({ to }) => to.address.family).values()) {
+    const waiting = ofFamily.slice(0, TRACE_LIMITS.replicas);
+    while (waiting.length > 0) yield waiting.splice(0, ADDRESSES_AT_ONCE);
+  }
+}
+
+async function traceAddress(
+  plan: TracePlan,
+  name: string | null,
+  ports: TracePorts,
+): Promise<TracedAddress> {
+  const hosts = new TracingHosts(plan, ports);
+  await hosts.watch(name);
+  const isThrough = await sendProbes(plan, hosts);
+  const hasTriedSizes = isThrough && await trySizes(plan, hosts);
+  const seen = (): Observations => ({ ...hosts.sights, hasTriedSizes, rounds: [...hosts.rounds] });
+  const hasPassed = isThrough || isConnected(hosts.sights) ||
+    passedIn("count", plan, hosts.sights) > 0;
+  let hasStandingQueue = false;
+  if (hasPassed && whyUntried(plan, hosts.sights) === null) {
+    if (canCount(plan, hosts.sights)) {
+      const passed = await count("count", plan, hosts);
+      if (isThrough ? passed < TRACE_LIMITS.ports : passed > 0) await count("repeat", plan, hosts);
+    }
+    const isFaulty = [judgeCount(plan, seen()), judgeSize(plan, seen())].some((one) =>
+      one !== null && "cause" in one
+    );
+    if (!isFaulty && plan.service.protocol !== "icmp") await connect(plan, hosts);
+    if (!isFaulty && plan.service.protocol === "udp") {
+      hasStandingQueue = await isQueueStanding(plan, hosts);
+    }
+  }
+  await hosts.end();
+  return { plan, sights: hosts.sights, trace: judgeTrace(plan, { ...seen(), hasStandingQueue }) };
+}
+
+/** Returns whether the probe has come through. With the last one go packets from other ports, which may fare better. */
 async function sendProbes(plan: TracePlan, hosts: TracingHosts): Promise<boolean> {
+  let isStopped = false;
   for (const waitMs of PROBE_WAITS_MS) {
     if (hosts.sights.sender.route === null) return false;
-    await hosts.send([], waitMs);
+    const isLast = isStopped || waitMs === PROBE_WAITS_MS.at(-1);
+    if (isLast && whyUntried(plan, hosts.sights) === null) {
+      if (!isStopped && canCount(plan, hosts.sights)) await hosts.begin("count", 0);
+      if (plan.service.protocol === "tcp") {
+        await hosts.begin("connect", isStopped ? PROBE_WAITS_MS[0] : 0);
+      }
+    }
+    await hosts.send([], isStopped ? PROBE_WAITS_MS[0] : waitMs);
     const progress = progressOf(plan, hosts.sights);
-    if (progress !== "open") return progress === "through";
+    if (progress === "through") return true;
+    if (isLast) break;
+    isStopped = progress === "stopped";
   }
+  if (hosts.sights.sender.detail?.connection?.stage === "established") await connect(plan, hosts);
   return false;
+}
+
+/** Whether the other host keeps further datagrams from the server. A SYN or a ping reaches no program. */
+function keepsDatagrams(plan: TracePlan, { receiver }: Sights): boolean {
+  return crossesHosts(plan) &&
+    receiver.places.some((one) => one.place === "network" && one.blindness === null);
+}
+
+function canCount(plan: TracePlan, sights: Sights): boolean {
+  return plan.service.protocol !== "udp" ||
+    (keepsDatagrams(plan, sights) && sights.receiver.detail !== undefined);
+}
+
+/** Returns how many have passed. */
+async function count(round: CountRound, plan: TracePlan, hosts: TracingHosts): Promise<number> {
+  let passed = 0;
+  for (const waitMs of COUNT_WAITS_MS) {
+    if (passed === TRACE_LIMITS.ports || (passed > 0 && waitMs === COUNT_WAITS_MS.at(-1))) break;
+    await hosts.begin(round, waitMs);
+    passed = passedIn(round, plan, hosts.sights);
+  }
+  return passed;
+}
+
+async function connect(plan: TracePlan, hosts: TracingHosts): Promise<void> {
+  const state = () => hosts.sights.sender.detail?.connection ?? null;
+  for (const [part, waitMs] of CONNECT_WAITS_MS.entries()) {
+    const before = state()?.stage;
+    await hosts.begin("connect", waitMs);
+    const connection = state();
+    if (connection === null || hasEnded(connection)) return;
+    // A server need not react to a FIN. An empty queue shows that it has the connection.
+    if (connection.stage === "acknowledged") {
+      const queued = await hosts.readQueue();
+      if (queued === 0 || (queued === null && part > 0)) return;
+    }
+    const { there, back } = legsOf(plan, hosts.sights, "fin");
+    const isDropped = [there, back].some(({ last }) =>
+      last?.sighting.droppedBy && (last.sighting.packets ?? 0) > 1
+    );
+    if (isDropped || (part >= 2 && connection.stage === before)) return;
+  }
+}
+
+/** Whether a UDP server reads nothing. The queue of one that is only busy shrinks at times. */
+async function isQueueStanding(plan: TracePlan, hosts: TracingHosts): Promise<boolean> {
+  let before = 1;
+  for (const waitMs of [0, ...PROBE_WAITS_MS]) {
+    if (waitMs > 0) await hosts.send([], waitMs);
+    if (isAnswered(legsOf(plan, hosts.sights).back)) return false;
+    const queued = await hosts.readQueue() ?? 0;
+    if (queued < before) return false;
+    before = queued;
+  }
+  return true;
 }
 
 /** Returns whether they could be tried. */
 async function trySizes(plan: TracePlan, hosts: TracingHosts): Promise<boolean> {
-  const { receiver } = hosts.sights;
-  // The other host keeps large datagrams from the server. A large SYN or ping reaches no program.
-  const isKept = receiver.places.some((one) => one.place === "network" && one.blindness === null);
-  if (!crossesHosts(plan) || (plan.service.protocol === "udp" && !isKept)) return false;
+  if (
+    !crossesHosts(plan) || (plan.service.protocol === "udp" && !keepsDatagrams(plan, hosts.sights))
+  ) return false;
   for (const [round, waitMs] of SIZE_WAITS_MS.entries()) {
     // ICMP may have lowered it meanwhile.
     const mtuBytes = hosts.sights.sender.route?.mtuBytes ?? 0;
     if (passedBytesOf(plan, hosts.sights) >= mtuBytes) break;
     const lesser = round === 0 ? [] : LESSER_BYTES.filter((bytes) => bytes < mtuBytes);
-    await hosts.send([mtuBytes, ...lesser], waitMs);
+    const full = Array.from({ length: round === 0 ? 1 : FULL_REPEATS }, () => mtuBytes);
+    await hosts.send([...full, ...lesser], waitMs);
   }
   return true;
-}
-
-/** The one or two hosts of a trace, and what each has said last. */
-class TracingHosts {
-  readonly #plan: TracePlan;
-  readonly #ports: TracePorts;
-  readonly #traceId: Id;
-  readonly #senderId: Id;
-  readonly #receiverId: Id;
-  readonly #sights = new Map<Id, TraceSight>();
-
-  constructor(plan: TracePlan, ports: TracePorts) {
-    this.#plan = plan;
-    this.#ports = ports;
-    this.#traceId = newId(ports.random);
-    this.#senderId = plan.from.endpoint.nodeId;
-    this.#receiverId = plan.to.endpoint?.nodeId ?? this.#senderId;
-  }
-
-  get sights(): Sights {
-    const [sender, receiver] = [this.#senderId, this.#receiverId].map((id) => this.#sights.get(id));
-    if (sender === undefined || receiver === undefined) throw new TypeError("No host watches yet");
-    return { sender, receiver };
-  }
-
-  async watch(): Promise<void> {
-    const { network, from, to, service } = this.#plan;
-    const { random } = this.#ports;
-    const blocks = (0x10000 - FIRST_SOURCE_PORT) / TRACE_LIMITS.ports;
-    const probe = {
-      ...service,
-      destination: `${to.address}`,
-      firstPort: FIRST_SOURCE_PORT + random.below(blocks) * TRACE_LIMITS.ports,
-      tag: random.below(0x10000),
-    };
-    const ids = [...new Set([this.#senderId, this.#receiverId])];
-    await Promise.all(ids.map((nodeId) => {
-      const watch: TraceWatch = {
-        probe,
-        networkId: network.id,
-        source: tracedEndOf(from, nodeId),
-        target: tracedEndOf(to, nodeId),
-        peerId: ids.find((id) => id !== nodeId) ?? null,
-      };
-      return this.#ask(nodeId, { traceId: this.#traceId, step: "watch", watch });
-    }));
-  }
-
-  async send(sizes: readonly number[], waitMs: number): Promise<void> {
-    const traceId = this.#traceId;
-    await this.#ask(this.#senderId, { traceId, step: "send", sizes, waitMs });
-    if (this.#receiverId === this.#senderId) return;
-    await this.#ask(this.#receiverId, { traceId, step: "look" });
-  }
-
-  async end(): Promise<void> {
-    const task = { traceId: this.#traceId, step: "end" } as const;
-    await Promise.all([...this.#sights.keys()].map((nodeId) => this.#ask(nodeId, task)));
-  }
-
-  /** A host that has dropped out is not waited for again. It ends its watch by itself. */
-  async #ask(nodeId: Id, task: TraceTask): Promise<void> {
-    if ((this.#sights.get(nodeId)?.problem ?? null) !== null) return;
-    this.#sights.set(nodeId, await this.#ports.ask(nodeId, task));
-  }
-}
-
-function tracedEndOf({ kind, endpoint, address }: ProbeEnd, nodeId: Id): TracedEnd | null {
-  if (endpoint?.nodeId !== nodeId) return null;
-  return { endpointId: endpoint.id, ...(kind === "pod" && { podAddress: `${address}` }) };
 }

@@ -11,10 +11,15 @@ const OWN_TABLES = "agent_";
 /** The tables that `iptables-nft` keeps in the families `ip` and `ip6`. */
 const IPTABLES = ["filter", "nat", "mangle", "raw", "security"];
 
+/** Whether the agent has made a rule. */
+export function isOwnRule(rule: DroppingRule | null): boolean {
+  return rule?.table.startsWith(OWN_TABLES) ?? false;
+}
+
 /** For a sighting that has not passed its hook. */
 export function judgeDrop(leg: TraceLeg, station: Station, sighting: TraceSighting): TraceFinding {
   const rule = sighting.droppedBy;
-  if (rule?.table.startsWith(OWN_TABLES)) return ownDrop(leg, station, sighting, rule);
+  if (rule !== null && isOwnRule(rule)) return ownDrop(leg, station, sighting, rule);
   const { hostname } = station.side;
   const workload = workloadAt(leg.plan, station);
   const where = workload === null ? `on ${hostname}` : `in ${workload}`;
@@ -110,7 +115,7 @@ export function noWayOut(plan: TracePlan, step: TraceFinding["step"]): TraceFind
   };
 }
 
-function ruleWords({ family, table, chain, position }: DroppingRule): string {
+export function ruleWords({ family, table, chain, position }: DroppingRule): string {
   const rule = position === null
     ? "its policy"
     : position === 0
@@ -146,7 +151,7 @@ function openingOf(rule: DroppingRule, sighting: TraceSighting): TraceRemedy["co
   return `firewall-cmd ${option} && firewall-cmd --permanent ${option}`;
 }
 
-function listingOf({ family, table, chain, program }: DroppingRule): TraceRemedy["command"] {
+export function listingOf({ family, table, chain, program }: DroppingRule): TraceRemedy["command"] {
   if (program === "ufw") return "ufw status numbered";
   if (program === "firewalld") return "firewall-cmd --list-all-zones";
   // Tables of nft may have these names, too. Only those of iptables have chains with capital letters.

@@ -10,6 +10,8 @@ export interface End {
   readonly kind: "workload" | "host" | "pod" | "routed" | "service" | "outside";
   /** For people: the name that they gave, or the address. */
   readonly label: string;
+  /** The name that they gave, if several replicas have it. The label then names this one. */
+  readonly asked?: string;
   readonly network: TraceNetwork;
   /** The endpoint that it has, or that it lies behind. */
   readonly endpoint?: TraceEndpoint | undefined;
@@ -118,11 +120,10 @@ function unknownName(
     .flatMap((one) => [one.name ?? [], one.aliases].flat());
   const meant = closestTo(bare, names.slice(0, MAX_COMPARED));
   const scope = only?.name ?? (world.onlyNodeId === null ? "any network" : "this host's networks");
-  const hint = meant !== undefined
-    ? ` Did you mean ${meant}?`
-    : bare.includes(".")
+  const absent = bare.includes(".")
     ? " For a machine outside, give its address."
-    : " A workload has a name only if it was started with one.";
+    : " It may be stopped, have no name, or be only on a network of its runtime, such as Docker's bridge.";
+  const hint = meant === undefined ? absent : `${absent} Did you mean ${meant}?`;
   return {
     cause: "name",
     step: bad("name", `nothing on ${scope} is called ${quote(bare)}`),

@@ -1,4 +1,16 @@
-import type { Trace, TraceCause, TraceRemedy, TraceStep } from "../../model/mod.ts";
+import type {
+  NameLookup,
+  SightDetail,
+  SourceRoute,
+  Trace,
+  TraceCause,
+  TracedConnection,
+  TraceRemedy,
+  TraceSight,
+  TraceSighting,
+  TraceStep,
+} from "../../model/mod.ts";
+import type { TraceNetwork } from "./world.ts";
 
 /** Why a trace ends before its target. */
 export interface TraceFinding {
@@ -11,8 +23,24 @@ export interface TraceFinding {
   readonly isUncertain?: true;
 }
 
-export function ok(subject: string, text: string): TraceStep {
+/** Something that a host has seen. A network stands for the cluster's state, which proves only names and rules. */
+type Evidence =
+  | TraceSighting
+  | SourceRoute
+  | NameLookup
+  | TracedConnection
+  | SightDetail
+  | Pick<TraceSight, "passedBytes">
+  | Trace
+  | TraceNetwork;
+
+/** A tick. It takes what it follows from, so the compiler refuses one for something that may not have been seen. */
+export function ok(_evidence: Evidence, subject: string, text: string): TraceStep {
   return { subject, state: "ok", text };
+}
+
+export function warn(subject: string, text: string): TraceStep {
+  return { subject, state: "warn", text };
 }
 
 export function bad(subject: string, text: string): TraceStep {

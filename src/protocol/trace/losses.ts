@@ -4,9 +4,11 @@ import { CARRIER_PORT } from "../mod.ts";
 import { judgeDrop } from "./drops.ts";
 import { bad, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
 import { commandOf } from "./plan.ts";
+import { judgeFirstHop, judgeGap, remedyAt } from "./suspects.ts";
 import {
   hasLeft,
   type LastSeen,
+  nextWatched,
   placeAt,
   PROTOCOLS,
   type Side,
@@ -18,6 +20,8 @@ import {
 /** Why a packet has not come further than where it was last seen. */
 export function judgeLoss(leg: TraceLeg, last: LastSeen): TraceFinding {
   const { station, sighting } = last;
+  const misaddressed = judgeFirstHop(leg, last);
+  if (misaddressed !== null) return misaddressed;
   if (!sighting.hasPassed) return judgeDrop(leg, station, sighting);
   const [near, far] = leg.sides;
   const isOutbound = near !== far && station.side === near && hasLeft(sighting);
@@ -30,10 +34,10 @@ export function judgeLoss(leg: TraceLeg, last: LastSeen): TraceFinding {
   const isHandedOn = isOutbound && (station.isWrapped || station.place === "network");
   const keyless = isHandedOn ? lacksKey(leg, near, "XfrmOut") : null;
   if (keyless !== null) return keyless;
-  if (sighting.silentNeighbour !== null) return noNeighbour(leg, last);
-  if (isOutbound && station.isWrapped) return betweenHosts(leg, sighting);
+  if (sighting.silentNeighbour !== null) return judgeGap(leg, last) ?? noNeighbour(leg, last);
+  if (isOutbound && station.isWrapped) return betweenHosts(leg, last);
   if (isBeyond && leg.packet === "probe") return beyond(leg, last);
-  return lost(leg, last);
+  return judgeGap(leg, last) ?? lost(leg, last);
 }
 
 /** The range of Services has a route into the network, where it ends. */
@@ -87,7 +91,7 @@ function noNeighbour(leg: TraceLeg, { station, sighting }: LastSeen): TraceFindi
     step: bad(subject, `${silentNeighbour} does not answer on ${interfaceName}`),
     summary:
       `${subject} cannot pass ${nounOf(leg)} on: no machine on ${interfaceName} says that it ` +
-      `has ${silentNeighbour}. That one is off, or is not on this link.`,
+      `has ${silentNeighbour}. That one may be off, or not on this link.`,
     remedy: {
       where: `${workload === null ? "on" : "in"} ${subject}`,
       command: "ip neighbour",
@@ -95,7 +99,8 @@ function noNeighbour(leg: TraceLeg, { station, sighting }: LastSeen): TraceFindi
   };
 }
 
-function betweenHosts(leg: TraceLeg, sighting: TraceSighting): TraceFinding {
+function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
+  const { sighting } = last;
   const { network, world } = leg.plan;
   const [near, far] = leg.sides;
   const sealed = sealedDrop(leg, near, ["output", "postrouting"]) ??
@@ -132,16 +137,25 @@ function betweenHosts(leg: TraceLeg, sighting: TraceSighting): TraceFinding {
       remedy: check,
     };
   }
+  const suspect = judgeGap(leg, last);
+  if (suspect !== null) return suspect;
+  const isRead = leg.sides.every((side) => placeAt({ side, place: "host" })?.filters !== undefined);
+  const [hop, peer] = [sighting.nextHop, far.sight.detail?.underlay];
+  const arp = hop && peer?.mac && hop.address === peer.address && hop.mac !== peer.mac
+    ? ` ARP may be wrong, too: ${near.hostname} sends to ${hop.mac}, and ${far.hostname} has ${peer.mac}.`
+    : "";
   const carrier = sighting.protocol === PROTOCOLS.esp
     ? "ESP (IP protocol 50)"
     : `UDP port ${sighting.port}`;
   return {
     cause: "underlay",
     step: bad(far.hostname, sent),
-    summary: `Something between ${near.hostname} and ${far.hostname} drops ${carrier}, such as a ` +
-      `cloud's security group. No firewall of the two hosts does.${
-        countWords(countsOf(far, "host"))
-      }`,
+    summary: `The ${leg.packet} leaves ${near.hostname} by ${sighting.interfaceName}. ` +
+      `Probably something between ${near.hostname} and ${far.hostname} drops ${carrier}, such as a cloud's security group.${arp} ` +
+      `On the hosts, the trace has not seen ${
+        isRead ? "eBPF at tcx" : "tc, eBPF"
+      } and chains of the family netdev.` +
+      countWords([...countsOf(near, "host"), ...countsOf(far, "host")]),
     remedy: check,
   };
 }
@@ -203,12 +217,12 @@ export function beyond({ plan }: TraceLeg, { station, sighting }: LastSeen): Tra
       remedy: onHost(to.label, `ip route get ${plan.from.address}`),
     };
   }
-  const summary = `${left}. ${to.label} is off, or a firewall there or on the way drops it.`;
+  const summary = `${left}. ${to.label} may be off, or a firewall there or on the way may drop it.`;
   return { cause: "unseen", step, summary };
 }
 
 function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
-  const { plan, stations } = leg;
+  const { plan } = leg;
   const { side, place } = station;
   const workload = workloadAt(plan, station);
   const subject = workload ?? side.hostname;
@@ -231,8 +245,7 @@ function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
       };
     }
   }
-  const later = stations.slice(stations.indexOf(station) + 1);
-  const next = isLeaving ? later.find((one) => placeAt(one) !== undefined) : undefined;
+  const next = isLeaving ? nextWatched(leg, station) : undefined;
   const blindness = [station, ...next ? [next] : []].map((one) => placeAt(one)?.blindness)
     .find((one) => one);
   const inside = {
@@ -257,13 +270,18 @@ function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
     : hook === "prerouting" && place !== "network"
     ? " Routing comes next: it needs a route, forwarding, and the consent of rp_filter."
     : "";
+  const isReversePath = counts.some(({ name }) => name === "TcpExtIPReversePathFilter");
+  const command = isReversePath && (workload !== null || place === "host")
+    ? "sysctl -a -r '\\.rp_filter'; ip rule; ip route"
+    : workload !== null || place === "host"
+    ? "ip address; ip route; nstat"
+    : "ip -s link";
   return {
     cause: "lost",
     step: bad(subject, `${nounOf(leg)} was last seen ${how}`),
-    summary: `No firewall has dropped ${nounOf(leg)}. It was last seen ${where}, ${how}.${hint}` +
+    summary:
+      `No firewall was seen to drop ${nounOf(leg)}. It was last seen ${where}, ${how}.${hint}` +
       countWords(counts),
-    remedy: workload === null
-      ? onHost(side.hostname, "agent doctor")
-      : { where, command: "ip address; ip route; nstat" },
+    remedy: remedyAt(leg, station, command),
   };
 }

@@ -3,8 +3,9 @@
  *
  * 1. `plan.ts` finds both ends, their network, and what its rules say.
  * 2. `conduct.ts` has the hosts watch, and the source send. It asks them through a function of the caller.
- * 3. `judge.ts` makes the result of what they have seen. `way.ts` orders the sightings, and `drops.ts`, `losses.ts` and
- *    `arrival.ts` name the cause.
+ * 3. `judge.ts` makes the result for one address. `way.ts` orders the sightings, `cause.ts` says what has stopped a packet,
+ *    and `count.ts` and `connection.ts` judge the later rounds.
+ * 4. `addresses.ts` joins the results for all addresses of a name with what `lookup.ts` says of the source's resolver.
  *
  * All of it is pure.
  *
@@ -19,6 +20,9 @@
  *
  * @module
  */
-export { conductTrace, type TracePorts } from "./conduct.ts";
-export { noSight, TRACE_CAUSES, TRACE_LIMITS } from "./limits.ts";
+export { conductTrace } from "./conduct.ts";
+export { hasEnded } from "./connection.ts";
+export { ProbePorts } from "./probe_ports.ts";
+export type { TracePorts } from "./tracing_hosts.ts";
+export { COUNT_ROUNDS, noSight, TRACE_CAUSES, TRACE_LIMITS } from "./limits.ts";
 export type { TraceNetwork, TraceWorld } from "./world.ts";

@@ -23,6 +23,24 @@ export interface TracePlan extends Asked {
   readonly from: ProbeEnd & { readonly endpoint: TraceEndpoint };
   /** The lines about the names. */
   readonly steps: readonly TraceStep[];
+  /** Null: the target was not given by a name of DNS. */
+  readonly name: TargetName | null;
+  readonly isProbeOnly: boolean;
+}
+
+/** A name that the source has to resolve. */
+interface TargetName {
+  readonly text: string;
+  /** All that it may lead to on the traced network. */
+  readonly addresses: readonly string[];
+  /** The same on other networks. */
+  readonly elsewhere: readonly string[];
+}
+
+/** The plan for the first address of the target. */
+export interface FirstPlan extends TracePlan {
+  /** Those for its other addresses, IPv4 first. */
+  readonly others: readonly TracePlan[];
 }
 
 /** No single machine beyond the sender has these, and clouds answer with credentials at a link-local one. */
@@ -32,14 +50,49 @@ const NO_TARGETS = [
 ];
 
 /** The plan, or the whole trace if the cause is known without a probe. */
-export function planTrace(request: TraceRequest, world: TraceWorld): TracePlan | Trace {
+export function planTrace(request: TraceRequest, world: TraceWorld): FirstPlan | Trace {
   const pair = findPair(request, world);
   if ("cause" in pair) return endedBy([], pair);
+  const given = pair.to.address?.family ?? pair.from.address?.family;
+  const family = given ?? (request.ipv6 ? 6 : 4);
+  const name = nameOf(request.to, pair);
+  const first = planAddress({ request, world, name }, pair, family);
+  if ("outcome" in first) return first;
+  const families: readonly IpFamily[] = name !== null && family === 4 ? [4, 6] : [family];
+  const others = families.flatMap((one) =>
+    pair.replicas.map((to) => planAddress({ request, world, name }, { ...pair, to }, one))
+  );
+  return { ...first, others: others.slice(1).flatMap((one) => "outcome" in one ? [] : [one]) };
+}
+
+function nameOf(asked: string, { to, replicas, namesakes }: Pair): TargetName | null {
+  const { kind, address, endpoint, label } = to;
+  if (kind !== "workload" || address !== undefined || label === endpoint?.id) return null;
+  const addressesOf = (ends: readonly End[]) =>
+    ends.flatMap((end) => [withAddress(end, 4), withAddress(end, 6)]).flatMap((one) =>
+      one === null ? [] : `${one.address}`
+    );
+  return {
+    text: asked.toLowerCase().replace(/^name:/, ""),
+    addresses: addressesOf(replicas),
+    elsewhere: addressesOf(namesakes),
+  };
+}
+
+function planAddress(
+  { request, world, name }: Pick<TracePlan, "world" | "name"> & { readonly request: TraceRequest },
+  pair: Pair,
+  family: IpFamily,
+): TracePlan | Trace {
   const { network } = pair.from;
-  const family = pair.to.address?.family ?? pair.from.address?.family ?? (request.ipv6 ? 6 : 4);
   const [from, to] = [withAddress(pair.from, family), withAddress(pair.to, family)];
   if (from === null || to === null) return endedBy([], lacksFamily(pair, family));
-  const steps = [from, to].map((end) => ok("name", describe(end, world) + pair.choiceOf(end)));
+  const among = (count: number, called: string) =>
+    count > 1 ? ` (one of ${count} called ${called})` : "";
+  const steps = [
+    ok(network, "name", describe(from, world) + among(pair.sourceCount, from.label)),
+    ok(network, "name", describe(to, world) + among(pair.replicas.length, to.asked ?? to.label)),
+  ];
   const { port = 0, protocol = "tcp" } = request;
   const service = { protocol: port === 0 ? "icmp" : protocol, port } as const;
   const obstacle = obstacleOf({ world, from, to, service });
@@ -51,14 +104,20 @@ export function planTrace(request: TraceRequest, world: TraceWorld): TracePlan |
     to,
     service,
     steps,
+    name,
+    isProbeOnly: request.probeOnly === true,
   };
 }
 
 interface Pair {
   readonly from: End;
   readonly to: End;
-  /** Words for an end whose name others have, too. */
-  choiceOf(end: End): string;
+  /** Number of workloads that have the source's name. */
+  readonly sourceCount: number;
+  /** All that have the target's name on its network. */
+  readonly replicas: readonly End[];
+  /** The same on other networks. */
+  readonly namesakes: readonly End[];
 }
 
 function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding {
@@ -91,14 +150,20 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
   const on = (ends: readonly End[]) =>
     ends.filter((end) => end.network === network).sort((one, other) => rank(one) - rank(other));
   const [from, to] = [on(sources), on(targets)];
+  const replicas = to.length === 1 ? to : to.map(asReplica);
   return {
     from: present(from[0], "The source"),
-    to: present(to[0], "The target"),
-    choiceOf: ({ label }) => {
-      const { length } = label === first.label ? from : to;
-      return length > 1 ? ` (one of ${length} with this name)` : "";
-    },
+    to: present(replicas[0], "The target"),
+    sourceCount: from.length,
+    replicas,
+    namesakes: targets.filter((end) => end.network !== network),
   };
+}
+
+function asReplica(end: End): End {
+  const { label, endpoint } = end;
+  const own = endpoint?.name ?? label;
+  return { ...end, asked: label, label: own === label ? `${label} (${endpoint?.ip})` : own };
 }
 
 function outsideEnds(text: string, sources: readonly End[]): readonly End[] | TraceFinding {
@@ -222,4 +287,9 @@ export function serviceWords({ service: { protocol, port } }: Asked): string {
 /** Whether the probe goes to a different host of the network. */
 export function crossesHosts({ from, to }: TracePlan): boolean {
   return to.endpoint !== undefined && to.endpoint.nodeId !== from.endpoint.nodeId;
+}
+
+/** `in web`, or `on host1`. */
+export function whereIs({ kind, label }: End): string {
+  return `${kind === "host" ? "on" : "in"} ${label}`;
 }

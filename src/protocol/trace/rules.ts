@@ -22,7 +22,7 @@ export interface RulesVerdict {
 
 export function judgeRules(plan: TracePlan): RulesVerdict {
   const { world, network, from, to, service } = plan;
-  const allowed = (text: string) => ({ step: ok("rules", text), refusal: null });
+  const allowed = (text: string) => ({ step: ok(network, "rules", text), refusal: null });
   if (to.kind === "outside") return allowed("they do not govern the way out");
   const projected = world.rulesOf(network.id);
   if (projected === undefined) return allowed(`${network.name} is open`);
@@ -74,7 +74,8 @@ function partyOf({ kind, address, endpoint }: ProbeEnd): RuleParty {
 
 /** Null: a rule could name it only by an address that may pass to a different workload. */
 function ruleEndOf(party: ProbeEnd): RuleEnd | null {
-  const { kind, label, address, endpoint } = party;
+  const { kind, address, endpoint } = party;
+  const label = party.asked ?? party.label;
   if (kind === "host" && endpoint !== undefined) return { kind: "host", nodeId: endpoint.nodeId };
   if (kind !== "workload") {
     return { kind: "subnet", prefix: `${address}/${addressBits(address.family)}` };

@@ -1,12 +1,41 @@
 /** Puts the sightings of both hosts into the order of the way. */
 import type { Id } from "../../base/mod.ts";
-import type { PlaceSight, TracePlace, TraceSight, TraceSighting } from "../../model/mod.ts";
+import type {
+  CountRound,
+  PlaceSight,
+  TracePlace,
+  TraceSight,
+  TraceSighting,
+} from "../../model/mod.ts";
+import { noSight } from "./limits.ts";
 import { crossesHosts, type ProbeEnd, type TracePlan } from "./plan.ts";
 
 /** What the hosts have seen. If the probe stays on one host, both are the same. */
 export interface Sights {
   readonly sender: TraceSight;
   readonly receiver: TraceSight;
+}
+
+/** All that a trace has found out. */
+export interface Observations extends Sights {
+  /** Whether larger packets were sent, too. */
+  readonly hasTriedSizes: boolean;
+  /** The counts that were sent. */
+  readonly rounds?: readonly CountRound[];
+  /** Whether the queue of a UDP server has not shrunk in several looks. */
+  readonly hasStandingQueue?: boolean;
+}
+
+/** Why the source does no more than send the probe; null: it does more. */
+export function whyUntried(
+  { isProbeOnly, world, from }: TracePlan,
+  { sender }: Sights,
+): string | null {
+  if (isProbeOnly) return "--probe-only leaves that out";
+  if (sender.detail !== undefined) return null;
+  return `${world.hostnameOf(from.endpoint.nodeId)} ${
+    sender.problem ?? "runs a version that sends only the probe"
+  }`;
 }
 
 /** One of the two hosts. */
@@ -41,11 +70,15 @@ export interface LastSeen {
   readonly hasArrived: boolean;
 }
 
-/** The way there, and the way back. */
-export function legsOf(plan: TracePlan, sights: Sights): { there: TraceLeg; back: TraceLeg } {
+/** The way there, and the way back: of the lone probe, or of the packets of a round. */
+export function legsOf(
+  plan: TracePlan,
+  sights: Sights,
+  round?: TraceSighting["round"],
+): { there: TraceLeg; back: TraceLeg } {
   const { world, from, to } = plan;
   const sideOf = (nodeId: Id, sight: TraceSight): Side => (
-    { nodeId, hostname: world.hostnameOf(nodeId), sight }
+    { nodeId, hostname: world.hostnameOf(nodeId), sight: sightIn(round, sight) }
   );
   const near = sideOf(from.endpoint.nodeId, sights.sender);
   const far = crossesHosts(plan) && to.endpoint
@@ -61,6 +94,37 @@ export function legsOf(plan: TracePlan, sights: Sights): { there: TraceLeg; back
     there: { plan, packet: "probe", stations, sides: [near, far], last: probe },
     back: { plan, packet: "answer", stations: backwards, sides: [far, near], last: answer },
   };
+}
+
+function sightIn(round: TraceSighting["round"], sight: TraceSight): TraceSight {
+  if (round !== undefined && sight.detail === undefined) {
+    return noSight(sight.problem ?? "runs a version that watches only the probe");
+  }
+  const isOfRound = (one: TraceSighting) => one.round === round || one.packet === "sealed";
+  return {
+    ...sight,
+    places: sight.places.map((place) => ({
+      ...place,
+      sightings: place.sightings.filter(isOfRound),
+    })),
+  };
+}
+
+/** All sightings of a leg's packet, in the order of the way. */
+export function sightingsOn(
+  { stations, packet }: TraceLeg,
+): readonly Omit<LastSeen, "hasArrived">[] {
+  return stations.flatMap((station) =>
+    (placeAt(station)?.sightings ?? []).filter((one) =>
+      one.packet === packet && one.isWrapped === station.isWrapped
+    )
+      .map((sighting) => ({ station, sighting }))
+  );
+}
+
+/** The first station after this one that its host watches. */
+export function nextWatched({ stations }: TraceLeg, station: Station): Station | undefined {
+  return stations.slice(stations.indexOf(station) + 1).find((one) => placeAt(one) !== undefined);
 }
 
 function stationsOf(plan: TracePlan, near: Side, far: Side): readonly Station[] {
@@ -123,6 +187,17 @@ export function workloadAt({ from, to }: TracePlan, { place }: Station): string 
   if (place === "source") return from.label;
   if (place !== "target") return null;
   return to.kind === "routed" ? to.endpoint?.name ?? to.label : to.label;
+}
+
+/** The workload at a station, or else its host. */
+export function subjectAt(plan: TracePlan, station: Station): string {
+  return workloadAt(plan, station) ?? station.side.hostname;
+}
+
+/** `in db`, or `on host2`. */
+export function whereAt(plan: TracePlan, station: Station): string {
+  const workload = workloadAt(plan, station);
+  return workload === null ? `on ${station.side.hostname}` : `in ${workload}`;
 }
 
 /** Numbers of the IP protocols that a sighting can have. */

@@ -2,10 +2,12 @@ import type { Id } from "../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, ProjectedRules } from "../../model/mod.ts";
 
 /** An endpoint, as far as a trace needs it. */
-export type TraceEndpoint = Pick<
-  ProjectedEndpoint,
-  "id" | "name" | "aliases" | "ip" | "nodeId" | "isHost"
->;
+export type TraceEndpoint =
+  & Pick<
+    ProjectedEndpoint,
+    "id" | "name" | "aliases" | "ip" | "nodeId" | "isHost"
+  >
+  & Partial<Pick<ProjectedEndpoint, "mac">>;
 
 /** A network, as far as a trace needs it. */
 export interface TraceNetwork extends

@@ -16,6 +16,7 @@ import { closeDescriptor } from "../descriptor.ts";
 import { check } from "../errors.ts";
 import { ffiBytes, lastErrno, libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
+import { enlargeQueue } from "./inet_socket.ts";
 import { setSocketOption } from "./netlink_socket.ts";
 import { attachFilter } from "./socket_filter.ts";
 
@@ -91,6 +92,7 @@ export class FrameSocket {
     );
     try {
       this.#attachFilter(etherType);
+      enlargeQueue(this.fd);
       setSocketOption(
         this.fd,
         SOL_PACKET,

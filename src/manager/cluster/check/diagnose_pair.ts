@@ -154,6 +154,9 @@ function whySome({ from, to }: Pair): ProbeVerdict {
 function whyNothing({ from, to, network, sender, receiver }: Pair): ProbeVerdict {
   const [near, far] = [from.hostname, to.hostname];
   if (sender.routeMtuBytes === null) return noRoute(near, far);
+  if (sender.strayInterface !== undefined && !receiver.refusesSource) {
+    return strayRoute(near, far, sender.strayInterface);
+  }
   if (!sender.hasSent) {
     return blame(
       "firewall",
@@ -197,6 +200,8 @@ function whyNoEsp(pair: Pair, sent: CheckedEsp, received: CheckedEsp): ProbeVerd
   }
   if (received.inPackets === 0) {
     if (pair.receiver.refusesSource) return refusedSource(near, far);
+    const { strayInterface } = pair.sender;
+    if (strayInterface !== undefined) return strayRoute(near, far, strayInterface);
     return espDropped(pair, sent);
   }
   const refused = refusedBy(to, (name) => name.startsWith("XfrmIn"));
@@ -243,6 +248,14 @@ function whyNotEncrypted({ from, to, network, sender }: Pair): ProbeVerdict {
 
 function noRoute(near: string, far: string): ProbeVerdict {
   return blame("route", `${near} has no route to ${far}: see \`ip route get\` there`);
+}
+
+function strayRoute(near: string, far: string, interfaceName: string): ProbeVerdict {
+  return blame(
+    "route",
+    `${near}'s route to ${far} leads into ${interfaceName}, which does not have ${near}'s address, and the packets do not ` +
+      `arrive: a VPN may have set it: see \`ip rule\` and \`ip route get\` on ${near}. If it is meant, a firewall may drop them`,
+  );
 }
 
 function refusedSource(near: string, far: string): ProbeVerdict {

@@ -23,6 +23,7 @@ import { diagnoseFar, farSurroundings } from "./diagnose_far.ts";
 import { type CheckedEnd, type CheckedNetwork, diagnose } from "./diagnose_pair.ts";
 import { Faults } from "./faults.ts";
 import { ownSiteProposer } from "./own_site.ts";
+import { countingFor, withLoss } from "./partial_loss.ts";
 
 /** Maximum time that a connected host may take. It needs three seconds when a peer does not answer, and eight for a far one. */
 const REPORTS_WITHIN_MS = 30_000;
@@ -148,18 +149,22 @@ export class NetworkChecks {
   async #run(begun: NetworkCheck, nodeIds: readonly Id[] | null, far: FarScope): Promise<void> {
     if (this.#closed) return;
     const { networkId, checkId } = begun;
-    let running = await this.#collect({ networkId, checkId, nodeIds }, far);
+    let running = await this.#collect({ networkId, checkId, nodeIds }, far, begun.cause);
     // The hosts whose turn it is are alone in their sites.
     if (running.participants.length === 0 && begun.cause !== "asked") return;
     // All hosts repeat it, because both ends of a pair have to probe at the same time.
     if (!this.#closed && hasLostOrder(running)) {
-      running = await this.#collect({ networkId, checkId: this.#options.newId(), nodeIds }, far);
+      running = await this.#collect(
+        { networkId, checkId: this.#options.newId(), nodeIds },
+        far,
+        begun.cause,
+      );
     }
     if (!this.#closed) this.#show(await this.#judge(begun, running));
   }
 
   /** Sends the order, and waits for the reports. */
-  async #collect(order: CheckOrder, far: FarScope): Promise<Running> {
+  async #collect(order: CheckOrder, far: FarScope, cause: CheckCause): Promise<Running> {
     const { clock, state, isConnected, questions } = this.#options;
     const { networkId } = order;
     const scope = new CheckScope(state(), networkId, order.nodeIds, far, {
@@ -185,9 +190,10 @@ export class NetworkChecks {
     });
     looks.later(LOOK_MS);
     this.#running.set(networkId, running);
+    const counting = countingFor(state(), cause, participants);
     await questions.ask("check", {
       nodeIds: participants,
-      orderFor: (nodeId) => ({ ...order, ...scope.partOf(nodeId) }),
+      orderFor: (nodeId) => ({ ...order, ...counting, ...scope.partOf(nodeId) }),
       patienceMs: REPORTS_WITHIN_MS,
       signal: enough.signal,
       onReport: (nodeId, report) => {
@@ -231,9 +237,10 @@ export class NetworkChecks {
       for (const to of ends) {
         if (!scope.has(from.nodeId, to.nodeId)) continue;
         directions++;
-        const verdict = scope.isFar(from.nodeId, to.nodeId)
+        const diagnosed = scope.isFar(from.nodeId, to.nodeId)
           ? diagnoseFar(from, to, surroundings)
           : diagnose(from, to, network);
+        const verdict = withLoss(diagnosed, from, to);
         this.faults.take(networkId, verdict, begun.cause);
         const isGood = verdict.small.outcome === "ok" && verdict.full.outcome === "ok";
         if (isGood) passed++;

@@ -11,6 +11,7 @@ import { Level } from "../../../protocol/mod.ts";
 import {
   conductTrace,
   noSight,
+  ProbePorts,
   type TraceNetwork,
   type TraceWorld,
 } from "../../../protocol/trace/mod.ts";
@@ -20,6 +21,9 @@ import { hostnameOf } from "../nodes/lookup.ts";
 
 /** How long a host may take for one step, beside the time that it waits for an answer. */
 const PATIENCE_MS = 3_000;
+
+/** For all traces that this process leads. */
+const sourcePorts = new ProbePorts();
 
 /** What {@linkcode traceByHosts} needs. */
 export interface LeaderTracePorts {
@@ -38,12 +42,12 @@ export function traceByHosts(request: TraceRequest, ports: LeaderTracePorts): Pr
     if ((state.nodes.get(nodeId)?.facts.featureLevel ?? 0) < Level.edge) {
       return noSight("runs a version that cannot trace");
     }
-    const patienceMs = PATIENCE_MS + (task.step === "send" ? task.waitMs : 0);
+    const patienceMs = PATIENCE_MS + ("waitMs" in task ? task.waitMs : 0);
     const order = { orderId: newId(random), task };
     const report = await questions.askOne(nodeId, "trace", order, patienceMs);
     return report?.sight ?? noSight("has not answered in time");
   };
-  return conductTrace(request, { world: worldOf(ports), random, ask });
+  return conductTrace(request, { world: worldOf(ports), random, sourcePorts, ask });
 }
 
 function worldOf({ state, isReachable }: LeaderTracePorts): TraceWorld {

@@ -36,7 +36,7 @@ const service: Value<Pick<TraceRequest, "port" | "protocol">> = {
 export const trace = command("trace", {
   brief: "Say why one workload does not reach another.",
   description:
-    "Sends a probe from inside FROM, and says how far it and its answer came: names, rules, route, firewalls, the path between the hosts, the listener, and the size that passes. It ends with the cause, and what to type. A worker traces from its own workloads, also without a leader, and does not see other hosts. It opens nothing. Ends with 5 unless the probe reaches its target.",
+    "Does from inside FROM what a client does: it resolves the name, sends probes to each address, and makes a connection without data, which the server can see. It says how far the packets came: rules, route, firewalls, the path between the hosts, the listener, the size that passes, and the loss. It ends with the cause, and what to type. A worker traces from its own workloads, also without a leader, and does not see other hosts. It opens no firewall. Ends with 5 unless the probe reaches its target.",
   examples: [
     "agent trace web db 5432",
     "agent trace web.shop host:host2 8125/udp",
@@ -44,7 +44,11 @@ export const trace = command("trace", {
   ],
   parameters: {
     ...client,
-    ipv6: flag("--ipv6", "Use the IPv6 addresses of names."),
+    ipv6: flag("--ipv6", "Use only the IPv6 addresses of names."),
+    probeOnly: flag(
+      "--probe-only",
+      "Make no connection, ask no name server, and do not count loss.",
+    ),
     from: argument(
       end("FROM"),
       "A workload's name or address, a pod's address, or host:HOSTNAME. web.shop is web on shop.",
@@ -52,9 +56,15 @@ export const trace = command("trace", {
     to: argument(end("TO"), "The same, or the address of a routed machine, or one outside."),
     port: optionalArgument(service, "5432 for TCP, or 53/udp. Without it, the probe is a ping."),
   },
-  run: async (ports, { runDir, format, from, to, port, ipv6 }) => {
+  run: async (ports, { runDir, format, from, to, port, ipv6, probeOnly }) => {
     const agent = await clusterClient(ports, runDir);
-    const found = await traceBy(agent, { from, to, ...port, ...(ipv6 && { ipv6 }) });
+    const found = await traceBy(agent, {
+      from,
+      to,
+      ...port,
+      ...(ipv6 && { ipv6 }),
+      ...(probeOnly && { probeOnly }),
+    });
     print(ports, format, found, () => formatTrace(found));
     return found.outcome === "reached" ? EXIT_CODES.ok : EXIT_CODES.notAsWanted;
   },

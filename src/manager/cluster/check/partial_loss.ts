@@ -1,0 +1,47 @@
+/** A check repeats its frames until they arrive, which hides a loss. So hosts also count frames that are sent once. */
+import type { Id } from "../../../base/mod.ts";
+import type { CheckCause, CheckOrder, DirectionVerdict } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
+import type { ClusterState } from "../../state/mod.ts";
+import { blame, type CheckedEnd } from "./diagnose_pair.ts";
+
+/** Maximum number of counted frames to one peer. */
+const FRAMES_PER_PEER = 50;
+/** Maximum number of counted frames to one host. Its socket has room for them, so that it loses none itself. */
+const FRAMES_PER_HOST = 1_000;
+/** Minimum number of lost frames that is a fault: a tenth, or more in a large network. */
+const FAULTY_LOSS = 5;
+
+/** The part of an order that makes hosts count. Routine checks do not, so an idle line stays quiet. */
+export function countingFor(
+  state: ClusterState,
+  cause: CheckCause,
+  participants: readonly Id[],
+): Pick<CheckOrder, "countFrames"> {
+  const isAble = (id: Id) => (state.nodes.get(id)?.facts.featureLevel ?? 0) >= Level.services;
+  if ((cause !== "asked" && cause !== "fault") || !participants.every(isAble)) return {};
+  const frames = Math.min(FRAMES_PER_PEER, Math.floor(FRAMES_PER_HOST / participants.length));
+  return { countFrames: frames < 2 * FAULTY_LOSS ? 0 : frames };
+}
+
+/** Adds what the receiver has counted. A loss explains missing frames of any size, so it replaces a guess at the MTU. */
+export function withLoss(
+  verdict: DirectionVerdict,
+  from: CheckedEnd,
+  to: CheckedEnd,
+): DirectionVerdict {
+  const loss = to.peers.get(from.nodeId)?.loss;
+  if (loss === undefined) return verdict;
+  if (loss.lost < FAULTY_LOSS) return { ...verdict, loss };
+  const lossy = blame(
+    "route",
+    `${loss.lost} of ${loss.sent} small packets from ${from.hostname} to ${to.hostname} are lost: a link may be faulty or ` +
+      "overloaded, or a filter may limit the rate: agent trace between two of their workloads shows where",
+  );
+  return {
+    ...verdict,
+    loss,
+    small: lossy,
+    full: verdict.full.outcome === "ok" ? verdict.full : lossy,
+  };
+}

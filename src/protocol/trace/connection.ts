@@ -1,0 +1,117 @@
+/** What has become of the connection, and whether the server takes what arrives. */
+import type { TracedConnection, TraceStep } from "../../model/mod.ts";
+import { findCause } from "./cause.ts";
+import { bad, ok, type TraceFinding, unknown, warn } from "./finding.ts";
+import { judgeLoss } from "./losses.ts";
+import { serviceWords, type TracePlan, whereIs } from "./plan.ts";
+import { legsOf, type Observations, type Sights, whyUntried } from "./way.ts";
+
+/** What `connect(2)` says without a free port, for TCP and for UDP. */
+const NO_PORT = ["EADDRNOTAVAIL", "EAGAIN"];
+
+/** Whether waiting would show no more. */
+export function hasEnded({ stage, error }: TracedConnection): boolean {
+  return error !== null || stage === "served" || stage === "unsent";
+}
+
+/** Whether the server's kernel has completed the handshake. */
+export function isConnected({ sender }: Sights): boolean {
+  const stage = sender.detail?.connection?.stage;
+  return stage === "acknowledged" || stage === "served";
+}
+
+/** For a probe that has come through. Null: there is nothing to say. */
+export function judgeConnection(
+  plan: TracePlan,
+  seen: Observations,
+): TraceStep | TraceFinding | null {
+  const { from, service: { protocol } } = plan;
+  const connection = seen.sender.detail?.connection ?? null;
+  if (connection?.stage === "unsent" && NO_PORT.includes(connection.error ?? "")) {
+    return noFreePort(plan);
+  }
+  if (protocol !== "tcp") return protocol === "udp" ? judgeDatagramQueue(plan, seen) : null;
+  if (connection === null || connection.stage === "unsent") {
+    const why = whyUntried(plan, seen) ?? `the socket fails with ${connection?.error}`;
+    return unknown("connect", `only the first two packets of the handshake were tried: ${why}`);
+  }
+  if (!isConnected(seen)) return broken(plan, seen, connection);
+  const whole = `a whole handshake from a port of ${from.label}`;
+  if (connection.stage === "served") {
+    return ok(connection, "connect", `${whole}, and the server has taken the connection`);
+  }
+  if (connection.error !== null) return warn("connect", `${whole}, and then a reset`);
+  const queued = seen.receiver.detail?.queued ?? null;
+  if (queued === null) {
+    return unknown("connect", `${whole}; whether a program takes the connection was not seen`);
+  }
+  return queued === 0
+    ? ok(connection, "connect", whole)
+    : idleServer(plan, `has not accepted the connection: ${queued} in its queue`);
+}
+
+function noFreePort({ from, to }: TracePlan): TraceFinding {
+  return {
+    cause: "route",
+    step: bad("connect", `${from.label} has no free port`),
+    summary:
+      `A probe reaches ${to.label}, and a client cannot: ${from.label} has used up its range of ports.`,
+    remedy: { where: whereIs(from), command: "ss -s; sysctl net.ipv4.ip_local_port_range" },
+  };
+}
+
+function idleServer(plan: TracePlan, what: string): TraceFinding {
+  const where = whereIs(plan.to);
+  return {
+    cause: "listener",
+    step: bad("listener", `the server ${what}`),
+    summary: `Packets arrive ${where}, and the server on ${
+      serviceWords(plan)
+    } does not take them. It may be paused, stuck or overloaded.`,
+    remedy: { where, command: `ss -ln${plan.service.protocol === "tcp" ? "t" : "u"}p` },
+  };
+}
+
+function judgeDatagramQueue(plan: TracePlan, seen: Observations): TraceFinding | null {
+  const queued = seen.receiver.detail?.queued ?? 0;
+  if (queued === 0 || !seen.hasStandingQueue) return null;
+  return idleServer(plan, `does not empty its queue: ${queued} bytes wait`);
+}
+
+function broken(
+  plan: TracePlan,
+  seen: Observations,
+  { stage, error }: TracedConnection,
+): TraceStep | TraceFinding {
+  const { from, to } = plan;
+  const isReset = error === "ECONNRESET" || error === "EPIPE";
+  const isOpened = stage === "established" || isReset;
+  const { there, back } = legsOf(plan, seen, isOpened ? "fin" : "syn");
+  const leg = back.last === null ? there : back;
+  const last = leg.last?.hasArrived ? null : leg.last;
+  if (isReset && last?.sighting.hasPassed !== false) {
+    return {
+      cause: "refused",
+      step: unknown("connect", "a reset follows the handshake"),
+      summary:
+        `${to.label} answers, and the connection is reset at once. The server may do that to a client that sends nothing, or a filter does it.`,
+      isUncertain: true,
+    };
+  }
+  const found = isOpened ? last && judgeLoss(leg, last) : there.last && findCause(there, back);
+  const lead = isOpened
+    ? "The first two packets of a connection pass, and the later ones do not."
+    : `A probe passes, and a connection from a port of ${from.label} does not.`;
+  if (found !== null && found.cause !== "unseen") {
+    return { ...found, summary: `${lead} ${found.summary}` };
+  }
+  return {
+    cause: found?.cause ?? "lost",
+    step: bad(
+      "connect",
+      error === null ? "the handshake is not completed" : `it fails with ${error}`,
+    ),
+    summary: `${lead} The trace has not seen why.`,
+    remedy: found?.remedy,
+  };
+}
