@@ -339,6 +339,8 @@ export interface Endpoint {
   readonly hasPods?: boolean;
   /** True while its host may give it to any workload without asking. It has no names and no ports. */
   readonly isSpare?: boolean;
+  /** Present on a kept place: what its workload had when it stopped. The endpoint itself has no names and no ports. */
+  readonly kept?: Pick<Endpoint, "name" | "aliases" | "ports">;
   /** State time. */
   readonly createdAtMs: number;
   /** Revision of its last change. Its addresses never change. */

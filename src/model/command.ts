@@ -67,6 +67,8 @@ export interface NewEndpoint {
   readonly hasPods?: boolean;
   /** True: it is a spare, and none of the other options is set. */
   readonly isSpare?: boolean;
+  /** True: it replaces the endpoint with its id, usually a kept place, and has the same addresses. */
+  readonly resumes?: boolean;
 }
 
 /** The names by which workloads find an endpoint. */
@@ -288,7 +290,18 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
     readonly ifRevision?: number;
   };
   /** Deletes those that exist. A missing one is no error, because a host retries until it gets an answer. */
-  readonly "endpoints.delete": { readonly ids: readonly Id[]; readonly ifRevision?: number };
+  readonly "endpoints.delete": SilentNodes & {
+    readonly ids: readonly Id[];
+    readonly ifRevision?: number;
+  };
+  /** A host's word about its places. It ignores ids of other hosts. */
+  readonly "places.report": {
+    readonly nodeId: Id;
+    /** Endpoints that become kept places. */
+    readonly stopped: readonly Id[];
+    /** Revoked places that the host no longer uses. */
+    readonly released: readonly Id[];
+  };
 }
 
 /** A command's name. */

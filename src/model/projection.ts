@@ -62,6 +62,12 @@ export interface ProjectedEndpoint {
   readonly isHost?: boolean;
   /** True when that host may give it to a workload, and name it, without a leader. */
   readonly isSpare?: boolean;
+  /** True when its workload has stopped. It has no names and no ports, and its host may resume it without a leader. */
+  readonly isKept?: boolean;
+  /** The ingress ports that a kept place has again when it runs. */
+  readonly keptPorts?: readonly PublishedPort[];
+  /** The prefixes of the routes that then lead to it. */
+  readonly keptRoutes?: readonly string[];
 }
 
 /** A host of a network with spares, which tells and hears their names without a leader. */
@@ -245,6 +251,10 @@ export interface Projection {
   readonly plainVxlanPort: number;
   /** Present when hosts must keep no projection. */
   readonly workAlone?: "off";
+  /** Present when the leader keeps the places of the receiver's stopped workloads. */
+  readonly keepsPlaces?: true;
+  /** Deleted endpoints of the receiver that it must report as gone. Their addresses may belong to different ones. */
+  readonly revoked?: readonly Id[];
   /** The setting of that name. Absent: it is empty. */
   readonly podLinkLocal?: readonly string[];
   /** The receiver, as the cluster knows it. */

@@ -281,6 +281,8 @@ export interface NodeReport {
   readonly attached: readonly Id[];
   /** Endpoints whose workload is gone: the leader deletes them. */
   readonly gone: readonly Id[];
+  /** Endpoints whose workload has stopped: the leader keeps their places. Absent: none. */
+  readonly stopped?: readonly Id[] | undefined;
   /** Why the kernel does not have all of the projection, or null. */
   readonly lastError: string | null;
   /** All that the host knows to be wrong. Absent below the format level of faults. */

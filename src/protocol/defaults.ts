@@ -29,6 +29,9 @@ export const MULTICAST_PACKETS_PER_SECOND = { usual: 1000, least: 1, most: 1_000
 /** Maximum number of spare endpoints of one host on one network. */
 export const MAX_SPARES = 64;
 
+/** Maximum number of kept places on one host. */
+export const MAX_KEPT_PLACES = 1024;
+
 /** Begins the names of the host's own interfaces on networks. */
 export const HOST_LINK_PREFIX = "ag-";
 

@@ -64,6 +64,7 @@ const newEndpoint: Check<NewEndpoint> = object(
     isHost: flag,
     hasPods: flag,
     isSpare: flag,
+    resumes: flag,
   },
 );
 
@@ -186,7 +187,15 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     ifRevision: revision,
     silentNodes: nodeIds,
   }),
-  "endpoints.delete": object({ ids: array(id, 1, MAX_DELETED) }, { ifRevision: revision }),
+  "endpoints.delete": object({ ids: array(id, 1, MAX_DELETED) }, {
+    ifRevision: revision,
+    silentNodes: nodeIds,
+  }),
+  "places.report": object({
+    nodeId: id,
+    stopped: array(id, 0, MAX_DELETED),
+    released: array(id, 0, MAX_DELETED),
+  }, {}),
 };
 
 /** Whether this program knows a command of that name. */

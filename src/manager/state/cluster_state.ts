@@ -50,7 +50,12 @@ import {
 } from "./keys/transit.ts";
 import { featureAbove, raiseLevel, withheldNetworks } from "./levels.ts";
 import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
-import { createEndpoints, deleteEndpoints, renameEndpoint } from "./networks/endpoints.ts";
+import {
+  createEndpoints,
+  deleteEndpoints,
+  renameEndpoint,
+  reportPlaces,
+} from "./networks/endpoints.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
 import { createToken, deleteToken } from "./nodes/tokens.ts";
@@ -59,6 +64,7 @@ import { recoverCluster } from "./recover.ts";
 import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.ts";
 import { reject, Rejected } from "./rejected.ts";
 import { AnsweredRequests } from "./requests.ts";
+import { contestedAddresses, countNotKept, isNotKept } from "./networks/kept_places.ts";
 import { addRoute, deleteRoute, endpointOfRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
 import { tryRuleChange } from "./rules/trial.ts";
@@ -108,6 +114,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,
+  "places.report": reportPlaces,
 };
 
 /** The contents of a {@linkcode ClusterState}, for snapshots and projections. */
@@ -269,7 +276,7 @@ export class ClusterState {
     return this.#tables.sites.members;
   }
 
-  /** All endpoints. */
+  /** All endpoints, with the kept places. The lists by network and by node leave those out. */
   get endpoints(): ReadonlyMap<Id, Endpoint> {
     return this.#tables.endpoints;
   }
@@ -367,30 +374,49 @@ export class ClusterState {
   /** Endpoints of a network, ordered by id; none when there is no such network. */
   endpointsOf(networkId: Id): readonly Endpoint[] {
     if (!this.#tables.networks.has(networkId)) return [];
-    return this.#tables.networkIndex(networkId).endpoints.ordered();
+    return this.#tables.networkIndex(networkId).endpoints.ordered().filter(isNotKept);
   }
 
-  /** The name of the deleted endpoint that had this IPv4 address last, while the address is kept for it. */
+  /** Kept places of a network that exists, ordered by id. */
+  keptPlacesOf(networkId: Id): readonly Endpoint[] {
+    return this.#tables.networkIndex(networkId).kept.ordered();
+  }
+
+  /** The deleted endpoints whose end a node has yet to confirm. */
+  revokedOn(nodeId: Id): readonly Id[] {
+    return this.#tables.revoked.ofNode(nodeId).map(({ id }) => id);
+  }
+
+  /** Those of their addresses that endpoints of other nodes have now. */
+  contestedAddressesOf(nodeId: Id): string[] {
+    return contestedAddresses(this.#tables, nodeId);
+  }
+
+  /** The name of the stopped or deleted endpoint that had this IPv4 address last, while the address is kept for it. */
   formerNameAt(networkId: Id, ip: string): string | undefined {
-    return this.#tables.former.of(networkId).get(ipv4Number(ip))?.name;
+    if (!this.#tables.networks.has(networkId)) return undefined;
+    return this.#tables.networkIndex(networkId).byIp.get(ipv4Number(ip))?.kept?.name ??
+      this.#tables.former.of(networkId).get(ipv4Number(ip))?.name;
   }
 
   /** Endpoints on a node, ordered by id; none when there is no such node. */
   endpointsOnNode(nodeId: Id): readonly Endpoint[] {
     if (!this.#tables.nodes.has(nodeId)) return [];
-    return this.#tables.nodeIndex(nodeId).endpoints.ordered();
+    return this.#tables.nodeIndex(nodeId).endpoints.ordered().filter(isNotKept);
   }
 
   /** Ids of the networks on which a node has an endpoint. */
   networksOfNode(nodeId: Id): readonly Id[] {
     if (!this.#tables.nodes.has(nodeId)) return [];
-    return [...this.#tables.nodeIndex(nodeId).networks.keys()];
+    return [...this.#tables.nodeIndex(nodeId).networks.keys()]
+      .filter((id) => countNotKept(this.#tables.networkIndex(id), nodeId) > 0);
   }
 
   /** Ids of the nodes that have an endpoint on a network. */
   nodesOfNetwork(networkId: Id): readonly Id[] {
     if (!this.#tables.networks.has(networkId)) return [];
-    return [...this.#tables.networkIndex(networkId).nodes.keys()];
+    const index = this.#tables.networkIndex(networkId);
+    return [...index.nodes.keys()].filter((id) => countNotKept(index, id) > 0);
   }
 
   /** The MTU that the workloads of a network have, in bytes; null while it is on no host. */

@@ -126,6 +126,8 @@ export const SPARE: Feature = NETWORK_OPTIONS.spare;
 
 const SERVICE = [{ level: Level.services, what: "A service", isIn: () => true }];
 
+const KEPT_PLACE: Feature = { level: Level.services, what: "A kept place" };
+
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -191,7 +193,13 @@ const COMMAND_FEATURES: {
   "service.set": SERVICE,
   "service.delete": SERVICE,
   "endpoint.drain": SERVICE,
+  "places.report": [{ ...KEPT_PLACE, isIn: () => true }],
+  "endpoints.delete": [{ ...KEPT_PLACE, isIn: ({ silentNodes }) => silentNodes !== undefined }],
   "endpoints.create": [
+    {
+      ...KEPT_PLACE,
+      isIn: ({ endpoints }) => endpoints.some(({ resumes }) => resumes !== undefined),
+    },
     {
       level: Level.names,
       what: "An endpoint with more than 32 published ports",

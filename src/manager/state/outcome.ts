@@ -115,6 +115,8 @@ export interface CommandValues {
   readonly "endpoint.rename": Endpoint;
   /** Those that existed. */
   readonly "endpoints.delete": { readonly ids: readonly Id[] };
+  /** Those that have changed. */
+  readonly "places.report": { readonly ids: readonly Id[] };
 }
 
 /** Gives the value of an accepted command its type, which `apply` guarantees. */

@@ -25,6 +25,7 @@ import { formatIpv4 } from "./networks/ipam.ts";
 import { NameIndex } from "./networks/name_index.ts";
 import { PortIndex } from "./networks/port_index.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "./networks/prefix_index.ts";
+import { RevokedPlaces } from "./networks/revoked_places.ts";
 import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
@@ -74,7 +75,11 @@ export interface NetworkIndex {
   readonly hosts: Map<Id, Endpoint>;
   /** Nodes with an endpoint, and how many each has. */
   readonly nodes: Map<Id, number>;
-  /** Every address below it is taken, or is a former address: where the search begins. */
+  /** The kept places among its endpoints. */
+  readonly kept: EndpointSet;
+  /** Nodes with a kept place, and how many each has. */
+  readonly keptOnNodes: Map<Id, number>;
+  /** Every address below it is taken, or is a former or revoked one: where the search begins. */
   lowestFree: number;
   /** Null when it has changed since it was made. */
   projected: NetworkPiece | null;
@@ -119,10 +124,8 @@ export class Tables {
   readonly tokens: Map<Id, Token> = new Map();
   readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
-  readonly former: FormerAddresses = new FormerAddresses(({ networkId, ip }) => {
-    const index = this.networkIndex(networkId);
-    index.lowestFree = Math.min(index.lowestFree, ip);
-  });
+  readonly former: FormerAddresses = new FormerAddresses((one) => this.#freeAddress(one));
+  readonly revoked: RevokedPlaces = new RevokedPlaces((one) => this.#freeAddress(one));
   readonly keys: KeyTables = new KeyTables();
   readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);
 
@@ -246,6 +249,7 @@ export class Tables {
   /** Removes a node that has no endpoints, and its routes. The caller releases its index. */
   deleteNode(node: Node): void {
     assert(this.nodeIndex(node.id).endpoints.size === 0, "a node goes after its endpoints");
+    this.revoked.forget(this.revoked.ofNode(node.id));
     for (const route of this.routes.ofNode(node.id)) this.deleteRoute(route);
     this.#unindexNode(node);
     this.#freeHostPrefixes(node);
@@ -269,6 +273,8 @@ export class Tables {
         names: new NameIndex(),
         hosts: new Map(),
         nodes: new Map(),
+        kept: new EndpointSet(),
+        keptOnNodes: new Map(),
         lowestFree: prefix.start + 2,
         projected: null,
       });
@@ -289,6 +295,7 @@ export class Tables {
   deleteNetwork(network: Network): void {
     const index = this.networkIndex(network.id);
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
+    this.revoked.forget(this.revoked.ofNetwork(network.id));
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
     this.rules.set(network.id, []);
@@ -372,6 +379,10 @@ export class Tables {
     network.names.add(endpoint);
     if (endpoint.isHost === true) network.hosts.set(nodeId, endpoint);
     count(network.nodes, endpoint.nodeId, 1);
+    if (endpoint.kept !== undefined) {
+      network.kept.add(endpoint);
+      count(network.keptOnNodes, nodeId, 1);
+    }
     if (network.nodes.size > 1) this.sharedNetworks.add(networkId);
     node.endpoints.add(endpoint);
     if (endpoint.aliases.length > 0) this.aliasedEndpoints++;
@@ -392,10 +403,19 @@ export class Tables {
     network.byMac.delete(endpoint.mac);
     network.names.delete(endpoint);
     if (endpoint.isHost === true) network.hosts.delete(endpoint.nodeId);
-    const { networkId, nodeId, name } = endpoint;
-    const isShared = this.level >= Level.names && sharesName(endpoint);
-    if (name === null) network.lowestFree = Math.min(network.lowestFree, ip);
+    const { networkId, nodeId, kept } = endpoint;
+    const { name } = kept ?? endpoint;
+    const isShared = this.level >= Level.names && sharesName(kept ?? endpoint);
+    // The name of a kept place may have had a different address since.
+    const isOutdated = kept !== undefined && name !== null &&
+      (this.former.named(networkId, name, nodeId) !== undefined ||
+        network.names.called(name).some((one) => !isShared || one.nodeId === nodeId));
+    if (name === null || isOutdated) this.#freeAddress({ networkId, ip });
     else this.former.add({ networkId, name, ip, ...(isShared && { nodeId }) });
+    if (kept !== undefined) {
+      network.kept.delete(endpoint);
+      count(network.keptOnNodes, nodeId, -1);
+    }
     count(network.nodes, endpoint.nodeId, -1);
     if (network.nodes.size < 2) this.sharedNetworks.delete(endpoint.networkId);
     node.endpoints.delete(endpoint);
@@ -432,6 +452,11 @@ export class Tables {
       [this.subnets, ipv4Prefix(kubernetes.podRange)],
       [this.serviceRanges, ipv4Prefix(kubernetes.serviceRange)],
     ];
+  }
+
+  #freeAddress({ networkId, ip }: { readonly networkId: Id; readonly ip: number }): void {
+    const index = this.networkIndex(networkId);
+    index.lowestFree = Math.min(index.lowestFree, ip);
   }
 
   #hasEncryptedIngress({ networkId, ports }: Endpoint): boolean {

@@ -2,7 +2,16 @@ import * as z from "zod";
 import { MAX_ALIASES } from "../../base/mod.ts";
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
 import { MAX_PUBLISHED_PORTS } from "../mod.ts";
-import { addressText, alias, common, endpointName, id, listOf, reference } from "./parts.ts";
+import {
+  addressText,
+  alias,
+  common,
+  endpointName,
+  id,
+  listOf,
+  pageFields,
+  reference,
+} from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 /** Maximum number of endpoints in a request, and of an attachment. */
@@ -75,6 +84,10 @@ const networkEndpointRequest = shape({
   ],
   ...chosen,
   isSpare: [z.boolean().optional(), `${IS_SPARE} Hosts ask for these themselves.`],
+  resumes: [
+    z.boolean().optional(),
+    "True: it replaces the kept place with this `id`, and has its addresses. Hosts ask for that themselves.",
+  ],
 });
 
 export const endpointsRequest = named(
@@ -122,6 +135,10 @@ export const endpointView = named(
     isHost: [z.boolean().optional(), IS_HOST],
     hasPods: [z.boolean().optional(), HAS_PODS],
     isSpare: [z.boolean().optional(), IS_SPARE],
+    isKept: [
+      z.boolean().optional(),
+      "True for the place of a stopped workload. Its names and ports are those that it had, and are not in effect.",
+    ],
     attachment: [
       z.enum(["attached", "unattached"]),
       "Whether a workload is attached; always `unattached` in answers to a `POST`.",
@@ -136,6 +153,14 @@ export const endpointsReply = shape({
   endpoints: [
     z.array(endpointView),
     "One for each requested endpoint, in the order of the request.",
+  ],
+});
+
+export const endpointsQuery = shape({
+  ...pageFields,
+  kept: [
+    z.enum(["true", "false"]).optional(),
+    "`true`: the kept places of stopped workloads, in place of the other endpoints.",
   ],
 });
 

@@ -228,6 +228,10 @@ export const nodeView = named(
       wholeNumber.exactOptional(),
       "Number of rules that name it, as an end or as a trusted host. Absent: none.",
     ],
+    contestedAddresses: [
+      z.array(z.string()).optional(),
+      "Addresses that have gone from its workloads to those of other hosts, which it has not confirmed. Absent: none.",
+    ],
     withheldNetworks: [
       z.array(z.string()).exactOptional(),
       "Names of networks that it has endpoints on and does not get, because its agent is too old for them. Absent: none.",
@@ -393,6 +397,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     applied: digest.nullable(),
     attached: ids,
     gone: ids,
+    stopped: ids.optional(),
     lastError: longText.nullable(),
     hostFaults: faultsInReport.optional(),
     number: wholeNumber,

@@ -162,10 +162,12 @@ export const listLimit = z.int({ error: "A limit is a whole number from 1 to 100
 );
 
 /** `?limit` and `?after` of a list. */
-export const pageQuery = shape({
+export const pageFields = {
   limit: [inQuery(listLimit.default(100)), "Maximum number of items in the answer."],
   after: [id.optional(), "Only items with a higher id: `next` of the page before."],
-});
+} as const;
+
+export const pageQuery = shape(pageFields);
 
 /** One page of a list, ordered by id. */
 export function pageOf<Item>(item: z.ZodType<Item>) {

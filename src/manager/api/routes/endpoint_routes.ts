@@ -12,6 +12,7 @@ import {
   deletionQuery,
   endpointPatch,
   endpointRequest,
+  endpointsQuery,
   endpointsReply,
   endpointsRequest,
   endpointView,
@@ -22,7 +23,6 @@ import {
   noQuery,
   nothing,
   pageOf as pageSchema,
-  pageQuery,
 } from "../../../protocol/schema/parts.ts";
 import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
@@ -115,7 +115,12 @@ const createEndpoints = clusterRoute({
       const field = `/endpoints/${index}`;
       const networkId = found.network(asked.network, { field: `${field}/network` }).id;
       const endpoint = newEndpoint({ call, found, asked, networkId, field });
-      return { ...endpoint, id: asked.id ?? endpoint.id, ...(asked.isSpare && { isSpare: true }) };
+      return {
+        ...endpoint,
+        id: asked.id ?? endpoint.id,
+        ...(asked.isSpare && { isSpare: true }),
+        ...(asked.resumes && { resumes: true }),
+      };
     });
     const silent = findSilentNodes(found.view, endpoints);
     const value = await submit(withCaller(call, call.body.endpoints), {
@@ -138,13 +143,16 @@ const listEndpoints = clusterRoute({
   status: 200,
   problems: ["not-found"],
   body: nothing,
-  query: pageQuery,
+  query: endpointsQuery,
   reply: pageSchema(endpointView),
   handle: async (call) => {
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const { id } = found.must(found.network(call.param, NETWORK_IN_PATH).object);
-    return { body: pageOf(view.state.endpointsOf(id), call.query, viewOfIn(view)) };
+    const listed = call.query.kept === "true"
+      ? view.state.keptPlacesOf(id)
+      : view.state.endpointsOf(id);
+    return { body: pageOf(listed, call.query, viewOfIn(view)) };
   },
 });
 
@@ -157,11 +165,13 @@ const listAllEndpoints = clusterRoute({
   status: 200,
   problems: [],
   body: nothing,
-  query: pageQuery,
+  query: endpointsQuery,
   reply: pageSchema(endpointView),
   handle: async ({ context, query }) => {
     const view = await context.control.leader().read();
-    return { body: pageOf(view.state.endpoints.values(), query, viewOfIn(view)) };
+    const listed = view.state.endpoints.values()
+      .filter(({ kept }) => (kept !== undefined) === (query.kept === "true"));
+    return { body: pageOf(listed, query, viewOfIn(view)) };
   },
 });
 
@@ -179,7 +189,9 @@ const getEndpoint = clusterRoute({
   handle: async (call): Promise<Answer<EndpointView>> => {
     const view = await call.context.control.leader().read();
     const endpoint = view.state.endpoints.get(call.param);
-    if (endpoint === undefined) throw notFound("endpoint", call.param, ENDPOINT_IN_PATH);
+    if (endpoint === undefined || endpoint.kept !== undefined) {
+      throw notFound("endpoint", call.param, ENDPOINT_IN_PATH);
+    }
     return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
   },
 });
@@ -273,9 +285,15 @@ const deleteEndpoint = clusterRoute({
           "`agent network update NAME --spare N`, or free the address with `agent endpoint rm --force`",
       );
     }
+    const isSilent = object !== undefined && view.state.level >= Level.services &&
+      view.contact(object.nodeId).heardForMs === 0;
     const value = await submit(call, {
       kind: "endpoints.delete",
-      body: { ids: [id], ...found.revisionAsked() },
+      body: {
+        ids: [id],
+        ...(isSilent && { silentNodes: [object.nodeId] }),
+        ...found.revisionAsked(),
+      },
     }, { found, fieldOf: () => null });
     if (valueOf("endpoints.delete", value).ids.length === 0) {
       // The state accepts deleting an endpoint that is gone. For a client that names it, this is an error.
@@ -383,7 +401,8 @@ function viewOfIn(view: View): (endpoint: Endpoint) => EndpointView {
 
 /** The endpoint at its creation, so that a retry gets the same answer. */
 function newViewOf(endpoint: Endpoint, { state }: View): EndpointView {
-  const { id, networkId, nodeId, name, aliases, ports, ip, mac, createdAtMs, revision } = endpoint;
+  const { id, networkId, nodeId, ip, mac, createdAtMs, revision } = endpoint;
+  const { name, aliases, ports } = endpoint.kept ?? endpoint;
   const network = state.networks.get(networkId);
   const ip6 = network && ipv6AddressOf(network, ip);
   return {
@@ -399,6 +418,7 @@ function newViewOf(endpoint: Endpoint, { state }: View): EndpointView {
     ...(endpoint.isHost && { isHost: true }),
     ...(endpoint.hasPods && { hasPods: true }),
     ...(endpoint.isSpare && { isSpare: true }),
+    ...(endpoint.kept && { isKept: true }),
     attachment: "unattached",
     createdAt: formatTime(createdAtMs),
     revision,

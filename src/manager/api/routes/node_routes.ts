@@ -259,6 +259,7 @@ function viewOf(node: Node, view: View): NodeView {
   const { reportMs } = view.pace(id);
   const unservedPorts = view.state.unservedPortsOf(node);
   const ruleCount = view.state.ruleCountOfNode(node.id);
+  const contestedAddresses = view.state.contestedAddressesOf(id);
   const withheldNetworks = view.state.withheldNetworksOf(node).map(({ name }) => name).sort();
   return {
     id,
@@ -279,6 +280,7 @@ function viewOf(node: Node, view: View): NodeView {
     gateway: facts.gateway,
     ...(unservedPorts.length > 0 && { unservedPorts }),
     ...(ruleCount > 0 && { ruleCount }),
+    ...(contestedAddresses.length > 0 && { contestedAddresses }),
     ...(withheldNetworks.length > 0 && { withheldNetworks }),
     agentVersion: facts.agentVersion,
     featureLevel: facts.featureLevel,

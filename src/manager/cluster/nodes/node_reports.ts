@@ -14,6 +14,7 @@ import type {
   NodeReport,
   UnchangedReport,
 } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
 import type { SiteProofs } from "./site_proofs.ts";
@@ -37,7 +38,7 @@ interface RefusedFacts {
   readonly message: string;
 }
 
-/** Writes into the log what nodes report and the state needs: changed facts, and endpoints that are gone. */
+/** Writes into the log what nodes report and the state needs: changed facts, and endpoints that have stopped or are gone. */
 export class NodeReports {
   readonly #log: LeaderLog;
   readonly #clock: Clock;
@@ -78,6 +79,20 @@ export class NodeReports {
       const ids = gone.slice(start, start + MAX_IDS);
       await this.#log.commit(principal, { kind: "endpoints.delete", body: { ids } });
     }
+    const stopped = (report.stopped ?? []).filter((id) => {
+      const endpoint = endpoints.get(id);
+      return endpoint?.nodeId === node.id && !endpoint.kept && !endpoint.isHost &&
+        !endpoint.isSpare;
+    });
+    const released = this.#log.state.revokedOn(node.id).filter((id) => report.gone.includes(id));
+    // A restore can lower the level. The host learns that with its next projection.
+    while (this.#log.state.level >= Level.services && stopped.length + released.length > 0) {
+      const part = { stopped: stopped.splice(0, MAX_IDS), released: released.splice(0, MAX_IDS) };
+      await this.#log.commit(principal, {
+        kind: "places.report",
+        body: { nodeId: node.id, ...part },
+      });
+    }
   }
 
   /** Keeps a whole report, to which later ones may refer. */
@@ -88,7 +103,8 @@ export class NodeReports {
   /** The report for which an unchanged one stands. @throws {RejectedError} `not-found` */
   expand(nodeId: Id, { since, number, nowMs }: UnchangedReport): NodeReport {
     const whole = this.#whole.get(nodeId);
-    if (whole?.number === since) return { ...whole, number, nowMs };
+    // A stopped workload may have started again since.
+    if (whole?.number === since) return { ...whole, stopped: [], number, nowMs };
     const message = `This leader does not have report ${since}: send a whole one`;
     throw new RejectedError({ code: "not-found", message });
   }

@@ -87,6 +87,7 @@ export const EVENT_RULES: {
     action: "changed",
     show: (tables, { id }) => showEndpoints(tables, [id]),
   },
+  "places.report": null,
   "endpoints.delete": {
     ...ENDPOINTS,
     action: "removed",
@@ -223,7 +224,7 @@ function showEndpoints(tables: Tables, ids: readonly Id[]): Shown | undefined {
     isSpare: first.isSpare,
     otherEndpoints: others.length || null,
   };
-  return { kind: "endpoint", id: first.id, name: first.name ?? "", fields };
+  return { kind: "endpoint", id: first.id, name: (first.kept ?? first).name ?? "", fields };
 }
 
 function hostnames(tables: Tables, ids: readonly Id[]): string | null {

@@ -7,7 +7,7 @@ import type {
   Node,
   SilentNodes,
 } from "../../../model/mod.ts";
-import { defaultMac } from "../../../protocol/mod.ts";
+import { defaultMac, MAX_KEPT_PLACES } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
 import { knowsSites, requireReachOn } from "../nodes/sites.ts";
@@ -19,6 +19,14 @@ import { requireAllowed } from "./allowed.ts";
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
 import { requireUsableAddress } from "./free_address.ts";
 import { defaultMacOwner, formatIpv4, lowestFreeAddress } from "./ipam.ts";
+import {
+  asKept,
+  isNotKept,
+  keepsPlaces,
+  placesCalled,
+  placesInTurn,
+  requireResumable,
+} from "./kept_places.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 import { requireRoomForSpares, spareAdvice } from "./spares.ts";
 
@@ -29,6 +37,8 @@ interface Draft {
   readonly ips: Set<number>;
   readonly macs: Set<MacText>;
   readonly names: NameDraft;
+  /** The addresses of revoked places, oldest first. */
+  readonly revoked: ReadonlySet<number>;
   /** The network's `lowestFree` after the command. */
   lowestFree: number;
 }
@@ -38,6 +48,8 @@ interface Planned {
   readonly asked: NewEndpoint;
   readonly draft: Draft;
   readonly field: string;
+  /** The endpoint that it replaces. */
+  readonly resumed: Endpoint | null;
   ip: number | null;
 }
 
@@ -48,17 +60,28 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   requireFreePorts(tables, body.endpoints);
   requireRoomForSpares(tables, body.endpoints);
   // Chosen addresses come first, so that no automatic one of the same command takes them.
-  for (const one of planned) one.ip = chosenAddress(tables, one);
+  for (const one of planned) one.ip ??= chosenAddress(tables, one);
   for (const one of planned) one.ip ??= formerAddress(tables, one);
   for (const one of planned) one.ip ??= automaticAddress(tables, one);
   if (body.byWorker === true) requireWithinQuota(tables, body.endpoints);
   const made = planned.map((one) => ({ ...one, mac: macOf(one) }));
+  const yielding = new Set(
+    made.flatMap(({ draft: { index }, resumed, ip, mac }) =>
+      resumed !== null || ip === null
+        ? []
+        : [index.byIp.get(ip) ?? [], index.byMac.get(mac) ?? []].flat()
+    ),
+  );
   return {
     commit: (revision) => {
-      const nodes = new Set<Id>();
+      const replaced = made.flatMap(({ resumed }) => resumed ?? []);
+      const nodes = new Set<Id>(nodesWithPortsOf(tables, replaced));
       for (const draft of new Set(made.map(({ draft }) => draft))) {
         draft.index.lowestFree = draft.lowestFree;
         draft.names.commit(revision);
+      }
+      for (const { id } of [...replaced, ...yielding]) {
+        tables.deleteEndpoint(present(tables.endpoints.get(id), "The endpoint"));
       }
       const endpoints = made.map(({ asked, ip, mac }): Endpoint => {
         const endpoint: Endpoint = {
@@ -79,6 +102,11 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         tables.addEndpoint(endpoint);
         return endpoint;
       });
+      for (const place of yielding) {
+        revoke(tables, place);
+        leaveNodes(tables, place.networkId);
+        nodes.add(place.nodeId);
+      }
       hosts.commit();
       for (const nodeId of nodesWithPortsOf(tables, endpoints)) nodes.add(nodeId);
       for (const { draft } of made) {
@@ -95,7 +123,9 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
 export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   const { id } = body;
   const before = tables.endpoints.get(id);
-  if (before === undefined) reject("not-found", `There is no endpoint ${id}`, { field: "/id" });
+  if (before === undefined || before.kept !== undefined) {
+    reject("not-found", `There is no endpoint ${id}`, { field: "/id" });
+  }
   requireRevision(before.revision, body.ifRevision);
   const { name = before.name, aliases = before.aliases, claim } = body;
   // A host repeats its claim until a projection shows it.
@@ -150,19 +180,66 @@ export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
   }
   const ids = found.map((endpoint) => endpoint.id);
   if (ids.length === 0) return { value: { ids } };
-  return { commit: () => ({ value: { ids }, touched: { nodes: dropEndpoints(tables, found) } }) };
+  const unaware = found.filter(({ nodeId }) => body.silentNodes?.includes(nodeId));
+  return {
+    commit: () => ({ value: { ids }, touched: { nodes: dropEndpoints(tables, found, unaware) } }),
+  };
 };
 
-/** Deletes endpoints that exist. Returns the nodes whose projection shows that. */
-export function dropEndpoints(tables: Tables, endpoints: readonly Endpoint[]): Set<Id> {
+export const reportPlaces: Decide<"places.report"> = (tables, body) => {
+  const { nodeId } = body;
+  const stopped = [...new Set(body.stopped)].flatMap((id) => tables.endpoints.get(id) ?? [])
+    .filter((one) => one.nodeId === nodeId && isNotKept(one) && !one.isHost && !one.isSpare);
+  const released = tables.revoked.ofNode(nodeId).filter(({ id }) => body.released.includes(id));
+  const ids = [...stopped, ...released].map(({ id }) => id);
+  if (ids.length === 0) return { value: { ids } };
+  const { length } = tables.nodeIndex(nodeId).endpoints.ordered().filter(({ kept }) => kept);
+  const room = keepsPlaces(tables, nodeId) ? Math.max(0, MAX_KEPT_PLACES - length) : 0;
+  return {
+    commit: (revision) => {
+      const nodes = nodesSeeing(tables, stopped).add(nodeId);
+      for (const endpoint of stopped.slice(0, room)) {
+        tables.deleteEndpoint(endpoint);
+        tables.addEndpoint(asKept(endpoint, revision));
+      }
+      dropEndpoints(tables, stopped.slice(room));
+      tables.revoked.forget(released);
+      return { value: { ids }, touched: { nodes } };
+    },
+  };
+};
+
+/**
+ * Deletes endpoints that exist. Returns the nodes whose projection shows that.
+ *
+ * @param unaware those of them that their hosts may go on using offline
+ */
+export function dropEndpoints(
+  tables: Tables,
+  endpoints: readonly Endpoint[],
+  unaware: readonly Endpoint[] = endpoints.filter(({ kept }) => kept),
+): Set<Id> {
+  const nodes = nodesSeeing(tables, endpoints);
+  for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
+  for (const endpoint of unaware) revoke(tables, endpoint);
+  for (const id of new Set(endpoints.map(({ networkId }) => networkId))) leaveNodes(tables, id);
+  return nodes;
+}
+
+/** The nodes whose projection shows one of these endpoints. */
+function nodesSeeing(tables: Tables, endpoints: readonly Endpoint[]): Set<Id> {
   const nodes = new Set<Id>(nodesWithPortsOf(tables, endpoints));
-  const networkIds = new Set(endpoints.map(({ networkId }) => networkId));
-  for (const networkId of networkIds) {
+  for (const networkId of new Set(endpoints.map(({ networkId }) => networkId))) {
     for (const nodeId of tables.networkIndex(networkId).nodes.keys()) nodes.add(nodeId);
   }
-  for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
-  for (const networkId of networkIds) leaveNodes(tables, networkId);
   return nodes;
+}
+
+/** An older host would never confirm it. */
+function revoke(tables: Tables, { id, networkId, nodeId, ip }: Endpoint): void {
+  if (keepsPlaces(tables, nodeId)) {
+    tables.revoked.add({ id, networkId, nodeId, ip: ipv4Number(ip) });
+  }
 }
 
 /** Resolves networks and nodes, and checks all that does not depend on addresses. */
@@ -175,7 +252,7 @@ function plan(
   const drafts = new Map<Id, Draft>();
   return body.endpoints.map((one, position) => {
     const field = `/endpoints/${position}`;
-    if (ids.has(one.id) || tables.endpoints.has(one.id)) {
+    if (ids.has(one.id) || (one.resumes !== true && tables.endpoints.has(one.id))) {
       rejectValue(`${field}/id`, "An endpoint has this id already");
     }
     ids.add(one.id);
@@ -185,7 +262,12 @@ function plan(
     requireEncryption(draft.network, node, `${field}/nodeId`);
     hosts.take(one, draft.network, node, field);
     draft.names.take({ ...one, name: one.name ?? null, aliases: one.aliases ?? [] }, field);
-    return { asked: one, draft, field, ip: null };
+    if (one.resumes !== true) return { asked: one, draft, field, resumed: null, ip: null };
+    const resumed = requireResumable(tables, one, field);
+    const ip = ipv4Number(resumed.ip);
+    draft.ips.add(ip);
+    draft.macs.add(resumed.mac);
+    return { asked: one, draft, field, resumed, ip };
   });
 }
 
@@ -215,6 +297,7 @@ function openDraft(
     ips: new Set(),
     macs: new Set(),
     names: new NameDraft(tables, network, silentNodes),
+    revoked: new Set(tables.revoked.ofNetwork(networkId).map(({ ip }) => ip)),
     lowestFree: tables.networkIndex(networkId).lowestFree,
   };
 }
@@ -264,7 +347,7 @@ function chosenAddress(tables: Tables, { asked, draft, field }: Planned): number
   const ip = ipv4Number(asked.ip);
   requireUsableAddress(tables, network, asked.ip, at);
   const holder = index.byIp.get(ip);
-  if (holder !== undefined || draft.ips.has(ip)) {
+  if ((holder !== undefined && isNotKept(holder)) || draft.ips.has(ip)) {
     reject("address-taken", `${asked.ip} is taken in ${network.name}`, {
       field: at,
       ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
@@ -274,28 +357,42 @@ function chosenAddress(tables: Tables, { asked, draft, field }: Planned): number
   return ip;
 }
 
-function formerAddress(
-  tables: Tables,
-  { asked: { networkId, nodeId, name }, draft }: Planned,
-): number | null {
-  const ip = name === undefined ? undefined : tables.former.named(networkId, name, nodeId)?.ip;
-  if (ip === undefined || draft.ips.has(ip) || tables.isVirtualIp(networkId, ip)) return null;
-  draft.ips.add(ip);
-  return ip;
+/** The address that the name had last, unless a different host may still use it unawares. */
+function formerAddress(tables: Tables, { asked, draft }: Planned): number | null {
+  const { networkId, nodeId, name } = asked;
+  if (name === undefined) return null;
+  const ip = tables.former.named(networkId, name, nodeId)?.ip;
+  const found = ip === undefined || draft.revoked.has(ip)
+    ? firstFree(placesCalled(draft.index, asked), draft)
+    : ip;
+  if (found === undefined || draft.ips.has(found) || tables.isVirtualIp(networkId, found)) {
+    return null;
+  }
+  draft.ips.add(found);
+  return found;
 }
 
-/** The lowest free address that no name waits for. Without one, the former address that has waited longest. */
+/** The first address of these kept places that the command has not given out. */
+function firstFree(places: readonly Endpoint[], { ips }: Draft): number | undefined {
+  return places.values().map(({ ip }) => ipv4Number(ip)).find((ip) => !ips.has(ip));
+}
+
+/** The lowest free address that no name waits for. Without one: the oldest former address, then a revoked one, then a kept place. */
 function automaticAddress(tables: Tables, { draft, field }: Planned): number {
-  const { index, ips, network } = draft;
+  const { index, ips, network, revoked } = draft;
   const former = tables.former.of(network.id);
   const isTaken = (ip: number): boolean => ips.has(ip) || tables.isVirtualIp(network.id, ip);
   const lowest = lowestFreeAddress(
     index.prefix,
     draft.lowestFree,
-    (candidate) => index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate),
+    (candidate) =>
+      index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate) ||
+      revoked.has(candidate),
   );
   if (lowest !== null) draft.lowestFree = lowest + 1;
-  const ip = lowest ?? former.keys().find((candidate) => !isTaken(candidate));
+  const ip = lowest ?? former.keys().find((one) => !isTaken(one) && !revoked.has(one)) ??
+    revoked.values().find((one) => !isTaken(one) && !index.byIp.has(one)) ??
+    firstFree(placesInTurn(index), draft);
   if (ip === undefined) {
     reject(
       "subnet-exhausted",
@@ -308,7 +405,8 @@ function automaticAddress(tables: Tables, { draft, field }: Planned): number {
   return ip;
 }
 
-function macOf({ asked, draft, field, ip }: Planned): MacText {
+function macOf({ asked, draft, field, resumed, ip }: Planned): MacText {
+  if (resumed !== null) return resumed.mac;
   const { network, index } = draft;
   const own = present(ip, "The address of an endpoint");
   if (asked.mac === undefined) return defaultMac(network.vni, own);
@@ -319,7 +417,7 @@ function macOf({ asked, draft, field, ip }: Planned): MacText {
     reject("mac-taken", `${asked.mac} belongs to the address ${formatIpv4(owner)}`, { field: at });
   }
   const holder = index.byMac.get(asked.mac);
-  if (holder !== undefined || draft.macs.has(asked.mac)) {
+  if ((holder !== undefined && isNotKept(holder)) || draft.macs.has(asked.mac)) {
     reject("mac-taken", `${asked.mac} is taken in ${network.name}`, {
       field: at,
       ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),

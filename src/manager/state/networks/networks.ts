@@ -15,7 +15,7 @@ import { dropEndpoints } from "./endpoints.ts";
 import { automaticSubnet, chosenSubnet } from "./free_subnets.ts";
 import { requireChosenIpv6Mtu, requireIpv6Mtu } from "./ipv6.ts";
 import { isSameOptions, optionsAfter } from "./options.ts";
-import { isNoSpare } from "./spares.ts";
+import { holdsNetwork } from "./kept_places.ts";
 
 export const createNetwork: Decide<"network.create"> = (tables, body) => {
   if (tables.networks.has(body.id) || tables.transit?.id === body.id) {
@@ -93,7 +93,7 @@ export const updateNetwork: Decide<"network.update"> = (tables, asked) => {
   const denied = body.allowedNodes === undefined
     ? []
     : endpointsNotAllowed(tables, network.id, body.allowedNodes);
-  const inTheWay = denied.filter(isNoSpare);
+  const inTheWay = denied.filter(holdsNetwork);
   if (inTheWay.length > 0) {
     rejectInUse(
       inTheWay,
@@ -135,7 +135,7 @@ export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   const network = findNetwork(tables, body.id);
   requireRevision(network.revision, body.ifRevision);
   const { endpoints, hosts } = tables.networkIndex(network.id);
-  const inTheWay = endpoints.ordered().filter(isNoSpare);
+  const inTheWay = endpoints.ordered().filter(holdsNetwork);
   if (inTheWay.length > 0) {
     rejectInUse(
       inTheWay,
@@ -146,8 +146,8 @@ export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   return {
     commit: (revision) => {
       const { keys } = network;
-      // All hosts hear of a subnet that goes, and so of these spares.
-      dropEndpoints(tables, endpoints.ordered());
+      // All hosts hear of a subnet that goes, and so of these spares and kept places.
+      dropEndpoints(tables, endpoints.ordered(), []);
       tables.deleteNetwork(findNetwork(tables, network.id));
       if (keys === null) return { value: { id: network.id }, touched: { subnets: true } };
       // These nodes now delete their SAs of the network. The slot is free when all have confirmed that.

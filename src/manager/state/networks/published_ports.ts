@@ -42,9 +42,11 @@ export function requireFreePorts(
       if (isForIpv6(port)) requireLevel(tables, IPV6_PORT, node, `${field}/${index}/hostAddress`);
       if (port.mode === "ingress") requireIngress(tables, one, node, `${field}/${index}`);
       requireNoService(tables, port, `${field}/${index}/hostPort`);
-      const clash = [...publicationsOf(tables, port), ...earlier].find((other) =>
-        conflict(one, other)
+      // An endpoint that is resumed gives its earlier ports up.
+      const published = publicationsOf(tables, port).filter((other) =>
+        other.holder.id !== holder.id
       );
+      const clash = [...published, ...earlier].find((other) => conflict(one, other));
       if (clash !== undefined) rejectTaken(tables, port, clash, `${field}/${index}/hostPort`);
       earlier.push(one);
     });

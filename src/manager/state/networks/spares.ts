@@ -3,7 +3,7 @@
  * knows whether one is in use. It goes when its host gives it back, or loses the network.
  */
 import { type Id, present } from "../../../base/mod.ts";
-import type { Endpoint, Network, NewEndpoint } from "../../../model/mod.ts";
+import type { Network, NewEndpoint } from "../../../model/mod.ts";
 import { requireLevel, SPARE } from "../levels.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -11,11 +11,6 @@ import { prefixSize } from "./prefix_index.ts";
 
 /** The share of a subnet's addresses that new spares leave free. */
 const FREE_SHARE = 1 / 4;
-
-/** Whether an endpoint keeps its host on the network. */
-export function isNoSpare({ isSpare }: Endpoint): boolean {
-  return isSpare !== true;
-}
 
 /** Checks the spares among new endpoints, whose nodes and networks exist. @throws {Rejected} */
 export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint[]): void {
@@ -32,9 +27,12 @@ export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint
     if (own.length > spare) {
       reject("quota-exceeded", `A host may have ${spare} spare endpoints on ${name}`, { field });
     }
-    const { prefix, endpoints } = tables.networkIndex(networkId);
+    const { prefix, endpoints, kept } = tables.networkIndex(networkId);
     // Three addresses of a subnet are never given out.
-    if (endpoints.size + added.length <= (prefixSize(prefix.length) - 3) * (1 - FREE_SHARE)) return;
+    if (
+      endpoints.size - kept.size + added.length <=
+        (prefixSize(prefix.length) - 3) * (1 - FREE_SHARE)
+    ) return;
     reject(
       "subnet-exhausted",
       `Spares leave a quarter of ${subnet} free, and ${name} has no room for more: lower the number ` +
@@ -47,7 +45,7 @@ export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint
 /** Whether a network wants spares, or still has some. */
 export function hasSpares(tables: Tables, id: Id): boolean {
   return tables.networks.get(id)?.spare !== undefined ||
-    !tables.networkIndex(id).endpoints.ordered().every(isNoSpare);
+    tables.networkIndex(id).endpoints.ordered().some(({ isSpare }) => isSpare);
 }
 
 /** The hosts of those networks of a node that have spares. */

@@ -20,7 +20,8 @@ import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { dropEndpoints } from "../networks/endpoints.ts";
 import { hasTunnel, nodesWithIngress } from "../networks/published_ports.ts";
-import { isNoSpare, withSharedSpares } from "../networks/spares.ts";
+import { holdsNetwork, isNotKept } from "../networks/kept_places.ts";
+import { withSharedSpares } from "../networks/spares.ts";
 import { mergeNodeUpdate } from "../patches.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
@@ -289,7 +290,7 @@ export function dropMember(
   tables.keys.stopWaitingFor(node.id);
   tables.keys.release({ kind: "index", number: node.index }, revision, waitedFor);
   removeFromLists(tables, node.id, revision);
-  return { others, endpoints: endpoints.length };
+  return { others, endpoints: endpoints.filter(isNotKept).length };
 }
 
 /** The node of that id. */
@@ -328,7 +329,7 @@ function exchangingWith(tables: Tables, nodeId: Id): Set<Id> {
   return withSharedKeys(tables, nodeId).union(withSharedSpares(tables, nodeId));
 }
 
-/** The node must stay allowed on the networks where it has endpoints. Returns the spares that it loses. */
+/** The node must stay allowed on the networks where it has endpoints. Returns the spares and kept places that it loses. */
 function requireStillAllowed(
   tables: Tables,
   node: Node,
@@ -339,7 +340,7 @@ function requireStillAllowed(
   const denied = tables.nodeIndex(node.id).endpoints.ordered().filter((endpoint) =>
     !isAllowed(networkOf(endpoint).allowedNodes, { id: node.id, ...labelled })
   );
-  const inTheWay = denied.filter(isNoSpare);
+  const inTheWay = denied.filter(holdsNetwork);
   if (inTheWay.length === 0) return denied;
   const names = [...new Set(inTheWay.map((endpoint) => networkOf(endpoint).name))];
   rejectInUse(

@@ -1,5 +1,6 @@
 import { present } from "../../../base/mod.ts";
 import type { NewEndpoint, Node } from "../../../model/mod.ts";
+import { countNotKept, isNotKept } from "../networks/kept_places.ts";
 import { prefixSize } from "../networks/prefix_index.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -17,11 +18,18 @@ export const MAX_WORKER_INGRESS_PORTS = 128;
 export function requireWithinQuota(tables: Tables, asked: readonly NewEndpoint[]): void {
   for (const [nodeId, own] of Map.groupBy(asked, ({ nodeId }) => nodeId)) {
     const node = present(tables.nodes.get(nodeId), "The node of an endpoint");
-    const { endpoints } = tables.nodeIndex(nodeId);
-    if (endpoints.size + own.length > MAX_WORKER_ENDPOINTS) {
+    const { endpoints, networks } = tables.nodeIndex(nodeId);
+    // Kept places do not count. An endpoint that is resumed without a stop counts already.
+    const added = own.filter(({ id }) => {
+      const resumed = tables.endpoints.get(id);
+      return resumed === undefined || !isNotKept(resumed);
+    });
+    const count = networks.keys()
+      .reduce((sum, id) => sum + countNotKept(tables.networkIndex(id), nodeId), 0);
+    if (count + added.length > MAX_WORKER_ENDPOINTS) {
       rejectOver(node, `${MAX_WORKER_ENDPOINTS} endpoints: use a further host`);
     }
-    requireAddressesLeft(tables, node, own);
+    requireAddressesLeft(tables, node, added);
     if (ingressPortCount(own) === 0) continue;
     if (ingressPortCount([...endpoints.ordered(), ...own]) > MAX_WORKER_INGRESS_PORTS) {
       rejectOver(node, `${MAX_WORKER_INGRESS_PORTS} ports of every host: publish in mode host`);
@@ -32,10 +40,10 @@ export function requireWithinQuota(tables: Tables, asked: readonly NewEndpoint[]
 function requireAddressesLeft(tables: Tables, node: Node, own: readonly NewEndpoint[]): void {
   const { workerSubnetPercent } = tables.requireCluster().settings;
   for (const [networkId, added] of Map.groupBy(own, ({ networkId }) => networkId)) {
-    const { prefix, nodes } = tables.networkIndex(networkId);
+    const index = tables.networkIndex(networkId);
     // Three addresses of a subnet are never given out.
-    const most = Math.ceil((prefixSize(prefix.length) - 3) * workerSubnetPercent / 100);
-    if ((nodes.get(node.id) ?? 0) + added.length <= most) continue;
+    const most = Math.ceil((prefixSize(index.prefix.length) - 3) * workerSubnetPercent / 100);
+    if (countNotKept(index, node.id) + added.length <= most) continue;
     const { name } = present(tables.networks.get(networkId), "The network of an endpoint");
     rejectOver(
       node,

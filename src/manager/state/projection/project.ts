@@ -9,6 +9,7 @@ import type {
 import { projectedOptionsOf, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import { enforces, RESTRICTING_OPTIONS } from "../levels.ts";
+import { keepsPlaces, projectKept } from "../networks/kept_places.ts";
 import { hasSpares } from "../networks/spares.ts";
 import { areInSeveralSites, hostsOn, knowsSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
@@ -75,6 +76,7 @@ export function project(
   const ingress = projectIngress(tables, node, serving);
   const addresses = projectSubnets(tables, siteOf(node));
   const absent = ids.flatMap((networkId) => absentOn(networkId));
+  const revoked = tables.revoked.ofNode(nodeId).map(({ id }) => id);
   const goneUpTo = tables.keys.goneUpTo(nodeId);
   const content = {
     v: 2,
@@ -85,6 +87,8 @@ export function project(
     addresses: namePieces([addresses]),
     plainVxlanPort: settings.plainVxlanPort,
     ...(settings.workAlone === "off" && { workAlone: "off" }),
+    ...(keepsPlaces(tables, nodeId) && { keepsPlaces: true }),
+    ...(revoked.length > 0 && { revoked }),
     ...(!!settings.podLinkLocal?.length && { podLinkLocal: settings.podLinkLocal }),
     node: {
       id: node.id,
@@ -158,6 +162,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
       ports: [],
       ...(isHost && { isHost }),
       ...(isSpare && { isSpare }),
+      ...projectKept(tables, id),
     };
   });
   const endpoints = cutList(shown, ({ id }) => id);

@@ -5,6 +5,7 @@ import { type ClusterState, type Internals, internalsOf, stateOf } from "../clus
 import { notUnderstood, StateDecodeError } from "../decode_error.ts";
 import { requireLevel } from "../entry.ts";
 import { event } from "../events/event_list.ts";
+import { revokedPlace } from "../networks/revoked_places.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
 import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
@@ -41,9 +42,10 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const { tables, requests } = internalsOf(state);
   const routes = tables.routes.all();
   const rules = tables.rules.all();
+  const revoked = tables.revoked.all();
   const services = tables.services.all();
   const drained = [...tables.services.drained];
-  const snapshot: Head & Omit<Lists, "routes" | "rules" | "services" | "drained"> = {
+  const snapshot: Head & Omit<Lists, "routes" | "rules" | "revoked" | "services" | "drained"> = {
     v: tables.level,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
@@ -57,6 +59,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(rules.length > 0 && { rules }),
     ...(services.length > 0 && { services }),
     ...(drained.length > 0 && { drained }),
+    ...(revoked.length > 0 && { revoked }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
@@ -120,7 +123,7 @@ export class SnapshotDecoder {
     decoding(() => {
       for (const key of Object.keys(LISTS)) {
         // A snapshot below their levels must not have these lists, so an empty one is left out.
-        const isOptional = ["routes", "rules", "services", "drained"].includes(key);
+        const isOptional = ["routes", "rules", "services", "drained", "revoked"].includes(key);
         assert(this.#members.delete(key) || isOptional, `it has the list ${key}`);
       }
       restoreHead(this.#internals.tables, head(Object.fromEntries(this.#members), ""));
@@ -160,6 +163,7 @@ const LISTS = {
   rules: list(savedRules, ({ tables }, one) => tables.putRules(one.networkId, one.rules)),
   services: list(savedService, ({ tables }, one) => tables.putService(one)),
   drained: list(id, ({ tables }, one) => tables.services.drained.add(one)),
+  revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
   operators: list(

@@ -104,7 +104,12 @@ export const endpoint: Check<Endpoint> = object({
   revision,
   aliases,
   ports,
-}, { isHost: flag, hasPods: flag, isSpare: flag });
+}, {
+  isHost: flag,
+  hasPods: flag,
+  isSpare: flag,
+  kept: object({ name: nullable(endpointName), aliases, ports }, {}),
+});
 
 export const token: Check<Token> = object({
   id,
