@@ -48,9 +48,11 @@ async function refusedBy(release: string): Promise<string[]> {
   return refused;
 }
 
-Deno.test("commands go on working with a running agent of a1c3dc2", async () => {
-  assert.deepEqual(await refusedBy("a1c3dc2"), []);
-});
+for (const release of ["a1c3dc2", "648144cf"]) {
+  Deno.test(`commands go on working with a running agent of ${release}`, async () => {
+    assert.deepEqual(await refusedBy(release), []);
+  });
+}
 
 Deno.test("a command that an agent of c7976cd cannot serve says to restart the agent", async () => {
   const refused = await refusedBy("c7976cd");

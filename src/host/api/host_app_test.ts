@@ -318,7 +318,7 @@ Deno.test({
     const client = Deno.createHttpClient({ proxy: { transport: "unix", path } });
     try {
       const attach = async () => {
-        const response = await fetch("http://agent/v1/attachments", {
+        const response = await fetch("http://127.0.0.1/v1/attachments", {
           client,
           method: "POST",
           headers: { "content-type": "application/json" },
