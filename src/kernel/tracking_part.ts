@@ -93,7 +93,8 @@ export class TrackingPart implements KernelPart {
     const arrived = this.#count(before);
     const passed = this.#count(after);
     if (arrived === null || passed === null) return false;
-    this.#counts.set(before, { arrived, passed });
+    // Read again, or the next poll would find that packet arrived, and none passed.
+    this.#counts.set(before, { arrived: this.#count(before) ?? arrived, passed });
     return arrived > last.arrived && arrived > passed && passed === last.passed;
   }
 

@@ -17,6 +17,7 @@ import {
   type Request,
 } from "../../lib/netlink/mod.ts";
 import { HOST, type Host, type Step } from "../access/mod.ts";
+import { boundDrops, DropCount } from "./drop_count.ts";
 import { FIREWALLD, Firewalld } from "./firewalld.ts";
 import { type FirewallWish, planWishes } from "./plan_openings.ts";
 import { HOST_TABLES } from "./plan_table.ts";
@@ -48,8 +49,7 @@ interface ForeignChain extends ForwardChain {
 
 /** The losses of one {@linkcode Opener}. */
 interface Drops {
-  /** Number of dropped connections at the last reading. */
-  count: bigint;
+  readonly count: DropCount;
   lastAtMs: number;
   /** Whether the drops since the last reading have a cause that is gone. */
   isMended: boolean;
@@ -125,15 +125,18 @@ export class Firewalls {
     const read = (chain: string) =>
       connection.dump(dumpNftCounters(HOST_TABLES[opener.family], chain)).flat()
         .reduce((sum, { packets }) => sum + packets, 0n);
-    const count = (opener.share?.watched?.counted ?? []).reduce((sum, { name, isAllOrNothing }) => {
-      // In this order, a packet that comes in between counts as passed.
-      const [arrived = 0n, passed = 0n] = countersOf(name).map(read);
-      return isAllOrNothing && passed > 0n ? sum : sum + arrived - passed;
-    }, 0n);
+    const sum = { atLeast: 0n, atMost: 0n };
+    for (const { name, isAllOrNothing } of opener.share?.watched?.counted ?? []) {
+      const [before, after] = countersOf(name);
+      const [arrived, passed] = [read(before), read(after)];
+      if (isAllOrNothing && passed > 0n) continue;
+      const { atLeast, atMost } = boundDrops(arrived, passed, read(before));
+      sum.atLeast += atLeast;
+      sum.atMost += atMost;
+    }
     const drops = this.#dropsOf(opener);
-    const isNew = count > drops.count;
-    // A table that was made again counts from zero.
-    drops.count = count;
+    if (drops.isMended) drops.count.dismiss(sum);
+    const isNew = drops.count.note(sum);
     if (drops.isMended) drops.lastAtMs = -Infinity;
     else if (isNew) drops.lastAtMs = this.#clock.monotonicMs();
     drops.isMended = false;
@@ -160,7 +163,7 @@ export class Firewalls {
   #dropsOf({ feature, family }: Opener): Drops {
     const key = `${feature} ${family}`;
     const drops = this.#drops.get(key) ??
-      { count: 0n, lastAtMs: -Infinity, isMended: false, alarm: null };
+      { count: new DropCount(), lastAtMs: -Infinity, isMended: false, alarm: null };
     this.#drops.set(key, drops);
     return drops;
   }
