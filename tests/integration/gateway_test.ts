@@ -228,6 +228,46 @@ gatewayTest(
 );
 
 gatewayTest(
+  "a UDP client follows a port's new rules, although their agent died before it ended any flow",
+  [{ ...SHOP, endpoints: [WEB, { ...WEB, number: 3, workload: "cart" }] }],
+  async (lab, scene) => {
+    const endpoints = [WEB, { ...WEB, number: 3, workload: "cart" }];
+    const ports = [publish(5300, { protocol: "udp" })];
+    const publishAt = (name: string) =>
+      lab.apply([1], [{
+        ...SHOP,
+        endpoints: endpoints.map((one) => one.workload === name ? { ...one, ports } : one),
+      }]);
+    const gateway = `${lab.prefix}-1-agent_gateway`;
+    const elements = new Map<string, string>();
+    for (const { workload } of endpoints) {
+      await publishAt(workload);
+      const listed = await lab.in(gateway, "nft list map ip agent_gateway published");
+      elements.set(workload, /elements = (.*)/.exec(listed)?.[1] ?? assert.fail(listed));
+    }
+    await publishAt("none");
+    const client = scene.start(lab.host(2), "flow", HOST, 5300);
+    const answers = client.stdout.pipeThrough(new TextDecoderStream()).getReader();
+    await answers.read();
+    // First the port is new, and then it leads elsewhere.
+    for (const [name, element] of elements) {
+      await lab.reconciler(1).close();
+      const set = "ip agent_gateway published";
+      await lab.in(gateway, `nft 'flush map ${set}; add element ${set} ${element}'`);
+      await lab.in(lab.host(1), `nft 'add element ${set} { udp . 5300 }'`);
+      lab.start(1);
+      await publishAt(name);
+      let text = "";
+      await until(
+        name,
+        async () => (text += (await answers.read()).value).includes(`${name} sees`),
+      );
+    }
+    await answers.cancel();
+  },
+);
+
+gatewayTest(
   "UDP flows that began while the host's rules were missing follow them, in both directions",
   [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(5300, { protocol: "udp" })] }] }],
   async (lab, scene) => {

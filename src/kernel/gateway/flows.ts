@@ -1,6 +1,7 @@
 /**
  * The kernel translates all packets of a flow as it did the first one, and each packet renews the flow. So a client that
  * goes on sending would never meet a changed rule. The flows that a change concerns are ended after it.
+ * A crash or a failure can come between the two. Then the former rules are unknown, and each flow is compared with the present ones.
  */
 import { IpAddress } from "../../base/mod.ts";
 import type { Connection, Flow, NftKey, NftSetId } from "../../lib/netlink/mod.ts";
@@ -66,10 +67,7 @@ export interface InstalledRules {
 /** The flows to end when the rules become as desired. To find them costs a dump of all flows, so it is rare. */
 export function findEnded(desired: DesiredGateway, installed: InstalledRules): Ended {
   const { gateway, wasHostDamaged, hostAddresses } = installed;
-  // A TCP connection without a translation was refused, or belongs to a former listener of the port.
-  const all = portsOf(desired).filter(({ protocol }) => protocol === "udp").map(({ hostPort }) =>
-    hostPort
-  );
+  const all = udpHostPorts(desired);
   const untranslated = (
     ports: readonly number[],
     addresses: readonly IpAddress[],
@@ -119,19 +117,64 @@ function udpPortsOf(elements: readonly NftKey[]): ReadonlySet<number> {
   );
 }
 
-/** Flows that began with rules of the kernel which lead elsewhere from now on, or nowhere. */
-function findMisled(read: ReadSet, desired: DesiredGateway): Ended {
+/** For each namespace, whether a flow goes a way that the desired rules would not choose. Pure. */
+export function findStale(
+  desired: DesiredGateway,
+  hostAddresses: readonly IpAddress[],
+): Readonly<Record<keyof Ended, (flow: Flow) => boolean>> {
+  const uplink = familyOf(desired).uplink.address;
+  const byPort = Map.groupBy(wantedTargets(desired), ({ port }) => port);
+  const targetsOf = (flow: Flow) => byPort.get(`${flow.protocol} ${flow.destinationPort}`) ?? [];
+  const isTranslated = ({ answeredBy, destination }: Flow) => !answeredBy.equals(destination);
+  const ports = udpHostPorts(desired);
+  const lacksRule = (flow: Flow, addresses: readonly IpAddress[]) =>
+    flow.protocol === PROTOCOLS.udp && isEnded(flow, { protocol: flow.protocol, ports, addresses });
+  return {
+    gateway: (flow) => {
+      // A flow from a peer has that peer's mark, too. But only a flow from the host may go on to a peer.
+      const isRight = targetsOf(flow).some(({ flows, targetPort }) =>
+        isEnded(flow, flows) && targetPort === flow.answeredByPort &&
+        (flows.mark === undefined || flow.destination.equals(uplink))
+      );
+      return !isRight && (isTranslated(flow) || lacksRule(flow, [uplink]));
+    },
+    host: (flow) =>
+      isTranslated(flow)
+        ? flow.answeredBy.equals(uplink) && targetsOf(flow).length === 0
+        : lacksRule(flow, hostAddresses),
+  };
+}
+
+/** A TCP connection without a translation was refused, or belongs to a former listener of the port. */
+function udpHostPorts(desired: DesiredGateway): readonly number[] {
+  return portsOf(desired).filter(({ protocol }) => protocol === "udp").map(({ hostPort }) =>
+    hostPort
+  );
+}
+
+/** One of the places to which a port of the host leads. */
+interface Target {
+  /** Protocol and port of the host, as a key. */
+  readonly port: string;
+  /** The whole target, as a key. */
+  readonly text: string;
+  readonly targetPort: number;
+  /** The flows that go there. */
+  readonly flows: MisledFlows;
+}
+
+/** All targets that may keep their flows. */
+function wantedTargets(desired: DesiredGateway): readonly Target[] {
   const { workloads, forwarded, tunnels } = translated(desired);
   const family = familyOf(desired);
   const uplink = family.uplink.address;
-  const readRelayed = (element: NftKey) => readTarget([...element, uplink, 0]);
   const groups = groupTunnels(tunnels, family);
   // TCP notices a host that is down. A UDP client that goes on sending would stay with it for ever.
   const standby = forwarded.filter(({ protocol }) => protocol === "tcp").flatMap((
     { hostPort, standby },
   ) => standby.map((peer) => [PROTOCOLS.tcp, hostPort, 0, markOf(peer)]));
-  const wanted = [
-    ...portElements(relayedPortsOf(desired)).map(readRelayed),
+  return [
+    ...portElements(relayedPortsOf(desired)).map((element) => readRelayed(element, uplink)),
     ...[...publishedElements(workloads), ...ingressElements(workloads)].map(readTarget),
     ...[
       ...groups.flatMap(({ peers }) => forwardedElements({ workloads, forwarded }, peers)),
@@ -139,8 +182,16 @@ function findMisled(read: ReadSet, desired: DesiredGateway): Ended {
     ]
       .map((element) => readPeer(element, null)),
   ];
+}
+
+/** Flows that began with rules of the kernel which lead elsewhere from now on, or nowhere. */
+function findMisled(read: ReadSet, desired: DesiredGateway): Ended {
+  const family = familyOf(desired);
+  const uplink = family.uplink.address;
+  const groups = groupTunnels(translated(desired).tunnels, family);
+  const wanted = wantedTargets(desired);
   const installed = [
-    ...read(RELAYED).map(readRelayed),
+    ...read(RELAYED).map((element) => readRelayed(element, uplink)),
     ...[PUBLISHED, INGRESS].flatMap(read).map(readTarget),
     ...groups.flatMap(({ map, local }) => read(map).map((element) => readPeer(element, local))),
   ];
@@ -157,15 +208,25 @@ function findMisled(read: ReadSet, desired: DesiredGateway): Ended {
   };
 }
 
+/** Reads an element of the set of ports at which the agent itself listens. */
+function readRelayed(element: NftKey, uplink: IpAddress): Target {
+  return readTarget([...element, uplink, Number(element[1])]);
+}
+
 /** Reads an element of the map to peers. Flows that come from the peer have its mark too, but go to a workload. */
-function readPeer(element: NftKey, local: IpAddress | null) {
+function readPeer(element: NftKey, local: IpAddress | null): Target {
   const [protocol = 0, hostPort = 0, , mark = 0] = element.map(Number);
   const port = `${protocol} ${hostPort}`;
-  return { port, text: `${port} ${mark}`, flows: { protocol, hostPort, target: local, mark } };
+  return {
+    port,
+    text: `${port} ${mark}`,
+    targetPort: hostPort,
+    flows: { protocol, hostPort, target: local, mark },
+  };
 }
 
 /** Reads an element of one of the two maps to workloads. They differ in what is between port and target. */
-function readTarget(element: NftKey) {
+function readTarget(element: NftKey): Target {
   const [protocol, hostPort] = element.map(Number);
   const [address, targetPort] = element.slice(-2);
   const port = `${protocol} ${hostPort}`;
@@ -173,6 +234,7 @@ function readTarget(element: NftKey) {
   return {
     port,
     text: `${port} ${address} ${targetPort}`,
+    targetPort: Number(targetPort),
     flows: { protocol: protocol ?? 0, hostPort: hostPort ?? 0, target },
   };
 }

@@ -5,16 +5,20 @@ import {
   deleteFlow,
   dumpFlows,
   filterDump,
+  type Flow,
+  NetlinkError,
   type NewLink,
   type Request,
 } from "../../lib/netlink/mod.ts";
 import { HOST, type Step, type StepContext, sysctl } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
+import type { DesiredGateway } from "./desired.ts";
 import type { Family } from "./families/family.ts";
-import { type EndedFlows, isEnded } from "./flows.ts";
+import { type EndedFlows, findStale, isEnded } from "./flows.ts";
 import { GATEWAY } from "./names.ts";
 import type { GatewayNamespaces } from "./namespaces.ts";
 import type { ObservedGateway } from "./observed.ts";
+import { PROTOCOLS } from "./port_maps.ts";
 
 /** What the gateway's steps work with. */
 export interface GatewayContext extends StepContext {
@@ -69,7 +73,6 @@ export function planRules(requests: readonly Request[]): readonly GatewayStep[] 
 export function planHost({ inHost, ended }: ObservedGateway): readonly GatewayStep[] {
   return [
     ...inHost.rules,
-    // At once: after a failure in between, the next look would find no change of rules.
     ...ended.gateway.map((flows) => endFlows(GATEWAY, flows)),
     ...ended.host.map((flows) => endFlows(HOST, flows)),
     ...inHost.openings,
@@ -77,17 +80,41 @@ export function planHost({ inHost, ended }: ObservedGateway): readonly GatewaySt
 }
 
 function endFlows(where: string, ended: EndedFlows): GatewayStep {
-  const run = async ({ namespaces, family, slicer }: GatewayContext): Promise<void> => {
-    const all = dumpFlows({ family: family.version, protocol: ended.protocol });
-    const asked = filterDump(all, (flow) => isEnded(flow, ended));
-    const connection = where === HOST ? namespaces.hostFlows : namespaces.tables.connection;
-    const flows = await connection.dumpInParts(asked, () => slicer.pause());
-    for (const error of connection.batch(flows.map(deleteFlow))) {
-      // ENOENT: the flow has just ended by itself.
-      if (error !== null && error.code !== "ENOENT") throw error;
+  const run = (context: GatewayContext): Promise<void> =>
+    deleteFlows(context, where, ended.protocol, (flow) => isEnded(flow, ended));
+  return { where, lines: [formatEnded(ended)], run };
+}
+
+/** Ends the flows that contradict the rules, which must be as desired. Most often there are none, so no plan shows it. */
+export function endStaleFlows(desired: DesiredGateway, { host }: ObservedGateway): GatewayStep {
+  const stale = findStale(desired, host.addresses.map(({ address }) => address));
+  const run = async (context: GatewayContext): Promise<void> => {
+    try {
+      await deleteFlows(context, GATEWAY, PROTOCOLS.tcp, stale.gateway);
+      await deleteFlows(context, GATEWAY, PROTOCOLS.udp, stale.gateway);
+      // The host may have very many TCP flows, and a stale one ends at the gateway.
+      await deleteFlows(context, HOST, PROTOCOLS.udp, stale.host);
+    } catch (error) {
+      // EINVAL: the kernel has no nf_conntrack_netlink, without which the rest of the gateway works.
+      if (!(error instanceof NetlinkError && error.code === "EINVAL")) throw error;
     }
   };
-  return { where, lines: [formatEnded(ended)], run };
+  return { where: GATEWAY, lines: ["end flows that began with former rules"], run };
+}
+
+async function deleteFlows(
+  { namespaces, family, slicer }: GatewayContext,
+  where: string,
+  protocol: number,
+  isDue: (flow: Flow) => boolean,
+): Promise<void> {
+  const asked = filterDump(dumpFlows({ family: family.version, protocol }), isDue);
+  const connection = where === HOST ? namespaces.hostFlows : namespaces.tables.connection;
+  const flows = await connection.dumpInParts(asked, () => slicer.pause());
+  for (const error of connection.batch(flows.map(deleteFlow))) {
+    // ENOENT: the flow has just ended by itself.
+    if (error !== null && error.code !== "ENOENT") throw error;
+  }
 }
 
 function formatEnded(flows: EndedFlows): string {

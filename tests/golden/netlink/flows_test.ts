@@ -35,7 +35,7 @@ for (const [family, flow] of [[4, ipv4], [6, ipv6]] as const) {
     // Also recorded are flows of TCP and ICMP, and one to a different port.
     const filter = { family, protocol: UDP, destinationPort: 5300 };
     assert.deepEqual(replayDump("flows", `conntrack -L -f ipv${family}`, dumpFlows(filter)), [
-      { ...flow, answeredBy: flow.destination, answeredTo: flow.source, mark: 7 },
+      { ...flow, answeredBy: flow.destination, answeredByPort: 5300, answeredTo: flow.source, mark: 7 },
     ]);
   });
 }

@@ -2,9 +2,10 @@ import { type Id, messageOf } from "../../../base/mod.ts";
 import { applySteps, formatStep, type Host } from "../../access/mod.ts";
 import { askerOf, type DesiredGateway, isNeeded } from "../desired.ts";
 import { look, type LookOptions } from "../look.ts";
+import type { ObservedGateway } from "../observed.ts";
 import { type GatewayPlan, planGateway, planRemoval } from "../plan.ts";
 import { SettledWorkloads } from "../settled_workloads.ts";
-import { type GatewayContext, type GatewayStep } from "../steps.ts";
+import { endStaleFlows, type GatewayContext, type GatewayStep } from "../steps.ts";
 import { planIpv6Removal } from "./plan_ipv6.ts";
 
 /** Why something of the gateway is not as it should be. */
@@ -33,6 +34,8 @@ export class Pass {
   readonly options: PassOptions;
   /** Ifindexes of the workloads' links that its last plan was about. */
   planned: readonly number[] = [];
+  /** Whether rules may have changed without the end of their flows: in an earlier agent, or in a pass that failed. */
+  #mayHaveStaleFlows = true;
 
   constructor(options: PassOptions) {
     this.options = options;
@@ -59,7 +62,10 @@ export class Pass {
       problems: [null, ...needing].map((endpointId) => ({ endpointId, reason })),
     });
     try {
-      return await this.#withPlan(desired, underlays, async ({ common, workloads, tunnels }) => {
+      return await this.#withPlan(desired, underlays, async (plan, observed) => {
+        const { common, workloads, tunnels } = plan;
+        const sweeps = this.#mayHaveStaleFlows && observed.gateway !== null && isNeeded(desired);
+        this.#mayHaveStaleFlows = true;
         const failure = await run(common);
         if (failure !== null) return failed(failure);
         const problems: GatewayProblem[] = [];
@@ -71,6 +77,10 @@ export class Pass {
           const reason = await run(steps);
           if (reason !== null) problems.push({ endpointId: null, reason });
         }
+        const sweep = sweeps ? [endStaleFlows(desired, observed)] : [];
+        const reason = await applySteps<GatewayContext>(sweep, this.options, () => {});
+        if (reason !== null) problems.push({ endpointId: null, reason });
+        this.#mayHaveStaleFlows = reason !== null;
         return { hasCommon: true, problems };
       });
     } catch (error) {
@@ -95,7 +105,7 @@ export class Pass {
   async #withPlan<Result>(
     desired: DesiredGateway,
     underlays: LookOptions["underlays"],
-    work: (plan: GatewayPlan) => Promise<Result>,
+    work: (plan: GatewayPlan, observed: ObservedGateway) => Promise<Result>,
   ): Promise<Result> {
     try {
       const observed = await look(desired, {
@@ -107,7 +117,7 @@ export class Pass {
       const plan = isNeeded(desired) ? planGateway(desired, observed) : planEnd(observed);
       this.settled.end(observed, plan);
       this.planned = [...plan.ports.values()];
-      return await work(plan);
+      return await work(plan, observed);
     } finally {
       this.options.namespaces.endPass();
     }

@@ -24,6 +24,8 @@ export interface Flow {
   readonly destinationPort: number;
   /** Source of the answers: where the packets go after any translation. */
   readonly answeredBy: IpAddress;
+  /** Port of that source. */
+  readonly answeredByPort: number;
   /** Destination of the answers: where the packets come from after any translation. */
   readonly answeredTo: IpAddress;
   /** The mark that a rule has given it; 0: none. */
@@ -63,7 +65,9 @@ export function dumpFlows(
 }
 
 /** Makes the kernel forget a flow: its next packet meets the rules as a new one. `ENOENT` when there is none. */
-export function deleteFlow(flow: Omit<Flow, "answeredBy" | "answeredTo" | "mark">): Request {
+export function deleteFlow(
+  flow: Omit<Flow, "answeredBy" | "answeredByPort" | "answeredTo" | "mark">,
+): Request {
   const { protocol, source, sourcePort, destination, destinationPort } = flow;
   const isIpv4 = source.family === 4;
   const writer = new AttributeWriter(encodeNfgenmsg(isIpv4 ? "ip" : "ip6"));
@@ -95,9 +99,13 @@ function decodeFlow({ payload }: Message): Flow | null {
     else if (reader.type === c.CTA_TUPLE_REPLY) answer = readTuple(reader.nest());
     else if (reader.type === c.CTA_MARK) mark = reader.u32be();
   }
-  return first === null || answer === null
-    ? null
-    : { ...first, answeredBy: answer.source, answeredTo: answer.destination, mark };
+  return first === null || answer === null ? null : {
+    ...first,
+    answeredBy: answer.source,
+    answeredByPort: answer.sourcePort,
+    answeredTo: answer.destination,
+    mark,
+  };
 }
 
 function hasSeenReply({ payload }: Message): boolean {
@@ -109,7 +117,7 @@ function hasSeenReply({ payload }: Message): boolean {
 }
 
 /** Addresses and ports of the packets in one direction. */
-type Tuple = Omit<Flow, "answeredBy" | "answeredTo" | "mark">;
+type Tuple = Omit<Flow, "answeredBy" | "answeredByPort" | "answeredTo" | "mark">;
 
 function readTuple(tuple: AttributeReader): Tuple | null {
   const flow: Partial<Filling<Tuple>> = {};
