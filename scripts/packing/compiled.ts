@@ -13,9 +13,9 @@ const FLAGS = [
   ...["--allow-all", "--no-check", "--no-config", "--no-prompt", "--quiet"],
   // Otherwise each start loads V8 code from a file in /tmp, which any user may have written.
   "--no-code-cache",
-  // The same options as in scripts/packing/stub.sh.
   "--unstable-no-legacy-abort",
-  "--v8-flags=--max-semi-space-size=1,--optimize-for-size,--heap-growing-percent=50",
+  // Those of a manager in stub.sh, for all roles: `denort` takes V8's options only from its own file.
+  "--v8-flags=--max-semi-space-size=16,--heap-growing-percent=50",
 ];
 
 /** How long `deno compile` may take, with the download of its runtime. */
@@ -35,8 +35,10 @@ export async function compileAndTry(
 ): Promise<string | undefined> {
   // The file's name becomes a part of the program, so it is always the same.
   const compiled = `${Deno.makeTempDirSync({ dir: dirname(program) })}/agent`;
+  const link = `${dirname(compiled)}/link`;
+  Deno.symlinkSync(compiled, link);
   const reason = await compile(await withTrial(program), compiled) ??
-    await tryProgram([compiled], info, dirname(compiled));
+    await tryProgram([link], info, dirname(compiled));
   if (reason === undefined) Deno.copyFileSync(compiled, file);
   return reason;
 }
@@ -56,20 +58,24 @@ export async function compile(
     : `deno compile could not get its runtime: ${request}`;
 }
 
-/** Copies the program, and adds `trial.ts`. Returns an entry that runs it for the argument `try-parts`. */
+/** Copies the program, and adds `compiled_start.ts` and `trial.ts`. Returns an entry that runs the trial for the argument `try-parts`. */
 export async function withTrial(program: string): Promise<string> {
   const copy = Deno.makeTempDirSync({ dir: dirname(program) });
   cpSync(program, copy, { recursive: true });
   const modules = [...Deno.readDirSync(copy)].map(({ name }) => name).sort()
     .filter((name) => name !== "main.js").map((name) => `"${name}": () => import("./${name}")`);
-  await mustRun([
-    ...bundleCommand,
-    `--output=${copy}/trial.js`,
-    `${root}/scripts/packing/trial.ts`,
-  ]);
+  for (const name of ["compiled_start", "trial"]) {
+    await mustRun([
+      ...bundleCommand,
+      `--output=${copy}/${name}.js`,
+      `${root}/scripts/packing/${name}.ts`,
+    ]);
+  }
   Deno.writeTextFileSync(
     `${copy}/entry.js`,
-    `if (Deno.args[0] !== "try-parts") await import("./main.js");
+    `import { prepareCompiled } from "./compiled_start.js";
+if (Deno.build.standalone) prepareCompiled();
+if (Deno.args[0] !== "try-parts") await import("./main.js");
 else await (await import("./trial.js")).tryParts(Deno.args.slice(1), { ${modules.join(", ")} });\n`,
   );
   // A compiled program has the times of its files.

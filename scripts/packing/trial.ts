@@ -67,6 +67,9 @@ const PARTS: Readonly<Record<string, (directory: string) => void | Promise<void>
     assert.equal(await text(socket), "answer");
     server.close();
   },
+  "the symbolic link by which the build has started it": () => {
+    if (Deno.build.standalone) assert(Deno.lstatSync(ownCommand()[0]).isSymlink);
+  },
   "starting itself with a further descriptor": async () => {
     const [program, ...args] = ownCommand();
     const child = spawn(program, [...args, "try-parts"], {

@@ -62,7 +62,7 @@ Deno.test(
 const INHERITED = [
   "EXEC bash --version",
   "EXEC echo --name web --state-dir /proc/none",
-  `EXEC printf '%s|' '' 'a b' -- "$(printf 'caf\\351')" "$(printf 'caf\\350')" | od -c`,
+  `EXEC printf '%s|' '' 'a b' -- café`,
   "env -i EXEC /usr/bin/env",
   `env -i discovery.type=single IFS=: PWD=/nowhere state=mine AGENT_EXECUTABLE=mine COMPLETE=bash \\
     NODE_OPTIONS='--require dotenv/config' NODE_EXTRA_CA_CERTS=/etc/corp.pem DENO_DIR=/run/cache \\
@@ -71,14 +71,24 @@ const INHERITED = [
   "ulimit -Sn 1024; umask 027; EXEC sh -c 'cat /proc/self/limits; umask'",
   "echo given | EXEC sh -c 'cat <&3; readlink /proc/self/fd/9' 3<&0 9</dev/zero </dev/null",
   // Only the last digits of the masks, because the C library keeps signals 32 and 33 for itself.
-  "trap '' PIPE HUP; EXEC grep SigIgn /proc/self/status | cut -c 18-",
+  "trap '' HUP; EXEC grep SigIgn /proc/self/status | cut -c 18-",
+  `trap '' PIPE; sh -c 'SYSTEMD_EXEC_PID=$$ exec EXEC grep SigIgn /proc/self/status' | cut -c 18-`,
   "EXEC grep -E 'SigIgn|SigBlk' /proc/self/status | cut -c 18-",
 ];
 
+/** The same, but docs/develop/releases.md says that the compiled form differs in these. */
+const INHERITED_BY_STUB = [
+  `EXEC printf '%s|' '' 'a b' -- "$(printf 'caf\\351')" "$(printf 'caf\\350')" | od -c`,
+  "trap '' PIPE HUP; EXEC grep SigIgn /proc/self/status | cut -c 18-",
+];
+
 async function inherits(host: ClusterHost): Promise<void> {
-  for (const line of INHERITED) {
+  const differing = Deno.env.get("AGENT_FORM") === "compiled" ? INHERITED_BY_STUB : [];
+  for (const line of [...INHERITED, ...INHERITED_BY_STUB]) {
     const plain = await host.sh(line.replace("EXEC ", "/usr/bin/env "));
-    assert.equal(await host.sh(line.replace("EXEC ", `${AGENT} exec red `)), plain, line);
+    const attached = await host.sh(line.replace("EXEC ", `${AGENT} exec red `));
+    if (differing.includes(line)) assert.notEqual(attached, plain, `no longer differs: ${line}`);
+    else assert.equal(attached, plain, line);
   }
 }
 

@@ -53,3 +53,71 @@ Deno.test("the agent passes the trial, and a module that cannot be loaded fails 
     Deno.writeTextFileSync(entry.replace(/entry\.js$/, `${daemon}`), "throw new Error('broken')");
     assert.match(await trial() ?? "", /at `try-parts`.*: daemon-\d+\.js: Error: broken$/);
   }));
+
+Deno.test("with --form compiled, the build fails and makes no other form", () =>
+  inDirectory(async (directory) => {
+    const build = [`${root}/scripts/build`, `--entry=${SMALL_PROGRAM}`, `--output=${directory}`];
+    const { code, stderr } = await run([...build, "--form=compiled"], { env: STAND_IN });
+    assert.equal(code, 1);
+    assert.match(stderr, /--form compiled is not possible: the compiled program failed its trial/);
+    assert.deepEqual([...Deno.readDirSync(directory)], []);
+  }));
+
+Deno.test("a compiled program has the heap that the stub gives a manager", () =>
+  inDirectory(async (directory) => {
+    assert.equal(await compile(SMALL_PROGRAM, `${directory}/agent`, STAND_IN), undefined);
+    const [, flags] = /"v8_flags":(\[.*?\])/.exec(Deno.readTextFileSync(`${directory}/agent`)) ??
+      [];
+    const stub = Deno.readTextFileSync(`${root}/scripts/packing/stub.sh`);
+    const [, ofManager] = /store" \] \|\| _agent_memory=(\S+)/.exec(stub) ?? [];
+    assert.deepEqual(JSON.parse(flags).slice(-2), ofManager.split(","));
+    assert.doesNotMatch(flags, /optimize-for-size/);
+  }));
+
+/** Runs `code` after the start of a compiled program. `caller` is a line of bash that ends with a name of Deno. */
+function afterStart(directory: string, caller: string, code: string): ReturnType<typeof run> {
+  Deno.writeTextFileSync(
+    `${directory}/entry.js`,
+    `import { prepareCompiled } from "${root}/scripts/packing/compiled_start.ts";
+    prepareCompiled();
+    ${code}`,
+  );
+  return run(["bash", "-c", `cd ${directory}; ${caller} run -A --no-config entry.js`]);
+}
+
+Deno.test("a compiled program knows the symbolic link by which it was started", () =>
+  inDirectory(async (directory) => {
+    const link = `${directory}/agent`;
+    Deno.symlinkSync(Deno.execPath(), link);
+    const callers = [
+      [link, link],
+      ["./agent", link],
+      [`PATH=/nowhere:${directory} agent`, link],
+      [`AGENT_EXECUTABLE=/bin/true LATIN=$'caf\\351' ${link}`, link],
+      [`exec -a /bin/true ${link}`, Deno.execPath()],
+    ];
+    for (const [caller, path] of callers) {
+      const { stdout, stderr } = await afterStart(
+        directory,
+        caller,
+        "console.log(Deno.env.get('AGENT_EXECUTABLE'))",
+      );
+      assert.equal(stdout, `${path}\n`, `${caller}: ${stderr}`);
+    }
+  }));
+
+Deno.test("a compiled program serves on its own socket, and logs no warning of the runtime", () =>
+  inDirectory(async (directory) => {
+    const { code, stderr } = await afterStart(
+      directory,
+      `DENO_SERVE_ADDRESS=unix:${directory}/other.sock ${Deno.execPath()}`,
+      `const options = { transport: "unix", path: "own.sock", onListen() {} };
+      const server = Deno.serve(options, ({ signal }) => Response.json(signal.aborted));
+      const client = await Deno.connect(options);
+      await client.write(new TextEncoder().encode("GET / HTTP/1.0\\r\\n\\r\\n"));
+      await new Response(client.readable).text();
+      await server.shutdown();
+      console.warn("a different warning");`,
+    );
+    assert.deepEqual({ code, stderr }, { code: 0, stderr: "a different warning\n" });
+  }));

@@ -91,6 +91,10 @@ Deno.test("a host leaves although its runtime is a mount point", () =>
     await manager.sh(
       `cd ${STATE_DIR}; rm runtime; mkdir -m 700 runtime; mount --bind runtime.shared runtime`,
     );
+    // A compiled program unpacks nothing.
+    if (Deno.env.get("AGENT_FORM") === "compiled") {
+      await manager.sh(`touch ${STATE_DIR}/runtime/lock`);
+    }
     await manager.must("leave", "--force");
     assert.notEqual(await manager.sh(`ls -A ${STATE_DIR}/runtime`), "");
     await manager.must("init");

@@ -112,7 +112,7 @@ export function runArguments({ stateDir, runDir }: Directories): readonly string
 
 /** Command line that starts this program again, by an absolute path. */
 export function ownCommand(): [string, ...string[]] {
-  if (Deno.build.standalone) return [Deno.execPath()];
+  // Both forms of the built program set it: see scripts/packing.
   const executable = Deno.env.get("AGENT_EXECUTABLE");
   // Keep a symbolic link as it is: an administrator may change its target to install a different version.
   if (executable !== undefined) return [absolute(executable)];

@@ -64,6 +64,15 @@ Deno.test("SIGPIPE is not ignored, nor any other signal that whoever started us 
   assert.equal(ignoredBy(stdout) & ~(1n << 31n) & ~ours, 0n);
 });
 
+Deno.test("without the stub, SIGPIPE stays ignored for the process that systemd has started", async () => {
+  for (const [pid, output] of [["$$", "alive\n"], ["1", ""]]) {
+    const caller = ["sh", "-c", `SYSTEMD_EXEC_PID=${pid} exec "$0" "$@"`];
+    const { stdout } = await spawnScript(becomeShell("kill -PIPE $$; echo alive"), {}, caller)
+      .output();
+    assert.equal(new TextDecoder().decode(stdout), output);
+  }
+});
+
 Deno.test("it inherits the caller's descriptors and what is named, and none of the runtime", async () => {
   const list = "cd /proc/$$/fd && echo *";
   const caller = ["sh", "-c", 'exec "$0" "$@" 3</dev/null 7</dev/null'];

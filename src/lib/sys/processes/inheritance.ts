@@ -21,7 +21,9 @@ export function readInheritance(): Inheritance {
   const note = Deno.build.standalone ? undefined : Deno.env.get("AGENT_CALLER");
   if (note === undefined) {
     const variables = splitAtZeros(Deno.readFileSync("/proc/self/environ"));
-    return { variables, maxOpenFiles: null, ignoresSigpipe: false };
+    // The runtime has overwritten the action. systemd.exec(5) names the process that systemd has started, since 248.
+    const ignoresSigpipe = Deno.env.get("SYSTEMD_EXEC_PID") === `${Deno.pid}`;
+    return { variables, maxOpenFiles: null, ignoresSigpipe };
   }
   const [count, limit = ""] = note.split(" ");
   const parts = Array.from({ length: Number(count) }, (_, n) => Deno.env.get(`AGENT_CALLER_${n}`));
