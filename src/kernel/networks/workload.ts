@@ -6,6 +6,7 @@ import {
   dumpRoutes,
   filterDump,
   getNamespaceId,
+  NetlinkError,
 } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
@@ -75,9 +76,16 @@ function readContents(connection: Connection): Omit<Look, "namespace"> {
     );
     return [...new Set(own.map(({ index }) => index))]
       .filter((index) => links.get(index)?.info?.kind === "veth")
-      .flatMap((index) =>
-        connection.dump(filterDump(dumpRoutes({ family, index }), isEndpointRoute))
-      );
+      .flatMap((index) => {
+        try {
+          return connection.dump(filterDump(dumpRoutes({ family, index }), isEndpointRoute));
+        } catch (error) {
+          if (!(error instanceof NetlinkError && error.code === "ENODEV")) throw error;
+          // Docker has just taken the link out of a container that stops.
+          links.delete(index);
+          return [];
+        }
+      });
   });
   return { links, addresses, routes };
 }
