@@ -1,0 +1,99 @@
+/**
+ * Compares the cluster with the model.
+ *
+ * @module
+ */
+import assert from "node:assert/strict";
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
+import { expectations } from "./expectations.ts";
+import type { Model } from "./model.ts";
+import { wrongAnswers } from "./probes.ts";
+import { PATIENCE_MS, type Walk } from "./walk.ts";
+
+/** How long a probe waits for its answer, in the first round and at most. */
+const FIRST_TIMEOUT_MS = 400;
+export const LONGEST_TIMEOUT_MS = 3200;
+/** Maximum number of differences that a failure lists. */
+const LISTED = 24;
+
+/**
+ * Waits for one round in which all probes are right. Silence counts only in such a round, because there the
+ * other probes show that an answer would have come in time.
+ */
+export async function check(walk: Walk): Promise<void> {
+  const { model, counts } = walk;
+  if (model.isWhole) await Promise.all(model.hosts.map((host) => host.ready()));
+  const probes = expectations(model);
+  const endMs = performance.now() + PATIENCE_MS;
+  for (let ms = FIRST_TIMEOUT_MS;; ms = Math.min(2 * ms, LONGEST_TIMEOUT_MS)) {
+    let differences = await wrongAnswers(probes, ms);
+    if (differences.length === 0 && model.isWhole) {
+      differences = await wrongReports(model).catch((error) => [`${error}`]);
+    }
+    if (differences.length === 0) break;
+    console.log(`       not yet: ${differences[0]} (1 of ${differences.length})`);
+    if (performance.now() > endMs) assertNone("The cluster differs from the model", differences);
+  }
+  counts.checks++;
+  counts.probes += probes.length;
+  if (model.isWhole) walk.mayRefuse = false;
+  walk.note(`# ${probes.length} probes are right`);
+}
+
+export function assertNone(title: string, differences: readonly string[]): void {
+  const lines = [`${title} (${differences.length}):`, ...differences.slice(0, LISTED)];
+  assert(differences.length === 0, lines.join("\n  "));
+}
+
+/** What the program says about itself, where that is not what the model says. */
+async function wrongReports(model: Model): Promise<string[]> {
+  const ofHosts = model.hosts.map(async (host) => [
+    ...await wrongNotices(model, host),
+    ...(await host.plan()).map((line) => `agent plan on ${host.name} has: ${line}`),
+  ]);
+  return (await Promise.all([...ofHosts, wrongEndpoints(model)])).flat();
+}
+
+async function wrongNotices(model: Model, host: ClusterHost): Promise<string[]> {
+  const items: { notices: { tone: string; title: string; text: string }[] }[] =
+    JSON.parse((await host.agent("doctor", "--json")).stdout).items;
+  const notices = items.flatMap((item) => item.notices);
+  const due = model.routes.filter((route) =>
+    model.managers.includes(host) && !model.routerOf(route)
+  )
+    .map(({ network, to }) => `${network.name} does not reach ${to.prefix}`);
+  return [
+    ...notices.filter(({ tone, title }) => tone === "bad" && !due.includes(title))
+      .map(({ title, text }) => `agent doctor on ${host.name} says: ${title}: ${text}`),
+    ...due.filter((title) => !notices.some((notice) => notice.title === title))
+      .map((title) => `agent doctor on ${host.name} does not say: ${title}`),
+  ];
+}
+
+interface Listed {
+  readonly ip: string;
+  readonly name: string | null;
+  readonly aliases: readonly string[];
+  readonly attachment?: string;
+  readonly isSpare?: boolean;
+}
+
+async function wrongEndpoints({ managers, endpoints }: Model): Promise<string[]> {
+  // Docker may give a container its short ID as an alias.
+  const isChosen = (alias: string): boolean => !/^[0-9a-f]{12}$/.test(alias);
+  const line = ({ ip, name, aliases, attachment = "attached" }: Listed): string =>
+    `${ip} ${name || "-"} [${aliases.filter(isChosen).sort()}] ${attachment}`;
+  const { items } = await managers[0].socket.get<{ items: Listed[] }>("/v1/endpoints?limit=1000");
+  const listed = new Set(items.filter(({ isSpare }) => !isSpare).map(line));
+  return [...listed.symmetricDifference(new Set(endpoints.map(line)))]
+    .map((text) => `agent endpoint ls ${listed.has(text) ? "has" : "lacks"}: ${text}`);
+}
+
+/** Asserts that the agent has logged no error. */
+export function checkLog(host: ClusterHost): void {
+  const errors = host.log(Infinity).split("\n").filter((line) =>
+    /"level":"error"|Uncaught|TypeError|RangeError|InvariantError|panic/.test(line) &&
+    !line.includes("was removed from the cluster")
+  );
+  assertNone(`The log of ${host.name} has errors`, errors);
+}

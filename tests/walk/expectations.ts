@@ -1,0 +1,147 @@
+/**
+ * Who reaches whom, and which names resolve. Each function follows a page of the manual.
+ *
+ * @module
+ */
+import {
+  ALIASES,
+  type Endpoint,
+  LAN,
+  LISTENERS,
+  type Model,
+  NAMES,
+  type Party,
+  PORTS,
+  ROUTER,
+  underlay6,
+  VPN,
+  type Workload,
+} from "./model.ts";
+import { type Probe, SECRET, SILENCE } from "./probes.ts";
+
+const SUBJECTS = [overlay, egress, routes, publishedPorts, names, mtus];
+
+/** All probes whose answers the manual states. */
+export function expectations(model: Model): Probe[] {
+  return model.parties.filter(({ host }) => !model.away.includes(host))
+    .flatMap((from) => SUBJECTS.flatMap((subject) => [...subject(model, from)]));
+}
+
+/** A connection that one of `servers` answers. Without any, it must fail. */
+function connection(from: Party, to: string, port: string, servers: readonly string[]): Probe {
+  const kind = port.endsWith("udp") ? "udp" : "tcp";
+  return { from, kind, to, port: parseInt(port), right: servers.length > 0 ? servers : [SILENCE] };
+}
+
+const isDocker = ({ request }: Party): boolean => request?.runtime === "docker";
+
+/** docs/network/ipv6.md: the address follows from that of IPv4. */
+function ipv6Of({ network, ip }: Endpoint): string[] {
+  return network.stem6 ? [network.stem6 + Number(ip.split(".")[3]).toString(16)] : [];
+}
+
+function hasEgress(party: Party, family: 4 | 6): boolean {
+  return party.request?.networks.some(({ isInternal, stem6 }) =>
+    !isInternal && (family === 4 || stem6 !== undefined && !isDocker(party))
+  ) ?? true;
+}
+
+/** docs/network/rules.md and docs/attach/hosts.md. Each party tries the endpoints of all networks. */
+function* overlay(model: Model, from: Party): Generator<Probe> {
+  if (from.id === "router") return;
+  const isLan = from.id === "lan";
+  for (const to of model.endpoints) {
+    const { network, party } = to;
+    // A host answers its LAN at all of its addresses.
+    if (party === from || isLan && party.id === LAN.via) continue;
+    const isRouted = isLan &&
+      model.routes.some((one) => one.to === LAN && one.network === network && model.routerOf(one));
+    const source = isRouted ? LAN.prefix : model.endpointOf(from, network);
+    const text = source !== undefined && network.isEncrypted ? SECRET : "";
+    for (const port of LISTENERS) {
+      const passes = source !== undefined && model.allows(network, source, to, port) &&
+        (to.open?.includes(port) ?? true);
+      for (const address of [to.ip, ...isLan ? [] : ipv6Of(to)]) {
+        yield { ...connection(from, address, port, passes ? [party.id] : []), text };
+      }
+    }
+  }
+}
+
+/** docs/network/egress.md */
+function* egress(_: Model, from: Party): Generator<Probe> {
+  if (from.id === "lan") return;
+  for (const port of ["80/tcp", "80/udp"]) {
+    yield connection(from, ROUTER, port, hasEgress(from, 4) ? ["router"] : []);
+    yield connection(from, underlay6(ROUTER), port, hasEgress(from, 6) ? ["router"] : []);
+  }
+}
+
+/** docs/network/routes.md */
+function* routes(model: Model, from: Party): Generator<Probe> {
+  for (const to of [LAN, VPN]) {
+    if (from.id === "lan" || (from.request?.name ?? from.id) === to.via) continue;
+    const route = model.routes.find((one) => one.to === to);
+    const source = route && model.endpointOf(from, route.network);
+    const router = route && model.routerOf(route);
+    for (const port of ["80/tcp", "80/udp"]) {
+      const passes = source === undefined
+        ? from.host.name === to.via && hasEgress(from, 4)
+        : router !== undefined && model.allows(source.network, source, to.prefix, port);
+      const server = to === VPN && router !== undefined ? router.party.id : "lan";
+      yield connection(from, to.address, port, passes ? [server] : []);
+    }
+  }
+}
+
+/** docs/start/workloads.md and docs/network/ingress.md */
+function* publishedPorts(model: Model, from: Party): Generator<Probe> {
+  if (from.id === "lan") return;
+  for (const host of model.present) {
+    for (const { number, protocol, isIngress } of PORTS) {
+      // The leader takes a silent host's workloads out of an ingress port at a time of its own.
+      if (isIngress && !model.isWhole) continue;
+      const portOf = ({ request }: Workload) => request.ports.find((one) => one.number === number);
+      const behind = model.workloads(isIngress ? model.hosts : [host]).filter(portOf);
+      const [address, port] = [model.addressOf(host), `${number}/${protocol}`];
+      const ids = behind.map(({ id }) => id);
+      // Docker's own rules say whether a port of Docker can be reached from its host's workloads.
+      if (behind.some(isDocker) && from.host === host) continue;
+      yield connection(from, address, port, hasEgress(from, 4) ? ids : []);
+      if (from.id !== "router") continue;
+      const hasIpv6 = behind.some((one) => portOf(one)?.hasIpv6);
+      yield connection(from, underlay6(host.address), port, hasIpv6 ? ids : []);
+    }
+  }
+}
+
+/** docs/network/dns.md. While a host has no leader, only the names of running workloads are certain. */
+function* names(model: Model, from: Party): Generator<Probe> {
+  const own = from.request?.networks;
+  if (own === undefined) return;
+  const to = isDocker(from) ? "127.0.0.11" : `${own[0].stem}1`;
+  const query = (kind: "A" | "AAAA", name: string, addresses: readonly string[]): Probe => {
+    const right = [addresses.toSorted().join() || "none"];
+    return { from, kind, to, port: 53, text: `${name}.agent.internal`, right };
+  };
+  for (const name of model.isWhole ? [...NAMES, ...ALIASES, LAN.via] : NAMES) {
+    for (const network of model.networks) {
+      const found = own.includes(network) ? model.named(network, name) : [];
+      const [full, ips] = [`${name}.${network.name}`, found.map(({ ip }) => ip)];
+      if (found.length > 0 || model.isWhole) yield query("A", full, ips);
+      if (found.length === 0) continue;
+      yield query("AAAA", full, found.flatMap(ipv6Of));
+      // Docker has no order among a container's networks.
+      if (network === own[0] && (own.length === 1 || !isDocker(from))) yield query("A", name, ips);
+    }
+  }
+}
+
+/** docs/reference/network-reference.md, for an underlay of 1500 bytes. */
+function* mtus(model: Model, from: Party): Generator<Probe> {
+  for (const { party, network, device } of model.endpoints) {
+    if (party !== from || device === undefined) continue;
+    const bytes = network.mtuBytes ?? (network.isEncrypted ? 1416 : 1450);
+    yield { from, kind: "mtu", to: device, right: [`${bytes}`] };
+  }
+}

@@ -1,0 +1,222 @@
+/**
+ * What the users' commands have made so far, in the terms of the manual. The model imports no code of the program,
+ * and takes only subnets, IPv4 addresses and the names of interfaces from it.
+ *
+ * @module
+ */
+import type { ClusterHost } from "../lab/cluster/cluster.ts";
+
+/** There are few names and ports, so that workloads often get what a different one has had. */
+export const NAMES = ["web", "db", "app", "vpn", "job"];
+export const ALIASES = ["api", "pool"];
+/** Every party listens on these ports. */
+export const LISTENERS = ["80/tcp", "81/tcp", "80/udp"];
+/** The ports that workloads may publish. Each leads to port 80. */
+export const PORTS = [
+  { number: 8080, protocol: "tcp", isIngress: false },
+  { number: 8081, protocol: "udp", isIngress: false },
+  { number: 9000, protocol: "tcp", isIngress: true },
+  { number: 9001, protocol: "udp", isIngress: true },
+] as const;
+
+/** The hosts' default router and name server. It is no member. */
+export const ROUTER = "192.0.2.53";
+/** A LAN behind a host, with the machine `lan`. */
+export const LAN = { prefix: "192.168.7.0/24", address: "192.168.7.20", via: "host2" };
+/** A prefix of which each workload called `vpn` has an address. */
+export const VPN = { prefix: "172.20.0.0/24", address: "172.20.0.20", via: "vpn" };
+
+/** The IPv6 address that a machine on the underlay has beside this one. */
+export const underlay6 = (address: string): string => `2001:db8::${address.split(".")[3]}`;
+
+export interface Rule {
+  readonly from: string;
+  readonly to: string;
+  /** Empty: all ports. */
+  readonly port: string;
+  nodes: readonly ClusterHost[];
+}
+
+export interface Network {
+  readonly name: string;
+  /** How its addresses begin: `10.64.0.` */
+  readonly stem: string;
+  stem6?: string;
+  readonly isInternal: boolean;
+  readonly isEncrypted: boolean;
+  denies: boolean;
+  rules: Rule[];
+  allowedHosts?: readonly ClusterHost[];
+  mtuBytes?: number;
+}
+
+export type Port = (typeof PORTS)[number] & { readonly hasIpv6: boolean };
+export type RuntimeName = "netns" | "exec" | "docker";
+
+/** What a user asks for when a workload starts. */
+export interface Request {
+  readonly id: string;
+  readonly host: ClusterHost;
+  readonly runtime: RuntimeName;
+  readonly networks: readonly Network[];
+  /** May be empty. */
+  readonly name: string;
+  /** They hold on the first network. */
+  readonly aliases: readonly string[];
+  readonly ports: readonly Port[];
+}
+
+/** A workload, a host or an outside machine. It sends probes, and answers them with its ID. */
+export interface Party {
+  readonly id: string;
+  readonly host: ClusterHost;
+  /** The process number of its server, on its host. */
+  pid: number;
+  readonly request?: Request;
+}
+
+export type Workload = Required<Party>;
+
+export interface Endpoint {
+  readonly party: Party;
+  readonly network: Network;
+  readonly ip: string;
+  name: string;
+  readonly aliases: readonly string[];
+  /** Only a workload has it. */
+  readonly device?: string;
+  /** Only a host's interface has it. */
+  readonly open?: readonly string[];
+}
+
+/** A workload that has ended, and what it had. */
+export interface Stopped {
+  readonly request: Request;
+  readonly endpoints: readonly Endpoint[];
+}
+
+export interface Route {
+  readonly to: typeof LAN;
+  readonly network: Network;
+  readonly host: ClusterHost;
+}
+
+export class Model {
+  readonly hosts: readonly ClusterHost[];
+  managers: ClusterHost[];
+  networks: Network[] = [];
+  parties: Party[] = [];
+  endpoints: Endpoint[] = [];
+  routes: Route[] = [];
+  /** Workloads that a later step starts again. No new workload asks for their names and ports. */
+  stopped: Stopped[] = [];
+  /** Hosts whose agent is off or has no link. */
+  away: readonly ClusterHost[] = [];
+  /** Hosts that reach no leader. */
+  offline: readonly ClusterHost[] = [];
+  /** The underlay addresses that differ from a host's first one. */
+  readonly leases = new Map<ClusterHost, string>();
+
+  constructor(hosts: readonly ClusterHost[], managers: number) {
+    this.hosts = hosts;
+    this.managers = hosts.slice(0, managers);
+  }
+
+  /** The hosts that are not away. */
+  get present(): ClusterHost[] {
+    return this.hosts.filter((host) => !this.away.includes(host));
+  }
+
+  /** The hosts that have a leader. */
+  get online(): ClusterHost[] {
+    return this.present.filter((host) => !this.offline.includes(host));
+  }
+
+  /** Whether all hosts have a leader. */
+  get isWhole(): boolean {
+    return this.online.length === this.hosts.length;
+  }
+
+  /** Those of all workloads that run or will run again. */
+  get requests(): Request[] {
+    return [...this.workloads(), ...this.stopped].map(({ request }) => request);
+  }
+
+  addressOf(host: ClusterHost): string {
+    return this.leases.get(host) ?? host.address;
+  }
+
+  workloads(on: readonly ClusterHost[] = this.hosts): Workload[] {
+    return this.parties.filter((party): party is Workload =>
+      party.request !== undefined && on.includes(party.host)
+    );
+  }
+
+  networksFor(host: ClusterHost): Network[] {
+    return this.networks.filter(({ allowedHosts }) => allowedHosts?.includes(host) ?? true);
+  }
+
+  endpointsOn(network: Network): Endpoint[] {
+    return this.endpoints.filter((endpoint) => endpoint.network === network);
+  }
+
+  endpointOf(party: Party, network: Network): Endpoint | undefined {
+    return this.endpointsOn(network).find((endpoint) => endpoint.party === party);
+  }
+
+  named(network: Network, name: string): Endpoint[] {
+    return this.endpointsOn(network).filter((one) => [one.name, ...one.aliases].includes(name));
+  }
+
+  /** Whether no workload has this name, or would ask for it at its next start. */
+  isFree(network: Network, name: string): boolean {
+    return this.named(network, name).length === 0 &&
+      !this.requests.some((one) => one.name === name && one.networks.includes(network));
+  }
+
+  /** The endpoint through which a route leads at present. A route is bound to its host. */
+  routerOf({ network, to, host }: Route): Endpoint | undefined {
+    return this.named(network, to.via).find(({ party }) => party.host === host);
+  }
+
+  /** Whether the rules let a connection begin. A string is the prefix of a route. */
+  allows(network: Network, from: Endpoint | string, to: Endpoint | string, port: string): boolean {
+    const matches = (term: string, side: Endpoint | string, { nodes }: Rule): boolean => {
+      if (term === "any") return true;
+      if (typeof side === "string") return term === side;
+      if (side.open !== undefined) return term === `host:${side.name}`;
+      return this.named(network, term).includes(side) &&
+        (nodes.length === 0 || nodes.includes(side.party.host));
+    };
+    return !network.denies ||
+      network.rules.some((rule) =>
+        matches(rule.from, from, rule) && matches(rule.to, to, rule) &&
+        ["", port].includes(rule.port)
+      );
+  }
+
+  /** A host that joins again is a new node, so it has none of the rights of the old one. */
+  forgetMember(host: ClusterHost): void {
+    this.endpoints = this.endpoints.filter(({ party }) => party.host !== host);
+    this.routes = this.routes.filter((route) => route.host !== host);
+    for (const network of this.networks) {
+      network.allowedHosts &&= without(network.allowedHosts, host);
+      network.rules = network.rules.filter(({ from, to, nodes }) =>
+        ![from, to].includes(`host:${host.name}`) && !(nodes.length === 1 && nodes[0] === host)
+      );
+      for (const rule of network.rules) rule.nodes = without(rule.nodes, host);
+    }
+  }
+
+  /** Takes a workload out of the model. */
+  forget(workload: Workload): Stopped {
+    const endpoints = this.endpoints.filter(({ party }) => party === workload);
+    this.endpoints = without(this.endpoints, ...endpoints);
+    this.parties = without(this.parties, workload);
+    return { request: workload.request, endpoints };
+  }
+}
+
+export function without<T>(list: readonly T[], ...gone: readonly T[]): T[] {
+  return list.filter((item) => !gone.includes(item));
+}
