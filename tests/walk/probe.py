@@ -16,7 +16,6 @@ QUERY_TYPES = {"A": 1, "AAAA": 28}
 
 def open_socket(family, kind):
     opened = socket.socket(family, kind)
-    opened.setsockopt(SOL_SOCKET, socket.SO_REUSEADDR, 1)
     opened.setblocking(False)
     return opened
 
@@ -73,6 +72,7 @@ def send(client, kind, to, port, text):
     import zlib
     if kind == "udp":
         # Always from the same port, so that a stale entry of conntrack shows.
+        client.setsockopt(SOL_SOCKET, socket.SO_REUSEADDR, 1)
         client.bind(("", 61000 + zlib.crc32(f"{to} {port}".encode()) % 4000))
     try:
         client.connect((to, port))
