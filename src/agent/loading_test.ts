@@ -58,6 +58,8 @@ Deno.test("a worker's agent loads no code of the manager's part", async () => {
     /^src\/protocol\/http\/document\.ts/,
     /^src\/lib\/tls\/listening\/listener\.ts/,
     /node-server/,
+    /yaml/,
+    /smol-toml/,
     /parseargs/,
   ];
   assert.deepEqual(await matching(await loadedBy("src/agent/daemon.ts"), others), []);

@@ -32,7 +32,9 @@ import {
   unconfigure,
   writeSetting,
 } from "./pod_files.ts";
-import { clusterDns, firstConfiguration, hasKubelet, runtimeDirectories } from "./runtime.ts";
+import { firstConfiguration, hasKubelet } from "./runtime.ts";
+
+type RuntimeSettings = typeof import("./runtime_settings.ts");
 
 /** How long a configuration that someone has removed stays away. */
 const CHECK_MS = 10_000;
@@ -66,6 +68,8 @@ export class KubernetesNode {
   /** The end of the last command. Commands run one at a time, and no check runs meanwhile. */
   #turn: Promise<unknown> = Promise.resolve();
   #commands = 0;
+  /** Null until this host needs them. */
+  #runtime: RuntimeSettings | null = null;
   /** Why the last check has failed. */
   #failure: string | null = null;
   /** What the last check has seen as wanted, as JSON; null: Kubernetes is not enabled. */
@@ -92,6 +96,7 @@ export class KubernetesNode {
   /** Gives the pods this network. @throws {HostError} `in-use`, or why the host cannot be attached */
   enable(request: KubernetesRequest, signal: AbortSignal): Promise<KubernetesStatus> {
     return this.#command(async () => {
+      const runtime = await this.#loadRuntime();
       const { agent: { interfaces }, files, clock } = this.#options;
       const own = this.#interface();
       if (own !== undefined && own.networkName !== request.network) {
@@ -100,7 +105,7 @@ export class KubernetesNode {
         throw new HostError("in-use", message, { field: "/network" });
       }
       const earlier = readSetting(files);
-      const setting = { ...chooseDirectories(request), prefix: earlier?.prefix ?? null };
+      const setting = { ...chooseDirectories(request, runtime), prefix: earlier?.prefix ?? null };
       if (own === undefined) this.#requireNoPods();
       await interfaces.attach(request.network, { hasPods: true, force: request.force }, signal);
       if (earlier !== null && earlier.configDirectory !== setting.configDirectory) {
@@ -156,9 +161,10 @@ export class KubernetesNode {
     if (this.#commands > 0) return [];
     if (this.#failure !== null) return faultIf("pods-broken", this.#failure);
     const setting = this.#checked === null ? null : readSetting(this.#options.files);
-    if (setting !== null) return nodeFaults(this.#look(setting));
-    if (!hasKubelet()) return [];
-    const { config } = runtimeDirectories();
+    const runtime = setting !== null || hasKubelet() ? this.#runtimeIfLoaded() : null;
+    if (runtime === null) return [];
+    if (setting !== null) return nodeFaults(this.#look(setting, runtime));
+    const { config } = runtime.runtimeDirectories();
     const hasPodNetwork = (this.#options.agent.projection()?.serviceRanges ?? []).length > 0;
     return isThere(config)
       ? strayNodeFaults(config, firstConfiguration(config), { hasPodNetwork })
@@ -178,6 +184,19 @@ export class KubernetesNode {
   /** Stops; the pods keep their network. */
   close(): void {
     this.#checks.close();
+  }
+
+  async #loadRuntime(): Promise<RuntimeSettings> {
+    return this.#runtime = await import("./runtime_settings.ts");
+  }
+
+  /** Null at first: a check follows as soon as the module is there. */
+  #runtimeIfLoaded(): RuntimeSettings | null {
+    if (this.#runtime !== null) return this.#runtime;
+    this.#loadRuntime().then(() => this.#checks.want(), (error) => {
+      this.#failure = `The runtime's settings cannot be read: ${messageOf(error)}`;
+    });
+    return null;
   }
 
   #command(work: () => Promise<void>): Promise<KubernetesStatus> {
@@ -251,8 +270,9 @@ export class KubernetesNode {
     const { pods, obstacle } = this.#wanted();
     this.#checked = setting && JSON.stringify({ pods, obstacle });
     if (setting === null) return;
+    const runtime = this.#runtimeIfLoaded();
     if (obstacle === NO_PREFIX) unconfigure(setting);
-    if (pods === null || obstacle !== null) return;
+    if (pods === null || obstacle !== null || runtime === null) return;
     const { prefix, mtuBytes } = pods;
     if (setting.prefix !== prefix) {
       if (setting.prefix !== null) {
@@ -262,7 +282,8 @@ export class KubernetesNode {
       setting = { ...setting, prefix };
       writeSetting(files, setting);
     }
-    if (configure(options, setting, { ...pods, hasBandwidth: hasPlugin(setting, "bandwidth") })) {
+    const hasBandwidth = hasPlugin(pluginDirectoriesOf(setting, runtime), "bandwidth");
+    if (configure(options, setting, { ...pods, hasBandwidth })) {
       logger.info("The pods have a new CNI configuration", { prefix, mtuBytes });
     }
     // A bridge that is wider than a pod would drop what the host should have refused as too large.
@@ -272,28 +293,32 @@ export class KubernetesNode {
     if (fits && isOwnBridge(bridge.prefixes, setting)) setPodBridgeMtu(host, mtuBytes);
   }
 
-  #look(setting: PodSetting): NodeSight {
+  #look(setting: PodSetting, runtime: RuntimeSettings): NodeSight {
     const { host } = this.#options;
     const { pods, obstacle } = this.#wanted();
     const { configDirectory } = setting;
+    const pluginDirectories = pluginDirectoriesOf(setting, runtime);
     return {
       pods,
       obstacle: isConfigured(setting) ? null : obstacle,
       configDirectory,
       first: firstConfiguration(configDirectory),
-      pluginDirectories: pluginDirectoriesOf(setting),
-      missingPlugins: PLUGINS.filter((name) => !hasPlugin(setting, name)),
-      missingAdded: addedPlugins(setting).filter((name) => !hasPlugin(setting, name)),
+      pluginDirectories,
+      missingPlugins: PLUGINS.filter((name) => !hasPlugin(pluginDirectories, name)),
+      missingAdded: addedPlugins(setting).filter((name) => !hasPlugin(pluginDirectories, name)),
       cutOff: cutOffLeases(this.#options),
       bridge: readPodBridge(host),
       forwards: forwards(host),
-      clusterDns: clusterDns(),
+      clusterDns: runtime.clusterDns(),
     };
   }
 }
 
 /** @throws {HostError} `invalid-value` if the configuration cannot go there */
-function chooseDirectories(request: KubernetesRequest): Omit<PodSetting, "prefix"> {
+function chooseDirectories(
+  request: KubernetesRequest,
+  { runtimeDirectories }: RuntimeSettings,
+): Omit<PodSetting, "prefix"> {
   const { configDirectory = runtimeDirectories().config, pluginDirectory = null } = request;
   try {
     firstConfiguration(configDirectory);
@@ -304,12 +329,15 @@ function chooseDirectories(request: KubernetesRequest): Omit<PodSetting, "prefix
   return { configDirectory: configDirectory.replace(/(?<=.)\/+$/, ""), pluginDirectory };
 }
 
-function pluginDirectoriesOf({ pluginDirectory }: PodSetting): readonly string[] {
+function pluginDirectoriesOf(
+  { pluginDirectory }: PodSetting,
+  { runtimeDirectories }: RuntimeSettings,
+): readonly string[] {
   return pluginDirectory ? [pluginDirectory] : runtimeDirectories().plugins;
 }
 
-function hasPlugin(setting: PodSetting, name: string): boolean {
-  return pluginDirectoriesOf(setting).some((directory) => isThere(`${directory}/${name}`));
+function hasPlugin(directories: readonly string[], name: string): boolean {
+  return directories.some((directory) => isThere(`${directory}/${name}`));
 }
 
 function forwards(host: Host): boolean {

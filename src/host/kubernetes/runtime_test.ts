@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { firstConfiguration, parseClusterDns, parseCniDirectories } from "./runtime.ts";
+import { firstConfiguration } from "./runtime.ts";
+import { parseClusterDns, parseCniDirectories } from "./runtime_settings.ts";
 
 Deno.test("containerd's directories are read from each form of its settings", () => {
   const usual = { config: "/etc/cni/net.d", plugins: ["/opt/cni/bin"] };
@@ -35,4 +36,14 @@ Deno.test("the first configuration may be a link that leads nowhere, but no dire
   } finally {
     Deno.removeSync(directory, { recursive: true });
   }
+});
+
+Deno.test("settings are read as their formats define them, and not line by line", () => {
+  assert.deepEqual(
+    parseCniDirectories('[a]\ncni.conf_dir = "/c"\ncni."bin_dirs" = [\n # "/old",\n "/new"]'),
+    { config: "/c", plugins: ["/new"] },
+  );
+  assert.equal(parseClusterDns("clusterDNS: # both\n- fd00::a\n- 10.96.0.10"), "10.96.0.10");
+  assert.equal(parseClusterDns('{"clusterDNS": ["10.96.0.10"]}'), "10.96.0.10");
+  assert.equal(parseClusterDns("clusterDNS: ["), null);
 });
