@@ -6,6 +6,7 @@
 import { MEMBERSHIP_FAULTS } from "./faults/membership.ts";
 import { PACKET_FAULTS } from "./faults/packets.ts";
 import { RESOURCE_FAULTS } from "./faults/resources.ts";
+import { SERVICE_FAULTS } from "./faults/services.ts";
 import { WORKLOAD_FAULTS } from "./faults/workloads.ts";
 import type { FaultRows } from "./faults/row.ts";
 
@@ -14,4 +15,5 @@ export const FAULT_TABLE: FaultRows = {
   ...PACKET_FAULTS,
   ...WORKLOAD_FAULTS,
   ...RESOURCE_FAULTS,
+  ...SERVICE_FAULTS,
 };

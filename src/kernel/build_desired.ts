@@ -26,6 +26,8 @@ import type {
   NameServerAddress,
   RemoteEndpoint,
 } from "./round/desired.ts";
+import { buildBalancer } from "./services/desired.ts";
+import { gatewayWorkloadsOf } from "./services/gateway_workload.ts";
 
 /**
  * Joins the cluster's projection with this host's attachments. Returns a network for each one in the
@@ -52,16 +54,19 @@ export function buildDesired(
   const { encryptions, ...ipsec } = buildIpsec(projection, reachOf);
   const hostInterfaces = buildHostInterfaces(projection, endpoints);
   const subnets = buildSubnets(projection, attachments, hostInterfaces, managers);
+  const built = projection.networks.map((network): DesiredNetwork => ({
+    ...buildNetwork(node, network),
+    encryption: encryptions.get(network.id) ?? null,
+    ...buildRemotes(projection, network, reachOf),
+    ...(network.services &&
+      { balancer: buildBalancer(projection, network, routesBehind(network, endpoints)) }),
+  }));
   return {
     ...ipsec,
-    networks: projection.networks.map((network) => ({
-      ...buildNetwork(node, network),
-      encryption: encryptions.get(network.id) ?? null,
-      ...buildRemotes(projection, network, reachOf),
-    })),
+    networks: built,
     endpoints,
     ...(hostInterfaces.length === 0 ? {} : { hostInterfaces }),
-    gateway: buildGateway(projection, endpoints),
+    gateway: buildGateway(projection, endpoints, built.flatMap(gatewayWorkloadsOf)),
     subnets: ipsec.far === undefined ? subnets : withFarPrefix(subnets),
   };
 }
@@ -125,6 +130,15 @@ function buildRoutes({ routes = [], endpoints }: ProjectedNetwork): readonly Des
   });
 }
 
+function routesBehind(
+  { id }: ProjectedNetwork,
+  endpoints: readonly DesiredEndpoint[],
+): readonly Required<DesiredRoute>[] {
+  return endpoints.filter(({ networkId }) => networkId === id).flatMap(({ ip: via, behind = [] }) =>
+    behind.map(({ prefix }) => ({ prefix, via }))
+  );
+}
+
 function buildNetwork(
   node: Projection["node"],
   network: ProjectedNetwork,
@@ -143,7 +157,17 @@ function buildNetwork(
     nameServer: nameServerOf(network),
     ...projectedOptionsOf(network),
     ...(routed.length > 0 && { routed }),
-    ...(rules && { rules: { ...rules, nodeId: node.id, subnet, subnet6, endpoints } }),
+    ...(rules &&
+      {
+        rules: {
+          ...rules,
+          nodeId: node.id,
+          subnet,
+          subnet6,
+          endpoints,
+          ...(network.services && { hasServices: true }),
+        },
+      }),
   };
 }
 

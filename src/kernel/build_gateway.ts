@@ -6,7 +6,13 @@ import type {
   Projection,
   PublishedPort,
 } from "../model/mod.ts";
-import { ALL_OF_IPV6, CARRIER_PORT, isForIpv6, MIN_IPV6_MTU_BYTES } from "../protocol/mod.ts";
+import {
+  ALL_OF_IPV6,
+  CARRIER_PORT,
+  isForIpv6,
+  MIN_IPV6_MTU_BYTES,
+  readinessIn,
+} from "../protocol/mod.ts";
 import { buildRefused, routesOf } from "./build_subnets.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
 import {
@@ -26,6 +32,7 @@ interface Joined {
   readonly endpoint: DesiredEndpoint;
   readonly projected: ProjectedEndpoint;
   readonly network: ProjectedNetwork;
+  readonly isReady: boolean;
 }
 
 /**
@@ -35,7 +42,9 @@ interface Joined {
 export function buildGateway(
   projection: Projection,
   endpoints: readonly DesiredEndpoint[],
+  balancers: readonly GatewayWorkload[] = [],
 ): DesiredGateway {
+  const readinessOf = readinessIn(projection);
   const { plainVxlanPort, networks, ingress, transit, sites } = projection;
   const byId = new Map(networks.map((network) => [network.id, network]));
   const workloads = new Map<string, Joined[]>();
@@ -46,7 +55,8 @@ export function buildGateway(
     const projected = network && findOrdered(network.endpoints, ({ id }) => id, endpoint.id);
     if (network === undefined || !projected) continue;
     const key = formatTarget(endpoint.target);
-    workloads.set(key, [...workloads.get(key) ?? [], { endpoint, projected, network }]);
+    const isReady = readinessOf(endpoint.id) === undefined;
+    workloads.set(key, [...workloads.get(key) ?? [], { endpoint, projected, network, isReady }]);
   }
   const all = [...workloads.values()];
   const needing = all.filter((joined) =>
@@ -63,12 +73,16 @@ export function buildGateway(
     ]),
   ];
   const inFamily = (family: IpFamily) => {
-    const own = needing.flatMap((joined) => buildWorkload(family, joined, ingress) ?? []);
+    const own = [
+      ...needing.flatMap((joined) => buildWorkload(family, joined, ingress) ?? []),
+      ...balancers.map((one) => family === 4 ? one : { ...one, addresses: [], ports: [] }),
+    ];
+    const sealed = family === 4 ? balancers.filter(({ id }) => byId.get(id)?.encryption) : [];
     return {
       workloads: own,
       forwarded: ingress.flatMap((port) => buildForwarded(family, port, targetsOf(port), own)),
       tunnels: isRouted ? tunnels.map(widenForIpv6) : family === 4 ? tunnels : [],
-      ...buildEncrypted(family, ingress, all.flat()),
+      ...buildEncrypted(family, ingress, all.flat(), sealed),
       vxlanPorts,
     };
   };
@@ -76,7 +90,7 @@ export function buildGateway(
   const ipv4 = {
     ...own,
     overlayPrefixes: buildRefused(projection),
-    ...buildNetworks(projection, endpoints, needing),
+    ...buildNetworks(projection, endpoints, needing, balancers),
   };
   const { subnets6 } = projection;
   // Only a relayed port asks for IPv6 in a cluster whose networks have none.
@@ -121,6 +135,7 @@ function buildNetworks(
   { networks: projected, node }: Projection,
   endpoints: readonly DesiredEndpoint[],
   joined: readonly (readonly Joined[])[],
+  balancers: readonly GatewayWorkload[],
 ): Pick<DesiredGateway, "networks"> {
   const ofHost = endpoints.flatMap(({ networkId, target }) =>
     target.kind === "host" && target.openPorts.length > 0 ? [{ networkId, ...target }] : []
@@ -132,7 +147,8 @@ function buildNetworks(
     const ports = isOpen && ofHost.find(({ networkId }) => networkId === network.id)?.openPorts;
     if (routed.length === 0 && !ports) return [];
     const workloads = joined.filter((all) => all.some((one) => one.network === network))
-      .flatMap(([first]) => first?.endpoint.id ?? []);
+      .flatMap(([first]) => first?.endpoint.id ?? [])
+      .concat(balancers.flatMap(({ id }) => id === network.id ? id : []));
     const opened = ports ? { opened: { address: node.vtepAddress, ports } } : {};
     return workloads.length === 0 ? [] : [{ vni: network.vni, workloads, routed, ...opened }];
   });
@@ -144,12 +160,15 @@ function buildEncrypted(
   family: IpFamily,
   ingress: readonly IngressPort[],
   joined: readonly Joined[],
+  balancers: readonly GatewayWorkload[],
 ): Pick<DesiredGateway, "encrypted"> {
   const ports = ingress.filter(({ isEncrypted }) => isEncrypted)
     .map(({ protocol, hostPort }) => ({ protocol, hostPort }));
   const addresses = joined.filter(({ network, projected }) =>
     network.encryption !== null && projected.ports.some(({ mode }) => mode === "ingress")
-  ).flatMap((one) => addressIn(family, one) ?? []);
+  ).flatMap((one) => addressIn(family, one) ?? []).concat(
+    balancers.flatMap((one) => one.addresses),
+  );
   return ports.length + addresses.length === 0 ? {} : { encrypted: { ports, addresses } };
 }
 
@@ -193,7 +212,11 @@ function buildPorts(
       ...further.map((hostAddress) => ({ ...port, hostAddress, isUnasked: true as const })),
     ];
   });
-  const target = { endpointId, ip: addressIn(family, joined) ?? ip };
+  const target = {
+    endpointId,
+    ip: addressIn(family, joined) ?? ip,
+    ...(!joined.isReady && { isStandby: true as const }),
+  };
   return opened.flatMap((port) =>
     portIn(family, { ...port, ...target }, { hasIpv6: ip6 !== undefined })
   );

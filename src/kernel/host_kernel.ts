@@ -25,6 +25,7 @@ import { type KernelPart, Round } from "./round/kernel_part.ts";
 import { Problems } from "./round/problems.ts";
 import type { Problem, ReconcileResult } from "./round/result.ts";
 import { RulesPart } from "./rules/rules_part.ts";
+import { ServicesPart } from "./services/services_part.ts";
 import { SubnetPart } from "./subnet_part.ts";
 import { TrackingPart } from "./tracking_part.ts";
 
@@ -32,6 +33,7 @@ import { TrackingPart } from "./tracking_part.ts";
 export class HostKernel {
   readonly slicer: Slicer;
   readonly rules: Pick<RulesPart, "readCounts">;
+  readonly services: Pick<ServicesPart, "readUse">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
   /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
@@ -107,6 +109,8 @@ export class HostKernel {
     });
     const rules = new RulesPart({ host, sandboxes, slicer, support, onNews: onChange });
     this.rules = rules;
+    const services = new ServicesPart({ host, sandboxes, slicer, names, onNews: onChange });
+    this.services = services;
     const farMembers = new FarMembersPart(farSide, { ...ofHost, support });
     this.#parts = [
       support,
@@ -125,6 +129,7 @@ export class HostKernel {
       farMembers,
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
       rules,
+      services,
       new PiecesPart(host, sandboxes, onChange),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
       new EndpointPart({

@@ -13,6 +13,8 @@ export interface NameService {
    * @throws when the address is missing or in use
    */
   open(sandbox: Namespace, networkId: Id, ip: string): Cancel;
+  /** Says whether this kernel can have virtual IPs. If not, a service's name has to lead to its replicas. */
+  useVirtualIps?(isPossible: boolean): void;
 }
 
 /** Has the names of each network answered in its sandbox. */

@@ -6,7 +6,7 @@ import {
   shortageOf,
   untilBeatMs,
 } from "../base/mod.ts";
-import type { Fault, RuleCounts } from "../model/mod.ts";
+import type { Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
@@ -132,6 +132,11 @@ export class Reconciler {
   /** What the kernel has counted on a network that is not open; null when it has no rules for it. */
   ruleCounts(networkId: Id): Promise<RuleCounts | null> {
     return Promise.try(() => this.#kernel.rules.readCounts(networkId));
+  }
+
+  /** Whether the kernel still uses the replica with this address; null: it cannot tell now. */
+  replicaUse(networkId: Id, ip: string): Promise<ReplicaUse | null> {
+    return this.#kernel.services.readUse(networkId, ip);
   }
 
   /** Reads everything again and returns what would be done now, one operation a line. Changes nothing. */

@@ -124,6 +124,12 @@ export interface FaultArguments {
   "rules-table-filling": "share";
   /** On the network that is the subject, a datagram that must not be fragmented cannot go to other sites in pieces. */
   "no-pieces": "reason";
+  /** The kernel lacks a part that virtual IPs need. */
+  "virtual-ips-unavailable": "reason";
+  /** It lacks the part with which a connection leaves a replica that does not answer. */
+  "service-retry-unavailable": never;
+  /** The workload that is the subject shares a name or serves a service, and fails a check. */
+  "replica-failing": "reason";
   /** The leader's thread has been nearly full for minutes. */
   "leader-busy": "share";
   /** Nothing listens at the address of `agent run --metrics`. */

@@ -61,6 +61,14 @@ export type WorkloadTrouble = "starting" | "unhealthy" | "check-failed" | "pause
  */
 export type UnreadyReason = WorkloadTrouble | "drained" | "silent" | "unreachable";
 
+/** How one host's kernel uses a replica. */
+export interface ReplicaUse {
+  /** Whether it may give the replica new connections. */
+  readonly isChosen: boolean;
+  /** Number of open TCP connections that it has passed to the replica. */
+  readonly connections: number;
+}
+
 /** The commands about services. */
 export interface ServiceCommands {
   /** Makes a service, or replaces the terms of one, which keeps its address. Absent `ip`: the highest free one. */

@@ -132,10 +132,13 @@ export {
   CHECK_PATH,
   formatServiceCheck,
   formatServicePort,
+  holdersOf,
   isReplicaOf,
   MAX_SERVICE_ITEMS,
   MAX_SERVICES,
+  replicasIn,
 } from "./services/terms.ts";
+export { chooseBackends, readinessIn, type ReadinessOf } from "./services/backends.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {

@@ -8,7 +8,13 @@ import {
   type ReconcileResult,
   type ReconcilerOptions,
 } from "../../kernel/mod.ts";
-import type { KnownFault, LocalEndpoint, Projection, RuleCounts } from "../../model/mod.ts";
+import type {
+  KnownFault,
+  LocalEndpoint,
+  Projection,
+  ReplicaUse,
+  RuleCounts,
+} from "../../model/mod.ts";
 import type { Overlay, OverlayStatus } from "../mod.ts";
 import type { LastingNames } from "../names/mod.ts";
 import { reduceToIpv4 } from "./ipv4_only.ts";
@@ -109,6 +115,11 @@ export class ReconciledOverlay implements Overlay {
   /** What the rules of a network have counted here. */
   ruleCounts(networkId: Id): Promise<RuleCounts | null> {
     return this.#reconciler.ruleCounts(networkId);
+  }
+
+  /** Whether the kernel still uses a replica. */
+  replicaUse(networkId: Id, ip: string): Promise<ReplicaUse | null> {
+    return this.#reconciler.replicaUse(networkId, ip);
   }
 
   /** Figures of the reconciler since the start. */

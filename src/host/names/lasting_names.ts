@@ -46,6 +46,8 @@ export class LastingNames implements NameService {
   /** The sockets that were opened at the start, until the reconciler takes them over. */
   readonly #early = new Map<string, Cancel>();
   #unwritten: Names | null = null;
+  #newest: Names | null = null;
+  #lacksVirtualIps = false;
 
   /** Begins to answer with the names of the last process, in the sandboxes that it has left. */
   constructor(ports: Ports) {
@@ -63,9 +65,13 @@ export class LastingNames implements NameService {
 
   /** Answers with these names from now on. */
   update({ networks, absent = [] }: Projection, local: readonly LocalEndpoint[]): void {
-    this.#ports.server.update({ networks, absent }, local);
-    this.#unwritten = { networks, absent, local };
-    this.#writes.later(WRITE_DELAY_MS);
+    this.#answerWith({ networks, absent, local });
+  }
+
+  useVirtualIps(isPossible: boolean): void {
+    if (this.#lacksVirtualIps === !isPossible) return;
+    this.#lacksVirtualIps = !isPossible;
+    if (this.#newest !== null) this.#answerWith(this.#newest);
   }
 
   open(sandbox: Namespace, networkId: Id, ip: string): Cancel {
@@ -88,9 +94,16 @@ export class LastingNames implements NameService {
     this.#write();
   }
 
+  #answerWith(names: Names): void {
+    this.#unwritten = this.#newest = { ...names, lacksVirtualIps: this.#lacksVirtualIps };
+    this.#ports.server.update(this.#newest, names.local);
+    this.#writes.later(WRITE_DELAY_MS);
+  }
+
   #resume(names: Names & { readonly v?: unknown }): void {
     requireFormat(NAMES_FILE, names.v, 1);
     const { host, server, service } = this.#ports;
+    this.#lacksVirtualIps = names.lacksVirtualIps === true;
     server.former.restore(names.former ?? []);
     server.update(names, names.local);
     for (const { id, name, subnet } of names.networks) {
@@ -126,16 +139,17 @@ function keyOf({ identity }: Namespace, networkId: Id): string {
 
 /** Copies field by field, because the networks of a projection have secrets. */
 function encodeNames(
-  { networks, absent = [], local }: Names,
+  { networks, absent = [], local, lacksVirtualIps }: Names,
   former: readonly FormerName[],
 ): Uint8Array {
   const names: Names = {
-    networks: networks.map(({ id, name, internal, subnet, subnet6, endpoints }) => ({
+    networks: networks.map(({ id, name, internal, subnet, subnet6, endpoints, services }) => ({
       id,
       name,
       internal,
       subnet,
       ...(subnet6 && { subnet6 }),
+      ...(services && { services }),
       endpoints: endpoints.map(({ id, name, aliases, ip, nodeId }) => ({
         id,
         name,
@@ -147,6 +161,7 @@ function encodeNames(
     absent,
     local,
     former,
+    ...(lacksVirtualIps && { lacksVirtualIps }),
   };
   return encodeUtf8(JSON.stringify(names));
 }

@@ -167,8 +167,10 @@ export interface WorkloadPort extends PublishedPort, Relayable {
   readonly endpointId: Id;
   /** Its address. */
   readonly ip: string;
-  /** Only a different endpoint that shares the port has asked for this family. */
+  /** Only a different endpoint that shares the port has asked for this family, or a service has. */
   readonly isUnasked?: true;
+  /** It is not ready. It gets new connections to an ingress port only if they have no other target. */
+  readonly isStandby?: true;
 }
 
 /** The endpoint that fails without this port; null: the host only does not publish it. */

@@ -76,7 +76,7 @@ export function publishedElements(workloads: readonly GatewayWorkload[]): readon
 /** The elements of {@linkcode INGRESS}. */
 export function ingressElements(workloads: readonly GatewayWorkload[]): readonly NftKey[] {
   return [...groupByPort(workloads).values()].flatMap((sharing) =>
-    shareBuckets(sharing).map((
+    shareBuckets(sharing.some(isServing) ? sharing.filter(isServing) : sharing).map((
       { protocol, hostPort, ip, port },
       bucket,
     ) => [PROTOCOLS[protocol], hostPort, bucket, IpAddress.parse(ip), port])
@@ -122,12 +122,19 @@ export function forwardedElements(
 ): readonly NftKey[] {
   const own = groupByPort(workloads);
   return once(forwarded).filter(({ hosts }) => hosts.length > 0).flatMap((port) =>
-    shareBuckets([...own.get(keyOf(port)) ?? [], ...port.hosts]).flatMap((target, bucket) =>
+    shareBuckets([...own.get(keyOf(port))?.filter(isServing) ?? [], ...port.hosts]).flatMap((
+      target,
+      bucket,
+    ) =>
       typeof target === "string" && peers.has(target)
         ? [[PROTOCOLS[port.protocol], port.hostPort, bucket, markOf(target)]]
         : []
     )
   );
+}
+
+function isServing({ isStandby }: WorkloadPort): boolean {
+  return isStandby !== true;
 }
 
 /** The target of each bucket. */

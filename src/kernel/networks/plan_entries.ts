@@ -1,6 +1,7 @@
 import type { MacText } from "../../base/mod.ts";
 import { endpointOfAlias, networkAlias } from "../names.ts";
 import type { DesiredEndpoint, DesiredNetwork, RemoteEndpoint } from "../round/desired.ts";
+import { virtualNeighboursOf } from "../services/desired.ts";
 import { ipv6AddressesOf } from "./ipv6.ts";
 import { isOurs, type Sandbox, type VxlanEntry } from "./model.ts";
 import type { Device, Operation } from "./operation.ts";
@@ -44,7 +45,9 @@ export function planEntries(
     sides.push({ device: far, remotes: network.far?.remotes ?? [], found: sandbox.farEntries });
   }
   const remotes = new Set<MacText>();
-  const wantedNeighbours = new Set<string>();
+  const { balancer } = network;
+  const virtual = balancer === undefined ? [] : virtualNeighboursOf(balancer);
+  const wantedNeighbours = new Set(virtual.map(({ ip }) => ip));
   for (const side of sides) {
     for (const remote of side.remotes) {
       remotes.add(remote.mac);
@@ -55,6 +58,7 @@ export function planEntries(
   const alias = networkAlias(network.id);
   for (const [mac, { port, state }] of sandbox.bridgeEntries) {
     if (state === "permanent" || remotes.has(mac)) continue;
+    if (mac === balancer?.frontMac || mac === balancer?.backMac) continue;
     const link = sandbox.links.get(port);
     if (link === undefined || endpoints.get(link.name)?.mac === mac) continue;
     if (!isOurs(link, alias) && endpointOfAlias(link.alias) === null) continue;
@@ -77,6 +81,9 @@ export function planEntries(
     additions: [
       ...sides.flatMap((side) => planRemotes(side, sandbox, vxlan)),
       ...copies.flatMap((plan) => plan.additions),
+      ...virtual.filter(({ ip, mac }) => sandbox.neighbours.get(ip) !== mac).map((
+        one,
+      ): Operation => ({ kind: "replace-neighbour", ...one, device: vxlan })),
     ],
   };
 }

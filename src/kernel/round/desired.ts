@@ -10,6 +10,7 @@ import type {
 } from "../../model/mod.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
+import type { DesiredBalancer } from "../services/desired.ts";
 
 /** An endpoint on another host. */
 export interface RemoteEndpoint {
@@ -96,6 +97,8 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly nameServer: NameServerAddress;
   /** Absent: it is open. */
   readonly rules?: DesiredRules;
+  /** Absent: it has no services. */
+  readonly balancer?: DesiredBalancer;
   /** Endpoints on other hosts of this site, ordered by id. */
   readonly remotes: readonly RemoteEndpoint[];
   /** Absent: it has no endpoint in a different site. */
@@ -111,6 +114,8 @@ export interface DesiredRules extends ProjectedRules {
   readonly subnet: string;
   /** Absent: the network has only IPv4. */
   readonly subnet6?: string | undefined;
+  /** Whether the network has a balancer. */
+  readonly hasServices?: true;
   /** All of the network, ordered by id. */
   readonly endpoints: readonly ProjectedEndpoint[];
 }

@@ -26,15 +26,20 @@ export const BRIDGE_NETFILTER = [
 /** How long a silent connection lasts after one side has closed it. A server that never closes holds an entry that long. */
 const HALF_CLOSED_SECONDS = 3600;
 
+/** The settings of conntrack wherever it follows the connections of workloads. */
+export const TCP_TRACKING: readonly (readonly [string, string])[] = [
+  // Conntrack misses the packets that pass while the network is open. It would then drop all later ones as out of window.
+  ["net/netfilter/nf_conntrack_tcp_be_liberal", "1"],
+  // A client may close its half and wait for the answer. By default, conntrack forgets it after one or two minutes.
+  ...["fin_wait", "close_wait"].map((state) =>
+    [`net/netfilter/nf_conntrack_tcp_timeout_${state}`, `${HALF_CLOSED_SECONDS}`] as const
+  ),
+];
+
 /** The settings of the network's namespace that go with a form, by name. */
 export function settingsOf({ family }: TableForm): ReadonlyMap<string, string> {
   return new Map([
     ...BRIDGE_NETFILTER.map((name) => [name, family === "inet" ? "1" : "0"] as const),
-    // Conntrack misses the packets that pass while the network is open. It would then drop all later ones as out of window.
-    ["net/netfilter/nf_conntrack_tcp_be_liberal", "1"],
-    // A client may close its half and wait for the answer. By default, conntrack forgets it after one or two minutes.
-    ...["fin_wait", "close_wait"].map((state) =>
-      [`net/netfilter/nf_conntrack_tcp_timeout_${state}`, `${HALF_CLOSED_SECONDS}`] as const
-    ),
+    ...TCP_TRACKING,
   ]);
 }

@@ -31,6 +31,7 @@ import {
 import { CLIENT_PORTS } from "../../protocol/mod.ts";
 import { HOOKS } from "../access/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
+import { AT_FRONT } from "../services/names.ts";
 import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
 import { type Direction, type ElementMemos, planLookups } from "./lookups.ts";
 
@@ -66,6 +67,12 @@ const IS_NO_SYN: NftRule = [
 ];
 const IS_FROM_SERVER: NftStatement = { field: ctMark, hasAnyOf: FROM_SERVER };
 
+/** A packet passes the bridge before and after the balancer. It is judged on the side that has the replica's address. */
+const PASS_FRONT: NftRule = [{ field: metaMark, is: AT_FRONT }, {
+  field: ctState,
+  hasAnyOf: conntrackState.untracked,
+}, "accept"];
+
 /** The VXLAN device would route and queue the outer packet by them. */
 const CLEAR_GROUPS: NftRule = [{ set: metaMark, to: 0 }, { set: metaPriority, to: 0 }];
 
@@ -99,7 +106,7 @@ export function planRules(network: DesiredRules, memos?: ElementMemos): RulesCon
   return {
     sets: [...counters, ...sets],
     chains: [
-      forwardChain(generation, network.defaultAction === "deny" ? "drop" : "accept"),
+      forwardChain(generation, network),
       ...chains,
       {
         name: "allowed_original",
@@ -119,9 +126,11 @@ export function planRules(network: DesiredRules, memos?: ElementMemos): RulesCon
   };
 }
 
-function forwardChain(generation: number, otherwise: NftVerdict): NftChain {
+function forwardChain(generation: number, network: DesiredRules): NftChain {
+  const otherwise: NftVerdict = network.defaultAction === "deny" ? "drop" : "accept";
   const rules: readonly NftRule[] = [
     [{ field: ctMark, is: generation }, "accept"],
+    ...(network.hasServices ? [PASS_FRONT] : []),
     [{ field: metaProtocol, is: ETH_P.arp }, "accept"],
     [
       { field: metaProtocol, is: ETH_P.ipv6 },

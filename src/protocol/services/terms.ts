@@ -16,6 +16,30 @@ export function isReplicaOf(service: ServiceTerms, { name, aliases }: EndpointNa
     (name === service.name || aliases.includes(service.name));
 }
 
+/** The endpoints of each name and alias, in their order. */
+export function holdersOf<Named extends EndpointNames>(
+  endpoints: readonly Named[],
+): ReadonlyMap<string, readonly Named[]> {
+  const holders = new Map<string, Named[]>();
+  for (const endpoint of endpoints) {
+    const { name, aliases } = endpoint;
+    for (const one of name === null ? aliases : [name, ...aliases]) {
+      const before = holders.get(one);
+      if (before === undefined) holders.set(one, [endpoint]);
+      else if (before.at(-1) !== endpoint) before.push(endpoint);
+    }
+  }
+  return holders;
+}
+
+/** Makes a function that finds a service's replicas among the endpoints of its network. There may be thousands of both. */
+export function replicasIn<Named extends EndpointNames>(
+  endpoints: readonly Named[],
+): (service: ServiceTerms) => readonly Named[] {
+  const holders = holdersOf(endpoints);
+  return ({ name, addresses }) => addresses === undefined ? holders.get(name) ?? [] : [];
+}
+
 /** `80/tcp`. */
 export function formatServicePort({ protocol, port }: ServicePort): string {
   return `${port}/${protocol}`;

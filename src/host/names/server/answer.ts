@@ -1,4 +1,4 @@
-import { IpAddress, type Random } from "../../../base/mod.ts";
+import { type Id, IpAddress, type Random } from "../../../base/mod.ts";
 import { WORKLOAD_DOMAIN } from "../../../protocol/mod.ts";
 import { CLASS_IN, NOERROR, NXDOMAIN, TYPE_PTR, ZONE_TYPES } from "./constants.ts";
 import type { NamedNetwork } from "./directory.ts";
@@ -31,11 +31,13 @@ const EMPTY: NameAnswer = { code: NOERROR, records: [] };
  *
  * @param networks in the order of their precedence
  * @param random orders the addresses of a name, so that clients that take the first one share the work
+ * @param asking the endpoints of the client
  */
 export function answerQuestion(
   { name: asked, type, recordClass }: Pick<DnsQuery, "name" | "type" | "recordClass">,
   networks: readonly NamedNetwork[],
   random: Random,
+  asking: readonly Id[] = [],
 ): NameAnswer | null {
   const wanted = recordClass === CLASS_IN ? type : null;
   const ip = parseReverseName(asked);
@@ -45,7 +47,7 @@ export function answerQuestion(
   if (asked === WORKLOAD_DOMAIN) return EMPTY;
   const isInDomain = asked.endsWith(SUFFIX);
   const name = isInDomain ? asked.slice(0, -SUFFIX.length) : asked;
-  const addresses = findAddresses(name, networks);
+  const addresses = findAddresses(name, networks, asking);
   if (addresses === null) {
     // Also for the name of a network, because musl ends its search at a name that exists.
     if (isInDomain) return UNKNOWN;
@@ -61,29 +63,34 @@ export function answerQuestion(
 function findAddresses(
   name: string,
   networks: readonly NamedNetwork[],
+  asking: readonly Id[],
 ): readonly AnswerRecord[] | null {
   const dot = name.lastIndexOf(".");
   const named = dot < 0 ? undefined : networks.find((one) => one.name === name.slice(dot + 1));
-  if (named === undefined) return findFirst(name, networks);
+  if (named === undefined) return findFirst(name, networks, asking);
   const short = name.slice(0, dot);
   // Only this network counts, so that an alias `db.bank` elsewhere cannot stand in for `db` on `bank`.
-  const found = findFirst(short, [named]) ?? findFirst(name, [named]);
+  const found = findFirst(short, [named], asking) ?? findFirst(name, [named], asking);
   // Many names of networks are top-level domains, too. Their owners must not get the clients of `web.shop`.
-  return found ?? (short.includes(".") ? findFirst(name, networks) : []);
+  return found ?? (short.includes(".") ? findFirst(name, networks, asking) : []);
 }
 
 function findFirst(
   name: string,
   networks: readonly NamedNetwork[],
+  asking: readonly Id[],
 ): readonly AnswerRecord[] | null {
   let isFormer = false;
   for (const network of networks) {
-    const addresses = network.addressesOf(name);
-    if (addresses.length > 0) return addresses;
+    if (network.has(name)) return network.addressesOf(name, asking);
     const goneForMs = network.goneForMs(name);
     if (goneForMs === null) continue;
     if (goneForMs < PRECEDENCE_MS) return [];
     isFormer = true;
+  }
+  for (const network of networks) {
+    const derived = network.derivedAddressesOf(name);
+    if (derived !== null) return derived;
   }
   return isFormer ? [] : null;
 }

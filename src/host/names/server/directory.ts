@@ -3,9 +3,17 @@ import type {
   LocalEndpoint,
   ProjectedEndpoint,
   ProjectedNetwork,
+  ProjectedService,
   Projection,
 } from "../../../model/mod.ts";
-import { ipv6AddressOf, nameServerIn } from "../../../protocol/mod.ts";
+import {
+  chooseBackends,
+  holdersOf,
+  ipv6AddressOf,
+  nameServerIn,
+  readinessIn,
+  type ReadinessOf,
+} from "../../../protocol/mod.ts";
 import { TYPE_A, TYPE_AAAA } from "./constants.ts";
 import type { FormerNames } from "./former_names.ts";
 import type { AnswerRecord } from "./message.ts";
@@ -13,12 +21,15 @@ import type { AnswerRecord } from "./message.ts";
 /** The key of the host among its workloads. No path and no id looks like it. */
 const HOST = "host";
 
+/** Before a name, it asks for all replicas, as in Docker Swarm. */
+const TASKS = "tasks.";
+
 /** What names need of an endpoint. */
 export type NamedEndpoint = Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip" | "nodeId">;
 
 /** What names need of a network. It has no secret. */
 export interface NetworkNames
-  extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet" | "subnet6"> {
+  extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet" | "subnet6" | "services"> {
   /** Ordered by id. */
   readonly endpoints: readonly NamedEndpoint[];
 }
@@ -27,6 +38,8 @@ export interface NetworkNames
 export interface ClusterNames extends Pick<Projection, "absent"> {
   /** The networks of this host. */
   readonly networks: readonly NetworkNames[];
+  /** True when this host's kernel cannot have virtual IPs. */
+  readonly lacksVirtualIps?: boolean;
 }
 
 /** A workload that asks for names. */
@@ -35,6 +48,8 @@ export interface NameClient {
   readonly id: Id;
   /** Its name, or else its address. */
   readonly title: string;
+  /** Its endpoints. */
+  readonly endpointIds: readonly Id[];
   /** The node of this host. */
   readonly nodeId: Id;
   /** All its networks, because its C library asks only one name server. The first that has a name wins. */
@@ -52,12 +67,16 @@ export class Directory {
 
   /** `local` has the endpoints of this host, which tell its workloads apart. The oldest come first. */
   constructor(names: ClusterNames, local: readonly LocalEndpoint[], former: FormerNames) {
-    const { networks } = names;
-    const absent = new Set(names.absent?.map(({ id }) => id));
+    const { networks, absent = [], lacksVirtualIps = false } = names;
+    const own = new Set(local.map(({ endpointId }) => endpointId));
     // This host knows better than a leader that has not heard it.
-    for (const { endpointId } of local) absent.delete(endpointId);
+    const readinessOf = readinessIn({
+      absent: absent.filter(({ id, reason }) => reason !== undefined || !own.has(id)),
+    });
     this.#networks = new Map(
-      networks.map((one) => [one.id, new NamedNetwork(one, former, absent)]),
+      networks.map((
+        one,
+      ) => [one.id, new NamedNetwork(one, former, { readinessOf, lacksVirtualIps })]),
     );
     const workloads = Map.groupBy(local, workloadOf);
     for (const endpoints of workloads.values()) this.#addClient(endpoints);
@@ -107,6 +126,7 @@ export class Directory {
     const client = {
       id: first.endpointId,
       title: own.name ?? own.ip,
+      endpointIds: found.map(({ endpoint }) => endpoint.id),
       nodeId: own.nodeId,
       networks,
     };
@@ -130,6 +150,12 @@ function addressRecord(ip: string): AnswerRecord {
   return { type: address.family === 4 ? TYPE_A : TYPE_AAAA, data: address.toBytes() };
 }
 
+/** What decides among the addresses that a name could have. */
+interface Choice {
+  readonly readinessOf: ReadinessOf;
+  readonly lacksVirtualIps: boolean;
+}
+
 /** The names of one network. */
 export class NamedNetwork {
   readonly id: Id;
@@ -141,16 +167,17 @@ export class NamedNetwork {
   readonly #subnets: Pick<NetworkNames, "subnet" | "subnet6">;
   readonly #endpoints: NetworkNames["endpoints"];
   readonly #former: FormerNames;
-  readonly #absent: ReadonlySet<Id>;
+  readonly #choice: Choice;
+  readonly #services: ReadonlyMap<string, ProjectedService>;
   /** Made by the first question: most projections are replaced before one comes. */
   #holders: ReadonlyMap<string, readonly NamedEndpoint[]> | null = null;
   /** Of the names that were asked for. */
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
   constructor(
-    { id, name, internal, subnet, subnet6, endpoints }: NetworkNames,
+    { id, name, internal, subnet, subnet6, endpoints, services = [] }: NetworkNames,
     former: FormerNames,
-    absent: ReadonlySet<Id>,
+    choice: Choice,
   ) {
     this.id = id;
     this.name = name;
@@ -160,7 +187,8 @@ export class NamedNetwork {
     this.#subnets = { subnet, ...(subnet6 && { subnet6 }) };
     this.#endpoints = endpoints;
     this.#former = former;
-    this.#absent = absent;
+    this.#choice = choice;
+    this.#services = new Map(services.map((one) => [one.name, one]));
   }
 
   /** The address at which the agent answers. */
@@ -170,20 +198,36 @@ export class NamedNetwork {
 
   /** The endpoints of each name and alias. */
   get holders(): ReadonlyMap<string, readonly NamedEndpoint[]> {
-    return this.#holders ??= this.#indexNames();
+    return this.#holders ??= holdersOf(this.#endpoints);
   }
 
-  /** Address records, of both families, of the endpoints with this name or alias; none when it is unknown. */
-  addressesOf(name: string): readonly AnswerRecord[] {
-    const known = this.#addresses.get(name);
-    if (known !== undefined) return known;
-    const holders = this.holders.get(name);
-    if (holders === undefined) return [];
-    const living = holders.filter(({ id }) => !this.#absent.has(id));
-    // The workloads of a silent host may well run: its agent can be stopped, or cut off from the managers only.
-    const records = (living.length > 0 ? living : holders).flatMap(({ ip }) => this.recordsOf(ip));
+  /** Whether an endpoint or a service has this name. */
+  has(name: string): boolean {
+    return this.holders.has(name) || this.#services.has(name);
+  }
+
+  /**
+   * Address records, of both families, of a name, an alias or a service; none when it is unknown.
+   *
+   * @param asking the endpoints of the client. A replica gets its peers, because a cluster has to form before it is healthy.
+   */
+  addressesOf(name: string, asking: readonly Id[] = []): readonly AnswerRecord[] {
+    if (!this.has(name)) return [];
+    if (this.holders.get(name)?.some(({ id }) => asking.includes(id))) return this.#allOf(name);
+    const records = this.#addresses.get(name) ?? this.#choose(name);
     this.#addresses.set(name, records);
     return records;
+  }
+
+  /** The records of `tasks.NAME`, and of a name such as `10-64-0-7`. Null: it is no such name of this network. */
+  derivedAddressesOf(name: string): readonly AnswerRecord[] | null {
+    if (name.startsWith(TASKS)) {
+      const shared = name.slice(TASKS.length);
+      return this.has(shared) || this.goneForMs(shared) !== null ? this.#allOf(shared) : null;
+    }
+    if (!/^\d+(-\d+){3}$/.test(name)) return null;
+    const ip = name.replaceAll("-", ".");
+    return this.#endpoints.some((one) => one.ip === ip) ? this.recordsOf(ip) : null;
   }
 
   /** The records, of both families, of the endpoint with this IPv4 address. */
@@ -202,10 +246,18 @@ export class NamedNetwork {
     return this.#subnet.contains(address) || this.#subnet6?.contains(address) === true;
   }
 
-  /** Name of the endpoint with this address; null when there is none. */
+  /** A name that leads to this address alone; null when there is none. */
   nameOf(ip: string): string | null {
     const wanted = ip.includes(":") ? this.#ipv4Of(IpAddress.parse(ip)) : ip;
-    return this.#endpoints.find((endpoint) => endpoint.ip === wanted)?.name ?? null;
+    const endpoint = this.#endpoints.find((one) => one.ip === wanted);
+    if (endpoint === undefined) {
+      return this.#services.values().find((one) => one.ip === wanted)?.name ?? null;
+    }
+    const { name, aliases } = endpoint;
+    const isReplica = (name === null ? aliases : [name]).some((one) =>
+      this.holders.get(one)?.length !== 1 || this.#services.has(one)
+    );
+    return isReplica ? endpoint.ip.replaceAll(".", "-") : name;
   }
 
   /** Null when it is not on the network. */
@@ -220,16 +272,25 @@ export class NamedNetwork {
     return offset < this.#subnet.size ? `${this.#subnet.at(offset)}` : null;
   }
 
-  #indexNames(): ReadonlyMap<string, readonly NamedEndpoint[]> {
-    const holders = new Map<string, NamedEndpoint[]>();
-    for (const endpoint of this.#endpoints) {
-      const { name, aliases } = endpoint;
-      for (const one of name === null ? aliases : [name, ...aliases]) {
-        const before = holders.get(one);
-        if (before === undefined) holders.set(one, [endpoint]);
-        else if (before.at(-1) !== endpoint) before.push(endpoint);
-      }
+  #choose(name: string): readonly AnswerRecord[] {
+    const { readinessOf, lacksVirtualIps } = this.#choice;
+    const service = this.#services.get(name);
+    if (service?.addresses !== undefined) {
+      return (lacksVirtualIps ? service.addresses : [service.ip]).map(addressRecord);
     }
-    return holders;
+    if (service !== undefined && !lacksVirtualIps) return this.recordsOf(service.ip);
+    return chooseBackends(this.holders.get(name) ?? [], readinessOf, service).flatMap(({ ip }) =>
+      this.recordsOf(ip)
+    );
+  }
+
+  /** The replicas whatever their health. Only those of hosts that seem dead are left out. */
+  #allOf(name: string): readonly AnswerRecord[] {
+    const ofHost: ReadinessOf = (id) => {
+      const reason = this.#choice.readinessOf(id);
+      return reason === "silent" || reason === "unreachable" ? reason : undefined;
+    };
+    return this.#services.get(name)?.addresses?.map(addressRecord) ??
+      chooseBackends(this.holders.get(name) ?? [], ofHost).flatMap(({ ip }) => this.recordsOf(ip));
   }
 }

@@ -25,5 +25,6 @@ export function sortHostQuestion(name: string, networks: readonly NamedNetwork[]
   const network = networks.find((one) => one.name === name.slice(dot + 1));
   if (network === undefined) return "foreign";
   const short = name.slice(0, Math.max(dot, 0));
-  return network.holders.has(short) || network.goneForMs(short) !== null ? "cluster" : "public";
+  const isKnown = network.has(short) || network.derivedAddressesOf(short) !== null;
+  return isKnown || network.goneForMs(short) !== null ? "cluster" : "public";
 }

@@ -173,7 +173,8 @@ export class NameServer {
 
   #find(query: DnsQuery, client: NameClient): NameAnswer | null {
     const { resolver, random } = this.#options;
-    return this.#findHost(query, client) ?? answerQuestion(query, client.networks, random) ??
+    return this.#findHost(query, client) ??
+      answerQuestion(query, client.networks, random, client.endpointIds) ??
       this.#searches.continued(client.id, query, resolver.searchDomains());
   }
 

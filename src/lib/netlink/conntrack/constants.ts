@@ -7,6 +7,7 @@ export const IPCTNL_MSG_CT_DELETE = 0x0102;
 export const CTA_TUPLE_ORIG = 1;
 export const CTA_TUPLE_REPLY = 2;
 export const CTA_STATUS = 3;
+export const CTA_PROTOINFO = 4;
 export const CTA_MARK = 8;
 
 /** A bit of the status (<linux/netfilter/nf_conntrack_common.h>). */
@@ -23,3 +24,9 @@ export const CTA_IP_V6_DST = 4;
 export const CTA_PROTO_NUM = 1;
 export const CTA_PROTO_SRC_PORT = 2;
 export const CTA_PROTO_DST_PORT = 3;
+
+export const CTA_PROTOINFO_TCP = 1;
+export const CTA_PROTOINFO_TCP_STATE = 1;
+
+/** The states after both sides have closed, or one has reset: `LAST_ACK`, `TIME_WAIT`, `CLOSE` (<linux/netfilter/nf_conntrack_tcp.h>). */
+export const TCP_CONNTRACK_ENDED: readonly number[] = [6, 7, 8];

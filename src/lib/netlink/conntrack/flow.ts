@@ -42,11 +42,13 @@ export interface FlowFilter {
   readonly destinationPort?: number;
   /** Only those that have had a packet in the other direction. By default all. */
   readonly isAnswered?: true;
+  /** Without the connections of TCP that have ended. By default all. */
+  readonly isOpen?: true;
 }
 
 /** Asks for the flows that conntrack follows in the namespace. */
 export function dumpFlows(
-  { family, protocol, destinationPort, isAnswered }: FlowFilter,
+  { family, protocol, destinationPort, isAnswered, isOpen }: FlowFilter,
 ): Dump<Flow> {
   return {
     answer: "many",
@@ -56,6 +58,7 @@ export function dumpFlows(
     payload: encodeNfgenmsg(family === 4 ? "ip" : "ip6"),
     // Kernels before 5.8 cannot filter by port.
     decode(message) {
+      if (isOpen && hasEnded(message)) return null;
       const flow = decodeFlow(message);
       const isAskedFor = flow?.protocol === protocol &&
         (destinationPort === undefined || flow.destinationPort === destinationPort);
@@ -106,6 +109,19 @@ function decodeFlow({ payload }: Message): Flow | null {
     answeredTo: answer.destination,
     mark,
   };
+}
+
+function hasEnded({ payload }: Message): boolean {
+  let reader = new AttributeReader(payload, NFGENMSG_BYTES);
+  const finds = (type: number): boolean => {
+    while (reader.next()) if (reader.type === type) return true;
+    return false;
+  };
+  for (const nest of [c.CTA_PROTOINFO, c.CTA_PROTOINFO_TCP]) {
+    if (!finds(nest)) return false;
+    reader = reader.nest();
+  }
+  return finds(c.CTA_PROTOINFO_TCP_STATE) && c.TCP_CONNTRACK_ENDED.includes(reader.u8());
 }
 
 function hasSeenReply({ payload }: Message): boolean {

@@ -68,6 +68,8 @@ export const NFTA_SET_USERDATA = 13;
 export const NFTA_SET_EXPR = 17;
 export const NFT_SET_INTERVAL = 4;
 export const NFT_SET_MAP = 8;
+export const NFT_SET_TIMEOUT = 0x10;
+export const NFTA_SET_TIMEOUT = 11;
 export const NFT_SET_EVAL = 0x20;
 export const NFTA_SET_DESC_SIZE = 1;
 
@@ -214,3 +216,22 @@ export const NFT_REG_VERDICT = 0;
 export const NFT_REG_1 = 1;
 /** The first register of 4 bytes: the first quarter of `NFT_REG_1`. */
 export const NFT_REG32_00 = 8;
+
+export const NFTA_HASH_SREG = 1;
+export const NFTA_HASH_DREG = 2;
+export const NFTA_HASH_LEN = 3;
+export const NFTA_HASH_MODULUS = 4;
+export const NFTA_HASH_SEED = 5;
+
+export const NFT_MSG_NEWOBJ = 0x0a12;
+export const NFTA_OBJ_TABLE = 1;
+export const NFTA_OBJ_NAME = 2;
+export const NFTA_OBJ_TYPE = 3;
+export const NFTA_OBJ_DATA = 4;
+export const NFTA_OBJREF_IMM_TYPE = 1;
+export const NFTA_OBJREF_IMM_NAME = 2;
+export const NFT_OBJECT_CT_TIMEOUT = 7;
+export const NFTA_CT_TIMEOUT_L4PROTO = 2;
+export const NFTA_CT_TIMEOUT_DATA = 3;
+/** <linux/netfilter/nfnetlink_cttimeout.h>. */
+export const CTA_TIMEOUT_TCP_SYN_SENT = 1;

@@ -1,3 +1,4 @@
+import { align4 } from "../align.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBitwise, writeExpression } from "./expression.ts";
@@ -52,6 +53,8 @@ export type NftField =
       /** For addresses and ports: as they are in the packets of this direction. */
       readonly direction?: keyof typeof conntrackDirection;
     }
+    /** `jhash FIELDS mod MODULUS seed 0`: equal fields give the same number in every rule. */
+    | { readonly from: "hash"; readonly of: readonly NftField[]; readonly modulus: number }
     /** Metadata of the packet's route (`NFT_RT_…`). */
     | { readonly from: "rt"; readonly key: "XFRM" }
     /** What the routing tables say about one of the packet's addresses (`NFT_FIB_RESULT_…`). */
@@ -174,6 +177,7 @@ export const packetField = {
   thDport: { type: "inet_service", from: "transport", offset: 2 },
   /** The same as `thSport`, for the declaration of a set. */
   udpSport: { type: "inet_service", from: "transport", offset: 0, named: { header: 6, field: 1 } },
+  tcpSequence: { type: "integer32", from: "transport", offset: 4 },
   tcpFlags: { type: "tcp_flag", from: "transport", offset: 13 },
   /** Network identifier of a VXLAN packet, after the UDP header: RFC 7348, section 5. */
   vxlanVni: { type: "integer24", from: "transport", offset: 12 },
@@ -203,7 +207,7 @@ export const conntrackDirection = { original: 0, reply: 1 } as const;
  * Bits of `ctStatus` (`IPS_…`). `confirmed`: a packet of the connection has passed all chains. `snat` and `dnat`: which of
  * its addresses are translated.
  */
-export const conntrackStatus = { confirmed: 8, snat: 16, dnat: 32 } as const;
+export const conntrackStatus = { seenReply: 2, confirmed: 8, snat: 16, dnat: 32 } as const;
 
 /** The fields of one direction of a connection. */
 export interface ConntrackTuple {
@@ -262,6 +266,23 @@ function writeWholeLoad(writer: AttributeWriter, field: NftField, register: numb
             .u32be(c.NFTA_FIB_DREG, register),
       );
       break;
+    case "hash": {
+      const offset = register < c.NFT_REG32_00
+        ? 16 * (register - c.NFT_REG_1)
+        : 4 * (register - c.NFT_REG32_00);
+      const bytes = writeKey(writer, field.of, offset);
+      writeExpression(
+        writer,
+        "hash",
+        () =>
+          writer.u32be(c.NFTA_HASH_SREG, register).u32be(c.NFTA_HASH_DREG, register)
+            .u32be(c.NFTA_HASH_LEN, bytes).u32be(c.NFTA_HASH_MODULUS, field.modulus).u32be(
+              c.NFTA_HASH_SEED,
+              0,
+            ),
+      );
+      break;
+    }
     case "rt":
       writeExpression(
         writer,
@@ -292,4 +313,23 @@ export function writeStore(
         ? writer.u32be(c.NFTA_META_KEY, META_KEYS[key]).u32be(c.NFTA_META_SREG, register)
         : writer.u32be(c.NFTA_CT_KEY, CT_KEYS.MARK).u32be(c.NFTA_CT_SREG, register),
   );
+}
+
+/** Loads the fields into the registers, side by side, from `start` bytes after the first one. Returns their length. */
+export function writeKey(writer: AttributeWriter, fields: readonly NftField[], start = 0): number {
+  let bytes = 0;
+  for (const field of fields) {
+    writeLoad(writer, field, registerAt(start + bytes));
+    bytes += align4(valueBytes(field.type));
+  }
+  return bytes;
+}
+
+/**
+ * The register `offset` bytes after the first one. Where a register of 16 bytes begins, it has two numbers. This
+ * returns the number that the kernel answers with (`nft_dump_register`), so that rules can be compared.
+ */
+export function registerAt(offset: number): number {
+  const word = offset / 4;
+  return word % 4 === 0 ? c.NFT_REG_1 + word / 4 : c.NFT_REG32_00 + word;
 }

@@ -1,9 +1,7 @@
-import { align4 } from "../align.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBareExpression, writeExpression } from "./expression.ts";
-import { type NftField, writeLoad } from "./field.ts";
-import { valueBytes } from "./value.ts";
+import { type NftField, writeKey } from "./field.ts";
 
 /**
  * Matches when the fields, side by side, are an element of a set or a map.
@@ -33,26 +31,23 @@ export function writeCounting(
 ): void {
   writeKey(writer, fields);
   writeExpression(writer, "dynset", () =>
-    writer.u32be(c.NFTA_DYNSET_SREG_KEY, c.NFT_REG_1)
-      .u32be(c.NFTA_DYNSET_OP, c.NFT_DYNSET_OP_ADD)
-      .string(c.NFTA_DYNSET_SET_NAME, set)
+    writeAddition(writer, set)
       .flaggedNest(c.NFTA_DYNSET_EXPR, () => writeBareExpression(writer, "counter", () => {})));
 }
 
-/** Loads the fields into the registers, side by side. */
-function writeKey(writer: AttributeWriter, fields: readonly NftField[]): void {
-  let offset = 0;
-  for (const field of fields) {
-    writeLoad(writer, field, registerAt(offset));
-    offset += align4(valueBytes(field.type));
-  }
+/** `add @SET { FIELDS }`. A new element gets the set's timeout. */
+export function writeAdding(
+  writer: AttributeWriter,
+  fields: readonly NftField[],
+  set: string,
+): void {
+  writeKey(writer, fields);
+  writeExpression(writer, "dynset", () => writeAddition(writer, set));
 }
 
-/**
- * The register `offset` bytes after the first one. Where a register of 16 bytes begins, it has two numbers. This
- * returns the number that the kernel answers with (`nft_dump_register`), so that rules can be compared.
- */
-export function registerAt(offset: number): number {
-  const word = offset / 4;
-  return word % 4 === 0 ? c.NFT_REG_1 + word / 4 : c.NFT_REG32_00 + word;
+function writeAddition(writer: AttributeWriter, set: string): AttributeWriter {
+  return writer.u32be(c.NFTA_DYNSET_SREG_KEY, c.NFT_REG_1).u32be(
+    c.NFTA_DYNSET_OP,
+    c.NFT_DYNSET_OP_ADD,
+  ).string(c.NFTA_DYNSET_SET_NAME, set);
 }

@@ -2,8 +2,8 @@ import type { IpAddress } from "../../../base/mod.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeConstant, writeExpression } from "./expression.ts";
-import type { NftField } from "./field.ts";
-import { registerAt, writeLookup } from "./lookup.ts";
+import { type NftField, registerAt } from "./field.ts";
+import { writeLookup } from "./lookup.ts";
 import type { NftSetId } from "./set.ts";
 import { encodeValue, valueBytes } from "./value.ts";
 

@@ -29,5 +29,8 @@ export function writeRewrite(writer: AttributeWriter, { rewrite: field, to }: Nf
       .u32be(c.NFTA_PAYLOAD_LEN, valueBytes(field.type))
       .u32be(c.NFTA_PAYLOAD_CSUM_TYPE, isOfIpv4 ? c.NFT_PAYLOAD_CSUM_INET : 0)
       .u32be(c.NFTA_PAYLOAD_CSUM_OFFSET, isOfIpv4 ? IPV4_CHECKSUM_AT : 0)
-      .u32be(c.NFTA_PAYLOAD_CSUM_FLAGS, isOnlyOfHeader ? 0 : c.NFT_PAYLOAD_L4CSUM_PSEUDOHDR));
+      .u32be(
+        c.NFTA_PAYLOAD_CSUM_FLAGS,
+        isOnlyOfHeader || field.from === "link" ? 0 : c.NFT_PAYLOAD_L4CSUM_PSEUDOHDR,
+      ));
 }

@@ -4,11 +4,12 @@ import * as c from "./constants.ts";
 import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
 import { type NftField, type NftMark, writeLoad, writeStore } from "./field.ts";
 import { writeLimit } from "./limit.ts";
-import { writeCounting, writeLookup } from "./lookup.ts";
+import { writeAdding, writeCounting, writeLookup } from "./lookup.ts";
 import { type NftNatTarget, writeNat } from "./nat.ts";
 import type { NftFamily } from "./nfgenmsg.ts";
 import { type NftRejection, writeReject } from "./reject.ts";
 import { type NftRewrite, writeRewrite } from "./rewrite.ts";
+import { writeTimeoutPolicy } from "../conntrack/timeout_policy.ts";
 import { encodeValue, type NftValue } from "./value.ts";
 
 /** Ends the evaluation of a base chain for a packet. */
@@ -33,6 +34,10 @@ export type NftStatement =
   | { readonly fields: readonly NftField[]; readonly in: string }
   /** Counts the packet in the element of these fields, and adds that if it is new. If the set is full, the rule ends. */
   | { readonly fields: readonly NftField[]; readonly countIn: string }
+  /** The same without counting. */
+  | { readonly fields: readonly NftField[]; readonly addTo: string }
+  /** Gives a new connection the timeouts of this policy of the table. */
+  | { readonly timeoutPolicy: string }
   /** Sets these bits of a mark, and keeps the others. */
   | { readonly set: NftMark; readonly to: { readonly withBits: number } }
   /** Sets a mark to a number, to that of another mark, or to a random number from 0 up to but not including a limit. */
@@ -82,6 +87,8 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     else if ("field" in statement) writeMatch(writer, statement);
     else if ("in" in statement) writeLookup(writer, statement.fields, statement.in);
     else if ("countIn" in statement) writeCounting(writer, statement.fields, statement.countIn);
+    else if ("addTo" in statement) writeAdding(writer, statement.fields, statement.addTo);
+    else if ("timeoutPolicy" in statement) writeTimeoutPolicy(writer, statement.timeoutPolicy);
     else if ("set" in statement) writeSet(writer, statement);
     else if ("rewrite" in statement) writeRewrite(writer, statement);
     else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);

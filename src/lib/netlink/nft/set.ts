@@ -7,6 +7,7 @@ import { writeBareExpression } from "./expression.ts";
 import { type NftField, PAYLOAD_BASES } from "./field.ts";
 import { describeTable, encodeNfgenmsg, type NftTableId } from "./nfgenmsg.ts";
 import {
+  encodeValue,
   isInHostOrder,
   keyBytes,
   keyTypeId,
@@ -33,6 +34,8 @@ export interface NftSet extends NftSetId {
   readonly counting: boolean;
   /** Only of a set that rules fill: the maximum number of its elements. */
   readonly maxElements?: number;
+  /** Only of such a set: how long it keeps an element. Absent: for good. */
+  readonly timeoutMs?: number;
   /** Its first elements. */
   readonly elements: readonly NftKey[];
   /** The fields that its elements are values of, if `nft` has no type for one of them. */
@@ -43,9 +46,10 @@ export interface NftSet extends NftSetId {
 
 /** Makes a set without elements. @throws {RangeError} */
 export function createSet(table: NftTableId, set: NftSet): Request {
-  const { name, key, data, counting, maxElements } = set;
+  const { name, key, data, counting, maxElements, timeoutMs } = set;
   const flags = (data === undefined ? 0 : c.NFT_SET_MAP) |
-    (set.isInterval ? c.NFT_SET_INTERVAL : 0) | (maxElements === undefined ? 0 : c.NFT_SET_EVAL);
+    (set.isInterval ? c.NFT_SET_INTERVAL : 0) | (maxElements === undefined ? 0 : c.NFT_SET_EVAL) |
+    (timeoutMs === undefined ? 0 : c.NFT_SET_TIMEOUT);
   const writer = new AttributeWriter(encodeNfgenmsg(table.family))
     .string(c.NFTA_SET_TABLE, table.name)
     .string(c.NFTA_SET_NAME, name)
@@ -54,6 +58,13 @@ export function createSet(table: NftTableId, set: NftSet): Request {
     .u32be(c.NFTA_SET_KEY_LEN, keyBytes(key));
   if (data !== undefined) {
     writer.u32be(c.NFTA_SET_DATA_TYPE, keyTypeId(data)).u32be(c.NFTA_SET_DATA_LEN, keyBytes(data));
+  }
+  if (timeoutMs !== undefined) {
+    // It has 64 bits.
+    writer.bytes(
+      c.NFTA_SET_TIMEOUT,
+      concatBytes(new Uint8Array(4), encodeValue("integer32", timeoutMs)),
+    );
   }
   // The kernel demands an id, although our rules refer to sets by name.
   writer.u32be(c.NFTA_SET_ID, 0);

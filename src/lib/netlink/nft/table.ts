@@ -6,6 +6,7 @@ import { addNftElements } from "./element.ts";
 import { describeTable, encodeNfgenmsg, type NftTableId } from "./nfgenmsg.ts";
 import { type NftRule, type NftVerdict, VERDICTS, writeRule } from "./rule.ts";
 import { createSet, type NftSet } from "./set.ts";
+import { createTimeoutPolicy, type NftTimeoutPolicy } from "../conntrack/timeout_policy.ts";
 
 /**
  * Where in the packet's path a chain is evaluated. A bridge has hooks of the same names. `ingress`, for tables of the
@@ -66,6 +67,8 @@ export interface NftTable extends NftTableId {
   readonly owned?: true;
   /** An owned table outlasts its socket. Then every socket can change it, or become its owner. Since Linux 6.9. */
   readonly persists?: true;
+  /** Those that its rules name. They are made with the table, and never compared. */
+  readonly timeoutPolicies?: readonly NftTimeoutPolicy[];
   /** Sets that its rules look up. */
   readonly sets: readonly NftSet[];
   /** In the order in which they are made. */
@@ -103,6 +106,7 @@ export function createNftTable(table: NftTable): Request[] {
   return [
     createTable(table),
     ...table.chains.map((chain) => createChain(table, chain)),
+    ...(table.timeoutPolicies ?? []).map((policy) => createTimeoutPolicy(table, policy)),
     ...table.sets.flatMap((set) => [
       createSet(table, set),
       ...addNftElements(table, set, set.elements),

@@ -1,0 +1,251 @@
+import { isSameJson, type Slicer } from "../../base/mod.ts";
+import {
+  Connection,
+  deleteFlow,
+  dumpAddresses,
+  dumpFlows,
+  dumpLinks,
+  dumpMarkRules,
+  dumpNeighbours,
+  dumpRoutes,
+  IPPROTO,
+  type NftTable,
+  planNftReshape,
+  replaceNftTable,
+  RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_IPV4_ROUTE,
+  RTNLGRP_LINK,
+} from "../../lib/netlink/mod.ts";
+import {
+  applySteps,
+  byIndex,
+  formatStep,
+  hasName,
+  type Host,
+  KeptNamespace,
+  KeptTables,
+  type Namespace,
+  type OpenNamespace,
+  type Step,
+  type StepLog,
+} from "../access/mod.ts";
+import type { LiveSandbox } from "../networks/live_sandbox.ts";
+import { type BalancerSupport, balancerTable } from "./balancer_table.ts";
+import { type DesiredBalancer, familiesOf } from "./desired.ts";
+import { type Answerers, answerersOf, isStale, mayHaveStale } from "./flows.ts";
+import { SERVICES_TABLE } from "./names.ts";
+import { BALANCER_SETTINGS, type ObservedBalancer, planLinks, planRouting } from "./plan.ts";
+import { STEERING_TABLE, steeringTable } from "./steering_table.ts";
+
+/** What a {@linkcode LiveBalancer} works with. */
+export interface LiveBalancerOptions {
+  readonly host: Host;
+  readonly slicer: Slicer;
+  readonly sandbox: LiveSandbox;
+  readonly name: string;
+  /** The balancer takes it over. */
+  readonly namespace: Namespace;
+  /** Called when a different program may have changed something. */
+  readonly onNews: () => void;
+}
+
+/** One network's balancer in the kernel. */
+export class LiveBalancer {
+  readonly #options: LiveBalancerOptions;
+  readonly #own: OpenNamespace;
+  readonly #routing: KeptNamespace;
+  readonly #tables: KeptTables;
+  readonly #steering: KeptTables;
+  /** By family and protocol, as of the last look at conntrack. */
+  readonly #answerers = new Map<string, Answerers>();
+  #installed: DesiredBalancer | null = null;
+  #observed: ObservedBalancer | null = null;
+
+  constructor(options: LiveBalancerOptions) {
+    const { host, namespace, sandbox, onNews } = this.#options = options;
+    this.#own = { namespace, connection: new Connection(host.openTransport(namespace)) };
+    this.#routing = new KeptNamespace({ ...options, ...this.#own }, {
+      groups: [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE],
+      isNews: () => true,
+    });
+    const own = (["ip", "ip6"] as const).map((family) => ({ family, name: SERVICES_TABLE }));
+    this.#tables = new KeptTables(host, namespace, own, onNews);
+    this.#steering = new KeptTables(host, sandbox.namespace, [STEERING_TABLE], onNews);
+  }
+
+  /** What the kernel has; null while that is not known. */
+  get installed(): DesiredBalancer | null {
+    return this.#installed;
+  }
+
+  /** Whether its namespace still has its name. */
+  get isNamed(): boolean {
+    const { host, namespace, name } = this.#options;
+    return hasName(host, namespace, name);
+  }
+
+  /** Has the next change begin with a look at the kernel. */
+  readAgain(): void {
+    this.#routing.readAgain();
+  }
+
+  /** What {@linkcode set} would do, one line for each operation. */
+  async plan(wanted: DesiredBalancer, support: BalancerSupport): Promise<readonly string[]> {
+    const observed = this.#observe(wanted);
+    return [
+      ...this.#planLinks(wanted, observed),
+      ...await this.#planRest(wanted, observed, support),
+    ].flatMap(formatStep);
+  }
+
+  /** Makes the kernel right. @throws when it is not right afterwards */
+  async set(wanted: DesiredBalancer, support: BalancerSupport, log: StepLog): Promise<void> {
+    const isRepair = isSameJson(wanted, this.#installed);
+    const isKnown = ![this.#routing, this.#tables, this.#steering].some((one) => one.isStale);
+    // The sandbox hears of changes of its ports itself.
+    if (
+      isRepair && isKnown && this.#observed && this.#planLinks(wanted, this.#observed).length === 0
+    ) return;
+    const { host, slicer, sandbox, name } = this.#options;
+    const apply = async (steps: readonly Step[]): Promise<void> => {
+      const failure = await applySteps(
+        steps,
+        { host, slicer, open: (where) => where === name ? this.#own : sandbox },
+        ({ where, lines }) => log.note(where, lines.length, isRepair ? lines.slice(0, 1) : []),
+      );
+      if (failure !== null) throw new Error(failure);
+    };
+    this.#installed = null;
+    this.#routing.watch();
+    this.#routing.begin("");
+    this.#tables.markRead();
+    this.#steering.markRead();
+    this.#observed = this.#observe(wanted);
+    const links = this.#planLinks(wanted, this.#observed);
+    if (links.length > 0) {
+      await apply(links).finally(() => sandbox.readAgain());
+      this.#observed = this.#observe(wanted);
+    }
+    await apply(await this.#planRest(wanted, this.#observed, support));
+    await this.#forgetStaleFlows(wanted);
+    this.#installed = wanted;
+  }
+
+  /** Number of open TCP connections that this balancer has passed to the replica with this IPv4 address. */
+  async countConnections(balancer: DesiredBalancer, ip: string): Promise<number> {
+    const { host, namespace, slicer } = this.#options;
+    // A round may be in the middle of a dump on the tables' socket.
+    const connection = new Connection(host.openNftTransport(namespace));
+    try {
+      let count = 0;
+      for (const { version: family, addressOf } of familiesOf(balancer)) {
+        const address = addressOf(ip);
+        const flows = await connection.dumpInParts(
+          dumpFlows({ family, protocol: IPPROTO.tcp, isOpen: true }),
+          () => slicer.pause(),
+        );
+        count += flows.filter(({ answeredBy }) => answeredBy.equals(address)).length;
+      }
+      return count;
+    } finally {
+      connection.close();
+    }
+  }
+
+  /** The kernel goes on. */
+  close(): void {
+    for (
+      const one of [
+        this.#routing,
+        this.#tables,
+        this.#steering,
+        this.#own.connection,
+        this.#own.namespace,
+      ]
+    ) one.close();
+  }
+
+  #observe(wanted: DesiredBalancer): ObservedBalancer {
+    const { connection } = this.#own;
+    const families = familiesOf(wanted).map(({ version }) => version);
+    return {
+      links: byIndex(connection.dump(dumpLinks())),
+      addresses: families.flatMap((family) => connection.dump(dumpAddresses({ family }))),
+      neighbours: families.flatMap((family) => connection.dump(dumpNeighbours({ family }))),
+      routes: families.flatMap((family) =>
+        connection.dump(dumpRoutes({ family, type: "unicast" }))
+      ),
+      rules: families.flatMap((family) => connection.dump(dumpMarkRules(family))),
+      settings: this.#routing.readSettings(BALANCER_SETTINGS.map(([name]) => name)),
+    };
+  }
+
+  #planLinks(wanted: DesiredBalancer, observed: ObservedBalancer): readonly Step[] {
+    const { sandbox, name, namespace: { fd } } = this.#options;
+    return planLinks(
+      wanted,
+      { sandbox: sandbox.name, balancer: name, fd },
+      sandbox.sandbox,
+      observed,
+    );
+  }
+
+  /** A replica's answers are steered before it is chosen. A new service is translated before it is steered, or it would refuse clients. */
+  async #planRest(
+    wanted: DesiredBalancer,
+    observed: ObservedBalancer,
+    support: BalancerSupport,
+  ): Promise<readonly Step[]> {
+    const { sandbox, name } = this.#options;
+    const steering = await this.#planTable(sandbox.name, this.#steering, steeringTable(wanted));
+    const tables: Step[] = [];
+    for (const family of familiesOf(wanted)) {
+      tables.push(
+        ...await this.#planTable(name, this.#tables, balancerTable(wanted, family, support)),
+      );
+    }
+    const known = new Set(observed.addresses.map(({ address }) => `${address}`));
+    const hasNewService = wanted.services.some(({ ip }) => !known.has(ip));
+    return [
+      ...planRouting(wanted, name, observed),
+      ...(hasNewService ? [...tables, ...steering] : [...steering, ...tables]),
+    ];
+  }
+
+  async #planTable(
+    where: string,
+    { connection }: KeptTables,
+    table: NftTable,
+  ): Promise<readonly Step[]> {
+    const requests = await planNftReshape(connection, table, () => this.#options.slicer.pause());
+    // What a different program has done to the table may stand in the way of a change in place.
+    const run = (): Promise<void> =>
+      connection.transactOffThread(requests).catch(() =>
+        connection.transactOffThread(replaceNftTable(table))
+      );
+    return requests.length === 0
+      ? []
+      : [{ where, lines: [`set table ${table.family} ${table.name}`], run }];
+  }
+
+  async #forgetStaleFlows(wanted: DesiredBalancer): Promise<void> {
+    const [{ slicer }, { connection }] = [this.#options, this.#tables];
+    for (const family of familiesOf(wanted)) {
+      for (const protocol of ["udp", "tcp"] as const) {
+        const [key, answerers] = [`${protocol}${family.version}`, answerersOf(family, protocol)];
+        if (mayHaveStale(this.#answerers.get(key) ?? new Map(), answerers)) {
+          const flows = await connection.dumpInParts(
+            dumpFlows({ family: family.version, protocol: IPPROTO[protocol], isOpen: true }),
+            () => slicer.pause(),
+          );
+          const deletions = flows.filter((flow) => isStale(flow, answerers)).map(deleteFlow);
+          // A flow that has ended meanwhile is no failure.
+          if (deletions.length > 0) {
+            await slicer.offThread(() => connection.batchOffThread(deletions));
+          }
+        }
+        this.#answerers.set(key, answerers);
+      }
+    }
+  }
+}

@@ -1,0 +1,31 @@
+import { FAR_VXLAN_INDEX } from "../names.ts";
+
+/** Begins the name of each balancer's namespace. The network's name follows. */
+export const BALANCER_PREFIX = "agent_lb_";
+
+/** Alias of `lo` in such a namespace. */
+export const BALANCER_MARK = "agent balancer";
+
+/** The link for the clients' side of connections. It has this name and ifindex in the sandbox and in the balancer. */
+export const FRONT = { name: "lbfront", index: FAR_VXLAN_INDEX - 1 } as const;
+
+/** The same for the replicas' side. */
+export const BACK = { name: "lbback", index: FAR_VXLAN_INDEX - 2 } as const;
+
+/** Name of the tables in the sandbox and in the balancer. */
+export const SERVICES_TABLE = "agent_services";
+
+/** In the balancer: the mark of packets that leave by {@linkcode BACK}, and the number of their routing table. */
+export const TO_BACK = 1;
+
+/** In the sandbox: the mark of frames that pass {@linkcode FRONT}. Rules judge the same packets at the other link. */
+export const AT_FRONT = 0x41474e46;
+
+/** The base chains of those tables. */
+export const CHAINS = {
+  services: { name: "prerouting", hook: "prerouting", priority: -300 },
+  choose: { name: "choose", hook: "prerouting", priority: -100, type: "nat" },
+  route: { name: "before_routing", hook: "prerouting", priority: 0 },
+  forward: { name: "forward", hook: "forward", priority: 0, policy: "drop" },
+  postrouting: { name: "postrouting", hook: "postrouting", priority: 100, type: "nat" },
+} as const;

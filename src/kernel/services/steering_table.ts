@@ -1,0 +1,119 @@
+/**
+ * The table in a network's sandbox that hands frames to the balancer. It keeps no state, so the bridge needs no conntrack.
+ *
+ * It cannot tell a replica's answer for a virtual IP from one for the replica's own address. So this host's direct connections to
+ * a service's port pass the balancer too, in both directions. Its conntrack then also keeps two connections apart that have
+ * the same source port and end at the same replica.
+ */
+import {
+  addressField,
+  ETH_P,
+  IPPROTO,
+  type NftKey,
+  type NftRule,
+  type NftSet,
+  type NftTable,
+  type NftType,
+  packetField,
+} from "../../lib/netlink/mod.ts";
+import { FAR_VXLAN_INDEX, VXLAN_INDEX } from "../names.ts";
+import { type BalancerFamily, type DesiredBalancer, familiesOf } from "./desired.ts";
+import { AT_FRONT, BACK, CHAINS, FRONT, SERVICES_TABLE } from "./names.ts";
+
+/** Identifies the table. */
+export const STEERING_TABLE = { family: "bridge", name: SERVICES_TABLE } as const;
+
+const { etherDaddr, iif, l4proto, metaMark, metaProtocol, thDport, thSport } = packetField;
+
+const GROUP_BIT = "01:00:00:00:00:00";
+
+/** Packets that belong to a connection and do not show its ports. RFC 791, 3.1; RFC 792; RFC 8200, 4.5; RFC 4443, 2.1. */
+const PORTLESS: Readonly<Record<4 | 6, { readonly fragment: NftRule; readonly error: NftRule }>> = {
+  4: {
+    fragment: [{ field: packetField.ipFragOff, hasAnyOf: 0x3fff }],
+    error: [{ field: l4proto, is: IPPROTO.icmp }, { field: packetField.icmpType, is: 3 }],
+  },
+  6: {
+    fragment: [{ field: packetField.ip6Nexthdr, is: 44 }],
+    error: [{ field: l4proto, is: IPPROTO.icmpv6 }, { field: packetField.icmpv6Type, below: 128 }],
+  },
+};
+
+const UNJUDGED: NftRule = ["notrack", { set: metaMark, to: AT_FRONT }, "accept"];
+
+/** The table for a balancer. Pure. */
+export function steeringTable(balancer: DesiredBalancer): NftTable {
+  const families = familiesOf(balancer);
+  const rules: readonly NftRule[] = [
+    // The balancer asks for no neighbour. So it reaches only those that the agent has given it.
+    ...[FRONT, BACK].map(({ index }): NftRule => [
+      { field: iif, is: index },
+      { field: { ...etherDaddr, mask: GROUP_BIT }, is: GROUP_BIT },
+      "drop",
+    ]),
+    [{ field: iif, is: FRONT.index }, ...UNJUDGED],
+    [{ field: iif, is: BACK.index }, "accept"],
+    // Otherwise a peer could have this host pass a frame from a different site on in the clear.
+    [{ field: etherDaddr, is: balancer.frontMac }, "drop"],
+    ...families.flatMap((family) => steer(balancer, family)),
+  ];
+  return {
+    ...STEERING_TABLE,
+    sets: [
+      setOf("clients", ["ether_addr"], balancer.clients.map(({ mac }) => [mac])),
+      ...families.flatMap(setsOf),
+    ],
+    chains: [{ ...CHAINS.services, rules }],
+  };
+}
+
+/** A set that does not count, and has each element once. */
+export function setOf(name: string, key: readonly NftType[], elements: readonly NftKey[]): NftSet {
+  const distinct = new Map(elements.map((element) => [element.join(" "), element]));
+  return { name, key, counting: false, elements: [...distinct.values()] };
+}
+
+function steer(
+  { frontMac, backMac }: DesiredBalancer,
+  { version }: BalancerFamily,
+): readonly NftRule[] {
+  const { saddr, daddr } = addressField[version];
+  const { fragment, error } = PORTLESS[version];
+  const [replicas, ports] = [`replicas${version}`, `ports${version}`];
+  const isOfFamily = { field: metaProtocol, is: version === 4 ? ETH_P.ip : ETH_P.ipv6 };
+  const fromClient = (...match: NftRule): NftRule => [
+    isOfFamily,
+    ...[VXLAN_INDEX, FAR_VXLAN_INDEX].map((isNot) => ({ field: iif, isNot })),
+    ...match,
+    { rewrite: etherDaddr, to: frontMac },
+    ...UNJUDGED,
+  ];
+  const toClient = (...match: NftRule): NftRule => [
+    isOfFamily,
+    ...match,
+    { fields: [etherDaddr], in: "clients" },
+    { rewrite: etherDaddr, to: backMac },
+    "accept",
+  ];
+  return [
+    fromClient({ fields: [daddr], in: `virtual${version}` }),
+    toClient(...fragment, { fields: [saddr], in: replicas }),
+    fromClient(...fragment, { fields: [daddr], in: replicas }),
+    toClient({ fields: [saddr, l4proto, thSport], in: ports }),
+    fromClient({ fields: [daddr, l4proto, thDport], in: ports }),
+    toClient(...error, { fields: [saddr], in: replicas }),
+  ];
+}
+
+function setsOf({ version, addressType, services, addressOf }: BalancerFamily): readonly NftSet[] {
+  const served = services.flatMap(({ replicas, ports }) =>
+    replicas.flatMap(({ ip }) =>
+      ports.map(({ protocol, port }) => [addressOf(ip), IPPROTO[protocol], port])
+    )
+  );
+  return [
+    setOf(`virtual${version}`, [addressType], services.map(({ ip }) => [addressOf(ip)])),
+    setOf(`replicas${version}`, [addressType], served.map((key) => key.slice(0, 1))),
+    setOf(`ports${version}`, [addressType, "inet_proto", "inet_service"], served),
+  ];
+}
