@@ -1,3 +1,4 @@
+// needs: root
 import assert from "node:assert/strict";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
