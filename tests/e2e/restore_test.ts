@@ -60,7 +60,7 @@ Deno.test("after a restore from before a root rotation, a worker's status says w
   withCluster(3, async ({ hosts: [manager, second, worker] }) => {
     const key = await manager.must("backup", "/run/backup");
     const restored = await movedFrom("", [manager, second, worker]);
-    await manager.must("node", "promote", second.name);
+    assert.match(await manager.must("node", "promote", second.name), /^Alive +yes$/m);
     await manager.must("ca", "rotate", "--wait");
     await movedFrom(restored, [manager, second, worker]);
     await waitFor(

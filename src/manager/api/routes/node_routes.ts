@@ -124,11 +124,14 @@ const updateNode = clusterRoute({
       const body = found.mergesInState
         ? { ...update, ...conditionsOf(update, object), ...found.revisionAsked() }
         : mergedByLeader(update, object, found);
+      // A new role ends the node's stream until it has its new certificate, which is no sign of a dead host.
+      const { alive } = view.liveness(id);
       const value = await submit(call, { kind: "node.update", body }, {
         found,
         fieldOf: idFromPath,
       });
-      return answerOf(valueOf("node.update", value), view);
+      const answer = answerOf(valueOf("node.update", value), view);
+      return { ...answer, body: { ...answer.body, alive: alive || answer.body.alive } };
     }),
 });
 
