@@ -95,3 +95,49 @@ overlayTest("a host's first IPv6 address is no damage, and a deleted table is", 
   await lab.in(lab.host(1), "nft delete table ip6 agent_gateway");
   await until("a repair", async () => await isRight() && reconciler.stats.repairs > repairs);
 });
+
+overlayTest(
+  "before Linux 6.17, a runtime's later bridge reaches the outside by IPv6, and is not reached",
+  2,
+  async (lab) => {
+    const host = lab.testHost(1);
+    const read = host.readSysctls.bind(host);
+    host.readSysctls = (namespace, names) =>
+      read(namespace, names.filter((name) => !name.endsWith("force_forwarding")));
+    await lab.reconciler(1).close();
+    lab.start(1, host);
+    const sh = (where: string, script: string) => lab.in(where, `sh -ec '${script}'`);
+    for (const number of [1, 2]) {
+      await sh(
+        lab.host(number),
+        `sysctl -qw net.ipv6.conf.all.disable_ipv6=0 net.ipv6.conf.default.accept_dad=0
+      ip address add 2001:db8::${number}/64 dev under0 nodad`,
+      );
+    }
+    for (const name of ["web", "box"]) await lab.addWorkload(name);
+    const subnet6 = "fd00:1::/64";
+    const shop = {
+      name: "shop",
+      internal: false,
+      subnet6,
+      endpoints: [{ host: 1, number: 2, workload: "web" }],
+    };
+    lab.reconciler(1).setDesired(lab.desired(1, [shop], { subnets6: [subnet6] }));
+    assert.deepEqual((await lab.reconciler(1).settled()).problems, []);
+    await sh(
+      lab.host(1),
+      `nft list chain ip6 agent_gateway only_bridged
+    ip link add br-own up type bridge; ip address add 2001:db8:1::1/64 dev br-own nodad
+    ip link add veth1 up master br-own type veth peer name eth0 netns ${lab.workload("box")}`,
+    );
+    await sh(
+      lab.workload("box"),
+      "ip link set eth0 up; ip address add 2001:db8:1::2/64 dev eth0 nodad; ip route add default via 2001:db8:1::1",
+    );
+    await sh(lab.host(2), "ip route add 2001:db8:1::/64 via 2001:db8::1");
+    await until("an answer from outside", () => lab.reaches("box", "2001:db8::2"));
+    assert(!(await attempt(`ip netns exec ${lab.host(2)} ping -c 1 -W 0.5 2001:db8:1::2`)).success);
+    await sh(lab.host(1), "ip link add lan1 master br-own type veth peer name lan2");
+    await until("the limit for a LAN", async () => !await lab.reaches("box", "2001:db8::2"));
+  },
+);

@@ -5,6 +5,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { NAT_ANCHOR } from "../lab/cluster/firewalls.ts";
 import { Member } from "../e2e/multicast/member.ts";
 import { whileStopped } from "../e2e/anywhere/scene.ts";
 import { sasOf } from "../lab/cluster/encryption.ts";
@@ -125,7 +126,7 @@ export const BEHAVIOURS: Readonly<Record<string, (scene: Scene) => Promise<void>
     const state = () =>
       manager.sh(
         "ip -n agent-vault -o link; ip -n agent_gateway -o link; nft --handle --stateless list ruleset",
-      );
+      ).then((text) => text.replaceAll(NAT_ANCHOR, ""));
     const before = await state();
     await manager.killAgent();
     await allCarry(scene);

@@ -208,20 +208,12 @@ export class MachineHost implements Host {
 
   /** Runs `firewall-cmd`, which talks to firewalld. */
   async runFirewallCmd(...args: readonly string[]): Promise<boolean> {
-    const command = new Deno.Command("firewall-cmd", {
-      args: [...args],
-      stdin: "null",
-      stdout: "null",
-      stderr: "null",
-      // This program may have been started with an empty PATH.
-      env: { PATH: "/usr/bin:/bin:/usr/sbin:/sbin" },
-    });
-    try {
-      return (await command.output()).success;
-    } catch {
-      // It is not installed, or no process could be started.
-      return false;
-    }
+    return await outputOf("firewall-cmd", args) !== null;
+  }
+
+  /** Asks the program. */
+  async nftVersion(): Promise<string | null> {
+    return / v([0-9.]+)/.exec(await outputOf("nft", ["--version"]) ?? "")?.[1] ?? null;
   }
 
   /** Processes that have a descriptor of this socket open. */
@@ -243,5 +235,23 @@ function readNetFile(name: string): string | null {
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return null;
     throw error;
+  }
+}
+
+/** What a program of the system prints; null if it fails. */
+async function outputOf(program: string, args: readonly string[]): Promise<string | null> {
+  const command = new Deno.Command(program, {
+    args: [...args],
+    stdin: "null",
+    stderr: "null",
+    // This program may have been started with an empty PATH.
+    env: { PATH: "/usr/bin:/bin:/usr/sbin:/sbin" },
+  });
+  try {
+    const { success, stdout } = await command.output();
+    return success ? new TextDecoder().decode(stdout) : null;
+  } catch {
+    // It is not installed, or no process could be started.
+    return null;
   }
 }

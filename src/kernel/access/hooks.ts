@@ -69,6 +69,7 @@ const ON_HOST = {
   postrouting: nat("postrouting", SRCNAT),
   // It sees only what kube-proxy has left.
   latePostrouting: nat("postrouting", SRCNAT + 1, "late_postrouting"),
+  anchor: nat("postrouting", SRCNAT + 2, "anchor"), // agent_nat
   passedOut: filter("postrouting", AFTER_OTHERS, "passed_out"), // agent_vxlan
   subnets: filter("postrouting", LAST), // agent_subnets
   guardOut: filter("postrouting", LAST, "egress"), // agent_guard

@@ -146,6 +146,8 @@ export interface Host {
   readHostNetFile(name: string): string | null;
   /** The same for a different namespace. */
   readNetFile(namespace: Namespace, name: string): string | null;
+  /** The version of the program `nft`, such as `1.0.6`; null: it is not installed. */
+  nftVersion(): Promise<string | null>;
   /** Runs `firewall-cmd`, which talks to firewalld. @returns whether it succeeded */
   runFirewallCmd(...args: readonly string[]): Promise<boolean>;
   /**

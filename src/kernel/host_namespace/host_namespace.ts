@@ -39,6 +39,7 @@ import {
 import { BRIDGE_NETFILTER, NO_BRIDGES, planBridges } from "./bridges.ts";
 import { FIREWALLD } from "./firewalld.ts";
 import { Firewalls, linksOf, type Opener } from "./firewalls.ts";
+import { NatAnchors, planAnchor } from "./nat_anchor.ts";
 import {
   forwardingOf,
   type ForwardingPlan,
@@ -103,6 +104,7 @@ export class HostNamespace {
   /** Looked at once a second and not at each change: kube-proxy changes them all the time. */
   readonly #foreign: KeptTables;
   readonly #firewalls: Firewalls;
+  readonly #anchors: NatAnchors;
   readonly #states = { 4: initialState(), 6: initialState() };
   /** Counts the changes of shares. */
   #version = 0;
@@ -120,6 +122,7 @@ export class HostNamespace {
     this.#tables = new RememberedTables(host, namespace, [...own, FIREWALLD], onNews);
     this.#foreign = new KeptTables(host, namespace, FIREWALL_TABLES, () => {});
     this.#firewalls = new Firewalls(clock, host);
+    this.#anchors = new NatAnchors(host, namespace);
   }
 
   /** Whether something may have been changed. */
@@ -254,7 +257,7 @@ export class HostNamespace {
 
   /** Stops watching. The kernel goes on. */
   close(): void {
-    for (const one of [this.#kept, this.#tables, this.#foreign]) one.close();
+    for (const one of [this.#kept, this.#tables, this.#foreign, this.#anchors]) one.close();
   }
 
   #planOrRefuse(family: IpFamily): HostPlan {
@@ -313,7 +316,13 @@ export class HostNamespace {
     expected: NftTable | null,
   ): HostPlan {
     const tables = this.#tables;
-    const table = planTable(family, shares, forwarding?.opened ?? [], this.#bridges.lans);
+    const table = planTable(
+      family,
+      shares,
+      forwarding?.opened ?? [],
+      this.#bridges.lans,
+      forwarding?.exempt,
+    );
     const list = family === 4 ? planListTable(shares) : null;
     const own = table === null ? tables.planDeletion(HOST_TABLES[family]) : tables.plan(table);
     const requests = [
@@ -330,7 +339,12 @@ export class HostNamespace {
       state.opened = forwarding?.opened ?? state.opened;
     });
     return {
-      rules: [...forwarding?.stop ?? [], ...requests.length === 0 ? [] : [commit], done],
+      rules: [
+        ...forwarding?.stop ?? [],
+        ...requests.length === 0 ? [] : [commit],
+        done,
+        ...this.#anchors.plan(family, planAnchor(table, shares)),
+      ],
       openings: [],
       wereRulesMissing: table !== null && own.length > 0 &&
         findNftDifference(tables.connection, expected ?? table) !== null,

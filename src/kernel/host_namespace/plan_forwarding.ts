@@ -15,6 +15,8 @@ export function forwardingOf(interfaceName: string): string {
 export interface ForwardingPlan {
   /** Names of the interfaces that forward only for the agent, or will. */
   readonly opened: readonly string[];
+  /** If all are opened: names of the bridges whose containers may use that, too. */
+  readonly exempt?: readonly string[];
   /** The steps before the table changes. */
   readonly stop: readonly Step[];
   /** Those after it. */

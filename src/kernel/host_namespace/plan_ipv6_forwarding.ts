@@ -8,13 +8,18 @@
  *
  * `lo/forwarding` stays 0. A different program that writes `all/forwarding` sets it to 1. Then the host is a router
  * anyway, and the table drops nothing for that reason. `default/forwarding` cannot tell that: it is also written alone.
+ *
+ * Docker writes `all/forwarding` only if it differs, and so leaves no such mark. Therefore the table exempts each bridge of a
+ * runtime that has an IPv6 address.
  */
 import {
   GATEWAY_LINK,
   HOST,
   ipv6Setting,
+  lanBridges,
   type ObservedNamespace,
   planSettings,
+  POD_BRIDGE,
   type Setting,
   type Step,
   sysctl,
@@ -53,7 +58,15 @@ export function planIpv6Forwarding(
   }
   const opened = [...ours, ...findClosed(host)];
   const start = usableLinks(host).length === 0 ? [] : planForwarding(host, opened, "1");
-  return { opened, stop: [], start, polled: FORWARDING_NAMES };
+  return { opened, exempt: runtimeBridges(host), stop: [], start, polled: FORWARDING_NAMES };
+}
+
+function runtimeBridges(host: ObservedNamespace): readonly string[] {
+  const others = [...lanBridges([...host.links.values()]), POD_BRIDGE];
+  return usableLinks(host).filter(({ name, info }) =>
+    info?.kind === "bridge" && !others.includes(name)
+  )
+    .map(({ name }) => name).sort();
 }
 
 /** Names of the settings to read for each interface. `known` has those of {@linkcode FORWARDING_NAMES}. */

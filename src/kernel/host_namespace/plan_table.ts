@@ -18,7 +18,7 @@ import {
 import { HOOKS } from "../access/mod.ts";
 import { ALL_LINKS } from "./plan_ipv6_forwarding.ts";
 import { COMMON_CHAINS, countersOf, type HostShare, listShares, type Shares } from "./share.ts";
-import { IS_NEW } from "./statements.ts";
+import { from, IS_ANSWER, IS_NEW, IS_TRANSLATED, to } from "./statements.ts";
 
 /** The table of each family. */
 export const HOST_TABLES: Readonly<Record<IpFamily, NftTableId>> = {
@@ -68,17 +68,19 @@ const ONLY_BRIDGED: NftChain = {
  *
  * @param opened the interfaces that forward only for the agent
  * @param lanBridges the elements of {@linkcode LAN_BRIDGES}
+ * @param exempt the bridges whose connections are routed although all interfaces are opened
  */
 export function planTable(
   family: IpFamily,
   shares: Shares,
   opened: readonly string[],
   lanBridges: readonly string[] = [],
+  exempt: readonly string[] = [],
 ): NftTable | null {
   const offered = listShares(shares);
   if (offered.length === 0) return null;
   const all = offered.some(({ forwarding }) => forwarding)
-    ? [...offered, closing(opened)]
+    ? [...offered, closing(opened, exempt)]
     : offered;
   const common = COMMON_CHAINS.map((name): NftChain => ({
     ...HOOKS.host[name],
@@ -109,13 +111,18 @@ export function planListTable({ interfaces }: Shares): NftTable | null {
 }
 
 /** Drops all else that the opened interfaces would forward. */
-function closing(opened: readonly string[]): HostShare {
+function closing(opened: readonly string[], exempt: readonly string[]): HostShare {
   const sets = [setOf(OPENED, opened)];
+  const ofRuntimes = exempt.flatMap((name): NftRule[] => [
+    [from(name), "accept"],
+    [to(name), IS_ANSWER, "accept"],
+    [to(name), IS_TRANSLATED, "accept"],
+  ]);
   return opened.includes(ALL_LINKS)
     ? {
       sets,
-      rules: { forward: [[...BETWEEN_BRIDGES, "accept"], ["drop"]] },
-      chains: [ONLY_BRIDGED],
+      rules: { forward: [...ofRuntimes, [...BETWEEN_BRIDGES, "accept"], ["drop"]] },
+      chains: [{ ...ONLY_BRIDGED, rules: [...ofRuntimes, ...ONLY_BRIDGED.rules] }],
     }
     : { sets, rules: { forward: [[{ fields: [packetField.iifname], in: OPENED.name }, "drop"]] } };
 }

@@ -28,6 +28,8 @@ export interface HostShare {
   readonly first?: Rules;
   /** They see the packets on which no earlier feature has given a verdict. */
   readonly rules: Rules;
+  /** Copies of rules of `postrouting` that go on after a flush: see `nat_anchor.ts`. They use no set. */
+  readonly anchored?: readonly NftRule[];
   /** Further chains of its own. */
   readonly chains?: readonly NftChain[];
   /** Two features may have the same set, with the same elements. */

@@ -7,6 +7,7 @@ import {
   type Firewall,
   FIREWALLD,
   IPTABLES,
+  NAT_ANCHOR,
   OWN_TABLES,
   UFW,
 } from "../../lab/cluster/firewalls.ts";
@@ -136,6 +137,6 @@ const rules = (host: ClusterHost) => host.sh("nft --stateless list ruleset");
 
 /** The rules of other programs. */
 async function foreignRules(host: ClusterHost): Promise<string> {
-  const text = (await rules(host)).replaceAll(OWN_TABLES, "");
+  const text = (await rules(host)).replaceAll(OWN_TABLES, "").replaceAll(NAT_ANCHOR, "");
   return text.split("\n").filter((line) => !line.includes('"agent0"')).join("\n");
 }

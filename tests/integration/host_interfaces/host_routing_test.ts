@@ -312,8 +312,8 @@ sceneTest("a saved ruleset with the tables of a host's links loads again", async
   await scene.plug("printer", 1, "lan0", PRINTER, ROUTER);
   await scene.sh(1, `ip address add ${ROUTER}/24 dev lan0`);
   await lab.apply([1], [pods(), BANK, shop()]);
-  const before = await scene.state(1);
   await lab.reconciler(1).close();
+  const before = await scene.state(1);
   await scene.sh(1, "{ echo flush ruleset; nft list ruleset; } | nft -f -");
   assert.equal(await scene.state(1), before);
   assert.equal(await scene.ask("pod1", SERVICE), POD1);

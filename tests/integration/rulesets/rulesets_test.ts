@@ -1,14 +1,15 @@
 // needs: root netns vxlan esp nft rules
 // After a change of rules: RECORD=1 ./scripts/test integration rulesets
 import assert from "node:assert/strict";
+import { NAT_ANCHOR } from "../../lab/cluster/firewalls.ts";
 import { overlayTest } from "../overlay/overlay_lab.ts";
 import { startAllFeatures } from "./all_features.ts";
 
 const GOLDEN = new URL("../../golden/rulesets/", import.meta.url).pathname;
 
-/** Leaves out what depends on the kernel or on the moment: the order of tables, and the form of `agent_rules`. */
+/** Leaves out what depends on the kernel or on the moment: the order of tables, `agent_nat`, and the form of `agent_rules`. */
 function normalize(ruleset: string): string {
-  return ruleset
+  return ruleset.replaceAll(NAT_ANCHOR, "")
     .replace(
       /^table (bridge|inet) agent_rules \{.*\n(\tflags .*\n\n)?/m,
       "table bridge agent_rules {\n",

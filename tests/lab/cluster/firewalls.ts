@@ -12,6 +12,9 @@ import { waitFor } from "./wait.ts";
 /** The agent's tables in the output of `nft list ruleset`. */
 export const OWN_TABLES = /^table \w+ agent_\w+ \{[^]*?^\}\n/gm;
 
+/** The table that belongs to the agent's process. It needs Linux 5.13, and each start makes it anew. */
+export const NAT_ANCHOR = /^table \w+ agent_nat +\{[^]*?^\}\n/gm;
+
 /** A firewall, as an administrator uses it. */
 export interface Firewall {
   readonly name: string;

@@ -92,6 +92,8 @@ export function gatewayShare(desired: DesiredGateway): HostShare {
           : []),
       ],
     },
+    // Conntrack would otherwise remember a connection that begins in the gap as one without translation.
+    anchored: [[FROM_GATEWAY, { field: family.saddr, is: family.uplink.address }, "masquerade"]],
     chains: ipv6.chains,
     forwarding: "everywhere",
     openings: { input: [], forward: [GATEWAY_LINK] },
