@@ -16,7 +16,7 @@ export interface GuestOptions {
   readonly memoryMiB: number;
   /** The library to preload for its kernel on this CPU; empty when none is needed. */
   readonly library: string;
-  /** Directory of its kernel modules. */
+  /** Directory of its kernel and the modules. */
   readonly modules: string;
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
@@ -92,7 +92,7 @@ export class Guest {
   #boot(options: GuestOptions): Child {
     const directory = this.#run.path;
     return new Child([
-      "linux.uml",
+      `${options.modules}/linux.uml`,
       `mem=${options.memoryMiB}M`,
       "rootfstype=hostfs",
       "rootflags=/",

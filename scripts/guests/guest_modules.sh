@@ -1,18 +1,20 @@
 #!/bin/bash
-# The kernel modules of the lab's guest, with nftables for IP. Debian builds the guest's nf_tables for
+# The kernel and the modules of the lab's guest, with nftables for IP. Debian builds the guest's nf_tables for
 # bridges only; this builds it and the modules beside it again, from Debian's source of the same kernel.
 # The options that change are read by these modules alone, so they fit the packaged kernel.
 #
-#   guest_modules.sh SOURCE.deb VERSION OUT     run by scripts/setup, in a directory for its work
+#   guest_modules.sh SOURCE.deb GUEST.deb OUT     run by scripts/setup, in a directory for its work
 set -euo pipefail
-deb=$1 version=$2 out=$3 packaged=/usr/lib/uml/modules/$2
+deb=$1 out=$3 kernel=$PWD/packaged/usr/bin/linux.uml
+dpkg-deb -x "$2" packaged
+version=$("$kernel" --version)
 
 # Without what no module here includes, the source takes 300 MB, not 1.3 GB.
 dpkg-deb --fsys-tarfile "$deb" | tar -xO --wildcards '*/linux-source-*.tar.xz' | xz -dcT0 |
   tar -x --strip-components=1 --exclude='*/drivers/*.[chS]' --exclude='*/sound/*.[ch]' \
     --exclude='*/fs/*.[ch]' --exclude='*/Documentation/*.*' --exclude='*/tools/perf' --exclude='*/tools/testing'
 
-linux.uml --showconfig >.config
+"$kernel" --showconfig >.config
 scripts/config --set-str LOCALVERSION "" --disable LOCALVERSION_AUTO \
   --enable NF_TABLES_INET --enable NF_TABLES_NETDEV --enable NF_TABLES_IPV4 --enable NF_TABLES_IPV6 \
   --enable NF_TABLES_ARP --module NFT_NAT --module NFT_FIB_IPV4 --module NFT_FIB_IPV6 --module NFT_FIB_INET
@@ -28,12 +30,13 @@ modules=(
 make ARCH=um "-j$(nproc)" KBUILD_MODPOST_WARN=1 "${modules[@]}"
 strip --strip-debug "${modules[@]}"
 
-# All others are links to the packaged ones.
+# All others are the packaged ones.
 mkdir -p "tree/lib/modules"
-cp -as "$packaged" tree/lib/modules/
+mv "packaged/usr/lib/uml/modules/$version" tree/lib/modules/
 for module in "${modules[@]}"; do
   cp --remove-destination "$module" "tree/lib/modules/$version/kernel/$module"
 done
 rm "tree/lib/modules/$version"/modules.{alias,dep,symbols}*
 depmod -b tree "$version"
+mv "$kernel" "tree/lib/modules/$version"
 mv "tree/lib/modules/$version" "$out"

@@ -12,7 +12,7 @@ packages=(
 )
 mmdebstrap --quiet --variant=minbase --include="$(IFS=,; echo "${packages[*]}")" bookworm root
 mkdir -p root/lib/modules
-cp -rL "$modules" "root/lib/modules/$(linux.uml --version)"
+cp -rL "$modules" "root/lib/modules/$("$modules/linux.uml" --version)"
 
 ssh-keygen -q -t ed25519 -N '' -f key
 install -D -m 600 key.pub root/root/.ssh/authorized_keys

@@ -78,8 +78,9 @@ export class Server {
       `ip=${this.address}::192.0.2.254:255.255.255.0::vec0:off`,
       ...["con=null", "con0=null,fd:1", "con1=null", "ssl=null", `systemd.hostname=${this.name}`],
     ];
-    const script = 'exec taskset --cpu-list "$0" linux.uml "$@" >>"$CONSOLE" 2>&1';
-    this.#machine = this.#lab.underlay.spawn(["sh", "-c", script, `${cpu}`, ...options], {
+    const kernel = `${await setup("--guest-modules")}/linux.uml`;
+    const script = 'exec taskset --cpu-list "$0" "$@" >>"$CONSOLE" 2>&1';
+    this.#machine = this.#lab.underlay.spawn(["sh", "-c", script, `${cpu}`, kernel, ...options], {
       output: "null",
       env: {
         CONSOLE: this.#console,
