@@ -9,7 +9,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/lib\/paths\//,
   /(^|\/)src\/lib\/netlink\//,
   /(^|\/)src\/manager\/state\//,
-  /(^|\/)src\/host\/offline\/(keys\/|names\/|merge\/|signed_datagram|kept\/after_boot)/,
+  /(^|\/)src\/host\/offline\/(keys\/|statement\/|names\/|merge\/|signed_datagram|kept\/after_boot)/,
   /(^|\/)src\/host\/spares\/(?!host_spares|spare_keeper|spares)/,
   /(^|\/)src\/host\/names\/server\//,
   /(^|\/)src\/host\/trace\/(packets|table|passages|net_files)\.ts$/,

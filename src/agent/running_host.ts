@@ -204,6 +204,7 @@ export async function startHost(
   const agent: HostAgent = new HostAgent({
     files,
     datagrams,
+    farDatagrams: farPaths.datagrams,
     runFiles,
     attachmentsPath: pathsOf(options).attachments,
     hostDns: readResolverSettings,

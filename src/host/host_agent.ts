@@ -203,6 +203,7 @@ export class HostAgent {
   reconnect(): void {
     this.#stream.reopen();
     this.#contact.dialer.closeAll();
+    this.#desired.peers.changed();
     void this.#reporter.send();
   }
 
@@ -225,7 +226,7 @@ export class HostAgent {
   overlayChanged(status: OverlayStatus): void {
     this.workloads.endpointsGone(status.gone);
     this.#condition.overlayChanged(status);
-    this.#desired.peers.changed();
+    this.#desired.overlayChanged(status);
     void this.#reporter.send();
   }
 
@@ -334,19 +335,19 @@ export class HostAgent {
       clock,
       random,
       logger,
-      onProjection: (projection) => {
+      onProjection: (projection, revision) => {
         const { addressPool } = projection;
         if (addressPool !== this.addressPool) {
           this.#identity.writeRecord({ ...this.#identity.readRecord(), addressPool });
         }
         this.place.take(projection);
-        this.#desired.take(projection);
+        this.#desired.take(projection, revision);
       },
       onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),
       // A change is reported once, when the kernel has it, unless that takes long.
       onReceived: (news) => {
         this.workloads.leaderAnswered();
-        this.#desired.peers.changed();
+        this.#desired.leaderAnswered();
         if (news === "changed") this.#reporter.sendSoon();
         else void this.#reporter.send();
       },

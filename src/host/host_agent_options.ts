@@ -2,6 +2,7 @@ import type { Clock, Id, Logger, Random } from "../base/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
+  AbsentEndpoint,
   CheckOrder,
   CheckReport,
   ClosingPrefix,
@@ -18,6 +19,7 @@ import type { BootKeys } from "./keys/boot_keys.ts";
 import type {
   AddressState,
   ControlDatagrams,
+  FarDatagrams,
   HostDns,
   HostNames,
   NodeFiles,
@@ -37,6 +39,8 @@ export interface HostAgentOptions {
   readonly runFiles?: RunFiles;
   /** Absent: the host exchanges no keys with its peers. */
   readonly datagrams?: ControlDatagrams;
+  /** Absent: it exchanges nothing with other sites. */
+  readonly farDatagrams?: FarDatagrams;
   /** Path of the file in which attachments are kept. */
   readonly attachmentsPath: string;
   /** Called before each attachment; throws when the host cannot hold this many. */
@@ -45,6 +49,8 @@ export interface HostAgentOptions {
   readonly hostDns?: () => HostDns;
   /** Absent: nothing tells the host's resolver of its interfaces. */
   readonly hostNames?: HostNames;
+  /** This host's endpoints that are not ready: the same object until they change. Absent: none. */
+  readonly unready?: () => readonly AbsentEndpoint[];
   /** Processes and namespaces. */
   readonly workloads: Workloads;
   /** The data plane. */

@@ -191,6 +191,27 @@ export interface ControlDatagrams {
   send(datagram: Uint8Array, to: SocketAddress): void;
 }
 
+/** Where a peer's datagram has come from, and so where an answer goes. */
+export interface DatagramSource {
+  /** An IP address, in canonical text. */
+  readonly address: string;
+  /** Absent: it came to the control port, and the sender listens at its usual one. */
+  readonly port?: number;
+  /** This host's address at which it has arrived. */
+  readonly local?: string;
+}
+
+/** Gets a datagram that may be a peer's. */
+export type PeerListener = (datagram: Uint8Array, source: DatagramSource) => void;
+
+/** UDP to hosts of other sites, which needs neither a key nor a relay. No call throws. */
+export interface FarDatagrams {
+  /** Null: none listens. */
+  setListener(listener: PeerListener | null): void;
+  /** For a node, it goes to each address at which that may be. The datagram may be lost. */
+  send(datagram: Uint8Array, to: Id | DatagramSource): void;
+}
+
 /** What the search for paths to other sites goes by. */
 export interface PathFacts {
   /** Null: the kernel's paths stay as they are. */
@@ -214,6 +235,8 @@ export interface FarPaths {
 export interface AddressState {
   /** What the leader has to know of this machine; null: nothing. */
   readonly change: MachineChange | null;
+  /** The VTEP address that this machine uses, confirmed or not; absent: that of the projection. */
+  readonly vtepAddress?: string;
   /** Names a move that has not been confirmed, if the machine keeps its boot id through it. */
   readonly moveId?: Id | null;
   /** Why the other hosts cannot reach this one at the addresses that they know, and the remedy; or null. */

@@ -36,6 +36,8 @@ export interface FaultArguments {
   "spares-lacking": "free" | "wanted" | "reason";
   /** The host has no leader, and lacks the keys for some peers on the network that is the subject. */
   "keys-wait": "reason";
+  /** The host has no leader, and the agents at these addresses of its site do not answer either. */
+  "peers-silent": "reason";
   /** The host cannot read or write the file with its last projection. */
   "projection-not-kept": "reason";
   /** The leader has not taken what the host says of itself. */

@@ -71,11 +71,15 @@ export interface ProjectedEndpoint {
 }
 
 /** A host of a network with spares, which tells and hears their names without a leader. */
-export interface SpareHost {
-  /** Its node. */
-  readonly nodeId: Id;
+export interface SpareHost extends ProjectedSigner {
   /** Its underlay address. */
   readonly vtepAddress: string;
+}
+
+/** A host of a network that tells its peers, in signed statements, where it is and which of its endpoints run. */
+export interface ProjectedSigner {
+  /** Its node. */
+  readonly nodeId: Id;
   /** SHA-256 of the key of its newest certificate, base64url. */
   readonly nodeKey: string;
   /** UDP port at which it listens. Absent: 7443. */
@@ -215,6 +219,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly kubernetes?: KubernetesRanges;
   /** Ordered by node. Absent: it has no spares, and wants none. */
   readonly spareHosts?: readonly SpareHost[];
+  /** Ordered by node. Absent: none. */
+  readonly signers?: readonly ProjectedSigner[];
 }
 
 /**

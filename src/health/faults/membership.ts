@@ -64,6 +64,15 @@ export const MEMBERSHIP_FAULTS = {
       command: `agent endpoint ls ${subject}`,
     }),
   },
+  "peers-silent": {
+    notice: ({ host, reason }) => ({
+      subject: "managers",
+      tone: "warn",
+      title: `${host} gets no answer from ${reason}`,
+      text: "It does not learn what starts there, or a new address. " +
+        "Start the agent there, and open the control port, by default UDP 7443, on both hosts.",
+    }),
+  },
   "keys-wait": {
     notice: ({ host, subject, reason }) => ({
       subject: "keys",

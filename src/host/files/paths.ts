@@ -66,6 +66,12 @@ export const STATEMENTS_FILE = "peer_keys.json";
 /** The file of the run directory with the names that peers have given to their spare endpoints. */
 export const SPARE_NAMES_FILE = "peer_names.json";
 
+/** The file of the run directory with what peers have said of their addresses and places. */
+export const PEER_PLACES_FILE = "peer_places.json";
+
+/** The file of the run directory with the boot keys under which each peer has had SAs with this host. */
+export const PAIRINGS_FILE = "peer_pairings.json";
+
 /** The file of the run directory with the tables of traces that no socket owns. */
 export const TRACE_TABLES_FILE = "trace-tables.json";
 
@@ -75,7 +81,9 @@ export const RUN_ENTRIES = [
   "boot.key",
   "journal",
   NAMES_FILE,
+  PAIRINGS_FILE,
   PATHS_FILE,
+  PEER_PLACES_FILE,
   PROJECTION_FILE,
   SPARE_NAMES_FILE,
   STATEMENTS_FILE,

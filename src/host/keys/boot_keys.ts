@@ -138,6 +138,11 @@ export class BootKeys {
     if (this.#current === null) this.#make("no-key");
   }
 
+  /** Makes a new key, because this host has a new address and no leader that would begin a new epoch. */
+  moved(): void {
+    this.#make("new-address");
+  }
+
   /** Names the key that may be used without the managers' word; null: none. */
   setVouched(publicKey: string | null): void {
     this.#vouched = publicKey;
@@ -181,6 +186,14 @@ export class BootKeys {
         reason: String(error),
       });
     }
+  }
+
+  /** Drops the records of networks that a projection of the leader lacks. The kernel must have that projection. */
+  dropNetworksBut({ networks, retained, transit }: Projection): void {
+    const ids = new Set([...networks, ...retained, transit].map((one) => one?.id));
+    const gone = [...this.journal.newestEpochs].filter(([id]) => !ids.has(id));
+    // Their epochs count as retired. So no key is installed again, even if such a network comes back.
+    if (gone.length > 0) this.compact(new Map(gone.map(([id, epoch]) => [id, [epoch + 1]])));
   }
 
   /** Number and key for the next try of a report. The number is then on disk, unless the write failed. */
@@ -249,7 +262,7 @@ export class BootKeys {
     return decision.kind === "keep" ? null : decision.reason;
   }
 
-  #make(reason: BootKeyReason): void {
+  #make(reason: BootKeyReason | "new-address"): void {
     // Drop the old key first. If a later step fails there is no key, and without one no packet leaves.
     this.#current = null;
     this.#isAnswered = false;

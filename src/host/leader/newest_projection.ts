@@ -6,6 +6,7 @@ export class NewestProjection {
   readonly #clock: Clock;
   #value: LeaderProjection | null = null;
   #isKept = false;
+  #revision = 0;
   readonly #waiters = new Set<() => void>();
 
   /** Begins without a projection. */
@@ -16,6 +17,11 @@ export class NewestProjection {
   /** Null before the first. */
   get value(): LeaderProjection | null {
     return this.#value;
+  }
+
+  /** The revision of the cluster's state that it was made from; 0: not known. */
+  get revision(): number {
+    return this.#revision;
   }
 
   /** Whether an earlier process has received it. It may then have endpoints that are deleted, and lack some that exist. */
@@ -29,13 +35,15 @@ export class NewestProjection {
   }
 
   /** Takes the projection that an earlier process has kept. */
-  setKept(projection: LeaderProjection): void {
+  setKept(projection: LeaderProjection, revision = 0): void {
+    this.#revision = revision;
     this.#value = projection;
     this.#isKept = true;
   }
 
   /** Replaces the projection. */
-  set(projection: LeaderProjection): void {
+  set(projection: LeaderProjection, revision = 0): void {
+    this.#revision = revision;
     this.#isKept = false;
     this.#value = projection;
     for (const wake of [...this.#waiters]) wake();

@@ -45,7 +45,7 @@ export interface ProjectionStreamOptions {
   readonly random: Random;
   readonly logger: Logger;
   /** The projection has changed. */
-  readonly onProjection: (projection: Projection) => void;
+  readonly onProjection: (projection: Projection, revision: number) => void;
   /** A projection has arrived, and the leader waits for a report of that. `changed`: it follows a different one. */
   readonly onReceived: (news: "first" | "same" | "changed") => void;
   /**
@@ -300,7 +300,9 @@ export class ProjectionStream {
       newest.projection.incarnation === projection.incarnation;
     if (isSameLeader && revision < newest.revision) return;
     this.#options.onManagers(received);
-    if (newest?.projection.digest !== projection.digest) this.#options.onProjection(projection);
+    if (newest?.projection.digest !== projection.digest) {
+      this.#options.onProjection(projection, revision);
+    }
     this.#newest = { ...received, address };
   }
 }

@@ -33,6 +33,7 @@ export class HostConnection implements ConnectionState {
   /** When the stream ended or this process began, by the monotonic clock: the other one may say 1970 at first. */
   #lostAtMs: number;
   #isConnected = false;
+  #isLed = false;
 
   constructor(options: HostConnectionOptions) {
     this.#options = options;
@@ -56,6 +57,11 @@ export class HostConnection implements ConnectionState {
     return this.#isConnected;
   }
 
+  /** Whether the stream is up, and the projection is the leader's present word. */
+  get isLed(): boolean {
+    return this.#isLed;
+  }
+
   get isCutOff(): boolean {
     return !this.#isConnected && this.#options.kept.isInUse;
   }
@@ -77,8 +83,9 @@ export class HostConnection implements ConnectionState {
     return unlessAborted(this.#decided.promise, signal);
   }
 
-  /** A leader has sent a projection. */
+  /** A leader has sent a projection, or has said that the last one still holds. */
   projected(): void {
+    this.#isLed = this.#isConnected;
     this.#decide();
   }
 
@@ -86,6 +93,7 @@ export class HostConnection implements ConnectionState {
   setStream(link: "up" | "down"): void {
     this.#isConnected = link === "up";
     if (this.#isConnected) return;
+    this.#isLed = false;
     this.#lostAtMs = this.#options.clock.monotonicMs();
     this.#patience.later(PATIENCE_MS);
   }
@@ -120,7 +128,7 @@ export class HostConnection implements ConnectionState {
       return;
     }
     logger.warn("No leader answers: this host works alone, with the projection that it has kept");
-    projection.setKept(found.projection);
+    projection.setKept(found.projection, found.revision);
     void apply().then(() => this.#applied.resolve());
     this.#decide();
   }

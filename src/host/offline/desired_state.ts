@@ -1,15 +1,23 @@
 import type { Id } from "../../base/mod.ts";
-import type { LocalEndpoint } from "../../model/mod.ts";
+import type { AbsentEndpoint, LocalEndpoint, Projection } from "../../model/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { IdentityStore, NodeRecord } from "../identity/identity.ts";
 import { NewestProjection } from "../leader/newest_projection.ts";
-import type { LeaderProjection, MergedProjection, PathFacts, PlaceUses } from "../ports.ts";
+import type {
+  LeaderProjection,
+  MergedProjection,
+  OverlayStatus,
+  PathFacts,
+  PlaceUses,
+} from "../ports.ts";
 import type { Spare } from "../spares/spare.ts";
 import type { AttachmentStore } from "../workloads/attachment_store.ts";
 import { HostConnection } from "./connection.ts";
 import { KeptProjection } from "./kept/kept_projection.ts";
-import { merge } from "./merge/merge.ts";
+import { merge, type OwnWord } from "./merge/merge.ts";
 import { PeerExchange } from "./peer_exchange.ts";
+
+const ALL_READY: readonly AbsentEndpoint[] = [];
 
 /** The workloads of this host, as the desired state needs them. */
 export interface OwnPlaces {
@@ -42,7 +50,8 @@ export class DesiredState {
   readonly peers: PeerExchange;
   readonly #options: HostAgentOptions;
   readonly #places: () => OwnPlaces;
-  #merged: { readonly from: readonly unknown[]; readonly value: MergedProjection } | null = null;
+  readonly #merged = new LastResult<MergedProjection>();
+  readonly #forPaths = new LastResult<Projection>();
   /** What the kernel was given last. */
   #given: PathFacts = { projection: null, pair: null };
 
@@ -57,7 +66,8 @@ export class DesiredState {
     this.peers = new PeerExchange({
       ...ports,
       leader: this.leader,
-      spares: () => parts.places().spares,
+      own: () => ({ ...this.#own, spares: parts.places().spares }),
+      isLed: () => this.connection.isLed,
       isOffline: () => this.connection.isOffline,
       isNode: () => machine() === "own",
       onStep: () => this.#afterExchange(),
@@ -81,25 +91,30 @@ export class DesiredState {
   get merged(): MergedProjection | null {
     const leader = this.leader.value;
     if (leader === null) return null;
-    const own = { bootKey: this.#options.bootKeys.publicKey, uses: this.#places().uses };
+    const own = { bootKey: this.#options.bootKeys.publicKey, move: this.peers.move, ...this.#own };
     const peers = this.peers.word;
     const from = [leader, ...Object.values(own), ...Object.values(peers)];
-    if (this.#merged === null || this.#merged.from.some((one, at) => one !== from[at])) {
-      this.#merged = { from, value: merge(leader, own, peers) };
-    }
-    return this.#merged.value;
+    return this.#merged.of(from, () => merge(leader, own, peers));
   }
 
   /**
-   * Without a leader, the boot key needs no confirmation for paths: their counters go by the time since the boot. A kept
-   * projection serves only while it has that key, because other sites know no later one.
+   * Without a leader, the boot key needs no confirmation for paths: their counters go by the time since the boot. The peers are
+   * those that the leader has named, whether their workloads run or not.
    */
   get pathFacts(): PathFacts {
     const { bootKeys } = this.#options;
-    const { value, received } = this.leader;
-    const mayUse = bootKeys.pair !== null || this.connection.isOffline;
-    const pair = mayUse ? bootKeys.pairOf(value?.node.bootKey ?? null) : null;
-    return { projection: pair === null ? received : value, pair };
+    const [leader, merged] = [this.leader.value, this.merged];
+    if (leader === null || merged === null) return { projection: null, pair: null };
+    const { node, sites } = merged;
+    const mayUse = bootKeys.pair !== null || this.connection.isOffline ||
+      this.peers.word.keys.size > 0;
+    return {
+      projection: this.#forPaths.of(
+        [leader, node, sites],
+        () => ({ ...leader, node, ...(sites && { sites }) }),
+      ),
+      pair: mayUse ? bootKeys.pairOf(node.bootKey) : null,
+    };
   }
 
   /** As {@linkcode PeerExchange.unconfirmedOn}. */
@@ -108,13 +123,26 @@ export class DesiredState {
   }
 
   /** Takes a projection of the leader. The copies have it before the kernel does. */
-  take(projection: LeaderProjection): void {
-    this.kept.keep(projection);
-    this.leader.set(projection);
+  take(projection: LeaderProjection, revision: number): void {
+    this.kept.keep(projection, revision);
+    this.leader.set(projection, revision);
     this.connection.projected();
     this.#options.bootKeys.projected(projection);
     this.#places().projectionChanged();
     this.changed();
+  }
+
+  /** A leader has sent a projection, or has said that the last one still holds. */
+  leaderAnswered(): void {
+    this.connection.projected();
+    this.peers.changed();
+  }
+
+  /** The kernel has changed. */
+  overlayChanged({ applied }: OverlayStatus): void {
+    const { received } = this.leader;
+    if (applied === received?.digest) this.#options.bootKeys.dropNetworksBut(received);
+    this.peers.changed();
   }
 
   /** An input of the merge has changed: the kernel gets the result. */
@@ -139,9 +167,25 @@ export class DesiredState {
     this.kept.close();
   }
 
+  get #own(): Pick<OwnWord, "uses" | "unready"> {
+    return { uses: this.#places().uses, unready: this.#options.unready?.() ?? ALL_READY };
+  }
+
   #afterExchange(): void {
     this.#places().peersConfirmed();
     const { projection, pair } = this.#given;
     if (this.merged !== projection || this.#options.bootKeys.pair !== pair) this.changed();
+  }
+}
+
+/** Makes a value anew only when one of its inputs is a different object. */
+class LastResult<Value> {
+  #last: { readonly inputs: readonly unknown[]; readonly value: Value } | null = null;
+
+  of(inputs: readonly unknown[], make: () => Value): Value {
+    if (this.#last === null || this.#last.inputs.some((one, at) => one !== inputs[at])) {
+      this.#last = { inputs, value: make() };
+    }
+    return this.#last.value;
   }
 }

@@ -6,14 +6,15 @@
  *   the host's own (`merge`).
  * - Its `connection` alone decides whether the host has a leader.
  * - The leader's last word outlasts a restart and a boot (`kept`).
- * - The protocols between peers are pure, and `peer_exchange.ts` drives them all.
+ * - The protocols between peers are pure, and `peer_exchange.ts` drives them all: `statement` for addresses and
+ *   places, `keys` for boot keys and epochs, and `names` for peers of release 0.3.0.
  *
  * ```ts
  * import type { Projection } from "../../model/mod.ts";
  * import type { DesiredState } from "./mod.ts";
  *
- * function example(desired: DesiredState, fromLeader: Projection) {
- *   desired.take(fromLeader); // keeps it, merges it, and gives the kernel the result
+ * function example(desired: DesiredState, fromLeader: Projection, revision: number) {
+ *   desired.take(fromLeader, revision); // keeps it, merges it, and gives the kernel the result
  *   return desired.merged;
  * }
  * ```

@@ -4,28 +4,50 @@ import {
   type Id,
   type Logger,
   messageOf,
+  pause,
   type Random,
   RepeatingTask,
 } from "../../base/mod.ts";
 import type { KnownFault, Projection } from "../../model/mod.ts";
-import { SPARE_NAMES_FILE, STATEMENTS_FILE } from "../files/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
+import {
+  PAIRINGS_FILE,
+  PEER_PLACES_FILE,
+  SPARE_NAMES_FILE,
+  STATEMENTS_FILE,
+} from "../files/mod.ts";
 import type { BootKeys } from "../keys/boot_keys.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
-import type { Overlay, RunFiles } from "../ports.ts";
-import type { Spare, SpareNames } from "../spares/spare.ts";
+import type {
+  AddressState,
+  DatagramSource,
+  MergedProjection,
+  Overlay,
+  RunFiles,
+} from "../ports.ts";
+import type { SpareNames } from "../spares/spare.ts";
 import { exchangeFaults } from "./keys/exchange_faults.ts";
 import { KeyExchange } from "./keys/key_exchange.ts";
 import { exchangedKeysOf } from "./keys/peers.ts";
 import { isStatement, type Statement } from "./keys/statements.ts";
+import type { OwnMove } from "./merge/addresses.ts";
 import type { PeersWord } from "./merge/merge.ts";
 import { NameExchange } from "./names/name_exchange.ts";
 import { isSpareNames } from "./names/name_message.ts";
 import { PeerLine, type PeerLineOptions } from "./peer_line.ts";
-import type { SigningPeer } from "./signed_datagram.ts";
+import type { PeerTarget, SigningPeer } from "./signed_datagram.ts";
+import { type HostStatement, isHostStatement } from "./statement/statement.ts";
+import { StatementExchange, type StatementSituation } from "./statement/statement_exchange.ts";
 import { StatementsFile } from "./statements_file.ts";
 
 /** How long a change waits while no peer's word is in use: a busy cluster sends many projections in a second. */
 const CALM_MS = 1_000;
+/** How long a tick waits for further datagrams. */
+const GATHER_MS = 100;
+/** Maximum number of silent peers that a fault names. */
+const MAX_NAMED = 4;
+/** How long {@linkcode PeerExchange.probe} waits. */
+const PROBE_MS = 2_000;
 const NOTHING: ReadonlyMap<Id, never> = new Map<Id, never>();
 
 /** Ports and callbacks of {@linkcode PeerExchange}. */
@@ -33,10 +55,12 @@ export interface PeerExchangeOptions extends PeerLineOptions {
   readonly runFiles?: RunFiles | undefined;
   /** The kernel's boot id. */
   readonly bootId: string;
-  readonly bootKeys: Pick<BootKeys, "publicKey" | "needIn" | "setVouched">;
+  readonly bootKeys: Pick<BootKeys, "publicKey" | "needIn" | "setVouched" | "moved">;
   readonly overlay: Pick<Overlay, "status" | "settled">;
   readonly leader: NewestProjection;
-  readonly spares: () => readonly Spare[];
+  readonly addresses: Pick<AddressState, "vtepAddress">;
+  readonly own: () => Pick<StatementSituation, "uses" | "unready" | "spares">;
+  readonly isLed: () => boolean;
   readonly isOffline: () => boolean;
   /** False on a machine that may be a copy of the node. */
   readonly isNode: () => boolean;
@@ -47,48 +71,52 @@ export interface PeerExchangeOptions extends PeerLineOptions {
   readonly logger: Logger;
 }
 
-/** A pure protocol between peers. */
-type Protocol = Pick<KeyExchange, "receive" | "tick">;
-
 /** The one driver of the pure protocols between peers: it gives them the socket, the files, the boot key and the clock. */
 export class PeerExchange {
   readonly #options: PeerExchangeOptions;
+  readonly #hostsFile: StatementsFile<HostStatement>;
+  readonly #pairingsFile: StatementsFile<string>;
   readonly #keysFile: StatementsFile<Statement>;
   readonly #namesFile: StatementsFile<SpareNames>;
   readonly #line: PeerLine;
   readonly #ticks: RepeatingTask;
   /** These confirm what was heard, so they leave when the kernel has that. */
-  readonly #unsent: (readonly [Bytes, SigningPeer])[] = [];
+  readonly #unsent: (readonly [Bytes, SigningPeer, PeerTarget])[] = [];
   #incarnation: Id | null = null;
+  /** The VTEP address that the kernel has. */
+  #address: string | null = null;
+  #hosts: StatementExchange | null = null;
   #keys: KeyExchange | null = null;
   #names: NameExchange | null = null;
 
   /** Nothing happens before the first projection. */
   constructor(options: PeerExchangeOptions) {
     const { runFiles: files, bootId, clock, logger } = this.#options = options;
-    const place = { files, bootId, logger };
-    this.#keysFile = new StatementsFile({
-      ...place,
-      name: STATEMENTS_FILE,
-      subject: "keys",
-      isStatement,
-    });
-    this.#namesFile = new StatementsFile({
-      ...place,
-      name: SPARE_NAMES_FILE,
-      subject: "names",
-      isStatement: isSpareNames,
-    });
-    this.#line = new PeerLine(
-      options,
-      (datagram, source) => this.#run((one) => one.receive(datagram, source)),
-    );
+    const open = <Said>(
+      name: string,
+      subject: string,
+      isStatement: (value: unknown) => value is Said,
+    ) => new StatementsFile({ files, bootId, logger, name, subject, isStatement });
+    this.#hostsFile = open(PEER_PLACES_FILE, "statements", isHostStatement);
+    this.#keysFile = open(STATEMENTS_FILE, "keys", isStatement);
+    this.#pairingsFile = open(PAIRINGS_FILE, "pairings", (value) => typeof value === "string");
+    this.#namesFile = open(SPARE_NAMES_FILE, "names", isSpareNames);
+    this.#line = new PeerLine(options, (datagram, source) => this.#receive(datagram, source));
     this.#ticks = new RepeatingTask(clock, () => this.#tick());
   }
 
   /** Each part stays the same object until it changes. */
   get word(): PeersWord {
-    return { keys: this.#keys?.statements ?? NOTHING, spareNames: this.#names?.heard ?? NOTHING };
+    return {
+      statements: this.#hosts?.statements ?? NOTHING,
+      keys: this.#keys?.statements ?? NOTHING,
+      spareNames: this.#names?.heard ?? NOTHING,
+    };
+  }
+
+  /** As {@linkcode StatementExchange.move}. */
+  get move(): OwnMove | null {
+    return this.#hosts?.move ?? null;
   }
 
   /** Whether an earlier process has exchanged the present boot key with a peer. */
@@ -100,17 +128,28 @@ export class PeerExchange {
   /** The addresses of the peers on a network that may know an endpoint of this host by a name that it no longer has. */
   unconfirmedOn(networkId: Id): readonly string[] {
     this.#follow();
-    return this.#names?.unconfirmedOn(networkId).map(({ address }) => address) ?? [];
+    return [
+      ...this.#hosts?.unconfirmedOn(networkId) ?? [],
+      ...this.#names?.unconfirmedOn(networkId).map(({ address }) => address) ?? [],
+    ];
   }
 
   /** The projection, the workloads or the kernel have changed, or the host has lost or found its leader. */
   changed(): void {
     const isFirst = this.#incarnation === null;
     this.#follow();
-    if (this.#keys === null && this.#names === null) return;
-    const isCalm = !isFirst && this.word.keys.size === 0 && this.#names === null &&
-      !this.#options.isOffline();
+    if (this.#hosts === null && this.#names === null) return;
+    const isCalm = !isFirst && this.word.keys.size === 0 && this.#names?.hasPeers !== true &&
+      this.#hosts?.isIdle !== false;
     this.#ticks.later(isCalm ? CALM_MS : 0);
+  }
+
+  /** The addresses of the peers of this site that do not answer within 2 s. Of a large site, it asks about 80. */
+  async probe(signal: AbortSignal): Promise<readonly string[]> {
+    this.#hosts?.probe(PROBE_MS);
+    this.#tick();
+    if (this.#hosts?.silentPeers(0).length) await pause(this.#options.clock, PROBE_MS, signal);
+    return this.#hosts?.silentPeers(PROBE_MS / 2) ?? [];
   }
 
   /** The node has a new key. */
@@ -118,15 +157,20 @@ export class PeerExchange {
     this.#line.renewed();
   }
 
-  /** The networks on which a host without a leader lacks keys. */
-  faults(): readonly KnownFault[] {
-    const { leader: { value: projection }, isOffline, bootKeys } = this.#options;
-    if (projection === null || !isOffline()) return [];
-    const { bootKey } = projection.node;
-    return exchangeFaults(projection, this.#keys?.closedPairs() ?? [], {
-      peers: this.#keys?.peers ?? NOTHING,
-      isKeyCommitted: bootKey !== null && bootKey === bootKeys.publicKey,
-    });
+  /** The peers that a host without a leader does not find, and the networks on which it lacks keys. */
+  faults(merged: MergedProjection | null): readonly KnownFault[] {
+    const { leader, isOffline, bootKeys } = this.#options;
+    if (merged === null || !isOffline()) return [];
+    const bootKey = leader.value?.node.bootKey ?? null;
+    const silent = this.#hosts?.silentPeers() ?? [];
+    const more = silent.length > MAX_NAMED ? ` and ${silent.length - MAX_NAMED} more` : "";
+    return [
+      ...faultIf("peers-silent", silent.slice(0, MAX_NAMED).join(", ") + more || null),
+      ...exchangeFaults(merged, this.#keys?.closedPairs() ?? [], {
+        peers: this.#keys?.peers ?? NOTHING,
+        isKeyCommitted: bootKey !== null && bootKey === bootKeys.publicKey,
+      }),
+    ];
   }
 
   close(): void {
@@ -138,8 +182,10 @@ export class PeerExchange {
   #follow(): void {
     const projection = this.#options.leader.value;
     if (projection === null || this.#ticks.isClosed) return;
-    if (projection.incarnation !== this.#incarnation) this.#keys = this.#names = null;
+    if (projection.incarnation !== this.#incarnation) this.#hosts = this.#keys = this.#names = null;
     this.#incarnation = projection.incarnation;
+    this.#followStatements(projection);
+    this.#followMove(projection);
     this.#followKeys(projection);
     this.#followNames(projection);
   }
@@ -162,7 +208,11 @@ export class PeerExchange {
         statements: this.#keysFile.read(incarnation),
         store: (statements) => this.#keysFile.write(incarnation, statements),
         installed: () => overlay.status,
-        send: (datagram, peer) => this.#line.send(datagram, peer),
+        pairings: this.#pairingsFile.read(incarnation),
+        storePairings: (pairings) => this.#pairingsFile.write(incarnation, pairings),
+        addressOf: (peer) => this.#sourceOf(peer)?.address ?? null,
+        send: (datagram, peer) =>
+          this.#line.send(datagram, peer, this.#sourceOf(peer) ?? "projected"),
       }, { projection, ownKey, isAlone });
     }
     const isVouched = isAlone && this.word.keys.keys().some((id) => this.#keys?.peers.has(id));
@@ -170,9 +220,9 @@ export class PeerExchange {
   }
 
   #followNames(projection: Projection): void {
-    const { spares, isOffline } = this.#options;
+    const { own, isOffline } = this.#options;
     const { incarnation, networks } = projection;
-    const situation = { projection, spares: spares(), isAlone: isOffline() };
+    const situation = { projection, spares: own().spares, isAlone: isOffline() };
     if (this.#names !== null) this.#names.set(situation);
     else if (networks.some(({ spareHosts }) => spareHosts !== undefined)) {
       this.#names = new NameExchange({
@@ -180,33 +230,80 @@ export class PeerExchange {
         signer: this.#line,
         heard: this.#namesFile.read(incarnation),
         store: (heard) => this.#namesFile.write(incarnation, heard),
-        send: (datagram, peer) => this.#unsent.push([datagram, peer]),
+        send: (datagram, peer) => this.#unsent.push([datagram, peer, "projected"]),
       }, situation);
     }
   }
 
+  #followStatements(projection: Projection): void {
+    const { own, isOffline, isLed, addresses, datagrams, leader: { revision } } = this.#options;
+    if (datagrams === undefined) return;
+    const { incarnation, node } = projection;
+    const address = addresses.vtepAddress ?? node.vtepAddress;
+    const situation = {
+      ...own(),
+      projection,
+      revision,
+      address,
+      isOffline: isOffline(),
+      isLed: isLed(),
+    };
+    if (this.#hosts !== null) return this.#hosts.set(situation);
+    this.#hosts = new StatementExchange({
+      ...this.#options,
+      signer: this.#line,
+      statements: this.#hostsFile.read(incarnation),
+      store: (statements) => this.#hostsFile.write(incarnation, statements),
+      send: (...all) => this.#unsent.push(all),
+    }, situation);
+  }
+
+  /** SAs within a site have the host's address in them, and no key is installed twice. So a move needs a new boot key. */
+  #followMove({ node }: Projection): void {
+    const { bootKeys, isOffline } = this.#options;
+    const before = this.#address;
+    this.#address = this.move?.address ?? node.vtepAddress;
+    if (before === null || before === this.#address || !isOffline()) return;
+    if (this.#keys?.peers.values().some(({ isFar }) => !isFar)) bootKeys.moved();
+  }
+
+  #sourceOf(peer: SigningPeer): DatagramSource | null {
+    return this.#hosts?.sourceOf(peer) ?? null;
+  }
+
   #tick(): void {
-    this.#run((protocol) => {
-      const hasPeers = this.#names?.hasPeers === true || (this.#keys?.peers.size ?? 0) > 0;
-      this.#line.listenAt(hasPeers ? this.#options.leader.value?.node.vtepAddress ?? null : null);
-      const nextMs = protocol.tick();
-      if (nextMs < Infinity) this.#ticks.later(nextMs);
+    this.#run(() => {
+      const projection = this.#options.leader.value;
+      if (projection === null) return;
+      const hasPeers = projection.networks.some(({ signers = [] }) => signers.length > 1) ||
+        this.#names?.hasPeers === true || (this.#keys?.peers.size ?? 0) > 0;
+      this.#line.listenAt(hasPeers ? projection.node.vtepAddress : null);
+      for (const protocol of [this.#hosts, this.#keys, this.#names]) {
+        this.#ticks.later(protocol?.tick() ?? Infinity);
+      }
     });
   }
 
-  /** Runs a step of each protocol, and passes on what follows from it. */
-  #run(step: (protocol: Protocol) => void): void {
+  #receive(datagram: Uint8Array, source: DatagramSource): void {
+    this.#run(() => {
+      this.#hosts?.receive(datagram, source);
+      this.#keys?.receive(datagram, source.address);
+      this.#names?.receive(datagram, source.address);
+      if (this.#hosts?.isIdle === false) this.#ticks.later(GATHER_MS);
+    });
+  }
+
+  /** Runs a step of the protocols, and passes on what follows from it. */
+  #run(step: () => void): void {
     const { isNode, onStep, overlay, logger } = this.#options;
     if (this.#ticks.isClosed) return;
-    if (!isNode()) return this.#ticks.later(CALM_MS);
     this.#follow();
-    for (const protocol of [this.#keys, this.#names]) {
-      try {
-        if (protocol !== null) step(protocol);
-      } catch (error) {
-        logger.warn("The exchange with a peer has failed", { reason: messageOf(error) });
-        this.#ticks.later(CALM_MS);
-      }
+    try {
+      if (isNode()) step();
+      else this.#ticks.later(CALM_MS);
+    } catch (error) {
+      logger.warn("The exchange with a peer has failed", { reason: messageOf(error) });
+      this.#ticks.later(CALM_MS);
     }
     this.#follow();
     onStep();

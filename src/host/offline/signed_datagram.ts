@@ -10,6 +10,7 @@
 import { type Bytes, type Clock, decodeUtf8, encodeUtf8, type Id, Pace } from "../../base/mod.ts";
 import { isProofOf, type NodeSigner } from "../../lib/ca/mod.ts";
 import type { Projection } from "../../model/mod.ts";
+import type { DatagramSource } from "../ports.ts";
 
 /** Maximum rate at which signatures are checked for one peer: anyone can send from its address. */
 const CHECKS = { costMs: 100, burst: 30 } as const;
@@ -17,15 +18,20 @@ const CHECKS = { costMs: 100, burst: 30 } as const;
 /** The cluster in which a signature counts. */
 export type Realm = Pick<Projection, "clusterId" | "incarnation">;
 
-/** A host of this site that signs datagrams. */
+/** A host that signs datagrams. */
 export interface SigningPeer {
   readonly nodeId: Id;
-  /** Its VTEP address. Nothing is sent to a different one, or taken from there. */
+  /** Its VTEP address in the projection. */
   readonly address: string;
   readonly port: number;
   /** Hash of the key that signs its messages. */
   readonly nodeKey: string;
+  /** Whether it is in a different site. Its datagrams then come from any address. */
+  readonly isFar: boolean;
 }
+
+/** Where a datagram for a peer goes: back to where one came from, to all addresses that the leader names, or to the whole link. */
+export type PeerTarget = DatagramSource | "projected" | "broadcast";
 
 /** What each message has. */
 export interface Addressed {
@@ -71,7 +77,7 @@ export function decodeSigned<Message>(
   }
 }
 
-/** Finds out which peer has sent a datagram. A stranger costs no check of a signature. */
+/** Checks the signatures of peers, at a limited rate. */
 export class SenderCheck {
   readonly #checks: Pace;
 
@@ -80,21 +86,20 @@ export class SenderCheck {
   }
 
   /**
-   * The peer that has signed a message for this host; null: none has.
+   * Whether this peer has signed a message for this host.
    *
-   * @param source the datagram's IP address, in canonical text
+   * @param source datagrams from an unexpected address have a rate of their own, so they cannot silence the peer
    */
-  senderOf<Peer extends SigningPeer>(
+  isSignedBy(
+    { nodeId, nodeKey }: SigningPeer,
     { message, isSignedBy }: Unverified<Addressed>,
-    source: string,
     projection: Projection,
-    peers: ReadonlyMap<Id, Peer>,
-  ): Peer | null {
-    const peer = peers.get(message.from);
-    if (message.to !== projection.node.id || peer?.address !== source) return null;
-    if (this.#checks.waitMs(peer.nodeId) > 0) return null;
-    this.#checks.charge(peer.nodeId, CHECKS.costMs);
-    return isSignedBy(peer.nodeKey, projection) ? peer : null;
+    source: { readonly isExpected: boolean } = { isExpected: true },
+  ): boolean {
+    const key = `${nodeId} ${source.isExpected}`;
+    if (message.to !== projection.node.id || this.#checks.waitMs(key) > 0) return false;
+    this.#checks.charge(key, CHECKS.costMs);
+    return isSignedBy(nodeKey, projection);
   }
 }
 

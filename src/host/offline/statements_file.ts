@@ -14,7 +14,7 @@ export interface StatementsFileOptions<Said> {
   readonly files: RunFiles | undefined;
   readonly name: string;
   /** What the statements are, for the log. */
-  readonly subject: "keys" | "names";
+  readonly subject: string;
   /** The kernel's. */
   readonly bootId: string;
   readonly isStatement: (value: unknown) => value is Said;

@@ -5,6 +5,7 @@ import type { ByteStream } from "../../lib/tls/mod.ts";
 import type { KnownFault, PeerPath, Projection, SiteHost } from "../../model/mod.ts";
 import { checkedPathOf, faultIf } from "../../protocol/mod.ts";
 import type { FarPaths, PathFacts, RunFiles } from "../mod.ts";
+import { CarrierDatagrams } from "./carrier_datagrams.ts";
 import { FloorsFile } from "./floors_file.ts";
 import { pathMembersOf } from "./members.ts";
 import { pathFaults, PATIENCE_MS } from "./path_faults.ts";
@@ -51,6 +52,8 @@ export interface HostPathsOptions extends Pick<RunningPathsOptions, "host" | "wa
 
 /** This host's paths to other sites. It has no socket and no timer unless the host has a far peer or is a relay. */
 export class HostPaths implements FarPaths {
+  /** For what hosts tell each other without a leader. */
+  readonly datagrams: CarrierDatagrams = new CarrierDatagrams(() => this.#running);
   readonly #options: HostPathsOptions;
   readonly #floors: FloorsFile;
   readonly #names: PublicNames;
@@ -158,6 +161,7 @@ export class HostPaths implements FarPaths {
     else {
       this.#running = new RunningPaths({
         ...this.#options,
+        datagrams: this.datagrams,
         floors: this.#floors,
         index: projection.node.index,
         dial: (relay) => this.#options.agent().openUpgrade(relay, PACKET_PROTOCOL),

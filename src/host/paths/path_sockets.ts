@@ -4,6 +4,9 @@ import { DATAGRAM_MAGIC, familyOfPlace, sparePortOf, type UdpFlow } from "../../
 import type { SharedPortChannel, Watcher } from "../../lib/sys/mod.ts";
 import { CARRIER_PORT } from "../../protocol/mod.ts";
 
+/** Maximum length of a packet at the carrier's port, where the statements of peers come, too. */
+const MAX_STATEMENT_BYTES = 65_535;
+
 /** Ports of {@linkcode PathSockets}. */
 export interface PathSocketsOptions {
   readonly host: Pick<Host, "holdPort">;
@@ -65,7 +68,13 @@ export class PathSockets {
   #share(port: number): SharedPortChannel {
     const { watcher, onDatagram } = this.#options;
     return watcher.openSharedPort(
-      { namespace: null, family: this.#family, port, magic: DATAGRAM_MAGIC },
+      {
+        namespace: null,
+        family: this.#family,
+        port,
+        magic: DATAGRAM_MAGIC,
+        ...(port === CARRIER_PORT && { maxPacketBytes: MAX_STATEMENT_BYTES }),
+      },
       (datagram, from, to) =>
         onDatagram(datagram, { place: from.address, source: port === CARRIER_PORT ? to : port }),
     );

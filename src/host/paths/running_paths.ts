@@ -18,9 +18,11 @@ import {
   isTcp,
   PathFinder,
   type PathMembers,
+  type UdpFlow,
 } from "../../lib/paths/mod.ts";
 import { uptimeMs, usualAddressTo, type Watcher } from "../../lib/sys/mod.ts";
 import { CARRIER_PORT } from "../../protocol/mod.ts";
+import type { CarrierDatagrams } from "./carrier_datagrams.ts";
 import { DivertedFrames } from "./diverted_frames.ts";
 import type { FloorsFile } from "./floors_file.ts";
 import { PathSockets } from "./path_sockets.ts";
@@ -41,6 +43,7 @@ const SPARE_PORTS = { first: 32_768, count: 28_232 };
 export interface RunningPathsOptions extends Pick<TcpCarrierOptions, "dial"> {
   readonly host: Host;
   readonly watcher: Pick<Watcher, "subscribe" | "openSharedPort" | "copySentFrames">;
+  readonly datagrams: Pick<CarrierDatagrams, "take">;
   readonly floors: FloorsFile;
   readonly clock: Clock;
   readonly random: Random;
@@ -143,6 +146,11 @@ export class RunningPaths {
     void this.#ticks.want();
   }
 
+  /** The datagram is lost while the carrier is down. */
+  send(datagram: Uint8Array, flow: UdpFlow): void {
+    for (const { sockets } of this.#families.values()) sockets.send(datagram, flow);
+  }
+
   wake(indexes: Iterable<number>): void {
     for (const index of indexes) this.#finder?.wake(index, this.#nowMs);
     void this.#ticks.want();
@@ -240,9 +248,7 @@ export class RunningPaths {
       index,
       adopted: entries,
       floors: floors.read(),
-      send: (datagram, flow) => {
-        for (const { sockets } of this.#families.values()) sockets.send(datagram, flow);
-      },
+      send: (datagram, flow) => this.send(datagram, flow),
       usualAddressTo: (place) =>
         usualAddressTo(IpAddress.parse(hostOf(place)), CARRIER_PORT)?.toString() ?? null,
       ports: {
@@ -312,6 +318,7 @@ export class RunningPaths {
     const sockets = new PathSockets(family, {
       ...this.#options,
       onDatagram: (datagram, flow) => {
+        if (this.#options.datagrams.take(datagram, flow)) return;
         if (finder.receive(datagram, flow, this.#nowMs)) this.#ticks.later(SETTLE_MS);
       },
     });

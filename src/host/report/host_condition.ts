@@ -241,7 +241,7 @@ export class HostCondition {
       ...faultIf("reports-refused", reporter.refusal),
       ...faultIf("no-contact", connected ? null : failure?.message ?? ""),
       ...desired.connection.faults(workloads.heldCount, workloads.spareCounts),
-      ...desired.peers.faults(),
+      ...desired.peers.faults(desired.merged),
       ...faultIf("objection", this.#objection),
     ];
   }

@@ -10,6 +10,8 @@
  * 4. The leader commits it when a host of its site has reached it, unless a different member keeps it. Projections bring it to all kernels.
  * 5. The node writes it into its record.
  *
+ * Without a leader, each peer probes the new address itself after step 2 (`offline/statement`).
+ *
  * @module
  */
 import {
@@ -78,6 +80,10 @@ export class AddressWatch implements AddressState {
 
   get change(): MachineChange | null {
     return this.#options.addresses.change;
+  }
+
+  get vtepAddress(): string {
+    return this.#options.addresses.current.vtepAddress;
   }
 
   get moveId(): Id | null {

@@ -62,6 +62,7 @@ export class ControlPort implements ControlDatagrams {
         this.#note(error);
         if (this.#sender?.socket === socket) this.#closeSender();
       });
+      socket.on("listening", () => socket.setBroadcast(true));
       socket.bind({ address, port: 0 });
       this.#sender = { address, socket };
     }

@@ -51,6 +51,14 @@ export class Journal {
   readonly #latest = new Map<string, Installation>();
   readonly #records: Installation[] = [];
   readonly #live = new Map<Id, readonly number[]>();
+  readonly #newest = new Map<Id, number>();
+
+  /** By network, the highest epoch that has a record and has not retired. */
+  get newestEpochs(): ReadonlyMap<Id, number> {
+    return new Map(
+      [...this.#newest].filter(([id, epoch]) => !isRetired(epoch, this.#live.get(id) ?? [])),
+    );
+  }
 
   /** Whether a key of this context was, or may have been, installed. */
   has(installation: Installation): boolean {
@@ -64,6 +72,8 @@ export class Journal {
 
   /** Adds a record that has been written. */
   add(installation: Installation): void {
+    const { network, epoch } = installation;
+    this.#newest.set(network, Math.max(epoch, this.#newest.get(network) ?? 0));
     this.#records.push(installation);
     this.#contexts.add(installation.context);
     this.#latest.set(placeOf(installation), installation);

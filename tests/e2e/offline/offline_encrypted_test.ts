@@ -50,11 +50,14 @@ Deno.test("encrypted pairs without a leader", (t) =>
     try {
       for (const place of [front.lab, farSideOf(cloud)]) await ledger.watch(place);
 
-      await step("only a host with a peer in its site has a secret on its disk", async () => {
-        assert.match(await back.sh(`cat ${KEPT}`), /"secret"/);
-        await onDisk([cloud], archive.ip);
-        assert.doesNotMatch(await cloud.sh(`cat ${KEPT}`), /"secret"/);
-      });
+      await step(
+        "a host has the secrets on its disk, also if its peers are in other sites",
+        async () => {
+          assert.match(await back.sh(`cat ${KEPT}`), /"secret"/);
+          await onDisk([cloud], archive.ip);
+          assert.match(await cloud.sh(`cat ${KEPT}`), /"secret"/);
+        },
+      );
 
       await step("an agent that restarts finds its paths to other sites again", async () => {
         const mend = await world.internet.drop("tcp dport 7443", "tcp sport 7443");
@@ -88,7 +91,7 @@ Deno.test("encrypted pairs without a leader", (t) =>
       });
 
       await step(
-        "after a boot, far pairs stay closed, and nothing leaves in the clear",
+        "after a boot, pairs with a silent site stay closed, and nothing leaves in the clear",
         async () => {
           await powerCycle(world.lab, back);
           await using wire = await world.watch();
@@ -105,8 +108,9 @@ Deno.test("encrypted pairs without a leader", (t) =>
           }
           await own.sees(/ESP/);
           assert(!await own.contains(MARKER));
+          const statements = "port 7443 or (udp[8:4] = 0x00616701 and udp[12] = 0x80)";
           assert.deepEqual(
-            await own.stop(`udp and src ${back.address} and not port 53 and not port 7443`),
+            await own.stop(`udp and src ${back.address} and not port 53 and not (${statements})`),
             [],
           );
           assert.deepEqual(leaksIn(await wire.packets()), []);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { Attachment, HostStatus } from "../../../src/model/mod.ts";
 import { type ClusterHost, STATE_DIR, Workload } from "../../lab/cluster/cluster.ts";
+import { powerCycle } from "../../lab/cluster/power.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 
 /** The copy of the projection that outlasts a boot. */
@@ -43,4 +44,33 @@ export async function addNamespace(
 export function assertSameAddresses(now: readonly Workload[], before: readonly Workload[]): void {
   const addresses = (all: readonly Workload[]) => all.map(({ ip, mac }) => [ip, mac]);
   assert.deepEqual(addresses(now), addresses(before));
+}
+
+/** Whether other hosts reach the manager. They notice a line that is down at their next packet. */
+export async function setLine(manager: ClusterHost, state: "up" | "down"): Promise<void> {
+  const rule = state === "up" ? "" : "iifname eth0 tcp dport 7443 reject with tcp reset;";
+  await manager.sh(`nft 'table inet line; delete table inet line;
+    table inet line { chain in { type filter hook input priority 0; ${rule} }; }'`);
+}
+
+/** A power cut, after which the host has a new lease. */
+export async function bootAt(
+  lab: Parameters<typeof powerCycle>[0],
+  host: ClusterHost,
+  address: string,
+): Promise<void> {
+  await powerCycle(lab, host);
+  await host.sh(`ip address flush dev eth0; ip address add ${address}/24 dev eth0`);
+  host.startAgent();
+}
+
+/** Waits until each host has dropped what its peers have said, because the leader says the same. */
+export async function leaderKnowsAll(...hosts: readonly ClusterHost[]): Promise<void> {
+  for (const host of hosts) {
+    await host.ready();
+    await waitFor(
+      `${host.name} to go by the leader alone`,
+      async () => !/peer_places|peer_keys/.test(await host.sh("ls /run/agent")),
+    );
+  }
 }

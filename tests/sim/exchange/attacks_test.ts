@@ -272,6 +272,33 @@ Deno.test("exchange: a machine that was set back takes no key that it has used s
   assert.deepEqual(reasonsOf(a), ["set-back"]);
 });
 
+Deno.test("exchange: a machine that was set back is told so, also after a change of leader", () => {
+  const site = new Site(1, 2);
+  const [a, b] = site.hosts;
+  const { sas, sending } = a.memory;
+  const snapshot = {
+    ...a.memory,
+    journal: new Journal(),
+    sas: new Map(sas),
+    sending: new Map(sending),
+  };
+  for (const sa of sas.values()) snapshot.journal.add(sa);
+  site.reboot(b);
+  site.run(2_000);
+  assert(site.talk(a, b));
+  site.isBlocked = () => true;
+  site.cut(a);
+  site.leader.change();
+  site.run(500);
+  site.cut(b);
+  site.excuse(a);
+  a.memory = snapshot;
+  for (const host of [a, b]) site.restartAgent(host);
+  site.isBlocked = () => false;
+  site.run(12_000);
+  assert.deepEqual(reasonsOf(a), ["set-back"]);
+});
+
 Deno.test("exchange: a member that makes key after key costs its peers a bounded number of SAs", () => {
   const { site, a, b } = afterPowerCut();
   const realm = present(b.projection, "a projection");

@@ -1,5 +1,6 @@
 import { type Bytes, encodeBase64url, type Id, newId, type Random } from "../../../src/base/mod.ts";
-import { afterBoot, grantsOf } from "../../../src/host/offline/kept/after_boot.ts";
+import { afterBoot } from "../../../src/host/offline/kept/after_boot.ts";
+import { grantsOf } from "../../../src/host/offline/kept/grants.ts";
 import { type InstalledSas, KeyExchange } from "../../../src/host/offline/keys/key_exchange.ts";
 import { type Statements, withStatements } from "../../../src/host/offline/keys/statements.ts";
 import { buildIpsec } from "../../../src/kernel/build_ipsec.ts";
@@ -33,6 +34,7 @@ export interface Memory {
   readonly bootKey: string;
   journal: Journal;
   statements: Statements;
+  pairings: ReadonlyMap<Id, string>;
   projection: Projection | null;
   /** By direction, peer and tag. */
   readonly sas: Map<string, Installation>;
@@ -186,6 +188,9 @@ export class Host {
       signer: { prove: (bytes) => this.signer.prove(bytes) },
       statements: this.memory.statements,
       store: (statements) => !this.isFull && Boolean(this.memory.statements = statements),
+      pairings: this.memory.pairings,
+      storePairings: (pairings) => void (this.memory.pairings = new Map(pairings)),
+      addressOf: ({ address }) => address,
       installed: () => this.#installed,
       send: (datagram, { address }) => world.send(datagram, this.vtepAddress, address),
     }, situation);
@@ -254,6 +259,13 @@ export class Host {
   #newMemory(): Memory {
     const bootKey = encodeBase64url(this.#world.random.bytes(32));
     const kernel = { sas: new Map(), sending: new Map() };
-    return { bootKey, journal: new Journal(), statements: new Map(), projection: null, ...kernel };
+    return {
+      bootKey,
+      journal: new Journal(),
+      statements: new Map(),
+      pairings: new Map(),
+      projection: null,
+      ...kernel,
+    };
   }
 }

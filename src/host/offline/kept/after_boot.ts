@@ -36,30 +36,3 @@ export function afterBoot(projection: Projection): Projection {
   // No leader has sent this digest, so a report of it confirms nothing.
   return { ...content, digest: encodeBase64url(sha256(encodeUtf8(JSON.stringify(content)))) };
 }
-
-/**
- * What a projection allows, as texts to compare: each peer of each network, the own spares, and all that limits a network. If a later
- * projection lacks one of them, a member or a right may have been taken away.
- *
- * The newest epochs count, too. An epoch retires when all hosts have reported the next one, so all disks must have that by then. Pure.
- */
-export function grantsOf(projection: Projection): ReadonlySet<string> {
-  const { incarnation, networks, ingressHosts, sites } = projection;
-  const grants = new Set([incarnation]);
-  for (const { id, endpoints, routes = [], internal, unguardedNodes, ...network } of networks) {
-    grants.add(JSON.stringify([id, network.rules, network.multicast, internal, unguardedNodes]));
-    for (const { nodeId, vtepAddress } of endpoints) grants.add(`${id} ${nodeId} ${vtepAddress}`);
-    for (const spare of endpoints) {
-      if (spare.isSpare && spare.nodeId === projection.node.id) grants.add(`spare ${spare.id}`);
-    }
-    for (const { prefix, endpointId } of routes) grants.add(`${id} ${prefix} ${endpointId}`);
-  }
-  for (const { nodeId, vtepAddress } of ingressHosts) {
-    grants.add(`ingress ${nodeId} ${vtepAddress}`);
-  }
-  for (const { nodeId, site } of sites?.hosts ?? []) grants.add(`site ${nodeId} ${site}`);
-  for (const { id, encryption } of exchangedKeysOf(projection)) {
-    grants.add(`${id} epoch ${encryption.epochs[0]?.epoch}`);
-  }
-  return grants;
-}

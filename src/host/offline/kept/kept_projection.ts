@@ -23,7 +23,8 @@ import type { NodeRecord } from "../../identity/identity.ts";
 import type { BootKeys } from "../../keys/boot_keys.ts";
 import type { LeaderProjection, NodeFiles, RunFiles } from "../../ports.ts";
 import type { AttachmentStore } from "../../workloads/attachment_store.ts";
-import { afterBoot, grantsOf } from "./after_boot.ts";
+import { afterBoot } from "./after_boot.ts";
+import { grantsOf } from "./grants.ts";
 import {
   decodeProjectionFile,
   encodeProjectionFile,
@@ -62,8 +63,7 @@ export interface KeptProjectionOptions {
 }
 
 /** A copy that an earlier process has left, and that may be used. */
-export interface FoundProjection {
-  readonly projection: Projection;
+export interface FoundProjection extends Omit<ProjectionFile, "bootId"> {
   readonly from: "run" | "disk";
 }
 
@@ -80,6 +80,7 @@ export class KeptProjection {
   /** What the copies should have; null: there should be none, or they are an earlier process's. */
   #newest: Projection | null = null;
   readonly #unwritten = new Set<Place>();
+  #revision = 0;
   #runBytes = 0;
   /** The copy on the disk; `digest` is null if it is of a different boot. */
   #onDisk: { readonly digest: string | null; readonly grants: ReadonlySet<string> } | null = null;
@@ -111,11 +112,12 @@ export class KeptProjection {
   }
 
   /** Takes a projection of the leader. Call it before the kernel gets that. */
-  keep(projection: LeaderProjection): void {
+  keep(projection: LeaderProjection, revision = 0): void {
     if (this.#options.runFiles === undefined) return;
     if (projection.workAlone === "off") return this.discard();
     this.#found = null;
     this.#newest = projection;
+    this.#revision = revision;
     this.#unwritten.add("run").add("disk");
     if (this.#runBytes <= SMALL_BYTES) this.#write("run");
     else {
@@ -160,11 +162,21 @@ export class KeptProjection {
       const { node: { bootKey }, incarnation } = run.projection;
       const knowsSas = bootKey === null || bootKeys.has(bootKey) ||
         peerKeys.hasStatements(incarnation);
-      return knowsSas ? { projection: run.projection, from: "run" } : null;
+      return knowsSas
+        ? {
+          projection: run.projection,
+          ...(run.revision && { revision: run.revision }),
+          from: "run",
+        }
+        : null;
     }
     // If a leader was heard in this boot, the kernel may have more than this copy.
     if (disk === null || disk.bootId === bootId) return null;
-    return { projection: disk.projection, from: "disk" };
+    return {
+      projection: disk.projection,
+      ...(disk.revision && { revision: disk.revision }),
+      from: "disk",
+    };
   }
 
   #read(place: Place): ProjectionFile | null {
@@ -227,7 +239,11 @@ export class KeptProjection {
   }
 
   #encode(projection: Projection): Bytes {
-    return encodeProjectionFile({ bootId: this.#options.bootId, projection });
+    return encodeProjectionFile({
+      bootId: this.#options.bootId,
+      projection,
+      revision: this.#revision,
+    });
   }
 
   #fail(place: Place, reason: string): void {

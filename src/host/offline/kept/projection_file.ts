@@ -18,6 +18,8 @@ export interface ProjectionFile {
   /** The kernel's boot id when it was written. */
   readonly bootId: string;
   readonly projection: Projection;
+  /** The revision of the cluster's state that it was made from. Release 0.3.0 stores none. */
+  readonly revision?: number;
 }
 
 /** A file must not be used. The message continues "The file …", and quotes nothing: the file may have secrets. */

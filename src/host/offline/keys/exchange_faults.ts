@@ -1,6 +1,9 @@
 import type { KnownFault, Projection } from "../../../model/mod.ts";
-import { reachIn } from "../../../protocol/mod.ts";
+import { reachIn, TRANSIT_NAME } from "../../../protocol/mod.ts";
 import type { ClosedPair } from "./key_exchange.ts";
+
+const FAR =
+  "Only a leader passes its new key on to other sites, unless their hosts answer on this LAN or at a public address.";
 
 const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) => string>> = {
   "silent": ({ address, port }) =>
@@ -28,14 +31,19 @@ export function exchangeFaults(
 ): readonly KnownFault[] {
   const reasons = new Map<string, string>();
   for (const { network, peer, reason } of closed) {
-    if (!reasons.has(network)) reasons.set(network, WORDS[reason](peer));
+    if (!reasons.has(network) && !peer.isFar) reasons.set(network, WORDS[reason](peer));
   }
+  const closedFar = new Map(closed.map((one) => [`${one.peer.nodeId} ${one.network}`, one]));
   const reachOf = reachIn(projection);
   for (const { name, encryption, endpoints } of isKeyCommitted ? [] : projection.networks) {
     for (const endpoint of endpoints) {
       if (reasons.has(name) || endpoint.nodeId === projection.node.id) continue;
       if (reachOf(endpoint)?.side === "far") {
-        reasons.set(name, "Only a leader passes its new key on to other sites.");
+        const pair = closedFar.get(
+          `${endpoint.nodeId} ${encryption === null ? TRANSIT_NAME : name}`,
+        );
+        if (pair === undefined && peers.has(endpoint.nodeId)) continue;
+        reasons.set(name, pair && pair.reason !== "silent" ? WORDS[pair.reason](pair.peer) : FAR);
       } else if (encryption !== null && !peers.has(endpoint.nodeId)) {
         reasons.set(
           name,

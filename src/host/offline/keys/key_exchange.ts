@@ -1,5 +1,5 @@
 /**
- * Hosts of a site tell each other what they would have told the leader: their boot keys, and the epochs that they receive.
+ * Hosts tell each other what they would have told the leader: their boot keys, and the epochs that they receive.
  *
  *     A has booted                                   B
  *     key A, challenge a1                       ─►           not fresh: changes nothing
@@ -78,6 +78,11 @@ export interface KeyExchangeOptions {
   readonly statements: Statements;
   /** Stores them for the next process; false: that has failed. The kernel gets no key that the next process would lack. */
   store(statements: Statements): boolean;
+  /** By peer, the two keys under which it has once had SAs, as an earlier process has stored them. */
+  readonly pairings: ReadonlyMap<Id, string>;
+  storePairings(pairings: ReadonlyMap<Id, string>): void;
+  /** The IP address at which a peer is known to be; null: it has not been found. */
+  addressOf(peer: ExchangePeer): string | null;
   installed(): InstalledSas;
   /** The datagram may be lost. */
   send(datagram: Bytes, to: ExchangePeer): void;
@@ -106,7 +111,7 @@ interface Talk {
   /** The peer's challenge in its last fresh message. */
   echo: Id | null;
   /** Null while there is nothing to ask. */
-  asking: { atMs: number; readonly pauses: Backoff } | null;
+  asking: { atMs: number; readonly pauses: Backoff; readonly address: string | null } | null;
   doubtSinceMs: number | null;
   /** A question is repeated without a new signature. */
   sent: { readonly message: KeyMessage; readonly datagram: Bytes } | null;
@@ -122,6 +127,8 @@ export class KeyExchange {
   readonly #informed = new Set<Id>();
   readonly #senders: SenderCheck;
   readonly #newKeys: Pace;
+  /** A new leader has no reports of a silent peer, and that peer may come back from a snapshot. */
+  readonly #pairings: Map<Id, string>;
   #statements: Statements;
   #situation: Situation;
   #peers: ReadonlyMap<Id, ExchangePeer> | null = null;
@@ -130,6 +137,7 @@ export class KeyExchange {
   constructor(options: KeyExchangeOptions, situation: Situation) {
     this.#options = options;
     this.#statements = options.statements;
+    this.#pairings = new Map(options.pairings);
     this.#situation = situation;
     this.#senders = new SenderCheck(options.clock);
     this.#newKeys = new Pace(options.clock, (BOOT_KEY_PACE.burst - 1) * BOOT_KEY_PACE.costMs);
@@ -171,8 +179,11 @@ export class KeyExchange {
     const unverified = decodeMessage(datagram);
     if (unverified === null) return;
     const { message } = unverified;
-    const peer = this.#senders.senderOf(unverified, source, projection, this.peers);
-    if (peer === null || message.bootKey === ownKey) return;
+    const peer = this.peers.get(message.from);
+    if (peer === undefined || message.bootKey === ownKey) return;
+    const isExpected = source === this.#options.addressOf(peer);
+    if (!isExpected && !peer.isFar) return;
+    if (!this.#senders.isSignedBy(peer, unverified, projection, { isExpected })) return;
     const { challenge, echo } = this.#talkWith(peer);
     if (message.echo !== challenge) {
       if (message.asks) this.#send(peer, message.nonce, { asks: this.#lacks(peer) });
@@ -193,14 +204,17 @@ export class KeyExchange {
    */
   tick(): number {
     const nowMs = this.#options.clock.monotonicMs();
+    this.#notePairings();
     this.#endDoubts(nowMs);
     for (const id of this.#talks.keys()) if (!this.peers.has(id)) this.#talks.delete(id);
     let questions = 0;
     let nextAtMs = Infinity;
     for (const peer of this.peers.values()) {
-      const asks = this.#wantsToAsk(peer);
+      const address = this.#options.addressOf(peer);
+      const asks = this.#wantsToAsk(peer) && address !== null;
       if (!asks && !this.#talks.has(peer.nodeId)) continue;
       const talk = this.#talkWith(peer);
+      if (talk.asking?.address !== address) talk.asking = null;
       talk.asking = asks ? talk.asking ?? this.#beginAsking(peer, nowMs) : null;
       const { asking } = talk;
       if (asking !== null && asking.atMs <= nowMs && questions++ < QUESTIONS.perTick) {
@@ -243,6 +257,24 @@ export class KeyExchange {
     return knownEpochs(peer, network, this.#statements.get(peer.nodeId), this.#own);
   }
 
+  #hasSas(peer: ExchangePeer): boolean {
+    return peer.shared.some((network) => this.#knownEpochs(peer, network).length > 0);
+  }
+
+  #pairingWith(peer: ExchangePeer): string {
+    return `${this.#situation.ownKey} ${this.#keyOf(peer)}`;
+  }
+
+  #notePairings(): void {
+    const added = [...this.peers.values()].filter((peer) =>
+      this.#pairings.get(peer.nodeId) !== this.#pairingWith(peer) && this.#hasSas(peer)
+    );
+    if (added.length === 0) return;
+    for (const id of this.#pairings.keys()) if (!this.peers.has(id)) this.#pairings.delete(id);
+    for (const peer of added) this.#pairings.set(peer.nodeId, this.#pairingWith(peer));
+    this.#options.storePairings(this.#pairings);
+  }
+
   #canSend(peer: ExchangePeer, network: SharedNetwork): boolean {
     return this.#knownEpochs(peer, network).some((epoch) => network.epochs.includes(epoch));
   }
@@ -274,6 +306,7 @@ export class KeyExchange {
   #beginAsking(peer: ExchangePeer, nowMs: number): Talk["asking"] {
     const { ms, perPeerMs } = LEADER_FIRST;
     return {
+      address: this.#options.addressOf(peer),
       atMs: this.#isUrgent(peer) ? nowMs : nowMs + ms + perPeerMs * this.peers.size,
       pauses: new Backoff(this.#situation.isAlone ? PAUSES.quick : PAUSES.slow),
     };
@@ -388,7 +421,7 @@ export class KeyExchange {
       bootKey: ownKey,
       peerKey: this.#keyOf(peer),
       receives: this.#receivesFrom(peer),
-      isPaired: peer.shared.some((network) => this.#knownEpochs(peer, network).length > 0),
+      isPaired: this.#hasSas(peer) || this.#pairings.get(peer.nodeId) === this.#pairingWith(peer),
       nonce: talk.challenge,
       echo,
       asks,

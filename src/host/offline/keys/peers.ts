@@ -9,6 +9,7 @@ import {
   TRANSIT_NAME,
 } from "../../../protocol/mod.ts";
 import type { SigningPeer } from "../signed_datagram.ts";
+import { signersOf } from "../statement/peers.ts";
 
 /** An encrypted network, or the transit keys. */
 export interface ExchangedKeys {
@@ -27,30 +28,40 @@ export interface SharedNetwork extends Pick<ExchangedKeys, "id" | "name"> {
   readonly reported: readonly number[];
 }
 
-/** A host of this site that takes part in the exchange. */
+/** A host that takes part in the exchange. */
 export interface ExchangePeer extends SigningPeer {
   /** Its boot key in the projection. */
   readonly projectedKey: string | null;
   readonly shared: readonly SharedNetwork[];
 }
 
-/** The keys that this host shares with peers of its site that take part in the exchange. */
+/** The keys that this host shares with peers that take part in the exchange. Those of other sites are found by their statements. */
 export function exchangedKeysOf(projection: Projection): readonly ExchangedKeys[] {
-  const { networks, transit, ingress, node } = projection;
+  const { networks, transit, ingress, node, sites } = projection;
   const keyed = networks.flatMap(({ id, name, encryption }): ExchangedKeys[] =>
     encryption === null ? [] : [{ id, name, encryption, peers: encryption.holders }]
   );
-  if (transit !== undefined && ingress.some(({ isEncrypted }) => isEncrypted)) {
+  if (keyed.length === 0 && transit === undefined) return [];
+  const reachOf = reachIn(projection);
+  if (transit !== undefined) {
     const { id, encryption } = transit;
-    const users = ingressPeersOf(projection);
-    const peers = encryption.holders.filter(({ nodeId }) => users.has(nodeId));
+    const byTunnel = ingressPeersOf(projection);
+    const isSealed = ingress.some(({ isEncrypted }) => isEncrypted);
+    const plain = signersOf({ networks: networks.filter((one) => one.encryption === null) });
+    const peers = encryption.holders.filter((one) =>
+      reachOf(one)?.side === "far"
+        ? byTunnel.has(one.nodeId) || plain.has(one.nodeId)
+        : byTunnel.has(one.nodeId) && isSealed
+    );
     keyed.push({ id, name: TRANSIT_NAME, encryption, peers });
   }
-  if (keyed.length === 0) return [];
-  const reachOf = reachIn(projection);
-  const takesPart = (holder: ProjectedHolder): boolean =>
-    holder.nodeId !== node.id && holder.state === "attached" && holder.nodeKey !== undefined &&
-    reachOf(holder)?.side === "near";
+  const signers = sites && signersOf(projection);
+  const takesPart = (holder: ProjectedHolder): boolean => {
+    const side = reachOf(holder)?.side;
+    return holder.nodeId !== node.id && holder.state === "attached" &&
+      holder.nodeKey !== undefined &&
+      (side === "near" || (side === "far" && signers?.has(holder.nodeId) === true));
+  };
   return keyed.map((one) => ({ ...one, peers: one.peers.filter(takesPart) }))
     .filter(({ peers }) => peers.length > 0);
 }
@@ -58,14 +69,16 @@ export function exchangedKeysOf(projection: Projection): readonly ExchangedKeys[
 /** The peers by node. */
 export function exchangePeersOf(projection: Projection): ReadonlyMap<Id, ExchangePeer> {
   const found = new Map<Id, ExchangePeer & { readonly shared: SharedNetwork[] }>();
+  const reachOf = reachIn(projection);
   for (const { id, name, encryption, peers } of exchangedKeysOf(projection)) {
     const own = holderIn(encryption, projection.node.id);
     const reports = projection.installed.find(({ networkId }) => networkId === id)?.members ?? [];
     const epochs = encryption.epochs.map(({ epoch }) => epoch);
     for (const { nodeId, vtepAddress, controlPort, nodeKey = "", bootKey } of peers) {
       const port = controlPort ?? DEFAULT_SETTINGS.controlPort;
+      const isFar = reachOf({ nodeId, vtepAddress })?.side === "far";
       const peer = found.get(nodeId) ??
-        { nodeId, address: vtepAddress, port, nodeKey, projectedKey: bootKey, shared: [] };
+        { nodeId, address: vtepAddress, port, nodeKey, isFar, projectedKey: bootKey, shared: [] };
       found.set(nodeId, peer);
       const report = findOrdered(reports, (one) => one.nodeId, nodeId);
       peer.shared.push({

@@ -91,14 +91,15 @@ export function withStatements(
   const peers = exchangePeersOf(projection);
   const statements = new Map([...all].filter(([id]) => peers.has(id)));
   if (statements.size === 0) return projection;
-  const { node, networks, transit } = projection;
+  const { node, networks, transit, sites } = projection;
   const own = { present: ownKey, projected: node.bootKey };
+  const withKey = <Host extends { readonly nodeId: Id }>(host: Host): Host => {
+    const statement = statements.get(host.nodeId);
+    return statement === undefined ? host : { ...host, bootKey: statement.bootKey };
+  };
   const amend = (encryption: ProjectedEncryption): ProjectedEncryption => ({
     ...encryption,
-    holders: encryption.holders.map((holder) => {
-      const statement = statements.get(holder.nodeId);
-      return statement === undefined ? holder : { ...holder, bootKey: statement.bootKey };
-    }),
+    holders: encryption.holders.map(withKey),
   });
   return {
     ...projection,
@@ -108,6 +109,7 @@ export function withStatements(
       encryption: one.encryption && amend(one.encryption),
     })),
     ...(transit && { transit: { ...transit, encryption: amend(transit.encryption) } }),
+    ...(sites && { sites: { ...sites, hosts: sites.hosts.map(withKey) } }),
     installed: amendReports(projection, peers, statements, own),
   };
 }

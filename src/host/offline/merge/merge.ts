@@ -1,25 +1,34 @@
 /** The leader grants, and each host says what it does with its grants. Pure. */
 import type { Id } from "../../../base/mod.ts";
+import type { AbsentEndpoint } from "../../../model/mod.ts";
 import type { LeaderProjection, MergedProjection, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../spares/spare.ts";
 import { type Statements, withStatements } from "../keys/statements.ts";
+import type { HostStatements } from "../statement/statement.ts";
+import { type OwnMove, withAddresses } from "./addresses.ts";
 import { withPlaces } from "./places.ts";
+import { withReadiness } from "./readiness.ts";
 
 /** What only this host knows. */
 export interface OwnWord {
   /** Public half; null: it has none. */
   readonly bootKey: string | null;
+  readonly move: OwnMove | null;
   readonly uses: PlaceUses;
+  readonly unready: readonly AbsentEndpoint[];
 }
 
 /** What peers have said, each by peer. */
 export interface PeersWord {
+  readonly statements: HostStatements;
   readonly keys: Statements;
   readonly spareNames: ReadonlyMap<Id, SpareNames>;
 }
 
 /** What the host should have. The digest stays the leader's. Where no host adds anything, it is the same object. */
 export function merge(leader: LeaderProjection, own: OwnWord, peers: PeersWord): MergedProjection {
-  const named = withPlaces(leader, own.uses, peers.spareNames);
-  return own.bootKey === null ? named : withStatements(named, peers.keys, own.bootKey);
+  const named = withPlaces(leader, own.uses, peers.spareNames, peers.statements);
+  const ready = withReadiness(named, own.unready, peers.statements);
+  const located = withAddresses(ready, own.move, peers.statements);
+  return own.bootKey === null ? located : withStatements(located, peers.keys, own.bootKey);
 }

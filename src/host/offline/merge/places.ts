@@ -2,34 +2,48 @@
  * Puts into a projection which endpoints run, and under which names. A host gains no right by that: it speaks only of its own
  * endpoints, it could give the same names through the leader, and the leader's rules for names hold. All pure.
  */
-import type { Id } from "../../../base/mod.ts";
+import { findOrdered, type Id } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { isSamePort, takenNames } from "../../../protocol/mod.ts";
+import { isSamePort, reachIn, takenNames } from "../../../protocol/mod.ts";
 import type { PlaceUse, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../spares/spare.ts";
+import { type HostStatements, statedUse } from "../statement/statement.ts";
 
 /** Null: the endpoint does not run. Undefined: it is as the leader says. */
 type UseOf = (endpoint: ProjectedEndpoint) => PlaceUse | null | undefined;
 
-const NO_USE: PlaceUse = { name: null, aliases: [], ports: [] };
+const STOPPED = { name: null, aliases: [], ports: [], isKept: true } as const;
 
 /**
- * Its digest stays. Where the hosts say nothing, it is the same object.
+ * Its digest stays. Where the hosts say nothing new, it is the same object.
  *
- * @param spareNames by peer
+ * @param spareNames by peer of release 0.3.0
  */
 export function withPlaces(
   projection: Projection,
   own: PlaceUses,
   spareNames: ReadonlyMap<Id, SpareNames>,
+  statements: HostStatements = new Map(),
 ): Projection {
-  if (own.size === 0 && spareNames.size === 0) return projection;
-  const useOf: UseOf = ({ id, nodeId, isSpare }) => {
-    if (nodeId === projection.node.id) return own.get(id);
-    const names = isSpare === true ? spareNames.get(nodeId)?.[id] : undefined;
+  if (own.size + spareNames.size + statements.size === 0) return projection;
+  const reachOf = reachIn(projection);
+  const saidOn = ({ rules, signers = [] }: ProjectedNetwork, granted: ProjectedEndpoint) => {
+    const { id, nodeId, isSpare = false } = granted;
+    const places = statements.get(nodeId)?.places;
+    // A host gives a spare a different name without waiting for other sites, so there the earlier one would keep its rights.
+    if (isSpare && rules?.defaultAction === "deny" && reachOf(granted)?.side !== "near") {
+      return undefined;
+    }
+    if (places) return statedUse(granted, places);
+    const isOlder = isSpare && findOrdered(signers, (one) => one.nodeId, nodeId) === null;
+    return isOlder ? spareNames.get(nodeId)?.[id] : undefined;
+  };
+  const useOn = (network: ProjectedNetwork): UseOf => (granted) => {
+    if (granted.nodeId === projection.node.id) return own.get(granted.id);
+    const names = saidOn(network, granted);
     return names && { name: names.name, aliases: names.aliases, ports: [] };
   };
-  const networks = projection.networks.map((network) => nameNetwork(network, useOf, projection));
+  const networks = projection.networks.map((one) => nameNetwork(one, useOn(one), projection));
   return networks.every((one, at) => one === projection.networks[at])
     ? projection
     : { ...projection, networks };
@@ -47,7 +61,9 @@ function nameNetwork(
   });
   if (said.length === 0) return network;
   const merged = new Map(network.endpoints.map((one) => [one.id, one]));
-  for (const { granted, use } of said) merged.set(granted.id, withAgreed(granted, use ?? NO_USE));
+  for (const { granted, use } of said) {
+    merged.set(granted.id, use === null ? { ...granted, ...STOPPED } : withAgreed(granted, use));
+  }
   const saidIds = new Set(said.map(({ granted }) => granted.id));
   for (const { granted, use } of said) {
     if (use === null) continue;
@@ -60,8 +76,9 @@ function nameNetwork(
       // The host has given the name anew, so it knows that the earlier workload has ended.
       else if (names.length > 0) merged.set(other.id, { ...other, name: null, aliases: [] });
     }
+    const { isKept: _, ...running } = granted;
     merged.set(granted.id, {
-      ...granted,
+      ...running,
       name: use.name !== null && taken.includes(use.name) ? null : use.name,
       aliases: use.aliases.filter((alias) => !taken.includes(alias)),
       ports: use.ports.filter((port) =>

@@ -1,5 +1,5 @@
 /**
- * Hosts of a site tell each other which names they have given to their spares.
+ * A host of release 0.3.0 signs no statements. With such a peer of its site, a host exchanges only the names of spares.
  *
  *     A has given a name                             B
  *     names, version v1                         ─►           not fresh: changes nothing
@@ -25,6 +25,7 @@ import type { NodeSigner } from "../../../lib/ca/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
 import { DEFAULT_SETTINGS, reachIn } from "../../../protocol/mod.ts";
 import { SenderCheck, type SigningPeer } from "../signed_datagram.ts";
+import { signersOf } from "../statement/peers.ts";
 import { decodeNames, encodeNames, type NamesTold, type NamesWanted } from "./name_message.ts";
 import { namesOf, type Spare, type SpareNames } from "../../spares/spare.ts";
 
@@ -137,14 +138,10 @@ export class NameExchange {
   receive(datagram: Uint8Array, source: string): void {
     const unverified = decodeNames(datagram);
     if (unverified === null) return;
-    const peer = this.#senders.senderOf(
-      unverified,
-      source,
-      this.#situation.projection,
-      this.#peers,
-    );
-    if (peer === null) return;
     const { message } = unverified;
+    const peer = this.#peers.get(message.from);
+    if (peer?.address !== source) return;
+    if (!this.#senders.isSignedBy(peer, unverified, this.#situation.projection)) return;
     if ("names" in message) this.#hear(peer, message);
     else this.#answer(peer, message);
   }
@@ -262,7 +259,7 @@ function namePeersOf(projection: Projection): ReadonlyMap<Id, NamePeer> {
   const peers = new Map<Id, NamePeer>();
   const networks = projection.networks.filter(({ spareHosts }) => spareHosts !== undefined);
   if (networks.length === 0) return peers;
-  const reachOf = reachIn(projection);
+  const [reachOf, signers] = [reachIn(projection), signersOf(projection)];
   for (const { id, spareHosts = [] } of networks) {
     for (const host of spareHosts) {
       const {
@@ -272,8 +269,9 @@ function namePeersOf(projection: Projection): ReadonlyMap<Id, NamePeer> {
         controlPort: port = DEFAULT_SETTINGS.controlPort,
       } = host;
       if (nodeId === projection.node.id || reachOf(host)?.side !== "near") continue;
+      if (signers.has(nodeId) && signers.has(projection.node.id)) continue;
       const networkIds = [...peers.get(nodeId)?.networkIds ?? [], id];
-      peers.set(nodeId, { nodeId, address, port, nodeKey, networkIds });
+      peers.set(nodeId, { nodeId, address, port, nodeKey, networkIds, isFar: false });
     }
   }
   return peers;

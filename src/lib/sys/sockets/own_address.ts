@@ -41,9 +41,6 @@ const PKTINFO = {
   },
 } as const;
 
-/** Maximum length of a packet. The kernel cuts a longer one short. */
-export const MAX_PACKET_BYTES = 512;
-
 const CONTROL_BYTES = 40;
 const [PEER_AT, CONTROL_AT, PACKET_AT] = [96, 128, 128 + CONTROL_BYTES];
 
@@ -59,11 +56,13 @@ export class AddressedMessages {
   readonly #fd: number;
   readonly #family: IpFamily;
   /** All in one buffer: memory that only a raw address refers to would be garbage collected. */
-  readonly #memory = pinnedBytes(PACKET_AT + MAX_PACKET_BYTES);
-  readonly #view = new DataView(this.#memory.buffer);
+  readonly #memory: ReturnType<typeof pinnedBytes>;
+  readonly #view: DataView;
 
   /** @throws {SyscallError} */
-  constructor(fd: number, family: IpFamily) {
+  constructor(fd: number, family: IpFamily, maxPacketBytes: number) {
+    this.#memory = pinnedBytes(PACKET_AT + maxPacketBytes);
+    this.#view = new DataView(this.#memory.buffer);
     [this.#fd, this.#family] = [fd, family];
     setSocketOption(fd, PKTINFO[family].level, PKTINFO[family].option, 1, "PKTINFO");
     const base = addressOf(this.#memory);
@@ -77,7 +76,7 @@ export class AddressedMessages {
 
   /** Null if none is queued. */
   receive(): AddressedPacket | null {
-    this.#setLengths(MAX_PACKET_BYTES, CONTROL_BYTES);
+    this.#setLengths(this.#memory.length - PACKET_AT, CONTROL_BYTES);
     if (libc.recvmmsg(this.#fd, this.#memory, 1, MSG_DONTWAIT, null) !== 1) return null;
     const { addressAt, addressEnd } = SOCKADDRS[this.#family];
     const read = (at: number) =>
@@ -91,7 +90,7 @@ export class AddressedMessages {
 
   /** @returns false if there is no route, or the host lacks the address */
   send({ packet, from, to }: AddressedPacket): boolean {
-    if (packet.length > MAX_PACKET_BYTES) return false;
+    if (packet.length > this.#memory.length - PACKET_AT) return false;
     const { level, type, bytes, sentAt } = PKTINFO[this.#family];
     this.#setLengths(packet.length, CMSG_BYTES + bytes);
     this.#memory.fill(0, PEER_AT, PACKET_AT);

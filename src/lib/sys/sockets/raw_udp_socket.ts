@@ -25,7 +25,7 @@ import { libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { enlargeQueue, SOCKADDRS } from "./inet_socket.ts";
 import { setSocketOption } from "./netlink_socket.ts";
-import { AddressedMessages, MAX_PACKET_BYTES, usualAddressTo } from "./own_address.ts";
+import { AddressedMessages, usualAddressTo } from "./own_address.ts";
 import { attachFilter } from "./socket_filter.ts";
 
 /** A UDP port that a different socket holds, and the datagrams there that are meant for this process. */
@@ -38,6 +38,8 @@ export interface SharedPort {
   readonly port: number;
   /** Their first four bytes, big endian. */
   readonly magic: number;
+  /** Maximum length of a packet; by default 512. A longer one is neither sent nor received. */
+  readonly maxPacketBytes?: number;
 }
 
 /** Gets a datagram, its sender, and the address of this host at which it has arrived. */
@@ -69,7 +71,7 @@ export class RawUdpSocket implements Pick<SharedPortChannel, "send"> {
 
   /** @throws {SyscallError} `EPERM` without `CAP_NET_RAW`, `EAFNOSUPPORT` if the kernel lacks the family */
   constructor(shared: SharedPort) {
-    const { namespace, family, port, magic } = this.#shared = shared;
+    const { namespace, family, port, magic, maxPacketBytes = 512 } = this.#shared = shared;
     const { domain } = SOCKADDRS[family];
     const open = (): number =>
       check(libc.socket(domain, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP), "socket", "raw UDP");
@@ -82,14 +84,14 @@ export class RawUdpSocket implements Pick<SharedPortChannel, "send"> {
         { code: BPF_JMP_JEQ_K, otherwise: 3, operand: port },
         { code: BPF_LD_W_IND, otherwise: 0, operand: UDP_HEADER_BYTES },
         { code: BPF_JMP_JEQ_K, otherwise: 1, operand: magic },
-        { code: BPF_RET_K, otherwise: 0, operand: MAX_PACKET_BYTES },
+        { code: BPF_RET_K, otherwise: 0, operand: maxPacketBytes },
         { code: BPF_RET_K, otherwise: 0, operand: 0 },
       ]);
       if (family === 6) {
         setSocketOption(this.fd, IPPROTO_IPV6, IPV6_CHECKSUM, UDP_CHECKSUM_AT, "IPV6_CHECKSUM");
       }
       enlargeQueue(this.fd);
-      this.#messages = new AddressedMessages(this.fd, family);
+      this.#messages = new AddressedMessages(this.fd, family, maxPacketBytes);
     } catch (error) {
       closeDescriptor(this.fd);
       throw error;

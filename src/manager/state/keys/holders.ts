@@ -37,6 +37,11 @@ export function exchangesKeys({ featureLevel }: NodeFacts): boolean {
   return featureLevel >= Level.edge;
 }
 
+/** Whether it also tells them its address and its places. Then all peers need that key, on any network. */
+export function signsStatements({ featureLevel }: NodeFacts): boolean {
+  return featureLevel >= Level.services;
+}
+
 /** The newest epoch. There always is one. */
 export function newestEpoch({ epochs }: NetworkKeys): number {
   return present(epochs[0], "The newest epoch").epoch;

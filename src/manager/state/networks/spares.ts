@@ -48,12 +48,6 @@ export function hasSpares(tables: Tables, id: Id): boolean {
     tables.networkIndex(id).endpoints.ordered().some(({ isSpare }) => isSpare);
 }
 
-/** The hosts of those networks of a node that have spares. */
-export function withSharedSpares(tables: Tables, nodeId: Id): Set<Id> {
-  const networkIds = tables.nodeIndex(nodeId).networks.keys().filter((id) => hasSpares(tables, id));
-  return new Set(networkIds.flatMap((id) => tables.networkIndex(id).nodes.keys()));
-}
-
 /** A further sentence for a refusal because the subnet is full; empty if it has no spares. */
 export function spareAdvice(tables: Tables, { id, name }: Network): string {
   const { length } = tables.networkIndex(id).endpoints.ordered().filter(({ isSpare }) => isSpare);

@@ -13,7 +13,7 @@ import { noteLockedDisk } from "../authority/autolock.ts";
 import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
 import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
-import { exchangesKeys, holderOf, remove } from "../keys/holders.ts";
+import { exchangesKeys, holderOf, remove, signsStatements } from "../keys/holders.ts";
 import { withSharedKeys, withSharedNetworks } from "../keys/keys.ts";
 import { changeTransitKeys, followAbility } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
@@ -21,7 +21,6 @@ import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { dropEndpoints } from "../networks/endpoints.ts";
 import { hasTunnel, nodesWithIngress } from "../networks/published_ports.ts";
 import { holdsNetwork, isNotKept } from "../networks/kept_places.ts";
-import { withSharedSpares } from "../networks/spares.ts";
 import { mergeNodeUpdate } from "../patches.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
@@ -326,7 +325,10 @@ function claimsOf(claimedLabels: readonly string[] = []): Pick<Node, "claimedLab
 
 /** The nodes whose projection says how the node signs its datagrams, and where it listens. */
 function exchangingWith(tables: Tables, nodeId: Id): Set<Id> {
-  return withSharedKeys(tables, nodeId).union(withSharedSpares(tables, nodeId));
+  const peers = tables.nodeIndex(nodeId).networks.keys().flatMap((id) =>
+    tables.networkIndex(id).nodes.keys()
+  );
+  return withSharedKeys(tables, nodeId).union(new Set(peers));
 }
 
 /** The node must stay allowed on the networks where it has endpoints. Returns the spares and kept places that it loses. */
@@ -400,6 +402,7 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
     facts.encryption === node.facts.encryption;
   const nodes = new Set<Id>(isAsAble ? [] : [node.id]);
   const exchangesAlike = exchangesKeys(facts) === exchangesKeys(node.facts) &&
+    signsStatements(facts) === signsStatements(node.facts) &&
     (!exchangesKeys(facts) || facts.controlAddress === node.facts.controlAddress);
   if (!exchangesAlike) { for (const other of exchangingWith(tables, node.id)) nodes.add(other); }
   const moved = facts.vtepAddress !== node.facts.vtepAddress;

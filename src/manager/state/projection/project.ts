@@ -26,6 +26,7 @@ import {
 import { projectRoutes } from "./project_routes.ts";
 import { projectRules } from "./project_rules.ts";
 import { projectServices } from "./project_services.ts";
+import { projectSigners } from "./project_signers.ts";
 import { projectSites, projectTransit } from "./project_sites.ts";
 import { projectSubnets } from "./project_subnets.ts";
 
@@ -171,6 +172,7 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const services = projectServices(tables, networkId);
   const rules = projectRules(tables, network, nodes);
   const spareHosts = hasSpares(tables, id) ? projectSpareHosts(tables, nodes) : null;
+  const signers = projectSigners(tables, index, nodes);
   const seen = {
     id,
     name,
@@ -190,12 +192,14 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     ...projectedOptionsOf(network),
     ...(rules !== null && { rules: rules.value }),
     ...(spareHosts !== null && { spareHosts: namePieces(spareHosts) }),
+    ...(signers.length > 0 && { signers: namePieces(signers) }),
   };
   const piece = makePiece([seen], [
     ...endpoints,
     ...routes,
     ...services,
     ...spareHosts ?? [],
+    ...signers,
     ...rules?.pieces ?? [],
     ...encryption?.pieces ?? [],
   ]);

@@ -1,0 +1,120 @@
+/** The one message that carries a host's statement, asks for the peer's, and confirms it. */
+import { createCipheriv, createDecipheriv, hkdfSync } from "node:crypto";
+import {
+  type Bytes,
+  concatBytes,
+  decodeBase64url,
+  decodeUtf8,
+  encodeBase64url,
+  encodeUtf8,
+  type Id,
+  IpAddress,
+  isId,
+  isObject,
+  type Random,
+} from "../../../base/mod.ts";
+import type { NodeSigner } from "../../../lib/ca/mod.ts";
+import { agreeKey, type BootKeyPair } from "../../../lib/esp/mod.ts";
+import { isBootKey } from "../keys/message.ts";
+import {
+  type Addressed,
+  decodeSigned,
+  encodeSigned,
+  type Realm,
+  type Unverified,
+} from "../signed_datagram.ts";
+import { isStatedPlaces, type StatedPlaces } from "./statement.ts";
+
+const HEAD = "agent-statement/1";
+const CIPHER = "aes-256-gcm";
+const SALT_BYTES = 16;
+const TAG_BYTES = 16;
+/** Each key seals one message. */
+const NONCE = new Uint8Array(12);
+
+/** It repeats the whole state, so a lost message needs no repair of its own. */
+export interface StatementMessage extends Addressed {
+  /** The sender's VTEP address. */
+  readonly address: string;
+  /** The VTEP address at which the sender has the receiver. */
+  readonly peerAddress: string;
+  /** The public half of an X25519 key that the sender's process has drawn. */
+  readonly session: string;
+  /** Rises with each message of a session. */
+  readonly counter: number;
+  /** The sender's challenge. */
+  readonly nonce: Id;
+  /** The receiver's challenge; null: the sender has none. */
+  readonly echo: Id | null;
+  /** Whether the sender wants an answer. */
+  readonly asks: boolean;
+  /** Whether the sender has a leader. */
+  readonly isLed: boolean;
+  /** The revision of the cluster's state that its projection was made from. */
+  readonly revision: number;
+  /** Drawn anew whenever the sender's places change. */
+  readonly version: Id;
+  /** The version of the receiver's places that the sender's kernel has; null: none. */
+  readonly taken: Id | null;
+  /** The places, by {@linkcode sealPlaces}. Null: the receiver has them, or has not answered yet. */
+  readonly sealed: string | null;
+}
+
+/** The datagram of a message. */
+export function encodeStatement(
+  message: StatementMessage,
+  realm: Realm,
+  signer: NodeSigner,
+): Bytes {
+  return encodeSigned(HEAD, message, realm, signer);
+}
+
+/** Null for anything else. Never throws. */
+export function decodeStatement(datagram: Uint8Array): Unverified<StatementMessage> | null {
+  return decodeSigned(HEAD, datagram, isMessage);
+}
+
+/** Salt ‖ ciphertext ‖ tag, in base64url. The key is HKDF-SHA256 (RFC 5869) of the agreement of the two sessions. */
+export function sealPlaces(
+  places: StatedPlaces,
+  own: BootKeyPair,
+  peer: string,
+  random: Random,
+): string {
+  const salt = random.bytes(SALT_BYTES);
+  const cipher = createCipheriv(CIPHER, keyOf(own, peer, salt), NONCE);
+  const body = cipher.update(encodeUtf8(JSON.stringify(places)));
+  return encodeBase64url(concatBytes(salt, body, cipher.final(), cipher.getAuthTag()));
+}
+
+/** Null if they are sealed for a different session, or malformed. Never throws. */
+export function openPlaces(sealed: string, own: BootKeyPair, peer: string): StatedPlaces | null {
+  try {
+    const bytes = decodeBase64url(sealed);
+    const decipher = createDecipheriv(CIPHER, keyOf(own, peer, bytes.slice(0, SALT_BYTES)), NONCE);
+    decipher.setAuthTag(bytes.slice(-TAG_BYTES));
+    const body = decipher.update(bytes.slice(SALT_BYTES, -TAG_BYTES));
+    const places: unknown = JSON.parse(decodeUtf8(concatBytes(body, decipher.final())));
+    return isStatedPlaces(places) ? places : null;
+  } catch {
+    return null;
+  }
+}
+
+function keyOf(own: BootKeyPair, peer: string, salt: Uint8Array): Uint8Array {
+  const agreed = agreeKey(own, decodeBase64url(peer)).reveal();
+  return new Uint8Array(hkdfSync("sha256", agreed, salt, HEAD, 32));
+}
+
+/** @throws if the address is none */
+function isMessage(value: unknown): value is StatementMessage {
+  if (!isObject(value)) return false;
+  const { from, to, address, peerAddress, session, counter, nonce, echo, version, taken } = value;
+  const ids = [from, to, nonce, version, ...[echo, taken].filter((id) => id !== null)];
+  return ids.every((id) => typeof id === "string" && isId(id)) &&
+    typeof address === "string" && `${IpAddress.parse(address)}` === address &&
+    typeof peerAddress === "string" && isBootKey(session) &&
+    [counter, value.revision].every(Number.isSafeInteger) &&
+    typeof value.asks === "boolean" && typeof value.isLed === "boolean" &&
+    (value.sealed === null || typeof value.sealed === "string");
+}

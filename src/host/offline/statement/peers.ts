@@ -1,0 +1,46 @@
+/** The hosts with which this one exchanges statements, as a projection has them. All pure. */
+import type { Id } from "../../../base/mod.ts";
+import type { ProjectedEndpoint, Projection } from "../../../model/mod.ts";
+import { DEFAULT_SETTINGS, reachIn } from "../../../protocol/mod.ts";
+import type { SigningPeer } from "../signed_datagram.ts";
+
+/** A host that has a network in common with this one. */
+export interface StatementPeer extends SigningPeer {
+  readonly networkIds: readonly Id[];
+  /** What the leader has granted to it there. */
+  readonly endpoints: readonly ProjectedEndpoint[];
+  /** What the leader has granted to this host there, by network. */
+  readonly ownEndpoints: readonly (readonly ProjectedEndpoint[])[];
+}
+
+/** The nodes that sign statements. This host is among them. */
+export function signersOf({ networks }: Pick<Projection, "networks">): ReadonlySet<Id> {
+  return new Set(networks.flatMap(({ signers = [] }) => signers.map(({ nodeId }) => nodeId)));
+}
+
+/** The peers by node. */
+export function statementPeersOf(projection: Projection): ReadonlyMap<Id, StatementPeer> {
+  const peers = new Map<Id, StatementPeer>();
+  const reachOf = reachIn(projection);
+  for (const { id, signers = [], endpoints } of projection.networks) {
+    const byNode = Map.groupBy(endpoints, ({ nodeId }) => nodeId);
+    for (const { nodeId, nodeKey, controlPort: port = DEFAULT_SETTINGS.controlPort } of signers) {
+      const granted = byNode.get(nodeId) ?? [];
+      const [first] = granted;
+      const reach = first && reachOf(first);
+      if (nodeId === projection.node.id || !reach) continue;
+      const before = peers.get(nodeId);
+      peers.set(nodeId, {
+        nodeId,
+        address: first.vtepAddress,
+        port,
+        nodeKey,
+        isFar: reach.side === "far",
+        networkIds: [...before?.networkIds ?? [], id],
+        endpoints: [...before?.endpoints ?? [], ...granted],
+        ownEndpoints: [...before?.ownEndpoints ?? [], byNode.get(projection.node.id) ?? []],
+      });
+    }
+  }
+  return peers;
+}
