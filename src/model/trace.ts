@@ -177,6 +177,8 @@ export interface SightDetail {
   readonly passed: readonly number[];
   /** Connections or bytes that the target's server has not taken from its socket; null: that was not read. */
   readonly queued: number | null;
+  /** Whether the probe has come to the target, and that has no route to its source. */
+  readonly lacksRouteBack: boolean;
   /** The link that has the host's address; null: no link that carries packets has it. Only in the last answer. */
   readonly underlay: UnderlayLink | null;
 }

@@ -23,6 +23,7 @@ export interface Passage extends TraceMark {
 export interface Head {
   readonly protocol: number;
   readonly packetBytes: number;
+  readonly source: IpAddress;
   readonly destination: IpAddress;
   /** The first three words after the IP header, which have the ports, or the identifier of a ping. */
   readonly words: readonly number[];
@@ -129,6 +130,7 @@ function headOf(event: NftTraceEvent): Head | null {
   return {
     protocol: ip[family === 4 ? 9 : 6] ?? 0,
     packetBytes: family === 4 ? wordOf(ip, 2) : IP_BYTES[6] + wordOf(ip, 4),
+    source: IpAddress.fromBytes(family === 4 ? ip.subarray(12, 16) : ip.subarray(8, 24)),
     destination: IpAddress.fromBytes(family === 4 ? ip.subarray(16, 20) : ip.subarray(24, 40)),
     words: [0, 2, 4].map((at) => wordOf(transportHeader, at)),
     inIndex,

@@ -16,7 +16,7 @@ import { own } from "../machine/mod.ts";
 import { lookUp } from "./lookup.ts";
 import { readListeners, readQueued } from "./net_files.ts";
 import { answerPortOffset, encodeProbe, firstNumberOf, protocolOf } from "./packets.ts";
-import { portOf } from "./passages.ts";
+import { type Head, portOf } from "./passages.ts";
 import { TrialConnection } from "./trial_connection.ts";
 import type { WatchedPlace } from "./watched_place.ts";
 
@@ -121,6 +121,7 @@ export class TraceSession {
       connection,
       passed: COUNT_ROUNDS.map((round) => this.#passed(round)),
       queued: this.#queued(),
+      lacksRouteBack: isLast && this.#lacksRouteBack(),
       underlay: link ?? null,
     };
     return { ...sight, detail: { ...found, lookup: isLast ? await this.#lookup : null } };
@@ -220,12 +221,24 @@ export class TraceSession {
     return Math.min(new Set(passages?.map(({ head }) => head.words[at])).size, TRACE_LIMITS.ports);
   }
 
-  /** The port at which the probe has come to the target's sockets, after any NAT; null: it has not. */
-  #arrivalPort(): number | null {
-    const arrival = this.#end("target")?.passages().find(({ packet, isWrapped, hook, hasPassed }) =>
+  /** The headers with which the probe has come to the target's sockets, after any NAT. */
+  #arrival(): Head | undefined {
+    return this.#end("target")?.passages().find(({ packet, isWrapped, hook, hasPassed }) =>
       packet === "probe" && !isWrapped && hook === "input" && hasPassed
-    );
-    return arrival === undefined ? null : portOf(arrival.head);
+    )?.head;
+  }
+
+  #arrivalPort(): number | null {
+    const head = this.#arrival();
+    return head === undefined ? null : portOf(head);
+  }
+
+  #lacksRouteBack(): boolean {
+    const head = this.#arrival();
+    return head !== undefined &&
+      this.#end("target")?.find(
+          getRoute({ destination: head.source, source: head.destination }),
+        ) === null;
   }
 
   #queued(): number | null {

@@ -129,6 +129,7 @@ const detail = modelShape("SightDetail", {
     error: lineOfText(1, 32).nullable(),
   }).nullable(),
   passed: listOf(z.int().min(0).max(TRACE_LIMITS.ports), 0, 2),
+  lacksRouteBack: z.boolean(),
   queued: wholeNumber.nullable(),
   underlay: modelShape("UnderlayLink", { interfaceName, address: addressText, mac: mac.nullable() })
     .nullable(),

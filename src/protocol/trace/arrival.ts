@@ -64,9 +64,11 @@ export function unanswered({ plan }: TraceLeg, station: Station): TraceFinding {
   const isFull = placeAt(station)?.counted.some(({ name }) => name === "TcpExtListenOverflows");
   const guess = isFull
     ? "The server probably accepts no more connections."
-    : `The route back may be missing${
-      plan.service.protocol === "icmp" ? ", or pings may be ignored" : ""
-    }.`;
+    : station.side.sight.detail?.lacksRouteBack
+    ? `There is no route back to ${plan.from.address}.`
+    : plan.service.protocol === "icmp"
+    ? "Pings may be ignored there, or the route back may be wrong."
+    : "The route back may be wrong.";
   return {
     cause: "lost",
     step: bad("answer", `${plan.to.label} sends none`),

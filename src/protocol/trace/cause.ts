@@ -40,7 +40,9 @@ function findEnd(there: TraceLeg, back: TraceLeg): TraceFinding | null {
       : null;
     if (deaf !== null) return deaf;
     if (answer === null) {
-      if (there.plan.service.protocol !== "udp") return unanswered(there, probe.station);
+      if (
+        there.plan.service.protocol !== "udp" || probe.station.side.sight.detail?.lacksRouteBack
+      ) return unanswered(there, probe.station);
       return probe.station.side.sight.listeners === null ? beyond(there, probe) : null;
     }
   }

@@ -3,7 +3,7 @@ import { systemRandom } from "../../lib/sys/mod.ts";
 import type { TraceRequest, TraceSight } from "../../model/mod.ts";
 import { conductTrace } from "./conduct.ts";
 import { noSight, TRACE_LIMITS } from "./limits.ts";
-import { ANSWERED, seen, sent, sightOf, worldOf } from "./testing/scene.ts";
+import { ANSWERED, endpoint, seen, sent, SHOP, sightOf, worldOf } from "./testing/scene.ts";
 
 /** The steps that hosts are asked for, if they always answer the same. */
 async function stepsFor(host1: TraceSight, host2: TraceSight, request: Partial<TraceRequest> = {}) {
@@ -57,4 +57,23 @@ Deno.test("large datagrams are sent only if the other host keeps them from the s
   for (const host2 of [noSight("is off"), sightOf({ network: { blindness: "no" }, ...arrived })]) {
     assert.doesNotMatch(await stepsFor(sent(ANSWERED), host2, udp), /×[1-9]/);
   }
+});
+
+Deno.test("of many replicas, eight are tried in each family, and the others are named", async () => {
+  const replicas = Array.from(
+    { length: 9 },
+    (_, at) => endpoint(`api${at}`, `10.64.0.${10 + at}`, "host2", { aliases: ["api"] }),
+  );
+  const { steps, summary } = await conductTrace({ from: "web", to: "api" }, {
+    world: worldOf({ networks: [{ ...SHOP, endpoints: [...SHOP.endpoints, ...replicas] }] }),
+    random: systemRandom,
+    ask: (nodeId) =>
+      Promise.resolve(nodeId === "host1" ? sent(ANSWERED, { passedBytes: 1450 }) : WATCHING),
+  });
+  assert.match(summary, /^web reaches api by ping, at 16 of 16 addresses/);
+  const last = steps.findLast(({ subject }) => subject === "address");
+  assert.deepEqual([last?.state, last?.text], [
+    "unknown",
+    "not tried: api8 at 10.64.0.18, api8 at fd00:1::12 (IPv6)",
+  ]);
 });

@@ -153,7 +153,12 @@ export function judgeSize(plan: TracePlan, seen: Observations): TraceStep | Trac
   const passedBytes = passedBytesOf(plan, seen);
   const { mtuBytes } = sender.route;
   if (passedBytes >= mtuBytes) {
-    return ok({ passedBytes }, "size", `packets of ${mtuBytes} bytes pass, which is the MTU`);
+    const back = isEchoed(plan) ? "" : "; the way back was not tried";
+    return ok(
+      { passedBytes },
+      "size",
+      `packets of ${mtuBytes} bytes pass, which is the MTU${back}`,
+    );
   }
   if (!hasTriedSizes || (passedBytes === 0 && receiver.problem !== null)) {
     return unknown(
@@ -181,8 +186,12 @@ export function judgeSize(plan: TracePlan, seen: Observations): TraceStep | Trac
   };
 }
 
-/** The largest packet that has passed. The answer to a ping is as large as the ping, so that tries the way back, too. */
-export function passedBytesOf({ service, to }: TracePlan, { sender, receiver }: Sights): number {
-  const isEchoed = service.protocol === "icmp" && to.kind !== "routed";
-  return isEchoed ? sender.passedBytes : Math.max(sender.passedBytes, receiver.passedBytes);
+/** The answer to a ping is as large as the ping, so that tries the way back, too. */
+function isEchoed({ service, to }: TracePlan): boolean {
+  return service.protocol === "icmp" && to.kind !== "routed";
+}
+
+/** The largest packet that has passed. */
+export function passedBytesOf(plan: TracePlan, { sender, receiver }: Sights): number {
+  return isEchoed(plan) ? sender.passedBytes : Math.max(sender.passedBytes, receiver.passedBytes);
 }

@@ -144,6 +144,9 @@ function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
   const arp = hop && peer?.mac && hop.address === peer.address && hop.mac !== peer.mac
     ? ` ARP may be wrong, too: ${near.hostname} sends to ${hop.mac}, and ${far.hostname} has ${peer.mac}.`
     : "";
+  const example = sighting.round === "repeat"
+    ? "a faulty or overloaded link"
+    : "a cloud's security group";
   const carrier = sighting.protocol === PROTOCOLS.esp
     ? "ESP (IP protocol 50)"
     : `UDP port ${sighting.port}`;
@@ -151,7 +154,7 @@ function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
     cause: "underlay",
     step: bad(far.hostname, sent),
     summary: `The ${leg.packet} leaves ${near.hostname} by ${sighting.interfaceName}. ` +
-      `Probably something between ${near.hostname} and ${far.hostname} drops ${carrier}, such as a cloud's security group.${arp} ` +
+      `Probably something between ${near.hostname} and ${far.hostname} drops ${carrier}, such as ${example}.${arp} ` +
       `On the hosts, the trace has not seen ${
         isRead ? "eBPF at tcx" : "tc, eBPF"
       } and chains of the family netdev.` +

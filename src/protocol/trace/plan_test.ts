@@ -49,6 +49,7 @@ Deno.test("what is wrong without a probe is named", () => {
     "web db": /^name: web is on bank and shop: choose one, as in web\.bank/,
     "wbe.shop db": /^name: No workload or host on shop is called "wbe"/,
     "web jobs": /^name: .*Did you mean job\?/,
+    "web job-3": /^name: .*may be stopped.*Docker's bridge/,
     "web example.com": /^name: .*give its address/,
     "web 10.64.0.9": /^name: No workload of shop has the address/,
     "192.168.7.9 web": /^name: .*no probe can start there/,
