@@ -123,3 +123,18 @@ Deno.test("privileged calls have one home each", () => {
     0,
   );
 });
+
+Deno.test("the parts of host have an order, and no circle of types", () => {
+  const found = (lines: string) => checkLayers(graph(lines)).join();
+  assert.equal(found("src/host/offline/a.ts > src/host/leader/b.ts"), "");
+  assert.match(
+    found("src/host/leader/b.ts > src/host/offline/mod.ts:type"),
+    /leader is below offline/,
+  );
+  assert.match(found("src/host/report/a.ts > src/host/offline/b.ts"), /through its mod.ts/);
+  assert.match(found("src/host/novel/a.ts > src/host/ports.ts"), /novel is in no table/);
+  assert.match(
+    found("src/host/keys/a.ts > src/host/keys/b.ts:type\nsrc/host/keys/b.ts > src/host/keys/a.ts"),
+    /a cycle/,
+  );
+});

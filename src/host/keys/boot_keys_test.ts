@@ -216,6 +216,25 @@ Deno.test("a long journal is made shorter, and still excludes retired epochs", (
   assert.equal(run.disk.size("journal"), size);
 });
 
+Deno.test("the journal drops a deleted network, and still excludes its keys", () => {
+  using run = new TestRun();
+  const { keys } = run.ready();
+  for (let spi = 0; spi < 1000; spi++) keys.record([installation(spi, 1 + spi % 2)]);
+  const [none, one] = [{ networks: [], retained: [] }, { id: NETWORK }];
+  for (const live of [{ networks: [one] }, { retained: [one] }, { transit: one }]) {
+    keys.dropNetworksBut({ ...none, ...live });
+    assert.equal(keys.journal.size, 1000);
+  }
+  keys.dropNetworksBut(none);
+  const { journal } = run.ready().keys;
+  assert.equal(journal.size, 0);
+  assert.deepEqual([1, 2, 3].map((epoch) => journal.has(installation(5000, epoch))), [
+    true,
+    true,
+    false,
+  ]);
+});
+
 Deno.test("the journal stays short while an old epoch lives on among a thousand new ones", () => {
   using run = new TestRun();
   const { keys } = run.ready();

@@ -96,7 +96,7 @@ Deno.test("a restart finds the newest projection, and a boot finds it without bo
   assert.doesNotMatch(disk.text, /key\d/);
 });
 
-Deno.test("the disk has a network's secret only if a peer of the site exchanges keys", () => {
+Deno.test("the disk has a network's secret only if a peer exchanges keys", () => {
   const diskOf = (projection: Projection) => hostWith(projection).disk.text;
   const near = projectionWith(["a"], keysOf(1));
   assert.match(diskOf(near), /hush/);
@@ -109,6 +109,36 @@ Deno.test("a new epoch is on the disk before the kernel has it", () => {
   const { kept, disk } = hostWith(projectionWith(["a"], keysOf(1)));
   kept.keep(projectionWith(["a"], keysOf(1, { epoch: 2 })));
   assert.match(disk.text, /"epoch":2/);
+});
+
+Deno.test("a name that a rule uses leaves the disk at once, and a different one may wait", () => {
+  const rules = {
+    defaultAction: "deny",
+    rules: [{ from: { kind: "name", name: "admin" }, to: { kind: "any" } }],
+  };
+  const named = (names) => {
+    const [own, peer] = projectionWith(["a"]).networks[0].endpoints;
+    return projectionWith(["a"], { rules, endpoints: [own, { ...peer, ...names }] });
+  };
+  for (
+    const [names, isUrgent] of [[{ name: "admin" }, true], [{ aliases: ["admin"] }, true], [{
+      name: "job",
+    }, false]]
+  ) {
+    const { kept, disk } = hostWith(named(names));
+    kept.keep(named({ name: "guest" }));
+    assert.equal(disk.text.includes("guest"), isUrgent, JSON.stringify(names));
+  }
+});
+
+Deno.test("a link-local address that pods have lost leaves the disk at once", () => {
+  const { kept, disk, boot } = hostWith({
+    ...projectionWith(["a"]),
+    podLinkLocal: ["169.254.20.10"],
+  });
+  kept.keep(projectionWith(["a"]), 7);
+  assert.doesNotMatch(disk.text, /169\.254/);
+  assert.equal(boot().found?.revision, 7);
 });
 
 Deno.test("no copy is used that may know less than the kernel", () => {

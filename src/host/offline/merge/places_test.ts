@@ -73,3 +73,27 @@ Deno.test("a peer names only its own spares, and takes no name from a different 
     [said(null, "new"), said("stock"), said(null), said("till"), said(null), said("bank")],
   );
 });
+
+Deno.test("a spare of a different site gets no name that would give it rights", () => {
+  const endpoints = [{ id: "1", nodeId: "peer", name: null, aliases: [], isSpare: true }];
+  const places = { running: { 1: { name: "admin", aliases: [] } }, isWhole: true };
+  const nameIn = (site, defaultAction) => {
+    const sites = {
+      own: "shop",
+      hosts: [{ nodeId: "own" }, { nodeId: "peer", site, index: 2 }],
+      nearOnly: [],
+    };
+    const projection = {
+      node: { id: "own" },
+      sites,
+      networks: [{ endpoints, rules: { defaultAction } }],
+    };
+    return withPlaces(projection, new Map(), new Map(), new Map([["peer", { places }]])).networks[0]
+      .endpoints[0].name;
+  };
+  assert.deepEqual([nameIn("shop", "deny"), nameIn("depot", "count"), nameIn("depot", "deny")], [
+    "admin",
+    "admin",
+    null,
+  ]);
+});
