@@ -127,6 +127,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   // First, so that containers that are starting still get their answers.
   await host.docker.close();
   host.addressWatch.close();
+  host.readiness.close();
   host.agent.close();
   scrapes?.close();
   await server.shutdown();

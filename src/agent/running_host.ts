@@ -7,7 +7,7 @@ import {
   LastingSubnets,
   ReconciledOverlay,
 } from "../host/dataplane/mod.ts";
-import { DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
+import { DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import {
@@ -30,6 +30,7 @@ import {
   Resolved,
 } from "../host/names/mod.ts";
 import { HostPaths } from "../host/paths/mod.ts";
+import { OwnReadiness, probeFrom } from "../host/readiness/mod.ts";
 import { Tracer } from "../host/trace/mod.ts";
 import {
   AddressWatch,
@@ -90,6 +91,7 @@ export interface RunningHost {
   readonly kubernetes: KubernetesNode;
   readonly addressWatch: AddressWatch;
   readonly tracer: Tracer;
+  readonly readiness: OwnReadiness;
   readonly farPaths: Pick<HostPaths, "accept">;
   /** Status with the present counters. */
   status(): Promise<HostStatus>;
@@ -155,6 +157,8 @@ export async function startHost(
     },
     (status) => {
       farPaths.update();
+      // Before the report, which must not call a workload attached without saying that it starts.
+      readiness.update();
       agent.overlayChanged(status);
       podman.changed();
       kubernetes.changed();
@@ -201,6 +205,16 @@ export async function startHost(
   const resolvConf = new ResolvConfWatch(options.runDir, systemClock, logger);
   const resolved = new Resolved(() => agent.interfaces.list());
   const datagrams = new ControlPort({ addresses, ...ports });
+  const dockerHealth = new DockerHealth(systemClock, () => readiness.update());
+  const readiness: OwnReadiness = new OwnReadiness({
+    ...ports,
+    files: runFiles,
+    runtime: dockerHealth,
+    probe: probeFrom(host),
+    projection: () => agent.projection(),
+    workloads: () => agent.workloads,
+    onChange: () => agent.readinessChanged(),
+  });
   const agent: HostAgent = new HostAgent({
     files,
     datagrams,
@@ -220,6 +234,8 @@ export async function startHost(
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     findUses,
+    replicaUse: (networkId, ip) => overlay.replicaUse(networkId, ip),
+    unready: () => readiness.unready,
     trace: (task) => tracer.obey(task),
     tapPort: (port, listener) => watcher.tapPort(port, listener),
     ipsec: () => ipsec.summary(agent.projection()),
@@ -256,6 +272,7 @@ export async function startHost(
   agent.addFaults(() => limits.faults());
   agent.addFaults(() => resourceFaults(readResources(options)));
   agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
+  agent.addFaults(() => readiness.faults());
   agent.addFaults(() => resolved.faults());
   agent.addFaults(() => farPaths.faults());
   agent.addFaults(() => publicCleartextFaults(agent.projection()));
@@ -267,6 +284,7 @@ export async function startHost(
     kubernetes,
     addressWatch,
     tracer,
+    readiness,
     farPaths,
     status: async () => {
       const { summary, peers } = await ipsec.count(agent.projection());

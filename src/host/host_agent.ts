@@ -17,6 +17,7 @@ import { Renewal } from "./identity/renewal.ts";
 import { OwnPlace } from "./identity/own_place.ts";
 import { Checker } from "./leader/checker.ts";
 import { Echoes } from "./leader/echo.ts";
+import { reportReplicaUse } from "./report/replica_use.ts";
 import { witness } from "./leader/witness.ts";
 import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
 import { LeaderRequests } from "./leader/leader_requests.ts";
@@ -230,6 +231,12 @@ export class HostAgent {
     void this.#reporter.send();
   }
 
+  /** A workload of this host has become ready, or is no longer. */
+  readinessChanged(): void {
+    this.#desired.changed();
+    void this.#reporter.send();
+  }
+
   /** The facts about the host have changed. */
   factsChanged(): void {
     void this.#reporter.send();
@@ -361,6 +368,7 @@ export class HostAgent {
         dial: (header) => this.#contact.dialOrders.take(header),
         count: (header) => void reportRuleCounts(header, ports),
         survey: (header) => void reportUses(header, ports),
+        drain: (header) => void reportReplicaUse(header, ports),
         trace: (header) => void reportSight(header, ports),
       },
       onReportWanted: () => void this.#reporter.send(),

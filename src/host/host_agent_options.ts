@@ -2,7 +2,6 @@ import type { Clock, Id, Logger, Random } from "../base/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
-  AbsentEndpoint,
   CheckOrder,
   CheckReport,
   ClosingPrefix,
@@ -11,8 +10,10 @@ import type {
   PeerPath,
   PrefixUse,
   Projection,
+  ReplicaUse,
   ReportedIpsec,
   TraceSight,
+  UnreadyWorkload,
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
 import type { BootKeys } from "./keys/boot_keys.ts";
@@ -49,8 +50,6 @@ export interface HostAgentOptions {
   readonly hostDns?: () => HostDns;
   /** Absent: nothing tells the host's resolver of its interfaces. */
   readonly hostNames?: HostNames;
-  /** This host's endpoints that are not ready: the same object until they change. Absent: none. */
-  readonly unready?: () => readonly AbsentEndpoint[];
   /** Processes and namespaces. */
   readonly workloads: Workloads;
   /** The data plane. */
@@ -85,6 +84,10 @@ export interface HostAgentOptions {
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
   /** What the host would lose if these prefixes were closed; absent: nothing. */
   readonly findUses?: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
+  /** Whether the kernel still uses the replica with this address; absent or null: the host cannot tell. */
+  readonly replicaUse?: (networkId: Id, ip: string) => Promise<ReplicaUse | null>;
+  /** The own workloads that are not ready, as the same object until it changes; absent: none. */
+  readonly unready?: () => readonly UnreadyWorkload[];
   /** Takes a step of a trace, as the leader has sent it; absent: the host does not answer. */
   readonly trace?: (task: unknown) => Promise<TraceSight>;
   /** By it the host answers the probes that prove its site. */

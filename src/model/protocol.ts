@@ -5,6 +5,7 @@ import type { DialResult } from "./dial_trial.ts";
 import type { Fault } from "./fault.ts";
 import type { PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
+import type { UnreadyWorkload } from "./services.ts";
 import type { PeerPath } from "./sites.ts";
 import type { HostRate, PeerRate } from "./traffic.ts";
 
@@ -279,6 +280,8 @@ export interface NodeReport {
   readonly applied: string | null;
   /** Endpoints of this node that are attached to a workload now. */
   readonly attached: readonly Id[];
+  /** Endpoints of this node whose workloads are not ready. Absent: none, or the format level is below that of services. */
+  readonly unready?: readonly UnreadyWorkload[] | undefined;
   /** Endpoints whose workload is gone: the leader deletes them. */
   readonly gone: readonly Id[];
   /** Endpoints whose workload has stopped: the leader keeps their places. Absent: none. */

@@ -52,6 +52,14 @@ export interface NetworkService extends ProjectedService {
  */
 export type WorkloadTrouble = "starting" | "unhealthy" | "check-failed" | "paused" | "stopping";
 
+/** An endpoint of a host whose workload is not ready. */
+export interface UnreadyWorkload {
+  /** The endpoint's own. */
+  readonly id: Id;
+  /** What its host has found. */
+  readonly reason: WorkloadTrouble;
+}
+
 /**
  * Why an endpoint is not ready.
  *
@@ -67,6 +75,26 @@ export interface ReplicaUse {
   readonly isChosen: boolean;
   /** Number of open TCP connections that it has passed to the replica. */
   readonly connections: number;
+}
+
+/** Asks a host how it uses a replica. */
+export interface DrainOrder {
+  /** The report repeats it. */
+  readonly orderId: Id;
+  /** The replica's network. */
+  readonly networkId: Id;
+  /** The replica's address. */
+  readonly ip: string;
+}
+
+/** A host's answer. */
+export interface DrainReport {
+  /** Version of the format. */
+  readonly v: 1;
+  /** That of the order. */
+  readonly orderId: Id;
+  /** Null: the host cannot tell now. */
+  readonly use: ReplicaUse | null;
 }
 
 /** The commands about services. */

@@ -138,7 +138,13 @@ export {
   MAX_SERVICES,
   replicasIn,
 } from "./services/terms.ts";
-export { chooseBackends, readinessIn, type ReadinessOf } from "./services/backends.ts";
+export {
+  balancedAmong,
+  chooseBackends,
+  readinessIn,
+  type ReadinessOf,
+  WORKLOAD_TROUBLES,
+} from "./services/backends.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {

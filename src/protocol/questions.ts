@@ -67,6 +67,13 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
+  drain: {
+    frame: StreamFrame.drain,
+    path: "/v1/self/drains",
+    reportMs: 8_000,
+    whileBehind: { subjectOf: ({ ip }) => ip },
+    idOf: ({ orderId }) => orderId,
+  },
   trace: {
     frame: StreamFrame.trace,
     path: "/v1/self/sightings",

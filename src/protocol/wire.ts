@@ -21,6 +21,8 @@ export const StreamFrame = {
   survey: 8,
   /** Header {@linkcode TraceOrder}; no body. Sent once, and only to nodes of the format level `edge`. */
   trace: 9,
+  /** Header {@linkcode DrainOrder}; no body. Sent once, and only to nodes of the format level of services. */
+  drain: 10,
 } as const;
 
 /** Headers between nodes and managers. */

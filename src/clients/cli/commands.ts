@@ -32,6 +32,7 @@ import { network } from "./commands/network/network.ts";
 import { route } from "./commands/network/route.ts";
 import { rule } from "./commands/network/rule.ts";
 import { trace } from "./commands/network/trace.ts";
+import { service } from "./commands/service/service.ts";
 
 const sections: readonly Section[] = [
   { heading: "First steps", commands: [install, init, join, network, exec, status, doctor, trace] },
@@ -39,7 +40,7 @@ const sections: readonly Section[] = [
     heading: "Put workloads on networks",
     commands: [docker, cni, kubernetes, netns, attachment, host],
   },
-  { heading: "Addresses, routes and network policy", commands: [endpoint, route, rule] },
+  { heading: "Addresses, routes and network policy", commands: [endpoint, service, route, rule] },
   { heading: "Watch the cluster", commands: [dashboard, events, metrics, plan] },
   { heading: "Manage the cluster", commands: [node, token, settings, backup] },
   { heading: "Access and keys", commands: [operator, login, logout, ca, autolock, unlock] },

@@ -1,6 +1,7 @@
 /** The few calls of the Docker Engine API that the plugin needs. They are the same from version 1.41 on. */
 import { existsSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import * as z from "zod";
 import type { JsonObject } from "../../base/mod.ts";
@@ -35,8 +36,16 @@ const endpoint = z.object({
 });
 const container = z.object({
   Name: z.string(),
-  State: z.object({ Error: z.string() }),
-  Config: z.object({ Labels: texts }),
+  State: z.object({
+    Error: z.string(),
+    Paused: z.boolean().optional(),
+    Health: z.object({ Status: z.string() }).nullish(),
+  }),
+  Config: z.object({
+    Labels: texts,
+    StopSignal: z.string().nullish(),
+    StopTimeout: z.number().nullish(),
+  }),
   HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
   NetworkSettings: z.object({
     SandboxKey: z.string().nullish(),
@@ -50,7 +59,13 @@ const listed = z.object({
   State: z.string(),
   NetworkSettings: z.object({ Networks: z.record(z.string(), endpoint).nullish() }).nullish(),
 });
+const event = z.object({
+  Action: z.string(),
+  Actor: z.object({ ID: z.string(), Attributes: texts }),
+});
 
+/** Something that has happened to a container. */
+export type ContainerEvent = z.infer<typeof event>;
 /** A container as `docker inspect` shows it. */
 export type DockerContainer = z.infer<typeof container>;
 /** A container as the list shows it: without aliases. */
@@ -94,6 +109,7 @@ export const engine = {
   /** The cheapest question. */
   ping: () => call("HEAD", "/_ping"),
   start: (id: string) => call("POST", `/containers/${id}/start`),
+  follow,
   async containers(filter: { readonly network: [string] }) {
     const filters = encodeURIComponent(JSON.stringify(filter));
     return z.array(z.object({ Id: z.string() })).parse(
@@ -101,6 +117,30 @@ export const engine = {
     );
   },
 };
+
+/** Resolves when dockerd sends these events of containers. `onEnd` is called once after that. */
+async function follow(
+  actions: readonly string[],
+  signal: AbortSignal,
+  onEvent: (one: ContainerEvent) => void,
+  onEnd: () => void,
+): Promise<void> {
+  const filters = encodeURIComponent(JSON.stringify({ type: ["container"], event: actions }));
+  const input = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(
+      { socketPath: SOCKET, agent: false, path: `/events?filters=${filters}`, signal },
+      resolve,
+    ).on("error", reject).end();
+  });
+  input.on("error", () => {}).on("close", onEnd);
+  createInterface({ input }).on("error", () => {}).on("line", (line) => {
+    try {
+      onEvent(event.parse(JSON.parse(line)));
+    } catch {
+      input.destroy();
+    }
+  });
+}
 
 async function call(
   method: "HEAD" | "GET" | "POST" | "DELETE",

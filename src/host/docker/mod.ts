@@ -31,3 +31,4 @@ export type { ContainerResolvers, DockerHost } from "./host.ts";
 export { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
 export { DockerResolvers } from "./docker_resolvers.ts";
 export { disableDocker, DockerSetting } from "./docker_setting.ts";
+export { DockerHealth } from "./health.ts";

@@ -84,6 +84,7 @@ export function outlineOf(report: NodeReport): string {
       received,
       applied,
       attached,
+      report.unready,
       epochs,
       unguarded,
       pathRevision,

@@ -83,8 +83,15 @@ export const HOOKS = {
   network: {
     portSecurity: filter("ingress", FILTER),
     portMulticast: filter("ingress", FILTER + 1, "groups"),
+    services: filter("prerouting", RAW),
     rules: closed("forward", FILTER),
     pieces: filter("forward", FILTER + 1),
+  },
+  balancer: {
+    choose: nat("prerouting", DSTNAT, "choose"),
+    route: filter("prerouting", FILTER, "before_routing"),
+    forward: closed("forward", FILTER),
+    postrouting: nat("postrouting", SRCNAT),
   },
   gateway: {
     sources: closed("prerouting", BEFORE_DEFRAG, "sources"),

@@ -25,7 +25,7 @@ import {
   type NftTable,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import { GATEWAY_LINK_INDEX } from "../access/mod.ts";
+import { GATEWAY_LINK_INDEX, HOOKS } from "../access/mod.ts";
 import {
   type BackendShares,
   type BalancedService,
@@ -33,7 +33,7 @@ import {
   type DesiredBalancer,
   MAX_ATTEMPTS,
 } from "./desired.ts";
-import { BACK, CHAINS, FRONT, SERVICES_TABLE, TO_BACK } from "./names.ts";
+import { BACK, FRONT, SERVICES_TABLE, TO_BACK } from "./names.ts";
 import { setOf } from "./steering_table.ts";
 
 /** What a table may ask of the kernel. */
@@ -105,9 +105,9 @@ export function balancerTable(
   };
   const entrances = ENTRANCES.map((entrance) => planEntrance(entrance, family, support));
   const chains: readonly NftChain[] = [
-    { ...CHAINS.choose, rules: entrances.flatMap(({ rules }) => rules) },
+    { ...HOOKS.balancer.choose, rules: entrances.flatMap(({ rules }) => rules) },
     {
-      ...CHAINS.route,
+      ...HOOKS.balancer.route,
       rules: [
         [
           IS_TCP,
@@ -125,7 +125,7 @@ export function balancerTable(
       ],
     },
     {
-      ...CHAINS.forward,
+      ...HOOKS.balancer.forward,
       rules: [
         [IS_TRANSLATED, "accept"],
         [{ field: iif, is: FRONT.index }, { field: oifname, is: BACK.name }, "accept"],
@@ -133,7 +133,7 @@ export function balancerTable(
       ],
     },
     {
-      ...CHAINS.postrouting,
+      ...HOOKS.balancer.postrouting,
       // Without this, the answers would not come back here.
       rules: [[isToItself, fromVirtualIp], [{ field: iif, is: GATEWAY_LINK_INDEX }, fromVirtualIp]],
     },

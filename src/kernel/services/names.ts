@@ -20,12 +20,3 @@ export const TO_BACK = 1;
 
 /** In the sandbox: the mark of frames that pass {@linkcode FRONT}. Rules judge the same packets at the other link. */
 export const AT_FRONT = 0x41474e46;
-
-/** The base chains of those tables. */
-export const CHAINS = {
-  services: { name: "prerouting", hook: "prerouting", priority: -300 },
-  choose: { name: "choose", hook: "prerouting", priority: -100, type: "nat" },
-  route: { name: "before_routing", hook: "prerouting", priority: 0 },
-  forward: { name: "forward", hook: "forward", priority: 0, policy: "drop" },
-  postrouting: { name: "postrouting", hook: "postrouting", priority: 100, type: "nat" },
-} as const;

@@ -16,9 +16,10 @@ import {
   type NftType,
   packetField,
 } from "../../lib/netlink/mod.ts";
+import { HOOKS } from "../access/mod.ts";
 import { FAR_VXLAN_INDEX, VXLAN_INDEX } from "../names.ts";
 import { type BalancerFamily, type DesiredBalancer, familiesOf } from "./desired.ts";
-import { AT_FRONT, BACK, CHAINS, FRONT, SERVICES_TABLE } from "./names.ts";
+import { AT_FRONT, BACK, FRONT, SERVICES_TABLE } from "./names.ts";
 
 /** Identifies the table. */
 export const STEERING_TABLE = { family: "bridge", name: SERVICES_TABLE } as const;
@@ -63,7 +64,7 @@ export function steeringTable(balancer: DesiredBalancer): NftTable {
       setOf("clients", ["ether_addr"], balancer.clients.map(({ mac }) => [mac])),
       ...families.flatMap(setsOf),
     ],
-    chains: [{ ...CHAINS.services, rules }],
+    chains: [{ ...HOOKS.network.services, rules }],
   };
 }
 

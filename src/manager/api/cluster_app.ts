@@ -27,6 +27,7 @@ import { operatorRoutes } from "./routes/operator_routes.ts";
 import { routeRoutes } from "./routes/route_routes.ts";
 import { ruleRoutes } from "./routes/rule_routes.ts";
 import { selfRoutes } from "./routes/self_routes.ts";
+import { serviceRoutes } from "./routes/service_routes.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
 
@@ -62,6 +63,7 @@ export function clusterAppRoutes(
     ...trafficRoutes,
     ...endpointRoutes,
     ...routeRoutes,
+    ...serviceRoutes,
     ...ruleRoutes,
     ...nodeRoutes,
     ...tokenRoutes,

@@ -1,10 +1,12 @@
 import type { Id } from "../../base/mod.ts";
 import type {
+  AbsentEndpoint,
   Backup,
   CertifyReply,
   CertifyRequest,
   ClosingPrefix,
   DirectionVerdict,
+  Endpoint,
   ExternalRoot,
   JoinReply,
   JoinRequest,
@@ -38,7 +40,7 @@ import type {
   WriteRequest,
 } from "../../model/mod.ts";
 import type { HostPace, HostUse } from "../../protocol/mod.ts";
-import type { CaReply, PathsView, TrafficView } from "../../protocol/schema/mod.ts";
+import type { CaReply, DrainView, PathsView, TrafficView } from "../../protocol/schema/mod.ts";
 import type { ClusterState } from "../state/mod.ts";
 
 /** The functions of a manager that the API needs. All of them may throw a {@linkcode PortError}. */
@@ -113,6 +115,8 @@ export interface LeaderControl {
   surveyPrefixes(
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
   ): Promise<readonly HostUse[]>;
+  /** Asks the hosts of its network whether they still use a replica, and waits some seconds at most. */
+  findUsers(replica: Endpoint): Promise<DrainView["hosts"]>;
   /** Receives a node's answer to a question of the leader. */
   answered<Kind extends QuestionKind>(nodeId: Id, kind: Kind, report: ReportOf<Kind>): void;
   /**
@@ -141,6 +145,8 @@ export interface View {
   readonly state: Omit<ClusterState, "apply" | "authority">;
   /** What the leader knows of a node from its reports. */
   liveness(nodeId: Id): Liveness;
+  /** The endpoints of a network that are not ready. */
+  unready(networkId: Id): readonly AbsentEndpoint[];
   /** For how long the leader has heard a node, or not. */
   contact(nodeId: Id): NodeContact;
   /** How often the leader expects to hear a node. */

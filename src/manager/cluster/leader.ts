@@ -13,6 +13,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   ClosingPrefix,
+  Endpoint,
   ExternalRoot,
   JoinReply,
   JoinRequest,
@@ -71,6 +72,7 @@ import { Presence } from "./nodes/presence.ts";
 import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
 import { AbsentEndpoints } from "./nodes/absent_endpoints.ts";
 import { surveyPrefixes } from "./nodes/prefix_survey.ts";
+import { findUsers } from "./nodes/replica_users.ts";
 import { RuleCounter } from "./nodes/rule_counter.ts";
 import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
 import { SiteProofs } from "./nodes/site_proofs.ts";
@@ -153,6 +155,7 @@ export class Leader implements LeaderControl {
         clock,
         presence: this.#presence,
         endpoints: () => ingressEndpoints(state()),
+        isDrained: (endpointId) => state().isDrained(endpointId),
         onChange: () => this.#streams.refreshAll(),
       }),
     );
@@ -161,7 +164,10 @@ export class Leader implements LeaderControl {
         clock,
         presence: this.#presence,
         state,
-        onChange: () => this.#streams.refreshAll(),
+        onChange: (networkId) => {
+          this.#serving.look();
+          void this.#streams.refresh(state().nodesOfNetwork(networkId));
+        },
       }),
     );
     this.#streams = this.#add(
@@ -172,7 +178,7 @@ export class Leader implements LeaderControl {
         stateTimeMs: () => log.stateTimeMs(),
         installed: (form) => this.#keys.installed(form),
         serving: () => this.#serving.ids,
-        absent: (networkId) => this.#absent.on(networkId),
+        absent: (networkId) => this.#absent.on(networkId).pieces,
         onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
       }),
     );
@@ -290,6 +296,7 @@ export class Leader implements LeaderControl {
           ],
         };
       },
+      unready: (networkId) => this.#absent.on(networkId).items,
       contact: (nodeId) => this.#presence.contactOf(nodeId),
       pace: (nodeId) => this.#paces.of(nodeId),
       members: (networkId) =>
@@ -406,6 +413,18 @@ export class Leader implements LeaderControl {
     }, prefixesFor);
   }
 
+  findUsers(replica: Endpoint): ReturnType<typeof findUsers> {
+    const { state } = this.#log;
+    // The ingress ports lose a drained replica before its drain is called complete.
+    this.#serving.look();
+    return findUsers({
+      random: this.#options.random,
+      nodes: state.nodesOfNetwork(replica.networkId).flatMap((id) => state.nodes.get(id) ?? []),
+      isReachable: (nodeId) => this.#isReachable(nodeId),
+      questions: this.#questions,
+    }, replica);
+  }
+
   async openStream(
     nodeId: Id,
     signal: AbortSignal,
@@ -447,6 +466,7 @@ export class Leader implements LeaderControl {
     const nextReportMs = this.#paces.name(node, report.facts);
     const spreadMs = spreadMsOf(this.#paces.of(nodeId), this.#log.state.nodes.size);
     void this.#timekeeper.look();
+    this.#absent.heard(nodeId, report);
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);

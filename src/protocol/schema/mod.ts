@@ -26,3 +26,4 @@ export type { Page } from "./parts.ts";
 export type { PathsView } from "./path.ts";
 export type { RouteRequest, RouteView } from "./route.ts";
 export type * from "./rule.ts";
+export type { DrainView, ReplicaView, ServiceRequest, ServiceView } from "./service.ts";

@@ -26,6 +26,7 @@ import {
   MAX_REPORTED_PATHS,
   parsePublicAddress,
   parseSiteName,
+  WORKLOAD_TROUBLES,
 } from "../mod.ts";
 import { faultsInReport, hostFaults } from "./fault.ts";
 import {
@@ -396,6 +397,14 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     received: digest.nullable(),
     applied: digest.nullable(),
     attached: ids,
+    unready: listOf(
+      shape({
+        id: [id, "An endpoint of the node."],
+        reason: [z.enum(WORKLOAD_TROUBLES), "What its host has found."],
+      }),
+      0,
+      MAX_IDS,
+    ).optional(),
     gone: ids,
     stopped: ids.optional(),
     lastError: longText.nullable(),

@@ -1,9 +1,19 @@
 /** The one choice of backends, for names, virtual IPs and ingress ports. Pure. */
 import type { Id } from "../../base/mod.ts";
-import type { Projection, ServiceTerms, UnreadyReason } from "../../model/mod.ts";
+import type { EndpointNames, Projection, ServiceTerms, UnreadyReason } from "../../model/mod.ts";
+import { holdersOf } from "./terms.ts";
 
 /** Why an endpoint is not ready; undefined: it is. */
 export type ReadinessOf = (endpointId: Id) => UnreadyReason | undefined;
+
+/** The reasons that a host can give for a workload of its own. */
+export const WORKLOAD_TROUBLES = [
+  "starting",
+  "unhealthy",
+  "check-failed",
+  "paused",
+  "stopping",
+] as const;
 
 /** Lower is better, and a ready endpoint has 0. */
 const RANKS: Readonly<Record<UnreadyReason, number>> = {
@@ -49,4 +59,17 @@ export function chooseBackends<Replica extends { readonly id: Id }>(
     : RANKS[service.failsClosed ? "silent" : "unreachable"];
   const best = ranks.reduce((least, rank) => Math.min(least, rank), worst);
   return replicas.filter((_, at) => ranks[at] === best);
+}
+
+/** The endpoints of a network whose readiness matters: they share a name, or are replicas of a service. */
+export function balancedAmong<Named extends EndpointNames>(
+  endpoints: readonly Named[],
+  services: readonly ServiceTerms[] = [],
+): ReadonlySet<Named> {
+  const served = new Set(services.map(({ name }) => name));
+  return new Set(
+    holdersOf(endpoints).entries().flatMap(([name, holders]) =>
+      holders.length > 1 || served.has(name) ? holders : []
+    ),
+  );
 }

@@ -22,6 +22,7 @@ import type {
   BackupView,
   CheckDigestView,
   ClusterView,
+  DrainView,
   EndpointRequest,
   EndpointView,
   EventQuery,
@@ -46,6 +47,8 @@ import type {
   RuleReplacement,
   RuleRequest,
   RulesView,
+  ServiceRequest,
+  ServiceView,
   TokenCreated,
   TokenRequest,
   TokenView,
@@ -251,6 +254,31 @@ export class AgentClient extends ApiCaller {
     );
   }
 
+  /** `POST /v1/networks/{network}/services` */
+  setService(network: string, body: ServiceRequest): Promise<ServiceView> {
+    return this.send("POST", servicesPath(network), body);
+  }
+
+  /** All pages of `GET /v1/networks/{network}/services`, or of `GET /v1/services`. */
+  services(network?: string): Promise<ServiceView[]> {
+    return this.list(network === undefined ? "/v1/services" : servicesPath(network));
+  }
+
+  /** `DELETE /v1/networks/{network}/services` */
+  deleteService(network: string, name: string): Promise<void> {
+    return this.delete(`${servicesPath(network)}?name=${encodeURIComponent(name)}`);
+  }
+
+  /** `POST /v1/endpoints/{endpoint}/drain` */
+  async setDrain(endpointId: string, body: Pick<DrainView, "isDrained">): Promise<void> {
+    await this.request({ method: "POST", target: `/v1/endpoints/${endpointId}/drain`, body });
+  }
+
+  /** `GET /v1/endpoints/{endpoint}/drain` */
+  drain(endpointId: string): Promise<DrainView> {
+    return this.get(`/v1/endpoints/${endpointId}/drain`);
+  }
+
   /** `GET /v1/networks/{network}/rules` */
   rules(network: string): Promise<RulesView> {
     return this.get(rulesPath(network));
@@ -436,4 +464,8 @@ function rulesPath(network: string, trial?: Trial): string {
   return `/v1/networks/${encodeURIComponent(network)}/rules${
     trial?.isDryRun ? "?dryRun=true" : ""
   }`;
+}
+
+function servicesPath(network: string): string {
+  return `/v1/networks/${encodeURIComponent(network)}/services`;
 }

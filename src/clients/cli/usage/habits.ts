@@ -69,7 +69,7 @@ const ELSEWHERE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "hosts nodes site sites": "`agent node ls` lists the hosts with their sites",
     "ps workload workloads":
       "`agent attachment ls` lists this host's workloads, and `agent endpoint ls` those of all hosts",
-    "service stack":
+    "stack":
       "The agent starts no workloads. Start them with Docker, Podman, systemd or `agent exec`",
     "upgrade": "Run `install` of the newer program, then `systemctl restart agent`",
     "logs log": "Run `journalctl -u agent`; without systemd, read /var/lib/agent/agent.log",

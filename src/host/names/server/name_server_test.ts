@@ -298,3 +298,36 @@ Deno.test("on a network with IPv6, a name has both addresses, and each leads bac
   assert.equal(await ask(ON_SHOP, reverse("9"), "PTR"), "NXDOMAIN SOA");
   assert.equal(await ask(ON_SHOP, reverse("3", "c.f"), "PTR"), "forwarded");
 });
+
+Deno.test("a service has its virtual IP, an alias its ready replicas, and `tasks.` all", async () => {
+  const { ask, server } = start();
+  const client = "10.64.1.4";
+  const update = (more: Partial<ProjectedNetwork>, lacksVirtualIps = false) =>
+    server.update({
+      networks: [{ ...SHOP, ...more }],
+      absent: [{ id: idOf(1002), reason: "starting" }],
+      lacksVirtualIps,
+    }, [localOf("client", 1, 4), localOf("web", 1, 2)]);
+  const lasts = async (from: string, name: string) =>
+    (await ask(from, name)).match(/(?<=10\.64\.1\.)\d+/g)?.sort().join();
+  const services = [{ name: "www", ip: "10.64.1.254", ports: [] }];
+  for (
+    const [more, lacksVirtualIps, wanted] of [[{}, false, "3"], [{ services }, true, "3"], [
+      { services },
+      false,
+      "254",
+    ]] as const
+  ) {
+    update(more, lacksVirtualIps);
+    assert.equal(await lasts(client, "www"), wanted);
+    assert.equal(await lasts(client, "web"), "2");
+    assert.equal(await lasts(client, "tasks.www.shop"), "2,3");
+    assert.equal(await lasts(ON_SHOP, "www"), "2,3");
+  }
+  assert.equal(await ask(client, "254.1.64.10.in-addr.arpa", "PTR"), "NOERROR PTR www.shop");
+  assert.equal(await ask(client, "tasks.example"), "forwarded");
+  update({ endpoints: [...SHOP.endpoints, endpointOf(1, 5, null, ["www", "tasks.www"])] });
+  assert.equal(await lasts(client, "tasks.www"), "5");
+  assert.equal(await ask(client, "5.1.64.10.in-addr.arpa", "PTR"), "NOERROR PTR 10-64-1-5.shop");
+  assert.equal(await lasts(client, "10-64-1-5.shop"), "5");
+});

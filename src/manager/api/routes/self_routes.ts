@@ -17,6 +17,7 @@ import {
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import { surveyReport } from "../../../protocol/schema/prefix_uses.ts";
 import { countReport } from "../../../protocol/schema/rule.ts";
+import { drainReport } from "../../../protocol/schema/service.ts";
 import { traceReport } from "../../../protocol/schema/trace.ts";
 import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
 
@@ -151,6 +152,11 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     operationId: "reportUses",
     summary: "What the calling node would lose if some prefixes were closed",
     body: surveyReport,
+  }),
+  drain: answerRoute("drain", {
+    operationId: "reportDrain",
+    summary: "Whether the calling node still uses a replica",
+    body: drainReport,
   }),
   trace: answerRoute("trace", {
     operationId: "reportSightings",

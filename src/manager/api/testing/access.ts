@@ -42,6 +42,12 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/networks/{network}/routes": READ,
   "DELETE /v1/networks/{network}/routes": WRITE,
   "GET /v1/routes": READ,
+  "POST /v1/networks/{network}/services": WRITE,
+  "GET /v1/networks/{network}/services": READ,
+  "DELETE /v1/networks/{network}/services": WRITE,
+  "GET /v1/services": READ,
+  "POST /v1/endpoints/{endpoint}/drain": WRITE,
+  "GET /v1/endpoints/{endpoint}/drain": READ,
   "POST /v1/networks/{network}/rules": WRITE,
   "PUT /v1/networks/{network}/rules": WRITE,
   "GET /v1/networks/{network}/rules": READ,
@@ -74,6 +80,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/self/dials": "worker manager",
   "POST /v1/self/echo": "worker manager",
   "POST /v1/self/counts": "worker manager",
+  "POST /v1/self/drains": "worker manager",
   "POST /v1/self/uses": "worker manager",
   "POST /v1/self/sightings": "worker manager",
   "POST /v1/self/check": "worker manager",
@@ -100,6 +107,7 @@ export async function makeSubjects(
   await make("/v1/networks", { name: "bank", encrypted: true });
   await make("/v1/networks/bank/check", {});
   await make("/v1/networks/bank/routes", { prefix: "192.168.7.0/24", node });
+  await make("/v1/networks/bank/services", { name: "old", ports: [{ port: 80 }] });
   await make("/v1/networks/bank/rules", { rules: [{ from: "any", to: "any" }] });
   const endpoint = await make("/v1/networks/shop/endpoints", { node });
   return { node, endpoint, token: await make("/v1/tokens", {}) };
@@ -115,6 +123,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
       "{network}/routes",
       `bank/routes${method === "DELETE" ? "?prefix=192.168.7.0/24" : ""}`,
     )
+    .replace("{network}/services", `bank/services${method === "DELETE" ? "?name=old" : ""}`)
     .replace("{network}/rules", method === "DELETE" ? `bank/rules?id=${ANY_TO_ANY}` : "shop/rules")
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
@@ -176,6 +185,9 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/self/probe": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", result: "silent" },
     "POST /v1/self/echo": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", fault: null },
     "POST /v1/self/counts": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", counts: null },
+    "POST /v1/networks/{network}/services": { name: "api", ports: [{ port: 80 }] },
+    "POST /v1/endpoints/{endpoint}/drain": { isDrained: false },
+    "POST /v1/self/drains": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", use: null },
     "POST /v1/self/uses": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", uses: [] },
     "POST /v1/traces": { from: "web", to: "db" },
     "POST /v1/self/sightings": {

@@ -209,6 +209,7 @@ export class TestControl implements Control, LeaderControl {
       faults: () => this.faults,
       paths: () => ({ items: [], total: 0 }),
       traffic: () => ({ items: [], plainNetworks: [] }),
+      unready: () => [],
       faultsOfNode: () => [],
       pace: (nodeId) => this.paces.get(nodeId) ?? QUICK_PACE,
       contact: (nodeId) => this.contacts.get(nodeId) ?? { silentForMs: 0, heardForMs: Infinity },
@@ -322,6 +323,10 @@ export class TestControl implements Control, LeaderControl {
 
   countRules(): Promise<NetworkCounts> {
     return Promise.resolve(this.counts);
+  }
+
+  findUsers(): Promise<[]> {
+    return Promise.resolve([]);
   }
 
   surveyPrefixes(

@@ -3,11 +3,13 @@ import {
   type Clock,
   cutList,
   type Id,
+  isSameJson,
   type Piece,
   untilBeatMs,
 } from "../../../base/mod.ts";
-import type { Endpoint } from "../../../model/mod.ts";
-import { type ClusterState, endpointsOn, hasAliases } from "../../state/mod.ts";
+import type { AbsentEndpoint, Endpoint, NodeReport, UnreadyReason } from "../../../model/mod.ts";
+import { balancedAmong, readinessIn } from "../../../protocol/mod.ts";
+import { type ClusterState, hasAliases } from "../../state/mod.ts";
 import type { Presence } from "./presence.ts";
 
 /** How often the hosts are looked at. No event says that one has become silent. */
@@ -19,20 +21,29 @@ export interface AbsentEndpointsOptions {
   readonly presence: Presence;
   /** The state as it is now. */
   readonly state: () => ClusterState;
-  /** Called when {@linkcode AbsentEndpoints.on} has changed for a network. */
-  readonly onChange: () => void;
+  /** Called when {@linkcode AbsentEndpoints.on} has changed for a network, although the state has not. */
+  readonly onChange: (networkId: Id) => void;
+}
+
+/** The list of one network, as of a revision of the state. */
+interface Listed {
+  readonly revision: number;
+  readonly items: readonly AbsentEndpoint[];
+  readonly pieces: readonly Piece[];
 }
 
 /**
- * The endpoints to which a shared name should not lead: their host is silent. A host that comes back may have lost its
- * workloads, so each endpoint stays absent until the host reports its workload. It belongs to one leadership.
+ * The endpoints that are not ready, as far as the leader knows. It belongs to one leadership.
  *
- * Only aliases are shared, so endpoints without one are left out.
+ * A host that comes back may have lost its workloads, so each endpoint stays absent until the host reports its workload.
+ * What a host says of a workload is passed on only if clients have a choice, so a lone container's start costs nothing.
  */
 export class AbsentEndpoints {
   readonly #options: AbsentEndpointsOptions;
-  #ids: ReadonlySet<Id> = new Set();
-  #byNetwork: ReadonlyMap<Id, readonly Piece[]> = new Map();
+  readonly #byNetwork = new Map<Id, Listed>();
+  /** What each node has last said of its workloads. */
+  readonly #said = new Map<Id, unknown>();
+  #silent = new Set<Id>();
   #cancel: Cancel | null = null;
 
   constructor(options: AbsentEndpointsOptions) {
@@ -40,16 +51,31 @@ export class AbsentEndpoints {
     this.begin();
   }
 
-  /** Call it when endpoints may have been added. Without aliases, no timer runs. */
+  /** Call it when endpoints may have been added. Without aliases and services, no timer runs. */
   begin(): void {
     const { clock, state } = this.#options;
     if (this.#cancel !== null || !hasAliases(state())) return;
     this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.#look());
   }
 
-  /** Those of one network, as a list for its members' projections. */
-  on(networkId: Id): readonly Piece[] {
-    return this.#byNetwork.get(networkId) ?? [];
+  /** Those of one network, ordered by id, and as a list for its members' projections. */
+  on(networkId: Id): Pick<Listed, "items" | "pieces"> {
+    const state = this.#options.state();
+    if (!hasAliases(state)) return { items: [], pieces: [] };
+    const known = this.#byNetwork.get(networkId);
+    return known?.revision === state.revision ? known : this.#list(networkId);
+  }
+
+  /** Call it when the presence has a node's report. */
+  heard(nodeId: Id, { attached, unready, applied }: NodeReport): void {
+    const said = [attached, unready, applied === null];
+    if (!this.#silent.delete(nodeId) && isSameJson(said, this.#said.get(nodeId))) return;
+    this.#said.set(nodeId, said);
+    this.#listAgain([nodeId]);
+  }
+
+  forget(nodeId: Id): void {
+    this.#said.delete(nodeId);
   }
 
   close(): void {
@@ -57,29 +83,48 @@ export class AbsentEndpoints {
   }
 
   #look(): void {
-    const { presence, onChange } = this.#options;
     this.#cancel = null;
     this.begin();
+    const { nodes, networks } = this.#options.state();
+    for (const id of this.#byNetwork.keys()) if (!networks.has(id)) this.#byNetwork.delete(id);
+    const before = this.#silent;
+    this.#silent = new Set(nodes.keys().filter((id) => this.#options.presence.isSilent(id)));
+    this.#listAgain([...this.#silent.symmetricDifference(before)]);
+  }
+
+  #listAgain(nodeIds: readonly Id[]): void {
     const state = this.#options.state();
-    const absent = new Map<Id, Endpoint>();
-    for (const nodeId of state.nodes.keys().filter((id) => presence.isSilent(id))) {
-      for (const one of endpointsOn(state, nodeId)) {
-        if (one.aliases.length > 0) absent.set(one.id, one);
-      }
+    if (!hasAliases(state)) return;
+    for (const networkId of new Set(nodeIds.flatMap((id) => state.networksOfNode(id)))) {
+      const before = this.#byNetwork.get(networkId)?.items ?? [];
+      if (!isSameJson(before, this.#list(networkId).items)) this.#options.onChange(networkId);
     }
-    for (const id of this.#ids) {
-      const one = state.endpoints.get(id);
-      if (one !== undefined && presence.serves(one) !== true) absent.set(id, one);
-    }
-    if (absent.size === this.#ids.size && this.#ids.isSubsetOf(absent)) return;
-    this.#ids = new Set(absent.keys());
-    const ordered = [...absent.values()].sort((left, right) => left.id < right.id ? -1 : 1);
-    this.#byNetwork = new Map(
-      Map.groupBy(ordered, ({ networkId }) => networkId).entries().map(([networkId, endpoints]) => [
-        networkId,
-        cutList(endpoints.map(({ id }) => ({ id })), ({ id }) => id),
-      ]),
-    );
-    onChange();
+  }
+
+  #list(networkId: Id): Listed {
+    const { presence } = this.#options;
+    const state = this.#options.state();
+    const endpoints = state.endpointsOf(networkId);
+    const balanced = balancedAmong(endpoints, state.services(networkId));
+    const before = readinessIn({ absent: this.#byNetwork.get(networkId)?.items ?? [] });
+    const reasonOf = (endpoint: Endpoint): UnreadyReason | undefined => {
+      const { id, nodeId, aliases } = endpoint;
+      if (aliases.length === 0 && !balanced.has(endpoint)) return undefined;
+      if (state.isDrained(id)) return "drained";
+      const trouble = balanced.has(endpoint) ? presence.troubleOf(endpoint) : undefined;
+      if (trouble !== undefined) return trouble;
+      if (this.#silent.has(nodeId)) return "silent";
+      if (before(id) === "silent" && presence.serves(endpoint) !== true) return "silent";
+      return balanced.has(endpoint) && presence.serves(endpoint) === false ? "starting" : undefined;
+    };
+    const items = endpoints.flatMap((endpoint): AbsentEndpoint[] => {
+      const reason = reasonOf(endpoint);
+      return reason === undefined
+        ? []
+        : [{ id: endpoint.id, ...(reason !== "silent" && { reason }) }];
+    });
+    const listed = { revision: state.revision, items, pieces: cutList(items, ({ id }) => id) };
+    this.#byNetwork.set(networkId, listed);
+    return listed;
   }
 }

@@ -10,7 +10,7 @@ Deno.test("members learn which endpoints a silent host has, until it reports the
   const [living, dying] = [await cluster.member("living"), await cluster.member("dying")];
   const [shop, bank] = [await cluster.network("shop"), await cluster.network("bank")];
   const api = { aliases: ["api"] };
-  await cluster.endpoint(shop.id, living.id, undefined, api);
+  const own = await cluster.endpoint(shop.id, living.id, undefined, api);
   const first = await cluster.endpoint(shop.id, dying.id, undefined, api);
   const second = await cluster.endpoint(shop.id, dying.id, undefined, api);
   await cluster.endpoint(shop.id, dying.id, "alone");
@@ -21,7 +21,7 @@ Deno.test("members learn which endpoints a silent host has, until it reports the
     cluster.plane.leader().report(id, reportOf(facts, { received, applied: received, attached }));
   const absentAfter = async (seconds: number) => {
     for (let second = 0; second < seconds; second++) {
-      await report(living, projection.digest);
+      await report(living, projection.digest, own);
       clock.pass(1_000);
     }
     projection = await stream.projection();
@@ -34,4 +34,20 @@ Deno.test("members learn which endpoints a silent host has, until it reports the
   assert.deepEqual(await absentAfter(1), [second]);
   await report(dying, "digest", first, second);
   assert.equal(await absentAfter(1), undefined);
+});
+
+Deno.test("members learn at once what a host says of its own replicas, and of no others", async () => {
+  await using cluster = await TestPlane.found({ clock: new HandClock() });
+  const [client, server] = [await cluster.member("client"), await cluster.member("server")];
+  const shop = await cluster.network("shop");
+  const foreign = await cluster.endpoint(shop.id, client.id, undefined, { aliases: ["api"] });
+  const own = await cluster.endpoint(shop.id, server.id, undefined, { aliases: ["api"] });
+  const lone = await cluster.endpoint(shop.id, server.id, undefined, { aliases: ["db"] });
+  const stream = await TestReader.open(cluster, client.id);
+  const { digest } = await stream.projection();
+  const leader = cluster.plane.leader();
+  await leader.report(client.id, reportOf(client.facts, { received: digest, attached: [foreign] }));
+  const unready = [foreign, own, lone].map((id) => ({ id, reason: "unhealthy" as const }));
+  await leader.report(server.id, reportOf(server.facts, { attached: [own, lone], unready }));
+  assert.deepEqual((await stream.projection()).absent, [{ id: own, reason: "unhealthy" }]);
 });

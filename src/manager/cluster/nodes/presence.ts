@@ -6,11 +6,15 @@ import type {
   NodeContact,
   NodeReport,
   PeerPath,
+  WorkloadTrouble,
 } from "../../../model/mod.ts";
 import { clockSkew, type HostPace, QUICK_PACE, reportedFaults } from "../../../protocol/mod.ts";
 
 interface Sighting {
   readonly report: NodeReport;
+  /** From the report, for quick look-ups. */
+  readonly attached: ReadonlySet<Id>;
+  readonly troubles: ReadonlyMap<Id, WorkloadTrouble>;
   /** From the newest report that had them. */
   readonly paths: readonly PeerPath[];
   readonly seenAtMs: number;
@@ -55,6 +59,8 @@ export class Presence {
     this.#sightings.set(nodeId, {
       backAtMonotonicMs: this.#clock.monotonicMs() - heardForMs,
       report,
+      attached: new Set(report.attached),
+      troubles: new Map(report.unready?.map(({ id, reason }) => [id, reason])),
       paths: report.paths ?? this.#sightings.get(nodeId)?.paths ?? [],
       seenAtMs: this.#clock.nowMs(),
       seenAtMonotonicMs: this.#clock.monotonicMs(),
@@ -87,7 +93,7 @@ export class Presence {
       hostFaults: reportedFaults(sighting.report),
       ipsec: sighting.report.ipsec,
       unguarded: sighting.report.unguarded,
-      attached: new Set(sighting.report.attached),
+      attached: sighting.attached,
     };
   }
 
@@ -100,8 +106,13 @@ export class Presence {
     const sighting = this.#sightings.get(nodeId);
     if (this.isSilent(nodeId)) return false;
     if (sighting === undefined) return null;
-    if (sighting.report.attached.includes(id)) return true;
+    if (sighting.attached.has(id)) return true;
     return sighting.report.applied === null ? null : false;
+  }
+
+  /** What its host has last said against an endpoint's workload. */
+  troubleOf({ id, nodeId }: Pick<Endpoint, "id" | "nodeId">): WorkloadTrouble | undefined {
+    return this.#sightings.get(nodeId)?.troubles.get(id);
   }
 
   /** Whether this leader has waited in vain for a report of the node. */

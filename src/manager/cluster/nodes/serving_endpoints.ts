@@ -11,6 +11,8 @@ export interface ServingEndpointsOptions {
   readonly presence: Presence;
   /** The endpoints behind ports of every host. */
   readonly endpoints: () => readonly Pick<Endpoint, "id" | "nodeId">[];
+  /** Whether a person has taken an endpoint out. Absent: none is. */
+  readonly isDrained?: (endpointId: Id) => boolean;
   /** Called when {@linkcode ServingEndpoints.ids} has changed. */
   readonly onChange: () => void;
 }
@@ -32,7 +34,7 @@ export class ServingEndpoints {
   begin(): void {
     const { clock, endpoints } = this.#options;
     if (this.#cancel !== null || endpoints().length === 0) return;
-    this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.#look());
+    this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.look());
   }
 
   /** The same object until it changes. */
@@ -44,14 +46,18 @@ export class ServingEndpoints {
     this.#cancel?.();
   }
 
-  #look(): void {
-    const { presence, endpoints, onChange } = this.#options;
+  /** Looks now, because readiness may have changed. */
+  look(): void {
+    const { presence, endpoints, isDrained, onChange } = this.#options;
+    this.#cancel?.();
     this.#cancel = null;
     this.begin();
     const before = this.#ids;
-    const ids = endpoints().filter((one) => presence.serves(one) ?? before.has(one.id)).map((
-      { id },
-    ) => id);
+    const ids = endpoints()
+      .filter((one) => presence.troubleOf(one) === undefined && !isDrained?.(one.id))
+      .filter((one) => presence.serves(one) ?? before.has(one.id)).map((
+        { id },
+      ) => id);
     if (ids.length === before.size && ids.every((id) => before.has(id))) return;
     this.#ids = new Set(ids);
     onChange();

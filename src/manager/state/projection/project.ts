@@ -130,9 +130,10 @@ export function endpointsOn(state: ClusterState, nodeId: Id): readonly Endpoint[
   return internalsOf(state).tables.nodeIndex(nodeId).endpoints.ordered();
 }
 
-/** Whether an endpoint of the cluster has an alias. */
+/** Whether an endpoint of the cluster has an alias, or a service may stand for one. */
 export function hasAliases(state: ClusterState): boolean {
-  return internalsOf(state).tables.aliasedEndpoints > 0;
+  const { aliasedEndpoints, services } = internalsOf(state).tables;
+  return aliasedEndpoints + services.size > 0;
 }
 
 function projectNetwork(tables: Tables, networkId: Id): NetworkPiece {

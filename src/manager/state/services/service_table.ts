@@ -13,6 +13,10 @@ export class ServiceTable {
   readonly #byNetwork = new Map<Id, Map<string, NetworkService>>();
   readonly #published = new Map<string, NetworkService>();
 
+  get size(): number {
+    return this.#byIp.size;
+  }
+
   /** In the same order on every manager. */
   all(): NetworkService[] {
     return ordered(this.#byIp);

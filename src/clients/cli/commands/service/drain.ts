@@ -1,0 +1,140 @@
+import { type Id, quote } from "../../../../base/mod.ts";
+import type { DrainView, ServiceView } from "../../../../protocol/schema/mod.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { isAway, pause, poll } from "../../api/poll.ts";
+import { argument, command, flag, option } from "../../command.ts";
+import { formatDurationMs } from "../../duration.ts";
+import { CommandError, RefusedError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, duration, text } from "../../options.ts";
+import { note, print } from "../../print.ts";
+import { type Names, namesOf } from "../network/endpoint_rows.ts";
+
+/** How long a drain waits by default. */
+const TIMEOUT_MS = 30_000;
+/** How long to wait before the next look, beside the pause of `poll`. Each look has every host read its connections. */
+const LOOK_MS = 500;
+
+/** `agent service drain` */
+export const drain = command("drain", {
+  brief: "Take a replica out, and wait until its connections have ended.",
+  description:
+    "Returns when no host sends the replica new connections, and its open ones have ended. At the deadline the command fails, " +
+    "and names what is left. The replica stays drained until it stops, is renamed, or gets --undo.",
+  examples: [
+    "agent service drain web-1.shop",
+    "agent service drain web-1.shop --timeout 5m",
+    "agent service drain web-1.shop --undo",
+  ],
+  parameters: {
+    ...client,
+    replica: argument(
+      text("REPLICA"),
+      "Its name, NAME.NETWORK, its address, or the id of its endpoint.",
+    ),
+    timeoutMs: option("--timeout", duration, "How long to wait; by default 30s."),
+    undo: flag("--undo", "Give it connections again."),
+  },
+  run: async (ports, { runDir, format, replica, timeoutMs = TIMEOUT_MS, undo }) => {
+    const agent = await clusterClient(ports, runDir);
+    const [services, networks, nodes] = await Promise.all([
+      agent.services(),
+      agent.networks(),
+      agent.nodes(),
+    ]);
+    const names = namesOf(networks, nodes);
+    const id = findReplica(services, names, replica);
+    await agent.setDrain(id, { isDrained: !undo });
+    if (undo) {
+      print(
+        ports,
+        format,
+        { isDrained: false, hosts: [] },
+        () => `${replica} gets connections again.\n`,
+      );
+      return EXIT_CODES.ok;
+    }
+    for (const { name } of services.filter((one) => isLastBackend(one, id))) {
+      note(ports, `No other replica of ${name} is ready, so its clients may be refused.`);
+    }
+    const deadlineMs = performance.now() + timeoutMs;
+    const look = async (): Promise<string> => {
+      const { isDrained, hosts } = await agent.drain(id);
+      if (isDrained) return formatUsers(hosts, names);
+      const isReplica = (await agent.services()).some(({ replicas }) =>
+        replicas.some((one) => one.endpointId === id)
+      );
+      if (isReplica) {
+        throw new CommandError(
+          EXIT_CODES.failed,
+          `The drain of ${replica} was undone, or the replica has started again`,
+        );
+      }
+      return "";
+    };
+    const left = await poll(ports, replica, async (say) => {
+      const users = await look().catch(usersAfter);
+      if (users === "" || performance.now() >= deadlineMs) return users;
+      say(users);
+      await pause(LOOK_MS);
+      return null;
+    });
+    if (left !== "") {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        `${replica} is still in use after ${
+          formatDurationMs(timeoutMs)
+        }: ${left}. It stays drained: repeat the command to wait longer, or add --undo`,
+      );
+    }
+    print(
+      ports,
+      format,
+      { isDrained: true, hosts: [] },
+      () => `${replica} is drained, and has no open connections.\n`,
+    );
+    return EXIT_CODES.ok;
+  },
+});
+
+/** A replica that has ended has no users. The deadline also holds while no manager answers. */
+function usersAfter(error: unknown): string {
+  if (error instanceof RefusedError && error.problem.code === "not-found") return "";
+  if (isAway(error)) return "no manager answers";
+  throw error;
+}
+
+function isLastBackend({ replicas }: ServiceView, id: Id): boolean {
+  return replicas.filter(({ isBackend }) => isBackend).map(({ endpointId }) => endpointId)
+    .join() === id;
+}
+
+function findReplica(services: readonly ServiceView[], names: Names, wanted: string): Id {
+  const found = new Map(
+    services.flatMap(({ networkId, replicas }) =>
+      replicas.filter(({ endpointId, ip, name }) =>
+        [endpointId, ip, name, name && `${name}.${names.get(networkId)}`].includes(wanted)
+      )
+        .map(({ endpointId, ip, nodeId }) => [endpointId, `${ip} on ${names.get(nodeId)}`] as const)
+    ),
+  );
+  const [id] = found.keys();
+  if (id !== undefined && found.size === 1) return id;
+  throw new CommandError(
+    EXIT_CODES.failed,
+    id === undefined
+      ? `No service has a replica ${quote(wanted)}: see \`agent service ls\``
+      : `Several replicas are called ${wanted}. Name one by its address: ${
+        [...found.values()].join(", ")
+      }`,
+  );
+}
+
+function formatUsers(hosts: DrainView["hosts"], names: Names): string {
+  return hosts.map(({ nodeId, use }) => {
+    const host = names.get(nodeId) ?? nodeId;
+    if (use === null) return `${host} does not confirm the drain`;
+    if (use.isChosen) return `${host} still sends it new connections`;
+    return `${host} has ${use.connections} open connection${use.connections === 1 ? "" : "s"}`;
+  }).sort().join(", ");
+}

@@ -1,0 +1,124 @@
+import type { AgentClient } from "../../api/client.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import {
+  argument,
+  command,
+  flag,
+  group,
+  option,
+  optionalArgument,
+  repeatedOption,
+  severalArguments,
+} from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { choice, client, type Format, reference, text } from "../../options.ts";
+import { print } from "../../print.ts";
+import { removeEach } from "../../remove.ts";
+import { type Names, namesOf } from "../network/endpoint_rows.ts";
+import { drain } from "./drain.ts";
+import { formatServices } from "./service_text.ts";
+import { ingressPort, serviceCheck, servicePort } from "./service_values.ts";
+
+const network = argument(reference("NETWORK"), "Id or name.");
+
+const add = command("add", {
+  brief: "Give an alias a virtual IP.",
+  description:
+    "The name then leads to one address, which outlasts all replicas. Each connection to it goes to a replica that is ready. " +
+    "The command starts no workloads: start them with Docker, Podman, systemd or `agent exec`, and give them the alias. " +
+    "Repeating the command replaces all options, and keeps the address.",
+  examples: [
+    "agent service add shop web --port 80 --check http:/healthz --publish 8080:80",
+    "agent service add shop db --port 5432 --check tcp --fail-closed",
+    "agent service add shop printer --port 631 --address 192.168.7.20",
+  ],
+  parameters: {
+    ...client,
+    network,
+    name: argument(text("NAME"), "The alias that its replicas have."),
+    ports: repeatedOption(
+      "--port",
+      servicePort,
+      "A port on which the replicas listen. Give at least one.",
+    ),
+    check: option(
+      "--check",
+      serviceCheck,
+      "What each replica's host tries every 2 s: tcp, tcp:PORT, http:/PATH or http:PORT/PATH.",
+    ),
+    published: repeatedOption(
+      "--publish",
+      ingressPort,
+      "Lead a port of every host to the service.",
+    ),
+    prefer: option(
+      "--prefer",
+      choice("PLACE", ["host", "site"]),
+      "Use the replicas of the client's own host or site while one is ready.",
+    ),
+    failsClosed: flag("--fail-closed", "Refuse clients when all replicas fail their checks."),
+    addresses: repeatedOption(
+      "--address",
+      text("IP"),
+      "A machine behind a route, which serves in place of replicas.",
+    ),
+    ip: option("--ip", text("IP"), "The virtual IP; by default the highest free address."),
+  },
+  run: async (ports, { runDir, format, network, ...request }) => {
+    if (request.ports.length === 0) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "Say where the replicas listen, as in --port 80 or --port 53/udp",
+      );
+    }
+    const agent = await clusterClient(ports, runDir);
+    const made = await agent.setService(network, request);
+    const names = await namesFor(agent, format);
+    print(ports, format, made, () => formatServices([made], names));
+    return EXIT_CODES.ok;
+  },
+});
+
+const ls = command("ls", {
+  brief: "List services, their replicas, and why one gets no connections.",
+  examples: ["agent service ls", "agent service ls shop --json"],
+  parameters: {
+    ...client,
+    network: optionalArgument(reference("NETWORK"), "Id or name; by default all networks."),
+  },
+  run: async (ports, { runDir, format, network }) => {
+    const agent = await clusterClient(ports, runDir);
+    const items = await agent.services(network);
+    const names = await namesFor(agent, format);
+    print(ports, format, { items, next: null }, () => formatServices(items, names));
+    return EXIT_CODES.ok;
+  },
+});
+
+const rm = command("rm", {
+  brief: "Delete services.",
+  description:
+    "Connections to their virtual IPs end. The replicas go on, and the names lead to their own addresses again.",
+  examples: ["agent service rm shop web"],
+  parameters: {
+    ...client,
+    network,
+    names: severalArguments(text("NAME"), "As `agent service ls` shows them."),
+  },
+  run: async (ports, { runDir, format, network, names }) => {
+    const agent = await clusterClient(ports, runDir);
+    return removeEach(ports, format, names, (name) => agent.deleteService(network, name));
+  },
+});
+
+/** `agent service …` */
+export const service = group("service", {
+  brief: "Give replicas one address that leads to those that work.",
+  examples: ["agent service add shop web --port 80", "agent service ls"],
+  commands: [add, ls, drain, rm],
+});
+
+async function namesFor(agent: AgentClient, format: Format): Promise<Names> {
+  return format === "json" ? new Map() : namesOf(await agent.networks(), await agent.nodes());
+}

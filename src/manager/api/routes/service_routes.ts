@@ -1,0 +1,261 @@
+import { type Id, present } from "../../../base/mod.ts";
+import type { CommandBodies, NetworkService, ServiceCheck } from "../../../model/mod.ts";
+import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
+import {
+  chooseBackends,
+  ipv6AddressOf,
+  Level,
+  readinessIn,
+  replicasIn,
+} from "../../../protocol/mod.ts";
+import type { Page, ServiceRequest, ServiceView } from "../../../protocol/schema/mod.ts";
+import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import {
+  drainRequest,
+  drainView,
+  servicePage,
+  servicePageQuery,
+  serviceQuery,
+  serviceRequest,
+  serviceView,
+} from "../../../protocol/schema/service.ts";
+import { valueOf } from "../../state/mod.ts";
+import {
+  type ClusterContext,
+  clusterRoute,
+  Found,
+  idFromPath,
+  submit,
+} from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { pageOf, type PageQuery } from "../page.ts";
+
+const IN_PATH = { in: "path", field: "network" } as const;
+
+const setService = clusterRoute({
+  method: "POST",
+  path: "/v1/networks/{network}/services",
+  operationId: "setService",
+  summary:
+    "Give an alias a virtual IP; a service that exists gets these options, and keeps its address",
+  access: "operator",
+  status: 201,
+  problems: [
+    "not-found",
+    "address-taken",
+    "address-outside-subnet",
+    "subnet-exhausted",
+    "port-taken",
+    "quota-exceeded",
+    "upgrade-needed",
+  ],
+  body: serviceRequest,
+  query: noQuery,
+  reply: serviceView,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { id: networkId } = found.must(found.network(call.param, IN_PATH).object);
+    const value = await submit(call, {
+      kind: "service.set",
+      body: { networkId, ...termsOf(call.body) },
+    }, {
+      fieldOf: (field) => field === "/networkId" ? null : field,
+    });
+    // The network may have been deleted meanwhile.
+    found.must(found.network(networkId, IN_PATH).object);
+    return { body: viewerOf(found.view, networkId)(valueOf("service.set", value)) };
+  },
+});
+
+const LIST = {
+  method: "GET",
+  access: "operator",
+  status: 200,
+  body: nothing,
+  query: servicePageQuery,
+  reply: servicePage,
+} as const;
+
+const listServices = clusterRoute({
+  ...LIST,
+  path: "/v1/networks/{network}/services",
+  operationId: "listServices",
+  summary: "Services of a network, with their replicas",
+  problems: ["not-found"],
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { id } = found.must(found.network(call.param, IN_PATH).object);
+    return { body: pageOfServices(found.view, call.query, id) };
+  },
+});
+
+const listAllServices = clusterRoute({
+  ...LIST,
+  path: "/v1/services",
+  operationId: "listAllServices",
+  summary: "Services of all networks, with their replicas",
+  problems: [],
+  handle: async ({ context, query }) => ({
+    body: pageOfServices(await context.control.leader().read(), query),
+  }),
+});
+
+const deleteService = clusterRoute({
+  method: "DELETE",
+  path: "/v1/networks/{network}/services",
+  operationId: "deleteService",
+  summary: "Delete a service; its name then leads to the replicas' own addresses",
+  access: "operator",
+  status: 204,
+  problems: ["not-found", "upgrade-needed"],
+  body: nothing,
+  query: serviceQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const body = { networkId: found.network(call.param, IN_PATH).id, name: call.query.name };
+    await submit(call, { kind: "service.delete", body }, { found, fieldOf: () => null });
+    return { body: undefined };
+  },
+});
+
+const setDrain = clusterRoute({
+  method: "POST",
+  path: "/v1/endpoints/{endpoint}/drain",
+  operationId: "setDrain",
+  summary: "Give a replica no new connections until it stops, or undo that",
+  access: "operator",
+  status: 204,
+  problems: ["not-found", "upgrade-needed"],
+  body: drainRequest,
+  query: noQuery,
+  reply: nothing,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { id } = found.byId("endpoint", found.view.state.endpoints, call.param);
+    await submit(call, { kind: "endpoint.drain", body: { id, ...call.body } }, {
+      found,
+      fieldOf: idFromPath,
+    });
+    return { body: undefined };
+  },
+});
+
+const getDrain = clusterRoute({
+  method: "GET",
+  path: "/v1/endpoints/{endpoint}/drain",
+  operationId: "getDrain",
+  summary: "Which hosts still use a replica; the leader asks them",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: drainView,
+  handle: async (call) => {
+    const leader = call.context.control.leader();
+    const found = new Found(await leader.read(), call);
+    const { state } = found.view;
+    const endpoint = found.must(found.byId("endpoint", state.endpoints, call.param).object);
+    return {
+      body: { isDrained: state.isDrained(endpoint.id), hosts: await leader.findUsers(endpoint) },
+    };
+  },
+});
+
+/** `/v1/services`, `/v1/networks/{network}/services` and `/v1/endpoints/{endpoint}/drain`. */
+export const serviceRoutes: readonly Route<ClusterContext>[] = [
+  setService,
+  listServices,
+  listAllServices,
+  deleteService,
+  setDrain,
+  getDrain,
+];
+
+/** A request as the state takes it: without the fields that have their defaults. @throws {ApiProblem} */
+export function termsOf(request: ServiceRequest): Omit<CommandBodies["service.set"], "networkId"> {
+  const { name, ports, published = [], check, prefer, failsClosed, addresses = [], ip } = request;
+  return {
+    name,
+    ports,
+    ...(published.length > 0 && { published }),
+    ...(check && { check: checkOf(check, ports) }),
+    ...(prefer && { prefer }),
+    ...(failsClosed && { failsClosed }),
+    ...(addresses.length > 0 && { addresses }),
+    ...(ip !== undefined && { ip }),
+  };
+}
+
+function checkOf(
+  check: NonNullable<ServiceRequest["check"]>,
+  ports: ServiceRequest["ports"],
+): ServiceCheck {
+  const { path, port = ports.find(({ protocol }) => protocol === "tcp")?.port } = check;
+  if (port !== undefined) return { port, ...(path !== undefined && { path }) };
+  throw new ApiProblem(
+    "invalid-value",
+    "A check connects by TCP, and the service has no TCP port: name one in the check",
+    { field: "/check/port" },
+  );
+}
+
+function pageOfServices(view: View, query: PageQuery, only?: Id): Page<ServiceView> {
+  const viewers = new Map<Id, ReturnType<typeof viewerOf>>();
+  const services = view.state.services(only).map((one) => ({
+    ...one,
+    id: `${one.networkId}.${one.name}`,
+  }));
+  return pageOf(services, query, (service) => {
+    const viewOf = viewers.get(service.networkId) ?? viewerOf(view, service.networkId);
+    viewers.set(service.networkId, viewOf);
+    return viewOf(service);
+  });
+}
+
+/** Looks at the network's endpoints once, for all its services. */
+function viewerOf(view: View, networkId: Id): (service: NetworkService) => ServiceView {
+  const { state } = view;
+  const network = present(state.networks.get(networkId), "The network of a service");
+  const replicasOf = replicasIn(state.endpointsOf(networkId));
+  const readinessOf = readinessIn({ absent: view.unready(networkId) });
+  const outdatedNodes = state.nodesOfNetwork(networkId)
+    .filter((id) => (state.nodes.get(id)?.facts.featureLevel ?? 0) < Level.services).sort();
+  return (service) => {
+    const {
+      name,
+      ip,
+      ports,
+      published = [],
+      check = null,
+      prefer = null,
+      failsClosed = false,
+      addresses = [],
+    } = service;
+    const backends = new Set(chooseBackends(replicasOf(service), readinessOf, service));
+    const replicas = replicasOf(service).map((one) => ({
+      endpointId: one.id,
+      name: one.name,
+      nodeId: one.nodeId,
+      ip: one.ip,
+      state: readinessOf(one.id) ?? "ready" as const,
+      isBackend: backends.has(one),
+    }));
+    const ip6 = addresses.length > 0 ? null : ipv6AddressOf(network, ip) ?? null;
+    return {
+      name,
+      networkId,
+      ip,
+      ip6,
+      ports,
+      published,
+      check,
+      prefer,
+      failsClosed,
+      addresses,
+      replicas,
+      outdatedNodes,
+    };
+  };
+}

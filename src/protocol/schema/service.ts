@@ -1,0 +1,162 @@
+import * as z from "zod";
+import type { DrainReport } from "../../model/mod.ts";
+import { CHECK_PATH, MAX_SERVICE_ITEMS, WORKLOAD_TROUBLES } from "../mod.ts";
+import {
+  addressText,
+  alias,
+  endpointName,
+  id,
+  inQuery,
+  lineOfText,
+  listLimit,
+  wholeNumber,
+} from "./parts.ts";
+import { named, shape } from "./shape.ts";
+
+const port = z.int().min(1).max(65535);
+const protocol = [z.enum(["tcp", "udp"]).default("tcp"), "`tcp` by default."] as const;
+const path = [
+  z.string().regex(CHECK_PATH, {
+    error: "A path begins with /, and has at most 256 characters and no spaces",
+  }).optional(),
+  "The check sends a GET for it, and expects a status of 200 to 399. Absent: a connection is enough.",
+] as const;
+
+const ports = z.array(
+  shape({ protocol, port: [port, "The same at the virtual IP and at the replicas."] }),
+).min(1).max(MAX_SERVICE_ITEMS);
+const published = z.array(shape({
+  protocol,
+  hostPort: [port, "Port of every host, for IPv4 clients."],
+  port: [port, "One of the service's ports."],
+})).max(MAX_SERVICE_ITEMS);
+const prefer = z.enum(["host", "site"]).nullable();
+const addresses = z.array(addressText).max(MAX_SERVICE_ITEMS);
+
+/** What a person says of a service. */
+export const serviceFields = {
+  name: [alias, "The endpoints with this alias or name are its replicas."],
+  ports: [ports, "Clients are refused at all others."],
+  published: [published.optional(), "Ingress ports that lead to it."],
+  check: [
+    shape({ port: [port.optional(), "By default the service's first TCP port."], path }).nullable()
+      .optional(),
+    "What each replica's own host tries every 2 s. Null: nothing.",
+  ],
+  prefer: [
+    prefer.optional(),
+    "Clients use the replicas of their own host or site while one is ready. Null: they use all.",
+  ],
+  failsClosed: [
+    z.boolean().optional(),
+    "Whether clients are refused when all replicas fail their checks.",
+  ],
+  addresses: [
+    addresses.optional(),
+    "IPv4 addresses behind routes, which serve in place of replicas.",
+  ],
+  ip: [
+    addressText.optional(),
+    "Its virtual IP, which never changes. By default the highest free address of the subnet.",
+  ],
+} as const;
+
+export const serviceRequest = named("ServiceRequest", shape(serviceFields));
+export type ServiceRequest = z.output<typeof serviceRequest>;
+
+const replicaView = named(
+  "Replica",
+  shape({
+    endpointId: [id, "Its endpoint."],
+    name: [endpointName.nullable(), "That of the endpoint."],
+    nodeId: [id, "Its host."],
+    ip: [addressText, "Its own address."],
+    state: [
+      z.enum(["ready", ...WORKLOAD_TROUBLES, "drained", "silent", "unreachable"]),
+      "As the leader knows it. `unhealthy`: says its runtime. `silent`: its host does not report.",
+    ],
+    isBackend: [
+      z.boolean(),
+      "Whether it gets new connections. One that is not ready may, if no other is ready.",
+    ],
+  }),
+);
+export type ReplicaView = z.output<typeof replicaView>;
+
+export const serviceView = named(
+  "Service",
+  shape({
+    name: serviceFields.name,
+    networkId: [id, "Its network."],
+    ip: [addressText, "Its virtual IP."],
+    ip6: [addressText.nullable(), "The same of IPv6. Null: it has only IPv4."],
+    ports: serviceFields.ports,
+    published: [published, serviceFields.published[1]],
+    check: [
+      shape({ port: [port, "The TCP port of the check."], path }).nullable(),
+      serviceFields.check[1],
+    ],
+    prefer: [prefer, serviceFields.prefer[1]],
+    failsClosed: [z.boolean(), serviceFields.failsClosed[1]],
+    addresses: [addresses, serviceFields.addresses[1]],
+    replicas: [z.array(replicaView), "Ordered by id."],
+    outdatedNodes: [
+      z.array(id),
+      "Hosts of its network whose agents know no services. Their workloads get the replicas' addresses.",
+    ],
+  }),
+);
+export type ServiceView = z.output<typeof serviceView>;
+
+const cursor = lineOfText(1, 320);
+
+/** Services have no ids, so their pages go by network and name. */
+export const servicePageQuery = shape({
+  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the answer."],
+  after: [cursor.optional(), "`next` of the page before."],
+});
+
+export const servicePage = shape({
+  items: [z.array(serviceView), "At most `?limit` items, ordered by network and name."],
+  next: [cursor.nullable(), "Value of `?after` for the next page; null when this is the last one."],
+});
+
+export const serviceQuery = shape({ name: [alias, "That of the service."] });
+
+export const drainRequest = named(
+  "DrainRequest",
+  shape({
+    isDrained: [z.boolean(), "False gives the replica new connections again."],
+  }),
+);
+
+const use = shape({
+  isChosen: [z.boolean(), "Whether the host may give the replica new connections."],
+  connections: [wholeNumber, "Open TCP connections that the host has passed to the replica."],
+}).nullable();
+
+export const drainView = named(
+  "Drain",
+  shape({
+    isDrained: [z.boolean(), "Whether the replica is taken out."],
+    hosts: [
+      z.array(
+        shape({
+          nodeId: [id, "A host of its network."],
+          use: [use, "Null: the host has not told."],
+        }),
+      ),
+      "The hosts that still use it, or may. A drain is complete when there is none.",
+    ],
+  }),
+);
+export type DrainView = z.output<typeof drainView>;
+
+export const drainReport: z.ZodType<DrainReport> = named(
+  "DrainReport",
+  shape({
+    v: [z.literal(1), "Version of the format."],
+    orderId: [id, "That of the leader's order."],
+    use: [use, "Null: the host cannot tell now."],
+  }),
+);
