@@ -17,12 +17,13 @@ dpkg-deb --fsys-tarfile "$deb" | tar -xO --wildcards '*/linux-source-*.tar.xz' |
 "$kernel" --showconfig >.config
 scripts/config --set-str LOCALVERSION "" --disable LOCALVERSION_AUTO \
   --enable NF_TABLES_INET --enable NF_TABLES_NETDEV --enable NF_TABLES_IPV4 --enable NF_TABLES_IPV6 \
-  --enable NF_TABLES_ARP --module NFT_NAT --module NFT_FIB_IPV4 --module NFT_FIB_IPV6 --module NFT_FIB_INET
+  --enable NF_TABLES_ARP --module NFT_NAT --module NFT_FIB_IPV4 --module NFT_FIB_IPV6 --module NFT_FIB_INET \
+  --module NFT_FWD_NETDEV
 make ARCH=um olddefconfig
 make ARCH=um "-j$(nproc)" modules_prepare
 modules=(
   net/netfilter/{nf_tables,nf_nat,nft_chain_nat,nft_nat,nft_masq,nft_redir,nft_ct,nft_socket,nft_tproxy}.ko
-  net/netfilter/{nft_fib,nft_fib_inet,nft_reject_inet}.ko
+  net/netfilter/{nft_fib,nft_fib_inet,nft_reject_inet,nf_dup_netdev,nft_fwd_netdev}.ko
   net/ipv4/netfilter/{nft_fib_ipv4,nft_reject_ipv4}.ko
   net/ipv6/netfilter/{nft_fib_ipv6,nft_reject_ipv6}.ko
 )
