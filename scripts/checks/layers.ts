@@ -82,8 +82,9 @@ export const allowed: Readonly<Record<string, string>> = {
   "clients/cni": "",
   "clients/login": "protocol protocol/trust lib/ca lib/tls lib/sys",
   "clients/dashboard": "health protocol protocol/schema:type lib/sys",
+  "clients/spec": "protocol protocol/http protocol/schema",
   "clients/cli":
-    "clients/cni clients/dashboard clients/login health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca",
+    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca",
 };
 
 /**

@@ -284,6 +284,8 @@ export interface Network extends NetworkOptions {
   readonly keys: NetworkKeys | null;
   /** Absent: it is no pod network. Chosen when it is made. */
   readonly kubernetes?: KubernetesRanges;
+  /** The set of `agent apply` that has made it, and may prune it. Absent: none. */
+  readonly set?: string;
   /** Which prefix of the pod range is tried next, counted from 0. Absent: 0. */
   readonly nextPodPrefix?: number;
   /** State time. */

@@ -11,7 +11,7 @@ import type {
   Settings,
   TokenGrants,
 } from "./cluster.ts";
-import type { NetworkOptionChanges, NetworkOptions } from "./network_options.ts";
+import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
 import type { DefaultAction, RuleTerms } from "./rules.ts";
@@ -204,6 +204,8 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
     readonly ipv6?: boolean;
     readonly ifRevision?: number;
   };
+  /** Makes or changes a network with its rules, routes and services: all of that, or nothing. */
+  readonly "network.put": NetworkPut;
   /**
    * Begins an epoch after the newest. Rejected with `epoch-conflict` when there is a newer one, when a live
    * one has the same tag in SPIs, or when six are live.

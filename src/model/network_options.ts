@@ -1,4 +1,9 @@
-import type { DefaultAction } from "./rules.ts";
+import type { Id } from "../base/mod.ts";
+import type { Network } from "./cluster.ts";
+import type { CommandBodies, TagCondition } from "./command.ts";
+import type { FieldChange } from "./event.ts";
+import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
+import type { DefaultAction, RuleTerms } from "./rules.ts";
 
 /** The options of a network that its hosts get as they are. */
 export interface ProjectedOptions {
@@ -26,4 +31,69 @@ export interface NetworkOptionChanges extends Omit<NetworkOptions, "multicast"> 
 export interface Multicast {
   /** Maximum rate of such packets from one workload. */
   readonly packetsPerSecond: number;
+}
+
+/**
+ * The settings in the specification of a network. They are named by exclusion, so the compiler demands a place for each new
+ * field of a network.
+ */
+export type SettingName =
+  | Exclude<
+    keyof Network,
+    "id" | "name" | "vni" | "keys" | "nextPodPrefix" | "set" | "createdAtMs" | "revision"
+  >
+  | "encrypted"
+  | "rotationIntervalMs"
+  | "ipv6";
+
+/** The lists in the specification of a network. Each replaces all that the network has. */
+export interface SpecLists {
+  /** In any order. */
+  readonly rules: readonly RuleTerms[];
+  /** Without those of pods. */
+  readonly routes: readonly Omit<NetworkRoute, "networkId" | "isPods">[];
+  /** One that exists keeps its address. */
+  readonly services: readonly Omit<CommandBodies["service.set"], "networkId">[];
+}
+
+/** The specification of a network as a command. What is absent stays as it is, and a new network gets its default. */
+export interface NetworkPut
+  extends
+    TagCondition,
+    Partial<SpecLists>,
+    Partial<Pick<Network, "subnet" | "internal">>,
+    Pick<
+      CommandBodies["network.update"],
+      | keyof NetworkOptions
+      | "ipv6"
+      | "labels"
+      | "mtuBytes"
+      | "allowedNodes"
+      | "unguardedNodes"
+      | "rotationIntervalMs"
+    > {
+  /** Identifies the network. */
+  readonly name: string;
+  /** Its id, if it is new. */
+  readonly newId: Id;
+  /** The secret of its epoch 1, if it is new and encrypted. */
+  readonly secret?: string;
+  /** Never changes. */
+  readonly encrypted?: boolean;
+  /** Null: it is no pod network. Never changes. */
+  readonly kubernetes?: KubernetesRanges | null;
+  /** A new network belongs to this set. One of a different set then belongs to none. */
+  readonly set?: string;
+}
+
+/** What a specification does to its network. */
+export interface SpecResult {
+  /** What happens to the network. */
+  readonly action: "created" | "changed" | "unchanged";
+  /** Fields are `mtuBytes`, `labels.KEY`, `rules.ID`, `routes.PREFIX`, `services.NAME` and so on. */
+  readonly changes: readonly FieldChange[];
+  /** Number of changes beyond the first 100. A dry run omits none. */
+  readonly omittedChanges: number;
+  /** The fields that the specification leaves out, and that keep a value other than their default. */
+  readonly kept: readonly string[];
 }

@@ -1,5 +1,6 @@
 import type { Id } from "../base/mod.ts";
 import type { PublishedPort } from "./cluster.ts";
+import type { TagCondition } from "./command.ts";
 
 /** A port of a service. Its replicas listen on the same one. */
 export type ServicePort = Pick<PublishedPort, "protocol" | "port">;
@@ -100,9 +101,12 @@ export interface DrainReport {
 /** The commands about services. */
 export interface ServiceCommands {
   /** Makes a service, or replaces the terms of one, which keeps its address. Absent `ip`: the highest free one. */
-  readonly "service.set": ServiceTerms & { readonly networkId: Id; readonly ip?: string };
+  readonly "service.set": TagCondition & ServiceTerms & {
+    readonly networkId: Id;
+    readonly ip?: string;
+  };
   /** Frees its address. Its name leads to the replicas' own addresses again. */
-  readonly "service.delete": Pick<NetworkService, "networkId" | "name">;
+  readonly "service.delete": TagCondition & Pick<NetworkService, "networkId" | "name">;
   /** A drain also ends when the endpoint is renamed, or its workload stops. */
   readonly "endpoint.drain": { readonly id: Id; readonly isDrained: boolean };
 }

@@ -65,12 +65,14 @@ export { scopeOf } from "./address_scope.ts";
 export { Level, OWN_LEVEL, UNNAMED_LEVEL } from "./levels.ts";
 export { isDialable, isManagerList } from "./manager_list.ts";
 export {
+  FIXED_SETTINGS,
   NETWORK_OPTIONS,
   type NetworkOption,
   OPTION_NAMES,
   optionChangesOf,
   optionsOf,
   projectedOptionsOf,
+  settingsOf,
   type WithOptions,
   withoutOptions,
 } from "./network_options.ts";

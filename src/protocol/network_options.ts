@@ -1,5 +1,11 @@
 /** The options of a network pass from a request to a host by these functions, so no step on the way names them. */
-import type { NetworkOptionChanges, NetworkOptions, ProjectedOptions } from "../model/mod.ts";
+import type {
+  Network,
+  NetworkOptionChanges,
+  NetworkOptions,
+  ProjectedOptions,
+  SettingName,
+} from "../model/mod.ts";
 import { Level } from "./levels.ts";
 
 /** What all sides must know of one option. */
@@ -63,4 +69,37 @@ export function withoutOptions<Source extends { [Name in keyof NetworkOptions]?:
   const rest = { ...source };
   for (const name of OPTION_NAMES) delete rest[name];
   return rest;
+}
+
+/** What a network of the state and one of an answer have in common. */
+export type WithSettings = {
+  readonly [Name in keyof Network as Name & SettingName]:
+    | Network[Name]
+    | (undefined extends Network[Name] ? undefined : never);
+};
+
+/** The settings that only a new network can get. */
+export const FIXED_SETTINGS = ["subnet", "encrypted", "internal", "kubernetes"] as const;
+
+/** Each setting as a specification has it. Exports, differences and `--if-not-exists` all use this. @param keys null: it is not encrypted */
+export function settingsOf(
+  network: WithSettings,
+  keys: { readonly rotationIntervalMs: number | null } | null,
+) {
+  return {
+    subnet: network.subnet,
+    encrypted: keys !== null,
+    internal: network.internal,
+    kubernetes: network.kubernetes ?? null,
+    ipv6: network.subnet6 !== undefined,
+    subnet6: network.subnet6,
+    multicast: network.multicast ?? null,
+    spare: network.spare ?? 0,
+    mtuBytes: network.mtuBytes,
+    rotationIntervalMs: keys?.rotationIntervalMs ?? null,
+    labels: network.labels,
+    allowedNodes: network.allowedNodes,
+    unguardedNodes: network.unguardedNodes,
+    defaultAction: network.defaultAction ?? "allow",
+  } as const satisfies Record<SettingName, unknown>;
 }

@@ -33,6 +33,8 @@ import { route } from "./commands/network/route.ts";
 import { rule } from "./commands/network/rule.ts";
 import { trace } from "./commands/network/trace.ts";
 import { service } from "./commands/service/service.ts";
+import { apply } from "./commands/spec/apply.ts";
+import { exportNetworks } from "./commands/spec/export.ts";
 
 const sections: readonly Section[] = [
   { heading: "First steps", commands: [install, init, join, network, exec, status, doctor, trace] },
@@ -41,6 +43,7 @@ const sections: readonly Section[] = [
     commands: [docker, cni, kubernetes, netns, attachment, host],
   },
   { heading: "Addresses, routes and network policy", commands: [endpoint, service, route, rule] },
+  { heading: "Networks as files", commands: [apply, exportNetworks] },
   { heading: "Watch the cluster", commands: [dashboard, events, metrics, plan] },
   { heading: "Manage the cluster", commands: [node, token, settings, backup] },
   { heading: "Access and keys", commands: [operator, login, logout, ca, autolock, unlock] },

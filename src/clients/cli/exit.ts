@@ -28,7 +28,7 @@ export const EXIT_CODE_TEXTS: Readonly<Record<ExitCode, string>> = {
   2: "the arguments are wrong",
   3: "no agent runs here",
   4: "no manager can be reached, none leads, or too much is asked at once: try again",
-  5: "shown, but this host is not as the cluster wants it (status, doctor, plan), or a probe fails (trace)",
+  5: "shown, but this host is not as the cluster wants it (status, doctor, plan), a probe fails (trace), or a file differs (apply --check)",
   126: "exec: the command cannot be run",
   127: "exec: there is no such command; otherwise exec ends as its command does",
 };

@@ -208,8 +208,8 @@ export interface Process {
   readonly stderr: TextOutput;
   /** Width of the terminal; infinite without one. */
   columns(): number;
-  /** Reads a text file; for `-`, standard input. */
-  readText(path: string): string;
+  /** Reads a text file; for `-`, standard input. It may have 1 MB by default. */
+  readText(path: string, maxBytes?: number): string;
   /** Reads standard input. A terminal shows the prompt, takes one line, and does not show it. */
   readSecret(prompt: string): string;
   /**

@@ -17,10 +17,10 @@ export const systemProcess: Process = {
       return Infinity;
     }
   },
-  readText: (path) => {
-    if (path === "-") return readShortText(Deno.stdin);
+  readText: (path, maxBytes) => {
+    if (path === "-") return readShortText(Deno.stdin, maxBytes);
     using file = Deno.openSync(path);
-    return readShortText(file);
+    return readShortText(file, maxBytes);
   },
   readSecret: (prompt) =>
     Deno.stdin.isTerminal() ? readHiddenLine(prompt) : readShortText(Deno.stdin),
@@ -119,8 +119,11 @@ function readHiddenLine(prompt: string): string {
 }
 
 /** Windows saves text as UTF-16, with a mark at its beginning. */
-function readShortText(from: Pick<Deno.FsFile, "readSync">): string {
-  const buffer = new Uint8Array(MAX_TEXT_BYTES + 1);
+function readShortText(
+  from: Pick<Deno.FsFile, "readSync">,
+  maxBytes: number = MAX_TEXT_BYTES,
+): string {
+  const buffer = new Uint8Array(maxBytes + 1);
   let length = 0;
   for (
     let count = from.readSync(buffer);
@@ -128,8 +131,8 @@ function readShortText(from: Pick<Deno.FsFile, "readSync">): string {
     count = from.readSync(buffer.subarray(length))
   ) {
     length += count;
-    if (length > MAX_TEXT_BYTES) {
-      throw new RangeError("it has more than 1 MB: is it the right file?");
+    if (length > maxBytes) {
+      throw new RangeError(`it has more than ${maxBytes / 1e6} MB: is it the right file?`);
     }
   }
   const encoding = { fffe: "utf-16le", feff: "utf-16be" }[buffer.subarray(0, 2).toHex()] ?? "utf-8";

@@ -30,6 +30,7 @@ import { selfRoutes } from "./routes/self_routes.ts";
 import { serviceRoutes } from "./routes/service_routes.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
+import { specRoutes } from "./spec/spec_routes.ts";
 
 /** The other end of a connection. It comes from the connection, never from the request. */
 export interface Peer {
@@ -65,6 +66,7 @@ export function clusterAppRoutes(
     ...routeRoutes,
     ...serviceRoutes,
     ...ruleRoutes,
+    ...specRoutes,
     ...nodeRoutes,
     ...tokenRoutes,
     ...autolockRoutes,

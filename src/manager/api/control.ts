@@ -16,6 +16,7 @@ import type {
   MemberReport,
   NetworkCheck,
   NetworkCounts,
+  NetworkPut,
   NetworkWriteRequest,
   NewOperator,
   NodeContact,
@@ -87,6 +88,8 @@ export interface LeaderControl {
   write(request: WriteRequest): Promise<Outcome>;
   /** Draws a secret if the network is to be encrypted, and writes `network.create`. */
   createNetwork(request: NetworkWriteRequest): Promise<Outcome>;
+  /** The same for `network.put`. */
+  putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome>;
   /** Draws a secret, and writes `network.rotate`. It may take some seconds when keys change very often. */
   rotateNetwork(request: RotateRequest): Promise<Outcome>;
   /** Makes a root or checks the one from outside, cross-signs it, and writes `ca.rotate`. */

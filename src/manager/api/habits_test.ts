@@ -24,6 +24,7 @@ async function shop() {
     rules: [{ from: "web", to: "db" }, { from: "a", to: "b", nodeLabels: { k: "v" } }],
   });
   await must("POST", `${SHOP}/routes`, { prefix: "192.168.7.0/24", node: "host2" });
+  await must("POST", `${SHOP}/services`, { name: "web", ports: [{ port: 80 }], check: {} });
   return { client, must };
 }
 
@@ -38,6 +39,7 @@ Deno.test("what a route answers can be written back, and changes nothing", async
   for (const path of [SHOP, "/v1/nodes/host1", "/v1/nodes/host2"]) {
     await must("PATCH", path, await must("GET", path));
   }
+  await must("POST", `${SHOP}/services`, (await must("GET", `${SHOP}/services`)).items[0]);
   await must("PUT", `${SHOP}/rules`, await must("GET", `${SHOP}/rules`));
   await must("POST", `${SHOP}/routes`, (await must("GET", `${SHOP}/routes`)).items[0]);
   assert.equal(client.control.state.revision, revision);
@@ -78,6 +80,8 @@ for (
     ["POST", "rules", { rules: [{ from: "x", to: "y" }] }],
     ["DELETE", "rules?id=6rrsl3o4rcfj"],
     ["POST", "routes", { prefix: "192.168.9.0/24", node: "host2" }],
+    ["POST", "services", { name: "web", ports: [{ port: 81 }] }],
+    ["DELETE", "services?name=web"],
     ["DELETE", "routes?prefix=192.168.7.0/24"],
   ] as const
 ) {
@@ -91,6 +95,7 @@ for (
     const old = await tag();
     await must("POST", `${SHOP}/rules`, { rules: [{ from: "any", to: "any" }] });
     await must("POST", `${SHOP}/routes`, { prefix: "192.168.8.0/24", node: "host2" });
+    await must("POST", `${SHOP}/services`, { name: "db", ports: [{ port: 1 }] });
     const present = await tag();
     assert.equal(await write(old), 412);
     assert(await write(present) < 300);

@@ -20,6 +20,7 @@ import type {
   Moment,
   NetworkCheck,
   NetworkCounts,
+  NetworkPut,
   NetworkWriteRequest,
   Node,
   NodeHeaders,
@@ -342,6 +343,10 @@ export class Leader implements LeaderControl {
 
   createNetwork(request: NetworkWriteRequest): Promise<Outcome> {
     return this.#keys.createNetwork(request);
+  }
+
+  putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome> {
+    return this.#keys.putNetwork(origin, put);
   }
 
   async rotateNetwork(request: RotateRequest): Promise<Outcome> {

@@ -8,6 +8,7 @@ import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
 import { namedService, newService } from "./services/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
+import { networkPut } from "./spec/checks.ts";
 import { withTag } from "./spec/tags.ts";
 import {
   address,
@@ -137,6 +138,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       ifRevision: revision,
     },
   ),
+  "network.put": withTag(networkPut),
   "network.rotate": rotation,
   "network.retire": retirement,
   "transit.open": object({ id, secret: key32 }, {}),
@@ -172,8 +174,8 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "route.add": withTag(newRoute),
   "route.delete": withTag(object({ networkId: id, prefix: routePrefix }, {})),
   "rules.change": withTag(ruleChange),
-  "service.set": newService,
-  "service.delete": namedService,
+  "service.set": withTag(newService),
+  "service.delete": withTag(namedService),
   "endpoint.drain": object({ id, isDrained: flag }, {}),
   "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {
     byWorker: flag,

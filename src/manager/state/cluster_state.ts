@@ -69,8 +69,10 @@ import { addRoute, deleteRoute, endpointOfRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
 import { tryRuleChange } from "./rules/trial.ts";
 import { deleteService, drainEndpoint, setService } from "./services/services.ts";
+import { planPut, putNetwork } from "./spec/put.ts";
 import { conditional, type TaggedPart, tagOf } from "./spec/tags.ts";
 import { ipv4Number, Tables } from "./tables.ts";
+import { tryCommand } from "./trial.ts";
 
 const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "cluster.create": createCluster,
@@ -90,6 +92,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "ca.renew": askForRenewal,
   "network.create": createNetwork,
   "network.update": updateNetwork,
+  "network.put": putNetwork,
   "network.delete": deleteNetwork,
   "network.rotate": rotateNetwork,
   "network.retire": retireEpochs,
@@ -108,8 +111,8 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "route.add": conditional("routes", addRoute),
   "route.delete": conditional("routes", deleteRoute),
   "rules.change": conditional("rules", changeRules),
-  "service.set": setService,
-  "service.delete": deleteService,
+  "service.set": conditional("services", setService),
+  "service.delete": conditional("services", deleteService),
   "endpoint.drain": drainEndpoint,
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
@@ -476,6 +479,16 @@ export class ClusterState {
   /** The outcome that `rules.change` would have now. It changes nothing. */
   tryRuleChange(body: CommandBodies["rules.change"]): Outcome {
     return tryRuleChange(this.#tables, body);
+  }
+
+  /** The same for `network.put`, with all its changes. */
+  tryPut(body: CommandBodies["network.put"]): Outcome {
+    return tryCommand(
+      this.#tables,
+      "network.put",
+      body,
+      (checked) => planPut(this.#tables, checked).result,
+    );
   }
 
   /** Whether a command would be accepted now, and would change something. It changes nothing. */

@@ -187,6 +187,10 @@ const COMMAND_FEATURES: {
     isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
       [labelsPatch, allowedNodesPatch, keepsMulticast].some((field) => field !== undefined),
   }],
+  "network.put": [
+    { level: Level.services, what: "A specification of a network", isIn: () => true },
+    ...OPTIONS,
+  ],
   "route.add": [TAG, { ...ROUTES, isIn: () => true }],
   "route.delete": [TAG, { ...ROUTES, isIn: () => true }],
   "rules.change": [TAG, { level: Level.rules, what: "A rule", isIn: () => true }],

@@ -60,3 +60,4 @@ export { placeOf } from "./nodes/sites.ts";
 export { canonicalTerms } from "./rules/trial.ts";
 export { meetsConditions } from "./nodes/conditions.ts";
 export { mergeNetworkUpdate, mergeNodeUpdate } from "./patches.ts";
+export { clusterPrefixOf } from "./networks/ipv6.ts";

@@ -10,6 +10,7 @@ import type {
   Node,
   Operator,
   Settings,
+  SpecResult,
   Token,
 } from "../../model/mod.ts";
 
@@ -49,6 +50,8 @@ export interface CommandValues {
   readonly "network.create": Network;
   /** The network as changed. */
   readonly "network.update": Network;
+  /** The first changes. */
+  readonly "network.put": SpecResult;
   /** With its new epoch. */
   readonly "network.rotate": Network;
   /** Without the retired epochs. */

@@ -293,6 +293,43 @@ export class Tables {
 
   /** Removes a network that has no endpoints with its routes and rules, and frees its VNI. The caller releases its slot. */
   deleteNetwork(network: Network): void {
+    this.#forgetNetwork(network);
+    this.vnis.release(network.vni);
+    this.subnetSearch = null;
+  }
+
+  /**
+   * Runs `work` while the tables have this network, which may be new. `work` may change its routes and services, and nothing
+   * else. Afterwards all replicated data is as before, also in its order, because only the leader runs a dry run.
+   */
+  rehearse<Result>(network: Network, work: () => Result): Result {
+    const { id, subnet6 } = network;
+    const before = this.networks.get(id);
+    const [routes, services] = [
+      () => new Set(this.routes.ofNetwork(id)),
+      () => new Set(this.services.of(id).values()),
+    ];
+    const old = { routes: routes(), services: services() };
+    const order = old.routes.size > 0 ? this.routes.all() : [];
+    if (network !== before) this.putNetwork(network);
+    try {
+      return work();
+    } finally {
+      for (const added of services().difference(old.services)) this.deleteService(added);
+      for (const lost of old.services.difference(services())) this.putService(lost);
+      for (const added of routes().difference(old.routes)) this.deleteRoute(added);
+      const lostRoutes = old.routes.difference(routes());
+      for (const lost of lostRoutes) this.putRoute(lost);
+      if (lostRoutes.size > 0) this.routes.restoreOrder(order);
+      if (before === undefined) this.#forgetNetwork(network);
+      else if (network !== before) this.putNetwork(before);
+      if (subnet6 !== undefined && before?.subnet6 === undefined) {
+        this.subnets6.delete(Cidr.parse(subnet6).address.value);
+      }
+    }
+  }
+
+  #forgetNetwork(network: Network): void {
     const index = this.networkIndex(network.id);
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
     this.revoked.forget(this.revoked.ofNetwork(network.id));
@@ -305,11 +342,9 @@ export class Tables {
       this.subnets6.delete(Cidr.parse(network.subnet6).address.value);
     }
     this.projectedSubnets.clear();
-    this.subnetSearch = null;
     this.networks.delete(network.id);
     this.networkByName.delete(network.name);
     this.#networkIndex.delete(network.id);
-    this.vnis.release(network.vni);
     this.keys.replace(network.id, network.keys, null);
   }
 

@@ -104,6 +104,13 @@ export function openApiDocument(
   };
 }
 
+/** The JSON Schema of a request, for use outside the document. */
+export function standaloneSchemaOf(schema: z.ZodType): JsonObject {
+  return JSON.parse(
+    JSON.stringify(convert(schema, "input")).replaceAll("#/components/schemas/", "#/$defs/"),
+  );
+}
+
 /** Named schemas, by name. */
 type Schemas = Record<string, JsonObject>;
 

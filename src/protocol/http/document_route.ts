@@ -1,3 +1,5 @@
+import type * as z from "zod";
+import type { JsonObject } from "../../base/mod.ts";
 import { jsonObject, noQuery, nothing } from "../schema/parts.ts";
 import type { Described } from "./document.ts";
 import { defineRoute, type Route } from "./route.ts";
@@ -31,4 +33,9 @@ export function documentRoute<Context>(
       return { body: openApiDocument(await routes(), { title, version }) };
     },
   });
+}
+
+/** The JSON Schema of a request, with the descriptions of the document. */
+export async function jsonSchemaOf(schema: z.ZodType): Promise<JsonObject> {
+  return (await import("./document.ts")).standaloneSchemaOf(schema);
 }

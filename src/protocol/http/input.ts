@@ -19,7 +19,7 @@ const MAX_NAMED_FAULTS = 16;
 
 /** The limit of a client's body, for those who read it without knowing its route. */
 export function bodyLimitBytesAt(path: string): number {
-  return /^\/v1\/networks\/[^/]+\/rules$/.test(path) ? MAX_RULES_BODY_BYTES : MAX_BODY_BYTES;
+  return /^\/v1\/networks\/[^/]+\/(rules|spec)$/.test(path) ? MAX_RULES_BODY_BYTES : MAX_BODY_BYTES;
 }
 
 /** Whether HTTP itself ends the body within `limitBytes` (RFC 9112 section 6.3). */

@@ -34,7 +34,7 @@ export {
   refusalOfPage,
 } from "./access.ts";
 export type { Described } from "./document.ts";
-export { documentRoute } from "./document_route.ts";
+export { documentRoute, jsonSchemaOf } from "./document_route.ts";
 export { isMarked, parseRequestMark } from "./idempotency.ts";
 export {
   bodyLimitBytesAt,

@@ -27,3 +27,4 @@ export type { PathsView } from "./path.ts";
 export type { RouteRequest, RouteView } from "./route.ts";
 export type * from "./rule.ts";
 export type { DrainView, ReplicaView, ServiceRequest, ServiceView } from "./service.ts";
+export type * from "./spec.ts";

@@ -123,27 +123,27 @@ const kubernetesRanges = named(
   modelShape("KubernetesRanges", { podRange: addressText, serviceRange: addressText }),
 );
 
-export const networkRequest = named(
-  "NetworkRequest",
-  shape({
-    name: [name, "A DNS label that does not look like an id."],
-    subnet: [
-      addressText.optional(),
-      "`10.64.0.0/24`; by default the lowest free subnet of the cluster's pool.",
-    ],
-    encrypted: [
-      z.boolean().optional(),
-      "Whether its packets are encrypted between hosts. False by default.",
-    ],
-    internal: [z.boolean().optional(), "Whether its workloads have no way out. False by default."],
-    kubernetes: [
-      kubernetesRequest.optional(),
-      "Makes it a pod network of Kubernetes, also if it is empty.",
-    ],
-    ...askedOptions,
-    ...changeable,
-  }),
-);
+/** What a person says of a new network. */
+export const networkFields = {
+  name: [name, "A DNS label that does not look like an id."],
+  subnet: [
+    addressText.optional(),
+    "`10.64.0.0/24`; by default the lowest free subnet of the cluster's pool.",
+  ],
+  encrypted: [
+    z.boolean().optional(),
+    "Whether its packets are encrypted between hosts. False by default.",
+  ],
+  internal: [z.boolean().optional(), "Whether its workloads have no way out. False by default."],
+  kubernetes: [
+    kubernetesRequest.optional(),
+    "Makes it a pod network of Kubernetes, also if it is empty.",
+  ],
+  ...askedOptions,
+  ...changeable,
+} as const;
+
+export const networkRequest = named("NetworkRequest", shape(networkFields));
 export type NetworkRequest = z.output<typeof networkRequest>;
 
 const allowedNodesPatch = z.union([
@@ -246,6 +246,10 @@ export const networkView = named(
     ],
     kubernetes: [kubernetesRanges.optional(), "Absent: it is no pod network."],
     ...shownOptions,
+    set: [
+      name.optional(),
+      "The set of `agent apply` that has made it, and may prune it. Absent: none.",
+    ],
     routeCount: [
       wholeNumber.optional(),
       "Number of its routes. Absent: none, or this is no answer to a `GET`.",

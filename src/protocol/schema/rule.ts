@@ -13,9 +13,10 @@ const end = lineOfText(1, 260);
 const protocol = z.enum(["tcp", "udp", "icmp", "any"]);
 const defaultAction = z.enum(["allow", "count", "deny"]);
 const PORT_RANGE = { error: "A port is a whole number from 1 to 65535" };
-const port = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
+export const rulePort = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
+export const portRange = modelShape("PortRange", { first: rulePort, last: rulePort });
 const ports = listOf(
-  modelShape("PortRange", { first: port, last: port }),
+  portRange,
   0,
   MAX_RULES.portRanges,
   `A rule has at most ${MAX_RULES.portRanges} ports or ranges of ports: make two rules`,
@@ -26,25 +27,25 @@ const FROM =
 const TO = "To whom, in the same way.";
 const DEFAULT_ACTION = "What happens to a connection that no rule allows.";
 
-const ruleRequest = named(
-  "RuleRequest",
-  shape({
-    from: [end, FROM],
-    to: [end, TO],
-    protocol: [protocol.optional(), "By default `tcp` with ports, and `any` without."],
-    ports: [ports.optional(), "Of the destination. By default all."],
-    nodes: [
-      listOf(
-        reference,
-        0,
-        MAX_RULES.hosts,
-        `A rule lists at most ${MAX_RULES.hosts} hosts: give them a label`,
-      ).optional(),
-      "Ids or hostnames. The rule's names count only on these hosts, and on those of `nodeLabels`. With both absent, or both empty: on all.",
-    ],
-    nodeLabels: [labels.optional(), "A host is trusted if a manager has given it all of these."],
-  }),
-);
+/** What a person says of a rule. */
+export const ruleFields = {
+  from: [end, FROM],
+  to: [end, TO],
+  protocol: [protocol.optional(), "By default `tcp` with ports, and `any` without."],
+  ports: [ports.optional(), "Of the destination. By default all."],
+  nodes: [
+    listOf(
+      reference,
+      0,
+      MAX_RULES.hosts,
+      `A rule lists at most ${MAX_RULES.hosts} hosts: give them a label`,
+    ).optional(),
+    "Ids or hostnames. The rule's names count only on these hosts, and on those of `nodeLabels`. With both absent, or both empty: on all.",
+  ],
+  nodeLabels: [labels.optional(), "A host is trusted if a manager has given it all of these."],
+} as const;
+
+const ruleRequest = named("RuleRequest", shape(ruleFields));
 export type RuleRequest = z.output<typeof ruleRequest>;
 
 const ruleView = named(

@@ -31,6 +31,7 @@ import type {
   NetworkCheckView,
   NetworkPatch,
   NetworkRequest,
+  NetworkSpec,
   NetworkView,
   NodePatch,
   NodeView,
@@ -49,6 +50,7 @@ import type {
   RulesView,
   ServiceRequest,
   ServiceView,
+  SpecChange,
   TokenCreated,
   TokenRequest,
   TokenView,
@@ -215,8 +217,34 @@ export class AgentClient extends ApiCaller {
   }
 
   /** `DELETE /v1/networks/{network}` */
-  async deleteNetwork(network: string): Promise<void> {
-    await this.delete(`/v1/networks/${encodeURIComponent(network)}`);
+  async deleteNetwork(network: string, condition: Condition = {}): Promise<void> {
+    await this.request({
+      method: "DELETE",
+      target: `/v1/networks/${encodeURIComponent(network)}`,
+      ...condition,
+    });
+  }
+
+  /** `GET /v1/networks/{network}/spec` */
+  networkSpec(network: string): Promise<NetworkSpec> {
+    return this.get(`/v1/networks/${encodeURIComponent(network)}/spec`);
+  }
+
+  /** `PUT /v1/networks/{network}/spec` */
+  putNetworkSpec(
+    body: NetworkSpec,
+    options: { readonly set: string | undefined; readonly force: boolean; readonly dryRun?: true },
+    condition: Condition = {},
+  ): Promise<SpecChange> {
+    const query = Object.entries(options).filter(([, value]) => value).map((pair) =>
+      pair.join("=")
+    );
+    return this.json({
+      method: "PUT",
+      target: `/v1/networks/${body.name}/spec?${query.join("&")}`,
+      body,
+      ...condition,
+    });
   }
 
   /** `POST /v1/networks/{network}/endpoints` */

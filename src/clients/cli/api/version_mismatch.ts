@@ -2,6 +2,7 @@
  * Between `agent install` and the restart, commands are newer than the agent that they talk to. The versions are compared
  * only after a command has failed in a way that this would explain, so a command that works pays nothing.
  */
+import { messageOf } from "../../../base/mod.ts";
 import type { HostStatus } from "../../../model/mod.ts";
 import { CommandError, isDefect, RefusedError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
@@ -37,12 +38,12 @@ export async function explainMismatch(
   }
   if (!isUnknown) return error;
   return explained(
-    `${error.message}. The leader runs an older version of agent: upgrade the managers`,
+    `${messageOf(error)}. The leader runs an older version of agent: upgrade the managers`,
   );
 }
 
 /** Commands send only routes, parameters and fields that their own version knows. */
-function isUnknownToAgent(error: unknown): error is RefusedError {
+export function isUnknownToAgent(error: unknown): boolean {
   if (!(error instanceof RefusedError)) return false;
   const { code, detail } = error.problem;
   return code === "no-such-path" || code === "method-not-allowed" ||

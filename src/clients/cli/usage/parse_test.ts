@@ -19,6 +19,7 @@ Deno.test("all documented commands exist", () => {
   const lines = PATHS.map((path) => path.join(" "));
   assert.deepEqual(lines.toSorted(), [
     "advertise",
+    "apply",
     "attachment",
     "attachment add",
     "attachment ls",
@@ -51,6 +52,7 @@ Deno.test("all documented commands exist", () => {
     "endpoint update",
     "events",
     "exec",
+    "export",
     "follow",
     "host",
     "host attach",

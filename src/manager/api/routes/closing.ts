@@ -10,7 +10,8 @@ import { type ClusterCall, type ClusterContext, clusterRoute, Found } from "../c
 
 /** A command, and what it closes. */
 export interface Closing {
-  readonly command: Command;
+  /** Absent: the caller has tried it. */
+  readonly command?: Command;
   readonly prefixes: readonly ClosingPrefix[];
   /** The same as one host is to have them. Empty: it closes nothing. */
   readonly prefixesFor?: (nodeId: Id) => readonly ClosingPrefix[];
@@ -57,7 +58,7 @@ export async function requireUnused(
 ): Promise<void> {
   if (prefixes.length === 0 || query.force === "true" || context.answered !== undefined) return;
   const leader = context.control.leader();
-  if (!(await leader.read()).state.wouldChange(command)) return;
+  if (command && !(await leader.read()).state.wouldChange(command)) return;
   const uses = await leader.surveyPrefixes(prefixesFor);
   const { state } = await leader.read();
   // The addresses of members stay open.

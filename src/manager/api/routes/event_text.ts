@@ -43,6 +43,7 @@ export function formatEvent(
   const isOwn = actor.id === object.id && action !== "removed" && actor.user === null;
   const sentence = `${formatActor(actor)} ${action}${isOwn ? "" : ` ${formatObject(object)}`}`;
   const isChange = action === "changed" ||
+    (action === "applied" && changes[0]?.field !== "subnet") ||
     changes.some(({ from, to }) => from !== null && to !== null);
   const parts = isChange
     ? changes.map((change) => formatChange(change))
@@ -80,6 +81,7 @@ function formatChange({ field, from, to }: FieldChange): string {
 /** `underlayMtuBytes` is `underlay MTU`, and `labels.rack` is `label rack`. */
 function wordsOf(field: string): string {
   if (field.startsWith("labels.")) return `label ${quoted(field.slice("labels.".length))}`;
+  if (/^(routes|services)\./.test(field)) return field.replace("s.", " ");
   return FIELD_WORDS.get(field) ??
     field.replace(/(Ms|Bytes)$/, "").replace(/[A-Z]/g, (capital) => ` ${capital.toLowerCase()}`)
       .replace(/\b(mtu|vxlan)\b/g, (acronym) => acronym.toUpperCase());

@@ -319,6 +319,7 @@ function viewOf(
     encryption: keys === null ? null : encryptionView(keys, state, members),
     ...(kubernetes !== undefined && { kubernetes }),
     ...optionsOf(network),
+    set: network.set,
     createdAt: formatTime(createdAtMs),
     revision,
   };

@@ -183,7 +183,8 @@ async function change(
   return { ...changed, items };
 }
 
-function termsOf(rule: RuleRequest, found: Found, at: string): RuleTerms {
+/** A rule as the state takes it. @param at points to it in the request */
+export function termsOf(rule: RuleRequest, found: Found, at: string): RuleTerms {
   const { ports = [], nodes = [], nodeLabels } = rule;
   const nodeIdOf = (text: string, field: string): Id => found.node(text, { field }).id;
   const endOf = (side: "from" | "to"): RuleEnd => {

@@ -19,6 +19,7 @@ import {
   serviceRequest,
   serviceView,
 } from "../../../protocol/schema/service.ts";
+import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
 import {
   type ClusterContext,
@@ -40,8 +41,10 @@ const setService = clusterRoute({
     "Give an alias a virtual IP; a service that exists gets these options, and keeps its address",
   access: "operator",
   status: 201,
+  conditional: "if-match",
   problems: [
     "not-found",
+    "revision-mismatch",
     "address-taken",
     "address-outside-subnet",
     "subnet-exhausted",
@@ -49,7 +52,7 @@ const setService = clusterRoute({
     "quota-exceeded",
     "upgrade-needed",
   ],
-  body: serviceRequest,
+  body: takingBack(serviceRequest, serviceView, "replicas"),
   query: noQuery,
   reply: serviceView,
   handle: async (call) => {
@@ -57,7 +60,7 @@ const setService = clusterRoute({
     const { id: networkId } = found.must(found.network(call.param, IN_PATH).object);
     const value = await submit(call, {
       kind: "service.set",
-      body: { networkId, ...termsOf(call.body) },
+      body: { networkId, ...termsOf(call.body), ...found.tagAsked() },
     }, {
       fieldOf: (field) => field === "/networkId" ? null : field,
     });
@@ -80,12 +83,16 @@ const listServices = clusterRoute({
   ...LIST,
   path: "/v1/networks/{network}/services",
   operationId: "listServices",
+  isTagged: true,
   summary: "Services of a network, with their replicas",
   problems: ["not-found"],
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
-    const { id } = found.must(found.network(call.param, IN_PATH).object);
-    return { body: pageOfServices(found.view, call.query, id) };
+    const network = found.must(found.network(call.param, IN_PATH).object);
+    return {
+      body: pageOfServices(found.view, call.query, network.id),
+      revision: found.view.state.tagOf(network, "services"),
+    };
   },
 });
 
@@ -107,13 +114,18 @@ const deleteService = clusterRoute({
   summary: "Delete a service; its name then leads to the replicas' own addresses",
   access: "operator",
   status: 204,
-  problems: ["not-found", "upgrade-needed"],
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "upgrade-needed"],
   body: nothing,
   query: serviceQuery,
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
-    const body = { networkId: found.network(call.param, IN_PATH).id, name: call.query.name };
+    const body = {
+      networkId: found.network(call.param, IN_PATH).id,
+      name: call.query.name,
+      ...found.tagAsked(),
+    };
     await submit(call, { kind: "service.delete", body }, { found, fieldOf: () => null });
     return { body: undefined };
   },
@@ -174,13 +186,16 @@ export const serviceRoutes: readonly Route<ClusterContext>[] = [
 ];
 
 /** A request as the state takes it: without the fields that have their defaults. @throws {ApiProblem} */
-export function termsOf(request: ServiceRequest): Omit<CommandBodies["service.set"], "networkId"> {
+export function termsOf(
+  request: ServiceRequest,
+  at: string = "",
+): Omit<CommandBodies["service.set"], "networkId"> {
   const { name, ports, published = [], check, prefer, failsClosed, addresses = [], ip } = request;
   return {
     name,
     ports,
     ...(published.length > 0 && { published }),
-    ...(check && { check: checkOf(check, ports) }),
+    ...(check && { check: checkOf(check, ports, at) }),
     ...(prefer && { prefer }),
     ...(failsClosed && { failsClosed }),
     ...(addresses.length > 0 && { addresses }),
@@ -191,13 +206,14 @@ export function termsOf(request: ServiceRequest): Omit<CommandBodies["service.se
 function checkOf(
   check: NonNullable<ServiceRequest["check"]>,
   ports: ServiceRequest["ports"],
+  at: string,
 ): ServiceCheck {
   const { path, port = ports.find(({ protocol }) => protocol === "tcp")?.port } = check;
   if (port !== undefined) return { port, ...(path !== undefined && { path }) };
   throw new ApiProblem(
     "invalid-value",
     "A check connects by TCP, and the service has no TCP port: name one in the check",
-    { field: "/check/port" },
+    { field: `${at}/check/port` },
   );
 }
 

@@ -68,7 +68,7 @@ export function newOptionsOf(request: NetworkRequest) {
   };
 }
 
-function multicastOf({ packetsPerSecond }: NonNullable<NetworkPatch["multicast"]>) {
+export function multicastOf({ packetsPerSecond }: NonNullable<NetworkPatch["multicast"]>) {
   return { packetsPerSecond: packetsPerSecond ?? MULTICAST_PACKETS_PER_SECOND.usual };
 }
 

@@ -22,6 +22,7 @@ import type {
   MemberReport,
   NetworkCheck,
   NetworkCounts,
+  NetworkPut,
   NetworkWriteRequest,
   NodeContact,
   NodeFacts,
@@ -240,6 +241,11 @@ export class TestControl implements Control, LeaderControl {
         : { ...body, encryption: { ...encryption, secret: this.#secret() } },
     };
     return this.write({ ...origin, command });
+  }
+
+  putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome> {
+    const body = { ...put, ...(put.encrypted && { secret: this.#secret() }) };
+    return this.write({ ...origin, command: { kind: "network.put", body } });
   }
 
   async rotateNetwork({ networkId, ...origin }: RotateRequest): Promise<Outcome> {

@@ -8,9 +8,11 @@ import {
 import type {
   MemberReport,
   NetworkKeys,
+  NetworkPut,
   NetworkWriteRequest,
   NodeReport,
   Outcome,
+  RequestOrigin,
   RotateRequest,
 } from "../../../model/mod.ts";
 import type { Applied, InstalledForm, InstalledSource } from "../../state/mod.ts";
@@ -129,6 +131,12 @@ export class EncryptionKeys {
           : { ...body, encryption: { ...encryption, secret: this.#rotation.newSecret() } },
       },
     });
+  }
+
+  /** The same for a specification. A network that exists ignores the secret. */
+  putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome> {
+    const body = { ...put, ...(put.encrypted && { secret: this.#rotation.newSecret() }) };
+    return this.#log.write({ ...origin, command: { kind: "network.put", body } });
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
 import { isLan, optionsOf } from "../../../protocol/mod.ts";
+import { fieldsOf } from "../spec/fields.ts";
 import type { Tables } from "../tables.ts";
 import { showRules } from "./show_rules.ts";
 import { showDrain, showService } from "./show_services.ts";
@@ -58,6 +59,7 @@ export const EVENT_RULES: {
   },
   "network.create": { action: "created", show: showNetwork },
   "network.update": { action: "changed", show: showNetwork },
+  "network.put": { action: "applied", show: showSpec },
   "network.delete": { action: "removed", show: showNetwork },
   "network.rotate": { action: "rekeyed", show: showNetwork, routine: "by-leader" },
   "network.retire": null,
@@ -194,6 +196,11 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
     ...sorted("labels.", network.labels),
   };
   return { kind: "network", id, name, fields };
+}
+
+function showSpec(tables: Tables, { name }: { readonly name: string }): Shown | undefined {
+  const network = tables.networkByName.get(name);
+  return network && { kind: "network", id: network.id, name, fields: fieldsOf(tables, network) };
 }
 
 /** A route has no id of its own, so it is shown with that of its network. */

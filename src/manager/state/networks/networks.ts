@@ -1,8 +1,8 @@
 import { canonicalJson, type Id, quote } from "../../../base/mod.ts";
-import type { Endpoint, Network, NetworkKeys } from "../../../model/mod.ts";
+import type { CommandBodies, Endpoint, Network, NetworkKeys } from "../../../model/mod.ts";
 import { withoutOptions } from "../../../protocol/mod.ts";
 import { checkBody } from "../bodies.ts";
-import type { Decide } from "../decision.ts";
+import type { Decide, Decision } from "../decision.ts";
 import { everyHolder, firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
 import { enforces, requireEnforced } from "../levels.ts";
@@ -17,7 +17,15 @@ import { requireChosenIpv6Mtu, requireIpv6Mtu } from "./ipv6.ts";
 import { isSameOptions, optionsAfter } from "./options.ts";
 import { holdsNetwork } from "./kept_places.ts";
 
-export const createNetwork: Decide<"network.create"> = (tables, body) => {
+/** A decision, and the network that it would leave, but for its revision. */
+type NetworkDecision = Decision<"network.create" | "network.update"> & {
+  readonly network: Network;
+};
+
+export const createNetwork = (
+  tables: Tables,
+  body: CommandBodies["network.create"] & Pick<Network, "set">,
+): NetworkDecision => {
   if (tables.networks.has(body.id) || tables.transit?.id === body.id) {
     rejectValue("/id", "A network has this id already");
   }
@@ -44,27 +52,30 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
   if (vni === null) reject("vnis-exhausted", "All VNIs from 4096 to 16777215 are in use");
   const { encryption } = body;
   const slot = encryption === undefined ? null : freeSlot(tables);
+  const made: Network = {
+    id: body.id,
+    name: body.name,
+    vni,
+    subnet,
+    labels: body.labels,
+    mtuBytes: body.mtuBytes ?? null,
+    allowedNodes: body.allowedNodes,
+    unguardedNodes: body.unguardedNodes ?? [],
+    internal: body.internal ?? true,
+    keys: slot === null ? null : {
+      ...firstKeys(slot, tables.now),
+      rotationIntervalMs: encryption?.rotationIntervalMs ?? null,
+    },
+    ...(kubernetes !== undefined && { kubernetes }),
+    ...options,
+    ...(body.set !== undefined && { set: body.set }),
+    createdAtMs: tables.timeMs,
+    revision: tables.revision,
+  };
   return {
+    network: made,
     commit: (revision) => {
-      const network: Network = {
-        id: body.id,
-        name: body.name,
-        vni,
-        subnet,
-        labels: body.labels,
-        mtuBytes: body.mtuBytes ?? null,
-        allowedNodes: body.allowedNodes,
-        unguardedNodes: body.unguardedNodes ?? [],
-        internal: body.internal ?? true,
-        keys: slot === null ? null : {
-          ...firstKeys(slot, tables.now),
-          rotationIntervalMs: encryption?.rotationIntervalMs ?? null,
-        },
-        ...(kubernetes !== undefined && { kubernetes }),
-        ...options,
-        createdAtMs: tables.timeMs,
-        revision,
-      };
+      const network: Network = { ...made, revision };
       tables.vnis.take(vni);
       tables.putNetwork(network);
       if (slot !== null && encryption !== undefined) {
@@ -76,7 +87,10 @@ export const createNetwork: Decide<"network.create"> = (tables, body) => {
   };
 };
 
-export const updateNetwork: Decide<"network.update"> = (tables, asked) => {
+export const updateNetwork = (
+  tables: Tables,
+  asked: CommandBodies["network.update"],
+): NetworkDecision => {
   const network = findNetwork(tables, asked.id);
   requireRevision(network.revision, asked.ifRevision);
   const body = checkBody("network.update", mergeNetworkUpdate(network, asked));
@@ -112,9 +126,10 @@ export const updateNetwork: Decide<"network.update"> = (tables, asked) => {
     requireIpv6Mtu(updated, node, "/ipv6");
   }
   if (isSame(updated, network)) {
-    return { value: network };
+    return { network, value: network };
   }
   return {
+    network: updated,
     commit: (revision) => {
       const members = [...tables.networkIndex(network.id).nodes.keys()];
       tables.putNetwork({ ...updated, revision });

@@ -19,6 +19,12 @@ export class RouteTable {
     return [...this.#byPrefix.values()];
   }
 
+  /** Takes an earlier result of {@linkcode RouteTable.all} that has the same routes. */
+  restoreOrder(all: readonly NetworkRoute[]): void {
+    this.#byPrefix.clear();
+    for (const route of all) this.#byPrefix.set(route.prefix, route);
+  }
+
   get(prefix: string): NetworkRoute | undefined {
     return this.#byPrefix.get(prefix);
   }

@@ -89,6 +89,7 @@ export const network: Check<Network> = object({
   internal: flag,
 }, {
   kubernetes: kubernetesRanges,
+  set: name,
   nextPodPrefix: integer(0, 65535),
   ...optionChecks,
 });

@@ -16,11 +16,19 @@ import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
 /** A part of a network that has a tag. */
-export type TaggedPart = "rules" | "routes";
+export type TaggedPart = "rules" | "routes" | "services" | "spec";
 
 const CONTENTS: Readonly<Record<TaggedPart, (tables: Tables, network: Network) => object>> = {
   rules: ({ rules }, { id, defaultAction }) => [defaultAction, rules.of(id).map((rule) => rule.id)],
   routes: ({ routes }, { id }) => routes.ofNetwork(id).filter(({ isPods }) => !isPods),
+  services: ({ services }, { id }) => Object.fromEntries(services.of(id)),
+  spec: (
+    tables,
+    network,
+  ) => [
+    network.revision,
+    ...[CONTENTS.rules, CONTENTS.routes, CONTENTS.services].map((of) => of(tables, network)),
+  ],
 };
 
 const tag: Check<number> = integer(0, Number.MAX_SAFE_INTEGER);

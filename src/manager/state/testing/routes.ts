@@ -49,7 +49,7 @@ export function assertRefused(talk: StateConversation, line: string, why: RegExp
   assert.deepEqual([talk.state.revision, digestsOf(talk.state), talk.state.routes()], before);
 }
 
-function digestsOf(state: StateConversation["state"]): Map<string, string | undefined> {
+export function digestsOf(state: StateConversation["state"]): Map<string, string | undefined> {
   return new Map(
     state.nodes.keys().map((id) => [id, project(state, id, NOTHING_INSTALLED)?.digest]),
   );

@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { canonicalJson, Cidr, type Json } from "../../../../base/mod.ts";
+import { canonicalJson, Cidr, isObject, type Json } from "../../../../base/mod.ts";
 import type { Attachment, AttachmentRequest } from "../../../../model/mod.ts";
+import { settingsOf } from "../../../../protocol/mod.ts";
 import type {
   AllowedNodesRequest,
   NetworkRequest,
@@ -62,40 +63,34 @@ export function requireSameAttachment(attachment: Attachment, request: Attachmen
 
 /** What can change later is compared only if it is given. `encrypted`, `internal` and `kubernetes` never change. */
 function networkComparisons(network: NetworkView, request: NetworkRequest): Comparison[] {
-  const { allowedNodes = "any", unguardedNodes, labels = {} } = request;
+  const present = settingsOf(network, network.encryption);
+  const { name: _, allowedNodes = "any", unguardedNodes, subnet6, ...rest } = request;
   return [
-    ["encrypted", network.encrypted, request.encrypted ?? false],
-    ["internal", network.internal, request.internal ?? false],
-    ["kubernetes", network.kubernetes !== undefined, request.kubernetes !== undefined],
-    ["podRange", network.kubernetes?.podRange ?? null, request.kubernetes?.podRange],
-    ["serviceRange", network.kubernetes?.serviceRange ?? null, request.kubernetes?.serviceRange],
-    ["subnet", network.subnet, request.subnet],
-    ["ipv6", network.subnet6 !== undefined, request.ipv6],
-    ["subnet6", network.subnet6 ?? null, request.subnet6 && canonicalPrefix(request.subnet6)],
-    ["multicast", network.multicast !== undefined, request.multicast && true],
-    [
-      "packetsPerSecond",
-      network.multicast?.packetsPerSecond ?? null,
-      request.multicast?.packetsPerSecond,
-    ],
-    ["defaultAction", network.defaultAction ?? "allow", request.defaultAction],
-    ["spare", network.spare ?? 0, request.spare],
-    ["mtuBytes", network.mtuBytes, request.mtuBytes],
-    [
-      "rotationIntervalMs",
-      network.encryption?.rotationIntervalMs ?? null,
-      request.rotationIntervalMs,
-    ],
+    ...comparisonsOf(present, {
+      encrypted: false,
+      internal: false,
+      kubernetes: null,
+      ...rest,
+      subnet6: subnet6 && canonicalPrefix(subnet6),
+      unguardedNodes: unguardedNodes && asSet(unguardedNodes),
+    }),
     [
       "allowedNodes",
-      ruleOf(network.allowedNodes),
+      ruleOf(present.allowedNodes),
       allowedNodes === "any" ? undefined : ruleOf(allowedNodes),
     ],
-    ["unguardedNodes", asSet(network.unguardedNodes), unguardedNodes && asSet(unguardedNodes)],
-    ...Object.entries(labels).map((
-      [key, value],
-    ): Comparison => [`labels.${key}`, network.labels[key] ?? null, value]),
   ];
+}
+
+/** One for each value that is asked for, at any depth. */
+function comparisonsOf(present: object, asked: object, above: string = ""): Comparison[] {
+  const values = new Map<string, Json>(Object.entries(present));
+  return Object.entries(asked).flatMap(([name, wanted]): Comparison[] => {
+    const value = values.get(name) ?? null;
+    return isObject(value) && isObject(wanted)
+      ? comparisonsOf(value, wanted, `${above}${name}.`)
+      : [[above + name, value, wanted]];
+  });
 }
 
 /** An IPv6 prefix has many spellings. Text that is no prefix stays, and so differs from every one. */

@@ -219,7 +219,8 @@ function withLine(error: unknown, path: string, lines: readonly number[]): unkno
   return new CommandError(error.exitCode, message, { cause: error });
 }
 
-function placeOf(path: string, line: number | null | undefined): string {
+/** A place in a file, for a message. */
+export function placeOf(path: string, line: number | null | undefined): string {
   return (path === "-" ? "standard input" : path) + (line ? `, line ${line}` : "");
 }
 

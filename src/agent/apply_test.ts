@@ -1,0 +1,158 @@
+// needs: slow
+/** `agent apply` and `agent export` against the real API and the real state. */
+import assert from "node:assert/strict";
+import { runLine } from "../clients/cli/testing/machine.ts";
+import { TestClient } from "../manager/api/testing/client.ts";
+
+class Scene extends TestClient implements AsyncDisposable {
+  requests = 0;
+  onWrite = async (): Promise<unknown> => await null;
+  readonly #runDir = Deno.makeTempDirSync();
+  readonly #server = Deno.serve(
+    { path: `${this.#runDir}/agent.sock`, onListen() {} },
+    async (request) => {
+      this.requests++;
+      if (request.headers.has("if-match")) await this.onWrite();
+      const { pathname, search } = new URL(request.url);
+      return this.app.fetch(new Request(`http://agent${pathname}${search}`, request), {
+        principal: this.manager,
+        address: "",
+      });
+    },
+  );
+
+  constructor() {
+    super();
+    this.control.upgradeAll();
+  }
+
+  get names(): string {
+    return [...this.control.state.networks.values()].map(({ name }) => name).sort().join();
+  }
+
+  run(line: string, text = "") {
+    return runLine(`${line} --run-dir ${this.#runDir}`, { files: { f: text } });
+  }
+
+  async must(line: string, text = ""): Promise<string> {
+    const { code, stdout, stderr } = await this.run(line, text);
+    assert.equal(code, 0, stderr);
+    return stdout;
+  }
+
+  async [Symbol.asyncDispose]() {
+    await this.#server.shutdown();
+    Deno.removeSync(this.#runDir, { recursive: true });
+  }
+}
+
+const [, MANUAL] = /```yaml\n([^`]*)/.exec(
+  Deno.readTextFileSync(new URL("../../docs/operate/apply.md", import.meta.url)),
+);
+const setOf = (set: string, ...names: string[]) =>
+  JSON.stringify({ set, networks: names.map((name) => ({ name })) });
+
+Deno.test("an export changes nothing, has no id, and makes the same networks elsewhere", async () => {
+  await using one = new Scene();
+  await one.must("apply f", MANUAL);
+  await one.must("network create no --ipv6 --multicast --allow-node host2 --label v=1.10");
+  for (const command of ["export", "export --json"]) {
+    await using other = new Scene();
+    const text = await one.must(command);
+    assert.doesNotMatch(text, /[a-z2-7]{26}|subnet6/);
+    await one.must("apply f --check", text);
+    await other.must("apply f", text);
+    assert.equal(await other.must(command), text);
+  }
+});
+
+Deno.test("--dry-run prints the difference, --check ends with 5, and neither writes", async () => {
+  await using scene = new Scene();
+  await scene.must("apply f", MANUAL);
+  const next = MANUAL.replace("5432", "5433").replace("deny", "count").replace("host2", "host3");
+  assert.equal(
+    await scene.must("apply f --dry-run", next),
+    `~ network shop
+    ~ defaultAction: deny → count
+    - rule from web to db port 5432/tcp
+    + rule from web to db port 5433/tcp
+    ~ route 192.168.7.0/24: via host:host2 → via host:host3
+Dry run. Networks that would be: 0 created, 1 changed, 0 deleted, 0 unchanged.
+`,
+  );
+  assert.equal((await scene.run("apply f --check", next)).code, 5);
+  assert.equal(scene.control.written.length, 1);
+  await scene.must("apply f", next);
+  assert.match(
+    await scene.must("events --last 1"),
+    /applied network shop: default action deny → count, removed rule/,
+  );
+});
+
+Deno.test("a fault that only the leader finds has its line, and no network before it is made", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop");
+  for (
+    const [field, cause] of [
+      ["encrypted: true", /only a new network/],
+      ["routes: [{prefix: 192.168.7.0/24, node: host9}]", /no node "host9"/],
+      ["routes: [{prefix: 10.64.9.0/24, node: host2}]", /overlaps the pool/],
+      ["rules: [{from: a, to: b, ports: [90-80]}]", /ends before it begins/],
+      ["services: [{name: a, ports: [{port: 1}], addresses: [192.168.7.1]}]", /No route/],
+    ] as const
+  ) {
+    const { code, stderr } = await scene.run(
+      "apply f",
+      `networks:\n- name: first\n- name: shop\n  ${field}`,
+    );
+    assert.match(stderr, /f, line 4: /);
+    assert.match(stderr, cause);
+    assert.deepEqual([code, scene.names], [1, "shop"]);
+  }
+});
+
+Deno.test("a network without a subnet leaves a later one its own", async () => {
+  await using scene = new Scene();
+  await scene.must("apply f", "networks: [{name: a}, {name: b, subnet: 10.64.0.0/24}]");
+  assert.equal(scene.names, "a,b");
+});
+
+Deno.test("a change between the trial and the write is not overwritten", async () => {
+  await using scene = new Scene();
+  scene.onWrite = () => scene.ask("POST", "/v1/networks", { body: { name: "a" } });
+  assert.match(
+    (await scene.run("apply f", setOf("s", "a", "b"))).stderr,
+    /after 0 of 2[^]*since it was read/,
+  );
+});
+
+Deno.test("only --prune deletes, only what its set has made, and never by an empty file", async () => {
+  await using scene = new Scene();
+  await scene.must("network create hand");
+  await scene.must("apply f", setOf("one", "a", "b", "hand", "moved"));
+  await scene.must("apply f", setOf("two", "c", "moved"));
+  await scene.must("apply f", setOf("one", "a"));
+  assert.equal((await scene.run("apply f --prune --check", setOf("one", "a"))).code, 5);
+  for (const text of ["", setOf("one"), "networks: [{name: a}]"]) {
+    assert.equal((await scene.run("apply f --prune", text)).code, 1);
+  }
+  const { json } = await scene.ask("POST", "/v1/networks/b/endpoints", { body: {} });
+  assert.match(
+    (await scene.run("apply f --prune", setOf("one", "new"))).stderr,
+    /b, which has endpoints/,
+  );
+  assert.equal(scene.names, "a,b,c,hand,moved");
+  await scene.ask("DELETE", `/v1/endpoints/${json.id}`);
+  await scene.must("apply f --prune", setOf("one", "a"));
+  assert.equal(scene.names, "a,c,hand,moved");
+});
+
+Deno.test("1,000 networks show their progress, and take two requests and one entry each", async () => {
+  await using scene = new Scene();
+  const { stderr } = await scene.run(
+    "apply f",
+    setOf("many", ...Array.from({ length: 1000 }, (_, at) => `n${at}`)),
+  );
+  assert.match(stderr, /Checked 500 of 1000[^]*Applied 500 of 1000/);
+  assert.deepEqual([scene.requests, scene.control.written.length], [2000, 1000]);
+});

@@ -1,0 +1,187 @@
+/**
+ * `agent apply`:
+ *
+ * 1. The file is read, and its networks are compared with each other.
+ * 2. The leader tries each network. The networks to prune must have no endpoints.
+ * 3. Only then each network is written, unless it has changed since its trial. Those to prune go last.
+ */
+import { messageOf } from "../../../../base/mod.ts";
+import type { NetworkSpec } from "../../../../protocol/schema/mod.ts";
+import type { ParsedSpecFile } from "../../../spec/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { isUnknownToAgent } from "../../api/version_mismatch.ts";
+import { argument, command, flag } from "../../command.ts";
+import { CommandError, RefusedError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, text } from "../../options.ts";
+import type { Ports } from "../../ports.ts";
+import { note, print } from "../../print.ts";
+import { placeOf } from "../network/rule.ts";
+import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
+
+/** Maximum size of a file. */
+const MAX_FILE_BYTES = 4_000_000;
+/** After how many networks a line of progress is printed. */
+const PROGRESS_STEP = 100;
+
+/** What is to happen to one network. */
+interface Step {
+  readonly difference: NetworkDifference;
+  run(): Promise<unknown>;
+}
+
+/** A file, and where it is applied. */
+interface Job {
+  readonly ports: Ports;
+  readonly agent: AgentClient;
+  readonly path: string;
+  readonly file: ParsedSpecFile;
+  readonly force: boolean;
+}
+
+/** `agent apply` */
+export const apply = command("apply", {
+  brief: "Make and change networks as a file says.",
+  description:
+    "Checks the whole file, and then changes each network in one step, with its rules, routes and services. A field that " +
+    "the file leaves out stays as it is. Repeating the command changes nothing.",
+  examples: ["agent apply networks.yaml --dry-run", "agent apply networks.yaml --prune"],
+  parameters: {
+    ...client,
+    path: argument(
+      text("FILE"),
+      "YAML or JSON, as `agent export` writes it; - for standard input.",
+    ),
+    dryRun: flag("--dry-run", "Only check the file, and print the difference."),
+    check: flag("--check", "The same, but end with 5 if there is a difference."),
+    prune: flag(
+      "--prune",
+      "Delete the networks that the file's set has made, and that it no longer has.",
+    ),
+    force: flag("--force", "Also if hosts use machines in a new subnet or route. They lose them."),
+  },
+  run: async (ports, { runDir, format, path, dryRun, check, prune, force }) => {
+    const file = await readFile(ports, path);
+    const job: Job = { ports, agent: await clusterClient(ports, runDir), path, file, force };
+    const deletions = prune ? await planDeletions(job) : [];
+    const steps = [...await planPuts(job), ...deletions];
+    const due = steps.filter(({ difference }) => difference.action !== "unchanged");
+    const isDryRun = dryRun || check;
+    for (const [done, { difference, run }] of due.entries()) {
+      if (!isDryRun) {
+        await run().catch((error) => {
+          note(
+            ports,
+            `Stopped at ${difference.name}, after ${done} of ${due.length} networks. Each is wholly old or new: repeat the command.`,
+          );
+          throw error;
+        });
+        noteProgress(ports, "Applied", done + 1, due.length);
+      }
+      if (format === "text") ports.process.stdout.write(formatDifference(difference));
+    }
+    const items = steps.map(({ difference }) => difference);
+    print(
+      ports,
+      format,
+      { changed: due.length > 0, dryRun: isDryRun, items },
+      () => formatSummary(items, { isDryRun }),
+    );
+    for (const { name, kept } of items.filter(({ kept }) => kept.length > 0)) {
+      note(ports, `${name} keeps what the file leaves out: ${kept.join(", ")}.`);
+    }
+    return check && due.length > 0 ? EXIT_CODES.notAsWanted : EXIT_CODES.ok;
+  },
+});
+
+async function readFile(ports: Ports, path: string): Promise<ParsedSpecFile> {
+  let content: string;
+  try {
+    content = ports.process.readText(path, MAX_FILE_BYTES);
+  } catch (cause) {
+    throw new CommandError(
+      EXIT_CODES.failed,
+      `Cannot read ${placeOf(path, null)}: ${messageOf(cause)}`,
+      { cause },
+    );
+  }
+  const { parseSpecFile, SpecFileError } = await import("../../../spec/mod.ts");
+  try {
+    return parseSpecFile(content);
+  } catch (error) {
+    if (!(error instanceof SpecFileError)) throw error;
+    throw new CommandError(EXIT_CODES.failed, `${placeOf(path, error.line)}: ${error.message}`);
+  }
+}
+
+async function planPuts({ ports, agent, path, file, force }: Job): Promise<Step[]> {
+  const { set, networks } = file;
+  // A network that takes any subnet must not take that of a later one.
+  const rank = ({ subnet }: NetworkSpec) => subnet === undefined ? 1 : 0;
+  const steps: Step[] = [];
+  for (
+    const [at, spec] of [...networks.entries()].sort(([, one], [, other]) =>
+      rank(one) - rank(other)
+    )
+  ) {
+    const withLine = (error: unknown): never => {
+      if (
+        !(error instanceof RefusedError) || error.exitCode !== EXIT_CODES.failed ||
+        isUnknownToAgent(error)
+      ) throw error;
+      const { field = "", detail } = error.problem;
+      throw new CommandError(
+        error.exitCode,
+        `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${detail}`,
+        { cause: error },
+      );
+    };
+    const { action, changes, kept, tag = 0 } = await agent.putNetworkSpec(spec, {
+      set,
+      force,
+      dryRun: true,
+    }).catch(withLine);
+    steps.push({
+      difference: { name: spec.name, action, changes, kept },
+      run: () => agent.putNetworkSpec(spec, { set, force }, { ifRevision: tag }).catch(withLine),
+    });
+    noteProgress(ports, "Checked", steps.length, networks.length);
+  }
+  return steps;
+}
+
+async function planDeletions({ agent, path, file: { set, networks } }: Job): Promise<Step[]> {
+  const refusal = (message: string) =>
+    new CommandError(EXIT_CODES.failed, `${placeOf(path, null)}: ${message}`);
+  if (set === undefined) {
+    throw refusal(
+      "--prune deletes only what a named set has made. Add a line such as `set: shops`",
+    );
+  }
+  if (networks.length === 0) {
+    throw refusal(
+      "It has no network, so --prune would delete the whole set. Use `agent network rm` for that",
+    );
+  }
+  const wanted = new Set(networks.map(({ name }) => name));
+  const gone = (await agent.networks()).filter((one) => one.set === set && !wanted.has(one.name));
+  const steps: Step[] = [];
+  for (const { id, name, revision } of gone.sort((one, other) => one.name < other.name ? -1 : 1)) {
+    const { length } = (await agent.endpoints(id)).filter(({ isSpare }) => !isSpare);
+    if (length > 0) {
+      throw refusal(
+        `--prune would delete ${name}, which has endpoints (${length}): see \`agent endpoint ls ${name}\``,
+      );
+    }
+    steps.push({
+      difference: { name, action: "deleted", changes: [], kept: [] },
+      run: () => agent.deleteNetwork(id, { ifRevision: revision }),
+    });
+  }
+  return steps;
+}
+
+function noteProgress(ports: Ports, verb: string, done: number, all: number): void {
+  if (done % PROGRESS_STEP === 0) note(ports, `${verb} ${done} of ${all} networks`);
+}

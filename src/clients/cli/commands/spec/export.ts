@@ -1,0 +1,57 @@
+import type { NetworkSpec } from "../../../../protocol/schema/mod.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { command, flag, option, severalArguments } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, reference, text } from "../../options.ts";
+import { requireAtMostOne } from "../../place_options.ts";
+import { print } from "../../print.ts";
+
+/** `agent export` */
+export const exportNetworks = command("export", {
+  brief: "Print networks as a file, for `agent apply`.",
+  description:
+    "Prints networks with their options, rules, routes and services, in YAML or JSON and always in the same order. " +
+    "The file has no secret and no id, so it makes the same networks in a different cluster.",
+  examples: ["agent export", "agent export shop --json", "agent export --schema"],
+  parameters: {
+    ...client,
+    named: {
+      ...severalArguments(reference("NETWORK"), "Ids or names. By default all."),
+      times: "any",
+    },
+    set: option("--set", text("NAME"), "Only the networks that this set has made."),
+    schema: flag(
+      "--schema",
+      "Print the JSON Schema of such files instead, for an editor. It needs no cluster.",
+    ),
+  },
+  run: async (ports, { runDir, format, named, set, schema }) => {
+    requireAtMostOne({ NETWORK: named.length, "--set": set, "--schema": schema });
+    const { formatSpecFile, specFileSchema } = await import("../../../spec/mod.ts");
+    if (schema) {
+      print(ports, "json", await specFileSchema(), () => "");
+      return EXIT_CODES.ok;
+    }
+    const agent = await clusterClient(ports, runDir);
+    const chosen = named.length > 0
+      ? named
+      : (await agent.networks()).filter((one) => set === undefined || one.set === set).map((
+        { id },
+      ) => id);
+    if (set !== undefined && chosen.length === 0) {
+      throw new CommandError(EXIT_CODES.failed, `The set ${set} has no network`);
+    }
+    const specs = new Map<string, NetworkSpec>();
+    for (const network of chosen) {
+      const spec = await agent.networkSpec(network);
+      specs.set(spec.name, spec);
+    }
+    const file = {
+      set,
+      networks: [...specs.values()].sort((one, other) => one.name < other.name ? -1 : 1),
+    };
+    print(ports, format, file, () => formatSpecFile(file));
+    return EXIT_CODES.ok;
+  },
+});

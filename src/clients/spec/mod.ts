@@ -1,0 +1,14 @@
+/**
+ * Files with the specifications of networks, in YAML or JSON. Only `agent apply` and `agent export` load this folder, because of
+ * its parser. It makes every check that needs no cluster, and knows the line of each field.
+ *
+ * ```ts
+ * import { parseSpecFile } from "./mod.ts";
+ *
+ * parseSpecFile("networks:\n  - name: shop\n").lineOf("/networks/0/name"); // 2
+ * ```
+ *
+ * @module
+ */
+export { formatSpecFile, type ParsedSpecFile, parseSpecFile, specFileSchema } from "./spec_file.ts";
+export { SpecFileError } from "./yaml_document.ts";

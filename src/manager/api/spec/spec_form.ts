@@ -1,0 +1,111 @@
+/** Between a specification as people write it, with hostnames, and the state. */
+import { Cidr, type Id } from "../../../base/mod.ts";
+import type {
+  Network,
+  NetworkPut,
+  NetworkRoute,
+  PortRange,
+  SpecLists,
+  SpelledRule,
+} from "../../../model/mod.ts";
+import { formatRule, settingsOf, spellRule } from "../../../protocol/mod.ts";
+import type { NetworkSpec, RuleSpec } from "../../../protocol/schema/mod.ts";
+import { clusterPrefixOf } from "../../state/mod.ts";
+import type { Found } from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { termsOf as ruleTermsOf } from "../routes/rule_routes.ts";
+import { termsOf as serviceTermsOf } from "../routes/service_routes.ts";
+import { allowedNodesOf, kubernetesOf, multicastOf, withNodeIds } from "./network_request.ts";
+
+/** The whole specification, in a stable order. It has no id, and nothing else that belongs to this cluster. */
+export function specOf(
+  state: View["state"],
+  network: Network,
+): NetworkSpec & Record<keyof SpecLists, unknown> {
+  const hostnameOf = (id: Id) => state.nodes.get(id)?.facts.hostname ?? id;
+  const routerOf = ({ nodeId, via }: Pick<NetworkRoute, "nodeId" | "via">) => ({
+    node: hostnameOf(nodeId),
+    ...(via !== null && { via }),
+  });
+  const settings = settingsOf(network, network.keys);
+  const { allowedNodes: allowed, unguardedNodes, subnet6 } = settings;
+  const isChosen = subnet6 !== undefined &&
+    !clusterPrefixOf(state.clusterId).overlaps(Cidr.parse(subnet6));
+  return {
+    name: network.name,
+    ...settings,
+    subnet6: isChosen ? subnet6 : undefined,
+    allowedNodes: allowed === "any"
+      ? allowed
+      : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },
+    unguardedNodes: unguardedNodes.map(hostnameOf).sort(),
+    rules: state.rules(network.id).map((rule) => spellRule(rule, hostnameOf))
+      .map((rule) => ({ rule, text: formatRule(rule) })).sort((one, other) =>
+        one.text < other.text ? -1 : 1
+      )
+      .map(({ rule }) => ruleSpecOf(rule)),
+    routes: state.routes(network.id).filter(({ isPods }) => !isPods).map((route) => ({
+      prefix: route.prefix,
+      ...routerOf(route),
+      ...(route.keepsSource && { keepsSource: true }),
+    })),
+    services: state.services(network.id).map(({ networkId: _, name, ip, ...terms }) => ({
+      name,
+      ip,
+      ...terms,
+    }))
+      .sort((one, other) => one.name < other.name ? -1 : 1),
+  };
+}
+
+/** The fields of the command. @throws {ApiProblem} for a host that is no member, and for a rule's end that is none */
+export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"> {
+  const { name, kubernetes, multicast, allowedNodes, rules, routes, services, ...same } =
+    withNodeIds(spec, found);
+  const routerOf = (
+    { node, via = null }: { readonly node: string; readonly via?: string | null | undefined },
+    at: string,
+  ) => ({ nodeId: found.node(node, { field: `${at}/node` }).id, via });
+  return {
+    name,
+    ...given({
+      ...same,
+      kubernetes: kubernetes && kubernetesOf({ name, kubernetes }).kubernetes,
+      multicast: multicast && multicastOf(multicast),
+      allowedNodes: allowedNodes && allowedNodesOf(allowedNodes),
+      rules: rules?.map((rule, at) =>
+        ruleTermsOf({ ...rule, ports: rule.ports?.map(portRangeOf) }, found, `/rules/${at}`)
+      ),
+      routes: routes?.map((route, at) => ({
+        prefix: route.prefix,
+        ...routerOf(route, `/routes/${at}`),
+        ...(route.keepsSource && { keepsSource: true }),
+      })),
+      services: services?.map((service, at) => serviceTermsOf(service, `/services/${at}`)),
+    }),
+  };
+}
+
+function ruleSpecOf({ ports, nodes, nodeLabels, ...rest }: SpelledRule): RuleSpec {
+  return {
+    ...rest,
+    ...(ports.length > 0 &&
+      { ports: ports.map(({ first, last }) => first === last ? first : `${first}-${last}`) }),
+    ...(nodes.length > 0 && { nodes: [...nodes] }),
+    ...(Object.keys(nodeLabels).length > 0 && { nodeLabels }),
+  };
+}
+
+function portRangeOf(ports: number | string | PortRange): PortRange {
+  if (typeof ports === "object") return ports;
+  const [first = 0, last = first] = `${ports}`.split("-").map(Number);
+  return { first, last };
+}
+
+type Given<Fields> = { readonly [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
+
+function given<Fields extends object>(fields: Fields): Given<Fields> {
+  return Object.fromEntries(
+    Object.entries(fields).filter(([, value]) => value !== undefined),
+  ) as Given<Fields>;
+}

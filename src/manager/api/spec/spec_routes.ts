@@ -1,0 +1,151 @@
+import type { NetworkPut, TagCondition } from "../../../model/mod.ts";
+import { ApiProblem, MAX_RULES_BODY_BYTES, type Route } from "../../../protocol/http/mod.ts";
+import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { networkSpec, specChange, specQuery } from "../../../protocol/schema/spec.ts";
+import { valueOf } from "../../state/mod.ts";
+import {
+  type ClusterContext,
+  clusterRoute,
+  doneOf,
+  type FieldNames,
+  Found,
+  originOf,
+} from "../cluster_context.ts";
+import type { View } from "../control.ts";
+import { type Closing, closingOf, closingRoute, requireUnused } from "../routes/closing.ts";
+import { putOf, specOf } from "./spec_form.ts";
+
+const PATH = "/v1/networks/{network}/spec";
+
+const getSpec = clusterRoute({
+  method: "GET",
+  path: PATH,
+  operationId: "getNetworkSpec",
+  summary:
+    "The specification of a network: its options, rules, routes and services, without ids and secrets",
+  access: "operator",
+  status: 200,
+  isTagged: true,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: networkSpec,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { state } = found.view;
+    const network = found.must(found.network(call.param, { in: "path", field: "network" }).object);
+    return { body: specOf(state, network), revision: state.tagOf(network, "spec") };
+  },
+});
+
+const putSpec = clusterRoute({
+  method: "PUT",
+  path: PATH,
+  operationId: "putNetworkSpec",
+  summary:
+    "Make or change a network with its rules, routes and services, all or nothing; a field that is left out stays as it is",
+  access: "operator",
+  status: 200,
+  conditional: "if-match",
+  bodyLimitBytes: MAX_RULES_BODY_BYTES,
+  problems: [
+    "not-found",
+    "revision-mismatch",
+    "in-use",
+    "not-encrypted",
+    "node-not-allowed",
+    "subnet-taken",
+    "subnet-in-use-on-host",
+    "address-taken",
+    "address-outside-subnet",
+    "port-taken",
+    "encryption-unavailable",
+    "gateway-unavailable",
+    "quota-exceeded",
+    "pool-exhausted",
+    "subnet-exhausted",
+    "vnis-exhausted",
+    "slots-exhausted",
+    "rules-exhausted",
+    "routes-exhausted",
+  ],
+  body: networkSpec,
+  query: specQuery,
+  reply: specChange,
+  handle: async (call) => {
+    const { context: { control }, query: { set, dryRun }, body: { name }, param } = call;
+    const found = new Found(await control.leader().read(), call);
+    const { state } = found.view;
+    const network = state.networkByName(name);
+    if (param !== name && param !== network?.id) {
+      throw new ApiProblem(
+        "invalid-value",
+        "The path names a different network, and a network cannot be renamed",
+        { field: "/name" },
+      );
+    }
+    const tag = network === undefined ? 0 : state.tagOf(network, "spec");
+    const put: NetworkPut = {
+      ...putOf(call.body, found),
+      newId: control.newId(),
+      ...(set !== undefined && { set }),
+      ...existenceAsked(call.request, tag),
+      ...found.tagAsked(),
+    };
+    const closing = closingBy(state, put);
+    const tried = dryRun === "true" || closing.prefixes.length > 0 ? state.tryPut(put) : null;
+    if (tried?.ok) await requireUnused(call, closing);
+    const isDryRun = dryRun === "true" && tried !== null;
+    const outcome = isDryRun ? tried : await control.leader().putNetwork(originOf(call), put);
+    const { changes, kept, ...result } = valueOf(
+      "network.put",
+      doneOf(outcome, { found, fieldOf }),
+    );
+    return { body: { ...result, changes, kept, ...(isDryRun && { tag }) } };
+  },
+});
+
+/** `/v1/networks/{network}/spec`. */
+export const specRoutes: readonly Route<ClusterContext>[] = [getSpec, putSpec];
+
+const fieldOf: FieldNames = (field) =>
+  field.replace(/^(\/rules.*)\/trusted.*/, "$1/nodes").replace(/\/nodeId$/, "/node");
+
+/** This write can make its object, so `*` means something here (RFC 9110 section 13.1). */
+function existenceAsked({ headers }: Request, tag: number): TagCondition {
+  if (headers.get("if-none-match") === "*") return { ifTag: 0 };
+  if (headers.get("if-match") !== "*") return {};
+  if (tag === 0) {
+    throw new ApiProblem("revision-mismatch", "There is no such network, and If-Match demands one");
+  }
+  return { ifTag: tag };
+}
+
+/** What hosts would close. No host is on a new network, so its routes close nothing. */
+function closingBy(
+  state: View["state"],
+  { name, subnet, kubernetes, routes = [] }: NetworkPut,
+): Closing {
+  const network = state.networkByName(name);
+  if (network === undefined) {
+    return {
+      prefixes: closingOf(
+        { ...(subnet && { subnet }), ...(kubernetes && { kubernetes }) },
+        state.settings.addressPool,
+      ),
+    };
+  }
+  const hosts = new Set(
+    state.endpointsOf(network.id).filter(({ isHost }) => isHost).map(({ nodeId }) => nodeId),
+  );
+  const present = new Map(state.routes(network.id).map((route) => [route.prefix, route]));
+  const prefixesFor = (id: string) =>
+    (hosts.has(id) ? routes : []).map((route) => closingRoute(route, id)).filter(
+      ({ prefix, role }) => {
+        const before = present.get(prefix);
+        return before === undefined || closingRoute(before, id).role !== role;
+      },
+    );
+  const closed = new Set([...hosts].flatMap(prefixesFor).map(({ prefix }) => prefix));
+  return { prefixes: [...closed].map((prefix) => ({ prefix, role: "route" })), prefixesFor };
+}

@@ -1,0 +1,109 @@
+import * as z from "zod";
+import type { SettingName, SpecLists } from "../../model/mod.ts";
+import { MAX_ROUTES, MAX_RULES, MAX_SERVICES } from "../mod.ts";
+import { networkFields } from "./network.ts";
+import { addressText, endpointName, listOf, name, reference, wholeNumber } from "./parts.ts";
+import { portRange, ruleFields, rulePort } from "./rule.ts";
+import { serviceFields } from "./service.ts";
+import { modelShape, named, shape } from "./shape.ts";
+
+const portText = z.string().regex(/^[0-9]{1,5}(-[0-9]{1,5})?$/, {
+  error: 'A port is written like 5432 or 8000-8100. "protocol" says whether it is of TCP or UDP',
+});
+
+const rule = shape({
+  ...ruleFields,
+  ports: [
+    listOf(z.union([rulePort, portText, portRange]), 0, MAX_RULES.portRanges).optional(),
+    'Of the destination: `5432`, `"8000-8100"`. By default all.',
+  ],
+});
+export type RuleSpec = z.output<typeof rule>;
+
+const routerFields = {
+  node: [reference, "Hostname or id of the router's node."],
+  via: [
+    endpointName.nullish(),
+    "Name of the workload on that node, which need not exist. By default the host's own interface.",
+  ],
+} as const;
+
+const route = shape({
+  prefix: [addressText, "The addresses behind the router: `192.168.7.0/24`."],
+  ...routerFields,
+  keepsSource: [
+    z.boolean().optional(),
+    "Whether connections into a LAN keep their source address. False by default.",
+  ],
+});
+
+/** The compiler asks for each setting and each list. */
+const fields = {
+  ...networkFields,
+  kubernetes: [
+    networkFields.kubernetes[0].nullable(),
+    "The ranges of a pod network. Null: it is none.",
+  ],
+  multicast: [
+    networkFields.multicast[0].nullable(),
+    "Has it carry multicast and broadcast, also if it is empty. Null: it does not.",
+  ],
+  rotationIntervalMs: [
+    networkFields.rotationIntervalMs[0].nullable(),
+    networkFields.rotationIntervalMs[1],
+  ],
+  rules: [listOf(rule, 0, MAX_RULES.network).optional(), "All its rules."],
+  routes: [
+    listOf(route, 0, MAX_ROUTES.network).optional(),
+    "All its routes, without those of pods.",
+  ],
+  services: [listOf(shape(serviceFields), 0, MAX_SERVICES).optional(), "All its services."],
+} as const satisfies Record<"name" | SettingName | keyof SpecLists, unknown>;
+
+export const networkSpec = named("NetworkSpec", shape(fields));
+export type NetworkSpec = z.output<typeof networkSpec>;
+
+const SET =
+  "A new network belongs to this set, which may prune it. A network of a different set then belongs to none.";
+const yesOrNo = z.enum(["true", "false"]).optional();
+
+export const specQuery = shape({
+  dryRun: [yesOrNo, "True: only says what would change."],
+  force: [
+    yesOrNo,
+    "True: also if hosts use machines in its subnet, ranges or routes. They lose them.",
+  ],
+  set: [name.optional(), SET],
+});
+
+const change = modelShape("FieldChange", {
+  field: z.string(),
+  from: z.string().nullable(),
+  to: z.string().nullable(),
+});
+
+export const specChange = named(
+  "SpecChange",
+  modelShape("SpecResult", {
+    action: z.enum(["created", "changed", "unchanged"]),
+    changes: z.array(change),
+    omittedChanges: wholeNumber,
+    kept: z.array(z.string()),
+    tag: [
+      wholeNumber.optional(),
+      "Of a dry run: send it as `If-Match`, in quotes, to get these changes or none. 0: there is no such network.",
+    ],
+  }),
+);
+export type SpecChange = z.output<typeof specChange>;
+
+/** What `agent export` writes, and `agent apply` reads. */
+export const specFile = shape({
+  $schema: [z.string().optional(), "For editors. It has no effect."],
+  set: [name.optional(), SET],
+  networks: [
+    listOf(networkSpec, 0, 10_000),
+    "A field that is left out stays as it is. A new network gets its default.",
+  ],
+});
+export type SpecFile = z.output<typeof specFile>;
