@@ -36,6 +36,7 @@ const recipes = {
   "arm-runtime": () => [["--runtime", "aarch64"]],
   avahi: () => [["--avahi"]],
   browser: () => [["--for", "page"]],
+  nginx: () => [["--program", "nginx", "usr/sbin/nginx"]],
   orchestrators: () => [["--orchestrators"]],
   packaging: () => [["--for", "package", "--runtime-licence"]],
   prometheus: () => [["--program", "prometheus", "usr/bin/promtool"]],
