@@ -1,5 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type { Projection } from "../../model/mod.ts";
+import { readinessIn } from "../../protocol/mod.ts";
 import type { TraceWorld } from "../../protocol/trace/mod.ts";
 
 /** What a host knows by itself. A projection has the hostnames of others only if the cluster has several sites. */
@@ -14,6 +15,7 @@ export function worldOfHost(
     networks,
     onlyNodeId: self.nodeId,
     rulesOf: (networkId) => networks.find(({ id }) => id === networkId)?.rules,
+    readinessOn: () => readinessIn(projection ?? {}),
     hostnameOf: (nodeId) =>
       named.find((one) => one.nodeId === nodeId)?.hostname ??
         endpoints.find((one) => one.nodeId === nodeId)?.vtepAddress ?? nodeId,

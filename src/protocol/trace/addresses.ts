@@ -56,12 +56,17 @@ export function joinAddresses(
   const working = all.filter((one) => one.trace.outcome === "reached").length;
   const share = `${working} of ${all.length} addresses that were tried`;
   if (trace.outcome !== "reached") {
+    const isRetried = plan.service.protocol === "tcp" && plan.to.kind !== "virtual" &&
+      untried.some(({ to }) => to.kind === "virtual");
+    const retry = isRetried
+      ? " If a replica does not accept a SYN, the service tries the next one after a second."
+      : "";
     return {
       ...trace,
       steps,
       summary: working === 0
         ? trace.summary
-        : `${trace.summary} ${plan.from.label} reaches only ${share}.`,
+        : `${trace.summary} ${plan.from.label} reaches only ${share}.${retry}`,
     };
   }
   const how = plan.service.protocol === "icmp" ? "by" : "on";
@@ -87,7 +92,7 @@ function usedByClients(
     ? lookup.addresses
     : [];
   const used = all.filter(({ plan }) => given.includes(`${plan.to.address}`));
-  return used.length > 0 ? used : all;
+  return used.length === 0 || used.some(({ plan }) => plan.to.kind === "virtual") ? all : used;
 }
 
 function addressWords({ to: { label, address } }: TracePlan): string {

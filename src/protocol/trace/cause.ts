@@ -4,6 +4,7 @@ import { noWayOut } from "./drops.ts";
 import { bad, onHost, type TraceFinding, unknown } from "./finding.ts";
 import { beyond, judgeLoss } from "./losses.ts";
 import { type TracePlan, whereIs } from "./plan.ts";
+import { judgeVirtual } from "./services.ts";
 import { judgeRedirect } from "./suspects.ts";
 import { legsOf, placeAt, type Sights, type TraceLeg } from "./way.ts";
 
@@ -33,6 +34,9 @@ function findEnd(there: TraceLeg, back: TraceLeg): TraceFinding | null {
   const [probe, answer] = [there.last, back.last];
   if (probe === null) return unsent(there);
   if (!probe.sighting.hasPassed) return judgeLoss(there, probe);
+  if (there.plan.to.kind === "virtual" && answer?.sighting.hasPassed !== false) {
+    return judgeVirtual(there, back);
+  }
   const isRefused = answer !== null && answer.sighting.packet !== "answer";
   if (probe.hasArrived) {
     const deaf = answer === null || isRefused

@@ -44,6 +44,7 @@ export async function conductTrace(request: TraceRequest, ports: TracePorts): Pr
   const name = plan.isProbeOnly ? null : plan.name?.text ?? null;
   const traced: TracedAddress[] = [];
   for (const batch of batchesOf([plan, ...plan.others])) {
+    if (batch.some((one) => isMoot(one, traced))) continue;
     traced.push(
       ...await Promise.all(
         batch.map((one) => traceAddress(one, one === plan ? name : null, ports)),
@@ -56,11 +57,24 @@ export async function conductTrace(request: TraceRequest, ports: TracePorts): Pr
   return joinAddresses(present(traced[0], "The first trace"), traced.slice(1), untried);
 }
 
+/** A virtual IP would show the fault of a replica only by chance. And a host of 0.3.0 gives out the replicas' own addresses. */
+function isMoot({ to, name }: TracePlan, traced: readonly TracedAddress[]): boolean {
+  return to.kind === "virtual" &&
+    traced.some(({ plan, trace, sights }) =>
+      (plan.to.address.family === to.address.family && trace.outcome === "failed") ||
+      (name !== null && sights.sender.detail === undefined)
+    );
+}
+
 /** The two addresses of one server are never in the same batch. */
 function* batchesOf(plans: readonly TracePlan[]): Generator<readonly TracePlan[]> {
   for (const ofFamily of Map.groupBy(plans, ({ to }) => to.address.family).values()) {
-    const waiting = ofFamily.slice(0, TRACE_LIMITS.replicas);
+    const waiting = ofFamily.filter(({ to }) => to.kind !== "virtual").slice(
+      0,
+      TRACE_LIMITS.replicas,
+    );
     while (waiting.length > 0) yield waiting.splice(0, ADDRESSES_AT_ONCE);
+    yield ofFamily.filter(({ to }) => to.kind === "virtual");
   }
 }
 

@@ -1,13 +1,14 @@
 /** What the names and addresses in a request stand for. */
 import { Cidr, closestTo, type Id, IpAddress, quote } from "../../base/mod.ts";
-import type { ProjectedRoute } from "../../model/mod.ts";
-import { ipv6AddressOf, WORKLOAD_DOMAIN } from "../mod.ts";
+import type { ProjectedRoute, ProjectedService } from "../../model/mod.ts";
+import { chooseBackends, ipv6AddressOf, WORKLOAD_DOMAIN } from "../mod.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
 import type { TraceEndpoint, TraceNetwork, TraceWorld } from "./world.ts";
 
 /** One end of a trace, on one network. */
 export interface End {
-  readonly kind: "workload" | "host" | "pod" | "routed" | "service" | "outside";
+  /** `service` is one of Kubernetes. `virtual` is the virtual IP of one of the agent. */
+  readonly kind: "workload" | "host" | "pod" | "routed" | "service" | "virtual" | "outside";
   /** For people: the name that they gave, or the address. */
   readonly label: string;
   /** The name that they gave, if several replicas have it. The label then names this one. */
@@ -19,6 +20,16 @@ export interface End {
   readonly route?: ProjectedRoute;
   /** Absent: it was named, and has one of each family of its network. */
   readonly address?: IpAddress;
+  readonly virtual?: VirtualEnd;
+}
+
+/** What lies behind a virtual IP. */
+interface VirtualEnd {
+  readonly terms: ProjectedService;
+  /** The replicas that get connections. */
+  readonly backends: readonly End[];
+  /** The other replicas. */
+  readonly idle: readonly End[];
 }
 
 /** Null: it is no address. */
@@ -43,17 +54,55 @@ export function findEnds(
   const address = addressIn(text);
   if (address !== null) return endsAt(address, world);
   const name = text.toLowerCase().replace(/\.$/, "").replace(`.${WORKLOAD_DOMAIN}`, "");
-  const whole = endsCalled(name, world.networks, world);
+  const called = other.length === 0 ? endsCalled : targetsCalled;
+  const whole = called(name, world.networks, world);
   if (whole.length > 0) return whole;
   const network = world.networks.find((one) => name.endsWith(`.${one.name}`));
   const short = network === undefined ? name : name.slice(0, -network.name.length - 1);
   const networks = network === undefined ? world.networks : [network];
-  const found = endsCalled(short, networks, world);
+  const found = called(short, networks, world);
   if (found.length > 0) return found;
   const bare = short.replace(/^(host|name):/, "");
   const nodeId = world.nodeIdOf(bare);
   if (nodeId === undefined) return unknownName(bare, networks, world);
   return unattached(nodeId, (network ?? other[0]?.network)?.name, world);
+}
+
+/** As the name server has it: a service wins over its replicas, and `tasks.NAME` stands for all of them. */
+function targetsCalled(name: string, networks: readonly TraceNetwork[], world: TraceWorld): End[] {
+  const ends = endsCalled(name, networks, world);
+  const found = networks.flatMap((network) => {
+    const terms = network.services?.find((one) => one.name === name.replace(/^name:/, ""));
+    return terms === undefined
+      ? ends.filter((end) => end.network === network)
+      : [virtualEnd(terms, network, world)];
+  });
+  return found.length > 0 ? found : endsCalled(name.replace(/^tasks\./, ""), networks, world);
+}
+
+function virtualEnd(terms: ProjectedService, network: TraceNetwork, world: TraceWorld): End {
+  const { name, addresses } = terms;
+  const replicas = addresses === undefined
+    ? network.endpoints.filter((one) => one.name === name || one.aliases.includes(name))
+    : [];
+  const chosen = new Set(chooseBackends(replicas, world.readinessOn(network.id), terms));
+  const endOf = (endpoint: TraceEndpoint): End =>
+    asReplica({ kind: endpoint.isHost ? "host" : "workload", label: name, network, endpoint });
+  const fixed = (addresses ?? []).map((one) => endsAt(IpAddress.parse(one), world))
+    .flatMap((ends) => "cause" in ends ? [] : ends).map((end) => ({ ...end, asked: name }));
+  const virtual = {
+    terms,
+    backends: [...[...chosen].map(endOf), ...fixed],
+    idle: replicas.filter((one) => !chosen.has(one)).map(endOf),
+  };
+  return { kind: "virtual", label: `the virtual IP of ${name}`, asked: name, network, virtual };
+}
+
+/** Gives one of several ends with the same name a label of its own. */
+export function asReplica(end: End): End {
+  const { label, endpoint } = end;
+  const own = endpoint?.name ?? label;
+  return { ...end, asked: label, label: own === label ? `${label} (${endpoint?.ip})` : own };
 }
 
 function endsCalled(name: string, networks: readonly TraceNetwork[], world: TraceWorld): End[] {
@@ -83,9 +132,11 @@ function endsAt(address: IpAddress, world: TraceWorld): readonly End[] | TraceFi
     const { name, subnet, subnet6, endpoints, routes = [], kubernetes } = network;
     const at = { label, network, address };
     if (has(subnet) || has(subnet6)) {
-      const endpoint = endpoints.find(({ ip }) =>
-        label === (address.family === 4 ? ip : ipv6AddressOf(network, ip))
-      );
+      const isAt = ({ ip }: { readonly ip: string }) =>
+        label === (address.family === 4 ? ip : ipv6AddressOf(network, ip));
+      const terms = network.services?.find(isAt);
+      if (terms !== undefined) return [{ ...virtualEnd(terms, network, world), address }];
+      const endpoint = endpoints.find(isAt);
       if (endpoint === undefined) return nobodyAt(label, name);
       const kind = endpoint.isHost ? "host" : "workload";
       return [{ ...at, kind, label: endpoint.name ?? label, endpoint }];

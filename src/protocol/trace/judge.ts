@@ -93,7 +93,8 @@ function stepsOf(
       steps.push(ok(sighting, "open", `${serviceWords(plan)} is open to ${plan.network.name}`));
     }
   } else if (
-    hasLeft(sighting) && sighting.silentNeighbour === null && station === there.stations.at(-1)
+    to.kind !== "virtual" && hasLeft(sighting) && sighting.silentNeighbour === null &&
+    station === there.stations.at(-1)
   ) {
     steps.push(ok(sighting, far.hostname, `sent on by ${sighting.interfaceName}`));
   } else if (far.sight.problem !== null && back.last?.hasArrived) {

@@ -2,8 +2,9 @@
 import { Cidr, IpAddress, type IpFamily, present } from "../../base/mod.ts";
 import type { Trace, TraceProbe, TraceRequest, TraceStep } from "../../model/mod.ts";
 import { formatTraceCommand, ipv6AddressOf } from "../mod.ts";
-import { addressIn, type End, findEnds, unattached } from "./ends.ts";
-import { bad, endedBy, ok, onHost, onManager, type TraceFinding } from "./finding.ts";
+import { addressIn, asReplica, type End, findEnds, unattached } from "./ends.ts";
+import { bad, endedBy, ok, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
+import { TRACE_LIMITS } from "./limits.ts";
 import type { TraceEndpoint, TraceNetwork, TraceWorld } from "./world.ts";
 
 /** An end with the address of the probe. */
@@ -53,7 +54,7 @@ const NO_TARGETS = [
 export function planTrace(request: TraceRequest, world: TraceWorld): FirstPlan | Trace {
   const pair = findPair(request, world);
   if ("cause" in pair) return endedBy([], pair);
-  const given = pair.to.address?.family ?? pair.from.address?.family;
+  const given = pair.asked.address?.family ?? pair.from.address?.family;
   const family = given ?? (request.ipv6 ? 6 : 4);
   const name = nameOf(request.to, pair);
   const first = planAddress({ request, world, name }, pair, family);
@@ -65,16 +66,18 @@ export function planTrace(request: TraceRequest, world: TraceWorld): FirstPlan |
   return { ...first, others: others.slice(1).flatMap((one) => "outcome" in one ? [] : [one]) };
 }
 
-function nameOf(asked: string, { to, replicas, namesakes }: Pair): TargetName | null {
-  const { kind, address, endpoint, label } = to;
-  if (kind !== "workload" || address !== undefined || label === endpoint?.id) return null;
+function nameOf(text: string, { asked, replicas, namesakes }: Pair): TargetName | null {
+  const { kind, address, endpoint, label, virtual } = asked;
+  if (
+    (kind !== "workload" && kind !== "virtual") || address !== undefined || label === endpoint?.id
+  ) return null;
   const addressesOf = (ends: readonly End[]) =>
     ends.flatMap((end) => [withAddress(end, 4), withAddress(end, 6)]).flatMap((one) =>
       one === null ? [] : `${one.address}`
     );
   return {
-    text: asked.toLowerCase().replace(/^name:/, ""),
-    addresses: addressesOf(replicas),
+    text: text.toLowerCase().replace(/^name:/, ""),
+    addresses: addressesOf([...replicas, ...virtual?.idle ?? []]),
     elsewhere: addressesOf(namesakes),
   };
 }
@@ -91,7 +94,13 @@ function planAddress(
     count > 1 ? ` (one of ${count} called ${called})` : "";
   const steps = [
     ok(network, "name", describe(from, world) + among(pair.sourceCount, from.label)),
-    ok(network, "name", describe(to, world) + among(pair.replicas.length, to.asked ?? to.label)),
+    ok(
+      network,
+      "name",
+      describe(to, world) +
+        among(pair.asked.virtual ? 0 : pair.replicas.length, to.asked ?? to.label),
+    ),
+    ...serviceSteps(pair.asked, world),
   ];
   const { port = 0, protocol = "tcp" } = request;
   const service = { protocol: port === 0 ? "icmp" : protocol, port } as const;
@@ -109,12 +118,35 @@ function planAddress(
   };
 }
 
+function serviceSteps({ network, virtual }: End, world: TraceWorld): readonly TraceStep[] {
+  if (virtual === undefined) return [];
+  const { terms: { name, ip }, backends, idle } = virtual;
+  const readinessOf = world.readinessOn(network.id);
+  return [
+    ok(
+      network,
+      "name",
+      `${name} is a service at ${ip}, with ${backends.length} of ${
+        backends.length + idle.length
+      } replicas in use`,
+    ),
+    ...idle.slice(0, TRACE_LIMITS.replicas).map(({ label, endpoint }) =>
+      unknown(
+        "address",
+        `not tried: ${label}, which gets no connections (${endpoint && readinessOf(endpoint.id)})`,
+      )
+    ),
+  ];
+}
+
 interface Pair {
   readonly from: End;
   readonly to: End;
+  /** The target as it was given. For a service, `to` is a replica if there is one. */
+  readonly asked: End;
   /** Number of workloads that have the source's name. */
   readonly sourceCount: number;
-  /** All that have the target's name on its network. */
+  /** All that have the target's name on its network, and last a virtual IP. */
   readonly replicas: readonly End[];
   /** The same on other networks. */
   readonly namesakes: readonly End[];
@@ -150,20 +182,20 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
   const on = (ends: readonly End[]) =>
     ends.filter((end) => end.network === network).sort((one, other) => rank(one) - rank(other));
   const [from, to] = [on(sources), on(targets)];
-  const replicas = to.length === 1 ? to : to.map(asReplica);
+  const asked = present(to[0], "The target");
+  const replicas = asked.virtual
+    ? [...on(asked.virtual.backends), asked]
+    : to.length === 1
+    ? to
+    : to.map(asReplica);
   return {
     from: present(from[0], "The source"),
     to: present(replicas[0], "The target"),
+    asked,
     sourceCount: from.length,
     replicas,
     namesakes: targets.filter((end) => end.network !== network),
   };
-}
-
-function asReplica(end: End): End {
-  const { label, endpoint } = end;
-  const own = endpoint?.name ?? label;
-  return { ...end, asked: label, label: own === label ? `${label} (${endpoint?.ip})` : own };
 }
 
 function outsideEnds(text: string, sources: readonly End[]): readonly End[] | TraceFinding {
@@ -210,8 +242,10 @@ function apart(sources: readonly End[], targets: readonly End[], world: TraceWor
 function withAddress(end: End, family: IpFamily): ProbeEnd | null {
   const { address, endpoint, network, kind } = end;
   if (address?.family === family) return { ...end, address };
-  if (endpoint === undefined || (kind !== "workload" && kind !== "host")) return null;
-  const ip = family === 4 ? endpoint.ip : ipv6AddressOf(network, endpoint.ip);
+  const own = kind === "workload" || kind === "host" ? endpoint?.ip : end.virtual?.terms.ip;
+  // Fixed addresses are of IPv4, and so their service has no other.
+  if (own === undefined || (family === 6 && end.virtual?.terms.addresses)) return null;
+  const ip = family === 4 ? own : ipv6AddressOf(network, own);
   return ip === undefined ? null : { ...end, address: IpAddress.parse(ip) };
 }
 
@@ -245,6 +279,8 @@ function describe(end: ProbeEnd, world: TraceWorld): string {
     }
     case "service":
       return `${address} is the address of a Service on ${network.name}`;
+    case "virtual":
+      return `${label} is ${address} on ${network.name}`;
     case "outside":
       return `${address} is outside`;
   }

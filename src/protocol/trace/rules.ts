@@ -26,6 +26,7 @@ export function judgeRules(plan: TracePlan): RulesVerdict {
   if (to.kind === "outside") return allowed("they do not govern the way out");
   const projected = world.rulesOf(network.id);
   if (projected === undefined) return allowed(`${network.name} is open`);
+  if (to.kind === "virtual") return allowed("they judge the connection to the replica");
   const parties = [partyOf(from), partyOf(to)] as const;
   const port = service.protocol === "icmp" ? null : service.port;
   const fitting = projected.rules

@@ -136,6 +136,7 @@ function stationsOf(plan: TracePlan, near: Side, far: Side): readonly Station[] 
   if (to.kind === "outside") return plain(near, "source", "gateway", "host");
   const start = plain(near, ...placesOf(from, "source"));
   const end = plain(far, ...placesOf(to, "target")).toReversed();
+  if (to.kind === "virtual") return [...start, ...plain(near, "network")];
   if (to.kind === "service") return [...start, ...plain(near, "network"), ...underlay(near)];
   if (near !== far) {
     const across = [...underlay(near), ...underlay(far).toReversed()];

@@ -1,5 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, ProjectedRules } from "../../model/mod.ts";
+import type { ReadinessOf } from "../mod.ts";
 
 /** An endpoint, as far as a trace needs it. */
 export type TraceEndpoint =
@@ -13,7 +14,7 @@ export type TraceEndpoint =
 export interface TraceNetwork extends
   Pick<
     ProjectedNetwork,
-    "id" | "name" | "subnet" | "subnet6" | "internal" | "routes" | "kubernetes"
+    "id" | "name" | "subnet" | "subnet6" | "internal" | "routes" | "kubernetes" | "services"
   > {
   /** All of them. */
   readonly endpoints: readonly TraceEndpoint[];
@@ -27,6 +28,8 @@ export interface TraceWorld {
   readonly onlyNodeId: Id | null;
   /** Undefined: the network is open. */
   rulesOf(networkId: Id): ProjectedRules | undefined;
+  /** Which endpoints of a network are not ready, and why. */
+  readinessOn(networkId: Id): ReadinessOf;
   /** What people call a host. */
   hostnameOf(nodeId: Id): string;
   /** Undefined: no such host is known. */

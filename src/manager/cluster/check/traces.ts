@@ -1,5 +1,6 @@
 import { type Id, newId, type Random } from "../../../base/mod.ts";
 import type {
+  AbsentEndpoint,
   Network,
   ProjectedRules,
   Trace,
@@ -7,7 +8,7 @@ import type {
   TraceSight,
   TraceTask,
 } from "../../../model/mod.ts";
-import { Level } from "../../../protocol/mod.ts";
+import { Level, readinessIn } from "../../../protocol/mod.ts";
 import {
   conductTrace,
   noSight,
@@ -31,6 +32,8 @@ export interface LeaderTracePorts {
   readonly state: ClusterState;
   /** Whether an order would reach the node. */
   readonly isReachable: (nodeId: Id) => boolean;
+  /** The endpoints of a network that are not ready. */
+  readonly absentOn: (networkId: Id) => readonly AbsentEndpoint[];
   readonly questions: HostQuestions;
 }
 
@@ -50,11 +53,12 @@ export function traceByHosts(request: TraceRequest, ports: LeaderTracePorts): Pr
   return conductTrace(request, { world: worldOf(ports), random, sourcePorts, ask });
 }
 
-function worldOf({ state, isReachable }: LeaderTracePorts): TraceWorld {
+function worldOf({ state, isReachable, absentOn }: LeaderTracePorts): TraceWorld {
   return {
     networks: [...state.networks.values()].map((network) => networkOf(state, network)),
     onlyNodeId: null,
     rulesOf: (networkId) => rulesOf(state, networkId),
+    readinessOn: (networkId) => readinessIn({ absent: absentOn(networkId) }),
     hostnameOf: (nodeId) => hostnameOf(state, nodeId),
     nodeIdOf: (name) =>
       [...state.nodes.values()].find(({ id, facts }) =>
@@ -74,6 +78,7 @@ function networkOf(state: ClusterState, network: Network): TraceNetwork {
     ...(subnet6 !== undefined && { subnet6 }),
     ...(kubernetes !== undefined && { kubernetes }),
     endpoints: state.endpointsOf(id),
+    services: state.services(id),
     routes: state.routes(id).map((route) => (
       { ...route, endpointId: state.endpointOfRoute(route)?.id ?? null }
     )),

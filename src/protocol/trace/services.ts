@@ -1,0 +1,42 @@
+/**
+ * A trace to a service goes to each replica that gets connections, and then to the virtual IP. The kernel chooses where the
+ * packets for that address go, so only the source's host watches them.
+ */
+import { bad, onManager, type TraceFinding, unknown } from "./finding.ts";
+import { serviceWords } from "./plan.ts";
+import type { TraceLeg } from "./way.ts";
+
+/** For a probe to a virtual IP that has left its source, and has no answer. */
+export function judgeVirtual(
+  { plan, sides: [{ hostname, sight }] }: TraceLeg,
+  back: TraceLeg,
+): TraceFinding {
+  const { network, to: { label, address, virtual }, service: { protocol, port } } = plan;
+  const remedy = onManager(`agent service ls ${network.name}`);
+  const failure = (cause: TraceFinding["cause"], text: string): TraceFinding => (
+    { cause, step: bad("service", text), summary: `${address} is ${label}, and ${text}.`, remedy }
+  );
+  if (sight.detail === undefined) {
+    return {
+      ...failure("route", `${hostname} runs a version without virtual IPs`),
+      remedy: undefined,
+    };
+  }
+  const ports = virtual?.terms.ports.map((one) => `${one.port}/${one.protocol}`) ?? [];
+  if (protocol !== "icmp" && !ports.includes(`${port}/${protocol}`)) {
+    return failure(
+      "listener",
+      `the service has no ${serviceWords(plan)}, only ${ports.join(", ")}`,
+    );
+  }
+  if (virtual?.backends.length === 0) return failure("listener", "no replica is ready");
+  if (back.last?.hasArrived) return failure("refused", `${serviceWords(plan)} is refused there`);
+  if (protocol !== "udp") return failure("unseen", "no answer comes from it");
+  return {
+    cause: "unseen",
+    step: unknown("service", "no answer, and no refusal"),
+    summary:
+      `No answer comes from ${label}, which UDP does not need. The trace does not see which replica gets the probe.`,
+    isUncertain: true,
+  };
+}
