@@ -4,6 +4,7 @@ import type { Attachment, HostStatus } from "../../../src/model/mod.ts";
 import { type ClusterHost, STATE_DIR, Workload } from "../../lab/cluster/cluster.ts";
 import { powerCycle } from "../../lab/cluster/power.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
+import { MARKER_HEX } from "../../lab/traffic/pinger.ts";
 
 /** The copy of the projection that outlasts a boot. */
 export const KEPT = `${STATE_DIR}/projection.json`;
@@ -74,3 +75,14 @@ export async function leaderKnowsAll(...hosts: readonly ClusterHost[]): Promise<
     );
   }
 }
+
+/** A namespace whose endpoint has its name. */
+export const addNamed = (host, name: string, network: string) =>
+  addNamespace(host, name, network, "--name", name);
+
+/** Waits until a marked ping to a name is answered. */
+export const reaches = (from, to: string) =>
+  waitFor(
+    `${from.name} to reach ${to}`,
+    async () => (await from.tries(`ping -c 1 -W 1 -p ${MARKER_HEX} ${to}`)).status === 0,
+  );
