@@ -23,6 +23,7 @@ export {
   PROJECTION_FILE,
   PROXY_FILE,
   readIfThere,
+  READINESS_FILE,
   removeIfEmpty,
   removeIfThere,
   removeUnlessMounted,

@@ -54,6 +54,9 @@ export const MEMBERSHIP_ENTRIES = [
   `${PROJECTION_FILE}.sealed.new`,
 ] as const;
 
+/** The file of the run directory with the workloads that are not ready. */
+export const READINESS_FILE = "readiness.json";
+
 /** The file of the run directory with the names of workloads. */
 export const NAMES_FILE = "names.json";
 
@@ -81,6 +84,7 @@ export const RUN_ENTRIES = [
   "boot.key",
   "journal",
   NAMES_FILE,
+  READINESS_FILE,
   PAIRINGS_FILE,
   PATHS_FILE,
   PEER_PLACES_FILE,

@@ -10,6 +10,7 @@ import type {
   WorkloadTrouble,
 } from "../../model/mod.ts";
 import { balancedAmong, formatServiceCheck, isReplicaOf } from "../../protocol/mod.ts";
+import { READINESS_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import {
   CHECK_MS,
@@ -38,7 +39,6 @@ export interface OwnReadinessOptions extends RunningCheckPorts {
   };
 }
 
-const READINESS_FILE = "readiness.json";
 /** How long a workload may fail its first checks before that needs a look. */
 const START_MS = 60_000;
 

@@ -144,7 +144,13 @@ export class HostCondition {
       pathRevision: pathRevision(),
       facts: facts(),
     });
-    return { ...report, nowMs: clock.nowMs(), credentials: renewal.credentials };
+    const unready = level() >= Level.services ? this.#options.unready?.() ?? [] : [];
+    return {
+      ...report,
+      ...(unready.length > 0 && { unready }),
+      nowMs: clock.nowMs(),
+      credentials: renewal.credentials,
+    };
   }
 
   /** The answer to a report may make the boot key usable or useless: the data plane must know both. */

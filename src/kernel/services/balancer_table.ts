@@ -114,7 +114,7 @@ export function balancerTable(
           { field: tcpFlags, hasAnyOf: TCP.rst },
           IS_REPLY,
           { field: ctMark, is: MAY_RETRY },
-          { field: { ...ctStatus, mask: conntrackStatus.seenReply }, is: 0 },
+          { field: { ...ctStatus, mask: conntrackStatus.assured }, is: 0 },
           "drop",
         ],
         [{ set: metaMark, to: 0 }, { field: iif, isNot: FRONT.index }, "accept"],

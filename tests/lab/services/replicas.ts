@@ -30,7 +30,7 @@ def datagrams():
 udp = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM); udp.bind(("", 53))
 tcp = socket.create_server(("", 80), family=socket.AF_INET6, dualstack_ipv6=True, backlog=512)
 threading.Thread(target=datagrams).start()
-print("ready", flush=True)
+os.write(1, b"ready")
 while True: threading.Thread(target=talk, args=tcp.accept()).start()
 `;
 

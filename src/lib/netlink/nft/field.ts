@@ -204,10 +204,11 @@ export const conntrackState = {
 export const conntrackDirection = { original: 0, reply: 1 } as const;
 
 /**
- * Bits of `ctStatus` (`IPS_…`). `confirmed`: a packet of the connection has passed all chains. `snat` and `dnat`: which of
+ * Bits of `ctStatus` (`IPS_…`). `assured`: the handshake is complete.
+ * `confirmed`: a packet of the connection has passed all chains. `snat` and `dnat`: which of
  * its addresses are translated.
  */
-export const conntrackStatus = { seenReply: 2, confirmed: 8, snat: 16, dnat: 32 } as const;
+export const conntrackStatus = { assured: 4, confirmed: 8, snat: 16, dnat: 32 } as const;
 
 /** The fields of one direction of a connection. */
 export interface ConntrackTuple {
