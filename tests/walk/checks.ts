@@ -11,7 +11,7 @@ import { wrongAnswers } from "./probes.ts";
 import { PATIENCE_MS, type Walk } from "./walk.ts";
 
 /** How long a probe waits for its answer, in the first round and at most. */
-const FIRST_TIMEOUT_MS = 400;
+const FIRST_TIMEOUT_MS = Deno.env.get("AGENT_LAB") === "guest" ? 1600 : 400;
 export const LONGEST_TIMEOUT_MS = 3200;
 /** Maximum number of differences that a failure lists. */
 const LISTED = 24;

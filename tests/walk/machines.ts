@@ -39,8 +39,10 @@ export async function setUpMachines(walk: Walk): Promise<ClusterHost[]> {
   );
   await Promise.all([router, lan].map((machine) => addPrograms(machine)));
   for (const host of [...model.hosts, router, lan]) {
+    // Its /etc is an overlay, which would show the files of the machine's own namespaces.
     await host.sh(`set -e; cp "${PROBE_SOURCE}" /etc/
       rm -f /etc/resolv.conf; echo nameserver ${ROUTER} >/etc/resolv.conf
+      rm -rf /etc/netns; mkdir /etc/netns
       mkdir -p /usr/local/bin; ln -sf "${AGENT}" /usr/local/bin/agent`);
     model.parties.push({ id: host.name, host, pid: await serve(walk, host, host.name) });
   }
