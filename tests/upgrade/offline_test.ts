@@ -1,7 +1,7 @@
 // needs: root vxlan nft by-name
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../src/protocol/mod.ts";
-import { addNamespace, alone, onDisk } from "../e2e/offline/scene.ts";
+import { addNamed, addNamespace, alone, onDisk, reaches } from "../e2e/offline/scene.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";
 import { powerCycle } from "../lab/cluster/power.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -42,5 +42,31 @@ Deno.test("a host works alone beside one of ab4493af, and goes back with a workl
       async () => (await endpoints()).some(({ name, ip }) => name === "scale" && ip === scale.ip),
     );
     assert.deepEqual((await pinger.stop()).lost, []);
+  });
+});
+
+Deno.test("a host of 648144cf tells and hears the names of spares, also after an upgrade without a leader", async () => {
+  const old = await releasedProgram("648144cf");
+  await withHosts(3, async (_lab, [manager, older, newer]) => {
+    const cluster = await MixedCluster.form([manager, older, newer], old, 1);
+    for (const host of [manager, newer]) await cluster.install(host, AGENT);
+    await waitFor("the level to rise", async () => await cluster.level() === OWN_LEVEL);
+    await manager.must("network", "create", "shop", "--spare", "2");
+    const endpoints = async () => (await manager.socket.get("/v1/networks/shop/endpoints")).items;
+    const [till, stock] = [
+      await addNamed(older, "till", "shop"),
+      await addNamed(newer, "stock", "shop"),
+    ];
+    await waitFor("the spares", async () => (await endpoints()).length === 6);
+    await onDisk([older, newer], ...(await endpoints()).map(({ id }) => id));
+    await manager.killAgent();
+    for (const round of [1, 2]) {
+      if (round === 2) await cluster.restart(older, AGENT);
+      await alone(older, newer);
+      await addNamed(older, `scale${round}`, "shop");
+      await addNamed(newer, `books${round}`, "shop");
+      await reaches(stock, `scale${round}`);
+      await reaches(till, `books${round}`);
+    }
   });
 });

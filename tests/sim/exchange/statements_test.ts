@@ -142,7 +142,13 @@ Deno.test("statements: a host behind a NAT does not move into its site", () => {
 Deno.test("statements: no recording brings a name or an address back", () => {
   const [shop, a, b] = offline();
   for (
-    const change of [() => a.start(), () => a.reboot("192.0.2.9"), () => a.start(), () => a.start()]
+    const change of [
+      () => a.start(),
+      () => a.reboot("192.0.2.9"),
+      () => a.restartAgent(),
+      () => a.start(),
+      () => a.start(),
+    ]
   ) {
     change();
     shop.run(8_000);
@@ -157,6 +163,18 @@ Deno.test("statements: no recording brings a name or an address back", () => {
       shop.run(100, () => shop.assertAgreement());
     }
   }
+});
+
+Deno.test("statements: a reboot gives no right back, also while the peer is silent", () => {
+  const shop = new Shop(1, 2);
+  const [a, b] = shop.hosts;
+  a.start();
+  shop.run(500);
+  shop.link();
+  a.isOn = false;
+  b.reboot();
+  shop.run(4_000);
+  assert.equal(b.sees(a).name, a.name);
 });
 
 Deno.test("statements: no member speaks for a different one, or takes its name", () => {

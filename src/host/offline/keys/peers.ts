@@ -47,7 +47,7 @@ export function exchangedKeysOf(projection: Projection): readonly ExchangedKeys[
     const { id, encryption } = transit;
     const byTunnel = ingressPeersOf(projection);
     const isSealed = ingress.some(({ isEncrypted }) => isEncrypted);
-    const plain = signersOf({ networks: networks.filter((one) => one.encryption === null) });
+    const plain = signersOf({ node, networks: networks.filter((one) => one.encryption === null) });
     const peers = encryption.holders.filter((one) =>
       reachOf(one)?.side === "far"
         ? byTunnel.has(one.nodeId) || plain.has(one.nodeId)

@@ -2,11 +2,12 @@
  * Puts into a projection which endpoints run, and under which names. A host gains no right by that: it speaks only of its own
  * endpoints, it could give the same names through the leader, and the leader's rules for names hold. All pure.
  */
-import { findOrdered, type Id } from "../../../base/mod.ts";
+import type { Id } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { isSamePort, reachIn, takenNames } from "../../../protocol/mod.ts";
 import type { PlaceUse, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../spares/spare.ts";
+import { signersOf } from "../statement/peers.ts";
 import { type HostStatements, statedUse } from "../statement/statement.ts";
 
 /** Null: the endpoint does not run. Undefined: it is as the leader says. */
@@ -27,7 +28,8 @@ export function withPlaces(
 ): Projection {
   if (own.size + spareNames.size + statements.size === 0) return projection;
   const reachOf = reachIn(projection);
-  const saidOn = ({ rules, signers = [] }: ProjectedNetwork, granted: ProjectedEndpoint) => {
+  const signers = spareNames.size > 0 ? signersOf(projection) : null;
+  const saidOn = ({ rules }: ProjectedNetwork, granted: ProjectedEndpoint) => {
     const { id, nodeId, isSpare = false } = granted;
     const places = statements.get(nodeId)?.places;
     // A host gives a spare a different name without waiting for other sites, so there the earlier one would keep its rights.
@@ -35,7 +37,7 @@ export function withPlaces(
       return undefined;
     }
     if (places) return statedUse(granted, places);
-    const isOlder = isSpare && findOrdered(signers, (one) => one.nodeId, nodeId) === null;
+    const isOlder = isSpare && signers?.has(nodeId) === false;
     return isOlder ? spareNames.get(nodeId)?.[id] : undefined;
   };
   const useOn = (network: ProjectedNetwork): UseOf => (granted) => {

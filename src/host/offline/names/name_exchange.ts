@@ -269,7 +269,7 @@ function namePeersOf(projection: Projection): ReadonlyMap<Id, NamePeer> {
         controlPort: port = DEFAULT_SETTINGS.controlPort,
       } = host;
       if (nodeId === projection.node.id || reachOf(host)?.side !== "near") continue;
-      if (signers.has(nodeId) && signers.has(projection.node.id)) continue;
+      if (signers.has(nodeId)) continue;
       const networkIds = [...peers.get(nodeId)?.networkIds ?? [], id];
       peers.set(nodeId, { nodeId, address, port, nodeKey, networkIds, isFar: false });
     }

@@ -13,22 +13,25 @@ export interface StatementPeer extends SigningPeer {
   readonly ownEndpoints: readonly (readonly ProjectedEndpoint[])[];
 }
 
-/** The nodes that sign statements. This host is among them. */
-export function signersOf({ networks }: Pick<Projection, "networks">): ReadonlySet<Id> {
-  return new Set(networks.flatMap(({ signers = [] }) => signers.map(({ nodeId }) => nodeId)));
+/** The nodes with which this host exchanges statements. None if it was upgraded without a leader: peers expect none of it. */
+export function signersOf(
+  { networks, node }: Pick<Projection, "networks" | "node">,
+): ReadonlySet<Id> {
+  const all = new Set(networks.flatMap(({ signers = [] }) => signers.map(({ nodeId }) => nodeId)));
+  return all.delete(node.id) ? all : new Set();
 }
 
 /** The peers by node. */
 export function statementPeersOf(projection: Projection): ReadonlyMap<Id, StatementPeer> {
   const peers = new Map<Id, StatementPeer>();
-  const reachOf = reachIn(projection);
+  const [reachOf, taking] = [reachIn(projection), signersOf(projection)];
   for (const { id, signers = [], endpoints } of projection.networks) {
     const byNode = Map.groupBy(endpoints, ({ nodeId }) => nodeId);
     for (const { nodeId, nodeKey, controlPort: port = DEFAULT_SETTINGS.controlPort } of signers) {
       const granted = byNode.get(nodeId) ?? [];
       const [first] = granted;
       const reach = first && reachOf(first);
-      if (nodeId === projection.node.id || !reach) continue;
+      if (!taking.has(nodeId) || !reach) continue;
       const before = peers.get(nodeId);
       peers.set(nodeId, {
         nodeId,
