@@ -6,6 +6,7 @@ import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { routeNotices } from "./route_notices.ts";
 import { ruleNotices } from "./rule_notices.ts";
+import { serviceNotices } from "./service_notices.ts";
 import { quicNotices, siteNotices } from "./site_notices.ts";
 import { upgradeNotices } from "./upgrade_notices.ts";
 import * as say from "./wording.ts";
@@ -34,6 +35,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* abilityNotices(observation);
   yield* portNotices(nodes);
   yield* routeNotices(observation);
+  yield* serviceNotices(observation);
   yield* ruleNotices(observation);
   yield* keyNotices(observation);
   yield* authorityNotices(observation);

@@ -7,6 +7,7 @@ import type {
   NodeView,
   RouteView,
   RuleCountsView,
+  ServiceView,
 } from "../protocol/schema/mod.ts";
 
 /** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
@@ -29,6 +30,8 @@ export interface Observation {
   readonly networks?: readonly NetworkView[] | undefined;
   /** The routes of all networks. */
   readonly routes?: readonly RouteView[] | undefined;
+  /** The services of all networks. */
+  readonly services?: readonly ServiceView[] | undefined;
   /** What the rules of some closed networks have counted. */
   readonly counts?: readonly RuleCountsView[] | undefined;
   /** Why the parts about the cluster could not be read, although the observer may read them. */

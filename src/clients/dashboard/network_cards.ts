@@ -1,6 +1,6 @@
 import { listed } from "../../health/mod.ts";
 import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
-import type { EndpointView, RouteView } from "../../protocol/schema/mod.ts";
+import type { EndpointView, RouteView, ServiceView } from "../../protocol/schema/mod.ts";
 import { cardRules } from "./rule_rows.ts";
 import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
 import type { EndpointRow, Excerpt, NetworkCard, Remark } from "./summary.ts";
@@ -10,6 +10,8 @@ import { compareNames, counted, excerptOf, formatCount, pastTime, someLabels } f
 const MAX_NETWORKS = 9;
 /** Maximum number of endpoints on a card among others, and on the only card. */
 const MAX_ENDPOINTS = { among: 6, alone: 50 };
+/** Maximum number of services on a card. */
+const MAX_SERVICE_REMARKS = 6;
 
 const DEFAULT_TRAITS = {
   allow: [],
@@ -58,6 +60,7 @@ export function networkCards(
         { rules: cardRules(network.view, network.rules, networks.length) }),
       remarks: [
         ...routeRemarks(routesTo.get(null) ?? []),
+        ...serviceRemarks(network.services),
         ...keyRemarks(network, hostnameOf, nowMs),
         ...checkRemarks(network, hostnameOf, nowMs),
       ],
@@ -129,6 +132,24 @@ function plainRoute({ prefix, kind }: RouteView): string {
 function* routeRemarks(closed: readonly RouteView[]): Iterable<Remark> {
   const prefixes = closed.filter(({ kind }) => kind !== "pods").map(({ prefix }) => prefix);
   if (prefixes.length > 0) yield { tone: "bad", text: `No endpoint routes ${listed(prefixes)}` };
+}
+
+/** Those that need a look first. */
+function* serviceRemarks(services: readonly ServiceView[]): Iterable<Remark> {
+  const remarks = services.map(({ name, ip, replicas, addresses }): Remark => {
+    const subject = `Service ${name} at ${ip}`;
+    if (addresses.length > 0) {
+      return { tone: "neutral", text: `${subject} leads to ${listed(addresses)}` };
+    }
+    const ready = replicas.filter(({ state }) => state === "ready").length;
+    const tone = ready === 0 ? "bad" : ready < replicas.length ? "warn" : "ok";
+    return { tone, text: `${subject}: ${ready} of ${counted(replicas.length, "replica")} ready` };
+  });
+  const urgency = ({ tone }: Remark): number => ["warn", "bad"].indexOf(tone);
+  yield* remarks.sort((a, b) => urgency(b) - urgency(a)).slice(0, MAX_SERVICE_REMARKS);
+  if (remarks.length > MAX_SERVICE_REMARKS) {
+    yield { tone: "neutral", text: `${counted(remarks.length, "service")} in all` };
+  }
 }
 
 function plainPort({ mode, protocol, hostAddress, hostPort, port }: PublishedPort): string {

@@ -5,6 +5,7 @@ import type {
   NetworkView,
   NodeView,
   RouteView,
+  ServiceView,
 } from "../../protocol/schema/mod.ts";
 import type { Sight } from "./lookout.ts";
 import { hasSites } from "./path_rows.ts";
@@ -51,6 +52,8 @@ export interface FoundNetwork {
   readonly members: ReadonlySet<Id>;
   /** Those that the search has found. */
   readonly endpoints: readonly EndpointView[];
+  /** All its services. */
+  readonly services: readonly ServiceView[];
   /** All its routes. */
   readonly routes: readonly RouteView[];
   /** Those for the port that is searched, if it has any; otherwise all. Undefined: they were not read. */
@@ -71,7 +74,7 @@ export interface SearchResult {
  * networks that have a rule for it, or have refused it.
  */
 export function find(
-  { nodes = [], networks = [], routes = [], details }: Sight,
+  { nodes = [], networks = [], services = [], routes = [], details }: Sight,
   search: string,
 ): SearchResult {
   const { endpoints = [], checks = [], rules = [] } = details ?? {};
@@ -100,6 +103,7 @@ export function find(
   for (const { nodeId, networkId } of endpoints.filter(isFound)) found.add(nodeId).add(networkId);
 
   const endpointsOf = Map.groupBy(endpoints, ({ networkId }) => networkId);
+  const servicesOf = Map.groupBy(services, ({ networkId }) => networkId);
   const routesOf = Map.groupBy(routes, ({ networkId }) => networkId);
   const checkOf = new Map(checks.map((check) => [check.networkId, check]));
   const hostnames = new Map(nodes.map(({ id, hostname }) => [id, hostname]));
@@ -116,6 +120,7 @@ export function find(
         check: checkOf.get(view.id),
         members,
         endpoints: all.filter(isFound),
+        services: servicesOf.get(view.id) ?? [],
         routes: routesOf.get(view.id) ?? [],
         rules: [...rulesOfPort, ...rules].find(({ counts }) => counts.networkId === view.id),
       };

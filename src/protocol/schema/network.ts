@@ -250,6 +250,10 @@ export const networkView = named(
       name.optional(),
       "The set of `agent apply` that has made it, and may prune it. Absent: none.",
     ],
+    serviceCount: [
+      wholeNumber.optional(),
+      "Number of its services. Absent: none, or this is no answer to a `GET`.",
+    ],
     routeCount: [
       wholeNumber.optional(),
       "Number of its routes. Absent: none, or this is no answer to a `GET`.",

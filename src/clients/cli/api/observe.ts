@@ -49,7 +49,14 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
     agent.networks(),
   ]);
   const hasRoutes = networks.some(({ routeCount }) => routeCount !== undefined);
-  return { cluster, nodes, networks, ...(hasRoutes && { routes: await agent.routes() }) };
+  const hasServices = networks.some(({ serviceCount }) => serviceCount !== undefined);
+  return {
+    cluster,
+    nodes,
+    networks,
+    ...(hasServices && { services: await agent.services() }),
+    ...(hasRoutes && { routes: await agent.routes() }),
+  };
 }
 
 async function observeManagers(

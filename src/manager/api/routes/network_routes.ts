@@ -282,10 +282,12 @@ function answerOf(network: Network, state: View["state"]): Answer<NetworkView> {
 
 function presentViewOf(network: Network, view: View): NetworkView {
   const routeCount = view.state.routeCount(network.id);
+  const serviceCount = view.state.services(network.id).length;
   const ruleCount = view.state.rules(network.id).length;
   return {
     ...liveViewOf(network, view),
     ...(routeCount > 0 && { routeCount }),
+    ...(serviceCount > 0 && { serviceCount }),
     ...(ruleCount > 0 && { ruleCount }),
   };
 }

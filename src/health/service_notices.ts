@@ -1,0 +1,42 @@
+/** Notices about services, with their words. A replica that fails is a fault of its own host. */
+import type { Notice, Observation } from "./notice.ts";
+import { listed } from "./wording.ts";
+
+/** For each network: one notice for its services without a ready replica, and one for its hosts that know no services. */
+export function* serviceNotices(
+  { services = [], networks = [], nodes = [] }: Observation,
+): Iterable<Notice> {
+  const servicesOf = Map.groupBy(services, ({ networkId }) => networkId);
+  for (const { id, name } of networks) {
+    const all = servicesOf.get(id) ?? [];
+    const down = all.filter(({ addresses, replicas }) =>
+      addresses.length === 0 && replicas.every(({ state }) => state !== "ready")
+    );
+    if (down.length > 0) {
+      const isRefusing = down.some(({ replicas }) => !replicas.some(({ isBackend }) => isBackend));
+      yield {
+        subject: "workloads",
+        tone: isRefusing ? "bad" : "warn",
+        title: `No replica of ${listed(down.map((one) => `${one.name}.${name}`))} is ready`,
+        text:
+          `${
+            isRefusing ? "Clients are refused" : "Clients get the replicas that were ready before"
+          }. ` +
+          "Start a workload with the service's name as its alias, or see why the others are out.",
+        command: `agent service ls ${name}`,
+      };
+    }
+    const ids = all[0]?.outdatedNodes ?? [];
+    if (ids.length === 0) continue;
+    const outdated = listed(
+      nodes.filter((node) => ids.includes(node.id)).map(({ hostname }) => hostname),
+    );
+    yield {
+      subject: "versions",
+      tone: "warn",
+      title: `The services of ${name} have no virtual IPs on ${outdated}`,
+      text:
+        `Clients there get the replicas' own addresses. Replicas there are not checked, and get nothing from a published port. Upgrade ${outdated}.`,
+    };
+  }
+}
