@@ -31,7 +31,9 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
       "nsenter -n -t $(docker inspect -f '{{.State.Pid}}' web) dig -b 127.0.0.1#5300 @127.0.0.11 +short";
     await host.killAgent();
     assert(await peer.reaches(WEB));
-    assert.equal(await host.sh(`${dig} web`), `${WEB}\n`, "dockerd answers alone");
+    const ask = () => host.sh(`${dig} +time=1 +tries=1 web`);
+    await assert.rejects(ask(), "at first, nothing answers in the agent's place");
+    assert.equal(await waitFor("dockerd to answer alone", ask), `${WEB}\n`);
     await host.sh("docker run --rm busybox true");
     await host.restartAgent();
     assert.equal(

@@ -1,6 +1,6 @@
 import { messageOf, RepeatingTask } from "../../base/mod.ts";
 import { SyscallError, systemClock, type Watcher } from "../../lib/sys/mod.ts";
-import { intercept, INTERCEPTION_PORT, type NameServer } from "../names/mod.ts";
+import { intercept, type Interception, INTERCEPTION_PORT, type NameServer } from "../names/mod.ts";
 import { DockerNames } from "./docker_names.ts";
 import type { ContainerResolvers } from "./host.ts";
 
@@ -20,7 +20,7 @@ const NOT_YET = ["ENOENT", "EINVAL", "EADDRNOTAVAIL"];
 
 interface Container {
   readonly sinceMs: number;
-  open: Disposable | null;
+  open: Interception | null;
   problem: string | null;
 }
 
@@ -53,6 +53,12 @@ export class DockerResolvers implements ContainerResolvers {
     void this.#opening.want();
     // For the notice of names that clash.
     if (paths.size > 0) void this.#names.refreshSeldom();
+  }
+
+  /** Stops answering. The containers' DNS queries wait some seconds for the next agent. */
+  suspend(): void {
+    for (const { open } of this.#containers.values()) open?.suspend();
+    this.#containers.clear();
   }
 
   /** Why it does not answer in some containers. */

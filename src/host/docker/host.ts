@@ -43,6 +43,8 @@ export interface DockerHost {
 export interface ContainerResolvers {
   /** Answers in the namespaces at these paths as soon as they exist, and in no others. */
   keep(paths: ReadonlySet<string>): void;
+  /** Stops answering in all of them, until the next agent does. */
+  suspend(): void;
   /** Why it does not answer in some of them, one line for each reason. */
   problems(): readonly string[];
 }

@@ -117,7 +117,7 @@ export class DockerPlugin {
   async close(): Promise<void> {
     for (const task of Object.values(this.#tasks)) task.close();
     await this.#server.shutdown();
-    this.#options.resolvers.keep(new Set());
+    this.#options.resolvers.suspend();
   }
 
   /** @param work resolves with the problems that it has found */

@@ -4,7 +4,7 @@
  *
  * ```
  * table ip agent_names {
- *   flags owner                      # it ends with the agent, and the runtime answers alone again
+ *   flags owner                      # it ends with the agent: see `holding.ts`
  *   chain output { type nat hook output priority -101
  *     ip daddr 127.0.0.11 meta mark != 0x35 udp dport 53 dnat to 127.0.0.12:61053
  *     ip daddr 127.0.0.11 meta mark != 0x35 tcp dport 53 dnat to 127.0.0.12:61053 }
@@ -18,6 +18,7 @@ import { type Bytes, IpAddress, socketAddress } from "../../base/mod.ts";
 import {
   Connection,
   deleteFlow,
+  deleteNftTable,
   dumpFlows,
   type NftRule,
   type NftTable,
@@ -33,6 +34,7 @@ import {
 } from "../../lib/sys/mod.ts";
 import { DNS_PORT } from "../../protocol/mod.ts";
 import { askByTcp, askByUdp, type Question } from "./ask_server.ts";
+import { HOLDING_TABLE, holdingTable } from "./holding.ts";
 import { serveDns } from "./name_service.ts";
 import type { NameServer } from "./server/name_server.ts";
 import type { RuntimeNames } from "./server/runtime_names.ts";
@@ -56,12 +58,18 @@ export interface Intercepted {
   readonly names: RuntimeNames;
 }
 
+/** Disposing it gives the container's DNS queries back to its runtime at once. */
+export interface Interception extends Disposable {
+  /** Ends it because the agent stops. Queries then wait for the next agent. */
+  suspend(): void;
+}
+
 /** Answers inside a container until it is disposed. It needs Linux 5.13. @throws {SyscallError | NetlinkError} */
 export function intercept(
   watcher: Watcher,
   server: NameServer,
   { path, servers, names }: Intercepted,
-): Disposable {
+): Interception {
   using stack = new DisposableStack();
   const namespace = stack.use(openNamespace(path));
   const from = { namespace, ip: "0.0.0.0", port: 0, mark: OWN_MARK };
@@ -73,7 +81,9 @@ export function intercept(
   stack.defer(serveDns(watcher, { namespace, ip: OWN_IP, port: INTERCEPTION_PORT }, answer));
   const connection = new Connection(openNetlinkSocket({ family: "netfilter", namespace }));
   stack.defer(() => connection.close());
-  connection.transact(replaceNftTable(tableFor(servers)));
+  connection.transact(
+    [tableFor(servers), holdingTable(servers, OWN_MARK)].flatMap(replaceNftTable),
+  );
   // A client that keeps its socket, as nginx does, would otherwise stay with the runtime after the agent's restart.
   const flows = connection.dump(
     dumpFlows({ family: 4, protocol: PROTOCOLS.udp, destinationPort: DNS_PORT }),
@@ -81,7 +91,18 @@ export function intercept(
   connection.batch(
     flows.filter(({ answeredBy }) => servers.includes(`${answeredBy}`)).map(deleteFlow),
   );
-  return stack.move();
+  const opened = stack.move();
+  return {
+    suspend: () => opened.dispose(),
+    [Symbol.dispose]: () => {
+      try {
+        connection.transact([deleteNftTable(HOLDING_TABLE)]);
+      } catch {
+        // The container has flushed its ruleset. Otherwise the table lets go by itself.
+      }
+      opened.dispose();
+    },
+  };
 }
 
 function tableFor(servers: readonly string[]): NftTable {

@@ -46,7 +46,7 @@ export {
 export type { Resolver } from "./server/upstream.ts";
 export type { RuntimeContainer, RuntimeNames } from "./server/runtime_names.ts";
 export { hostResolver, readResolverSettings } from "./host_resolver.ts";
-export { intercept, INTERCEPTION_PORT } from "./interception.ts";
+export { intercept, type Interception, INTERCEPTION_PORT } from "./interception.ts";
 export { LastingNames } from "./lasting_names.ts";
 export { nameFaults } from "./name_faults.ts";
 export { MachineNameService } from "./name_service.ts";

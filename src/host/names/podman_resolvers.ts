@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { messageOf, RepeatingTask } from "../../base/mod.ts";
 import { systemClock, type Watcher } from "../../lib/sys/mod.ts";
 import type { Attachment } from "../../model/mod.ts";
-import { intercept } from "./interception.ts";
+import { intercept, type Interception } from "./interception.ts";
 import { NETAVARK_DIRECTORY, type PodmanBridge, readBridges } from "./podman_bridges.ts";
 import type { NameServer } from "./server/name_server.ts";
 import type { RuntimeContainer } from "./server/runtime_names.ts";
@@ -25,7 +25,7 @@ interface Container {
   /** The name servers of its overlay networks. */
   servers: readonly string[];
   neighbours: readonly RuntimeContainer[];
-  open: { readonly servers: string; readonly interception: Disposable } | null;
+  open: { readonly servers: string; readonly interception: Interception } | null;
   problem: string | null;
 }
 
@@ -67,7 +67,7 @@ export class PodmanResolvers {
   /** Stops answering. */
   close(): void {
     this.#looks.close();
-    for (const { open } of this.#containers.values()) open?.interception[Symbol.dispose]();
+    for (const { open } of this.#containers.values()) open?.interception.suspend();
   }
 
   #look(): void {
