@@ -10,6 +10,7 @@ import {
 import { DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
+import { PeerWatch } from "../host/liveness/mod.ts";
 import {
   LimitWatch,
   MachineHost,
@@ -48,6 +49,7 @@ import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
 import { probeEncryption } from "../kernel/ipsec/mod.ts";
 import {
+  EchoPort,
   findPrefixUses,
   hostInterfaces,
   missingAddresses,
@@ -160,6 +162,7 @@ export async function startHost(
       // Before the report, which must not call a workload attached without saying that it starts.
       readiness.update();
       agent.overlayChanged(status);
+      peerWatch.update();
       podman.changed();
       kubernetes.changed();
     },
@@ -215,6 +218,13 @@ export async function startHost(
     workloads: () => agent.workloads,
     onChange: () => agent.readinessChanged(),
   });
+  const peerWatch: PeerWatch = new PeerWatch({
+    ...ports,
+    files: runFiles,
+    open: (name, onFrame) => new EchoPort(host, name, onFrame),
+    kernelFaults: () => overlay.status.faults,
+    agent: () => agent,
+  });
   const agent: HostAgent = new HostAgent({
     files,
     datagrams,
@@ -236,6 +246,7 @@ export async function startHost(
     findUses,
     replicaUse: (networkId, ip) => overlay.replicaUse(networkId, ip),
     unready: () => readiness.unready,
+    liveness: () => peerWatch.liveness,
     trace: (task) => tracer.obey(task),
     tapPort: (port, listener) => watcher.tapPort(port, listener),
     ipsec: () => ipsec.summary(agent.projection()),
@@ -249,6 +260,7 @@ export async function startHost(
     onRemoved: () => {
       logger.error("This node was removed from the cluster: its networks are taken down");
       farPaths.close();
+      peerWatch.close();
       kubernetes.remove();
       overlay.removeAll().then(([problem]) => {
         bootKeys.remove();
@@ -273,6 +285,7 @@ export async function startHost(
   agent.addFaults(() => resourceFaults(readResources(options)));
   agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
   agent.addFaults(() => readiness.faults());
+  agent.addFaults(() => peerWatch.faults());
   agent.addFaults(() => resolved.faults());
   agent.addFaults(() => farPaths.faults());
   agent.addFaults(() => publicCleartextFaults(agent.projection()));
@@ -310,6 +323,7 @@ export async function startHost(
       encryption.close();
       announcements.close();
       datagrams.close();
+      peerWatch.close();
       paths.close();
       farPaths.close();
       resolvConf.close();

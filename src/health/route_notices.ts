@@ -18,13 +18,44 @@ export function* routeNotices(
   for (const network of networks) {
     const all = routesOf.get(network.id) ?? [];
     // The prefix of a node without pods is only kept for it, and a silent node has a notice of its own.
-    const chosen = all.filter(({ kind }) => kind !== "pods");
+    const chosen = all.filter((route) => route.kind !== "pods" && !hasFailover(route));
+    for (const route of all.filter(hasFailover)) yield* routerNotices(route, network, nodeOf);
     for (const some of Map.groupBy(chosen, ({ nodeId, via }) => `${nodeId} ${via}`).values()) {
       const node = nodeOf.get(present(some[0], "A member of a group").nodeId);
       if (node !== undefined) yield* endpointNotices(some, network, node);
     }
     yield* podRangeNotices(network, all.filter(({ kind }) => kind === "pods"));
   }
+}
+
+function hasFailover(route: RouteView): boolean {
+  return route.standbys !== undefined &&
+    [route, ...route.standbys].some(({ state }) => state === "open");
+}
+
+function routerNotices(
+  route: RouteView,
+  { name }: NetworkView,
+  nodeOf: ReadonlyMap<string, NodeView>,
+): Notice[] {
+  return [route, ...route.standbys ?? []].flatMap(({ nodeId, via, state }): Notice[] => {
+    const node = nodeOf.get(nodeId);
+    if (node === undefined || (node.alive && state === "open")) return [];
+    const remedy = via === null
+      ? `Run \`agent host attach ${name}\` there.`
+      : `Start the workload ${via} there.`;
+    return [{
+      subject: "workloads",
+      tone: "warn",
+      title: `The router of ${route.prefix} on ${node.hostname} is ${
+        node.alive ? "missing" : "silent"
+      }`,
+      text: `${
+        node.alive ? remedy : "If the host runs, it still forwards."
+      } Hosts use one of the routers that answer.`,
+      command: `agent route ls ${name}`,
+    }];
+  });
 }
 
 function withheldNotices({ hostname, withheldNetworks }: NodeView): Notice[] {
@@ -50,7 +81,7 @@ function* endpointNotices(
       tone: "warn",
       title: `${name} reaches ${prefixes} through ${hostname}, which is silent`,
       text:
-        "If the host runs, its packets go on. No other host takes a route over: to move it, remove it and add it again.",
+        "If the host runs, its packets go on. Only a standby router takes a route over: add one with `agent route add --standby`.",
       command: `agent route ls ${name}`,
     };
   }

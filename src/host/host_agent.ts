@@ -231,7 +231,7 @@ export class HostAgent {
     void this.#reporter.send();
   }
 
-  /** A workload of this host has become ready, or is no longer. */
+  /** A workload of this host or a peer has become ready, or is no longer. */
   readinessChanged(): void {
     this.#desired.changed();
     void this.#reporter.send();

@@ -7,6 +7,7 @@ import type {
   ClosingPrefix,
   HostRate,
   NodeFacts,
+  PeerLiveness,
   PeerPath,
   PrefixUse,
   Projection,
@@ -88,6 +89,8 @@ export interface HostAgentOptions {
   readonly replicaUse?: (networkId: Id, ip: string) => Promise<ReplicaUse | null>;
   /** The own workloads that are not ready, as the same object until it changes; absent: none. */
   readonly unready?: () => readonly UnreadyWorkload[];
+  /** What the host knows of its peers by packets, as the same object until it changes; absent: nothing. */
+  readonly liveness?: () => PeerLiveness;
   /** Takes a step of a trace, as the leader has sent it; absent: the host does not answer. */
   readonly trace?: (task: unknown) => Promise<TraceSight>;
   /** By it the host answers the probes that prove its site. */

@@ -2,6 +2,7 @@ import { Cidr, findOrdered, type Id } from "../base/mod.ts";
 import type { LocalEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
 import {
   defaultMac,
+  failoverGroupsOf,
   FAR_PREFIX,
   farAddressOf,
   farMtuBytes,
@@ -93,10 +94,13 @@ function buildEndpoint(
   const endpoint = findOrdered(network.endpoints, ({ id }) => id, endpointId);
   if (endpoint?.nodeId !== here) return null;
   const name = endpoint.name ?? endpoint.aliases[0];
-  const behind = network.routes?.filter((route) => route.endpointId === endpointId) ?? [];
+  const behind =
+    network.routes?.filter((route) =>
+      (route.routers ?? [route]).some((one) => one.endpointId === endpointId)
+    ) ?? [];
   const toOthers = behind.length === 0
     ? allRoutes
-    : allRoutes.filter(({ via }) => via !== endpoint.ip);
+    : allRoutes.filter(({ prefix }) => !behind.some((own) => own.prefix === prefix));
   const { multicast } = network;
   // The host's own multicast belongs to its LAN.
   const routes = multicast === undefined || target.kind === "host"
@@ -157,6 +161,7 @@ function buildNetwork(
     nameServer: nameServerOf(network),
     ...projectedOptionsOf(network),
     ...(routed.length > 0 && { routed }),
+    ...(failoverGroupsOf(network).length > 0 && { answersEchoes: true }),
     ...(rules &&
       {
         rules: {

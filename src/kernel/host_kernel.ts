@@ -1,9 +1,11 @@
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
+import { ECHO_TABLE } from "./check/echo.ts";
 import { DropPart } from "./drop_part.ts";
 import { EndpointPart } from "./endpoint_part.ts";
 import type { FarSide } from "./far/mod.ts";
-import { PiecesPart } from "./filters/pieces.ts";
+import { PIECES_TABLE } from "./filters/pieces.ts";
+import { SandboxTablePart } from "./filters/sandbox_table.ts";
 import { GuardSupport } from "./filters/guard_support.ts";
 import { HostGateway } from "./gateway/mod.ts";
 import { FarMembersPart } from "./far_members_part.ts";
@@ -130,7 +132,8 @@ export class HostKernel {
       new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
       rules,
       services,
-      new PiecesPart(host, sandboxes, onChange),
+      new SandboxTablePart(PIECES_TABLE, host, sandboxes, onChange),
+      new SandboxTablePart(ECHO_TABLE, host, sandboxes, onChange),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
       new EndpointPart({
         host,

@@ -59,6 +59,8 @@ export type {
 export type { NameService } from "./name_part.ts";
 export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
+export type { EchoFrame, EchoKind } from "./check/echo.ts";
+export { EchoPort, type EchoSide } from "./check/echo_port.ts";
 export { pathDigest } from "./check/path_digest.ts";
 export { carriesPackets } from "./check/peer_routes.ts";
 export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";

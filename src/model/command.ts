@@ -13,7 +13,7 @@ import type {
 } from "./cluster.ts";
 import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
-import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
+import type { KubernetesRanges, NetworkRoute, NewNetworkRoute } from "./routes.ts";
 import type { DefaultAction, RuleTerms } from "./rules.ts";
 import type { ServiceCommands } from "./services.ts";
 import type { NodePlace } from "./sites.ts";
@@ -262,9 +262,11 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
   /** Rejected while the network has other endpoints than spares. Its routes and rules are deleted, too. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource`. */
-  readonly "route.add": TagCondition & Omit<NetworkRoute, "isPods">;
-  /** Rejected for the prefix of a node that has pods. */
-  readonly "route.delete": TagCondition & Pick<NetworkRoute, "networkId" | "prefix">;
+  readonly "route.add": TagCondition & NewNetworkRoute;
+  /** Rejected for the prefix of a node that has pods. With `nodeId`, only the router on that node goes. */
+  readonly "route.delete": TagCondition & Pick<NetworkRoute, "networkId" | "prefix"> & {
+    readonly nodeId?: Id;
+  };
   /** Changes the rules of a network in one step. A rule that it has already is no error. */
   readonly "rules.change": TagCondition & {
     readonly networkId: Id;

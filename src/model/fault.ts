@@ -58,8 +58,12 @@ export interface FaultArguments {
   "firewall-drops": "reason";
   /** The host's route to the prefix that is the subject overlaps a network, so the host leaves these addresses open. */
   "route-overlaps": never;
-  /** The host is the router of the LAN that is the subject, and has no route of its own to it. */
+  /** The host is the router of the LAN that is the subject, and has no route of its own to it, or no carrier there. */
   "lan-unreachable": never;
+  /** The host is a standby router of the prefix that is the subject, and has taken it over. */
+  "route-taken-over": "network";
+  /** On the network that is the subject, the kernel does not answer the echoes by which peers watch the host. */
+  "no-echo": "reason";
   /** The kernel has not loaded `br_netfilter`, so containers reach each other on the bridge that is the subject. */
   "bridge-unfiltered": never;
   /** The host has pods, and its kernel has not loaded `br_netfilter`. */

@@ -14,7 +14,18 @@ export interface NetworkRoute {
   readonly keepsSource?: boolean;
   /** True when it is the node's part of the network's pod range. */
   readonly isPods?: boolean;
+  /** The routers that take over, in their order. Each router is on a different node. Absent: none. */
+  readonly standbys?: readonly RouteTarget[];
 }
+
+/** A router that a person asks for. */
+export interface NewNetworkRoute extends Omit<NetworkRoute, "isPods" | "standbys"> {
+  /** True: it goes to the end of the standbys of a route that exists. */
+  readonly standby?: boolean;
+}
+
+/** One router of a route. */
+export type RouteTarget = Pick<NetworkRoute, "nodeId" | "via">;
 
 /** What makes a network the pod network of a Kubernetes cluster. */
 export interface KubernetesRanges {
@@ -25,9 +36,40 @@ export interface KubernetesRanges {
 }
 
 /** A route as the members of its network see it. */
-export interface ProjectedRoute extends Omit<NetworkRoute, "networkId" | "nodeId" | "via"> {
+export interface ProjectedRoute
+  extends Omit<NetworkRoute, "networkId" | "nodeId" | "via" | "standbys"> {
   /** One of the network's endpoints. Null: there is none now, so the prefix is closed. */
   readonly endpointId: Id | null;
+  /** All that may forward, the first one included. Each host chooses `endpointId` among them. Absent: it has no standby. */
+  readonly routers?: readonly ProjectedRouter[];
+}
+
+/** One of several routers of a prefix. */
+export interface ProjectedRouter {
+  /** Its host. */
+  readonly nodeId: Id;
+  /** Null: it has no endpoint now. */
+  readonly endpointId: Id | null;
+}
+
+/** A router has taken the place of one that failed. Hosts tell each other, and no manager keeps it. */
+export interface RouteTakeover {
+  /** Counts the takeovers of the route. The highest wins. */
+  readonly term: number;
+  /** The host of that router. */
+  readonly nodeId: Id;
+}
+
+/** What a host has found out about its peers by packets. */
+export interface PeerLiveness {
+  /** Hosts that answer no echoes, by network and node. */
+  readonly unreachable: ReadonlySet<string>;
+  /** The same for those that have never answered, and may only be too old for that. Empty while a leader judges them. */
+  readonly unheard: ReadonlySet<string>;
+  /** Routers that have lost their LAN or their workload, by prefix and node. */
+  readonly unfit: ReadonlySet<string>;
+  /** By prefix. */
+  readonly takeovers: ReadonlyMap<string, RouteTakeover>;
 }
 
 /** Ports of a host that the workloads of a network may use. */

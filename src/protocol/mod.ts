@@ -112,7 +112,21 @@ export {
   TRANSIT_NAME,
   type WayBetweenSites,
 } from "./sites.ts";
-export { DEFAULT_KUBERNETES_RANGES, isLan, MAX_ROUTES, podPrefixesOf } from "./routes.ts";
+export {
+  DEFAULT_KUBERNETES_RANGES,
+  hasTakenOver,
+  isLan,
+  MAX_ROUTES,
+  MAX_STANDBYS,
+  podPrefixesOf,
+  routersOf,
+} from "./routes.ts";
+export {
+  activeRouterOf,
+  failoverGroupsOf,
+  livenessKey,
+  workingRoutersOf,
+} from "./services/liveness.ts";
 export {
   CLIENT_PORTS,
   formatRule,

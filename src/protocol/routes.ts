@@ -1,9 +1,22 @@
 /** The rules of routes and pod ranges that managers and clients must agree on. */
 import { Cidr } from "../base/mod.ts";
-import type { KubernetesRanges, NetworkRoute } from "../model/mod.ts";
+import type { Fault, KubernetesRanges, NetworkRoute, RouteTarget } from "../model/mod.ts";
 
 /** Maximum number of routes, without those of pods. Each is in every workload of its network, and closed on every host. */
 export const MAX_ROUTES = { network: 256, cluster: 4096 } as const;
+
+/** Maximum number of standby routers of a route. Every host that uses the route watches each. */
+export const MAX_STANDBYS = 7;
+
+/** The first router of a route, and then its standbys. */
+export function routersOf({ nodeId, via, standbys = [] }: NetworkRoute): readonly RouteTarget[] {
+  return [{ nodeId, via }, ...standbys];
+}
+
+/** Whether a host says by these faults that it has taken a prefix over as a standby. */
+export function hasTakenOver(faults: readonly Fault[], prefix: string): boolean {
+  return faults.some(({ code, subject }) => code === "route-taken-over" && subject === prefix);
+}
 
 /** kubeadm's default for Services, and flannel's for pods. */
 export const DEFAULT_KUBERNETES_RANGES: KubernetesRanges = {

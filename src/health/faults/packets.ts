@@ -103,8 +103,32 @@ export const PACKET_FAULTS = {
       tone: "bad",
       title: `${host} routes ${subject}, but has no route to it`,
       text: "A default route does not count, so the prefix stays closed. " +
-        "Bring up the interface on that LAN, or add a route by the router that leads there.",
+        "Bring up the interface on that LAN and check its cable, or add a route by the router that leads there.",
       command: `${ssh}ip route add ${subject} via ROUTER`,
+    }),
+  },
+  "route-taken-over": {
+    notice: ({ host, subject, network }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The standby router on ${host} has taken ${subject} over`,
+      text:
+        "The route does not switch back by itself. Remove the router that should not be the active one with " +
+        `\`agent route rm ${network} ${subject} --node NODE\`, and add it again with --standby.`,
+      command: `agent route ls ${network}`,
+    }),
+  },
+  "no-echo": {
+    notice: ({ host, subject, reason, ssh }) => ({
+      subject: "kernel",
+      tone: "warn",
+      title: `The peers of ${host} on ${subject} cannot tell whether it is alive`,
+      text:
+        `${
+          sentence(reason)
+        } They avoid it as a router, and while they are offline they prefer other replicas. ` +
+        "Its kernel needs the module nft_fwd_netdev.",
+      command: `${ssh}modprobe nft_fwd_netdev`,
     }),
   },
   "no-ipv6": {

@@ -91,7 +91,12 @@ export class DesiredState {
   get merged(): MergedProjection | null {
     const leader = this.leader.value;
     if (leader === null) return null;
-    const own = { bootKey: this.#options.bootKeys.publicKey, move: this.peers.move, ...this.#own };
+    const own = {
+      bootKey: this.#options.bootKeys.publicKey,
+      move: this.peers.move,
+      liveness: this.#options.liveness?.(),
+      ...this.#own,
+    };
     const peers = this.peers.word;
     const from = [leader, ...Object.values(own), ...Object.values(peers)];
     return this.#merged.of(from, () => merge(leader, own, peers));

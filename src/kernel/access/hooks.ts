@@ -81,6 +81,7 @@ const ON_HOST = {
 export const HOOKS = {
   host: ON_HOST,
   network: {
+    echo: filter("ingress", FILTER),
     portSecurity: filter("ingress", FILTER),
     portMulticast: filter("ingress", FILTER + 1, "groups"),
     services: filter("prerouting", RAW),

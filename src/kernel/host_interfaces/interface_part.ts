@@ -4,6 +4,7 @@ import {
   deleteLink,
   dumpLinks,
   dumpRoutes,
+  findLinkAt,
   type Link,
   type Notification,
   RT_SCOPE_LINK,
@@ -72,12 +73,17 @@ export class HostInterfacePart implements KernelPart {
   #isDue = false;
   #surplus: readonly Step[] = [];
   #failure: string | null = null;
+  /** Names of the interfaces that lead to routed LANs. */
+  #lanLinks: ReadonlySet<string> = new Set();
   #faults: readonly KnownFault[] = [];
 
   constructor(options: HostInterfaceOptions) {
     this.#options = options;
     const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE];
-    this.#kept = new KeptNamespace(options, { groups, isNews });
+    this.#kept = new KeptNamespace(options, {
+      groups,
+      isNews: (one) => isNews(one, this.#lanLinks),
+    });
     this.arpTable = new HostTable({
       table: ARP_TABLE,
       title: "the filter of ARP for the host's interfaces",
@@ -255,7 +261,14 @@ export class HostInterfacePart implements KernelPart {
   }
 
   #findFaults(all: readonly DesiredInterface[]): readonly KnownFault[] {
-    const own = this.#options.subnets.guard?.own ?? [];
+    const { connection, subnets: { guard } } = this.#options;
+    const routes = guard?.own ?? [];
+    this.#lanLinks = new Set(
+      all.flatMap((link) => planLanWays(link, routes)).map((way) => way.interfaceName),
+    );
+    // An interface keeps its routes when its cable is pulled. A bridge of containers has no carrier while it is empty.
+    const plugged = [...this.#lanLinks].filter((name) => findLinkAt(connection, name)?.lowerUp);
+    const own = routes.filter((one) => one.isOfRuntime || plugged.includes(one.interfaceName));
     const unreached = all.flatMap((link) =>
       link.lans.filter((lan) => planLanWays({ ...link, lans: [lan] }, own).length === 0)
     );
@@ -277,8 +290,10 @@ function deleteInterface({ name, index }: Link): Step {
 }
 
 /** Each pod brings a link, and a router's routes change all the time. Neither is news. */
-function isNews(notification: Notification): boolean {
-  if (notification.kind === "link") return isHostInterface(notification.link);
+function isNews(notification: Notification, lanLinks: ReadonlySet<string>): boolean {
+  if (notification.kind === "link") {
+    return isHostInterface(notification.link) || lanLinks.has(notification.link.name);
+  }
   if (notification.kind !== "route") return notification.kind === "address";
   const { route, change } = notification;
   return isEndpointRoute(route) || change === "removed" && route.scope === RT_SCOPE_LINK;

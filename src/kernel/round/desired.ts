@@ -105,6 +105,8 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly far?: FarDevice;
   /** The prefixes of its routes, without those of pods. Absent: none. */
   readonly routed?: readonly string[];
+  /** Present when peers may watch this host, because endpoints of the network stand in for each other. */
+  readonly answersEchoes?: true;
 }
 
 /** The rules of a network, with all that a host needs to find the addresses of their ends. */

@@ -86,6 +86,7 @@ export {
   type FdbFilter,
   type FdbKey,
   type FdbTable,
+  getFdbIdleMs,
   type NewFdbEntry,
   replaceFdbEntry,
 } from "./rtnl/fdb.ts";

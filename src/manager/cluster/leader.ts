@@ -396,6 +396,7 @@ export class Leader implements LeaderControl {
   async trace(request: TraceRequest): Promise<Trace> {
     await this.#log.read();
     return await traceByHosts(request, {
+      hostFaults: (nodeId) => this.#presence.of(nodeId, true).hostFaults,
       absentOn: (networkId) => this.#absent.on(networkId).items,
       random: this.#options.random,
       state: this.#log.state,

@@ -172,7 +172,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "operator.delete": identified,
   "network.delete": identified,
   "route.add": withTag(newRoute),
-  "route.delete": withTag(object({ networkId: id, prefix: routePrefix }, {})),
+  "route.delete": withTag(object({ networkId: id, prefix: routePrefix }, { nodeId: id })),
   "rules.change": withTag(ruleChange),
   "service.set": withTag(newService),
   "service.delete": withTag(namedService),

@@ -269,11 +269,24 @@ export class StateConversation {
         const keeps = options.keep !== undefined && { keepsSource: options.keep === "yes" };
         return {
           kind: "route.add",
-          body: { networkId: id, prefix: words[1] ?? "", ...target, ...keeps },
+          body: {
+            networkId: id,
+            prefix: words[1] ?? "",
+            ...target,
+            ...keeps,
+            ...options.standby && { standby: true },
+          },
         };
       }
       case "unroute":
-        return { kind: "route.delete", body: { networkId: id, prefix: words[1] ?? "" } };
+        return {
+          kind: "route.delete",
+          body: {
+            networkId: id,
+            prefix: words[1] ?? "",
+            ...options.node && { nodeId: this.id(options.node) },
+          },
+        };
       case "rule":
       case "unrule": {
         const rule = this.#rule(words[1] ?? "", words[2] ?? "", options);

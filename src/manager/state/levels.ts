@@ -95,6 +95,9 @@ export const HOST_INTERFACE: Feature = { level: Level.routes, what: "A host's in
 /** A host that does not know routes would send the packets for their prefixes by its way out, in the clear. */
 export const ROUTES: Feature = { level: Level.routes, what: "A route" };
 
+/** Other hosts may be older: they use the first router that has an endpoint. */
+export const STANDBY_ROUTER: Feature = { level: Level.services, what: "A standby router" };
+
 const POD_RANGE: FeatureOf<Pick<Network, "kubernetes">> = {
   level: Level.routes,
   what: "A pod range",
@@ -191,8 +194,14 @@ const COMMAND_FEATURES: {
     { level: Level.services, what: "A specification of a network", isIn: () => true },
     ...OPTIONS,
   ],
-  "route.add": [TAG, { ...ROUTES, isIn: () => true }],
-  "route.delete": [TAG, { ...ROUTES, isIn: () => true }],
+  "route.add": [TAG, { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined }, {
+    ...ROUTES,
+    isIn: () => true,
+  }],
+  "route.delete": [TAG, { ...STANDBY_ROUTER, isIn: ({ nodeId }) => nodeId !== undefined }, {
+    ...ROUTES,
+    isIn: () => true,
+  }],
   "rules.change": [TAG, { level: Level.rules, what: "A rule", isIn: () => true }],
   "service.set": SERVICE,
   "service.delete": SERVICE,

@@ -30,7 +30,7 @@ import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
-import { ipv4Prefix, RouteTable } from "./routes/route_table.ts";
+import { ipv4Prefix, RouteTable, withoutRouter } from "./routes/route_table.ts";
 import { RuleTable } from "./rules/rule_table.ts";
 import { ServiceTable } from "./services/service_table.ts";
 
@@ -246,11 +246,15 @@ export class Tables {
     for (const prefix of hostPrefixes(node)) this.hostPrefixes.add(prefix, node.id);
   }
 
-  /** Removes a node that has no endpoints, and its routes. The caller releases its index. */
+  /** Removes a node that has no endpoints, and its routers. The caller releases its index. */
   deleteNode(node: Node): void {
     assert(this.nodeIndex(node.id).endpoints.size === 0, "a node goes after its endpoints");
     this.revoked.forget(this.revoked.ofNode(node.id));
-    for (const route of this.routes.ofNode(node.id)) this.deleteRoute(route);
+    for (const route of this.routes.ofNode(node.id)) {
+      const rest = withoutRouter(route, node.id);
+      if (rest === null) this.deleteRoute(route);
+      else this.putRoute(rest);
+    }
     this.#unindexNode(node);
     this.#freeHostPrefixes(node);
     this.nodes.delete(node.id);
@@ -348,7 +352,7 @@ export class Tables {
     this.keys.replace(network.id, network.keys, null);
   }
 
-  /** Adds a route, or replaces one that has the same prefix, network and node. */
+  /** Adds a route, or replaces one that has the same prefix and network. */
   putRoute(route: NetworkRoute): void {
     assert(this.nodes.has(route.nodeId), "a route has a node");
     this.networkIndex(route.networkId).projected = null;

@@ -20,9 +20,26 @@ export const routeRequest = named(
     ],
     nodeId: [reference.optional(), "The same, as answers name it."],
     keepsSource: [z.boolean().optional(), `${KEEPS_SOURCE} False by default.`],
+    standby: [
+      z.boolean().optional(),
+      "True: the prefix has a route, and this router is added to its standbys.",
+    ],
   }),
 );
 export type RouteRequest = z.output<typeof routeRequest>;
+
+const routerFields = {
+  nodeId: [id, "Host of its endpoint."],
+  via: [
+    endpointName.nullable(),
+    "Name of its endpoint on that host; null: the host's own interface.",
+  ],
+  endpointId: [id.nullable(), "Null while there is no such endpoint."],
+  state: [
+    z.enum(["open", "unattached", "closed"]),
+    "`closed`: it has no endpoint. `unattached`: its host has not reported an interface for the endpoint.",
+  ],
+} as const;
 
 export const routeView = named(
   "Route",
@@ -33,16 +50,16 @@ export const routeView = named(
       z.enum(["workload", "lan", "pods"]),
       "What it leads to: a workload, or through a host's own interface to a LAN or to the node's pods.",
     ],
-    nodeId: [id, "Host of its endpoint."],
-    via: [
-      endpointName.nullable(),
-      "Name of its endpoint on that host; null: the host's own interface.",
-    ],
+    ...routerFields,
     keepsSource: [z.boolean(), KEEPS_SOURCE],
-    endpointId: [id.nullable(), "Null while there is no such endpoint."],
-    state: [
-      z.enum(["open", "unattached", "closed"]),
-      "`closed`: it has no endpoint. `unattached`: its host has not reported an interface for the endpoint.",
+    standbys: [
+      z.array(
+        shape({
+          ...routerFields,
+          tookOver: [z.boolean(), "Whether its host reports that it has taken the route over."],
+        }),
+      ).optional(),
+      "The routers that take over when the one above fails, in their order. Absent: none.",
     ],
   }),
 );
@@ -62,4 +79,10 @@ export const routePage = shape({
   ],
 });
 
-export const routeQuery = shape({ prefix: [addressText, "That of the route: `192.168.7.0/24`."] });
+export const routeQuery = shape({
+  prefix: [addressText, "That of the route: `192.168.7.0/24`."],
+  node: [
+    reference.optional(),
+    "Id or hostname: only the router on that node goes, and the others move up.",
+  ],
+});

@@ -276,9 +276,11 @@ export class AgentClient extends ApiCaller {
   }
 
   /** `DELETE /v1/networks/{network}/routes` */
-  async deleteRoute(network: string, prefix: string): Promise<void> {
+  async deleteRoute(network: string, prefix: string, node?: string): Promise<void> {
+    const router = node === undefined ? "" : `&node=${encodeURIComponent(node)}`;
     await this.delete(
-      `/v1/networks/${encodeURIComponent(network)}/routes?prefix=${encodeURIComponent(prefix)}`,
+      `/v1/networks/${encodeURIComponent(network)}/routes?prefix=${encodeURIComponent(prefix)}` +
+        router,
     );
   }
 

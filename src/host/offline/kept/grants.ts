@@ -21,7 +21,10 @@ const NETWORK: Rows<ProjectedNetwork> = {
   internal: "urgent",
   unguardedNodes: "urgent",
   endpoints: endpointGrants,
-  routes: ({ routes = [] }) => routes.map(({ prefix, endpointId }) => `${prefix} ${endpointId}`),
+  routes: ({ routes = [] }) =>
+    routes.flatMap((route) =>
+      (route.routers ?? [route]).map(({ endpointId }) => `${route.prefix} ${endpointId}`)
+    ),
   services: ({ services = [] }) => services.map((one) => JSON.stringify(one)),
   // The epochs are in the row of the transit keys.
   encryption: "lazy",

@@ -1,11 +1,12 @@
 /** The leader grants, and each host says what it does with its grants. Pure. */
 import type { Id } from "../../../base/mod.ts";
-import type { AbsentEndpoint } from "../../../model/mod.ts";
+import type { AbsentEndpoint, PeerLiveness } from "../../../model/mod.ts";
 import type { LeaderProjection, MergedProjection, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../spares/spare.ts";
 import { type Statements, withStatements } from "../keys/statements.ts";
 import type { HostStatements } from "../statement/statement.ts";
 import { type OwnMove, withAddresses } from "./addresses.ts";
+import { withLiveness } from "./liveness.ts";
 import { withPlaces } from "./places.ts";
 import { withReadiness } from "./readiness.ts";
 
@@ -16,6 +17,8 @@ export interface OwnWord {
   readonly move: OwnMove | null;
   readonly uses: PlaceUses;
   readonly unready: readonly AbsentEndpoint[];
+  /** Absent: it watches no peers. */
+  readonly liveness?: PeerLiveness | undefined;
 }
 
 /** What peers have said, each by peer. */
@@ -29,6 +32,7 @@ export interface PeersWord {
 export function merge(leader: LeaderProjection, own: OwnWord, peers: PeersWord): MergedProjection {
   const named = withPlaces(leader, own.uses, peers.spareNames, peers.statements);
   const ready = withReadiness(named, own.unready, peers.statements);
-  const located = withAddresses(ready, own.move, peers.statements);
+  const watched = own.liveness ? withLiveness(ready, own.liveness) : ready;
+  const located = withAddresses(watched, own.move, peers.statements);
   return own.bootKey === null ? located : withStatements(located, peers.keys, own.bootKey);
 }

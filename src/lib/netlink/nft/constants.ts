@@ -235,3 +235,6 @@ export const NFTA_CT_TIMEOUT_L4PROTO = 2;
 export const NFTA_CT_TIMEOUT_DATA = 3;
 /** <linux/netfilter/nfnetlink_cttimeout.h>. */
 export const CTA_TIMEOUT_TCP_SYN_SENT = 1;
+
+// enum nft_fwd_attributes
+export const NFTA_FWD_SREG_DEV = 1;

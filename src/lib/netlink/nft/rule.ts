@@ -67,6 +67,8 @@ export type NftStatement =
   | { readonly jump: string }
   /** Leaves such a chain without a verdict. */
   | "return"
+  /** Sends the frame out by the interface with this ifindex: `fwd to`. Only in the family `netdev`. */
+  | { readonly sendBy: number }
   /** Drops the packet and tells its sender. */
   | { readonly reject: NftRejection }
   | NftVerdict;
@@ -97,6 +99,7 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     } else if ("dnat" in statement) writeNat(writer, c.NFT_NAT_DNAT, statement.dnat);
     else if ("snat" in statement) writeNat(writer, c.NFT_NAT_SNAT, statement.snat);
     else if ("jump" in statement) writeVerdict(writer, c.NFT_JUMP, statement.jump);
+    else if ("sendBy" in statement) writeSending(writer, statement.sendBy);
     else writeReject(writer, family, statement.reject);
   }
 }
@@ -198,6 +201,11 @@ function writeRandom(writer: AttributeWriter, limit: number): void {
       .u32be(c.NFTA_NG_MODULUS, limit)
       .u32be(c.NFTA_NG_TYPE, c.NFT_NG_RANDOM)
       .u32be(c.NFTA_NG_OFFSET, 0));
+}
+
+function writeSending(writer: AttributeWriter, index: number): void {
+  writeConstant(writer, c.NFT_REG_1, encodeValue("iface_index", index));
+  writeExpression(writer, "fwd", () => writer.u32be(c.NFTA_FWD_SREG_DEV, c.NFT_REG_1));
 }
 
 function writeVerdict(writer: AttributeWriter, code: number, chain?: string): void {

@@ -11,7 +11,7 @@ import {
   NLM_F_REQUEST,
 } from "../constants.ts";
 import type { Message } from "../message.ts";
-import type { ComparableDump, Request } from "../request.ts";
+import type { ComparableDump, Query, Request } from "../request.ts";
 import { checkIfindex } from "./check.ts";
 import * as c from "./constants.ts";
 import { blankUse, decodeNdmsg, encodeNdmsg, NDMSG_BYTES } from "./ndmsg.ts";
@@ -146,6 +146,26 @@ export function dumpFdb(filter: FdbFilter = {}): ComparableDump<FdbEntry> {
     payload: writer.finish(),
     decode: decodeFdbEntry,
     blank: blankUse,
+  };
+}
+
+/** Asks how long ago a bridge has used or made an entry; `ENOENT` when there is none. Since Linux 5.0. */
+export function getFdbIdleMs(key: FdbKey): Query<number> {
+  return {
+    answer: "one",
+    describe: () => `get ${describeEntry(key)}`,
+    type: c.RTM_GETNEIGH,
+    flags: NLM_F_REQUEST,
+    payload: encodeEntry(key, 0),
+    decode: ({ payload }) => {
+      for (const reader = new AttributeReader(payload, NDMSG_BYTES); reader.next();) {
+        if (reader.type !== c.NDA_CACHEINFO || reader.length < 8) continue;
+        // `ndm_used` is the second word of `struct nda_cacheinfo`, in hundredths of a second.
+        const { buffer, byteOffset } = reader.bytes();
+        return 10 * new DataView(buffer, byteOffset).getUint32(4, true);
+      }
+      return Infinity;
+    },
   };
 }
 

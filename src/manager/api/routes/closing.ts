@@ -40,10 +40,14 @@ export function closingOf(
 
 /** What a route is to a host that is on its network. */
 export function closingRoute(
-  { prefix, nodeId, via }: Pick<NetworkRoute, "prefix" | "nodeId" | "via">,
+  { prefix, nodeId, via, standbys = [] }: Pick<
+    NetworkRoute,
+    "prefix" | "nodeId" | "via" | "standbys"
+  >,
   hostId: Id,
 ): ClosingPrefix {
-  return { prefix, role: via === null && nodeId === hostId ? "own-lan" : "route" };
+  const isRouter = nodeId === hostId || standbys.some((one) => one.nodeId === hostId);
+  return { prefix, role: via === null && isRouter ? "own-lan" : "route" };
 }
 
 /**

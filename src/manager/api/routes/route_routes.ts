@@ -1,6 +1,6 @@
 import type { Command, NetworkRoute } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
-import { isLan } from "../../../protocol/mod.ts";
+import { hasTakenOver, isLan } from "../../../protocol/mod.ts";
 import type { Page, RouteView } from "../../../protocol/schema/mod.ts";
 import { nothing } from "../../../protocol/schema/parts.ts";
 import { closingQuery } from "../../../protocol/schema/prefix_uses.ts";
@@ -48,7 +48,7 @@ const addRoute = clusterRoute({
   query: closingQuery,
   reply: routeView,
   handle: async (call) => {
-    const { prefix, via = null, node: host = call.body.nodeId, keepsSource } = call.body;
+    const { prefix, via = null, node: host = call.body.nodeId, keepsSource, standby } = call.body;
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const network = found.must(found.network(call.param, IN_PATH).object);
@@ -70,6 +70,7 @@ const addRoute = clusterRoute({
         prefix,
         ...target,
         ...(keepsSource && { keepsSource }),
+        ...(standby && { standby }),
         ...found.tagAsked(),
       },
     };
@@ -134,20 +135,24 @@ const deleteRoute = clusterRoute({
   method: "DELETE",
   path: "/v1/networks/{network}/routes",
   operationId: "deleteRoute",
-  summary: "Delete a route, or free the prefix of a node that has no pods any more",
+  summary:
+    "Delete a route or one of its routers, or free the prefix of a node that has no pods any more",
   access: "operator",
   status: 204,
   conditional: "if-match",
-  problems: ["not-found", "in-use", "revision-mismatch", "upgrade-needed"],
+  problems: ["not-found", "in-use", "subnet-in-use-on-host", "revision-mismatch", "upgrade-needed"],
   body: nothing,
   query: routeQuery,
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
     const { id } = found.network(call.param, IN_PATH);
+    const { prefix, node } = call.query;
+    const router = node !== undefined &&
+      { nodeId: found.must(found.node(node, { field: "node" }).object).id };
     await submit(call, {
       kind: "route.delete",
-      body: { networkId: id, prefix: call.query.prefix, ...found.tagAsked() },
+      body: { networkId: id, prefix, ...router, ...found.tagAsked() },
     }, { found, fieldOf: () => null });
     return { body: undefined };
   },
@@ -181,16 +186,32 @@ function pageOfRoutes(
 }
 
 function viewOf(view: View, route: NetworkRoute): RouteView {
-  const { prefix, networkId, nodeId, via, keepsSource = false, isPods = false } = route;
-  const endpointId = view.state.endpointOfRoute(route)?.id ?? null;
-  const isAttached = endpointId !== null && view.liveness(nodeId).attached.has(endpointId);
+  const { prefix, networkId, keepsSource = false, isPods = false } = route;
+  const standbys = route.standbys?.map((one) => {
+    const { alive, hostFaults } = view.liveness(one.nodeId);
+    const tookOver = alive && hasTakenOver(hostFaults, prefix);
+    return { ...routerViewOf(view, { ...route, ...one }), tookOver };
+  });
   return {
     prefix,
     networkId,
     kind: isPods ? "pods" : isLan(route) ? "lan" : "workload",
+    ...routerViewOf(view, route),
+    keepsSource,
+    ...(standbys && { standbys }),
+  };
+}
+
+function routerViewOf(
+  view: View,
+  route: NetworkRoute,
+): Pick<RouteView, "nodeId" | "via" | "endpointId" | "state"> {
+  const { nodeId, via } = route;
+  const endpointId = view.state.endpointOfRoute(route)?.id ?? null;
+  const isAttached = endpointId !== null && view.liveness(nodeId).attached.has(endpointId);
+  return {
     nodeId,
     via,
-    keepsSource,
     endpointId,
     state: endpointId === null ? "closed" : isAttached ? "open" : "unattached",
   };

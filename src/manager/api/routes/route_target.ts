@@ -1,6 +1,7 @@
 import { isEndpointName, quote } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkRoute, Node } from "../../../model/mod.ts";
 import { ApiProblem } from "../../../protocol/http/mod.ts";
+import { routersOf } from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
 
 /** Maximum number of endpoints that a refusal names. */
@@ -31,8 +32,9 @@ export function findRouteTarget(
   const named = text.startsWith("host:") ? state.nodeByName(text.slice("host:".length)) : undefined;
   if (named !== undefined && isOnNode(named.id)) return { nodeId: named.id, via: null };
   // A repeated request means what it meant at first, even while the workload is gone.
-  const same = state.routes(network.id).find((one) => one.prefix === prefix && one.via === text);
-  if (same !== undefined && isOnNode(same.nodeId)) return { nodeId: same.nodeId, via: same.via };
+  const same = state.routes(network.id).filter((one) => one.prefix === prefix).flatMap(routersOf)
+    .find((one) => one.via === text && isOnNode(one.nodeId));
+  if (same !== undefined) return same;
 
   const fitting = state.endpointsOf(network.id).filter(({ id, ip, name, aliases, nodeId }) =>
     isOnNode(nodeId) && [id, ip, name, ...aliases].includes(text)

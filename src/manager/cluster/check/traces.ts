@@ -1,6 +1,7 @@
 import { type Id, newId, type Random } from "../../../base/mod.ts";
 import type {
   AbsentEndpoint,
+  Fault,
   Network,
   ProjectedRules,
   Trace,
@@ -8,7 +9,7 @@ import type {
   TraceSight,
   TraceTask,
 } from "../../../model/mod.ts";
-import { Level, readinessIn } from "../../../protocol/mod.ts";
+import { hasTakenOver, Level, readinessIn } from "../../../protocol/mod.ts";
 import {
   conductTrace,
   noSight,
@@ -34,6 +35,7 @@ export interface LeaderTracePorts {
   readonly isReachable: (nodeId: Id) => boolean;
   /** The endpoints of a network that are not ready. */
   readonly absentOn: (networkId: Id) => readonly AbsentEndpoint[];
+  readonly hostFaults: (nodeId: Id) => readonly Fault[];
   readonly questions: HostQuestions;
 }
 
@@ -53,9 +55,10 @@ export function traceByHosts(request: TraceRequest, ports: LeaderTracePorts): Pr
   return conductTrace(request, { world: worldOf(ports), random, sourcePorts, ask });
 }
 
-function worldOf({ state, isReachable, absentOn }: LeaderTracePorts): TraceWorld {
+function worldOf(ports: LeaderTracePorts): TraceWorld {
+  const { state, isReachable, absentOn } = ports;
   return {
-    networks: [...state.networks.values()].map((network) => networkOf(state, network)),
+    networks: [...state.networks.values()].map((network) => networkOf(ports, network)),
     onlyNodeId: null,
     rulesOf: (networkId) => rulesOf(state, networkId),
     readinessOn: (networkId) => readinessIn({ absent: absentOn(networkId) }),
@@ -68,7 +71,10 @@ function worldOf({ state, isReachable, absentOn }: LeaderTracePorts): TraceWorld
   };
 }
 
-function networkOf(state: ClusterState, network: Network): TraceNetwork {
+function networkOf(
+  { state, isReachable, hostFaults }: LeaderTracePorts,
+  network: Network,
+): TraceNetwork {
   const { id, name, subnet, subnet6, internal, kubernetes } = network;
   return {
     id,
@@ -79,9 +85,12 @@ function networkOf(state: ClusterState, network: Network): TraceNetwork {
     ...(kubernetes !== undefined && { kubernetes }),
     endpoints: state.endpointsOf(id),
     services: state.services(id),
-    routes: state.routes(id).map((route) => (
-      { ...route, endpointId: state.endpointOfRoute(route)?.id ?? null }
-    )),
+    routes: state.routes(id).map((route) => {
+      const standby = route.standbys?.find(({ nodeId }) =>
+        isReachable(nodeId) && hasTakenOver(hostFaults(nodeId), route.prefix)
+      );
+      return { ...route, endpointId: state.endpointOfRoute({ ...route, ...standby })?.id ?? null };
+    }),
   };
 }
 

@@ -211,6 +211,7 @@ function showRoute(tables: Tables, { prefix }: { readonly prefix: string }): Sho
     network: tables.networks.get(route.networkId)?.name,
     node: hostnames(tables, [route.nodeId]),
     via: route.via,
+    standbys: route.standbys && hostnames(tables, route.standbys.map(({ nodeId }) => nodeId)),
     source: isLan(route) ? (route.keepsSource ? "kept" : "translated") : null,
     isPods: route.isPods,
   };

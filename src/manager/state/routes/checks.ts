@@ -1,6 +1,7 @@
 /** The checks of routes and of Kubernetes' ranges that need no state. */
-import type { KubernetesRanges, NetworkRoute } from "../../../model/mod.ts";
-import { type Check, flag, nullable, object } from "../check.ts";
+import type { KubernetesRanges, NetworkRoute, NewNetworkRoute } from "../../../model/mod.ts";
+import { MAX_STANDBYS } from "../../../protocol/mod.ts";
+import { array, type Check, flag, nullable, object } from "../check.ts";
 import { subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
 import { endpointName, id } from "../validate.ts";
@@ -19,13 +20,21 @@ export const routePrefix: Check<string> = (value, at) => {
   return subnet(8, 32)(value, at);
 };
 
-const fields = { networkId: id, prefix: routePrefix, nodeId: id, via: nullable(endpointName) };
+const target = { nodeId: id, via: nullable(endpointName) };
+const fields = { networkId: id, prefix: routePrefix, ...target };
 
 /** A route that a person asks for. Only `apply` makes those of pods. */
-export const newRoute: Check<Omit<NetworkRoute, "isPods">> = object(fields, { keepsSource: flag });
+export const newRoute: Check<NewNetworkRoute> = object(fields, {
+  keepsSource: flag,
+  standby: flag,
+});
 
 /** A route in a snapshot. */
-export const savedRoute: Check<NetworkRoute> = object(fields, { keepsSource: flag, isPods: flag });
+export const savedRoute: Check<NetworkRoute> = object(fields, {
+  keepsSource: flag,
+  isPods: flag,
+  standbys: array(object(target, {}), 1, MAX_STANDBYS),
+});
 
 /** The ranges of a pod network. The smallest pod range has four prefixes of 13 pods each. */
 export const kubernetesRanges: Check<KubernetesRanges> = object({

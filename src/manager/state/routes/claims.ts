@@ -7,7 +7,7 @@
  */
 import { Cidr, hostOf, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute, Node } from "../../../model/mod.ts";
-import { isLan, scopeOf, siteOf } from "../../../protocol/mod.ts";
+import { isLan, routersOf, scopeOf, siteOf } from "../../../protocol/mod.ts";
 import { isInside } from "../networks/ipam.ts";
 import { requireOutsideSubnets6 } from "../networks/ipv6.ts";
 import { formatIpv4Prefix, type Ipv4Prefix } from "../networks/prefix_index.ts";
@@ -66,25 +66,28 @@ export function requirePoolFree(tables: Tables, pool: string, field: string): vo
 /**
  * Checks that no member has an address in a prefix, but for those that may stand in a LAN.
  *
- * @param router the host whose own interface routes the prefix; null: it is no LAN
+ * @param routers the hosts whose own interfaces route the prefix; none: it is no LAN
  * @throws {Rejected} naming the member
  */
 export function requireNoHostsIn(
   tables: Tables,
   prefix: string,
-  router: Placed | null,
+  routers: readonly Placed[],
   field: string,
 ): void {
   const range = ipv4Prefix(prefix);
   const [first] = [...tables.nodes.values()].flatMap((node) =>
-    addressesIn(node, range).filter((own) => !mayStandIn(tables, router, node, own)).map((own) => ({
+    addressesIn(node, range).filter((own) => !mayStandIn(tables, routers, node, own)).map((
+      own,
+    ) => ({
       node,
       own,
     }))
   ).sort((left, right) => left.node.index - right.node.index);
   if (first === undefined) return;
   const { node, own } = first;
-  const rule = router === null || own.isPublic
+  const [router] = routers;
+  const rule = router === undefined || own.isPublic
     ? "choose a prefix without it"
     : tables.sites.areSeveral
     ? `only hosts of its own site may stand in a LAN that ${router.facts.hostname} routes`
@@ -114,7 +117,7 @@ export function requireOutsideRoutes(tables: Tables, node: Placed, field: string
     const claim = claimOn(tables, ipv4Prefix(`${own.address}/32`));
     if (claim === null || claim.kind === "subnet") continue;
     const route = claim.kind === "route" ? tables.routes.get(claim.prefix) : undefined;
-    if (route !== undefined && mayStandIn(tables, routerOf(tables, route), node, own)) continue;
+    if (route !== undefined && mayStandIn(tables, lanRoutersOf(tables, route), node, own)) continue;
     const remedy = route === undefined
       ? ""
       : `, or remove the route: agent route rm ${claim.network.name} ${claim.prefix}`;
@@ -129,14 +132,17 @@ export function requireOutsideRoutes(tables: Tables, node: Placed, field: string
     );
   }
   if (!isMoved) return;
-  for (const { prefix } of tables.routes.ofNode(node.id).filter(isLan)) {
-    requireNoHostsIn(tables, prefix, node, field);
+  for (const route of tables.routes.ofNode(node.id).filter(isLan)) {
+    const others = lanRoutersOf(tables, route).filter(({ id }) => id !== node.id);
+    requireNoHostsIn(tables, route.prefix, [node, ...others], field);
   }
 }
 
-/** The host that routes a LAN; null for any other route. */
-export function routerOf(tables: Tables, route: NetworkRoute): Node | null {
-  return isLan(route) ? present(tables.nodes.get(route.nodeId), "The node of a route") : null;
+/** The hosts that route a LAN; none for any other route. */
+export function lanRoutersOf(tables: Tables, route: NetworkRoute): readonly Node[] {
+  return (isLan(route) ? routersOf(route) : []).map(({ nodeId }) =>
+    present(tables.nodes.get(nodeId), "The node of a route")
+  );
 }
 
 /** Whether two prefixes have an address in common. */
@@ -146,12 +152,14 @@ export function overlap(left: string, right: string): boolean {
 
 function mayStandIn(
   tables: Tables,
-  router: Placed | null,
+  routers: readonly Placed[],
   node: Placed,
   own: HostAddress,
 ): boolean {
-  if (router === null || own.isPublic) return false;
-  return node.id === router.id || (tables.sites.areSeveral && siteOf(node) === siteOf(router));
+  return !own.isPublic &&
+    routers.some((router) =>
+      node.id === router.id || (tables.sites.areSeveral && siteOf(node) === siteOf(router))
+    );
 }
 
 function addressesIn(node: Placed, range: Ipv4Prefix): HostAddress[] {

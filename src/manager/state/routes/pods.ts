@@ -34,7 +34,7 @@ export function requireFreeRanges(tables: Tables, ranges: KubernetesRanges, subn
     if (overlap(ranges[key], subnet)) {
       rejectValue(field, `${ranges[key]} overlaps the network's own subnet ${subnet}`);
     }
-    requireNoHostsIn(tables, ranges[key], null, field);
+    requireNoHostsIn(tables, ranges[key], [], field);
     requireFreeOnHosts(tables, ranges[key], field);
   }
 }

@@ -1,10 +1,20 @@
 import { Cidr, type Id } from "../../../base/mod.ts";
 import type { NetworkRoute } from "../../../model/mod.ts";
+import { routersOf } from "../../../protocol/mod.ts";
 import { type Ipv4Prefix, toIpv4Prefix } from "../networks/prefix_index.ts";
 
 /** Numbers of an IPv4 prefix in canonical text. */
 export function ipv4Prefix(text: string): Ipv4Prefix {
   return toIpv4Prefix(Cidr.parse(text));
+}
+
+/** A route without its router on this node: the others move up. Null: none is left. */
+export function withoutRouter(route: NetworkRoute, nodeId: Id): NetworkRoute | null {
+  const [first, ...standbys] = routersOf(route).filter((one) => one.nodeId !== nodeId);
+  const { standbys: _, ...rest } = route;
+  return first === undefined
+    ? null
+    : { ...rest, ...first, ...(standbys.length > 0 && { standbys }) };
 }
 
 /** The routes of all networks. No two overlap, so a prefix identifies its route. */
@@ -43,13 +53,15 @@ export class RouteTable {
     return ascending(this.#byNetwork.get(networkId));
   }
 
-  /** Ascending. */
+  /** Those with any router on the node, ascending. */
   ofNode(nodeId: Id): NetworkRoute[] {
     return ascending(this.#byNode.get(nodeId));
   }
 
-  /** Adds a route, or replaces one that has the same prefix, network and node. */
+  /** Adds a route, or replaces one that has the same prefix and network. */
   put(route: NetworkRoute): void {
+    const before = this.#byPrefix.get(route.prefix);
+    if (before !== undefined) this.#ungroup(before);
     this.#byPrefix.set(route.prefix, route);
     const { start } = ipv4Prefix(route.prefix);
     for (const [groups, id] of this.#groupsOf(route)) {
@@ -59,6 +71,10 @@ export class RouteTable {
 
   delete(route: NetworkRoute): void {
     this.#byPrefix.delete(route.prefix);
+    this.#ungroup(route);
+  }
+
+  #ungroup(route: NetworkRoute): void {
     const { start } = ipv4Prefix(route.prefix);
     for (const [groups, id] of this.#groupsOf(route)) {
       groups.get(id)?.delete(start);
@@ -66,8 +82,11 @@ export class RouteTable {
     }
   }
 
-  #groupsOf({ networkId, nodeId }: NetworkRoute) {
-    return [[this.#byNetwork, networkId], [this.#byNode, nodeId]] as const;
+  #groupsOf(route: NetworkRoute) {
+    return [
+      [this.#byNetwork, route.networkId],
+      ...routersOf(route).map(({ nodeId }) => [this.#byNode, nodeId] as const),
+    ] as const;
   }
 }
 

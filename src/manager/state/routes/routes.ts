@@ -8,9 +8,13 @@ import { requireFreeOnHosts } from "../networks/free_subnets.ts";
 import { hostsOn } from "../nodes/sites.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
-import { requireNoHostsIn, requireOutsidePool, requireUnclaimed, routerOf } from "./claims.ts";
+import { lanRoutersOf, requireNoHostsIn, requireOutsidePool, requireUnclaimed } from "./claims.ts";
+import { withRouterRemoved, withStandby } from "./standbys.ts";
 
-export const addRoute: Decide<"route.add"> = (tables, { keepsSource = false, ...body }) => {
+export const addRoute: Decide<"route.add"> = (
+  tables,
+  { keepsSource = false, standby = false, ...body },
+) => {
   const route: NetworkRoute = { ...body, ...(keepsSource && { keepsSource }) };
   const network = findNetwork(tables, route);
   const node = requireAllowed(tables, network, route.nodeId, "/nodeId");
@@ -21,25 +25,33 @@ export const addRoute: Decide<"route.add"> = (tables, { keepsSource = false, ...
     );
   }
   const before = tables.routes.get(route.prefix);
+  if (standby) {
+    const next = withStandby(tables, network, route);
+    return next === before ? { value: before } : putting(tables, next);
+  }
   if (before?.networkId === network.id && before.isPods !== true) {
     requireSameEndpoint(tables, network, before, route);
     if ((before.keepsSource ?? false) === keepsSource) return { value: before };
   } else {
     requireUnclaimed(tables, route.prefix, "/prefix");
     requireOutsidePool(tables, route.prefix, "/prefix");
-    requireNoHostsIn(tables, route.prefix, routerOf(tables, route), "/prefix");
+    requireNoHostsIn(tables, route.prefix, lanRoutersOf(tables, route), "/prefix");
     // Hosts are expected to have routes of their own to a LAN.
     if (route.via !== null) requireFreeOnHosts(tables, route.prefix, "/prefix");
     requireRoom(tables, network);
     requireKnownOn([...new Set([node, ...hostsOn(tables, network.id)])], network, ROUTES);
   }
+  return putting(tables, { ...route, ...(before?.standbys && { standbys: before.standbys }) });
+};
+
+function putting(tables: Tables, route: NetworkRoute): ReturnType<Decide<"route.add">> {
   return {
     commit: () => {
       tables.putRoute(route);
       return { value: route, touched: { subnets: true } };
     },
   };
-};
+}
 
 export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
   const network = findNetwork(tables, body);
@@ -52,6 +64,9 @@ export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
         field: "/prefix",
       },
     );
+  }
+  if (body.nodeId !== undefined) {
+    return putting(tables, withRouterRemoved(tables, route, body.nodeId));
   }
   if (route.isPods === true && endpointOfRoute(tables, route) !== undefined) {
     const hostname = hostnameOf(tables, route);
@@ -99,7 +114,7 @@ function requireSameEndpoint(
     `${prefix} leads to ${before.via ?? "the host's interface"} on ${
       hostnameOf(tables, before)
     } already. ` +
-      `To change that, remove it first: agent route rm ${network.name} ${prefix}`,
+      `For a second router, use --standby. To change the route, remove it first: agent route rm ${network.name} ${prefix}`,
     { field: "/prefix", details: { network: network.id } },
   );
 }

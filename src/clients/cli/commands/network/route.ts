@@ -38,6 +38,7 @@ const add = command("add", {
     "the prefix only by it, except where it has a route of its own. So the command is refused while such a host would lose a name server or a connection. Repeating the command is no error.",
   examples: [
     "agent route add shop 192.168.7.0/24 --via host2",
+    "agent route add shop 192.168.7.0/24 --via host3 --standby",
     "agent route add shop 172.20.0.0/16 --via vpn",
     "agent route add shop 172.20.0.0/16 --via vpn --node host3",
   ],
@@ -59,9 +60,13 @@ const add = command("add", {
       "--keep-source",
       "Connections into a host's LAN keep their source address. Its machines then need a route back.",
     ),
+    standby: flag(
+      "--standby",
+      "Add a further router to the route. It takes over when the active one fails.",
+    ),
     force: flag("--force", "Also if hosts use machines in the prefix, and would lose them."),
   },
-  run: async (ports, { runDir, format, network, force, ...request }) => {
+  run: async (ports, { runDir, format, network, force, standby, ...request }) => {
     if (request.via === undefined && request.node === undefined) {
       throw new CommandError(
         EXIT_CODES.usage,
@@ -69,13 +74,24 @@ const add = command("add", {
       );
     }
     const agent = await clusterClient(ports, runDir);
-    const route = await agent.addRoute(network, request, { force });
-    const [owner, node] = await Promise.all([
+    const route = await agent.addRoute(network, { ...request, ...(standby && { standby }) }, {
+      force,
+    });
+    const [owner, node, ...others] = await Promise.all([
       agent.network(route.networkId),
       agent.node(route.nodeId),
+      ...(route.standbys ?? []).map(({ nodeId }) => agent.node(nodeId)),
     ]);
-    print(ports, format, route, () => formatRoutes([route], namesOf([owner], [node])));
-    if (route.state === "closed") note(ports, closedUntil(route, owner.name, node.hostname));
+    print(ports, format, route, () => formatRoutes([route], namesOf([owner], [node, ...others])));
+    if ([route, ...route.standbys ?? []].every(({ state }) => state === "closed")) {
+      note(ports, closedUntil(route, owner.name, node.hostname));
+    }
+    if (route.keepsSource && route.standbys) {
+      note(
+        ports,
+        `The route keeps sources. After a takeover, the LAN's route to ${owner.subnet} has to move, too. The agent does not move it.`,
+      );
+    }
     return EXIT_CODES.ok;
   },
 });
@@ -102,15 +118,28 @@ const rm = command("rm", {
   brief: "Delete routes.",
   description:
     "Deletes routes. Their prefixes are then ordinary addresses again: packets for them take the way out, unencrypted.",
-  examples: ["agent route rm shop 192.168.7.0/24"],
+  examples: [
+    "agent route rm shop 192.168.7.0/24",
+    "agent route rm shop 192.168.7.0/24 --node host3",
+  ],
   parameters: {
     ...client,
     network,
     prefixes: severalArguments(prefix, "As `agent route ls` shows them."),
+    node: option(
+      "--node",
+      reference("NODE"),
+      "Remove only the router on this host. The others move up.",
+    ),
   },
-  run: async (ports, { runDir, format, network, prefixes }) => {
+  run: async (ports, { runDir, format, network, prefixes, node }) => {
     const agent = await clusterClient(ports, runDir);
-    return removeEach(ports, format, prefixes, (prefix) => agent.deleteRoute(network, prefix));
+    return removeEach(
+      ports,
+      format,
+      prefixes,
+      (prefix) => agent.deleteRoute(network, prefix, node),
+    );
   },
 });
 

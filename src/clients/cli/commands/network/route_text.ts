@@ -2,16 +2,24 @@ import type { RouteView } from "../../../../protocol/schema/mod.ts";
 import { formatTable } from "../../table.ts";
 import type { Names } from "./endpoint_rows.ts";
 
-/** A table of routes. */
+/** A table of routes, with a line for each router. */
 export function formatRoutes(routes: readonly RouteView[], names: Names): string {
+  const hasRoles = routes.some(({ standbys }) => standbys);
+  const rowOf = (route: RouteView, role: string): string[] => [
+    names.get(route.networkId) ?? route.networkId,
+    route.prefix,
+    formatVia(route),
+    names.get(route.nodeId) ?? route.nodeId,
+    route.state,
+    ...hasRoles ? [role] : [],
+  ];
   return formatTable(
-    ["NETWORK", "PREFIX", "VIA", "NODE", "STATE"],
-    routes.map((route) => [
-      names.get(route.networkId) ?? route.networkId,
-      route.prefix,
-      formatVia(route),
-      names.get(route.nodeId) ?? route.nodeId,
-      route.state,
+    ["NETWORK", "PREFIX", "VIA", "NODE", "STATE", ...hasRoles ? ["ROLE"] : []],
+    routes.flatMap((route) => [
+      rowOf(route, "first"),
+      ...(route.standbys ?? []).map((one) =>
+        rowOf({ ...route, ...one }, one.tookOver ? "standby, took over" : "standby")
+      ),
     ]),
   );
 }

@@ -1,0 +1,223 @@
+import {
+  type Cancel,
+  type Clock,
+  equalBytes,
+  type Id,
+  isSameJson,
+  type Logger,
+  messageOf,
+  untilBeatMs,
+} from "../../base/mod.ts";
+import type { EchoFrame } from "../../kernel/mod.ts";
+import type { KnownFault, LocalEndpoint, PeerLiveness, Projection } from "../../model/mod.ts";
+import { failoverGroupsOf, livenessKey } from "../../protocol/mod.ts";
+import type { RunFiles } from "../mod.ts";
+import {
+  decodeLiveness,
+  encodeLiveness,
+  type KeptLiveness,
+  LIVENESS_FILE,
+} from "./liveness_file.ts";
+import { type EchoSockets, NetworkEchoes, type PeerVerdict } from "./network_echoes.ts";
+import { decodeNotices, encodeNotices } from "./notice.ts";
+import { RouterElection } from "./router_election.ts";
+
+/** How often a watched peer is asked. */
+const BEAT_MS = 500;
+/** After how many beats a host repeats the takeovers to the routers that it asks. All of them may have booted since. */
+const REMINDER_BEATS = 10;
+
+/** What a {@linkcode PeerWatch} works with. The constructor calls none of the functions. */
+export interface PeerWatchOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly files: Pick<RunFiles, "read" | "replace">;
+  readonly open: (networkName: string, onFrame: (frame: EchoFrame) => void) => EchoSockets;
+  /** The present faults of the kernel's parts. */
+  readonly kernelFaults: () => readonly KnownFault[];
+  readonly agent: () => {
+    projection(): Projection | null;
+    readonly worksAlone: boolean;
+    readonly workloads: { localEndpoints(): readonly Pick<LocalEndpoint, "endpointId">[] };
+    readinessChanged(): void;
+  };
+}
+
+interface WatchedNetwork {
+  readonly name: string;
+  readonly echoes: NetworkEchoes;
+  readonly election: RouterElection;
+}
+
+/** Watches the peers of all networks. Without a shared alias, a service or a standby route, it has no timer and no socket. */
+export class PeerWatch {
+  readonly #options: PeerWatchOptions;
+  readonly #networks = new Map<Id, WatchedNetwork>();
+  #kept: KeptLiveness;
+  #written: Uint8Array;
+  #projection: Projection | null = null;
+  #cancel: Cancel | null = null;
+  #beats = 0;
+  #failure: string | null = null;
+  #isClosed = false;
+
+  constructor(options: PeerWatchOptions) {
+    this.#options = options;
+    this.#kept = decodeLiveness(options.files.read(LIVENESS_FILE));
+    this.#written = encodeLiveness(this.#kept);
+  }
+
+  /** It stays the same object until it changes. */
+  get liveness(): PeerLiveness {
+    return this.#kept.liveness;
+  }
+
+  /** Call it when the projection may have changed. */
+  update(): void {
+    const projection = this.#options.agent().projection();
+    if (this.#isClosed || projection === null || projection === this.#projection) return;
+    this.#projection = projection;
+    const networks = projection.networks.filter((one) => failoverGroupsOf(one).length > 0);
+    for (const [id, { name, echoes }] of this.#networks) {
+      if (networks.some((one) => one.id === id && one.name === name)) continue;
+      echoes.close();
+      this.#networks.delete(id);
+    }
+    const { verdicts, liveness: { takeovers } } = this.#kept;
+    for (const network of networks) {
+      const { id, name } = network;
+      const watched: WatchedNetwork = this.#networks.get(id) ?? {
+        name,
+        echoes: new NetworkEchoes(
+          this.#options.open(name, (frame) => hear(watched, projection.node.id, frame)),
+        ),
+        election: new RouterElection(projection.node.id, id, takeovers),
+      };
+      this.#networks.set(id, watched);
+      watched.echoes.update(projection, network, (nodeId) => verdicts.get(livenessKey(id, nodeId)));
+      watched.election.update(network);
+    }
+    this.#attempt(() => this.#publish());
+    this.#schedule();
+  }
+
+  faults(): readonly KnownFault[] {
+    return [...this.#networks.values()].flatMap(({ name: network, election }) =>
+      election.taken.map((subject): KnownFault => ({
+        code: "route-taken-over",
+        subject,
+        arguments: { network },
+      }))
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancel?.();
+    for (const { echoes } of this.#networks.values()) echoes.close();
+  }
+
+  #schedule(): void {
+    if (this.#networks.size === 0) return;
+    const { clock } = this.#options;
+    this.#cancel ??= clock.schedule(untilBeatMs(clock, BEAT_MS), () => {
+      this.#cancel = null;
+      this.#beats++;
+      this.update();
+      for (const watched of this.#networks.values()) this.#attempt(() => this.#beat(watched));
+      this.#attempt(() => this.#publish());
+      this.#schedule();
+    });
+  }
+
+  #beat(watched: WatchedNetwork): void {
+    const { clock, agent, kernelFaults } = this.#options;
+    const { echoes, election } = watched;
+    const asked = echoes.beat(clock.monotonicMs());
+    election.beat({
+      unreachable: this.liveness.unreachable,
+      hosts: echoes.hosts,
+      canRoute: (prefix, id) =>
+        agent().workloads.localEndpoints().some(({ endpointId }) => endpointId === id) &&
+        !kernelFaults().some(({ code, subject }) =>
+          code === "lan-unreachable" && subject === prefix
+        ),
+    });
+    if (election.isAnnouncing) tell(watched, echoes.hosts);
+    else if (this.#beats % REMINDER_BEATS === 0) {
+      tell(
+        watched,
+        asked.filter((id) => election.isRouter(id)),
+      );
+    }
+  }
+
+  #publish(): void {
+    const { agent, files, logger } = this.#options;
+    const verdicts = new Map<string, PeerVerdict>();
+    const [unreachable, unheard] = [new Set<string>(), new Set<string>()];
+    for (const [id, { echoes, election }] of this.#networks) {
+      for (const [nodeId, verdict] of echoes.verdicts) {
+        verdicts.set(livenessKey(id, nodeId), verdict);
+        if (verdict === "alive") continue;
+        // No router is too old to answer.
+        if (verdict === "dead" || election.isRouter(nodeId)) {
+          unreachable.add(livenessKey(id, nodeId));
+        } else if (agent().worksAlone) unheard.add(livenessKey(id, nodeId));
+      }
+    }
+    const elections = [...this.#networks.values()].map(({ election }) => election);
+    const found: PeerLiveness = {
+      unreachable,
+      unheard,
+      unfit: new Set(elections.flatMap(({ unfit }) => [...unfit])),
+      takeovers: new Map(elections.flatMap(({ takeovers }) => [...takeovers])),
+    };
+    const isSame = isSameJson(summaryOf(found), summaryOf(this.liveness));
+    this.#kept = { verdicts, liveness: isSame ? this.liveness : found };
+    if (!isSame) {
+      logger.info("The reachable peers or the routers have changed", summaryOf(found));
+      agent().readinessChanged();
+    }
+    const bytes = encodeLiveness(this.#kept);
+    if (!equalBytes(bytes, this.#written)) files.replace(LIVENESS_FILE, bytes);
+    this.#written = bytes;
+  }
+
+  /** A host that lacks descriptors or room keeps its verdicts, and tries again at the next beat. */
+  #attempt(action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      const reason = messageOf(error);
+      if (reason !== this.#failure) this.#options.logger.warn("Cannot watch the peers", { reason });
+      this.#failure = reason;
+    }
+  }
+}
+
+function hear(watched: WatchedNetwork, here: Id, frame: EchoFrame): void {
+  const { echoes, election } = watched;
+  const sender = echoes.hear(frame);
+  if (sender === undefined) return;
+  election.hear(sender, frame.kind === "notice" ? decodeNotices(frame.body) : []);
+  if (frame.kind === "request" && election.isRouter(here)) tell(watched, [sender]);
+}
+
+function tell({ echoes, election }: WatchedNetwork, hosts: readonly Id[]): void {
+  for (const body of encodeNotices(election.notices)) {
+    for (const nodeId of hosts) echoes.send(nodeId, "notice", body);
+  }
+}
+
+function summaryOf(
+  { unreachable, unheard, unfit, takeovers }: PeerLiveness,
+): Readonly<Record<string, string>> {
+  return {
+    unreachable: [...unreachable].sort().join(),
+    unheard: [...unheard].sort().join(),
+    unfit: [...unfit].sort().join(),
+    takeovers: [...takeovers].map(([prefix, { nodeId, term }]) => `${prefix} ${nodeId} ${term}`)
+      .sort().join(),
+  };
+}

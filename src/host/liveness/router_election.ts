@@ -1,0 +1,174 @@
+/**
+ * Keeps the hosts of a network on one router of each route. Pure.
+ *
+ * Each host leaves a failed router by itself. That alone would switch back when the router returns. So the next router also takes
+ * the route over, with a higher term, and tells all hosts. The highest term wins. Each listed router forwards all the time, so
+ * hosts that disagree lose no packet by that.
+ */
+import type { Id } from "../../base/mod.ts";
+import type {
+  PeerLiveness,
+  ProjectedNetwork,
+  ProjectedRoute,
+  RouteTakeover,
+} from "../../model/mod.ts";
+import { activeRouterOf, livenessKey, workingRoutersOf } from "../../protocol/mod.ts";
+import type { RouteNotice } from "./notice.ts";
+
+/** For how many beats a frame or a notice of a peer counts. */
+const FRESH_BEATS = 5;
+/** For how many beats the reasons for a takeover must hold. After an outage of this host, its peers do not all answer at once. */
+const SURE_BEATS = 3;
+/** In how many beats all hosts are told of a takeover. One that misses it hears of it with its next request. */
+const ANNOUNCED_BEATS = 3;
+
+/** The routes with standby routers of one network, as one host sees them. */
+export class RouterElection {
+  readonly #here: Id;
+  readonly #networkId: Id;
+  readonly #takeovers: Map<string, RouteTakeover>;
+  #routes: readonly ProjectedRoute[] = [];
+  #beat = 0;
+  #tookOverAt = -Infinity;
+  /** The beat of each host's last frame. */
+  readonly #heardAt = new Map<Id, number>();
+  /** The beat at which a router was last unfit, by `livenessKey`. */
+  readonly #unfitAt = new Map<string, number>();
+  /** The beat since which this host should take a prefix over. */
+  readonly #dueSince = new Map<string, number>();
+  /** The routers from which it has taken a prefix, and which it has not heard since. Two that are cut apart must not take turns. */
+  readonly #ousted = new Map<Id, Set<string>>();
+
+  constructor(here: Id, networkId: Id, known: ReadonlyMap<string, RouteTakeover>) {
+    this.#here = here;
+    this.#networkId = networkId;
+    this.#takeovers = new Map(known);
+  }
+
+  get takeovers(): ReadonlyMap<string, RouteTakeover> {
+    return this.#takeovers;
+  }
+
+  get unfit(): ReadonlySet<string> {
+    return new Set(this.#unfitAt.keys());
+  }
+
+  /** Whether all hosts should get the {@linkcode notices} now. */
+  get isAnnouncing(): boolean {
+    return this.#beat - this.#tookOverAt < ANNOUNCED_BEATS;
+  }
+
+  /** What this host has to tell. */
+  get notices(): readonly RouteNotice[] {
+    return this.#routes.map(({ prefix }) => ({
+      prefix,
+      takeover: this.#takeovers.get(prefix),
+      isUnfit: this.#unfitAt.has(livenessKey(prefix, this.#here)),
+    })).filter(({ takeover, isUnfit }) => takeover !== undefined || isUnfit);
+  }
+
+  /** The prefixes that this host has taken over as a standby. */
+  get taken(): readonly string[] {
+    return this.#routes.filter(({ prefix, routers }) =>
+      this.#takeovers.get(prefix)?.nodeId === this.#here && routers?.[0]?.nodeId !== this.#here
+    ).map(({ prefix }) => prefix);
+  }
+
+  /** Whether a host is a router of this prefix, or of any. */
+  isRouter(nodeId: Id, prefix?: string): boolean {
+    return this.#routes.some((route) =>
+      (prefix ?? route.prefix) === route.prefix &&
+      route.routers?.some((one) => one.nodeId === nodeId)
+    );
+  }
+
+  /** A takeover ends when its router is taken off the list. */
+  update({ routes = [] }: ProjectedNetwork): void {
+    this.#routes = routes.filter(({ routers }) => routers);
+    for (const [prefix, { nodeId }] of this.#takeovers) {
+      if (!this.isRouter(nodeId, prefix)) this.#takeovers.delete(prefix);
+    }
+  }
+
+  /** A frame has come, with these notices or none. */
+  hear(sender: Id, notices: readonly RouteNotice[]): void {
+    this.#heardAt.set(sender, this.#beat);
+    this.#ousted.delete(sender);
+    for (const { prefix, takeover, isUnfit } of notices) {
+      if (isUnfit && this.isRouter(sender, prefix)) {
+        this.#unfitAt.set(livenessKey(prefix, sender), this.#beat);
+      }
+      if (
+        takeover && this.isRouter(takeover.nodeId, prefix) &&
+        isLater(takeover, this.#takeovers.get(prefix))
+      ) {
+        this.#takeovers.set(prefix, takeover);
+      }
+    }
+  }
+
+  /** Takes over what is due. */
+  beat({ unreachable, hosts, canRoute }: ElectionFacts): void {
+    this.#beat++;
+    for (const beats of [this.#heardAt, this.#unfitAt]) {
+      for (const [key, at] of beats) if (this.#beat - at > FRESH_BEATS) beats.delete(key);
+    }
+    const own = this.#routes.flatMap((route) =>
+      route.routers?.filter(({ nodeId }) => nodeId === this.#here).map(({ endpointId }) => ({
+        route,
+        endpointId,
+      })) ?? []
+    );
+    for (const { route: { prefix }, endpointId } of own) {
+      if (endpointId === null || !canRoute(prefix, endpointId)) {
+        this.#unfitAt.set(livenessKey(prefix, this.#here), this.#beat);
+      }
+    }
+    const liveness = { unreachable, unfit: this.unfit, takeovers: this.#takeovers };
+    for (const { route } of own) {
+      this.#consider(route.prefix, this.#findFailed(route, liveness, hosts));
+    }
+  }
+
+  /** The active router, if this host should take its place. */
+  #findFailed(
+    route: ProjectedRoute,
+    liveness: Omit<PeerLiveness, "unheard">,
+    hosts: readonly Id[],
+  ): Id | null {
+    const active = activeRouterOf(route, liveness);
+    const [next] = workingRoutersOf(this.#networkId, route, liveness);
+    if (active === undefined || next === active || next?.nodeId !== this.#here) return null;
+    const { nodeId, endpointId } = active;
+    if (endpointId === null || liveness.unfit.has(livenessKey(route.prefix, nodeId))) return nodeId;
+    if (this.#heardAt.has(nodeId) || this.#ousted.get(nodeId)?.has(route.prefix)) return null;
+    // A host that hears no other one may itself be cut off.
+    return this.#heardAt.size > 0 || hosts.length === 1 ? nodeId : null;
+  }
+
+  #consider(prefix: string, failed: Id | null): void {
+    const since = this.#dueSince.get(prefix) ?? this.#beat;
+    this.#dueSince.delete(prefix);
+    if (failed === null) return;
+    if (this.#beat - since + 1 < SURE_BEATS) return void this.#dueSince.set(prefix, since);
+    this.#takeovers.set(prefix, {
+      term: (this.#takeovers.get(prefix)?.term ?? 0) + 1,
+      nodeId: this.#here,
+    });
+    this.#ousted.set(failed, (this.#ousted.get(failed) ?? new Set<string>()).add(prefix));
+    this.#tookOverAt = this.#beat;
+  }
+}
+
+/** What a beat needs to know. */
+export interface ElectionFacts extends Pick<PeerLiveness, "unreachable"> {
+  /** The other hosts of the network. */
+  readonly hosts: readonly Id[];
+  /** Whether this host's endpoint has its workload, or its LAN. */
+  readonly canRoute: (prefix: string, endpointId: Id) => boolean;
+}
+
+function isLater(one: RouteTakeover, other: RouteTakeover | undefined): boolean {
+  return other === undefined ||
+    (one.term === other.term ? one.nodeId > other.nodeId : one.term > other.term);
+}

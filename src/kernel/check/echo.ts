@@ -1,0 +1,84 @@
+/**
+ * Echo frames, as in BFD (RFC 5880 section 6.4): the peer's kernel sends a request back. So a reply proves the way that packets of
+ * workloads take, in both directions, and needs no agent there.
+ *
+ * | offset | bytes | field                                                                        |
+ * |--------|-------|------------------------------------------------------------------------------|
+ * | 0      | 6     | Ethernet destination: an endpoint on the receiving host                      |
+ * | 6      | 6     | Ethernet source: tells the kind. No bridge passes it, as `frame.ts` explains |
+ * | 12     | 2     | EtherType 0x88b6                                                             |
+ * | 14     | 6     | an endpoint on the sending host                                              |
+ * | 20     |       | body; a reply has that of its request                                        |
+ */
+import { type Bytes, concatBytes, formatMac, type MacText, parseMac } from "../../base/mod.ts";
+import { type NftTable, packetField } from "../../lib/netlink/mod.ts";
+import { HOOKS } from "../access/mod.ts";
+import type { SandboxTable } from "../filters/sandbox_table.ts";
+import { FAR_VXLAN, FAR_VXLAN_INDEX, VXLAN, VXLAN_INDEX } from "../names.ts";
+
+/** IEEE Std 802 local experimental EtherType 2. */
+export const ECHO_ETHER_TYPE = 0x88b6;
+
+/** A `notice` is for the peer's agent, and is not sent back. */
+export type EchoKind = "request" | "reply" | "notice";
+
+/** A frame between two hosts of a network. */
+export interface EchoFrame {
+  readonly kind: EchoKind;
+  readonly to: MacText;
+  readonly from: MacText;
+  readonly body: Uint8Array;
+}
+
+const SOURCES: Readonly<Record<EchoKind, MacText>> = {
+  request: "07:41:47:50:00:01",
+  reply: "07:41:47:50:00:02",
+  notice: "07:41:47:50:00:03",
+};
+const [SENDER_AT, BODY_AT] = [14, 20];
+const TABLE = { family: "netdev", name: "agent_echo" } as const;
+
+export function encodeEcho({ kind, to, from, body }: EchoFrame): Bytes {
+  const type = Uint8Array.of(ECHO_ETHER_TYPE >> 8, ECHO_ETHER_TYPE & 0xff);
+  return concatBytes(parseMac(to), parseMac(SOURCES[kind]), type, parseMac(from), body);
+}
+
+/** Null: it is cut off, or of an unknown kind. */
+export function decodeEcho(frame: Uint8Array): EchoFrame | null {
+  if (frame.length < BODY_AT) return null;
+  const macAt = (at: number): MacText => formatMac(frame.subarray(at, at + 6));
+  const kind = (["request", "reply", "notice"] as const).find((one) => SOURCES[one] === macAt(6));
+  return kind
+    ? { kind, to: macAt(0), from: macAt(SENDER_AT), body: frame.subarray(BODY_AT) }
+    : null;
+}
+
+/** Sends requests back. A network works without it, but peers cannot tell whether this host lives. */
+export const ECHO_TABLE: SandboxTable = {
+  id: TABLE,
+  faultCode: "no-echo",
+  isOnDevices: true,
+  build: ({ answersEchoes }, hasLink): NftTable | null => {
+    if (!answersEchoes) return null;
+    const { etherDaddr, etherSaddr } = packetField;
+    const devices = [[VXLAN, VXLAN_INDEX], [FAR_VXLAN, FAR_VXLAN_INDEX]] as const;
+    return {
+      ...TABLE,
+      sets: [],
+      chains: devices.filter(([name]) => hasLink(name)).map(([name, index]) => ({
+        ...HOOKS.network.echo,
+        name,
+        device: name,
+        rules: [[
+          { field: etherSaddr, is: SOURCES.request },
+          {
+            rewrite: etherDaddr,
+            to: { copyOf: { type: "ether_addr", from: "network", offset: 0 } },
+          },
+          { rewrite: etherSaddr, to: SOURCES.reply },
+          { sendBy: index },
+        ]],
+      })),
+    };
+  },
+};

@@ -1,0 +1,71 @@
+/** The list of a route's routers. Hosts choose among them, so a failover changes nothing here. */
+import { type Id, present } from "../../../base/mod.ts";
+import type { Network, NetworkRoute } from "../../../model/mod.ts";
+import { isLan, MAX_STANDBYS, routersOf } from "../../../protocol/mod.ts";
+import { requireLevel, STANDBY_ROUTER } from "../levels.ts";
+import { reject, rejectValue } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { lanRoutersOf, requireNoHostsIn } from "./claims.ts";
+import { withoutRouter } from "./route_table.ts";
+
+/** The present route of a prefix with one more router; the same object if it has that one. @throws {Rejected} */
+export function withStandby(tables: Tables, network: Network, asked: NetworkRoute): NetworkRoute {
+  const { prefix, nodeId, via } = asked;
+  const route = tables.routes.get(prefix);
+  if (route?.networkId !== network.id || route.isPods === true) {
+    reject(
+      "not-found",
+      `The network ${network.name} has no route ${prefix}: add its first router without --standby`,
+      { field: "/prefix" },
+    );
+  }
+  if (isLan(route) !== isLan(asked)) {
+    rejectValue(
+      "/via",
+      `${prefix} leads to a ${isLan(route) ? "host" : "workload"}, so its standby must be one, too`,
+    );
+  }
+  if (asked.keepsSource && !route.keepsSource) {
+    rejectValue(
+      "/keepsSource",
+      `All routers of ${prefix} treat sources alike: repeat the command of its first router with --keep-source`,
+    );
+  }
+  const nodeOf = (id: Id) => present(tables.nodes.get(id), "The node of a router");
+  const same = routersOf(route).find((one) => one.nodeId === nodeId);
+  if (same?.via === via) return route;
+  if (same !== undefined) {
+    rejectValue(
+      "/nodeId",
+      `${prefix} has the router ${same.via} on ${
+        nodeOf(nodeId).facts.hostname
+      } already: choose a different host`,
+    );
+  }
+  const next = { ...route, standbys: [...route.standbys ?? [], { nodeId, via }] };
+  if (next.standbys.length > MAX_STANDBYS) {
+    reject("routes-exhausted", `A route has at most ${MAX_STANDBYS} standby routers`);
+  }
+  // An older router answers no echoes, and would count as dead.
+  for (const one of routersOf(next)) {
+    requireLevel(tables, STANDBY_ROUTER, nodeOf(one.nodeId), "/nodeId");
+  }
+  return next;
+}
+
+/** The route without its router on a node. @throws {Rejected} also for the last one, whose end would open the prefix */
+export function withRouterRemoved(tables: Tables, route: NetworkRoute, nodeId: Id): NetworkRoute {
+  const hostname = tables.nodes.get(nodeId)?.facts.hostname ?? nodeId;
+  if (!routersOf(route).some((one) => one.nodeId === nodeId)) {
+    reject("not-found", `${route.prefix} has no router on ${hostname}: see \`agent route ls\``);
+  }
+  const next = withoutRouter(route, nodeId);
+  if (next === null) {
+    reject(
+      "in-use",
+      `${hostname} has the only router of ${route.prefix}. To delete the route, leave --node out`,
+    );
+  }
+  requireNoHostsIn(tables, route.prefix, lanRoutersOf(tables, next), "/nodeId");
+  return next;
+}
