@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { BORDER_FAULTS } from "./faults/border.ts";
 import { MEMBERSHIP_FAULTS } from "./faults/membership.ts";
 import { PACKET_FAULTS } from "./faults/packets.ts";
 import { RESOURCE_FAULTS } from "./faults/resources.ts";
@@ -16,4 +17,5 @@ export const FAULT_TABLE: FaultRows = {
   ...WORKLOAD_FAULTS,
   ...RESOURCE_FAULTS,
   ...SERVICE_FAULTS,
+  ...BORDER_FAULTS,
 };

@@ -12,6 +12,7 @@ import {
   reachIn,
   type ReachOf,
 } from "../protocol/mod.ts";
+import { buildBorder } from "./border/desired.ts";
 import { buildGateway } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { buildSubnets, routesOf } from "./build_subnets.ts";
@@ -62,12 +63,15 @@ export function buildDesired(
     ...(network.services &&
       { balancer: buildBalancer(projection, network, routesBehind(network, endpoints)) }),
   }));
+  const gateway = buildGateway(projection, endpoints, built.flatMap(gatewayWorkloadsOf));
+  const border = buildBorder(projection, endpoints, gateway);
   return {
     ...ipsec,
     networks: built,
     endpoints,
     ...(hostInterfaces.length === 0 ? {} : { hostInterfaces }),
-    gateway: buildGateway(projection, endpoints, built.flatMap(gatewayWorkloadsOf)),
+    gateway,
+    ...(border && { border }),
     subnets: ipsec.far === undefined ? subnets : withFarPrefix(subnets),
   };
 }

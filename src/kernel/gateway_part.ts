@@ -1,6 +1,7 @@
 import type { Id } from "../base/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
 import { faultIf } from "../protocol/mod.ts";
+import type { BorderPart } from "./border/border_part.ts";
 import type { HostGateway } from "./gateway/mod.ts";
 import type { KernelPart, Round } from "./round/kernel_part.ts";
 import type { ReconcileResult } from "./round/result.ts";
@@ -8,10 +9,12 @@ import type { ReconcileResult } from "./round/result.ts";
 /** The way out of workloads, and their published ports. */
 export class GatewayPart implements KernelPart {
   readonly #gateway: HostGateway;
+  readonly #border: Pick<BorderPart, "aroundGateway">;
   /** The endpoints that had a problem in the last round. */
   #failing: ReadonlySet<Id | null> = new Set();
 
-  constructor(gateway: HostGateway) {
+  constructor(gateway: HostGateway, border: Pick<BorderPart, "aroundGateway">) {
+    this.#border = border;
     this.#gateway = gateway;
   }
 
@@ -39,8 +42,11 @@ export class GatewayPart implements KernelPart {
 
   /** After the workloads' own interfaces, whose addresses the routes need. */
   async apply(round: Round): Promise<void> {
-    const { desired: { gateway, endpoints }, problems } = round;
-    const { done, wasRight, problems: found } = await this.#gateway.apply(gateway);
+    const { desired: { endpoints }, problems } = round;
+    const { done, wasRight, problems: found } = await this.#border.aroundGateway(
+      round,
+      (gateway) => this.#gateway.apply(gateway),
+    );
     round.note("gateway", done.length, wasRight ? done : []);
     const reasonsOf = (id: Id | null) =>
       found.filter(({ endpointId }) => endpointId === id).map(({ reason }) => reason);

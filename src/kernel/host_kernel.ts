@@ -1,5 +1,6 @@
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
+import { BorderPart } from "./border/border_part.ts";
 import { ECHO_TABLE } from "./check/echo.ts";
 import { DropPart } from "./drop_part.ts";
 import { EndpointPart } from "./endpoint_part.ts";
@@ -36,6 +37,7 @@ export class HostKernel {
   readonly slicer: Slicer;
   readonly rules: Pick<RulesPart, "readCounts">;
   readonly services: Pick<ServicesPart, "readUse">;
+  readonly border: Pick<BorderPart, "addCounts" | "names">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
   /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
@@ -111,6 +113,7 @@ export class HostKernel {
     });
     const rules = new RulesPart({ host, sandboxes, slicer, support, onNews: onChange });
     this.rules = rules;
+    const border = this.border = new BorderPart({ ...ofHost, clock });
     const services = new ServicesPart({ host, sandboxes, slicer, names, onNews: onChange });
     this.services = services;
     const farMembers = new FarMembersPart(farSide, { ...ofHost, support });
@@ -135,18 +138,19 @@ export class HostKernel {
       new SandboxTablePart(PIECES_TABLE, host, sandboxes, onChange),
       new SandboxTablePart(ECHO_TABLE, host, sandboxes, onChange),
       ...(names === null ? [] : [new NamePart(sandboxes, names)]),
+      border,
       new EndpointPart({
         host,
         sandboxes,
         applier,
         slicer,
         endpoints,
-        tables: [tracking.table, hostRules, interfaces],
+        tables: [tracking.table, hostRules, interfaces, border],
         expect,
       }),
       interfaces,
       new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
-      new GatewayPart(gateway),
+      new GatewayPart(gateway, border),
     ];
   }
 

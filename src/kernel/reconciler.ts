@@ -8,6 +8,7 @@ import {
 } from "../base/mod.ts";
 import type { Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
+import type { NameGate } from "./border/name_gate.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
 import type { NameService } from "./name_part.ts";
@@ -131,7 +132,13 @@ export class Reconciler {
 
   /** What the kernel has counted on a network that is not open; null when it has no rules for it. */
   ruleCounts(networkId: Id): Promise<RuleCounts | null> {
-    return Promise.try(() => this.#kernel.rules.readCounts(networkId));
+    const { border, rules } = this.#kernel;
+    return Promise.try(() => border.addCounts(networkId, rules.readCounts(networkId)));
+  }
+
+  /** Judges the outside names that workloads ask for. */
+  get nameGate(): NameGate {
+    return this.#kernel.border.names;
   }
 
   /** Whether the kernel still uses the replica with this address; null: it cannot tell now. */

@@ -128,6 +128,10 @@ export interface FaultArguments {
   "connection-table-filling": "share";
   /** The same for the rules of the network that is the subject. */
   "rules-table-filling": "share";
+  /** The workload that is the subject is on a network that denies egress, and on one that does not. */
+  "egress-undone": "network" | "other";
+  /** The workload that is the subject has a default route that the border does not see. */
+  "border-bypassed": "link";
   /** On the network that is the subject, a datagram that must not be fragmented cannot go to other sites in pieces. */
   "no-pieces": "reason";
   /** The kernel lacks a part that virtual IPs need. */

@@ -2,7 +2,7 @@ import type { Id, MacText } from "../base/mod.ts";
 import type { PublishedPort } from "./cluster.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute } from "./routes.ts";
-import type { ProjectedRules } from "./rules.ts";
+import type { BorderActions, ProjectedRules } from "./rules.ts";
 import type { ProjectedService, UnreadyReason } from "./services.ts";
 import type { ProjectedSites } from "./sites.ts";
 
@@ -188,7 +188,7 @@ export interface AbsentEndpoint {
 }
 
 /** A network as a member sees it. */
-export interface ProjectedNetwork extends ProjectedOptions {
+export interface ProjectedNetwork extends BorderActions, ProjectedOptions {
   /** The network's own. */
   readonly id: Id;
   /** For people. */
@@ -215,6 +215,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly services?: readonly ProjectedService[];
   /** Absent: the network is open. */
   readonly rules?: ProjectedRules;
+  /** The rules with an outside end. Absent: it allows all egress and ingress. */
+  readonly border?: Pick<ProjectedRules, "rules">;
   /** Absent: it is no pod network. */
   readonly kubernetes?: KubernetesRanges;
   /** Ordered by node. Absent: it has no spares, and wants none. */

@@ -9,14 +9,36 @@ export type DefaultAction = "allow" | "count" | "deny";
 
 /** One end of the connections that a rule allows. */
 export type RuleEnd =
-  /** Every address, also those behind routes. */
+  /** Every address of the network, also those behind routes. */
   | { readonly kind: "any" }
   /** The workloads that have this name or alias now. Never a host's interface. */
   | { readonly kind: "name"; readonly name: string }
   /** The own interface of this node's host. */
   | { readonly kind: "host"; readonly nodeId: Id }
   /** Of either family: a part of the network, a prefix behind an endpoint, or multicast groups. */
-  | { readonly kind: "subnet"; readonly prefix: string };
+  | { readonly kind: "subnet"; readonly prefix: string }
+  | OutsideEnd;
+
+/** What lies beyond a network's border. With neither field, it is all of that. It never has both. */
+export interface OutsideEnd {
+  /** Tells it from the ends inside. */
+  readonly kind: "outside";
+  /** Of either family. */
+  readonly prefix?: string;
+  /** A name of DNS, or `*.` and a domain. Only a destination can have one. */
+  readonly name?: string;
+}
+
+/** `egress`: a workload begins the connection. `ingress`: it comes in by a published port. */
+export type BorderDirection = "egress" | "ingress";
+
+/** What happens to a connection across a network's border that no rule allows. */
+export interface BorderActions {
+  /** From its workloads to the outside. Absent: `allow`. */
+  readonly egress?: DefaultAction;
+  /** From the outside to its published ports. Absent: `allow`. */
+  readonly ingress?: DefaultAction;
+}
 
 /** Ports that follow each other. */
 export interface PortRange {
@@ -96,6 +118,10 @@ export interface RefusedConnections {
   readonly port: number | null;
   /** First packets; one that is sent again counts again. */
   readonly count: number;
+  /** Absent: they stayed inside. Otherwise `0.0.0.0` stands for an outside address that is not known. */
+  readonly direction?: BorderDirection;
+  /** The name for which the source got the destination. Without a destination, the DNS query was refused. */
+  readonly name?: string;
 }
 
 /** What one host has counted on one network. Each connection counts on one host only. */

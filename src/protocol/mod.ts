@@ -142,7 +142,29 @@ export {
   shellWord,
   spellRule,
 } from "./rules.ts";
-export { matcherOf, type RuleMatcher, type RuleParty, trustsEnds } from "./rule_match.ts";
+export {
+  BORDER_DIRECTIONS,
+  borderActionsOf,
+  egressOf,
+  hasBorder,
+  ingressOf,
+  restrictionsOf,
+} from "./border/actions.ts";
+export {
+  coversName,
+  directionOf,
+  isNamePattern,
+  isOutsideName,
+  OUTSIDE,
+  UNKNOWN_ADDRESS,
+} from "./border/ends.ts";
+export {
+  endMatcherOf,
+  matcherOf,
+  type RuleMatcher,
+  type RuleParty,
+  trustsEnds,
+} from "./rule_match.ts";
 export { formatOpenOptions, formatOpenPorts, formatTraceCommand } from "./commands.ts";
 export {
   CHECK_PATH,

@@ -1,6 +1,7 @@
 /** Whether a rule fits a connection. The kernel decides that by itself: this is for telling people. */
 import { Cidr, type Id, type IpAddress } from "../base/mod.ts";
 import type { RuleEnd, RuleTerms } from "../model/mod.ts";
+import { coversName, UNKNOWN_ADDRESS } from "./border/ends.ts";
 
 /** One end of a connection, as rules see it. */
 export interface RuleParty {
@@ -8,6 +9,8 @@ export interface RuleParty {
   readonly address: IpAddress;
   /** The names by which rules know it. */
   readonly names: readonly string[];
+  /** It lies beyond the border. Its names are then those of DNS. */
+  readonly isOutside?: boolean;
   /** Absent: the address has no endpoint. */
   readonly endpoint?: { readonly nodeId: Id; readonly isHost?: boolean } | undefined;
 }
@@ -40,8 +43,22 @@ export function trustsEnds(
     (rule.to.kind !== "name" || isTrusted(to.endpoint?.nodeId));
 }
 
-function endMatcherOf(end: RuleEnd): (party: RuleParty) => boolean {
+/** Whether one end of a rule stands for a party. No end stands for both sides of the border. */
+export function endMatcherOf(end: RuleEnd): (party: RuleParty) => boolean {
+  const fits = sideMatcherOf(end);
+  return (party) => (party.isOutside ?? false) === (end.kind === "outside") && fits(party);
+}
+
+function sideMatcherOf(end: RuleEnd): (party: RuleParty) => boolean {
   switch (end.kind) {
+    case "outside": {
+      const { name, prefix } = end;
+      if (prefix === undefined) {
+        return ({ names }) => !name || names.some((one) => coversName(name, one));
+      }
+      const contains = sideMatcherOf({ kind: "subnet", prefix });
+      return (party) => contains(party) && `${party.address}` !== UNKNOWN_ADDRESS;
+    }
     case "any":
       return () => true;
     case "name":

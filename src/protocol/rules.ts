@@ -3,7 +3,15 @@
  * `from web to db port 5432/tcp`.
  */
 import { addressBits, Cidr, type Id, IpAddress, isAlias, quote } from "../base/mod.ts";
-import type { EndpointNames, PortRange, RuleEnd, RuleTerms, SpelledRule } from "../model/mod.ts";
+import type {
+  EndpointNames,
+  OutsideEnd,
+  PortRange,
+  RuleEnd,
+  RuleTerms,
+  SpelledRule,
+} from "../model/mod.ts";
+import { isNamePattern, OUTSIDE, parseNamePattern } from "./border/ends.ts";
 
 /** Maximum sizes of rules. */
 export const MAX_RULES = {
@@ -56,18 +64,22 @@ export type NamedEnd =
   | { readonly kind: "host"; readonly node: string };
 
 /**
- * Reads `web`, `host:host2`, `10.64.0.0/28`, an address or `any`. `name:any` is the workload of that name.
+ * Reads `web`, `host:host2`, `10.64.0.0/28`, an address, `any` or `outside:…`. `name:any` is the workload of that name.
  *
  * @throws {SyntaxError} when it is none of these
  */
 export function parseRuleEnd(given: string): NamedEnd {
   const text = given.toLowerCase();
   if (text === "any") return { kind: "any" };
+  if (text.startsWith(OUTSIDE)) return parseOutside(text.slice(OUTSIDE.length));
   if (/^host:./.test(text)) return { kind: "host", node: given.slice("host:".length) };
   const name = text.replace(/^name:/, "");
   if (name === text && isLikeAddress(text)) return { kind: "subnet", prefix: parsePrefix(text) };
   if (isAlias(name)) return { kind: "name", name };
-  const hint = text.includes("*")
+  if (text.includes("://")) parseNamePattern(text);
+  const hint = isNamePattern(text) && text.split(".").length > 2
+    ? `. For names outside of the network, write ${OUTSIDE}${text}`
+    : text.includes("*")
     ? ". There are no patterns: give the workloads one alias"
     : text.includes(",")
     ? ". Each name needs a rule of its own"
@@ -84,6 +96,8 @@ export function formatRuleEnd(end: RuleEnd, hostnameOf: (nodeId: Id) => string):
       return "any";
     case "host":
       return `host:${hostnameOf(end.nodeId)}`;
+    case "outside":
+      return OUTSIDE + (end.prefix ?? end.name ?? "any");
     case "subnet":
       return end.prefix;
     case "name":
@@ -108,7 +122,9 @@ export function formatRule(rule: SpelledRule): string {
   // The reader of a file takes these characters for damage.
   const escape = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   const word = (text: string) =>
-    PLAIN_WORD.test(text) ? text : JSON.stringify(text).replaceAll(/[\u200b\ufeff\ufffd]/g, escape);
+    PLAIN_WORD.test(text.replace(`${OUTSIDE}*`, OUTSIDE))
+      ? text
+      : JSON.stringify(text).replaceAll(/[\u200b\ufeff\ufffd]/g, escape);
   return termsOf(rule).map(([key, value]) => `${key} ${word(value)}`).join(" ");
 }
 
@@ -142,6 +158,12 @@ function termsOf(rule: SpelledRule): (readonly [key: string, value: string])[] {
     terms.push(["node-label", `${key}=${nodeLabels[key]}`]);
   }
   return terms;
+}
+
+function parseOutside(text: string): OutsideEnd {
+  if (text === "any") return { kind: "outside" };
+  if (isLikeAddress(text)) return { kind: "outside", prefix: parsePrefix(text) };
+  return { kind: "outside", name: parseNamePattern(text) };
 }
 
 /** A mistyped address must not pass for a name that no workload has yet. */

@@ -79,6 +79,7 @@ export class ReconciledOverlay implements Overlay {
     this.#beforeChange = options.beforeChange;
     this.#lacksIpv6 = !hasIpv6(options.host);
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
+    this.#names?.useGate(this.#reconciler.nameGate);
   }
 
   /** The newest status. */

@@ -10,7 +10,13 @@ import {
   RepeatingTask,
   requireFormat,
 } from "../../base/mod.ts";
-import { type Host, type NameService, type Namespace, sandboxName } from "../../kernel/mod.ts";
+import {
+  type Host,
+  type NameGate,
+  type NameService,
+  type Namespace,
+  sandboxName,
+} from "../../kernel/mod.ts";
 import type { LocalEndpoint, Projection } from "../../model/mod.ts";
 import { nameServerIn } from "../../protocol/mod.ts";
 import { NAMES_FILE } from "../files/mod.ts";
@@ -72,6 +78,11 @@ export class LastingNames implements NameService {
     if (this.#lacksVirtualIps === !isPossible) return;
     this.#lacksVirtualIps = !isPossible;
     if (this.#newest !== null) this.#answerWith(this.#newest);
+  }
+
+  /** Until this call, workloads whose egress is denied get no outside names. */
+  useGate(gate: NameGate): void {
+    this.#ports.server.gate = gate;
   }
 
   open(sandbox: Namespace, networkId: Id, ip: string): Cancel {
@@ -143,13 +154,16 @@ function encodeNames(
   former: readonly FormerName[],
 ): Uint8Array {
   const names: Names = {
-    networks: networks.map(({ id, name, internal, subnet, subnet6, endpoints, services }) => ({
+    networks: networks.map((
+      { id, name, internal, subnet, subnet6, endpoints, services, egress },
+    ) => ({
       id,
       name,
       internal,
       subnet,
       ...(subnet6 && { subnet6 }),
       ...(services && { services }),
+      ...(egress && { egress }),
       endpoints: endpoints.map(({ id, name, aliases, ip, nodeId }) => ({
         id,
         name,

@@ -102,6 +102,17 @@ export const HOOKS = {
     forward: closed("forward", FILTER),
     postrouting: nat("postrouting", SRCNAT),
   },
+  /** `agent_border`. It judges after all other filters, so it counts only what a rule could let pass. The gateway has only `forward`. */
+  border: {
+    fromPort: filter("prerouting", BEFORE_DEFRAG), // bridge
+    betweenPorts: filter("forward", RAW), // bridge
+    holdFrom: filter("prerouting", BEFORE_DEFRAG, "hold_from"),
+    input: filter("input", AFTER_OTHERS + 1),
+    forward: filter("forward", AFTER_OTHERS + 1),
+    output: filter("output", AFTER_OTHERS + 1),
+    holdTo: filter("postrouting", LAST, "hold_to"),
+    toPort: filter("output", RAW), // bridge
+  },
   /** It also has the host's `vxlanInput`, `guardIn` and `guardOut`. These come after them, so `agent_guard` counts the cleartext of each network. */
   far: {
     ingress: closed("input", LAST + 1, "ingress"),

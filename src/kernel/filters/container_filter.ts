@@ -28,7 +28,7 @@ import {
 import type { Desired } from "../round/desired.ts";
 
 /** Docker connects a container to this bridge when none of its networks has a gateway. */
-const DOCKER_WAY_OUT = "docker_gwbridge";
+export const DOCKER_WAY_OUT = "docker_gwbridge";
 
 const INTO_BRIDGE = "into_bridge";
 const OUT_OF_BRIDGE = "out_of_bridge";

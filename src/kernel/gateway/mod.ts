@@ -40,8 +40,9 @@ export type {
   WorkloadPort,
 } from "./desired.ts";
 export { isNeeded } from "./desired.ts";
-export { GATEWAY, LINK_LOCAL, TUNNEL_VNI } from "./names.ts";
+export { GATEWAY, LINK_LOCAL, TUNNEL_VNI, WORKLOAD_LINK } from "./names.ts";
 export { toPorts } from "./port_maps.ts";
 export type { GatewayProblem } from "./families/pass.ts";
 export { type GatewayReport, HostGateway, type HostGatewayOptions } from "./host_gateway.ts";
 export { probeGateway } from "./support.ts";
+export { LINK_LOCAL6, METADATA } from "./families/family.ts";

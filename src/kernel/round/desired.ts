@@ -8,6 +8,7 @@ import type {
   ProjectedRules,
   WorkloadTarget,
 } from "../../model/mod.ts";
+import type { DesiredBorder } from "../border/desired.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
 import type { DesiredBalancer } from "../services/desired.ts";
@@ -32,6 +33,8 @@ export interface Desired extends DesiredIpsec {
   readonly endpoints: readonly DesiredEndpoint[];
   /** For those of the endpoints that have a way out or published ports. */
   readonly gateway: DesiredGateway;
+  /** Absent: all its networks allow all egress and ingress. */
+  readonly border?: DesiredBorder;
   /** Those of the endpoints that are the host's own. Absent: none. */
   readonly hostInterfaces?: readonly DesiredInterface[];
   /** No packet with one of their addresses leaves the host. */

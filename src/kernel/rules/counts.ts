@@ -32,7 +32,8 @@ export const REFUSED_KINDS = {
   6: kindsSet("refused_ip6", "ipv6_addr"),
 } as const;
 
-function kindsSet(name: string, address: NftType): NftSet {
+/** A set that counts by two addresses, protocol and port. */
+export function kindsSet(name: string, address: NftType): NftSet {
   const key = [address, address, "inet_proto", "inet_service"] as const;
   return { name, key, counting: false, maxElements: MAX_KINDS, elements: [] };
 }
@@ -133,13 +134,17 @@ export function readCountedAddresses(connection: Connection, table: NftTableId):
 }
 
 /** A hash table that the kernel resizes meanwhile may name an element twice. */
-function readElements(connection: Connection, table: NftTableId, set: NftSetId): NftElement[] {
+export function readElements(
+  connection: Connection,
+  table: NftTableId,
+  set: NftSetId,
+): NftElement[] {
   const elements = connection.dump(dumpNftElements(table, set)).flat();
   return [...new Map(elements.map((element) => [element.key.join(" "), element])).values()];
 }
 
 /** The most frequent first. Where other protocols have a port, ICMP has its type: such elements are one kind. */
-function listKinds(elements: readonly NftElement[]): readonly RefusedConnections[] {
+export function listKinds(elements: readonly NftElement[]): readonly RefusedConnections[] {
   const kinds = new Map<string, RefusedConnections>();
   for (const { key: [source, destination, protocol, port], packets } of elements) {
     if (typeof protocol !== "number") continue;

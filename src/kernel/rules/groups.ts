@@ -98,6 +98,8 @@ export class AddressGroups {
         return EVERY_ADDRESS;
       case "subnet":
         return this.#groups.get(end.prefix) ?? this.#addSubnet(end.prefix);
+      case "outside":
+        throw new TypeError("A rule of the border is among those of the inside");
       case "host":
         return this.#named(hostName(end.nodeId), undefined);
       case "name":

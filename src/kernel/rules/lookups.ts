@@ -9,7 +9,6 @@ import { encodeUtf8, type IpFamily, sha256 } from "../../base/mod.ts";
 import {
   conntrackTuple,
   type NftChain,
-  type NftField,
   type NftKey,
   type NftRule,
   type NftSet,
@@ -20,7 +19,7 @@ import type { DesiredRules } from "../round/desired.ts";
 import { type AddressElement, AddressGroups, type Layer } from "./groups.ts";
 import { Memo } from "./memo.ts";
 import { Numbers } from "./numbers.ts";
-import { SERVICE_MAPS, type ServiceMap, servicesOf } from "./services.ts";
+import { SERVICE_MAPS, serviceFieldsOf, type ServiceMap, servicesOf } from "./services.ts";
 
 /** The direction whose packets are taken for those of the client. */
 export type Direction = "original" | "reply";
@@ -36,7 +35,7 @@ export interface Lookups {
   readonly digest: number;
 }
 
-const { ctProtocol, metaMark, metaPriority } = packetField;
+const { metaMark, metaPriority } = packetField;
 
 const SIDES = {
   from: { holder: metaMark, address: "source" },
@@ -155,9 +154,8 @@ function findEnds(direction: Direction, pair: LayerPair): readonly NftRule[] {
   ]);
 }
 
-function findRule(direction: Direction, { name, key, blockSize = 1 }: ServiceMap): NftRule {
+function findRule(direction: Direction, map: ServiceMap): NftRule {
   const { port } = conntrackTuple(direction);
-  const block: NftField = blockSize === 1 ? port : { ...port, mask: 0x10000 - blockSize };
-  const fields = [metaMark, metaPriority, ...[ctProtocol, block].slice(0, key.length)];
-  return [{ set: metaMark, to: { fields, map: name } }, { jump: `allowed_${direction}` }];
+  const fields = [metaMark, metaPriority, ...serviceFieldsOf(map, port)];
+  return [{ set: metaMark, to: { fields, map: map.name } }, { jump: `allowed_${direction}` }];
 }

@@ -2,8 +2,8 @@
  * Maps from two groups, a protocol and a port to the rule that allows them. All are hash tables, so their size costs a
  * packet nothing. A range of ports is cut into aligned blocks. Each size of block has a map, which is asked with the masked port.
  */
-import { IPPROTO } from "../../lib/netlink/mod.ts";
-import type { NftKey, NftType } from "../../lib/netlink/mod.ts";
+import { IPPROTO, packetField } from "../../lib/netlink/mod.ts";
+import type { NftField, NftKey, NftType } from "../../lib/netlink/mod.ts";
 import type { PortRange, ProjectedRule } from "../../model/mod.ts";
 
 /** One of the maps. */
@@ -34,13 +34,24 @@ export interface AllowedService {
 }
 
 /** All that a rule allows between its two ends. */
-export function servicesOf({ protocol, ports }: ProjectedRule): readonly AllowedService[] {
+export function servicesOf(
+  { protocol, ports }: Pick<ProjectedRule, "protocol" | "ports">,
+): readonly AllowedService[] {
   if (protocol === "any") return [{ map: EVERYTHING, values: [] }];
   if (protocol === "icmp") {
     return [IPPROTO.icmp, IPPROTO.icmpv6].map((number) => ({ map: PROTOCOLS, values: [number] }));
   }
   if (ports.length === 0) return [{ map: PROTOCOLS, values: [IPPROTO[protocol]] }];
   return ports.flatMap((range) => cutIntoBlocks(IPPROTO[protocol], range));
+}
+
+/** The fields with which a map is asked, after those of the two ends. */
+export function serviceFieldsOf(
+  { key, blockSize = 1 }: ServiceMap,
+  port: NftField,
+): readonly NftField[] {
+  const block = blockSize === 1 ? port : { ...port, mask: 0x10000 - blockSize };
+  return [packetField.ctProtocol, block].slice(0, key.length);
 }
 
 function cutIntoBlocks(protocol: number, { first, last }: PortRange): readonly AllowedService[] {

@@ -60,7 +60,11 @@ const { ctDirection, ctMark, ctProtocol, ctState, ctStatus, etherDaddr, etherSad
 const { icmpv6Type, l4proto, metaMark, metaPriority, metaProtocol, tcpFlags, thDport } =
   packetField;
 
-const IS_FIRST: NftStatement = { field: { ...ctStatus, mask: conntrackStatus.confirmed }, is: 0 };
+/** No packet of the connection has passed yet. */
+export const IS_FIRST: NftStatement = {
+  field: { ...ctStatus, mask: conntrackStatus.confirmed },
+  is: 0,
+};
 const IS_NO_SYN: NftRule = [
   { field: l4proto, is: IPPROTO.tcp },
   { field: { ...tcpFlags, mask: TCP_SYN }, is: 0 },

@@ -28,8 +28,11 @@ const TASKS = "tasks.";
 export type NamedEndpoint = Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip" | "nodeId">;
 
 /** What names need of a network. It has no secret. */
-export interface NetworkNames
-  extends Pick<ProjectedNetwork, "id" | "name" | "internal" | "subnet" | "subnet6" | "services"> {
+export interface NetworkNames extends
+  Pick<
+    ProjectedNetwork,
+    "id" | "name" | "internal" | "subnet" | "subnet6" | "services" | "egress"
+  > {
   /** Ordered by id. */
   readonly endpoints: readonly NamedEndpoint[];
 }
@@ -145,7 +148,8 @@ function workloadOf({ endpointId, target }: LocalEndpoint): string {
   return target.kind === "pid" ? JSON.stringify(target) : target.path ?? endpointId;
 }
 
-function addressRecord(ip: string): AnswerRecord {
+/** The record of an address of either family. */
+export function addressRecord(ip: string): AnswerRecord {
   const address = IpAddress.parse(ip);
   return { type: address.family === 4 ? TYPE_A : TYPE_AAAA, data: address.toBytes() };
 }
@@ -162,6 +166,7 @@ export class NamedNetwork {
   readonly name: string;
   /** Whether its workloads have no way out. */
   readonly internal: boolean;
+  readonly egress: NetworkNames["egress"];
   readonly #subnet: Cidr;
   readonly #subnet6: Cidr | null;
   readonly #subnets: Pick<NetworkNames, "subnet" | "subnet6">;
@@ -175,13 +180,14 @@ export class NamedNetwork {
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
   constructor(
-    { id, name, internal, subnet, subnet6, endpoints, services = [] }: NetworkNames,
+    { id, name, internal, egress, subnet, subnet6, endpoints, services = [] }: NetworkNames,
     former: FormerNames,
     choice: Choice,
   ) {
     this.id = id;
     this.name = name;
     this.internal = internal;
+    this.egress = egress;
     this.#subnet = Cidr.parse(subnet);
     this.#subnet6 = subnet6 === undefined ? null : Cidr.parse(subnet6);
     this.#subnets = { subnet, ...(subnet6 && { subnet6 }) };

@@ -1,9 +1,12 @@
 import type { Bytes, Clock, Id, Random } from "../../../base/mod.ts";
+import type { NameGate } from "../../../kernel/mod.ts";
 import type { LocalEndpoint } from "../../../model/mod.ts";
+import { egressOf } from "../../../protocol/mod.ts";
 import { answerQuestion, type NameAnswer } from "./answer.ts";
 import { type Clash, findClashes } from "./clashes.ts";
 import { BADVERS, CLASS_IN, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
-import { type ClusterNames, Directory, type NameClient } from "./directory.ts";
+import { addressRecord, type ClusterNames, Directory, type NameClient } from "./directory.ts";
+import { askAcrossBorder, type OutsideQuery } from "./egress.ts";
 import { FormerNames } from "./former_names.ts";
 import { Forwarder, QUERY_BYTES } from "./forwarder.ts";
 import { sortHostQuestion } from "./host_questions.ts";
@@ -17,7 +20,7 @@ import {
   writeAnswer,
   writeFailure,
 } from "./message.ts";
-import { runtimeHas, type RuntimeNames } from "./runtime_names.ts";
+import { runtimeHas, runtimeHolders, type RuntimeNames } from "./runtime_names.ts";
 import { Searches } from "./searches.ts";
 import { type Resolver, Upstream } from "./upstream.ts";
 
@@ -68,6 +71,8 @@ export interface NameServerOptions {
 export class NameServer {
   /** The names of workloads that have ended. */
   readonly former: FormerNames;
+  /** Judges the outside names of workloads whose egress is counted or denied. */
+  gate: NameGate | undefined;
   readonly #options: NameServerOptions;
   readonly #upstream: Upstream;
   /** For questions that the host's own resolver would send here. */
@@ -133,11 +138,17 @@ export class NameServer {
       const query = readQuery(message);
       if (query === null) return refuseOpcode(message);
       if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
-      const passOn = () =>
-        this.#isOfHostsNetwork(query) && !runtimeHas(runtime, query.name)
-          ? writeAnswer(query, transport, NXDOMAIN, [])
-          : this.#forwarder.forward(upstream, query, transport, path);
       const client = this.#directory.findAt(path);
+      const passOn = () => {
+        if (this.#isOfHostsNetwork(query) && !runtimeHas(runtime, query.name)) {
+          return writeAnswer(query, transport, NXDOMAIN, []);
+        }
+        const ask = () => this.#forwarder.forward(upstream, query, transport, path);
+        if (client === null) return ask();
+        return egressOf(client.networks) === "deny"
+          ? this.#answerForRuntime({ query, transport, client }, runtime)
+          : askAcrossBorder(this.gate, { query, transport, client }, ask);
+      };
       if (client === null) return passOn();
       const isInDomain = runtime.domain !== undefined && query.name.endsWith(`.${runtime.domain}`);
       // The search list has the runtime's domain and ours in any order. So the cluster's names win in both.
@@ -217,6 +228,26 @@ export class NameServer {
     return writeAnswer(query, transport, answer.code, answer.records);
   }
 
+  /** A runtime's resolver would ask outside for any name, so a container whose egress is denied never reaches it. */
+  async #answerForRuntime(
+    { query, transport, client }: OutsideQuery,
+    runtime: RuntimeNames,
+  ): Promise<Bytes> {
+    const suffix = `.${runtime.domain}`;
+    const name = runtime.domain && query.name.endsWith(suffix)
+      ? query.name.slice(0, -suffix.length)
+      : query.name;
+    if (!name.includes(".")) await runtime.refresh?.();
+    const holders = runtimeHolders(runtime, name).filter(({ ip }) => ip !== "");
+    if (holders.length === 0 && name === query.name) {
+      return await this.#askHost(query, transport, client);
+    }
+    const records = holders.map(({ ip }) => addressRecord(ip)).filter(({ type }) =>
+      type === query.type
+    );
+    return writeAnswer(query, transport, holders.length > 0 ? NOERROR : NXDOMAIN, records);
+  }
+
   async #askHost(query: DnsQuery, transport: DnsTransport, client: NameClient): Promise<Bytes> {
     // The host's resolver would carry data out of these networks in the names that it is asked for.
     const hasWayOut = client.networks.some(({ internal }) => !internal);
@@ -224,7 +255,11 @@ export class NameServer {
       return writeAnswer(query, transport, NXDOMAIN, []);
     }
     const reply = hasWayOut
-      ? await this.#forwarder.forward(this.#upstream, query, transport, client.id)
+      ? await askAcrossBorder(
+        this.gate,
+        { query, transport, client },
+        () => this.#forwarder.forward(this.#upstream, query, transport, client.id),
+      )
       : writeFailure(query, REFUSED);
     // Many servers, such as systemd-resolved, refuse an address of a single label. A mistyped name is not a failure.
     const isShort = !query.name.includes(".") && [TYPE_A, TYPE_AAAA].includes(query.type);

@@ -22,7 +22,12 @@ export interface RuntimeNames {
 
 /** Whether the runtime answers this name itself, without asking outside. */
 export function runtimeHas(runtime: RuntimeNames, name: string): boolean {
-  return runtime.neighbours().some(({ network, names }) =>
+  return runtimeHolders(runtime, name).length > 0;
+}
+
+/** The containers that the runtime answers this name with. */
+export function runtimeHolders(runtime: RuntimeNames, name: string): readonly RuntimeContainer[] {
+  return runtime.neighbours().filter(({ network, names }) =>
     names.some((one) => name === one || name === `${one}.${network.toLowerCase()}`)
   );
 }

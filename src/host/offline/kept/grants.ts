@@ -17,6 +17,9 @@ type Rows<Whole> = {
 const NETWORK: Rows<ProjectedNetwork> = {
   id: "urgent",
   rules: "urgent",
+  border: "urgent",
+  egress: "urgent",
+  ingress: "urgent",
   multicast: "urgent",
   internal: "urgent",
   unguardedNodes: "urgent",

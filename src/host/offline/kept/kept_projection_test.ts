@@ -229,9 +229,18 @@ Deno.test("a foreign file is deleted, and the host says whose it is", () => {
   ];
   for (const [more, words] of cases) {
     const { disk, boot } = hostWith(projectionWith(["a"]));
-    if (Object.keys(more).length === 0) disk.bytes = encodeUtf8(disk.text.replace(":1,", ":2,"));
+    if (Object.keys(more).length === 0) disk.bytes = encodeUtf8(disk.text.replace(":1,", ":3,"));
     const { found, fault } = boot(more);
     assert.deepEqual([found, disk.bytes], [null, null]);
     assert.match(fault ?? "", words);
   }
+});
+
+Deno.test("a file with a guarded border has a format that 0.3.0 refuses", () => {
+  const open = projectionWith(["a"]);
+  const networks = open.networks.map((one) => ({ ...one, egress: "deny" as const }));
+  const { disk, boot } = hostWith({ ...open, networks });
+  assert.match(disk.text, /^\{"v":2,/);
+  assert.notEqual(boot({}).found, null);
+  assert.match(hostWith(open).disk.text, /^\{"v":1,/);
 });

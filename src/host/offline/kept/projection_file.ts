@@ -9,9 +9,12 @@ import {
   sha256,
 } from "../../../base/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
+import { hasBorder } from "../../../protocol/mod.ts";
 import { PROJECTION_FILE } from "../../files/mod.ts";
 
 const VERSION = 1;
+/** That of a file with a network whose border is guarded. A program that knows no borders refuses it, and so runs none unguarded. */
+const WITH_BORDER = 2;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */
 export interface ProjectionFile {
@@ -30,7 +33,8 @@ export class VoidFileError extends Error {
 /** Equal contents give equal bytes. */
 export function encodeProjectionFile(content: ProjectionFile): Bytes {
   const body = JSON.stringify(content);
-  return encodeUtf8(`${JSON.stringify({ v: VERSION, sha256: checksumOf(body) })}\n${body}\n`);
+  const v = content.projection.networks.some(hasBorder) ? WITH_BORDER : VERSION;
+  return encodeUtf8(`${JSON.stringify({ v, sha256: checksumOf(body) })}\n${body}\n`);
 }
 
 /** @throws {VoidFileError} */
@@ -39,8 +43,9 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
     const [head = "", body = ""] = decodeUtf8(bytes).split("\n");
     const header: unknown = JSON.parse(head);
     if (isObject(header)) {
-      requireFormat(PROJECTION_FILE, header.v, VERSION);
-      if (header.v === VERSION && header.sha256 === checksumOf(body)) return JSON.parse(body);
+      const v = header.v === WITH_BORDER ? WITH_BORDER : VERSION;
+      requireFormat(PROJECTION_FILE, header.v, v);
+      if (header.v === v && header.sha256 === checksumOf(body)) return JSON.parse(body);
     }
   } catch (error) {
     if (error instanceof FormatError) {

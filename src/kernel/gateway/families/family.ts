@@ -56,7 +56,7 @@ export const IPV4: Family = {
 const OWN_PREFIX = Cidr.parse(GATEWAY_PREFIX6);
 
 /** Where clouds answer with credentials: AWS, Google, Oracle, Akamai, Scaleway, and 169.254.0.0/16 behind NAT64. */
-const METADATA = [
+export const METADATA: readonly string[] = [
   "fd00:ec2::/32",
   "fd20:ce::254/128",
   "fd00:c1::a9fe:a9fe/128",

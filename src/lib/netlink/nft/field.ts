@@ -46,6 +46,7 @@ export type NftField =
         | "MARK"
         | "PROTOCOL"
         | "PROTO_DST"
+        | "PROTO_SRC"
         | "SRC_IP"
         | "SRC_IP6"
         | "STATE"
@@ -89,6 +90,7 @@ const CT_KEYS = {
   STATUS: 2,
   MARK: 3,
   PROTOCOL: 10,
+  PROTO_SRC: 11,
   PROTO_DST: 12,
   SRC_IP: 19,
   DST_IP: 20,

@@ -77,6 +77,7 @@ export class RuleSubjects {
     const end: RuleEnd = rule[side];
     const network = this.#network?.name;
     if (network === undefined || end.kind === "any") return null;
+    if (end.kind === "outside") return null;
     if (end.kind === "subnet") return this.#subnetWarning(end.prefix, side, rule.protocol);
     if (end.kind === "host") {
       if (this.#attachedHosts.has(end.nodeId)) return null;

@@ -8,7 +8,7 @@ import type {
   RuleTerms,
   TrustedHosts,
 } from "../../../model/mod.ts";
-import { MAX_RULES, RULE_ID } from "../../../protocol/mod.ts";
+import { isNamePattern, MAX_RULES, RULE_ID } from "../../../protocol/mod.ts";
 import { array, type Check, flag, integer, object, oneOf, pattern } from "../check.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { defaultAction, id, labels, nodeIds, prefix } from "../validate.ts";
@@ -20,11 +20,17 @@ const workloadName: Check<string> = (value, at) => {
   return value;
 };
 
+const namePattern: Check<string> = (value, at) => {
+  if (typeof value !== "string" || !isNamePattern(value)) rejectValue(at, "This is no name of DNS");
+  return value;
+};
+
 const ENDS: { readonly [Kind in RuleEnd["kind"]]: Check<RuleEnd> } = {
   any: object({ kind: oneOf("any") }, {}),
   name: object({ kind: oneOf("name"), name: workloadName }, {}),
   host: object({ kind: oneOf("host"), nodeId: id }, {}),
   subnet: object({ kind: oneOf("subnet"), prefix }, {}),
+  outside: object({ kind: oneOf("outside") }, { prefix, name: namePattern }),
 };
 const endKind = oneOf("any", "name", "host", "subnet");
 

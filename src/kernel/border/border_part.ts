@@ -1,0 +1,233 @@
+/**
+ * Rules at the border of networks. One kind of table judges each workload at its first hop outside of its own namespace, where
+ * it can change nothing: in the gateway, or on the host for Docker's containers.
+ *
+ * `desired.ts` finds a workload's rules, `table.ts` and `lookups.ts` show the table, `places.ts` says where it stands, and
+ * `name_gate.ts` opens the addresses of names.
+ */
+import { type Clock, type Id, type IpAddress, isSameJson, type Slicer } from "../../base/mod.ts";
+import { Connection, dumpAddresses } from "../../lib/netlink/mod.ts";
+import type { KnownFault, RuleCounts } from "../../model/mod.ts";
+import type { Host, Namespace } from "../access/mod.ts";
+import type { DesiredGateway } from "../gateway/mod.ts";
+import type { Desired, DesiredEndpoint } from "../round/desired.ts";
+import type { KernelPart, Round } from "../round/kernel_part.ts";
+import { sumOfCounts } from "./counts.ts";
+import { isDenying, isOfDocker, NO_BORDER } from "./desired.ts";
+import { PORTS_TABLE, SENDERS } from "./docker_tables.ts";
+import { BorderNames } from "./name_gate.ts";
+import { type BorderPlace, DockerPlace, GatewayPlace } from "./places.ts";
+import { WorkloadNames } from "./resolved_names.ts";
+import { findSideDoor } from "./side_doors.ts";
+
+/** What a {@linkcode BorderPart} works with. */
+export interface BorderPartOptions {
+  readonly host: Host;
+  /** The host's. */
+  readonly namespace: Namespace;
+  readonly clock: Clock;
+  readonly slicer: Slicer;
+  /** Begins a round. */
+  readonly onNews: () => void;
+}
+
+/** How often names expire, and each workload is searched for side doors. */
+const POLLS_PER_LOOK = 10;
+
+const NO_COUNTS: RuleCounts = { allowed: {}, refused: [], refusedCount: 0 };
+
+/**
+ * It comes before the endpoints and the gateway, so a workload gets its links only when a table knows it. Answers of DNS and
+ * Docker's new ports cannot wait for a round, so all work on the tables takes turns here.
+ */
+export class BorderPart implements KernelPart {
+  readonly names: BorderNames;
+  hasWork = false;
+  readonly #options: BorderPartOptions;
+  readonly #gateway: GatewayPlace;
+  readonly #docker: DockerPlace;
+  readonly #sideDoors = new Map<Id, KnownFault>();
+  #desired: Desired | null = null;
+  #turn: Promise<unknown> = Promise.resolve();
+  #turns = 0;
+  #isLookDue = false;
+  #polls = 0;
+  /** Read at most once between two polls. */
+  #hostAddresses: ReadonlySet<string> | null = null;
+
+  constructor(options: BorderPartOptions) {
+    const { host, clock } = this.#options = options;
+    const names = new WorkloadNames();
+    const ofPlace = { host, clock, names, onNews: () => this.#wantRound() };
+    this.#gateway = new GatewayPlace(ofPlace);
+    this.#docker = new DockerPlace(ofPlace, () => this.#followDocker());
+    this.names = new BorderNames({
+      clock,
+      names,
+      withTables: (workload, action) => this.#inTurn(() => action(this.#placeOf(workload).live)),
+      isOfHost: (address) => this.#isOfHost(address),
+    });
+  }
+
+  readAgain(): void {
+    for (const place of this.#places) place.readAgain();
+  }
+
+  poll(): readonly string[] {
+    this.#hostAddresses = null;
+    const desired = this.#desired;
+    if (desired?.border === undefined) return [];
+    const phase = ++this.#polls % POLLS_PER_LOOK;
+    this.#inTurn(async () => {
+      if (phase === 0) { for (const { live } of this.#places) await live?.tidy(); }
+      this.#findSideDoors(desired, phase);
+    }).catch(() => this.#wantRound());
+    return [];
+  }
+
+  plan({ desired }: Round): Promise<readonly string[]> {
+    return this.#inTurn(async () => [
+      ...await this.#docker.plan(desired),
+      ...await this.#gateway.plan(desired),
+    ]);
+  }
+
+  async apply(round: Round): Promise<void> {
+    this.hasWork = false;
+    for (const place of this.#places) await this.#apply(place, round);
+  }
+
+  /** Has `build` make the gateway. A new one has no table yet, so that takes two steps. */
+  async aroundGateway<Result>(
+    round: Round,
+    build: (gateway: DesiredGateway) => Promise<Result>,
+  ): Promise<Result> {
+    const { desired } = round;
+    if (desired.border === undefined) return await build(desired.gateway);
+    const admit = async () => {
+      await this.#apply(this.#gateway, round);
+      return await this.#inTurn(() => this.#gateway.admitted(desired));
+    };
+    const first = await admit();
+    const result = await build(first);
+    if (this.#gateway.live !== null) return result;
+    const second = await admit();
+    return second === first ? result : await build(second);
+  }
+
+  async sweep(round: Round): Promise<void> {
+    if (this.#gateway.live === null || round.problems.has("gateway")) return;
+    this.#gateway.swept = round.desired;
+    await this.#apply(this.#gateway, round);
+  }
+
+  /** Why an endpoint must not get its interface. */
+  refusal(endpoint: DesiredEndpoint): string | null {
+    const { failure } = this.#placeOf(endpoint);
+    const isDenied = failure !== null &&
+      this.#desired?.border?.workloads.some((one) =>
+        isDenying(one) && one.endpoints.some(({ id }) => id === endpoint.id)
+      );
+    return isDenied ? `the kernel has refused the rules of the border: ${failure}` : null;
+  }
+
+  faults(): readonly KnownFault[] {
+    const { faults, workloads } = this.#desired?.border ?? NO_BORDER;
+    return faults.concat(
+      workloads.filter(isDenying).flatMap(({ id }) => this.#sideDoors.get(id) ?? []),
+    );
+  }
+
+  /** Adds what was counted at the border of a network to the counts of its inside. */
+  async addCounts(networkId: Id, inside: RuleCounts | null): Promise<RuleCounts | null> {
+    if (this.#desired?.border?.names[networkId] === undefined) return inside;
+    const read = ({ live }: BorderPlace) => live?.readCounts(networkId) ?? NO_COUNTS;
+    return sumOfCounts([inside, ...await this.#inTurn(() => this.#places.map(read))]);
+  }
+
+  close(): void {
+    this.#desired = null;
+    const close = () => this.#places.forEach((place) => place.close());
+    if (this.#turns === 0) close();
+    else void this.#inTurn(close);
+  }
+
+  get #places(): readonly BorderPlace[] {
+    return [this.#docker, this.#gateway];
+  }
+
+  #placeOf(workload: Pick<DesiredEndpoint, "target">): BorderPlace {
+    return isOfDocker(workload) ? this.#docker : this.#gateway;
+  }
+
+  async #apply(place: BorderPlace, round: Round): Promise<void> {
+    const { desired, problems } = round;
+    const key = `border of ${place.title}`;
+    if (place.failure !== null && problems.has(key)) return;
+    const work = () =>
+      this.#inTurn(() => {
+        if (this.#desired !== desired) this.names.update(desired.border ?? NO_BORDER);
+        this.#desired = desired;
+        return place.apply(desired);
+      });
+    const isIdle = desired.border === undefined && place.live === null;
+    const result = await (isIdle ? work() : this.#options.slicer.offThread(work));
+    const repairs = result === "repaired" ? ["set the rules of the border"] : [];
+    round.note(place.title, result === "right" ? 0 : 1, repairs);
+    const others = place === this.#docker ? this.#docker.resolverFailures : [];
+    problems.set(key, "the rules of the border", [place.failure ?? [], others].flat());
+  }
+
+  #followDocker(): void {
+    if (this.#isLookDue) return;
+    this.#isLookDue = true;
+    this.#inTurn(async () => {
+      this.#isLookDue = false;
+      const { failure } = this.#docker;
+      if (this.#desired !== null) await this.#docker.apply(this.#desired);
+      if (failure !== this.#docker.failure) this.#wantRound();
+    }).catch(() => this.#wantRound());
+  }
+
+  #findSideDoors({ border = NO_BORDER, endpoints }: Desired, phase: number): void {
+    const before = this.faults();
+    const denying = border.workloads.filter((one) => isDenying(one) && !one.isService);
+    const present = new Set(denying.map(({ id }) => id));
+    for (const id of this.#sideDoors.keys()) if (!present.has(id)) this.#sideDoors.delete(id);
+    const senders = this.#docker.live?.elementsOf(PORTS_TABLE, SENDERS) ?? [];
+    const macs = new Set([...endpoints.map(({ mac }) => mac), ...senders.map(([, mac]) => mac)]);
+    for (const workload of denying.filter((_, at) => at % POLLS_PER_LOOK === phase)) {
+      const fault = findSideDoor(this.#options.host, workload, macs);
+      if (fault === null) this.#sideDoors.delete(workload.id);
+      else this.#sideDoors.set(workload.id, fault);
+    }
+    if (!isSameJson(before, this.faults())) this.#wantRound();
+  }
+
+  #isOfHost(address: IpAddress): boolean {
+    if (this.#hostAddresses === null) {
+      const { host, namespace } = this.#options;
+      const connection = new Connection(host.openTransport(namespace));
+      try {
+        this.#hostAddresses = new Set(
+          connection.dump(dumpAddresses()).map((one) => `${one.address}`),
+        );
+      } finally {
+        connection.close();
+      }
+    }
+    return this.#hostAddresses.has(`${address}`);
+  }
+
+  #wantRound(): void {
+    this.hasWork = true;
+    this.#options.onNews();
+  }
+
+  #inTurn<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+    this.#turns++;
+    const result = this.#turn.then(work).finally(() => this.#turns--);
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+}

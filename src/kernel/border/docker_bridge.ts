@@ -1,0 +1,210 @@
+import { type Cancel, Cidr, IpAddress, messageOf } from "../../base/mod.ts";
+import {
+  changeNftTable,
+  Connection,
+  deleteNftTable,
+  dumpAddresses,
+  dumpLinks,
+  findLinkAt,
+  getNamespaceId,
+  hasNftTable,
+  type Link,
+  type NftKey,
+  RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_LINK,
+  setLink,
+} from "../../lib/netlink/mod.ts";
+import type { WorkloadTarget } from "../../model/mod.ts";
+import { HOOKS, type Host, type Namespace } from "../access/mod.ts";
+import { DOCKER_WAY_OUT } from "../filters/container_filter.ts";
+import { formatTarget } from "../networks/operation.ts";
+import { inTarget } from "../networks/workload.ts";
+import { type GuardedWorkload, isDenying } from "./desired.ts";
+import {
+  GUARDED,
+  planHold,
+  planPortsTable,
+  PORTS_TABLE,
+  RESOLVER_TABLE,
+  SENDERS,
+} from "./docker_tables.ts";
+import type { LiveBorder } from "./live_border.ts";
+import type { Subject } from "./lookups.ts";
+import type { BorderScene } from "./table.ts";
+
+/** Finds Docker's containers on `docker_gwbridge`. The kernel says whose a port is, so dockerd need not answer. */
+export class DockerBridge {
+  readonly #host: Host;
+  readonly #connection: Connection;
+  readonly #cancelWatch: Cancel;
+  /** By container: whether dockerd's resolver is closed there. */
+  #resolvers = new Map<string, boolean>();
+  /** The ports that must not be up without the tables. */
+  #guarded: readonly Link[] = [];
+  readonly #takenDown = new Set<number>();
+
+  /** @param onNews called when a link or an address has changed, on the host or in a container */
+  constructor(host: Host, namespace: Namespace, onNews: () => void) {
+    this.#host = host;
+    this.#connection = new Connection(host.openTransport(namespace));
+    const listener = { onDatagram: onNews, onOverrun: onNews };
+    this.#cancelWatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR], listener);
+  }
+
+  /**
+   * What the host has to judge now.
+   *
+   * @param containers all of Docker that have an endpoint
+   */
+  look(
+    workloads: readonly GuardedWorkload[],
+    containers: readonly WorkloadTarget[],
+    before: Pick<LiveBorder, "elementsOf">,
+  ): BorderScene {
+    const bridge = findLinkAt(this.#connection, DOCKER_WAY_OUT);
+    // Before the containers: Docker names a namespace before it moves an interface there.
+    const links = bridge === null ? [] : this.#connection.dump(dumpLinks({ master: bridge.index }));
+    const found = workloads.map((one) => ({ one, ports: this.#portsOf(one.target, links) }));
+    const denying = found.filter(({ one }) => isDenying(one));
+    const guarded = new Set(denying.flatMap(({ ports }) => ports));
+    this.#guarded = [...guarded];
+    // A container whose endpoint was deleted still has its way out. That stays closed.
+    const former = new Set(before.elementsOf(PORTS_TABLE, GUARDED).flat());
+    const left = links.filter((link) => former.has(link.name) && !guarded.has(link));
+    const freed = left.length === 0 ? [] : containers.flatMap((one) => this.#portsOf(one, left));
+    this.#guarded = [...guarded, ...left.filter((link) => !freed.includes(link))];
+
+    const senders = this.#sendersOf(found, before.elementsOf(PORTS_TABLE, SENDERS));
+    const seen = links.filter((link) =>
+      link.linkNamespaceId !== null || link.info?.kind !== "veth"
+    );
+    const ports = {
+      guarded: this.#guarded.map(({ name }) => name),
+      senders: [...senders.values()],
+      seen: denying.some(({ ports }) => ports.length === 0) ? seen.map(({ name }) => name) : null,
+    };
+    const own = bridge === null
+      ? []
+      : this.#connection.dump(dumpAddresses({ family: 4, index: bridge.index }));
+    return {
+      hooks: [HOOKS.border.input, HOOKS.border.forward, HOOKS.border.output],
+      subjects: found.flatMap(({ one, ports }) =>
+        ports.flatMap(({ name }) => subjectOf(one, senders.get(name)))
+      ),
+      closed: [],
+      // `docker-proxy` connects from there.
+      proxies: own.map(({ address }) => Cidr.containing(address, 32)),
+      chains: planHold(ports),
+      bridge: planPortsTable(ports),
+    };
+  }
+
+  /** Whether the last look has found a port that needs the tables. */
+  get guardsPorts(): boolean {
+    return this.#guarded.length > 0;
+  }
+
+  /** Cuts those ports off, while the kernel refuses the tables. */
+  takePortsDown(): void {
+    for (const { index } of this.#guarded) this.#takenDown.add(index);
+    const open = this.#guarded.filter(({ up }) => up);
+    this.#connection.batch(open.map(({ index }) => setLink(index, { up: false })));
+  }
+
+  /** Undoes that. */
+  restorePorts(): void {
+    this.#connection.batch([...this.#takenDown].map((index) => setLink(index, { up: true })));
+    this.#takenDown.clear();
+  }
+
+  /** Closes dockerd's resolver where egress is denied, and opens it elsewhere. @returns what has failed */
+  setResolvers(
+    workloads: readonly GuardedWorkload[],
+    containers: readonly WorkloadTarget[],
+  ): readonly string[] {
+    const denied = new Set(
+      workloads.filter(({ egress }) => egress?.action === "deny")
+        .map(({ target }) => formatTarget(target)),
+    );
+    const before = this.#resolvers;
+    this.#resolvers = new Map();
+    return containers.flatMap((target) => {
+      const key = formatTarget(target);
+      const isClosed = denied.has(key);
+      try {
+        if (before.get(key) === isClosed || this.#setResolver(target, { isClosed })) {
+          this.#resolvers.set(key, isClosed);
+        }
+        return [];
+      } catch (error) {
+        return [`dockerd's resolver in ${key}: ${messageOf(error)}`];
+      }
+    });
+  }
+
+  /** Has the next call look into each container again. */
+  readAgain(): void {
+    this.#resolvers.clear();
+  }
+
+  close(): void {
+    this.#cancelWatch();
+    this.#connection.close();
+  }
+
+  #portsOf(target: WorkloadTarget, links: readonly Link[]): readonly Link[] {
+    const namespace = this.#host.openTarget(target);
+    try {
+      const id = namespace && this.#connection.get(getNamespaceId({ fd: namespace.fd }));
+      return id === null ? [] : links.filter(({ linkNamespaceId }) => linkNamespaceId === id);
+    } finally {
+      namespace?.close();
+    }
+  }
+
+  /** A port keeps its first address, and no second port gets that. So a container gains nothing by changing its own. */
+  #sendersOf(
+    found: readonly { readonly one: GuardedWorkload; readonly ports: readonly Link[] }[],
+    before: readonly NftKey[],
+  ): ReadonlyMap<string, NftKey> {
+    const present = new Set(found.flatMap(({ ports }) => ports.map(({ name }) => name)));
+    const senders = new Map(
+      before.filter(([name]) => present.has(`${name}`)).map((one) => [`${one[0]}`, one]),
+    );
+    for (const { one: { target }, ports } of found) {
+      for (const port of ports.filter(({ name }) => !senders.has(name))) {
+        const sender = inTarget(this.#host, target, (inside) => readSender(inside, port));
+        const isTaken = senders.values().some((other) => `${other[2]}` === `${sender?.[2]}`);
+        if (sender !== null && !isTaken) senders.set(port.name, sender);
+      }
+    }
+    return senders;
+  }
+
+  /** False: the container has no namespace yet. */
+  #setResolver(target: WorkloadTarget, { isClosed }: { readonly isClosed: boolean }): boolean {
+    using stack = new DisposableStack();
+    const namespace = stack.adopt(this.#host.openTarget(target), (one) => one?.close());
+    if (namespace === null) return false;
+    const inside = new Connection(this.#host.openNftTransport(namespace));
+    stack.defer(() => inside.close());
+    const deletion = hasNftTable(inside, RESOLVER_TABLE) ? [deleteNftTable(RESOLVER_TABLE)] : [];
+    const requests = isClosed ? changeNftTable(inside, RESOLVER_TABLE) : deletion;
+    if (requests.length > 0) inside.transact(requests);
+    return true;
+  }
+}
+
+/** Docker sets the MAC address before the IP address, so they are read the other way round. */
+function readSender(inside: Connection, { name, linkIndex }: Link): NftKey | null {
+  const found = inside.dump(dumpAddresses({ family: 4 })).find(({ index }) => index === linkIndex);
+  const mac = found && findLinkAt(inside, found.index)?.address;
+  return mac ? [name, mac, found.address] : null;
+}
+
+function subjectOf(workload: GuardedWorkload, sender: NftKey | undefined): readonly Subject[] {
+  const address = sender?.[2];
+  if (!(address instanceof IpAddress)) return [];
+  const ingress = workload.endpoints[0]?.ingress ?? null;
+  return [{ workload, address, egress: workload.egress, ingress }];
+}

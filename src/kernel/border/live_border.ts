@@ -1,0 +1,249 @@
+import { type Clock, type Id, IpAddress } from "../../base/mod.ts";
+import {
+  addNftElements,
+  deleteNftElements,
+  dumpFlows,
+  hasNftTable,
+  IPPROTO,
+  type NftElement,
+  type NftKey,
+  type NftSetId,
+  type NftTable,
+  type NftTableId,
+  planNftReshape,
+  replaceNftTable,
+  type Request,
+  reshapeNftTable,
+} from "../../lib/netlink/mod.ts";
+import type { RuleCounts } from "../../model/mod.ts";
+import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
+import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
+import { readElements, surplusOf } from "../rules/counts.ts";
+import { BorderCounts } from "./counts.ts";
+import type { DesiredBorder, GuardedWorkload } from "./desired.ts";
+import { PORTS_TABLE } from "./docker_tables.ts";
+import { BorderLookups, permitsOfName } from "./lookups.ts";
+import { MAX_TTL_SECONDS, type WorkloadNames } from "./resolved_names.ts";
+import { BORDER_TABLE, type BorderScene, PASSED, planBorderTable, refusedSet } from "./table.ts";
+
+/** What a {@linkcode LiveBorder} works with. */
+export interface LiveBorderOptions {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly names: WorkloadNames;
+  /** Called when a different program has changed the tables, or may have. */
+  readonly onNews: () => void;
+}
+
+interface Content {
+  readonly groups: DesiredBorder["groups"];
+  readonly scene: BorderScene;
+  readonly lookups: BorderLookups;
+}
+
+const TABLES = [BORDER_TABLE, PORTS_TABLE];
+
+/** The tables of the border in one namespace. No two calls may overlap. The kernel keeps the tables when this is closed. */
+export class LiveBorder {
+  readonly namespace: Namespace;
+  readonly #options: LiveBorderOptions;
+  readonly #tables: KeptTables;
+  readonly #counts = new BorderCounts();
+  /** What the kernel was last given. */
+  #given: Content | null = null;
+  /** What that was made from, as text. */
+  #source = "";
+
+  /** It closes the namespace. */
+  constructor(options: LiveBorderOptions, namespace: Namespace) {
+    this.#options = options;
+    this.namespace = namespace;
+    this.#tables = new KeptTables(options.host, namespace, TABLES, options.onNews);
+  }
+
+  /** Whether the kernel has the table, such as from an earlier agent. */
+  get exists(): boolean {
+    return hasNftTable(this.#tables.connection, BORDER_TABLE);
+  }
+
+  readAgain(): void {
+    this.#tables.readAgain();
+  }
+
+  /** What a set was last given, by this agent or an earlier one. */
+  elementsOf(table: NftTableId, set: NftSetId): readonly NftKey[] {
+    if (this.#given === null) return this.#read(table, set).map(({ key }) => key);
+    const given = tablesOf(this.#given).find(({ family }) => family === table.family);
+    return given?.sets.find(({ name }) => name === set.name)?.elements ?? [];
+  }
+
+  /** Whether the kernel has this, by a look. Changes nothing. */
+  async has(groups: Content["groups"], scene: BorderScene): Promise<boolean> {
+    return (await this.#planByLook(this.#contentOf(groups, scene))).length === 0;
+  }
+
+  /** Gives the kernel this, in one transaction. @throws when it does not have it afterwards */
+  async set(
+    groups: Content["groups"],
+    scene: BorderScene,
+  ): Promise<"right" | "changed" | "repaired"> {
+    const source = JSON.stringify([groups, scene], (_, one) => spelled(one));
+    const [before, isSame] = [this.#given, source === this.#source];
+    const isKnown = before !== null && !this.#tables.isStale;
+    if (isKnown && isSame) return "right";
+    const content = isSame && before !== null ? before : this.#contentOf(groups, scene);
+    this.#tables.markRead();
+    try {
+      const requests = isKnown ? planChange(before, content) : await this.#planByLook(content);
+      // What a different program has put into the tables may stand in the way. Then the counts are lost.
+      await this.#transact(requests)
+        .catch(() => this.#transact(tablesOf(content).flatMap(replaceNftTable)));
+      [this.#given, this.#source] = [content, source];
+      const passed = this.#counts.note(scene.subjects, this.#options.names);
+      if (passed.size > 0) {
+        this.#forget((kinds) => kinds.filter(({ key }) => passed.has(`${key[0]}`)));
+      }
+      return requests.length === 0 ? "right" : isSame ? "repaired" : "changed";
+    } catch (error) {
+      this.readAgain();
+      throw error;
+    }
+  }
+
+  /** Opens addresses of a name for a workload, as far as its rules allow. @throws {NetlinkError} */
+  open({ id }: GuardedWorkload, name: string, addresses: readonly IpAddress[]): void {
+    if (this.#given === null) return;
+    const { scene, lookups } = this.#given;
+    const added = scene.subjects.filter(({ workload }) => workload.id === id)
+      .flatMap((subject) => addresses.flatMap((address) => lookups.open(subject, name, address)));
+    const requests = [...Map.groupBy(added, ({ map }) => map)].flatMap(([map, some]) =>
+      addNftElements(BORDER_TABLE, map, some.map(({ element }) => element))
+    );
+    try {
+      if (requests.length > 0) this.#tables.connection.transact(requests);
+    } catch (error) {
+      this.readAgain();
+      this.#options.onNews();
+      throw error;
+    }
+  }
+
+  /** Closes the addresses of names that have expired, and makes room for more counts. */
+  async tidy(): Promise<void> {
+    if (this.#given === null) return;
+    const { groups, scene } = this.#given;
+    const { clock, names } = this.#options;
+    this.#forget(surplusOf);
+    let pairs: ReadonlySet<string> | undefined;
+    for (const [workload, own] of Map.groupBy(scene.subjects, ({ workload }) => workload)) {
+      const isInUse = (to: IpAddress) =>
+        own.some(({ address }) => (pairs ??= this.#readPairs()).has(`${address} ${to}`));
+      const rulesOf = (name: string) =>
+        permitsOfName(groups, workload.egress, name).map(({ ruleId }) => ruleId).join();
+      if (names.of(workload).expire(clock.monotonicMs(), isInUse, rulesOf)) this.#source = "";
+    }
+    if (this.#source === "") await this.set(groups, scene);
+  }
+
+  /** What was counted for one network. */
+  readCounts(networkId: Id): RuleCounts | null {
+    if (this.#given === null) return null;
+    const { scene, lookups } = this.#given;
+    const allowed = this.#read(BORDER_TABLE, PASSED).flatMap(({ key: [number], packets }) => {
+      const permit = lookups.permits.get(Number(number));
+      return permit?.networkId === networkId ? [[permit.ruleId, Number(packets)] as const] : [];
+    });
+    const read = (set: NftSetId) => this.#read(BORDER_TABLE, set);
+    const refused = this.#counts.list(networkId, scene.proxies, read);
+    const refusedCount = refused.reduce((sum, { count }) => sum + count, 0);
+    return { allowed: Object.fromEntries(allowed), refused, refusedCount };
+  }
+
+  /** @throws {NetlinkError} */
+  async delete(): Promise<void> {
+    await this.#transact(TABLES.flatMap((table) => this.#tables.planDeletion(table)));
+  }
+
+  close(): void {
+    this.#tables.close();
+    this.namespace.close();
+  }
+
+  #contentOf(groups: Content["groups"], scene: BorderScene): Content {
+    const lookups = new BorderLookups(groups, scene.subjects);
+    if (this.#given === null) this.#adoptNames(scene, lookups);
+    for (const subject of scene.subjects) {
+      for (const { name, address } of this.#options.names.of(subject.workload).all) {
+        lookups.open(subject, name, address);
+      }
+    }
+    return { groups, scene, lookups };
+  }
+
+  /** The kernel has what an earlier agent has opened, but not until when. */
+  #adoptNames({ subjects }: BorderScene, lookups: BorderLookups): void {
+    const { clock, names } = this.#options;
+    const workloads = new Map(subjects.map(({ address, workload }) => [`${address}`, workload]));
+    for (const { key } of lookups.namedMaps.flatMap((map) => this.#read(BORDER_TABLE, map))) {
+      const [workload, address] = [workloads.get(`${key[0]}`), key[1]];
+      const name = lookups.permits.get(Number(key.at(-1)))?.end.name;
+      if (workload === undefined || name === undefined || !(address instanceof IpAddress)) continue;
+      names.of(workload).add(name, { address, ttlSeconds: MAX_TTL_SECONDS }, clock.monotonicMs());
+    }
+  }
+
+  /** The two addresses of each connection. */
+  #readPairs(): ReadonlySet<string> {
+    const flows = ([4, 6] as const).flatMap((family) =>
+      [IPPROTO.tcp, IPPROTO.udp].flatMap((protocol) =>
+        this.#tables.connection.dump(dumpFlows({ family, protocol }))
+      )
+    );
+    return new Set(flows.map(({ source, destination }) => `${source} ${destination}`));
+  }
+
+  #forget(choose: (kinds: readonly NftElement[]) => readonly NftElement[]): void {
+    const sets = BORDER_DIRECTIONS.flatMap((one) => [refusedSet(one, 4), refusedSet(one, 6)]);
+    const requests = sets.flatMap((set) => {
+      const keys = choose(this.#read(BORDER_TABLE, set)).map(({ key }) => key);
+      return deleteNftElements(BORDER_TABLE, set, keys);
+    });
+    if (requests.length > 0) this.#tables.connection.transact(requests);
+  }
+
+  #read(table: NftTableId, set: NftSetId): readonly NftElement[] {
+    try {
+      return readElements(this.#tables.connection, table, set);
+    } catch (error) {
+      if (isLack(error)) return [];
+      throw error;
+    }
+  }
+
+  async #planByLook(content: Content): Promise<readonly Request[]> {
+    let requests: readonly Request[] = [];
+    for (const table of tablesOf(content)) {
+      const more = await planNftReshape(this.#tables.connection, table, () => Promise.resolve());
+      requests = requests.concat(more);
+    }
+    return requests;
+  }
+
+  /** Off the thread, because the kernel may have to load modules. */
+  async #transact(requests: readonly Request[]): Promise<void> {
+    if (requests.length > 0) await this.#tables.connection.transactOffThread(requests);
+  }
+}
+
+function tablesOf({ scene, lookups }: Content): readonly NftTable[] {
+  return [planBorderTable(scene, lookups), scene.bridge ?? []].flat();
+}
+
+function planChange(before: Content, after: Content): readonly Request[] {
+  const former = tablesOf(before);
+  return tablesOf(after).flatMap((table, at) => reshapeNftTable(former[at] ?? table, table));
+}
+
+function spelled(value: unknown): unknown {
+  return typeof value === "bigint" ? `${value}` : value;
+}

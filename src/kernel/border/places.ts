@@ -1,0 +1,230 @@
+/** The two namespaces in which workloads meet the border. Each opens nothing while it has nothing to judge. */
+import { Cidr, IpAddress, isSameJson, messageOf, shortageOf } from "../../base/mod.ts";
+import { BORDER_DIRECTIONS, GATEWAY_PREFIX6 } from "../../protocol/mod.ts";
+import { HOOKS, type Namespace } from "../access/mod.ts";
+import { type DesiredGateway, GATEWAY, LINK_LOCAL, LINK_LOCAL6 } from "../gateway/mod.ts";
+import type { Desired } from "../round/desired.ts";
+import {
+  type GuardedWorkload,
+  isDenying,
+  isOfDocker,
+  NO_BORDER,
+  routedAddressesOf,
+} from "./desired.ts";
+import { DockerBridge } from "./docker_bridge.ts";
+import { LiveBorder, type LiveBorderOptions } from "./live_border.ts";
+import { BORDER_TABLE, type BorderScene, subjectSet } from "./table.ts";
+
+/** What the two have in common. No two calls may overlap. */
+export abstract class BorderPlace {
+  abstract readonly title: string;
+  /** Null: it has no tables. */
+  live: LiveBorder | null = null;
+  /** Why the tables are not as they should be. */
+  failure: string | null = null;
+  protected readonly options: LiveBorderOptions;
+  /** Whether an earlier agent may have left tables. */
+  #mayHaveRemains = true;
+
+  constructor(options: LiveBorderOptions) {
+    this.options = options;
+  }
+
+  /** Makes the tables right, or notes the failure. */
+  async apply(desired: Desired): Promise<"right" | "changed" | "repaired"> {
+    try {
+      const live = this.#open(desired);
+      if (live !== null) this.prepare?.(desired, live);
+      const scene = live && this.look(desired, live);
+      const { groups } = desired.border ?? NO_BORDER;
+      if (scene === null) await live?.delete();
+      const result = scene && await live?.set(groups, scene);
+      this.onRight?.();
+      this.failure = null;
+      if (scene === null) this.close();
+      return result ?? (live === null ? "right" : "changed");
+    } catch (error) {
+      this.failure = messageOf(error);
+      this.onFailure?.(error);
+      return "right";
+    }
+  }
+
+  /** What {@linkcode apply} would do. */
+  async plan(desired: Desired): Promise<readonly string[]> {
+    const live = this.#open(desired);
+    if (live === null) return [];
+    const scene = this.look(desired, live);
+    if (scene !== null && await live.has((desired.border ?? NO_BORDER).groups, scene)) return [];
+    return [`${this.title}: ${scene === null ? "delete" : "set"} the rules of the border`];
+  }
+
+  readAgain(): void {
+    this.live?.readAgain();
+  }
+
+  close(): void {
+    this.live?.close();
+    this.live = null;
+  }
+
+  /** Those that it judges. */
+  abstract workloadsOf(desired: Desired): readonly GuardedWorkload[];
+  protected abstract openNamespace(): Namespace | null;
+  /** Null: it needs no tables. */
+  protected abstract look(desired: Desired, live: LiveBorder): BorderScene | null;
+  protected prepare?(desired: Desired, live: LiveBorder): void;
+  protected onRight?(): void;
+  protected onFailure?(error: unknown): void;
+
+  #open(desired: Desired): LiveBorder | null {
+    const isWanted = this.workloadsOf(desired).length > 0;
+    if (this.live !== null || !(isWanted || this.#mayHaveRemains)) return this.live;
+    const namespace = this.openNamespace();
+    this.live = namespace && new LiveBorder(this.options, namespace);
+    this.#mayHaveRemains = false;
+    try {
+      if (!isWanted && !this.live?.exists) this.close();
+    } catch (error) {
+      // A kernel without nf_tables has no remains.
+      this.#mayHaveRemains = shortageOf(error) !== null;
+      this.close();
+    }
+    return this.live;
+  }
+}
+
+/** Judges processes, and containers of CNI and Podman. The gateway itself checks their addresses. */
+export class GatewayPlace extends BorderPlace {
+  readonly title = "gateway";
+  /** The state for which the gateway has deleted the links of all other workloads. */
+  swept: Desired | null = null;
+
+  workloadsOf({ border = NO_BORDER }: Desired): readonly GuardedWorkload[] {
+    return border.workloads.filter((one) => !isOfDocker(one));
+  }
+
+  override apply(desired: Desired): ReturnType<BorderPlace["apply"]> {
+    const { live, options: { host } } = this;
+    if (live && !isSameJson(host.identifyNamed(GATEWAY), live.namespace.identity)) this.close();
+    return super.apply(desired);
+  }
+
+  /** The gateway that may be built now. While the table is missing, workloads lack all that it would deny. */
+  admitted(desired: Desired): DesiredGateway {
+    const denying = this.workloadsOf(desired).filter(isDenying);
+    if (denying.length === 0 || (this.failure === null && this.live?.exists)) {
+      return desired.gateway;
+    }
+    const ids = new Set(denying.flatMap(({ endpoints }) => endpoints.map(({ id }) => id)));
+    const without = (gateway: DesiredGateway): DesiredGateway => ({
+      ...gateway,
+      // Without its link, a workload's open connections end too. But only a workload with a link causes a gateway.
+      workloads: this.live === null
+        ? gateway.workloads.map((one) =>
+          ids.has(one.id) ? { ...one, hasWayOut: false, ports: [] } : one
+        )
+        : gateway.workloads.filter(({ id }) => !ids.has(id)),
+      ...(gateway.ipv6 && { ipv6: without(gateway.ipv6) }),
+    });
+    return without(desired.gateway);
+  }
+
+  protected openNamespace(): Namespace | null {
+    return this.options.host.openNamed(GATEWAY);
+  }
+
+  protected look(desired: Desired, live: LiveBorder): BorderScene | null {
+    const subjects = this.workloadsOf(desired).flatMap((workload) =>
+      workload.endpoints.flatMap(({ addresses, ingress }) =>
+        addresses.map((one) => (
+          { workload, address: IpAddress.parse(one), egress: workload.egress, ingress }
+        ))
+      )
+    );
+    const closed = this.swept === desired ? [] : findEnded(desired, live);
+    // The table has the counts of jobs that have ended.
+    if (desired.border === undefined && closed.length === 0) return null;
+    const proxies = [LINK_LOCAL, LINK_LOCAL6, Cidr.parse(GATEWAY_PREFIX6)];
+    return { hooks: [HOOKS.border.forward], subjects, closed, proxies, chains: [], bridge: null };
+  }
+}
+
+/** The denied addresses that have no endpoint any more. */
+function findEnded({ endpoints, gateway }: Desired, live: LiveBorder): readonly IpAddress[] {
+  const denied = BORDER_DIRECTIONS.flatMap((direction) =>
+    ([4, 6] as const).flatMap((family) =>
+      live.elementsOf(BORDER_TABLE, subjectSet(direction, "deny", family)).map(String)
+    )
+  );
+  const present = [
+    ...endpoints.flatMap(routedAddressesOf),
+    ...gateway.workloads.flatMap(({ addresses }) => addresses),
+  ];
+  const ended = new Set(denied).difference(new Set(present));
+  return [...ended].map((one) => IpAddress.parse(one));
+}
+
+/** Judges Docker's containers, in the host's namespace. */
+export class DockerPlace extends BorderPlace {
+  readonly title = "host";
+  /** Why dockerd's resolver is not as it should be in some containers. */
+  resolverFailures: readonly string[] = [];
+  readonly #onLinks: () => void;
+  #bridge: DockerBridge | null = null;
+
+  /** @param onLinks called when a container may have got its port */
+  constructor(options: LiveBorderOptions, onLinks: () => void) {
+    super(options);
+    this.#onLinks = onLinks;
+  }
+
+  workloadsOf({ border = NO_BORDER }: Desired): readonly GuardedWorkload[] {
+    return border.workloads.filter(isOfDocker);
+  }
+
+  override readAgain(): void {
+    super.readAgain();
+    this.#bridge?.readAgain();
+  }
+
+  override close(): void {
+    this.#bridge?.close();
+    this.#bridge = null;
+    super.close();
+  }
+
+  protected openNamespace(): Namespace {
+    return this.options.host.openHostNamespace();
+  }
+
+  protected override prepare(desired: Desired, live: LiveBorder): void {
+    this.resolverFailures = this.#bridgeOf(live)
+      .setResolvers(this.workloadsOf(desired), containersOf(desired));
+  }
+
+  protected look(desired: Desired, live: LiveBorder): BorderScene | null {
+    // The host leaves the cluster.
+    if (desired.host.nodeId === "") return null;
+    const bridge = this.#bridgeOf(live);
+    const scene = bridge.look(this.workloadsOf(desired), containersOf(desired), live);
+    return desired.border === undefined && !bridge.guardsPorts ? null : scene;
+  }
+
+  protected override onRight(): void {
+    this.#bridge?.restorePorts();
+  }
+
+  protected override onFailure(error: unknown): void {
+    // A shortage, such as of descriptors, says nothing against the tables. They hold new ports meanwhile.
+    if (shortageOf(error) === null) this.#bridge?.takePortsDown();
+  }
+
+  #bridgeOf({ namespace }: LiveBorder): DockerBridge {
+    return this.#bridge ??= new DockerBridge(this.options.host, namespace, this.#onLinks);
+  }
+}
+
+function containersOf({ endpoints }: Desired): readonly GuardedWorkload["target"][] {
+  return endpoints.filter(isOfDocker).map(({ target }) => target);
+}

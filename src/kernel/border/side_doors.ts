@@ -1,0 +1,30 @@
+import { dumpLinks, dumpRoutes } from "../../lib/netlink/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import type { Host } from "../access/mod.ts";
+import { WORKLOAD_LINK } from "../gateway/mod.ts";
+import { inTarget } from "../networks/workload.ts";
+import type { GuardedWorkload } from "./desired.ts";
+
+/** The type of link of veth, macvlan and the like. A VPN's tunnel has a different one, and its packets pass the border. */
+const ARPHRD_ETHER = 1;
+
+/**
+ * A fault if a workload has a default route that the border does not see, such as by a bridge of its runtime.
+ *
+ * @param ownMacs of the interfaces that lead to networks, or to guarded ports
+ */
+export function findSideDoor(
+  host: Host,
+  { target, title }: GuardedWorkload,
+  ownMacs: ReadonlySet<unknown>,
+): KnownFault | null {
+  const door = inTarget(host, target, (inside) => {
+    const hops = inside.dump(dumpRoutes()).filter((one) => one.destination.prefixLength === 0)
+      .flatMap(({ nextHops }) => nextHops.map(({ index }) => index));
+    return inside.dump(dumpLinks()).find(({ index, name, address, deviceType }) =>
+      hops.includes(index) && deviceType === ARPHRD_ETHER && name !== WORKLOAD_LINK &&
+      !ownMacs.has(address)
+    );
+  });
+  return door ? { code: "border-bypassed", subject: title, arguments: { link: door.name } } : null;
+}

@@ -1,0 +1,61 @@
+/** The ends of rules that lie outside of a network: `outside:any`, `outside:192.0.2.0/24`, `outside:*.example.com`. */
+import { quote } from "../../base/mod.ts";
+import type { BorderDirection, RuleTerms } from "../../model/mod.ts";
+
+/** What the text of such an end begins with. */
+export const OUTSIDE = "outside:";
+
+/** In counts, stands for an address that the host does not know. */
+export const UNKNOWN_ADDRESS = "0.0.0.0";
+
+/** Maximum length of a name in DNS, as text. */
+const NAME_LENGTH = 253;
+const LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/;
+
+/** Which way a rule leads across the border; null: it stays inside. */
+export function directionOf({ from, to }: Pick<RuleTerms, "from" | "to">): BorderDirection | null {
+  return to.kind === "outside" ? "egress" : from.kind === "outside" ? "ingress" : null;
+}
+
+/** Whether a rule can have this name as it is: in lower case, with a domain, and without a last dot. */
+export function isOutsideName(name: string): boolean {
+  const labels = name.split(".");
+  return name.length <= NAME_LENGTH && labels.length > 1 &&
+    labels.every((label) => LABEL.test(label)) && /[a-z]/.test(labels.at(-1) ?? "");
+}
+
+/** The same, but its first label may be `*`. */
+export function isNamePattern(pattern: string): boolean {
+  return isOutsideName(pattern.replace(/^\*\./, "x."));
+}
+
+/** `*.example.com` covers names of any depth, but not `example.com` itself. */
+export function coversName(pattern: string, name: string): boolean {
+  return pattern.startsWith("*") ? name.endsWith(pattern.slice(1)) : name === pattern;
+}
+
+/** Reads a name in lower case that follows `outside:`. @throws {SyntaxError} with what to type */
+export function parseNamePattern(text: string): string {
+  const pattern = text.replace(/\.$/, "");
+  if (isNamePattern(pattern)) return pattern;
+  throw new SyntaxError(`${quote(OUTSIDE + text)} ${mistakeIn(pattern)}`);
+}
+
+function mistakeIn(text: string): string {
+  if (text.includes(",")) return "is a list: each name needs a rule of its own";
+  const url = URL.parse(text.includes("://") ? text : `ws://${text}`);
+  const host = url?.hostname.replace(/^\[(.*)\]$/, "$1") ?? "";
+  if (/[:/]/.test(text) && host !== "") {
+    const port = /:([0-9]+)(\/|$)/.exec(text)?.[1] ??
+      { "https:": 443, "http:": 80 }[url?.protocol ?? ""];
+    return `is a URL, and a rule has only a name and ports: write ${OUTSIDE}${host}` +
+      (port === undefined ? "" : ` --port ${port}`);
+  }
+  if (text.includes("*") || text.startsWith(".")) {
+    const meant = `*.${text.replace(/^.*\*/, "").replace(/^(-[^.]*)?\./, "")}`;
+    return "is no pattern, because * stands only for whole labels at the beginning: write " +
+      (isNamePattern(meant) ? OUTSIDE + meant : `${OUTSIDE}*.example.com, or ${OUTSIDE}any`);
+  }
+  if (isOutsideName(host)) return `is spelled differently in DNS: write ${OUTSIDE}${host}`;
+  return `is not an address, a prefix, any, or a name with its domain such as ${OUTSIDE}api.example.com`;
+}
