@@ -14,8 +14,10 @@ export interface ParsedSpecFile extends SpecFile {
 /** What would otherwise be misread, or get a message that does not name the cause. */
 const DAMAGE: readonly (readonly [RegExp, string])[] = [
   [/^(?!\s*#).*[\0\ufffd]/, "It is not UTF-8: save the file as that"],
+  [/^```/, "This is a fence of Markdown: remove the line"],
+  [/^\s*\/\/ /, "A comment begins with #, also in JSON"],
   [/^(<{7}|={7}|>{7})/, "A conflict of a merge is not resolved"],
-  [/^[ -]*[\u00a0\u200b]/, "It is indented with a space that is no ordinary one, as on web pages"],
+  [/^[ -]*(\w+:)?[\u00a0\u200b]/, "It has a space that is no ordinary one, as on web pages"],
 ];
 
 /** The JSON Schema of a file, for editors. */

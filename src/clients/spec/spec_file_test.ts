@@ -39,6 +39,9 @@ const PORT = "services: [{name: w, ports: [{port: 80}], published: [{hostPort: 8
 for (
   const [text, line, message] of [
     ["# nothing\n", null, /It is empty/],
+    ["set:\u00a0a", 1, /no ordinary one/],
+    ["```yaml", 1, /Markdown/],
+    ["// note\n{}", 1, /begins with #/],
     ["- name: shop", 1, /has the field "networks"/],
     [`${SHOP}    encryptd: true`, 3, /"encryptd" is not known/],
     [`${SHOP}    encrypted: yes`, 3, /must be true or false/],

@@ -1,6 +1,6 @@
 import * as z from "zod";
 import type { SettingName, SpecLists } from "../../model/mod.ts";
-import { MAX_ROUTES, MAX_RULES, MAX_SERVICES } from "../mod.ts";
+import { MAX_ROUTES, MAX_RULES, MAX_SERVICES, MAX_STANDBYS } from "../mod.ts";
 import { networkFields } from "./network.ts";
 import { addressText, endpointName, listOf, name, reference, wholeNumber } from "./parts.ts";
 import { portRange, ruleFields, rulePort } from "./rule.ts";
@@ -31,6 +31,10 @@ const routerFields = {
 const route = shape({
   prefix: [addressText, "The addresses behind the router: `192.168.7.0/24`."],
   ...routerFields,
+  standbys: [
+    listOf(shape(routerFields), 0, MAX_STANDBYS).optional(),
+    "The routers that take over, in their order.",
+  ],
   keepsSource: [
     z.boolean().optional(),
     "Whether connections into a LAN keep their source address. False by default.",

@@ -3,8 +3,8 @@ import { Cidr, type Id } from "../../../base/mod.ts";
 import type {
   Network,
   NetworkPut,
-  NetworkRoute,
   PortRange,
+  RouteTarget,
   SpecLists,
   SpelledRule,
 } from "../../../model/mod.ts";
@@ -23,7 +23,7 @@ export function specOf(
   network: Network,
 ): NetworkSpec & Record<keyof SpecLists, unknown> {
   const hostnameOf = (id: Id) => state.nodes.get(id)?.facts.hostname ?? id;
-  const routerOf = ({ nodeId, via }: Pick<NetworkRoute, "nodeId" | "via">) => ({
+  const routerOf = ({ nodeId, via }: RouteTarget) => ({
     node: hostnameOf(nodeId),
     ...(via !== null && { via }),
   });
@@ -47,6 +47,7 @@ export function specOf(
     routes: state.routes(network.id).filter(({ isPods }) => !isPods).map((route) => ({
       prefix: route.prefix,
       ...routerOf(route),
+      ...(route.standbys && { standbys: route.standbys.map(routerOf) }),
       ...(route.keepsSource && { keepsSource: true }),
     })),
     services: state.services(network.id).map(({ networkId: _, name, ip, ...terms }) => ({
@@ -79,6 +80,12 @@ export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"
       routes: routes?.map((route, at) => ({
         prefix: route.prefix,
         ...routerOf(route, `/routes/${at}`),
+        ...(route.standbys?.length &&
+          {
+            standbys: route.standbys.map((one, place) =>
+              routerOf(one, `/routes/${at}/standbys/${place}`)
+            ),
+          }),
         ...(route.keepsSource && { keepsSource: true }),
       })),
       services: services?.map((service, at) => serviceTermsOf(service, `/services/${at}`)),

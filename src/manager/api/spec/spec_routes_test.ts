@@ -59,7 +59,15 @@ const specs = fc.record({
       node: "host3",
       via: "vpn",
     }, { prefix: "192.168.6.0/24", node: "host2", keepsSource: true }],
-    [{ prefix: "192.168.7.0/24", node: "host2" }, { prefix: "192.168.8.0/24", node: "host2" }],
+    [
+      { prefix: "192.168.7.0/24", node: "host2" },
+      { prefix: "192.168.8.0/24", node: "host2" },
+      ...[["host3", "host1"], ["host1"], ["host2"]].map((nodes) => ({
+        prefix: "192.168.8.0/24",
+        node: "host2",
+        standbys: nodes.map((node) => ({ node })),
+      })),
+    ],
   ),
   services: some(
     [{ name: "api", ip: "10.64.9.200", ports: [tcp(80)], published }, {

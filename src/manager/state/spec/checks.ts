@@ -1,7 +1,7 @@
 /** The checks of a specification that need no state. They are those of the single commands. */
 import { encodeUtf8, isObject } from "../../../base/mod.ts";
 import type { NetworkPut, SettingName, SpecLists } from "../../../model/mod.ts";
-import { MAX_ROUTES, MAX_RULES, MAX_SERVICES } from "../../../protocol/mod.ts";
+import { MAX_ROUTES, MAX_RULES, MAX_SERVICES, MAX_STANDBYS } from "../../../protocol/mod.ts";
 import { array, type Check, flag, nullable, object } from "../check.ts";
 import { optionChangeChecks } from "../networks/options.ts";
 import { subnet } from "../networks/subnet.ts";
@@ -27,7 +27,21 @@ const MAX_BYTES = 510 * 1024;
 const SOME_ID = "a".repeat(26);
 
 const router = { nodeId: id, via: nullable(endpointName) };
-const route = object({ prefix: routePrefix, ...router }, { keepsSource: flag });
+const required = { prefix: routePrefix, ...router };
+const anyRoute = object(
+  required,
+  {
+    keepsSource: flag,
+    standbys: array(object(router, {}), 1, MAX_STANDBYS),
+  } satisfies Record<Exclude<keyof SpecLists["routes"][number], keyof typeof required>, unknown>,
+);
+
+const route: Check<SpecLists["routes"][number]> = (value, at) => {
+  const checked = anyRoute(value, at);
+  const nodes = [checked, ...checked.standbys ?? []].map(({ nodeId }) => nodeId);
+  if (new Set(nodes).size === nodes.length) return checked;
+  rejectValue(`${at}/standbys`, "Each router of a route needs a host of its own");
+};
 
 const service: Check<SpecLists["services"][number]> = (value, at) => {
   const { networkId: _, ...checked } = newService(

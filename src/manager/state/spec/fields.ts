@@ -1,6 +1,6 @@
 import { canonicalJson, type Id, type Json } from "../../../base/mod.ts";
 import type { Network, NetworkRoute, NetworkService, Rule, SpecLists } from "../../../model/mod.ts";
-import { formatRule, settingsOf, spellRule } from "../../../protocol/mod.ts";
+import { formatRule, routersOf, settingsOf, spellRule } from "../../../protocol/mod.ts";
 import { showService } from "../events/show_services.ts";
 import type { Tables } from "../tables.ts";
 
@@ -52,7 +52,7 @@ export function fieldsOf(
 }
 
 function formatRoute(route: NetworkRoute, hostnameOf: (id: Id) => string): string {
-  const routers = [route].map(({ nodeId, via }) =>
+  const routers = routersOf(route).map(({ nodeId, via }) =>
     via === null ? `host:${hostnameOf(nodeId)}` : `${via} on ${hostnameOf(nodeId)}`
   );
   return `via ${routers.join(", standby ")}${route.keepsSource ? ", keeps the source" : ""}`;

@@ -139,7 +139,12 @@ function* decideRoutes(tables: Tables, networkId: Id, { routes }: NetworkPut): I
   }
   for (const [at, route] of [...wanted.values()].entries()) {
     if (isSameJson(route, tables.routes.get(route.prefix))) continue;
-    yield within(`/routes/${at}`, () => addRoute(tables, route));
+    const { standbys = [], ...first } = route;
+    yield within(`/routes/${at}`, () => addRoute(tables, first));
+    for (const [place, router] of standbys.entries()) {
+      const next = { ...first, ...router, standby: true };
+      yield within(`/routes/${at}/standbys/${place}`, () => addRoute(tables, next));
+    }
   }
 }
 
