@@ -59,6 +59,8 @@ export class LiveBalancer {
   /** By family and protocol, as of the last look at conntrack. */
   readonly #answerers = new Map<string, Answerers>();
   #installed: DesiredBalancer | null = null;
+  /** False while a change is under way, and after one has failed. */
+  #isComplete = false;
   #observed: ObservedBalancer | null = null;
 
   constructor(options: LiveBalancerOptions) {
@@ -73,7 +75,7 @@ export class LiveBalancer {
     this.#steering = new KeptTables(host, sandbox.namespace, [STEERING_TABLE], onNews);
   }
 
-  /** What the kernel has; null while that is not known. */
+  /** What the kernel was last given in full; null before that. */
   get installed(): DesiredBalancer | null {
     return this.#installed;
   }
@@ -100,7 +102,7 @@ export class LiveBalancer {
 
   /** Makes the kernel right. @throws when it is not right afterwards */
   async set(wanted: DesiredBalancer, support: BalancerSupport, log: StepLog): Promise<void> {
-    const isRepair = isSameJson(wanted, this.#installed);
+    const isRepair = this.#isComplete && isSameJson(wanted, this.#installed);
     const isKnown = ![this.#routing, this.#tables, this.#steering].some((one) => one.isStale);
     // The sandbox hears of changes of its ports itself.
     if (
@@ -115,7 +117,7 @@ export class LiveBalancer {
       );
       if (failure !== null) throw new Error(failure);
     };
-    this.#installed = null;
+    this.#isComplete = false;
     this.#routing.watch();
     this.#routing.begin("");
     this.#tables.markRead();
@@ -129,6 +131,7 @@ export class LiveBalancer {
     await apply(await this.#planRest(wanted, this.#observed, support));
     await this.#forgetStaleFlows(wanted);
     this.#installed = wanted;
+    this.#isComplete = true;
   }
 
   /** Number of open TCP connections that this balancer has passed to the replica with this IPv4 address. */
@@ -141,7 +144,7 @@ export class LiveBalancer {
       for (const { version: family, addressOf } of familiesOf(balancer)) {
         const address = addressOf(ip);
         const flows = await connection.dumpInParts(
-          dumpFlows({ family, protocol: IPPROTO.tcp, isOpen: true }),
+          dumpFlows({ family, protocol: IPPROTO.tcp, isOpen: true, isAnswered: true }),
           () => slicer.pause(),
         );
         count += flows.filter(({ answeredBy }) => answeredBy.equals(address)).length;

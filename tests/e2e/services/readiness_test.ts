@@ -65,7 +65,7 @@ Deno.test("checks and drains decide for the virtual IP and for the ingress port 
         await allLeadTo("web2");
         assert.match(
           (await three.agent("doctor")).stdout,
-          /web3.shop on .* is not ready\s+It fails the check http:80\/healthz/,
+          /web3.shop on .* is not ready: It fails the check http:80\/healthz/,
         );
         await three.killAgent();
         await three.restartAgent();
