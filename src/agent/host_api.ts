@@ -22,6 +22,7 @@ export function hostApp(
     attachments: () => agent.workloads.attachments(),
     detach: (id) => agent.workloads.detach(id),
     interfaces: agent.interfaces,
+    offlineOutlook: (signal) => agent.workloads.offlineOutlook(signal),
     plan: () => agent.plan(),
     trace: (request) => tracer.traceAlone(request),
     status,

@@ -292,6 +292,9 @@ export class Manager implements OwnLeader {
       isManagerAddress: (address) => this.#plane.state.isManagerAddress(address),
       memberCount: () => this.#plane.state.nodes.size,
       authorize: (peer) => this.#authorize(peer),
+      isToldOfKey: ({ role, spkiHash }) =>
+        ["manager", "worker"].includes(role) &&
+        this.#plane.state.nodeBySpki(spkiHash) === undefined,
       handle: (request, peer) =>
         app.fetch(request, {
           principal: principalOf(this.#plane.state, peer),

@@ -258,7 +258,10 @@ export async function startHost(
     onAccepted: (incarnation) => manager.settle(incarnation),
     onManagers: () => manager.managersChanged(),
     onRemoved: () => {
-      logger.error("This node was removed from the cluster: its networks are taken down");
+      logger.error("This node was removed from the cluster: its networks are taken down", {
+        advice:
+          "A state directory that was set back by two renewals of the certificate looks the same. To come back: agent leave --force, then agent join",
+      });
       farPaths.close();
       peerWatch.close();
       kubernetes.remove();

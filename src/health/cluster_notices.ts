@@ -4,6 +4,7 @@ import type { NodeView } from "../protocol/schema/mod.ts";
 import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
+import { contestedNotices } from "./place_notices.ts";
 import { routeNotices } from "./route_notices.ts";
 import { ruleNotices } from "./rule_notices.ts";
 import { serviceNotices } from "./service_notices.ts";
@@ -36,6 +37,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* portNotices(nodes);
   yield* routeNotices(observation);
   yield* serviceNotices(observation);
+  yield* observation.nodes?.flatMap(contestedNotices) ?? [];
   yield* ruleNotices(observation);
   yield* keyNotices(observation);
   yield* authorityNotices(observation);

@@ -27,6 +27,7 @@ export { type CheckupLine, checkupOf } from "./checkup.ts";
 export { lackingNotices, nodeFaultNotices } from "./cluster_notices.ts";
 export type { HealthSubject, Notice, Observation } from "./notice.ts";
 export { headlineOf, leaderTimeMs, noticesOf } from "./notices.ts";
+export { offlineCheckupOf } from "./offline_checkup.ts";
 export { roundTripWords, wayWords } from "./path_words.ts";
 export { formatRefused, refusalNotices } from "./rule_notices.ts";
 export { tcpNotices } from "./site_notices.ts";

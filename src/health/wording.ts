@@ -284,7 +284,8 @@ export const certificateEnded = (host: string, time: string): Notice => ({
   subject: "certificates",
   tone: "bad",
   title: `The certificate of ${host} has ended`,
-  text: `It was valid until ${time}. The host renews it by itself when it reaches the leader.`,
+  text:
+    `It was valid until ${time}. The host renews it by itself when it reaches the leader. If the leader refuses it, \`agent doctor\` on that host says why.`,
 });
 
 // Clock

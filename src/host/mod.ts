@@ -51,3 +51,4 @@ export {
   protectDirectory,
   readCheckedRecord,
 } from "./identity/state_directory.ts";
+export type { ContainerOrigin } from "./workloads/attachments_options.ts";

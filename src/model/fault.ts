@@ -90,8 +90,12 @@ export interface FaultArguments {
   "host-names": "reason";
   /** The workload that is the subject no longer has the `name` with which it was attached to `network`. */
   "name-lost": "name" | "network";
-  /** The workload that is the subject began on a spare endpoint, and the leader has refused its published `port`. */
+  /** The workload that is the subject began without a leader, and the leader has refused its published `port`. */
   "port-lost": "port";
+  /** The workload that is the subject runs on, and its endpoint was deleted while its host could not know. */
+  "place-lost": never;
+  /** The workload that is the subject has started on its kept place, and the leader refuses to take that over. */
+  "place-refused": "reason";
   /** The host reaches the leader, but no relay answers its datagrams at the addresses `tried`. */
   "udp-blocked": "tried";
   /** The host reaches these `relays` only by TCP. */

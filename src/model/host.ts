@@ -360,3 +360,40 @@ export interface SpareCount {
   /** Number that the network asks for. */
   readonly wanted: number;
 }
+
+/** The kinds of things that would not work on a host without its managers. */
+export type OfflineRiskCode =
+  /** The setting `work-alone` is off. */
+  | "switched-off"
+  /** The host has no copy of its projection. The item is the reason. */
+  | "no-projection"
+  /** The state directory is on an overlay file system. */
+  | "overlay-root"
+  /** The cluster's format level has no kept places. */
+  | "no-kept-places"
+  /** These workloads have nothing that tells them from others. */
+  | "nameless"
+  /** These networks have no free spare on this host. */
+  | "no-spares"
+  /** After an orderly stop, only this host would serve these ingress ports. */
+  | "local-ingress"
+  /** These names lead only to hosts of other sites. */
+  | "far-names"
+  /** The peers at these addresses do not answer on the UDP control port. */
+  | "silent-peers";
+
+/** One thing that would not work. */
+export interface OfflineRisk {
+  /** Its kind, such as `no-spares`. Later versions add codes. */
+  readonly code: string;
+  /** The workloads, networks, ports, names or addresses that it concerns. */
+  readonly items: readonly string[];
+}
+
+/** What a host would have after a boot without its managers. */
+export interface OfflineOutlook {
+  /** The running and the stopped workloads that have a place on this host. */
+  readonly workloads: readonly string[];
+  /** What would not work. */
+  readonly risks: readonly OfflineRisk[];
+}

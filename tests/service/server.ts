@@ -93,11 +93,16 @@ export class Server {
 
   /** Reboots it with `systemctl`. Resolves when root can log in again. */
   async reboot(): Promise<void> {
-    await this.output("systemctl reboot");
+    await this.shutDown("reboot");
+    await this.start();
+  }
+
+  /** Stops its units in order, and switches it off. */
+  async shutDown(verb: "poweroff" | "reboot" = "poweroff"): Promise<void> {
+    await this.output(`systemctl ${verb}`);
     await this.#machine?.status;
     // The connection may not have noticed the end of the server.
     await this.#lab.underlay.output(this.#ssh(["-O", "exit"]));
-    await this.start();
   }
 
   /** Switches it off at once. What it has not written to its disk is lost. */

@@ -13,6 +13,10 @@ const PROGRAM = "/usr/local/bin/agent";
 /** Address of a workload on the encrypted network. */
 const VAULT = "10.64.1.10";
 
+/** On the first server: its manager is out of reach, and its host is still a peer. */
+const CUT_LINE =
+  "nft 'table ip line { chain in { type filter hook input priority 0; tcp dport 443 iifname != lo drop; }; }'";
+
 /** Two new servers. */
 interface Scene {
   readonly lab: TestLab;
@@ -32,6 +36,7 @@ const STEPS: readonly (readonly [name: string, test: (scene: Scene) => Promise<v
   ["an upgrade loses no packet", upgrades],
   ["after a reboot the agent, its networks and the service are back", reboots],
   ["after a power cut amid writes, a worker boots without a leader", bootsAlone],
+  ["after `poweroff`, a worker boots without a leader, and its service is back", opensAlone],
   ["each capability of the unit is needed", needsCapabilities],
   ["`agent leave` leaves nothing", leaves],
 ];
@@ -167,7 +172,7 @@ WantedBy=multi-user.target
   await two.cutPower();
   // The manager's host is still a peer.
   await one.sh(
-    `systemctl stop changes; nft 'table ip line { chain in { type filter hook input priority 0; tcp dport 443 iifname != lo drop; }; }'`,
+    `systemctl stop changes; ${CUT_LINE}`,
   );
   await two.start();
   await waitFor(
@@ -187,6 +192,50 @@ WantedBy=multi-user.target
   await one.sh("nft delete table ip line");
   await waitFor("the leader", async () => (await two.output("agent status")).status === 0);
   await two.sh("systemctl disable --now vault && rm /etc/systemd/system/vault.service");
+}
+
+/** The leader hears of the service's stop. Its network has no spares, and it has a chosen address. */
+async function opensAlone({ one, two }: Scene): Promise<void> {
+  const till = "10.64.1.20";
+  await two.write(
+    "/etc/systemd/system/till.service",
+    `[Unit]
+Wants=agent.service
+After=agent.service
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=agent netns add till vault --name till --ip ${till}
+ExecStop=agent netns rm till
+[Install]
+WantedBy=multi-user.target
+`,
+  );
+  const ping = "agent exec vault -- ping -c 1 -W 2 till";
+  const isReached = async () => (await one.output(ping)).stdout.includes(" 0% packet loss");
+  await two.sh("systemctl enable --now till");
+  await waitFor("the till", isReached);
+  assert.match((await two.output("agent doctor --offline")).stdout, /It has the last projection/);
+  await two.shutDown();
+  assert.match(await one.sh("agent endpoint ls vault --kept"), new RegExp(`till .*${till} .*kept`));
+  await one.sh(CUT_LINE);
+  await two.start();
+  await waitFor(
+    "its unit",
+    async () => (await two.output("systemctl is-active till")).status === 0,
+  );
+  assert.match((await two.output("agent status")).stdout, /works alone/);
+  await waitFor(
+    "encrypted packets",
+    async () => (await two.output("ip netns exec till ping -c 1 -W 2 " + VAULT)).status === 0,
+  );
+  await one.sh("nft delete table ip line");
+  await waitFor(
+    "the leader to list it",
+    async () => (await one.sh("agent endpoint ls vault")).includes(till),
+  );
+  await waitFor("the till", isReached);
+  await two.sh("systemctl disable --now till && rm /etc/systemd/system/till.service");
 }
 
 /** Uses of all capabilities of the agent: without one of them, this fails. */

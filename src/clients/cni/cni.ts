@@ -246,7 +246,12 @@ async function status({ config, host: { agent } }: CniCall): Promise<void> {
     throw new PluginError(code, messageOf(error), { cause: error });
   };
   // Without the agent, running containers have no name server.
-  const { connected, encryption } = await agent.status().catch(failAs("limited-connectivity"));
+  const { connected, encryption, aloneSince, spares = [] } = await agent.status().catch(
+    failAs("limited-connectivity"),
+  );
+  if (aloneSince !== undefined && spares.some((one) => one.network === network && one.free > 0)) {
+    return;
+  }
   if (!connected) {
     throw new PluginError("not-available", "The agent reaches no leader: see `agent status`");
   }

@@ -94,6 +94,26 @@ export const WORKLOAD_FAULTS = {
       command: `agent endpoint ls ${network}`,
     }),
   },
+  "place-lost": {
+    notice: ({ host, subject }) => ({
+      subject: "workloads",
+      tone: "bad",
+      title: `The workload ${subject} on ${host} runs without its endpoint`,
+      text:
+        "The endpoint was deleted, or its address went to a different workload, while this host was offline. " +
+        "Stop the workload. If it has no replacement, start it again.",
+    }),
+  },
+  "place-refused": {
+    notice: ({ host, subject, reason }) => ({
+      subject: "workloads",
+      tone: "bad",
+      title: `The leader refuses the workload ${subject}, which has started on ${host} without it`,
+      text: `${
+        sentence(reason)
+      } Other hosts may not reach the workload. Its host asks again every minute.`,
+    }),
+  },
   "port-lost": {
     notice: ({ host, subject, port }) => ({
       subject: "workloads",

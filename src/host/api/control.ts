@@ -12,6 +12,7 @@ import type {
   KubernetesRequest,
   KubernetesStatus,
   ManagerAddress,
+  OfflineOutlook,
   Projection,
   Trace,
   TraceRequest,
@@ -72,6 +73,8 @@ export interface HostControl {
   };
   /** What the reconciler would change in the kernel now. */
   plan(): Promise<PlanView>;
+  /** What would not come back after a boot without the managers. */
+  offlineOutlook(signal: AbortSignal): Promise<OfflineOutlook>;
   /** Sends a probe from a workload of this host, and asks no other host. */
   trace(request: TraceRequest): Promise<Trace>;
   /** State of this host. */

@@ -9,6 +9,7 @@ import {
   followRequest,
   hostStatus,
   managerFollowed,
+  offlineOutlook,
   planView,
   projection,
 } from "../../protocol/schema/host.ts";
@@ -32,6 +33,22 @@ const getStatus = hostRoute({
     const status = await context.host.status();
     return { body: { ...status, ipsec: ipsecViewOf(status) } };
   },
+});
+
+const getOfflineOutlook = hostRoute({
+  method: "GET",
+  path: "/v1/self/offline",
+  operationId: "getOfflineOutlook",
+  summary: "What would not come back on this host after a boot without its managers",
+  access: "local-root",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: offlineOutlook,
+  handle: async ({ context, request }) => ({
+    body: await context.host.offlineOutlook(request.signal),
+  }),
 });
 
 const getPlan = hostRoute({
@@ -164,6 +181,7 @@ function withoutSecrets(
 /** Routes about this host alone, except attachments. */
 export const hostRoutes: readonly Route<HostContext>[] = [
   getStatus,
+  getOfflineOutlook,
   getPlan,
   getProjection,
   follow,

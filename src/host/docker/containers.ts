@@ -70,6 +70,7 @@ export class Containers {
           hasFreed = true;
           return;
         }
+        this.#host.setOwner(id, member.Name);
         const known = this.#inspected.get(id);
         const found = known?.Name === member.Name ? known : await inspect(member);
         isStarting ||= found === null && isNew;

@@ -130,13 +130,14 @@ export async function disableDocker(files: NodeFiles): Promise<readonly string[]
 function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
   return {
     // Docker's names replace those of the endpoint, and a reserved one would keep them.
-    attach: (request, signal) =>
+    attach: (request, signal, container) =>
       agent.workloads.attach({
         request,
         requestId: agent.newId(),
         origin: "drawn",
         bodyHash: "",
         ignoresReserved: true,
+        ...container,
         signal,
       }),
     claim: (id, claim) => agent.workloads.claim(id, claim),
@@ -145,7 +146,10 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
     started: () => inTime(Promise.race([agent.ready, agent.startedAlone]), systemClock),
     worksAlone: () => agent.worksAlone,
     lendsSpares: () => agent.workloads.lendsSpares,
-    heldNames: (networkId) => agent.workloads.heldNames(networkId, closing),
+    offlineNetworks: () => agent.workloads.offlineNetworks,
+    keptContainers: (networkId) => agent.workloads.keptContainers(networkId, closing),
+    endPlacesOf: (containers) => agent.workloads.endPlacesOf(containers),
+    setOwner: (id, container) => agent.workloads.setOwner(id, container),
     networkName: (networkId) =>
       agent.projection()?.networks.find(({ id }) => id === networkId)?.name,
     hasWayOut: (networkId) =>

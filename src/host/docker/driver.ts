@@ -29,10 +29,12 @@ import { IPV4_GROUPS, nameServerIn } from "../../protocol/mod.ts";
 import { CONTAINER_PREFIX, type DockerHost, DRIVER, hasCode } from "./host.ts";
 import { firstNames, type KnownContainer } from "./identity.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
+import type { Identified } from "./starting.ts";
 import { PASSING } from "./stranded.ts";
 
 const HOW_TO_CREATE = "`agent docker enable` makes Docker's networks. To make one by hand: " +
-  `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME`;
+  `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME. ` +
+  "In a compose file, name a network of the cluster with `external: true`";
 
 /** The option in which Docker 29 sends the name of the container. */
 const NAME_OPTION = "com.docker.network.endpoint.name";
@@ -69,8 +71,8 @@ export interface DriverListener {
   onDeleted(dockerId: string): Promise<void>;
   /** The container that waits for an address of this network, if it can be found. `told` is the name that dockerd sent. */
   findStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;
-  /** The same, but null where that would guess. */
-  identifyStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;
+  /** The same, without a guess. */
+  identifyStarting(networkId: Id, told: string | undefined): Promise<Identified>;
 }
 
 /** The methods of both drivers. */
@@ -125,7 +127,9 @@ async function requestPool(
   if (SubPool !== "") throw new Error("The cluster chooses the addresses: leave out --ip-range");
   const wanted = Options?.network;
   if (wanted === undefined) throw new Error(`No network of the cluster is named. ${HOW_TO_CREATE}`);
-  const network = findJoinable(await host.joinableNetworks(), wanted, Error);
+  const network =
+    host.offlineNetworks()?.find(({ id, name }) => wanted === id || wanted === name) ??
+      findJoinable(await host.joinableNetworks(), wanted, Error);
   if (Pool !== "" && Pool !== network.subnet) {
     throw new Error(`The subnet of ${network.name} is ${network.subnet}, not ${Pool}`);
   }
@@ -159,22 +163,33 @@ async function requestAddress(
   const networks = [{ network: PoolID, ip: Address === "" ? undefined : Address }];
   const request = { handover: true, container: CONTAINER_PREFIX, networks } as const;
   const told = Options?.[NAME_OPTION];
-  let container: KnownContainer | null = null;
-  if ((await host.heldNames(PoolID)).length > 0) {
-    container = await listener.identifyStarting(PoolID, told);
-    if (container === null && host.worksAlone()) {
-      listener.onStranded();
-      throw new Error(`${PASSING.unnamed}: start it again, by itself`);
-    }
-  } else if (Address === "") container = await listener.findStarting(PoolID, told);
+  const needsPlace = (await host.keptContainers(PoolID)).length > 0 &&
+    host.offlineNetworks() !== null;
+  const { container, together } = needsPlace ? await listener.identifyStarting(PoolID, told) : {
+    container: Address === "" ? await listener.findStarting(PoolID, told) : null,
+    together: [],
+  };
+  const isUnnamed = needsPlace && container === null && host.worksAlone();
+  const refuseUnnamed = (): never => {
+    listener.onStranded();
+    throw new Error(`${PASSING.unnamed}: start it again, by itself`);
+  };
+  // dockerd itself is starting, and no command waits. One by one, each container gets its own address.
+  if (isUnnamed && together.length === 0) refuseUnnamed();
+  const origin = { owner: container?.name ?? told, together };
   for (const { name, aliases } of firstNames(container)) {
     try {
-      return addressOf(await host.attach({ ...request, name: name ?? undefined, aliases }, signal));
+      return addressOf(
+        await host.attach({ ...request, name: name ?? undefined, aliases }, signal, origin),
+      );
     } catch (error) {
       if (!hasCode(error, "name-taken")) throw error;
     }
   }
-  return addressOf(await host.attach(request, signal));
+  return await host.attach(request, signal, origin).then(
+    addressOf,
+    (error) => isUnnamed && hasCode(error, "unavailable") ? refuseUnnamed() : Promise.reject(error),
+  );
 }
 
 function addressOf({ interfaces }: Attachment): JsonObject {

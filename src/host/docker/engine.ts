@@ -1,5 +1,5 @@
 /** The few calls of the Docker Engine API that the plugin needs. They are the same from version 1.41 on. */
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
@@ -7,6 +7,7 @@ import * as z from "zod";
 import type { JsonObject } from "../../base/mod.ts";
 
 const SOCKET = "/run/docker.sock";
+const PING = "/_ping";
 const PID_FILE = "/run/docker.pid";
 /** How long dockerd may take. It does not answer about a container while that container starts. */
 const ANSWER_MS = 30_000;
@@ -107,7 +108,7 @@ export const engine = {
   /** Also the stopped ones, newest first. */
   all: async () => z.array(listed).parse(await call("GET", "/containers/json?all=1")),
   /** The cheapest question. */
-  ping: () => call("HEAD", "/_ping"),
+  ping: () => call("HEAD", PING),
   start: (id: string) => call("POST", `/containers/${id}/start`),
   follow,
   async containers(filter: { readonly network: [string] }) {
@@ -142,17 +143,44 @@ async function follow(
   });
 }
 
+/** The prefix of paths, such as `/v1.41`, and the process of dockerd that has named it. An upgrade changes both. */
+let version: { readonly prefix: string; readonly daemon: number | undefined } | null = null;
+
+/** Docker has deprecated paths without a version. */
+async function versionPrefix(signal: AbortSignal): Promise<string> {
+  const daemon = statSync(PID_FILE, { throwIfNoEntry: false })?.mtimeMs;
+  if (version !== null && version.daemon === daemon) return version.prefix;
+  const named = (await send("HEAD", PING, undefined, signal)).resume().headers["api-version"];
+  if (typeof named !== "string" || !/^\d+\.\d+$/.test(named)) return "";
+  version = { prefix: `/v${named}`, daemon };
+  return version.prefix;
+}
+
+function send(
+  method: string,
+  path: string,
+  body: object | undefined,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  const headers = { "content-type": "application/json" };
+  return new Promise((resolve, reject) => {
+    request({ socketPath: SOCKET, agent: false, method, path, headers, signal }, resolve)
+      .on("error", reject).end(body === undefined ? undefined : JSON.stringify(body));
+  });
+}
+
 async function call(
   method: "HEAD" | "GET" | "POST" | "DELETE",
   path: string,
   body?: object,
   signal: AbortSignal = AbortSignal.timeout(ANSWER_MS),
 ): Promise<unknown> {
-  const headers = { "content-type": "application/json" };
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    request({ socketPath: SOCKET, agent: false, method, path, headers, signal }, resolve)
-      .on("error", reject).end(body === undefined ? undefined : JSON.stringify(body));
-  });
+  const response = await send(
+    method,
+    path === PING ? path : await versionPrefix(signal) + path,
+    body,
+    signal,
+  );
   const answer: unknown = JSON.parse(await text(response) || "null");
   const { statusCode = 0 } = response;
   if (statusCode < 400) return answer;

@@ -6,11 +6,16 @@ import type {
   HandoverClaim,
   JoinableNetwork,
 } from "../../model/mod.ts";
+import type { ContainerOrigin } from "../mod.ts";
 
 /** The agent of this host. Its errors have a `code`, which is `unavailable` when no leader answers. */
 export interface DockerHost {
   /** Resolves when the interfaces exist. */
-  attach(request: AttachmentRequest, signal: AbortSignal): Promise<Attachment>;
+  attach(
+    request: AttachmentRequest,
+    signal: AbortSignal,
+    container: ContainerOrigin,
+  ): Promise<Attachment>;
   /** Notes what dockerd has said about an interface; durable when it returns. */
   claim(id: Id, claim: HandoverClaim): void;
   /** Resolves when the interfaces are gone. */
@@ -23,8 +28,14 @@ export interface DockerHost {
   worksAlone(): boolean;
   /** Whether any container may start now without a leader, on a spare endpoint. */
   lendsSpares(): boolean;
-  /** The names of the containers that can start again without a leader: on this network, or on any. */
-  heldNames(networkId: Id | null): Promise<readonly string[]>;
+  /** The networks of the last projection while no leader is connected; null: one is, or the host has no projection. */
+  offlineNetworks(): readonly JoinableNetwork[] | null;
+  /** The names of the stopped containers that have a kept place: on this network, or on any. */
+  keptContainers(networkId: Id | null): Promise<readonly string[]>;
+  /** These containers were removed, so their places end. */
+  endPlacesOf(containers: readonly string[]): void;
+  /** Notes the name of the container that has an attachment. */
+  setOwner(id: Id, container: string): void;
   /** The name of a network on which this host has an endpoint. */
   networkName(networkId: Id): string | undefined;
   /** Whether workloads of a network may reach the outside; false when this host does not know the network. */

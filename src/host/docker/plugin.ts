@@ -18,7 +18,7 @@ import { applyNetworks, type ClusterNetwork, deleteAllNetworks, planNetworks } f
 import { IDLE_METHODS, removePluginSocket, servePlugin } from "./protocol.ts";
 import { reconnectStopped } from "./pruned.ts";
 import { RestartingContainers } from "./restarting.ts";
-import { StartingContainers } from "./starting.ts";
+import { isCalled, StartingContainers } from "./starting.ts";
 import { startStranded } from "./stranded.ts";
 
 /** How often to compare Docker with the cluster. */
@@ -30,6 +30,7 @@ const STRANDED_MS = 500;
 /** How long a deletion in Docker waits for the successor of its network. */
 const SUCCESSOR_MS = 5_000;
 
+const NO_LEADER = "No new container can start until this host reaches its leader";
 const NOT_RUNNING = "dockerd does not run: start it";
 
 /** What a {@linkcode DockerPlugin} works with. */
@@ -55,7 +56,7 @@ export class DockerPlugin {
   readonly #containers: Containers;
   readonly #restarting: RestartingContainers;
   /** Tasks of their own, because each may wait: for the leader, or for containers that start. */
-  readonly #tasks: Readonly<Record<"networks" | "containers" | "held", RepeatingTask>>;
+  readonly #tasks: Readonly<Record<"networks" | "containers" | "places", RepeatingTask>>;
   readonly #problems = new Map<RepeatingTask, readonly string[]>();
   #networks: readonly string[] = [];
   #joinable: readonly JoinableNetwork[] = [];
@@ -76,7 +77,7 @@ export class DockerPlugin {
     this.#tasks = {
       networks: this.#repeat(() => this.#keepNetworks()),
       containers: this.#repeat(() => this.#keepContainers()),
-      held: new RepeatingTask(options.clock, () => this.#startHeld()),
+      places: this.#repeat(() => this.#keepPlaces()),
     };
     const methods = driverMethods(options.host, {
       onChange: () => {
@@ -85,7 +86,7 @@ export class DockerPlugin {
       },
       onStranded: () => {
         this.#mayHaveStranded = true;
-        this.#tasks.held.later(STRANDED_MS);
+        this.#tasks.places.later(STRANDED_MS);
       },
       onDeleted: (dockerId) => this.#replace(dockerId),
       findStarting: (id, told) => starting.find(this.#network(id), told),
@@ -134,18 +135,23 @@ export class DockerPlugin {
       { id, name: this.#options.host.networkName(id) ?? id };
   }
 
-  /** Starts the stranded containers that need no leader. It looks again for as long as an endpoint is held, or spares are lent. */
-  async #startHeld(): Promise<void> {
+  /** Without a leader, starts the stranded containers that need none. With one, ends the places of removed containers. */
+  async #keepPlaces(): Promise<readonly string[]> {
     const { host, logger } = this.#options;
     try {
-      const names = await host.heldNames(null);
-      if (names.length === 0 && !host.lendsSpares()) return;
-      if (dockerdRuns() && names.length > 0) await startStranded(logger, names);
-      if (dockerdRuns() && host.lendsSpares()) await startStranded(logger);
+      const names = await host.keptContainers(null);
+      if (host.offlineNetworks() !== null) {
+        if (names.length > 0) await startStranded(logger, names);
+        if (host.lendsSpares()) await startStranded(logger);
+      } else if ((await findRemoved(names)).length > 0) {
+        // The line may be dead although the host has not noticed. Then a successor needs the place.
+        await host.joinableNetworks();
+        host.endPlacesOf(await findRemoved(names));
+      }
     } catch (error) {
-      logger.debug("The stranded containers were not started", { reason: messageOf(error) });
+      logger.debug("The kept places were not compared with Docker", { reason: messageOf(error) });
     }
-    this.#tasks.held.later(INTERVAL_MS);
+    return [];
   }
 
   /** Makes a deleted network again before dockerd answers its client, whose next command may need it. */
@@ -158,6 +164,8 @@ export class DockerPlugin {
 
   async #keepNetworks(): Promise<readonly string[]> {
     const { host, logger } = this.#options;
+    const offline = host.offlineNetworks();
+    if (offline !== null) return await this.#restoreNetworks(offline);
     const asking = this.#mustAsk ? host.joinableNetworks() : host.announcedNetworks();
     this.#mustAsk = false;
     this.#joinable = await asking;
@@ -176,6 +184,25 @@ export class DockerPlugin {
       throw error;
     }
     return problems;
+  }
+
+  /** Makes pruned networks again. The projection lacks those without an endpoint here, so none is deleted. */
+  async #restoreNetworks(known: readonly JoinableNetwork[]): Promise<readonly string[]> {
+    const { host, logger } = this.#options;
+    const found = await engine.networks();
+    const plan = planNetworks(this.chosen, known, found);
+    if (this.#tasks.networks.isClosed) return [];
+    const creations = plan.creations.filter(({ name }) => !found.some(({ Name }) => Name === name));
+    const { networks, problems } = await applyNetworks({
+      ...plan,
+      creations,
+      deletions: [],
+      problems: [],
+    });
+    this.#networks = [...new Set([...this.#networks, ...networks])].sort();
+    this.#mayHaveStranded ||= creations.length > 0;
+    if (this.#mayHaveStranded) await reconnectStopped(networks, logger);
+    return host.lendsSpares() || !host.worksAlone() ? problems : [NO_LEADER, ...problems];
   }
 
   async #keepContainers(): Promise<readonly string[]> {
@@ -197,9 +224,16 @@ export class DockerPlugin {
   }
 }
 
+/** Those of these containers that dockerd no longer has. */
+async function findRemoved(names: readonly string[]): Promise<readonly string[]> {
+  if (names.length === 0 || !dockerdRuns()) return [];
+  const all = await engine.all();
+  return names.filter((name) => !all.some((one) => isCalled(one, name)));
+}
+
 function describeFailure(error: unknown): readonly string[] {
   return hasCode(error, "unavailable")
-    ? ["No new container can start until this host reaches its leader"]
+    ? [NO_LEADER]
     : [`Docker could not be compared with the cluster (${messageOf(error)}): see \`docker info\``];
 }
 

@@ -23,6 +23,17 @@ const LATER_QUESTIONS = 3;
 /** How long to wait before each of them. */
 const LATER_MS = 40;
 
+/** How long containers count as starting together. */
+const TOGETHER_MS = 30_000;
+
+/** What is certain about the container that waits for an address. */
+export interface Identified {
+  /** Null: unknown. */
+  readonly container: KnownContainer | null;
+  /** The names of several that start together, of which it is one. */
+  readonly together: readonly string[];
+}
+
 /** The calls of the Engine API that the search makes. */
 export type StartingEngine =
   & Pick<typeof engine, "networks" | "network" | "all" | "probe" | "ping">
@@ -42,6 +53,8 @@ export class StartingContainers {
   readonly #dockerd: StartingEngine;
   /** Whether a question is overdue. Otherwise each container would hold up the start of dockerd again. */
   #isSilent = false;
+  /** When each container was last one of several, by the monotonic clock. */
+  readonly #together = new Map<string, number>();
 
   constructor(options: StartingOptions) {
     this.#options = options;
@@ -68,14 +81,22 @@ export class StartingContainers {
     return null;
   }
 
-  /** As {@linkcode StartingContainers.find}, but never a guess: without a leader, a wrong name cannot be corrected. */
-  async identify(
-    network: ClusterNetwork,
-    told: string | undefined,
-  ): Promise<KnownContainer | null> {
-    if (told !== undefined) return await this.find(network, told);
-    const [found = null, ...others] = await this.#ask(network, told).catch(() => []);
-    return others.length === 0 ? found : null;
+  /** As {@linkcode StartingContainers.find}, but never a guess: peers may not hear of a correction without a leader. */
+  async identify(network: ClusterNetwork, told: string | undefined): Promise<Identified> {
+    if (told !== undefined) return { container: await this.find(network, told), together: [] };
+    const found = await this.#ask(network, told).catch(() => []);
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [name, atMs] of this.#together) {
+      if (nowMs - atMs > TOGETHER_MS) this.#together.delete(name);
+    }
+    for (const { name } of found.length > 1 ? found : []) this.#together.set(name, nowMs);
+    return {
+      container: found.length > 1 ? null : found[0] ?? null,
+      // The last of several is known, but an earlier one may have its place.
+      together: found.some(({ name }) => this.#together.has(name))
+        ? [...this.#together.keys()]
+        : [],
+    };
   }
 
   /** @throws when dockerd does not answer */
@@ -173,6 +194,11 @@ export class StartingContainers {
 /** The list also has the names under which old-style links lead to the container, such as `/web/db`. */
 export function nameOf({ Names }: ListedContainer): string {
   return Names?.find((name) => name.lastIndexOf("/") === 0)?.slice(1) ?? "";
+}
+
+/** Whether a kept place is that of a container. One from 0.3.0 has the name in lower case. */
+export function isCalled(container: ListedContainer, name: string): boolean {
+  return [nameOf(container), nameOf(container).toLowerCase()].includes(name);
 }
 
 /** Before its first start, a container has its networks as the user has named them. */

@@ -7,7 +7,7 @@ import { type Logger, messageOf } from "../../base/mod.ts";
 import { engine, hasRestartPolicy } from "./engine.ts";
 import { DRIVER } from "./host.ts";
 import { PLUGIN_SOCKET } from "./protocol.ts";
-import { nameOf } from "./starting.ts";
+import { isCalled } from "./starting.ts";
 
 /** How the driver's refusals begin if their cause can pass. */
 export const PASSING = {
@@ -24,15 +24,18 @@ const OUR_REASONS = [...Object.values(PASSING), PLUGIN_SOCKET, `plugin "${DRIVER
 /**
  * Starts the containers with a restart policy that have failed to start because of the agent, one after the other.
  *
- * @param only the names of their endpoints; absent: all
+ * @param only their names; absent: all
  */
 export async function startStranded(logger: Logger, only?: readonly string[]): Promise<void> {
   for (const listed of await engine.all()) {
     const { Id, State } = listed;
-    if (State !== "exited" || only?.includes(nameOf(listed).toLowerCase()) === false) continue;
+    if (State !== "exited" && State !== "created") continue;
+    if (only?.some((name) => isCalled(listed, name)) === false) continue;
     const found = await engine.container(Id);
     if (found === null || !hasRestartPolicy(found)) continue;
-    if (!OUR_REASONS.some((reason) => found.State.Error.includes(reason))) continue;
+    // A container that has never run stays down, unless it only had to wait for its turn.
+    const reasons = State === "created" ? [PASSING.unnamed] : OUR_REASONS;
+    if (!reasons.some((reason) => found.State.Error.includes(reason))) continue;
     const container = found.Name;
     await engine.start(Id).then(
       () => logger.info("A container that waited for the cluster was started", { container }),

@@ -32,5 +32,6 @@ export {
   STATEMENTS_FILE,
   SUBNETS_FILE,
   TRACE_TABLES_FILE,
+  UNSAVED_ATTACHMENTS_FILE,
 } from "./paths.ts";
 export { RunDirectory } from "./run_files.ts";

@@ -78,6 +78,9 @@ export const PAIRINGS_FILE = "peer_pairings.json";
 /** The file of the run directory with the tables of traces that no socket owns. */
 export const TRACE_TABLES_FILE = "trace-tables.json";
 
+/** The file of the run directory with the attachments for which the disk has no room. */
+export const UNSAVED_ATTACHMENTS_FILE = "attachments.json";
+
 /** Files of the run directory that belong to a membership, except the socket. */
 export const RUN_ENTRIES = [
   "boot.id",
@@ -92,6 +95,7 @@ export const RUN_ENTRIES = [
   SPARE_NAMES_FILE,
   STATEMENTS_FILE,
   TRACE_TABLES_FILE,
+  UNSAVED_ATTACHMENTS_FILE,
 ] as const;
 
 /** The text of a file; null when it does not exist. */

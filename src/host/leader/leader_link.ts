@@ -19,7 +19,7 @@ import { type Claimant, LeaderCheck } from "./leader_check.ts";
 import { LeaderChoice } from "./leader_choice.ts";
 import { LeaderWatch } from "./leader_watch.ts";
 import { ManagerList, type ManagerListOptions } from "./manager_list.ts";
-import { DialFailures, noLeader, otherIncarnation, rejectionOf } from "./no_leader.ts";
+import { DialFailures, noLeader, otherIncarnation, rejectionOf, unknownKey } from "./no_leader.ts";
 import { ReturnPace } from "./return_pace.ts";
 import { SearchPace } from "./search_pace.ts";
 import { SlowLink } from "./slow_link.ts";
@@ -306,6 +306,9 @@ export class LeaderLink {
             ? `${address} does not lead`
             : `${address} has no quorum, or is busy`,
         );
+        if (answer.headers.get("www-authenticate")?.includes("unknown-key")) {
+          rejection = unknownKey(address);
+        }
         if (answer.headers.has(Header.incarnation)) rejection = otherIncarnation(address);
         // Follow a redirect at once, but not two in a row: during an election, managers may name each other.
         isRedirected = !isRedirected && this.#leader !== null && this.#leader !== address;

@@ -37,6 +37,7 @@ export interface WantedEndpoint {
   readonly isHost?: true;
   readonly hasPods?: true;
   readonly isSpare?: true;
+  readonly resumes?: true;
 }
 
 /** The answer is the whole state, so it has higher limits of size and time. */

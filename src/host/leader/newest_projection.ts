@@ -63,15 +63,23 @@ export class NewestProjection {
    * @returns false when the deadline passes first
    * @throws the signal's reason when it aborts
    */
-  async including(
+  including(
     endpointIds: readonly Id[],
+    options: { readonly deadlineMs: number; readonly signal: AbortSignal },
+  ): Promise<boolean> {
+    return this.until(() => endpointIds.every((id) => this.has(id)), options);
+  }
+
+  /** The same for any condition, which is checked at each new projection. */
+  async until(
+    holds: () => boolean,
     options: { readonly deadlineMs: number; readonly signal: AbortSignal },
   ): Promise<boolean> {
     const { deadlineMs, signal } = options;
     const endMs = this.#clock.monotonicMs() + deadlineMs;
     for (;;) {
       signal.throwIfAborted();
-      if (endpointIds.every((id) => this.has(id))) return true;
+      if (holds()) return true;
       const leftMs = endMs - this.#clock.monotonicMs();
       if (leftMs <= 0) return false;
       await this.#change(leftMs, signal);

@@ -12,6 +12,15 @@ export function rejectionOf(address: string, { refuses }: { readonly refuses: bo
   );
 }
 
+/** The cluster has the keys of a node's last two certificates. */
+export function unknownKey(address: string): Error {
+  return new Error(
+    `${address} refuses this host: its certificate has ended, and the cluster does not know its key. The host was removed, ` +
+      "or its state directory was set back, as by an overlay root or an old image. Keep that directory on a disk that " +
+      "outlasts a boot. Then: `agent node rm` on a manager, and here `agent leave --force` and `agent join`",
+  );
+}
+
 export function otherIncarnation(address: string): Error {
   return new NodeError(
     "superseded",

@@ -8,6 +8,7 @@ import { paceOf, QUICK_PACE, spreadMsOf } from "../../protocol/mod.ts";
 import { type Interceptor, JoinableManager } from "../testing/cluster.ts";
 import type { Workloads } from "../ports.ts";
 import { SimulatedOverlay } from "../testing/overlay.ts";
+import { AttachmentRecords } from "../workloads/attachment_records.ts";
 import { AttachmentStore } from "../workloads/attachment_store.ts";
 import { Attachments } from "../workloads/attachments.ts";
 import { NewestProjection } from "./newest_projection.ts";
@@ -98,7 +99,7 @@ Deno.test("a workload waits a minute for its projection while the stream is up, 
       release() {},
     };
     const attachments = new Attachments({
-      store: new AttachmentStore(`${directory}/attachments.db`),
+      records: new AttachmentRecords(new AttachmentStore(`${directory}/attachments.db`)),
       projection: new NewestProjection(clock),
       workloads: workloads as unknown as Workloads,
       overlay: new SimulatedOverlay({ pair: null }, () => true),
@@ -106,7 +107,7 @@ Deno.test("a workload waits a minute for its projection while the stream is up, 
       random: testRandom,
       requireResources: () => {},
       createEndpoints: () => Promise.resolve(["shop"]),
-      isConnected: () => isConnected,
+      desired: { merged: null, connection: { isConnected } },
       refresh: () => {},
       onChange: () => {},
       tellLeader: () => Promise.resolve(),

@@ -15,6 +15,7 @@ import type { AttachmentStore } from "../workloads/attachment_store.ts";
 import { HostConnection } from "./connection.ts";
 import { KeptProjection } from "./kept/kept_projection.ts";
 import { merge, type OwnWord } from "./merge/merge.ts";
+import { withoutIdleNetworks } from "./merge/running_places.ts";
 import { PeerExchange } from "./peer_exchange.ts";
 
 const ALL_READY: readonly AbsentEndpoint[] = [];
@@ -157,7 +158,7 @@ export class DesiredState {
     const projection = this.merged;
     if (projection === null) return;
     this.#given = { projection, pair: bootKeys.pair };
-    overlay.setDesired(projection, this.#places().localEndpoints());
+    overlay.setDesired(withoutIdleNetworks(projection), this.#places().localEndpoints());
   }
 
   /** This host is no longer a member. */

@@ -118,7 +118,8 @@ export class HostCondition {
     // This uses up no number. Only numbers without gaps show a machine that was set back to a snapshot.
     const nextReport = () => ({ number: 0, bootKey: null });
     const draft = this.#describe({ pair: this.#options.bootKeys.pair, nextReport });
-    return draft.gone.length > 0 || outlineOf(draft) !== this.#toldOutline ||
+    return draft.gone.length > 0 || draft.stopped !== undefined ||
+      outlineOf(draft) !== this.#toldOutline ||
       Math.abs(this.#clockOffsetMs() - this.#reportedOffsetMs) > CLOCK_STEP_MS ||
       (this.#parts.level() >= Level.sites && this.#pathNews.isChanged());
   }
@@ -145,10 +146,12 @@ export class HostCondition {
       facts: facts(),
     });
     const unready = level() >= Level.services ? this.#options.unready?.() ?? [] : [];
+    const stopped = addressFault === null ? workloads.stopped() : [];
     return {
       ...report,
-      ...(unready.length > 0 && { unready }),
       nowMs: clock.nowMs(),
+      ...(unready.length > 0 && { unready }),
+      ...(stopped.length > 0 && { stopped }),
       credentials: renewal.credentials,
     };
   }

@@ -19,7 +19,7 @@ export interface SpareFacts {
   readonly projection: Projection;
   /** The one that was used longest ago comes first. */
   readonly spares: readonly Spare[];
-  /** The endpoints of this host that have a workload, or are held for one. */
+  /** The endpoints of this host that have a workload. */
   readonly used: ReadonlySet<Id>;
   /** The addresses of the peers on a network that have not confirmed this host's names. */
   unconfirmedOn(networkId: Id): readonly string[];
@@ -56,6 +56,9 @@ export function chooseSpares(
     const { name = null, aliases = [], publish = [] } = asked;
     const use = { name, aliases, ports: publish.map(publishedPortOf) };
     requireFreeNames(use, null, network, facts, field);
+    if (use.ports.some(({ mode }) => mode === "ingress")) {
+      wait("A spare endpoint has no port of every host");
+    }
     requireFreePorts(use.ports, facts, field);
     const free = own.filter((one) =>
       isFree(one) && !chosen.some(({ id }) => id === one.id) &&
@@ -97,23 +100,25 @@ export function requireFreeNames(
   }
 }
 
-function requireFreePorts(
+/** Checks the ports of this host alone. @throws {HostError} `port-taken` */
+export function requireFreePorts(
   ports: readonly PublishedPort[],
-  { projection, used }: SpareFacts,
+  { projection, used }: Pick<SpareFacts, "projection" | "used">,
   field: string,
 ): void {
-  if (ports.some(({ mode }) => mode === "ingress")) {
-    wait("A spare endpoint has no port of every host");
-  }
   const others = projection.networks.flatMap(({ endpoints }) => endpoints).flatMap((
     { id, ports },
   ) => used.has(id) ? ports : []);
   ports.forEach((port, index) => {
+    // Replicas share an ingress port.
+    const rivals = port.mode === "ingress"
+      ? others.filter(({ mode }) => mode === "host")
+      : [...others, ...projection.ingress];
     // One port for both families is asked for twice.
     const earlier = ports.slice(0, index).filter((one) =>
       isForIpv6(one) === isForIpv6(port) || one.port !== port.port
     );
-    if (![...others, ...projection.ingress, ...earlier].some((other) => isSamePort(port, other))) {
+    if (![...rivals, ...earlier].some((other) => isSamePort(port, other))) {
       return;
     }
     const message =

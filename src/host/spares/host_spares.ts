@@ -3,7 +3,6 @@ import type { AttachmentRequest, EndpointNames, KnownFault, SpareCount } from ".
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { LeaderProjection, PlaceUses } from "../ports.ts";
 import type { AttachmentStore } from "../workloads/attachment_store.ts";
-import type { Attachments } from "../workloads/attachments.ts";
 import type { DesiredPort, SpareSource } from "../workloads/attachments_options.ts";
 import type { SpareFacts } from "./choose_spare.ts";
 import { type Spare, usesOf } from "./spare.ts";
@@ -13,7 +12,8 @@ import { Spares } from "./spares.ts";
 /** Ports and callbacks of {@linkcode HostSpares}. */
 export interface HostSparesOptions extends Omit<SpareKeeperOptions, "spares"> {
   readonly store: AttachmentStore;
-  readonly attachments: () => Pick<Attachments, "gone" | "own" | "usedEndpoints">;
+  /** The names on a spare have changed. */
+  readonly refresh: () => void;
   readonly desired: DesiredPort;
 }
 
@@ -70,8 +70,7 @@ export class HostSpares implements SpareSource {
     const before = this.#spares.all;
     this.#spares.rename(endpointId, names, this.#facts());
     if (this.#spares.all === before) return;
-    this.changed();
-    this.#options.desired.changed();
+    this.#options.refresh();
   }
 
   /** Those that the leader should delete. */
@@ -91,7 +90,7 @@ export class HostSpares implements SpareSource {
 
   /** The attachments or the projection have changed, or a leader answers. */
   changed(): void {
-    if (this.exist) this.#spares.freeAllBut(this.#options.attachments().usedEndpoints());
+    if (this.exist) this.#spares.freeAllBut(this.#options.records.used());
     this.#keeper.changed();
   }
 
@@ -110,12 +109,12 @@ export class HostSpares implements SpareSource {
   }
 
   #facts(): Omit<SpareFacts, "spares"> {
-    const { desired, attachments } = this.#options;
+    const { desired, records } = this.#options;
     this.changed();
     this.confirm();
     return {
       projection: present(desired.merged, "The projection of a host with spares"),
-      used: attachments().usedEndpoints(),
+      used: records.running(),
       unconfirmedOn: (id) => desired.unconfirmedOn(id),
     };
   }

@@ -8,6 +8,7 @@ import type {
 } from "../../model/mod.ts";
 import { ruleNamesOf } from "../../protocol/mod.ts";
 import type { PlaceUse, PlaceUses } from "../ports.ts";
+import { LIFE, type SparePhase } from "../workloads/endpoint_life.ts";
 
 /** The names that a host has given to its spares, by endpoint. */
 export type SpareNames = Readonly<Record<Id, EndpointNames>>;
@@ -21,12 +22,7 @@ const FURTHER_NAMES = "*";
 export interface Spare {
   readonly id: Id;
   readonly networkId: Id;
-  /**
-   * - `spare`: the leader has been asked neither to name it nor to delete it. Only then may a workload take it.
-   * - `offered`: the leader may have been asked.
-   * - `claimed`: it is an ordinary endpoint. The record stays for peers that have not heard of that.
-   */
-  readonly state: "spare" | "offered" | "claimed";
+  readonly state: SparePhase;
   /** Null: no workload has it. */
   readonly use: PlaceUse | null;
   /** The names by which the rules of a peer may know its address. */
@@ -105,14 +101,12 @@ export function followLeader(
   const left = spares.flatMap((spare): Spare[] => {
     const endpoint = endpointOf(spare, projection);
     if (endpoint === null) return [];
-    // After a restore, the leader has forgotten the claim.
-    if (endpoint.isSpare === true) {
-      return [spare.state === "claimed" ? { ...spare, state: "offered" } : spare];
-    }
+    const state = LIFE[spare.state].next[endpoint.isSpare === true ? "unclaimed" : "granted"];
     // A person has made it a reserved endpoint.
-    if (spare.state === "spare") return [];
+    if (state === undefined) return [];
+    if (state !== "claimed") return [{ ...spare, state }];
     const { name, aliases, ports } = endpoint;
-    return [{ ...spare, state: "claimed", use: spare.use && { name, aliases, ports } }];
+    return [{ ...spare, state, use: spare.use && { name, aliases, ports } }];
   });
   const known = new Set([...spares.map(({ id }) => id), ...deleted]);
   const added = projection.networks.flatMap((network) =>

@@ -8,10 +8,10 @@ import {
 } from "../../base/mod.ts";
 import type { KnownFault, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
-import type { PlaceUse } from "../ports.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
-import type { Attachments } from "../workloads/attachments.ts";
+import type { AttachmentRecords } from "../workloads/attachment_records.ts";
+import { publishOf, withoutRefused } from "./claim.ts";
 import { isFree, ownSparesOn, wantedOn } from "./spare.ts";
 import type { Spares } from "./spares.ts";
 
@@ -27,7 +27,9 @@ export interface SpareKeeperOptions {
   readonly spares: Spares;
   readonly projection: NewestProjection;
   readonly requests: Pick<LeaderRequests, "createEndpoints" | "renameEndpoint">;
-  readonly attachments: () => Pick<Attachments, "gone" | "own">;
+  readonly records: Pick<AttachmentRecords, "own" | "used" | "running">;
+  /** The endpoints that the leader may know by names and ports that they no longer have. */
+  readonly untold: () => readonly Id[];
   readonly isConnected: () => boolean;
   /** Sends a report now; resolves when it was accepted or has failed. */
   readonly tellLeader: () => Promise<void>;
@@ -100,20 +102,17 @@ export class SpareKeeper {
 
   /** The workload runs on without a name or a port that was taken meanwhile. */
   async #claim(id: Id): Promise<void> {
-    const { spares, attachments, requests, tellLeader } = this.#options;
+    const { spares, records, untold, requests, tellLeader } = this.#options;
     // An earlier workload of this host may still have the name at the leader.
-    const gone = [...attachments().gone(), ...spares.gone()];
+    const gone = untold();
     if (gone.length > 0) await tellLeader();
     let use = spares.useOf(id);
     if (use === null) return;
     spares.offer([id]);
-    attachments().own(id);
+    records.own(id);
     for (;;) {
       const { name, aliases, ports } = use;
-      const publish = ports.map(({ hostAddress, ...port }) => ({
-        ...port,
-        ...(hostAddress !== null && { hostAddress }),
-      }));
+      const publish = publishOf(ports);
       try {
         return await requests.renameEndpoint(
           id,
@@ -125,8 +124,7 @@ export class SpareKeeper {
           throw error;
         }
         if (error.code === "not-found") return;
-        use = without(use, error.field ?? "");
-        if (use === null) throw error;
+        use = withoutRefused(use, error);
       }
     }
   }
@@ -171,20 +169,4 @@ export class SpareKeeper {
       }
     }
   }
-}
-
-/** The use without what the leader's refusal points to; null: it points to nothing of it. */
-function without(use: PlaceUse, field: string): PlaceUse | null {
-  const [, list, position] = /^\/(aliases|claim\/publish)(?:\/(\d+))?/.exec(field) ?? [];
-  const isKept = (_: unknown, at: number): boolean =>
-    position !== undefined && at !== Number(position);
-  const { name, aliases, ports } = use;
-  if (field === "/name" && name !== null) return { ...use, name: null };
-  if (list === "aliases" && !aliases.every(isKept)) {
-    return { ...use, aliases: aliases.filter(isKept) };
-  }
-  if (list === "claim/publish" && !ports.every(isKept)) {
-    return { ...use, ports: ports.filter(isKept) };
-  }
-  return null;
 }

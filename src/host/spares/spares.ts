@@ -3,6 +3,7 @@ import type { EndpointNames, Projection, SpareCount } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { AttachmentStore } from "../workloads/attachment_store.ts";
+import { LIFE } from "../workloads/endpoint_life.ts";
 import { chooseSpares, requireFreeNames, type SpareFacts, type SpareUser } from "./choose_spare.ts";
 import {
   endpointOf,
@@ -52,7 +53,9 @@ export class Spares {
 
   /** Those that the leader should delete. */
   gone(): readonly Id[] {
-    return this.#all.flatMap(({ id, state, use }) => state !== "spare" && use === null ? id : []);
+    return this.#all.flatMap(({ id, state, use }) =>
+      LIFE[state].report === "gone" && use === null ? id : []
+    );
   }
 
   /** How many are left on each network that has or wants some, ordered by name. */
@@ -130,7 +133,9 @@ export class Spares {
   offer(endpointIds: readonly Id[]): void {
     this.#put(
       this.#all.map((one) =>
-        one.state === "spare" && endpointIds.includes(one.id) ? { ...one, state: "offered" } : one
+        endpointIds.includes(one.id)
+          ? { ...one, state: LIFE[one.state].next.offered ?? one.state }
+          : one
       ),
     );
   }

@@ -44,6 +44,7 @@ export function draftEndpoints(request: AttachmentRequest, facts: DraftFacts): A
         ? wanted.interface ?? `ag${endpointId.slice(0, 13)}`
         : present(names[index], "a name for each network"),
       reserved: reserved !== null,
+      ...(wanted.ip !== undefined && { isFixed: true }),
     };
     taken.add(endpoint.endpointId);
     return endpoint;
@@ -84,7 +85,7 @@ export function wantedEndpoints(
   const places: number[] = [];
   networks.forEach(({ network, ip, mac }, place) => {
     const endpoint = endpoints[place];
-    if (endpoint === undefined || endpoint.reserved) return;
+    if (endpoint === undefined || endpoint.reserved || endpoint.isResumed === true) return;
     places.push(place);
     wanted.push({
       id: endpoint.endpointId,

@@ -1,7 +1,10 @@
 import { type Id, present } from "../../base/mod.ts";
-import type { LocalEndpoint, WorkloadTarget } from "../../model/mod.ts";
-import type { LocatedWorkload, NamespaceKey } from "../ports.ts";
-import type { AttachmentRecord, AttachmentStore } from "./attachment_store.ts";
+import type { LocalEndpoint, Projection, WorkloadTarget } from "../../model/mod.ts";
+import type { LocatedWorkload, NamespaceKey, RunFiles } from "../ports.ts";
+import type { AttachedEndpoint, AttachmentRecord, AttachmentStore } from "./attachment_store.ts";
+import { after, LIFE } from "./endpoint_life.ts";
+import { type HostPlace, placesOf } from "./kept_places.ts";
+import { type RecordChanges, UnsavedRecords } from "./unsaved_records.ts";
 
 /**
  * How long to keep an abandoned record: until then, a late request may still create its endpoints. Requests
@@ -13,12 +16,18 @@ const ABANDONED_MS = 90_000;
 export class AttachmentRecords {
   readonly #store: AttachmentStore;
   readonly #byId = new Map<Id, AttachmentRecord>();
-  readonly #unsaved = new Set<Id>();
+  readonly #unsaved: RecordChanges = new Map();
+  readonly #overflow: UnsavedRecords;
+  #hasAged = false;
 
   /** Reads the records of an earlier process. */
-  constructor(store: AttachmentStore) {
+  constructor(store: AttachmentStore, runFiles?: RunFiles) {
     this.#store = store;
+    this.#overflow = new UnsavedRecords(runFiles);
     for (const record of store.readAll()) this.#byId.set(record.id, record);
+    const unsaved = this.#overflow.read();
+    // Otherwise an older release has run since, or the file is a new one.
+    this.#note(store.isMarked ? unsaved : new Map());
   }
 
   get(id: Id): AttachmentRecord | undefined {
@@ -35,9 +44,32 @@ export class AttachmentRecords {
     return this.all().filter(isPresent).sort((left, right) => (left.id < right.id ? -1 : 1));
   }
 
-  /** Those whose endpoints wait for a successor, oldest first. */
-  held(): AttachmentRecord[] {
-    return this.all().filter(({ isHeld }) => isHeld === true);
+  /** Those whose workloads have stopped, oldest first. */
+  kept(): AttachmentRecord[] {
+    return this.all().filter(({ phase }) => LIFE[phase].report === "stopped");
+  }
+
+  /** Their places, without those that a request is resuming. */
+  keptPlaces(projection: Projection | null): HostPlace[] {
+    const kept = this.kept();
+    if (kept.length === 0) return [];
+    const running = this.running();
+    return kept.flatMap((record) => placesOf(record, projection)).filter(({ own }) =>
+      !running.has(own.id)
+    );
+  }
+
+  /** Endpoints that have a workload, or will have one. */
+  running(): Set<Id> {
+    return new Set(this.all().filter(hasWorkload).flatMap(endpointIdsOf));
+  }
+
+  /** Kept places that the leader still has as running. */
+  stopped(projection: Projection | null): Id[] {
+    if (projection?.keepsPlaces !== true) return [];
+    return this.keptPlaces(projection).flatMap(({ attached, own }) =>
+      attached.reserved || own.isKept ? [] : own.id
+    );
   }
 
   /** Whether the disk has every change. */
@@ -47,13 +79,13 @@ export class AttachmentRecords {
 
   /** Those of one workload that are attached, or about to be. */
   ofWorkload(workload: LocatedWorkload): AttachmentRecord[] {
-    return this.all().filter((one) => !isGoing(one) && isSameWorkload(one.workload, workload));
+    return this.all().filter((one) => hasWorkload(one) && isSameWorkload(one.workload, workload));
   }
 
   /** Those that are attached, and may have more than one endpoint in their workload. Ordered by id. */
   withSeveralEndpoints(): AttachmentRecord[] {
     const counts = new Map<string, number>();
-    for (const { workload, endpoints } of this.#byId.values()) {
+    for (const { workload, endpoints } of this.all().filter(hasWorkload)) {
       for (const key of keysOf(workload)) {
         counts.set(key, (counts.get(key) ?? 0) + endpoints.length);
       }
@@ -84,15 +116,24 @@ export class AttachmentRecords {
 
   /** Adds or replaces; durable when it returns. @throws {HostError} then nothing has changed */
   put(record: AttachmentRecord): void {
-    this.#store.write(record);
-    this.#byId.set(record.id, record);
+    const changes = this.#changesFor(record);
+    this.#store.change(new Map([...this.#unsaved, ...changes]));
+    this.#apply(changes);
+    this.#saved();
   }
 
-  /** Adds a record that has the endpoints of a held one, and deletes that. As {@linkcode AttachmentRecords.put}. */
-  succeed(heldId: Id, record: AttachmentRecord): void {
-    this.#store.replace(heldId, record);
-    this.#byId.delete(heldId);
-    this.#byId.set(record.id, record);
+  /**
+   * The same, but on a full disk the run directory will do. That is enough where the disk knows all endpoints of the record:
+   * after a boot, no workload runs.
+   */
+  putForThisBoot(record: AttachmentRecord): void {
+    try {
+      this.put(record);
+    } catch (error) {
+      const changes = this.#changesFor(record);
+      if (!this.#overflow.write(new Map([...this.#unsaved, ...changes]))) throw error;
+      this.#note(changes);
+    }
   }
 
   /**
@@ -100,34 +141,58 @@ export class AttachmentRecords {
    * gone. If the process ends before the disk has it, the next one finds the same change.
    */
   note(record: AttachmentRecord): void {
-    this.#byId.set(record.id, record);
-    this.#unsaved.add(record.id);
-    this.save();
+    this.#note(new Map([[record.id, record]]));
+  }
+
+  /** Changes what the workload on an endpoint has, in the way of {@linkcode AttachmentRecords.note}. */
+  noteUse(id: Id, fields: Pick<AttachedEndpoint, "use" | "isUnclaimed">): void {
+    for (const record of this.present().filter((one) => endpointIdsOf(one).includes(id))) {
+      const endpoints = record.endpoints.map((one) =>
+        one.endpointId === id ? { ...one, ...fields } : one
+      );
+      this.note({ ...record, endpoints });
+    }
+  }
+
+  /** Gives kept places up, in the same way. */
+  endPlaces(ids: ReadonlySet<Id>): void {
+    const changes = this.#withoutPlaces(ids);
+    for (const record of this.kept()) {
+      const endpoints = record.endpoints.filter(({ endpointId, reserved }) =>
+        ids.has(endpointId) && !reserved
+      );
+      // The other places of the record stay under its id.
+      const id = endpoints[0]?.endpointId;
+      if (id !== undefined) changes.set(id, { ...after(record, "ended"), id, endpoints });
+    }
+    this.#note(changes);
+  }
+
+  /** The host has run with a leader for one more hour. An idle host writes nothing, so the disk learns that at the close. */
+  age(): void {
+    for (const record of this.kept()) {
+      this.#byId.set(record.id, { ...record, keptHours: (record.keptHours ?? 0) + 1 });
+      this.#hasAged = true;
+    }
   }
 
   /** Deletes a record, in the way of {@linkcode AttachmentRecords.note}. */
   remove(id: Id): void {
-    this.#byId.delete(id);
-    this.#unsaved.add(id);
-    this.save();
+    this.#note(new Map([[id, null]]));
   }
 
-  /** Writes the changes that the disk lacks, as far as it takes them. */
+  /** Writes the changes that the disk lacks, if it takes them. */
   save(): void {
-    for (const id of this.#unsaved) {
-      const record = this.#byId.get(id);
-      try {
-        if (record === undefined) this.#store.remove(id);
-        else this.#store.write(record);
-      } catch {
-        // The next attachment reports the reason, and the status shows a full disk.
-        return;
-      }
-      this.#unsaved.delete(id);
+    try {
+      if (!this.isSaved) this.#store.change(this.#unsaved);
+      this.#saved();
+    } catch {
+      // The next attachment reports the reason, and the status shows a full disk.
+      this.#overflow.write(this.#unsaved);
     }
   }
 
-  /** Endpoints that have a workload, will have one, or are held for one. */
+  /** Endpoints that have a workload, will have one, or are kept for one. */
   used(): Set<Id> {
     const endpoints = this.all().flatMap((record) => isGivenUp(record) ? [] : record.endpoints);
     return new Set(endpoints.map(({ endpointId }) => endpointId));
@@ -166,7 +231,45 @@ export class AttachmentRecords {
 
   /** Closes the file. */
   close(): void {
+    if (this.#hasAged) this.#note(new Map(this.kept().map((record) => [record.id, record])));
+    this.#overflow.close();
     this.#store.close();
+  }
+
+  /** An attachment that is present has taken its endpoints from the kept ones. */
+  #changesFor(record: AttachmentRecord): RecordChanges {
+    return this.#withoutPlaces(new Set(isPresent(record) ? endpointIdsOf(record) : [])).set(
+      record.id,
+      record,
+    );
+  }
+
+  #withoutPlaces(ids: ReadonlySet<Id>): RecordChanges {
+    const changes: RecordChanges = new Map();
+    for (const record of this.kept()) {
+      const endpoints = record.endpoints.filter(({ endpointId }) => !ids.has(endpointId));
+      if (endpoints.length === record.endpoints.length) continue;
+      changes.set(record.id, endpoints.length === 0 ? null : { ...record, endpoints });
+    }
+    return changes;
+  }
+
+  #note(changes: RecordChanges): void {
+    this.#apply(changes);
+    for (const [id, record] of changes) this.#unsaved.set(id, record);
+    this.save();
+  }
+
+  #apply(changes: RecordChanges): void {
+    for (const [id, record] of changes) {
+      if (record === null) this.#byId.delete(id);
+      else this.#byId.set(id, record);
+    }
+  }
+
+  #saved(): void {
+    this.#unsaved.clear();
+    this.#overflow.write(this.#unsaved);
   }
 }
 
@@ -174,13 +277,18 @@ function isPresent({ phase }: AttachmentRecord): boolean {
   return phase === "present";
 }
 
-/** Whether the attachment is being removed. Its workload is released by then. */
-export function isGoing({ phase }: AttachmentRecord): boolean {
-  return phase === "leaving" || phase === "abandoned";
+/** Whether the host holds on to the workload of an attachment. */
+export function hasWorkload({ phase }: AttachmentRecord): boolean {
+  return LIFE[phase].hasWorkload === true;
 }
 
-function isGivenUp(record: AttachmentRecord): boolean {
-  return isGoing(record) && record.isHeld !== true;
+function isGivenUp({ phase }: AttachmentRecord): boolean {
+  return LIFE[phase].report === "gone";
+}
+
+/** The ids of the endpoints of an attachment. */
+export function endpointIdsOf({ endpoints }: AttachmentRecord): Id[] {
+  return endpoints.map(({ endpointId }) => endpointId);
 }
 
 /** Two records of the same workload have one of these in common. */

@@ -9,8 +9,9 @@ import {
 } from "../../base/mod.ts";
 import type { PublishedPort } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
-import type { LocatedWorkload } from "../ports.ts";
+import type { LocatedWorkload, PlaceUse } from "../ports.ts";
 import type { Spare } from "../spares/spare.ts";
+import type { AttachmentPhase } from "./endpoint_life.ts";
 
 /** Version of the records. A later layout of the tables has to set SQLite's `user_version` above it. */
 const VERSION = 1;
@@ -50,41 +51,58 @@ export interface AttachedEndpoint {
   readonly interfaceName: string;
   /** The endpoint existed before the attachment, and stays when the attachment ends. */
   readonly reserved: boolean;
+  /** The names and ports that its workload has asked for. Records of older agents have none. */
+  readonly use?: PlaceUse;
+  /** True when the host has granted these, and the leader has not confirmed them. */
+  readonly isUnclaimed?: boolean;
+  /** True when it was a kept place. */
+  readonly isResumed?: boolean;
+  /** True when the workload has chosen the address. */
+  readonly isFixed?: boolean;
 }
-
-/**
- * Phase of an attachment:
- *
- * - `asking`: its endpoints may or may not exist at the leader;
- * - `present`: its endpoints exist, and belong into the kernel;
- * - `leaving`: its endpoints are being removed from the kernel and from the cluster;
- * - `abandoned`: as `leaving`, but the request that creates the endpoints may still be on its way.
- */
-export type AttachmentPhase = "asking" | "present" | "leaving" | "abandoned";
 
 /** An attachment as it is on this host's disk. It is never in the replicated log. */
 export interface AttachmentRecord {
   readonly v: 1;
   readonly id: Id;
   readonly phase: AttachmentPhase;
-  /** With `leaving`: no report has called its endpoints gone, so a successor may take them over. Older agents ignore it. */
-  readonly isHeld?: boolean;
+  /** With `kept`: the hours that the host has run with a leader since. */
+  readonly keptHours?: number;
+  /** True when the workload has lost an endpoint while its host could not know. */
+  readonly isCutOff?: boolean;
   readonly requestId: string;
   readonly bodyHash: string;
   readonly workload: LocatedWorkload;
   /** What its runtime calls it; absent: the workload is not a container. */
   readonly container?: string | undefined;
+  /** The name of a container of Docker, as soon as it is known. */
+  readonly owner?: string | undefined;
   /** The name with which its endpoints were made. */
   readonly name: string | null;
   /** The aliases with which its first endpoint was made. Records of older agents have none. */
   readonly aliases?: readonly string[] | undefined;
-  /** The ports that it has published on a spare. The leader may refuse them later. */
+  /** The ports that it has published without a leader. The leader may refuse them later. */
   readonly sparePorts?: readonly PublishedPort[];
   readonly lease: boolean;
   readonly endpoints: readonly AttachedEndpoint[];
   /** Where a host's own interface is, for the time without a projection. It has one from the phase `present` on. */
   readonly place?: { readonly networkName: string; readonly subnet: string; readonly ip: string };
   readonly createdAtMs: number;
+}
+
+/** Earlier releases know neither `kept` nor `cut-off`. They take both for `leaving`, and 0.3.0 knows `isHeld`. */
+type StoredRecord = AttachmentRecord & { readonly isHeld?: boolean };
+
+function toStored(record: AttachmentRecord): StoredRecord {
+  if (record.phase === "kept") return { ...record, phase: "leaving", isHeld: true };
+  return record.phase === "cut-off" ? { ...record, phase: "leaving" } : record;
+}
+
+function fromStored({ isHeld, ...record }: StoredRecord): AttachmentRecord {
+  if (isHeld === true) return { ...record, phase: "kept" };
+  return record.isCutOff === true && record.endpoints.length === 0
+    ? { ...record, phase: "cut-off" }
+    : record;
 }
 
 /** Whether the attachment is an interface of the host itself. */
@@ -162,7 +180,7 @@ export class AttachmentStore {
           throw new SyntaxError("a record has no version");
         }
         // Only this program writes the file.
-        return record as unknown as AttachmentRecord;
+        return fromStored(record as unknown as StoredRecord);
       });
     });
   }
@@ -176,15 +194,22 @@ export class AttachmentStore {
     // A row keeps its number when it is updated, and so its place in the order.
     const sql = `INSERT INTO ${table} (id, record) VALUES (?, ?) ` +
       "ON CONFLICT (id) DO UPDATE SET record = excluded.record";
-    this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(record)));
+    this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(toStored(record))));
   }
 
-  /** Adds the record of a workload in the place of a different one. A crash leaves exactly one of the two. */
-  replace(earlierId: Id, record: AttachmentRecord): void {
-    // The row becomes the newest one, as that of any new attachment.
-    const sql = "UPDATE attachment SET rowid = (SELECT max(rowid) + 1 FROM attachment), " +
-      "id = ?, record = ? WHERE id = ?";
-    this.#use(() => this.#database.prepare(sql).run(record.id, JSON.stringify(record), earlierId));
+  /** Writes records, and removes those that are null. A crash leaves all changes or none. */
+  change(records: ReadonlyMap<Id, AttachmentRecord | null>): void {
+    this.#use(() => this.#database.exec("BEGIN"));
+    try {
+      for (const [id, record] of records) {
+        if (record === null) this.remove(id);
+        else this.write(record);
+      }
+      this.#use(() => this.#database.exec("COMMIT"));
+    } finally {
+      // On a full disk, SQLite may have rolled back by itself.
+      if (this.#database.isTransaction) this.#use(() => this.#database.exec("ROLLBACK"));
+    }
   }
 
   /** Does nothing if there is no such record. */

@@ -1,4 +1,4 @@
-import { assert, type Id, newId, present, shortageOf } from "../../base/mod.ts";
+import { assert, type Id, newId, shortageOf } from "../../base/mod.ts";
 import type {
   AttachmentRequest,
   HandoverClaim,
@@ -7,39 +7,40 @@ import type {
 } from "../../model/mod.ts";
 import { unlessAborted } from "../abort.ts";
 import { HostError } from "../host_error.ts";
-import { OVERLOAD_DEADLINE_MS } from "../leader/leader_requests.ts";
-import {
-  draftEndpoints,
-  inClientTerms,
-  refuseAttached,
-  wantedEndpoints,
-  withPlace,
-  withSpares,
-} from "./attachment_draft.ts";
+import { draftEndpoints, refuseAttached } from "./attachment_draft.ts";
 import { AttachmentLives, type OpenLease } from "./attachment_lives.ts";
-import { AttachmentRecords, isGoing, withNetworks } from "./attachment_records.ts";
+import { type AttachmentRecords, endpointIdsOf, hasWorkload } from "./attachment_records.ts";
 import { type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
-import { findPredecessor } from "./held_endpoints.ts";
+import { after } from "./endpoint_life.ts";
+import { EndpointSource } from "./endpoint_source.ts";
+import { identityOf, lastUseOf, placesOf } from "./kept_places.ts";
 import { OnceByRequest, type RequestKey } from "./once_by_request.ts";
 
-/** How long to wait until a new endpoint is in a projection, unless the leader is only slow. */
-const PROJECTION_DEADLINE_MS = 10_000;
+/** Why an attachment leaves the kernel. */
+type End = "stopped" | "ended" | "unanswered";
+
 /** The workloads of this host that are attached to networks. */
 export class Attachments {
   readonly #options: AttachmentsOptions;
   readonly #records: AttachmentRecords;
+  readonly #source: EndpointSource;
   readonly #lives: AttachmentLives;
   readonly #once = new OnceByRequest<AttachmentRecord>();
   readonly #closing = new AbortController();
   /** Endpoints that the leader has deleted. While the projection still has one, it looks like a reserved one. */
   readonly #deleted = new Set<Id>();
+  #keptAtLeader: readonly Id[] = [];
 
   /** Takes over the attachments of an earlier process, and removes those whose workload is gone. */
   constructor(options: AttachmentsOptions) {
     this.#options = options;
     this.#lives = new AttachmentLives(options.workloads, (id) => this.#leave(id));
-    this.#records = new AttachmentRecords(options.store);
+    this.#records = options.records;
+    this.#source = new EndpointSource(options, {
+      draft: (request, origin) => this.#newRecord(request, origin),
+      fail: (record, event) => this.#fail(record, event),
+    });
     for (const record of this.#records.all()) this.#takeUp(record);
   }
 
@@ -53,44 +54,23 @@ export class Attachments {
     return this.#records.localEndpoints();
   }
 
-  /** Endpoints that the leader should delete. */
+  /** Endpoints that the leader should delete, and revoked ones that this host no longer uses. */
   gone(): Id[] {
-    return this.#records.gone();
+    const { received } = this.#options.projection;
+    const gone = this.#records.gone();
+    if (received === null) return gone;
+    // A restore brings places back, and a new file of attachments knows none.
+    const used = this.#records.used();
+    const unknown = this.#keptAtLeader.filter((id) => !used.has(id));
+    return [...gone, ...unknown, ...received.revoked ?? []];
   }
 
-  /** Endpoints that have a workload, will have one, or are held for one. */
-  usedEndpoints(): ReadonlySet<Id> {
-    return this.#records.used();
-  }
-
-  /** A spare becomes an ordinary endpoint, which goes with its workload. @throws {HostError} */
-  own(endpointId: Id): void {
-    this.#records.own(endpointId);
-  }
-
-  /** Whether the disk knows of all endpoints that are gone. If not, a later process could take one over. */
-  get isSaved(): boolean {
-    return this.#records.isSaved;
-  }
-
-  /** The attachments whose workloads have ended while no leader answered. */
-  held(): AttachmentRecord[] {
-    return this.#records.held();
-  }
-
-  /** A leader answers, so the held endpoints go. */
-  release(): void {
-    const held = this.held();
-    for (const record of held) this.#letGo({ ...record, isHeld: false });
-    if (held.length === 0) return;
-    this.#options.refresh();
-    this.#options.onChange();
-  }
-
-  /** The held attachment whose endpoints this request would take over, or null. */
-  predecessorOf(request: AttachmentRequest): AttachmentRecord | null {
-    const { value } = this.#options.projection;
-    return value && findPredecessor(request, this.held(), value);
+  /** Those whose workloads run on without an endpoint that they had. */
+  cutOff(): AttachmentRecord[] {
+    return this.#records.all().filter((record) =>
+      record.isCutOff === true && hasWorkload(record) &&
+      this.#options.workloads.interfaceNames(record.workload).length > 0
+    );
   }
 
   /** Deletes the records of removed attachments, now that the leader no longer has these endpoints. */
@@ -107,13 +87,18 @@ export class Attachments {
     for (const id of this.#deleted) {
       if (projection.value !== null && !projection.has(id)) this.#deleted.delete(id);
     }
+    const { received } = projection;
+    if (received === null) return;
+    this.#keptAtLeader = received.networks.flatMap(({ endpoints }) =>
+      endpoints.filter(({ isKept, nodeId }) => isKept && nodeId === received.node.id).map((
+        { id },
+      ) => id)
+    );
     for (const record of this.#records.all()) {
-      if (record.phase !== "present" || projection.isKept) continue;
-      const left = record.endpoints.filter(({ endpointId }) => projection.has(endpointId));
-      if (left.length === record.endpoints.length) continue;
-      // An endpoint was deleted at the leader.
-      if (left.length === 0) this.#remove(record);
-      else this.#records.note({ ...record, endpoints: left });
+      if (record.phase === "cut-off" && !this.cutOff().includes(record)) this.#remove(record);
+      if (record.phase === "present" || record.phase === "kept") {
+        this.#dropDeleted(record, received.revoked ?? []);
+      }
     }
   }
 
@@ -153,8 +138,10 @@ export class Attachments {
    */
   async detach(id: Id): Promise<void> {
     // The workload lives on, so without this on disk the next process could attach it again.
-    this.#options.store.write(this.#going(this.#require(id), "leaving"));
-    this.#leave(id);
+    const going = this.#stopped(this.#require(id));
+    if (going.phase === "kept") this.#records.putForThisBoot(going);
+    else this.#records.put(going);
+    this.#release(going);
     await this.#options.overlay.settled();
   }
 
@@ -167,7 +154,11 @@ export class Attachments {
     const record = this.#require(id);
     assert(record.workload.target.kind === "handover", "only a handover is claimed");
     const target = { ...record.workload.target, path: netns };
-    this.#records.put({ ...record, container, workload: { ...record.workload, target } });
+    this.#records.putForThisBoot({
+      ...record,
+      container,
+      workload: { ...record.workload, target },
+    });
     if (netns !== record.workload.target.path) this.#options.refresh();
   }
 
@@ -210,13 +201,13 @@ export class Attachments {
   }
 
   #takeUp(record: AttachmentRecord): void {
-    if (record.phase === "asking") return this.#records.note({ ...record, phase: "abandoned" });
-    if (record.phase !== "present") return;
+    if (record.phase === "asking") return this.#records.note(after(record, "unanswered"));
+    if (!hasWorkload(record)) return;
     const { workloads } = this.#options;
     // After a reboot, a runtime attaches its containers again, in new namespaces.
     const hasEnded = record.container !== undefined && !workloads.isOfThisBoot(record.workload);
     const workload = hasEnded ? null : workloads.adopt(record.workload);
-    if (workload === null) return this.#letGo(this.#going(record, "leaving"));
+    if (workload === null) return this.#letGo(this.#stopped(record));
     const adopted = { ...record, workload };
     this.#records.note(adopted);
     this.#lives.resume(adopted);
@@ -237,116 +228,43 @@ export class Attachments {
   }
 
   async #attach(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
-    const isAlone = (): boolean =>
-      origin.host === undefined && this.#options.spares?.areLent === true;
-    const passOn = (error: unknown): null => {
-      if (
-        error instanceof HostError && error.code === "unavailable" && !origin.signal.aborted &&
-        isAlone()
-      ) return null;
-      throw error;
-    };
-    // The leader may be back although the host does not know yet, or be lost while it is asked.
-    return await this.#takeOver(request, origin) ??
-      (isAlone() ? await this.#takeSpares(request, origin).catch(passOn) : null) ??
-      await this.#askLeader(request, origin).catch(passOn) ??
-      await this.#takeSpares(request, origin);
-  }
-
-  async #askLeader(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
-    const { signal } = origin;
-    await this.#finishLeaving(signal);
-    this.#options.requireResources(this.#records.all().length + 1);
-    const record = this.#newRecord(request, origin);
-    this.#records.put(record);
-    let phase: "leaving" | "abandoned" = "abandoned";
+    const record = await this.#source.supply(request, origin);
+    for (const earlier of this.#records.ofWorkload(record.workload)) {
+      if (earlier.phase === "cut-off") this.#remove(earlier);
+    }
     try {
-      const made = await this.#createEndpoints(record, request, signal);
-      phase = "leaving";
-      await this.#awaitProjection(made, signal);
-      const placed = withPlace({ ...made, phase: "present" }, this.#options.projection.value);
-      this.#records.put(placed);
-      return await this.#bringUp(placed, signal);
+      this.#lives.begin(record);
+      this.#options.refresh();
+      await this.#awaitKernel(record, origin.signal);
+      return record;
     } catch (error) {
-      // After `close` the record stays as it is, and the next start removes the attachment.
-      if (!this.#closing.signal.aborted) this.#leave(record.id, phase);
+      // A start that fails costs no place, and earns none.
+      const hadPlace = record.endpoints.some(({ isResumed, reserved }) => isResumed || reserved);
+      this.#fail(record, hadPlace ? "stopped" : "ended");
       throw error;
     }
   }
 
-  /** Attaches a workload to held endpoints, without the leader. Null: none fit. */
-  async #takeOver(
-    request: AttachmentRequest,
-    origin: AttachOrigin,
-  ): Promise<AttachmentRecord | null> {
-    if (origin.host !== undefined || this.predecessorOf(request) === null) return null;
-    // The kernel must have let go of the predecessor, or its end would count as that of the successor.
-    await unlessAborted(this.#options.overlay.settled(), origin.signal);
-    const held = this.predecessorOf(request);
-    if (held === null) return null;
-    return await this.#startAlone(request, origin, (draft) => {
-      const endpoints = held.endpoints.map((endpoint, place) => ({
-        ...endpoint,
-        interfaceName:
-          present(draft.endpoints[place], "an endpoint for each network").interfaceName,
-      }));
-      this.#records.succeed(held.id, { ...draft, endpoints });
-    });
+  #fail(record: AttachmentRecord, event: End | "refused"): void {
+    if (event === "refused") this.#remove(record);
+    // After `close` the record stays as it is, and the next start removes the attachment.
+    else if (!this.#closing.signal.aborted) this.#leave(record.id, event);
   }
 
-  /** Attaches a workload to spares, without the leader. */
-  async #takeSpares(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
-    const { spares, overlay, requireResources } = this.#options;
-    // As for held endpoints.
-    await unlessAborted(overlay.settled(), origin.signal);
-    requireResources(this.#records.all().length + 1);
-    return await this.#startAlone(request, origin, (draft) => {
-      const { wanted, places } = wantedEndpoints(draft, request);
-      try {
-        this.#records.put(
-          withSpares(draft, present(spares, "Spares").lend(wanted, request), places),
-        );
-      } catch (error) {
-        throw error instanceof HostError ? inClientTerms(error, places) : error;
-      }
-    });
-  }
-
-  /** @param keep gives the record endpoints that exist, and writes it */
-  async #startAlone(
-    request: AttachmentRequest,
-    origin: AttachOrigin,
-    keep: (draft: AttachmentRecord) => void,
-  ): Promise<AttachmentRecord> {
-    const draft = this.#newRecord(request, origin);
-    try {
-      keep({ ...draft, phase: "present" });
-    } catch (error) {
-      this.#options.workloads.release(draft.workload);
-      throw error;
-    }
-    const record = this.#require(draft.id);
-    try {
-      return await this.#bringUp(record, origin.signal);
-    } catch (error) {
-      if (!this.#closing.signal.aborted) this.#leave(record.id);
-      throw error;
-    }
-  }
-
-  async #bringUp(record: AttachmentRecord, signal: AbortSignal): Promise<AttachmentRecord> {
-    this.#lives.begin(record);
-    this.#options.refresh();
-    await this.#awaitKernel(record, signal);
-    return record;
-  }
-
-  /** Waits for attachments that are leaving: they may still hold the wanted name, address or interface. */
-  async #finishLeaving(signal: AbortSignal): Promise<void> {
-    signal.throwIfAborted();
-    if (this.gone().length === 0) return;
-    const { tellLeader, overlay } = this.#options;
-    await unlessAborted(Promise.all([tellLeader(), overlay.settled()]), signal);
+  /** Takes the endpoints out of a record that were deleted at the leader. */
+  #dropDeleted(record: AttachmentRecord, revoked: readonly Id[]): void {
+    const endpoints = record.endpoints.filter(({ endpointId }) =>
+      this.#options.projection.has(endpointId)
+    );
+    if (endpoints.length === record.endpoints.length) return;
+    const isCutOff = record.phase === "present" && !isOfHost(record) &&
+      record.endpoints.some((one) =>
+        !endpoints.includes(one) && (one.isUnclaimed || revoked.includes(one.endpointId))
+      );
+    const left = { ...record, endpoints, ...(isCutOff && { isCutOff }) };
+    if (endpoints.length > 0) this.#records.note(left);
+    else if (isCutOff) this.#records.note(after(left, "revoked"));
+    else this.#remove(record);
   }
 
   #findRequest({ requestId, bodyHash }: RequestKey): AttachmentRecord | null {
@@ -358,6 +276,7 @@ export class Attachments {
 
   #newRecord(request: AttachmentRequest, origin: AttachOrigin): AttachmentRecord {
     const { workloads, projection, random, clock } = this.#options;
+    this.#options.requireResources(this.#records.all().filter(hasWorkload).length + 1);
     const workload = origin.host === undefined
       ? workloads.locate(request)
       : { target: origin.host, namespace: "host" };
@@ -367,8 +286,6 @@ export class Attachments {
       const promised = earlier.flatMap(({ endpoints }) =>
         endpoints.map((one) => one.interfaceName)
       );
-      const taken = this.#records.all().flatMap((record) => record.endpoints)
-        .map((endpoint) => endpoint.endpointId);
       return {
         v: 1,
         id: newId(random),
@@ -377,13 +294,14 @@ export class Attachments {
         bodyHash: origin.bodyHash,
         workload,
         container: request.container,
+        owner: origin.owner,
         name: request.name ?? null,
         aliases: request.aliases,
         lease: request.lease ?? false,
         endpoints: draftEndpoints(request, {
           interfaceNames: [...workloads.interfaceNames(workload), ...promised],
-          projection: origin.ignoresReserved === true ? null : projection.received,
-          taken: new Set([...taken, ...this.#deleted]),
+          projection: origin.ignoresReserved === true ? null : projection.value,
+          taken: this.#notReserved(),
           random,
         }),
         createdAtMs: clock.nowMs(),
@@ -394,41 +312,23 @@ export class Attachments {
     }
   }
 
-  async #createEndpoints(
-    record: AttachmentRecord,
-    request: AttachmentRequest,
-    signal: AbortSignal,
-  ): Promise<AttachmentRecord> {
-    const { wanted, places } = wantedEndpoints(record, request);
-    if (wanted.length === 0) return record;
-    const held = this.held().flatMap(({ endpoints }) => endpoints.map((one) => one.endpointId));
-    const gone = [...this.gone(), ...held];
-    try {
-      const networkIds = await this.#options.createEndpoints(wanted, signal);
-      return withNetworks(record, new Map(wanted.map(({ id }, at) => [id, networkIds[at]])));
-    } catch (error) {
-      if (!(error instanceof HostError) || error.code === "unavailable") throw error;
-      // The leader has refused, so it has created nothing.
-      this.#remove(record);
-      if (!gone.some((id) => id === error.details?.endpoint)) throw inClientTerms(error, places);
-      // A leader that has just come back got this request before the report.
-      const message = `${error.message}, but that endpoint is being deleted. Try again`;
-      throw new HostError("unavailable", message, { cause: error });
-    }
-  }
-
-  async #awaitProjection(record: AttachmentRecord, signal: AbortSignal): Promise<void> {
-    const ids = record.endpoints.map(({ endpointId }) => endpointId);
-    const { projection, isConnected } = this.#options;
-    for (let leftMs = OVERLOAD_DEADLINE_MS; leftMs > 0; leftMs -= PROJECTION_DEADLINE_MS) {
-      if (await projection.including(ids, { deadlineMs: PROJECTION_DEADLINE_MS, signal })) return;
-      if (!isConnected?.()) break;
-    }
-    throw new HostError(
-      "unavailable",
-      "The endpoints were made, but the leader has not told this host of them in time; they are " +
-        "being deleted again. Try again",
+  /** The endpoints of this host that are not reserved ones, or that a workload has. */
+  #notReserved(): ReadonlySet<Id> {
+    const { value, isKept } = this.#options.projection;
+    const vouched = new Set(
+      this.#records.keptPlaces(value).flatMap(({ attached, own }) =>
+        attached.reserved ? own.id : []
+      ),
     );
+    // A projection of an earlier process may have endpoints that are deleted.
+    const doubted = isKept
+      ? value?.networks.flatMap(({ endpoints }) => endpoints.map(({ id }) => id))
+      : [];
+    return new Set([
+      ...this.#records.all().flatMap(endpointIdsOf),
+      ...this.#deleted,
+      ...doubted ?? [],
+    ]).difference(vouched);
   }
 
   async #awaitKernel(record: AttachmentRecord, signal: AbortSignal): Promise<void> {
@@ -446,33 +346,46 @@ export class Attachments {
     }
   }
 
-  /** Removes an attachment: from the kernel at once, from the cluster with the next report. */
-  #leave(id: Id, phase: "leaving" | "abandoned" = "leaving"): void {
+  /** Removes an attachment from the kernel at once. The leader hears of it with the next report. */
+  #leave(id: Id, event: End = "stopped"): void {
     const record = this.#records.get(id);
-    if (record === undefined || isGoing(record)) return;
-    this.#options.workloads.release(record.workload);
-    this.#letGo(this.#going(record, phase));
+    if (record === undefined || !hasWorkload(record)) return;
+    this.#release(event === "stopped" ? this.#stopped(record) : after(record, event));
+  }
+
+  #release(going: AttachmentRecord): void {
+    this.#options.workloads.release(going.workload);
+    this.#letGo(going);
     this.#options.refresh();
     this.#options.onChange();
   }
 
   /** A host's interface ends only by a command, so nothing waits to take its place. A spare is free for any workload. */
-  #going(record: AttachmentRecord, phase: "leaving" | "abandoned"): AttachmentRecord {
-    const { holdsEndpoints, spares } = this.#options;
-    const isHeld = record.phase === "present" && !isOfHost(record) && holdsEndpoints?.() === true &&
-      !record.endpoints.some(({ endpointId }) => spares?.isUnclaimed(endpointId));
-    return { ...record, phase, ...(isHeld && { isHeld }) };
+  #stopped(record: AttachmentRecord): AttachmentRecord {
+    const { spares, projection: { value }, desired: { connection } } = this.#options;
+    const isKept = connection.isCutOff ||
+      (identityOf(record) !== null &&
+        (value === null ? connection.isConnected : value.keepsPlaces === true));
+    const places = placesOf(record, value);
+    const endpoints = record.endpoints.filter(({ endpointId }) => !spares.isUnclaimed(endpointId))
+      .map((one) => {
+        const place = places.find(({ attached }) => attached === one);
+        return place === undefined ? one : { ...one, use: lastUseOf(place) };
+      });
+    return isKept && endpoints.length > 0 && !isOfHost(record)
+      ? after({ ...record, endpoints }, "stopped")
+      : after(record, "ended");
   }
 
   #letGo(going: AttachmentRecord): void {
     this.#lives.end(going.id);
-    this.#records.note(going);
-    const isDone = going.isHeld !== true && going.endpoints.every(({ reserved }) => reserved);
-    if (isDone) this.#remove(going);
+    const isDone = going.phase !== "kept" && going.endpoints.every(({ reserved }) => reserved);
+    if (isDone) this.#records.remove(going.id);
+    else if (this.#records.get(going.id) !== going) this.#records.note(going);
   }
 
   #remove(record: AttachmentRecord): void {
-    if (!isGoing(record)) this.#options.workloads.release(record.workload);
+    if (hasWorkload(record)) this.#options.workloads.release(record.workload);
     this.#lives.end(record.id);
     this.#records.remove(record.id);
   }

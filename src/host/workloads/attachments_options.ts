@@ -4,7 +4,7 @@ import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { ConnectionState, MergedProjection, Overlay, Workloads } from "../ports.ts";
 import type { Spare } from "../spares/spare.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
-import type { AttachmentStore } from "./attachment_store.ts";
+import type { AttachmentRecords } from "./attachment_records.ts";
 import type { RequestKey } from "./once_by_request.ts";
 
 /** The host's desired state, as its workloads need it. */
@@ -12,6 +12,10 @@ export interface DesiredPort {
   readonly leader: NewestProjection;
   readonly merged: MergedProjection | null;
   readonly connection: ConnectionState;
+  /** `fault`: why the projection is not on the disk. */
+  readonly kept: { readonly fault: string | null };
+  /** `probe`: the addresses of the peers that do not answer. */
+  readonly peers: { probe(signal: AbortSignal): Promise<readonly string[]> };
   /** The addresses of the peers on a network that may know an endpoint of this host by a name that it no longer has. */
   unconfirmedOn(networkId: Id): readonly string[];
   /** The workloads have changed: the kernel gets that. */
@@ -32,7 +36,8 @@ export interface SpareSource {
 export interface AttachmentsOptions {
   /** Throws when the host cannot hold this many attachments. */
   readonly requireResources: (attachments: number) => void;
-  readonly store: AttachmentStore;
+  readonly records: AttachmentRecords;
+  readonly desired: Pick<DesiredPort, "merged" | "connection">;
   readonly projection: NewestProjection;
   readonly workloads: Workloads;
   readonly overlay: Pick<Overlay, "settled">;
@@ -47,22 +52,27 @@ export interface AttachmentsOptions {
     wanted: readonly WantedEndpoint[],
     signal: AbortSignal,
   ) => Promise<readonly Id[]>;
-  /** Whether the stream from the leader is up. Then a late projection is waited for; absent: it is not. */
-  readonly isConnected?: () => boolean;
+  /** Resolves when a leader has answered a request that changes nothing. Throws as `createEndpoints`. */
+  readonly reachLeader: (signal: AbortSignal) => Promise<unknown>;
   /** Something has changed that the kernel should have. */
   readonly refresh: () => void;
-  /** Whether a workload that ends now has its endpoints held; absent: never. */
-  readonly holdsEndpoints?: () => boolean;
-  /** Absent: there are none. */
-  readonly spares?: SpareSource;
+  readonly spares: SpareSource;
   /** Something has changed that the leader should know. */
   readonly onChange: () => void;
   /** Sends a report now; resolves when it was accepted or has failed. */
   readonly tellLeader: () => Promise<void>;
 }
 
+/** What Docker's driver knows of a container that starts. */
+export interface ContainerOrigin {
+  /** Its name in Docker; absent: unknown. */
+  readonly owner?: string | undefined;
+  /** The names of the containers that start together with it, and that Docker does not tell apart. */
+  readonly together?: readonly string[];
+}
+
 /** Identifies a request over all its tries; `signal` aborts this try. */
-export interface AttachOrigin extends RequestKey {
+export interface AttachOrigin extends RequestKey, ContainerOrigin {
   readonly signal: AbortSignal;
   readonly ignoresReserved?: boolean;
   /** Present when the workload is the host itself. */

@@ -1,12 +1,14 @@
-import { type Id, newId } from "../../base/mod.ts";
+import { type Id, isSameJson, newId } from "../../base/mod.ts";
 import type {
   Attachment,
   AttachmentRequest,
   AttachRequest,
   EndpointNames,
   HandoverClaim,
+  JoinableNetwork,
   KnownFault,
   LocalEndpoint,
+  OfflineOutlook,
   SpareCount,
   WorkloadTarget,
 } from "../../model/mod.ts";
@@ -15,17 +17,21 @@ import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
 import type { LevelSource, PlaceUses } from "../ports.ts";
+import { requireFreeNames } from "../spares/choose_spare.ts";
 import { HostSpares } from "../spares/host_spares.ts";
 import type { Spare } from "../spares/spare.ts";
 import { hasNames, possibleAliases } from "./aliases.ts";
 import type { OpenLease } from "./attachment_lives.ts";
 import { type AttachmentRecord, type AttachmentStore, isOfHost } from "./attachment_store.ts";
 import { Attachments } from "./attachments.ts";
-import type { DesiredPort } from "./attachments_options.ts";
-import { projectedEndpoints } from "./held_endpoints.ts";
+import type { ContainerOrigin, DesiredPort } from "./attachments_options.ts";
+import { AttachmentRecords } from "./attachment_records.ts";
+import { type HostPlace, isHandedOver, lastUseOf, ownerOf, placesOf } from "./kept_places.ts";
+import { isOnOverlay, outlookOf } from "./offline_outlook.ts";
+import { PlaceKeeper } from "./place_keeper.ts";
 import { HostInterfaces } from "./host_interfaces.ts";
 import { viewAttachment } from "./host_views.ts";
-import { lostNameFaults, lostPortFaults } from "./lost_names.ts";
+import { lostNameFaults, lostPlaceFault, lostPortFaults } from "./lost_names.ts";
 
 /** What {@linkcode HostWorkloads} needs of the host's agent. */
 export interface HostWorkloadsParts {
@@ -47,30 +53,40 @@ export class HostWorkloads {
   readonly #desired: DesiredPort;
   readonly #attachments: Attachments;
   readonly #spares: HostSpares;
+  readonly #records: AttachmentRecords;
+  readonly #keeper: PlaceKeeper;
+  #uses: PlaceUses = new Map();
 
   /** Takes over those of an earlier process. */
   constructor(options: HostAgentOptions, parts: HostWorkloadsParts) {
     this.#options = options;
     const { nodeId, desired, requests, reporter } = this.#parts = parts;
     const { connection, leader: projection } = this.#desired = desired;
+    const records = this.#records = new AttachmentRecords(parts.store, options.runFiles);
     const ports = {
       ...options,
       ...parts,
+      records,
       projection,
       isConnected: () => connection.isConnected,
       tellLeader: () => reporter.send(),
+      refresh: () => this.#refresh(),
     };
-    this.#spares = new HostSpares({ ...ports, attachments: () => this.#attachments });
+    this.#keeper = new PlaceKeeper(ports);
+    this.#spares = new HostSpares({
+      ...ports,
+      untold: () => [
+        ...this.gone(),
+        ...this.stopped(),
+        ...this.#keeper.unclaimed().map(({ own }) => own.id),
+      ],
+    });
     this.#attachments = new Attachments({
       ...ports,
       requireResources: (attachments) => options.requireResources?.(attachments),
       createEndpoints: (wanted, signal) => requests.createEndpoints(wanted, signal),
+      reachLeader: (signal) => requests.joinableNetworks(nodeId, signal),
       spares: this.#spares,
-      holdsEndpoints: () => connection.isCutOff,
-      refresh: () => {
-        this.#spares.changed();
-        desired.changed();
-      },
       onChange: () => void reporter.send(),
     });
     this.interfaces = new HostInterfaces(options, {
@@ -86,7 +102,7 @@ export class HostWorkloads {
 
   /** It stays the same object until it changes. */
   get uses(): PlaceUses {
-    return this.#spares.uses;
+    return this.#uses;
   }
 
   get spares(): readonly Spare[] {
@@ -103,18 +119,34 @@ export class HostWorkloads {
     return this.#spares.areLent;
   }
 
-  /** The number of attachments whose endpoints wait for their workloads. */
-  get heldCount(): number {
-    return this.#attachments.held().length;
+  /** The networks of the last projection while no leader is connected; null: one is, or the host has no projection. */
+  get offlineNetworks(): readonly JoinableNetwork[] | null {
+    const { connection, leader: { value } } = this.#desired;
+    if (!connection.isCutOff || value === null) return null;
+    return value.networks.map(({ id, name, subnet, subnet6, internal, encryption }) => (
+      {
+        id,
+        name,
+        subnet,
+        ...(subnet6 !== undefined && { subnet6 }),
+        internal,
+        encrypted: encryption !== null,
+      }
+    ));
   }
 
-  /** As {@linkcode Attachments.isSaved}. */
+  /** The number of attachments whose endpoints wait for their workloads. */
+  get heldCount(): number {
+    return this.#records.kept().length;
+  }
+
+  /** As {@linkcode AttachmentRecords.isSaved}. */
   get isSaved(): boolean {
-    return this.#attachments.isSaved;
+    return this.#records.isSaved;
   }
 
   /** Attaches a workload to all networks or to none. Its interfaces exist when this resolves. */
-  async attach(request: AttachRequest): Promise<Attachment> {
+  async attach(request: AttachRequest & ContainerOrigin): Promise<Attachment> {
     this.#parts.hurry();
     try {
       await this.#untilDecided(request.signal);
@@ -124,21 +156,33 @@ export class HostWorkloads {
       const lacksLeader = cause instanceof HostError && cause.code === "unavailable";
       if (!lacksLeader || !this.#desired.connection.isOffline) throw cause;
       const message = `${cause.message}. Without a leader and a spare endpoint, only a workload ` +
-        "that ran here starts, with the same name, networks, aliases and ports";
+        "that ran here starts, on the same networks: see `agent doctor --offline`";
       throw new HostError("unavailable", message, { cause });
     }
   }
 
-  /** The names of the containers on a network whose endpoints are held for their runtime. */
-  async heldNames(networkId: Id | null, signal: AbortSignal): Promise<readonly string[]> {
+  /** The names of the containers of Docker that have a kept place: on this network, or on any. */
+  async keptContainers(networkId: Id | null, signal: AbortSignal): Promise<readonly string[]> {
     await this.#untilDecided(signal);
-    const projection = this.#desired.leader.value;
-    if (projection === null) return [];
-    return this.#attachments.held().filter(({ workload }) => workload.target.kind === "handover")
-      .flatMap((record) => projectedEndpoints(record, projection))
-      .flatMap(({ network, own }) =>
-        (networkId ?? network.id) === network.id ? own.name ?? [] : []
-      );
+    return this.#containerPlaces().flatMap((place) =>
+      (networkId ?? place.network.id) === place.network.id ? ownerOf(place) ?? [] : []
+    );
+  }
+
+  /** These containers of Docker were removed, so their places end. */
+  endPlacesOf(containers: readonly string[]): void {
+    const ended = this.#containerPlaces().filter((place) =>
+      containers.some((name) => name === ownerOf(place))
+    );
+    this.#keeper.end(ended.map(({ own }) => own.id));
+  }
+
+  /** Notes the name that the container of an attachment has in Docker. */
+  setOwner(id: Id, owner: string): void {
+    const record = this.#records.get(id);
+    if (record?.phase !== "present" || record.owner === owner) return;
+    this.#records.note({ ...record, owner });
+    this.#keeper.changed();
   }
 
   /** Opens a lease of an attachment. Closing it only triggers a check of the workload. */
@@ -151,7 +195,7 @@ export class HostWorkloads {
     this.#attachments.claim(id, claim);
   }
 
-  /** Replaces the names of an endpoint of this host. Only those of a spare need no leader. @throws {HostError} */
+  /** Replaces the names of an endpoint of this host. Offline, the host decides. @throws {HostError} */
   async rename(
     endpointId: Id,
     { name, aliases: all }: EndpointNames,
@@ -159,6 +203,7 @@ export class HostWorkloads {
   ): Promise<void> {
     const spares = this.#spares;
     if (spares.isUnclaimed(endpointId)) return spares.rename(endpointId, { name, aliases: all });
+    if (this.#renamesOffline(endpointId, { name, aliases: all })) return;
     const names = { name, aliases: await possibleAliases(all, this.#parts.reporter) };
     // The caller asks again and again for what was left out.
     if (names.aliases !== all && hasNames(this.#desired.merged, endpointId, names)) return;
@@ -196,6 +241,11 @@ export class HostWorkloads {
     return [...new Set([...this.#attachments.gone(), ...this.#spares.gone()])];
   }
 
+  /** Endpoints that the leader should keep as places. */
+  stopped(): readonly Id[] {
+    return this.#records.stopped(this.#desired.leader.received);
+  }
+
   /** The leader has deleted these endpoints. */
   forget(endpointIds: readonly Id[]): void {
     this.#attachments.forget(endpointIds);
@@ -212,12 +262,12 @@ export class HostWorkloads {
     const { received } = this.#desired.leader;
     if (received !== null) this.#spares.take(received);
     this.#attachments.projectionChanged();
-    this.#spares.changed();
+    this.#follow();
   }
 
   /** A leader has sent a projection, or has said that the last one still holds. */
   leaderAnswered(): void {
-    this.#attachments.release();
+    this.#keeper.changed();
     this.#spares.changed();
   }
 
@@ -226,25 +276,92 @@ export class HostWorkloads {
     this.#spares.confirm();
   }
 
+  /** What would not come back after a boot without the managers. */
+  async offlineOutlook(signal: AbortSignal): Promise<OfflineOutlook> {
+    const silentPeers = await this.#desired.peers.probe(signal);
+    const { leader: { value: projection }, kept } = this.#desired;
+    const records = [...this.#records.present(), ...this.#records.kept()].filter((record) =>
+      !isOfHost(record)
+    );
+    return outlookOf({
+      projection,
+      places: records.flatMap((record) => placesOf(record, projection)),
+      spares: this.spareCounts,
+      diskFault: kept.fault,
+      isOnOverlay: isOnOverlay(this.#options.attachmentsPath),
+      silentPeers,
+    });
+  }
+
   faults(): readonly KnownFault[] {
     const [records, projection] = [this.#attachments.list(), this.#desired.merged];
     return [
       ...joiningFaults(this.#joining()),
       ...lostNameFaults(records, projection),
       ...lostPortFaults(records, projection),
+      ...this.#attachments.cutOff().map(lostPlaceFault),
+      ...this.#keeper.faults(),
       ...this.#spares.faults(),
     ];
   }
 
   /** This host is no longer a member. */
   removed(): void {
+    this.#keeper.close();
     this.#spares.close();
   }
 
   /** Everything stays attached. */
   close(): void {
+    this.#keeper.close();
     this.#spares.close();
     this.#attachments.close();
+  }
+
+  /** The records have changed. */
+  #refresh(): void {
+    this.#follow();
+    this.#desired.changed();
+    this.#keeper.changed();
+  }
+
+  /** Finds where this host knows better than the leader's projection. */
+  #follow(): void {
+    this.#spares.changed();
+    const stopped = this.#records.keptPlaces(this.#desired.leader.value)
+      .filter(({ attached, own }) => !attached.reserved && own.isKept !== true);
+    const uses: PlaceUses = new Map([
+      ...stopped.map(({ own }) => [own.id, null] as const),
+      ...this.#keeper.unclaimed().map((place) => [place.own.id, lastUseOf(place)] as const),
+      ...this.#spares.uses,
+    ]);
+    if (!isSameJson([...uses], [...this.#uses])) this.#uses = uses;
+  }
+
+  #containerPlaces(): readonly HostPlace[] {
+    return this.#records.keptPlaces(this.#desired.leader.value).filter(({ record }) =>
+      isHandedOver(record)
+    );
+  }
+
+  /** False: that is for the leader. @throws {HostError} `name-taken` */
+  #renamesOffline(endpointId: Id, names: EndpointNames): boolean {
+    const { leader: { value }, merged, connection } = this.#desired;
+    const place = this.#records.present().flatMap((record) => placesOf(record, value)).find((
+      { own },
+    ) => own.id === endpointId);
+    const network = merged?.networks.find(({ id }) => id === place?.network.id);
+    if (merged?.keepsPlaces !== true || place === undefined || network === undefined) return false;
+    if (!connection.isOffline && place.attached.isUnclaimed !== true) return false;
+    requireFreeNames(names, endpointId, network, {
+      projection: merged,
+      used: this.#records.running(),
+    }, "");
+    const use = { ...lastUseOf(place), ...names };
+    if (isSameJson(use, lastUseOf(place))) return true;
+    this.#records.noteUse(endpointId, { use, isUnclaimed: true });
+    this.#refresh();
+    return true;
   }
 
   /** A new process that could start a workload by itself first finds out whether it has a leader. */
@@ -257,8 +374,13 @@ export class HostWorkloads {
   async #withPossibleAliases(asked: AttachmentRequest): Promise<AttachmentRequest> {
     const { container, aliases = [] } = asked;
     if (container === undefined || !aliases.some((alias) => alias.includes("."))) return asked;
-    // The cluster's level allows them if it allows spares, or if the predecessor has them.
-    if (this.#spares.exist || this.#attachments.predecessorOf(asked) !== null) return asked;
+    // The cluster's level allows them if it allows spares or kept places, or if a place has had one.
+    const { value } = this.#desired.leader;
+    const isAllowed = this.#spares.exist || value?.keepsPlaces === true ||
+      this.#records.keptPlaces(value).some(({ own }) =>
+        own.aliases.some((alias) => alias.includes("."))
+      );
+    if (isAllowed) return asked;
     return { ...asked, aliases: await possibleAliases(aliases, this.#parts.reporter) };
   }
 

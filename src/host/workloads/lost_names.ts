@@ -2,16 +2,24 @@ import { findOrdered } from "../../base/mod.ts";
 import type { KnownFault, Projection } from "../../model/mod.ts";
 import { isSamePort } from "../../protocol/mod.ts";
 import type { AttachmentRecord } from "./attachment_store.ts";
-import { projectedEndpoints } from "./held_endpoints.ts";
+import { identityOf, placesOf } from "./kept_places.ts";
 
-/** A fault for each port that a workload has published on a spare, and that the cluster has given away meanwhile. */
+/** The fault of a workload that runs on without an endpoint that it had. */
+export function lostPlaceFault(record: AttachmentRecord): KnownFault {
+  const { target } = record.workload;
+  const subject = identityOf(record) ??
+    (target.kind === "pid" ? `process ${target.pid}` : record.id);
+  return { code: "place-lost", subject, arguments: {} };
+}
+
+/** A fault for each port that a workload has published without a leader, and that the cluster has given away meanwhile. */
 export function lostPortFaults(
   records: readonly AttachmentRecord[],
   projection: Projection | null,
 ): KnownFault[] {
   return records.flatMap((record) => {
     if (record.sparePorts === undefined || projection === null) return [];
-    const own = projectedEndpoints(record, projection)[0]?.own;
+    const own = placesOf(record, projection)[0]?.own;
     return record.sparePorts.flatMap((port): KnownFault[] =>
       own === undefined || own.ports.some((one) => isSamePort(one, port)) ? [] : [{
         code: "port-lost",

@@ -7,6 +7,7 @@ import type {
   DockerStatus,
   HostStatus,
   ManagerAddress,
+  OfflineOutlook,
 } from "../../model/mod.ts";
 import { incarnation } from "./cluster.ts";
 import {
@@ -135,6 +136,26 @@ export const dockerRequest = named(
 export const dockerStatus: z.ZodType<DockerStatus> = named(
   "DockerStatus",
   modelShape("DockerStatus", { networks: z.array(name), problems: z.array(z.string()) }),
+);
+
+export const offlineOutlook: z.ZodType<OfflineOutlook> = named(
+  "OfflineOutlook",
+  shape({
+    workloads: [
+      z.array(z.string()),
+      "The running and the stopped workloads that have a place on this host.",
+    ],
+    risks: [
+      z.array(shape({
+        code: [z.string(), "Its kind, such as `no-spares`. Later versions add codes."],
+        items: [
+          z.array(z.string()),
+          "The workloads, networks, ports, names or addresses that it concerns.",
+        ],
+      })),
+      "What would not work.",
+    ],
+  }),
 );
 
 export const hostStatus: z.ZodType<HostStatus> = named(

@@ -196,6 +196,7 @@ Deno.test("an encrypted network works without its manager", (t) =>
         "and it reaches that peer again after its last workload has restarted",
         async () => {
           await back.must("netns", "rm", "stock");
+          await cloud.must("endpoint", "rm", "stock.vault");
           await waitFor(
             "the network to go",
             async () => !(await back.sh("ip netns")).includes("agent-vault"),

@@ -144,6 +144,11 @@ Deno.test("a shop works without its manager", (t) =>
       await alone(back);
       const vpn = await addNamespace(back, "vpn", "shop", "--name", "vpn");
       assertSameAddresses([vpn], [first.vpn]);
-      assert.match(await vpn.sh("getent hosts stock"), new RegExp(`^${stock} `));
+      assert.notEqual((await vpn.tries("getent hosts stock")).status, 0, "a kept place resolves");
+      serve();
+      assert.match(
+        await waitFor("the name", () => vpn.sh("getent hosts stock")),
+        new RegExp(`^${stock} `),
+      );
     });
   }));

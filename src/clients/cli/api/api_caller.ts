@@ -45,11 +45,11 @@ export class ApiCaller {
     await this.request({ method: "DELETE", target });
   }
 
-  protected async list<Item>(target: string): Promise<Item[]> {
+  protected async list<Item>(target: string, filter = ""): Promise<Item[]> {
     const items: Item[] = [];
     let after = "";
     for (;;) {
-      const page = await this.get<Page<Item>>(`${target}?limit=${PAGE_LIMIT}${after}`);
+      const page = await this.get<Page<Item>>(`${target}?limit=${PAGE_LIMIT}${filter}${after}`);
       items.push(...page.items);
       if (page.next === null) return items;
       after = `&after=${page.next}`;

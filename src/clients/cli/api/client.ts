@@ -13,6 +13,7 @@ import type {
   KubernetesRequest,
   KubernetesStatus,
   ManagerAddress,
+  OfflineOutlook,
   Settings,
   Trace,
   TraceRequest,
@@ -176,6 +177,11 @@ export class AgentClient extends ApiCaller {
     return this.request({ method: "GET", target: "/metrics" });
   }
 
+  /** `GET /v1/self/offline` */
+  offlineOutlook(): Promise<OfflineOutlook> {
+    return this.get("/v1/self/offline");
+  }
+
   /** `GET /v1/plan` */
   plan(): Promise<PlanView> {
     return this.get("/v1/plan");
@@ -255,6 +261,11 @@ export class AgentClient extends ApiCaller {
   /** All pages of `GET /v1/networks/{network}/endpoints`. */
   endpoints(network: string): Promise<EndpointView[]> {
     return this.list(`/v1/networks/${encodeURIComponent(network)}/endpoints`);
+  }
+
+  /** All pages of `GET /v1/endpoints?kept=true`. */
+  keptPlaces(): Promise<EndpointView[]> {
+    return this.list("/v1/endpoints", "&kept=true");
   }
 
   /** All pages of `GET /v1/endpoints`. */

@@ -7,6 +7,7 @@ import { type Statements, withStatements } from "../keys/statements.ts";
 import type { HostStatements } from "../statement/statement.ts";
 import { type OwnMove, withAddresses } from "./addresses.ts";
 import { withLiveness } from "./liveness.ts";
+import { withRunningPlaces } from "./running_places.ts";
 import { withPlaces } from "./places.ts";
 import { withReadiness } from "./readiness.ts";
 
@@ -34,5 +35,7 @@ export function merge(leader: LeaderProjection, own: OwnWord, peers: PeersWord):
   const ready = withReadiness(named, own.unready, peers.statements);
   const watched = own.liveness ? withLiveness(ready, own.liveness) : ready;
   const located = withAddresses(watched, own.move, peers.statements);
-  return own.bootKey === null ? located : withStatements(located, peers.keys, own.bootKey);
+  return withRunningPlaces(
+    own.bootKey === null ? located : withStatements(located, peers.keys, own.bootKey),
+  );
 }

@@ -47,7 +47,9 @@ export function createExchange(options: ExchangeOptions): ServeExchange {
   return async (incoming, outgoing, guest, bodyLimitBytes) => {
     let refusal: Response | null = null;
     if (guest.standing === "refused") {
-      refusal = forbidden(guest);
+      refusal = guest.peer.identity === null && !guest.peer.isOfReplacedRoot
+        ? unknownKey()
+        : forbidden(guest);
       discardRest(incoming);
     } else if (incoming.headersDistinct.host?.length !== 1) {
       // RFC 9112 section 3.2. The runtime would take the first of several.
@@ -182,6 +184,16 @@ function forbidden(guest: Guest): Response {
   return refusal;
 }
 
+/** No 403, which ends a node's membership: this manager's state may only lag, and the node should ask the others. */
+function unknownKey(): Response {
+  const refusal = problem(
+    "unavailable",
+    "The certificate is not valid now, and its key is not on record here.",
+  );
+  refusal.headers.set("www-authenticate", 'Certificate realm="agent", error="unknown-key"');
+  return refusal;
+}
+
 function tooLarge(limitBytes: number): Response {
   return problem(
     "body-too-large",
@@ -199,6 +211,7 @@ const PROBLEMS = {
   "invalid-parameter": { status: 400, title: "A parameter is not valid" },
   "not-permitted": { status: 403, title: "Not permitted" },
   "body-too-large": { status: 413, title: "The body is too large" },
+  "unavailable": { status: 503, title: "Unavailable" },
   "internal": { status: 500, title: "A defect of the agent" },
 } as const;
 

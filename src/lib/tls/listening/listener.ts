@@ -12,7 +12,7 @@ import {
   socketAddress,
   TurnBudget,
 } from "../../../base/mod.ts";
-import { PeerVerifier, type Trust } from "../../ca/mod.ts";
+import { type PeerIdentity, PeerVerifier, type Trust } from "../../ca/mod.ts";
 import { OUTDATED_FOR_MS } from "../outdated.ts";
 import type { PeerInfo, Standing, TlsIdentity } from "../peer.ts";
 import { ConnectionQuota } from "./connection_quota.ts";
@@ -49,6 +49,8 @@ export interface ListenerOptions {
    * every connection, before every request and by {@linkcode Listener.recheck}, so it must be cheap.
    */
   authorize(peer: PeerInfo): Standing;
+  /** Whether a refused peer whose certificate has only wrong dates is told that its key is unknown. Absent: none is. */
+  isToldOfKey?(peer: PeerIdentity): boolean;
   /**
    * Answers a request whose body has been read whole, within the limit. `request.signal` aborts
    * when the client goes away, also while the response's body is being sent. A response that names its
@@ -275,8 +277,11 @@ export class Listener {
       const open = this.#byId.of(idOf(peer)).filter((other) => other.standing !== "refused");
       return open.length < this.#limits.connectionsPerMember ? null : "it has too many connections";
     }
-    // A removed node gets an answer (403), also after a root rotation. Any other refusal ends the connection.
-    if (standing === "refused" && peer.identity === null && !peer.isOfReplacedRoot) {
+    // A removed node gets an answer (403), also after a root rotation. So does a node with an expired certificate
+    // and an unknown key. Any other refusal ends the connection.
+    const isTold = peer.outdated !== undefined &&
+      this.#options.isToldOfKey?.(peer.outdated) === true;
+    if (standing === "refused" && peer.identity === null && !peer.isOfReplacedRoot && !isTold) {
       return reason ?? "it may not connect";
     }
     const key = standing === "recovering" ? peer.presentedSpkiHash : null;

@@ -1,7 +1,13 @@
-import { type CheckupLine, checkupOf, headlineOf } from "../../../../health/mod.ts";
+import {
+  type CheckupLine,
+  checkupOf,
+  headlineOf,
+  offlineCheckupOf,
+} from "../../../../health/mod.ts";
+import { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { observeWithCounts } from "../../api/observe.ts";
-import { command } from "../../command.ts";
+import { command, flag } from "../../command.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client } from "../../options.ts";
 import { print } from "../../print.ts";
@@ -16,17 +22,33 @@ export const doctor = command("doctor", {
   brief: "Say what needs a look, and what to do about it.",
   description:
     "Looks at this host, and on a manager at the whole cluster. It prints a line for each subject, and changes nothing. Ends with 5 when something does not work, and with 0 when there are only warnings.",
-  examples: ["agent doctor", "agent doctor --json"],
-  parameters: client,
-  run: async (ports, { runDir, format }) => {
-    const agent = await clusterClient(ports, runDir);
-    const items = checkupOf(await observeWithCounts(agent));
+  examples: ["agent doctor", "agent doctor --json", "agent doctor --offline"],
+  parameters: {
+    ...client,
+    offline: flag(
+      "--offline",
+      "Say what would not come back on this host after a boot without the managers.",
+    ),
+  },
+  run: async (ports, { runDir, format, offline }) => {
+    const items = offline
+      ? await lookAhead(new AgentClient(runDir))
+      : checkupOf(await observeWithCounts(await clusterClient(ports, runDir)));
     const headline = headlineOf(items.flatMap(({ notices }) => notices));
     const text = () => `${formatFacts(items.flatMap(rowsOf))}\n${headline}\n`;
     print(ports, format, { headline, items }, text);
     return items.some(({ state }) => state === "bad") ? EXIT_CODES.notAsWanted : EXIT_CODES.ok;
   },
 });
+
+async function lookAhead(agent: AgentClient): Promise<readonly CheckupLine[]> {
+  const [outlook, { role, connected }] = await Promise.all([
+    agent.offlineOutlook(),
+    agent.status(),
+  ]);
+  const autolock = role === "manager" && connected ? (await agent.managers()).autolock : undefined;
+  return offlineCheckupOf(outlook, typeof autolock?.lockKey === "string");
+}
 
 function rowsOf({ subject, state, summary, notices }: CheckupLine): [string, string][] {
   if (notices.length === 0) return [[`${MARKS[state]} ${subject}`, summary ?? "Not known"]];

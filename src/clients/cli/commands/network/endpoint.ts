@@ -49,13 +49,16 @@ const ls = command("ls", {
   parameters: {
     ...client,
     network: optionalArgument(reference("NETWORK"), "Id or name; by default all networks."),
+    kept: flag("--kept", "List the kept places of stopped workloads instead."),
   },
-  run: async (ports, { runDir, format, network }) => {
+  run: async (ports, { runDir, format, network, kept }) => {
     const agent = await clusterClient(ports, runDir);
     const networks = network === undefined
       ? await agent.networks()
       : [await agent.network(network)];
-    const lists = await Promise.all(networks.map(({ id }) => agent.endpoints(id)));
+    const lists = kept
+      ? (await agent.keptPlaces()).filter((one) => networks.some(({ id }) => id === one.networkId))
+      : await Promise.all(networks.map(({ id }) => agent.endpoints(id)));
     const endpoints = lists.flat();
     const nodes = format === "json" ? [] : await agent.nodes();
     const names = namesOf(networks, nodes);
@@ -112,7 +115,7 @@ const update = command("update", {
 });
 
 const rm = command("rm", {
-  brief: "Delete endpoints; a workload that is attached loses its interface.",
+  brief: "Delete endpoints or kept places; a workload that is attached loses its interface.",
   examples: ["agent endpoint rm web.shop", "agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
   parameters: {
     ...client,
@@ -128,7 +131,8 @@ const rm = command("rm", {
       ports,
       format,
       endpoints,
-      async (endpoint) => agent.deleteEndpoint(await idOf(agent, endpoint), { force }),
+      async (endpoint) =>
+        agent.deleteEndpoint(await idOf(agent, endpoint, { orKept: true }), { force }),
     );
   },
 });
@@ -141,14 +145,18 @@ export const endpoint = group("endpoint", {
 });
 
 /** The id of the only endpoint that this text names. A worker may not list endpoints, so an id is not looked up. */
-async function idOf(agent: AgentClient, given: string): Promise<string> {
+async function idOf(agent: AgentClient, given: string, { orKept = false } = {}): Promise<string> {
   if (isId(given)) return given;
   const names = namesOf(await agent.networks(), []);
   const longName = ({ name, networkId }: EndpointView): string => `${name}.${names.get(networkId)}`;
-  const fitting = (await agent.allEndpoints()).filter((one) =>
+  const fits = (one: EndpointView): boolean =>
     one.ip === given || one.ip6 === given.toLowerCase() ||
-    (one.name !== null && [one.name, longName(one)].includes(given.toLowerCase()))
-  );
+    (one.name !== null && [one.name, longName(one)].includes(given.toLowerCase()));
+  let fitting = (await agent.allEndpoints()).filter(fits);
+  // An older leader refuses the question.
+  if (fitting.length === 0 && orKept) {
+    fitting = (await agent.keptPlaces().catch(() => [])).filter(fits);
+  }
   const [found, ...others] = fitting;
   if (found !== undefined && others.length === 0) return found.id;
   throw new CommandError(
@@ -156,7 +164,7 @@ async function idOf(agent: AgentClient, given: string): Promise<string> {
     found === undefined
       ? `There is no endpoint "${given}": \`agent endpoint ls\` lists them`
       : `"${given}" fits several endpoints: write ${
-        fitting.slice(0, 5).map(longName).join(" or ")
+        fitting.slice(0, 5).map((one) => one.isKept ? one.ip : longName(one)).join(" or ")
       }`,
   );
 }

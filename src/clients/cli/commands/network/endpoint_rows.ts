@@ -42,7 +42,9 @@ export function endpointRow(endpoint: EndpointView, names: Names): readonly stri
     mac,
     names.get(nodeId) ?? nodeId,
     ports.map(formatPort).join(", ") || "-",
-    endpoint.isHost
+    endpoint.isKept
+      ? "kept"
+      : endpoint.isHost
       ? `${attachment} (${endpoint.hasPods ? "host with pods" : "host"})`
       : endpoint.isSpare
       ? `${attachment} (spare)`
