@@ -16,6 +16,7 @@ import {
   groupTunnels,
   INGRESS,
   ingressElements,
+  keyOf,
   portElements,
   PROTOCOLS,
   PUBLISHED,
@@ -175,13 +176,31 @@ function wantedTargets(desired: DesiredGateway): readonly Target[] {
   ) => standby.map((peer) => [PROTOCOLS.tcp, hostPort, 0, markOf(peer)]));
   return [
     ...portElements(relayedPortsOf(desired)).map((element) => readRelayed(element, uplink)),
-    ...[...publishedElements(workloads), ...ingressElements(workloads)].map(readTarget),
+    ...[...publishedElements(workloads), ...keepingFlows({ workloads, forwarded })].map(readTarget),
     ...[
       ...groups.flatMap(({ peers }) => forwardedElements({ workloads, forwarded }, peers)),
       ...standby,
     ]
       .map((element) => readPeer(element, null)),
   ];
+}
+
+/** As elements of {@linkcode INGRESS}. A workload on standby keeps its TCP connections, and its UDP flows only if no peer serves. */
+function keepingFlows(
+  { workloads, forwarded }: Pick<DesiredGateway, "workloads" | "forwarded">,
+): readonly NftKey[] {
+  const atPeers = new Set(forwarded.filter(({ hosts }) => hosts.length > 0).map(keyOf));
+  return ingressElements(workloads.map((workload) => ({
+    ...workload,
+    ports: workload.ports.flatMap((port) => {
+      const { isStandby, ...serving } = port;
+      return port.protocol === "tcp"
+        ? [serving]
+        : isStandby && atPeers.has(keyOf(port))
+        ? []
+        : [port];
+    }),
+  })));
 }
 
 /** Flows that began with rules of the kernel which lead elsewhere from now on, or nowhere. */
