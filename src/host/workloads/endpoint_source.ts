@@ -24,6 +24,7 @@ import {
   grantUse,
   type HostPlace,
   identityOf,
+  mayBeSame,
   placesOf,
   runsAs,
   useOf,
@@ -238,7 +239,8 @@ export class EndpointSource {
     const { wanted: fresh, places } = wantedEndpoints(record, request);
     const wanted = fresh.map((one): WantedEndpoint => {
       const place = mayResume ? findOwnPlace(record, one, this.#freePlaces(record)) : undefined;
-      if (place === undefined) return one;
+      // A different workload gets a new id, so that peers end the connections of its predecessor.
+      if (place === undefined || !mayBeSame(record, place)) return one;
       // If the request fails, the place stays.
       record = onPlace(record, one.id, place, { reserved: true });
       return { ...one, id: place.own.id, resumes: true };

@@ -180,6 +180,13 @@ export function isHandedOver({ workload }: AttachmentRecord): boolean {
   return workload.target.kind === "handover";
 }
 
+/** Whether a workload is the one that has had a place. A container that Docker has not named is known by its chosen address. */
+export function mayBeSame(draft: AttachmentRecord, place: HostPlace): boolean {
+  return isSameWorkload(draft, place) ||
+    (identityOf(draft) === null && isHandedOver(draft) && isHandedOver(place.record) &&
+      place.attached.isFixed === true);
+}
+
 /** Any two commands without a name count as the same. */
 function isSameWorkload(draft: AttachmentRecord, place: HostPlace): boolean {
   const identity = identityOf(draft);

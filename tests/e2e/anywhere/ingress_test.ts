@@ -226,7 +226,7 @@ async function movesSite({ world, office }: Scene): Promise<void> {
 }
 
 async function ends({ world, cloud, office, workloads }: Scene): Promise<void> {
-  for (const workload of workloads) await workload.detach();
+  for (const workload of workloads) await workload.leave();
   for (const host of [cloud.host, office.host, world.host("home1")]) {
     await waitFor(`the gateway of ${host.name} to go`, async () => {
       const left = await host.sh(

@@ -90,7 +90,7 @@ Deno.test("the paths of a host", (t) =>
 
     await t.step("without a far peer the host has no entries and no socket", async () => {
       for (const workload of [office.vault, office.plain]) {
-        await workload.detach();
+        await workload.leave();
       }
       await waitFor("the socket to close", async () =>
         !await hasSocket(host));

@@ -46,11 +46,7 @@ async function comeBack(scene: EncryptedScene, { workloads }: EncryptedNetwork):
   }
   const keys = ledger.check();
   for (let time = 0; time < RETURNS; time++) {
-    await far.detach();
-    // A kept place would keep the host on the network.
-    await scene.manager.socket.delete(
-      `/v1/endpoints/${at(far.attachment.interfaces, 0).endpointId}`,
-    );
+    await far.leave();
     recording.sendAgain(lab, two.lab.port);
     await two.lab.exec("ip", "netns", "delete", far.name);
     far = await two.addWorkload(far.name, ["trio"], { ip: far.ip });

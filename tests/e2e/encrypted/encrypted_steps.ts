@@ -34,7 +34,7 @@ export async function steps(t: Deno.TestContext, scene: EncryptedScene): Promise
         traffic.send();
         return "go on" as const;
       };
-      counts.down = await step(two, () => near.detach(), look);
+      counts.down = await step(two, () => near.leave(), look);
       counts.up = await step(two, () => attach(two, near.ip), look);
       console.log(`${counts.down} messages to remove the network, ${counts.up} to set it up`);
       assert(counts.up >= MESSAGES && counts.down >= MESSAGES, "it was stopped often");
@@ -59,9 +59,9 @@ export async function steps(t: Deno.TestContext, scene: EncryptedScene): Promise
       };
       const when = `${part * 100} % of its messages`;
       await t.step(`it is killed after ${when}: nothing in the clear, then repaired`, async () => {
-        await killed(() => near.detach(), counts.down);
+        await killed(() => near.leave(), counts.down);
         for (const { id } of await attachments(two)) {
-          if (id === near.attachment.id) await two.socket.delete(`/v1/attachments/${id}`);
+          if (id === near.attachment.id) await near.leave();
         }
         traffic.send();
         await killed(() => attach(two, near.ip), counts.up);

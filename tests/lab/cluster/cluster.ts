@@ -240,6 +240,14 @@ export class Workload {
     await this.host.socket.delete(`/v1/attachments/${this.attachment.id}`);
   }
 
+  /** The same, and ends its places. They would keep its host on the networks, with their keys and paths. */
+  async leave(): Promise<void> {
+    await this.detach();
+    for (const { endpointId } of this.attachment.interfaces) {
+      await this.host.socket.delete(`/v1/endpoints/${endpointId}`);
+    }
+  }
+
   /** Runs a shell command in it that must succeed; returns its output. */
   sh(script: string): Promise<string> {
     return this.host.lab.exec("ip", "netns", "exec", this.name, "sh", "-c", script);
