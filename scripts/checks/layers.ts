@@ -68,7 +68,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/underlay": "host host/counters kernel protocol lib/probe lib/sys",
   "host/paths":
     "host:type host/files kernel:type kernel/far protocol lib/esp lib/netlink lib/paths lib/sys lib/tls:type",
-  "host/liveness": "host:type kernel:type protocol",
+  "host/liveness": "host:type host/files kernel:type protocol",
   "host/counters":
     "host:type kernel:type kernel/far kernel/ipsec protocol lib/esp lib/netlink lib/sys",
   "host/names": "host:type host/files host/machine kernel protocol lib/netlink lib/sys",

@@ -79,6 +79,7 @@ function cluster(kind: "routers" | "replicas") {
   }));
   return {
     ...hosts,
+    network,
     pass: (seconds: number) => {
       for (let step = 0; step < 10 * seconds; step++) clock.pass(100);
     },
@@ -182,4 +183,10 @@ Deno.test("two routers that do not hear each other do not take turns", () => {
   const settled = client.watch.liveness;
   pass(120);
   assert.equal(client.watch.liveness, settled);
+});
+
+Deno.test("a router whose workload has ended without a leader is left at once", () => {
+  const { network, routers } = cluster("routers");
+  network.endpoints[0].isKept = true;
+  assert.deepEqual(routers(), ["second"]);
 });

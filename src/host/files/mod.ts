@@ -14,6 +14,7 @@ export { StateFiles } from "./files.ts";
 export {
   isThere,
   LAST_ADDRESSES_FILE,
+  LIVENESS_FILE,
   MEMBERSHIP_ENTRIES,
   NAMES_FILE,
   PAIRINGS_FILE,

@@ -57,6 +57,9 @@ export const MEMBERSHIP_ENTRIES = [
 /** The file of the run directory with the workloads that are not ready. */
 export const READINESS_FILE = "readiness.json";
 
+/** Which peers answer echoes, and which routers have taken over. */
+export const LIVENESS_FILE = "liveness.json";
+
 /** The file of the run directory with the names of workloads. */
 export const NAMES_FILE = "names.json";
 
@@ -88,6 +91,7 @@ export const RUN_ENTRIES = [
   "journal",
   NAMES_FILE,
   READINESS_FILE,
+  LIVENESS_FILE,
   PAIRINGS_FILE,
   PATHS_FILE,
   PEER_PLACES_FILE,

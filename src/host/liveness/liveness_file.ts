@@ -4,9 +4,7 @@ import type { PeerLiveness } from "../../model/mod.ts";
 import type { PeerVerdict } from "./network_echoes.ts";
 import { decodeTakeover } from "./notice.ts";
 
-export const LIVENESS_FILE = "liveness.json";
-
-/** The content of that file. */
+/** The content of `LIVENESS_FILE`. */
 export interface KeptLiveness {
   readonly liveness: PeerLiveness;
   /** By `livenessKey`. */

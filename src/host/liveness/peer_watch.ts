@@ -11,13 +11,9 @@ import {
 import type { EchoFrame } from "../../kernel/mod.ts";
 import type { KnownFault, LocalEndpoint, PeerLiveness, Projection } from "../../model/mod.ts";
 import { failoverGroupsOf, livenessKey } from "../../protocol/mod.ts";
+import { LIVENESS_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
-import {
-  decodeLiveness,
-  encodeLiveness,
-  type KeptLiveness,
-  LIVENESS_FILE,
-} from "./liveness_file.ts";
+import { decodeLiveness, encodeLiveness, type KeptLiveness } from "./liveness_file.ts";
 import { type EchoSockets, NetworkEchoes, type PeerVerdict } from "./network_echoes.ts";
 import { decodeNotices, encodeNotices } from "./notice.ts";
 import { RouterElection } from "./router_election.ts";

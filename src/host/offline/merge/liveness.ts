@@ -2,10 +2,12 @@
 import type { PeerLiveness, ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { activeRouterOf, livenessKey, workingRoutersOf } from "../../../protocol/mod.ts";
 
-/** Its digest stays. Where nothing has failed, it is the same object. */
+/** Its digest stays. Without a standby route or a failed peer, it is the same object. */
 export function withLiveness(projection: Projection, liveness: PeerLiveness): Projection {
-  const { unreachable, unheard, unfit, takeovers } = liveness;
-  if (unreachable.size + unheard.size + unfit.size + takeovers.size === 0) return projection;
+  const { unreachable, unheard } = liveness;
+  if (unreachable.size + unheard.size === 0 && !projection.networks.some(hasStandbys)) {
+    return projection;
+  }
   const absent = new Map(projection.absent?.map((one) => [one.id, one]));
   for (const network of projection.networks) {
     for (const { id, nodeId } of network.endpoints) {
@@ -24,11 +26,24 @@ export function withLiveness(projection: Projection, liveness: PeerLiveness): Pr
 
 /** If no router works, the active one stays: this host's own link may be what has failed. */
 function withRouters(network: ProjectedNetwork, liveness: PeerLiveness): ProjectedNetwork {
-  if (!network.routes?.some(({ routers }) => routers)) return network;
-  const routes = network.routes.map((route) => {
+  if (!hasStandbys(network)) return network;
+  // Without a leader, only its host has said that a router's workload has ended.
+  const running = new Set<string | null>(
+    network.endpoints.filter(({ isKept }) => !isKept).map(({ id }) => id),
+  );
+  const routes = (network.routes ?? []).map((granted) => {
+    if (granted.routers === undefined) return granted;
+    const routers = granted.routers.map((one) =>
+      running.has(one.endpointId) ? one : { ...one, endpointId: null }
+    );
+    const route = { ...granted, routers };
     const chosen = workingRoutersOf(network.id, route, liveness)[0] ??
       activeRouterOf(route, liveness);
     return { ...route, endpointId: chosen?.endpointId ?? route.endpointId };
   });
   return { ...network, routes };
+}
+
+function hasStandbys({ routes = [] }: ProjectedNetwork): boolean {
+  return routes.some(({ routers }) => routers !== undefined);
 }
