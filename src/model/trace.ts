@@ -206,6 +206,8 @@ export type NameLookup =
   /** No server was asked: the workload has its host's `resolv.conf`, or its `nsswitch.conf` lacks `dns`. */
   | { readonly by: "host" }
   | { readonly by: "nsswitch" }
+  /** A process of the workload may not read its `resolv.conf`. */
+  | { readonly by: "permission" }
   | { readonly by: "nothing"; readonly problem: string };
 
 /** How far the connection of a trace has come. */

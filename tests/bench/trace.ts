@@ -52,6 +52,11 @@ await withHosts(3, async (lab, hosts) => {
     between("meta length > 1400 drop"),
     () => measure("a narrow path", "mtu"),
   );
+  await planted(
+    underlay,
+    between("numgen random mod 100 < 25 drop"),
+    () => measure("partial loss", "underlay"),
+  );
   await planted(underlay, between("drop"), () => measure("silence between the hosts", "underlay"));
   console.log(JSON.stringify({ benchmark: "trace", runs: Number(values.runs), timesMs: figures }));
 });

@@ -65,7 +65,9 @@ export async function lookUp(
     }
   };
   try {
-    const found = await resolveName(name, await readFiles(source, checkTime), { random, ask });
+    const files = await readFiles(source, checkTime);
+    const found = await resolveName(name, files, { random, ask });
+    if (found.by === "dns" && files.isDenied) return { by: "permission" };
     return "addresses" in found
       ? { ...found, addresses: found.addresses.slice(0, TRACE_LIMITS.addresses) }
       : found;
@@ -77,8 +79,9 @@ export async function lookUp(
 async function readFiles(
   { namespace, place: { location } }: WatchedPlace,
   checkTime: () => void,
-): Promise<ResolverFiles> {
-  const views = oldestProcesses(own(namespace)).map((pid) => ({
+): Promise<ResolverFiles & { readonly isDenied?: boolean }> {
+  const pids = oldestProcesses(own(namespace));
+  const views = pids.map((pid) => ({
     root: `/proc/${pid}/root`,
     etc: "/etc",
   }));
@@ -101,7 +104,12 @@ async function readFiles(
     const resolvConf = await read(`${etc}/resolv.conf`);
     if (resolvConf === null) continue;
     const files = { hosts: await textOf("hosts"), nsswitch: await textOf("nsswitch.conf") };
-    if (root === "/" || !resolvConf.isShared) return { ...files, resolvConf: resolvConf.text };
+    const { onlyForUid } = resolvConf;
+    const isDenied = onlyForUid !== undefined &&
+      pids.some((pid) => ![0, onlyForUid].includes(userOf(pid)));
+    if (root === "/" || !resolvConf.isShared) {
+      return { ...files, resolvConf: resolvConf.text, isDenied };
+    }
     // It may be a tool that has only entered the network namespace.
     shared ??= { ...files, resolvConf: null };
   }
@@ -114,4 +122,13 @@ function oldestProcesses({ identity }: NetworkNamespace): readonly number[] {
     .sort((one, other) => one.startTicks - other.startTicks).slice(0, MAX_PROCESSES).map((
       { pid },
     ) => pid);
+}
+
+/** The effective user of a process; root for one that has ended. */
+function userOf(pid: number): number {
+  try {
+    return Deno.statSync(`/proc/${pid}`).uid ?? 0;
+  } catch {
+    return 0;
+  }
 }

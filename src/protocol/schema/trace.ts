@@ -121,7 +121,7 @@ const detail = modelShape("SightDetail", {
       addresses: [addresses, "Those in its answer."],
       silentServers: [addresses, "The name servers that did not answer."],
     }),
-    shape({ by: [z.enum(["host", "nsswitch"]), BY] }),
+    shape({ by: [z.enum(["host", "nsswitch", "permission"]), BY] }),
     shape({ by: [z.literal("nothing"), BY], problem: [words, "Why the name was not resolved."] }),
   ]).nullable(),
   connection: modelShape("TracedConnection", {

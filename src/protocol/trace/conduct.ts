@@ -6,6 +6,7 @@
  * 3. Larger packets try the size.
  * 4. Probes from many ports count the loss. After a loss, a second round shows where it is.
  * 5. The source connects. This comes last, because a server such as `nc -l` ends after one connection.
+ * 6. Pings try the size of the way back, if the rules allow them. The answers to other probes are small.
  */
 import { present } from "../../base/mod.ts";
 import type { CountRound, Trace, TraceRequest } from "../../model/mod.ts";
@@ -13,9 +14,10 @@ import { isRefusal, joinAddresses, type TracedAddress } from "./addresses.ts";
 import { isAnswered, progressOf } from "./cause.ts";
 import { hasEnded, isConnected } from "./connection.ts";
 import { judgeCount, passedIn } from "./count.ts";
-import { judgeSize, judgeTrace, passedBytesOf } from "./judge.ts";
+import { isEchoed, judgeSize, judgeTrace, passedBytesOf } from "./judge.ts";
 import { TRACE_LIMITS } from "./limits.ts";
 import { crossesHosts, planTrace, type TracePlan } from "./plan.ts";
+import { judgeRules } from "./rules.ts";
 import { type TracePorts, TracingHosts } from "./tracing_hosts.ts";
 import { legsOf, type Observations, type Sights, whyUntried } from "./way.ts";
 
@@ -41,13 +43,12 @@ const ADDRESSES_AT_ONCE = 4;
 export async function conductTrace(request: TraceRequest, ports: TracePorts): Promise<Trace> {
   const plan = planTrace(request, ports.world);
   if ("outcome" in plan) return plan;
-  const name = plan.isProbeOnly ? null : plan.name?.text ?? null;
   const traced: TracedAddress[] = [];
   for (const batch of batchesOf([plan, ...plan.others])) {
     if (batch.some((one) => isMoot(one, traced))) continue;
     traced.push(
       ...await Promise.all(
-        batch.map((one) => traceAddress(one, one === plan ? name : null, ports)),
+        batch.map((one) => traceAddress(one, plan, ports)),
       ),
     );
     // Each further silence would take as long, and most likely has the same cause.
@@ -80,11 +81,11 @@ function* batchesOf(plans: readonly TracePlan[]): Generator<readonly TracePlan[]
 
 async function traceAddress(
   plan: TracePlan,
-  name: string | null,
+  first: TracePlan,
   ports: TracePorts,
 ): Promise<TracedAddress> {
   const hosts = new TracingHosts(plan, ports);
-  await hosts.watch(name);
+  await hosts.watch(plan === first && !plan.isProbeOnly ? plan.name?.text ?? null : null);
   const isThrough = await sendProbes(plan, hosts);
   const hasTriedSizes = isThrough && await trySizes(plan, hosts);
   const seen = (): Observations => ({ ...hosts.sights, hasTriedSizes, rounds: [...hosts.rounds] });
@@ -105,7 +106,27 @@ async function traceAddress(
     }
   }
   await hosts.end();
-  return { plan, sights: hosts.sights, trace: judgeTrace(plan, { ...seen(), hasStandingQueue }) };
+  const observed = { ...seen(), hasStandingQueue };
+  const isWell = judgeTrace(plan, observed).outcome === "reached";
+  // Both families take the same way between the hosts.
+  const echo = isWell && plan.to.address.family === first.to.address.family
+    ? await tryWayBack(plan, hosts.sights, ports)
+    : undefined;
+  return { plan, sights: hosts.sights, trace: judgeTrace(plan, { ...observed, echo }) };
+}
+
+/** The trace by ping; undefined: there is none. */
+async function tryWayBack(
+  plan: TracePlan,
+  sights: Sights,
+  ports: TracePorts,
+): Promise<Trace | undefined> {
+  const ping: TracePlan = { ...plan, service: { protocol: "icmp", port: 0 } };
+  const isOfUse = crossesHosts(plan) && !isEchoed(plan) && isEchoed(ping) &&
+    whyUntried(plan, sights) === null;
+  return isOfUse && judgeRules(ping).refusal === null
+    ? (await traceAddress(ping, plan, ports)).trace
+    : undefined;
 }
 
 /** Returns whether the probe has come through. With the last one go packets from other ports, which may fare better. */

@@ -148,17 +148,31 @@ function carrierWords({ plan, sides: [near] }: TraceLeg): string {
 
 /** Null: the probe stays on one host, or leaves the network. */
 export function judgeSize(plan: TracePlan, seen: Observations): TraceStep | TraceFinding | null {
-  const { sender, receiver, hasTriedSizes } = seen;
+  const { sender, receiver, hasTriedSizes, echo } = seen;
   const { network, from, to } = plan;
   if (!crossesHosts(plan) || sender.route === null) return null;
   const passedBytes = passedBytesOf(plan, seen);
   const { mtuBytes } = sender.route;
   if (passedBytes >= mtuBytes) {
-    const back = isEchoed(plan) ? "" : "; the way back was not tried";
+    const echoed = echo?.steps.find(({ subject }) => subject === "size");
+    if (echo?.cause === "mtu" && echoed !== undefined) {
+      return {
+        cause: "mtu",
+        step: bad("size", `on the way back, ${echoed.text}`),
+        summary:
+          `Large packets reach ${to.label}, and the answers to large pings do not come back. The way back is probably narrower than the MTU of ${network.name}, so long answers hang.`,
+        remedy: onManager(`agent network check ${network.name}`),
+      };
+    }
+    const untried = [
+      ...isEchoed(plan) || echoed?.state === "ok" ? [] : ["the way back"],
+      ...plan.service.protocol === "udp" ? ["fragments"] : [],
+    ];
+    const rest = untried.length === 0 ? "" : `; not tried: ${untried.join(", ")}`;
     return ok(
       { passedBytes },
       "size",
-      `packets of ${mtuBytes} bytes pass, which is the MTU${back}`,
+      `packets of ${mtuBytes} bytes pass, which is the MTU${rest}`,
     );
   }
   if (!hasTriedSizes || (passedBytes === 0 && receiver.problem !== null)) {
@@ -188,7 +202,7 @@ export function judgeSize(plan: TracePlan, seen: Observations): TraceStep | Trac
 }
 
 /** The answer to a ping is as large as the ping, so that tries the way back, too. */
-function isEchoed({ service, to }: TracePlan): boolean {
+export function isEchoed({ service, to }: TracePlan): boolean {
   return service.protocol === "icmp" && to.kind !== "routed";
 }
 

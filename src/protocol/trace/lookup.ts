@@ -28,6 +28,13 @@ export function judgeLookup(plan: TracePlan, sights: Sights): TraceStep | TraceF
   if (lookup.by === "nsswitch") {
     return failure("nsswitch.conf", "its nsswitch.conf has no dns for hosts");
   }
+  if (lookup.by === "permission") {
+    const remedy = { where: whereIs(from), command: "ls -lL /etc/resolv.conf" };
+    return {
+      ...failure("resolv.conf", "one of its processes may not read its resolv.conf"),
+      remedy,
+    };
+  }
   if (lookup.by === "host") {
     return unknown(
       "lookup",

@@ -268,10 +268,13 @@ function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
     ...countsOf(side, place),
     ...next?.side === side ? countsOf(side, next.place) : [],
   ];
+  const isUnsent = place === "network" && next?.isWrapped === true && side !== leg.sides[1];
   const hint = blindness
     ? ` Not all could be watched: ${blindness}.`
     : hook === "prerouting" && place !== "network"
     ? " Routing comes next: it needs a route, forwarding, and the consent of rp_filter."
+    : isUnsent
+    ? ` ${side.hostname} may have no route to ${leg.sides[1].hostname}.`
     : "";
   const isReversePath = counts.some(({ name }) => name === "TcpExtIPReversePathFilter");
   const command = isReversePath && (workload !== null || place === "host")
@@ -285,6 +288,8 @@ function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
     summary:
       `No firewall was seen to drop ${nounOf(leg)}. It was last seen ${where}, ${how}.${hint}` +
       countWords(counts),
-    remedy: remedyAt(leg, station, command),
+    remedy: isUnsent
+      ? onManager(`agent network check ${plan.network.name}`)
+      : remedyAt(leg, station, command),
   };
 }

@@ -3,6 +3,7 @@ import type { Id } from "../../base/mod.ts";
 import type {
   CountRound,
   PlaceSight,
+  Trace,
   TracePlace,
   TraceSight,
   TraceSighting,
@@ -24,6 +25,8 @@ export interface Observations extends Sights {
   readonly rounds?: readonly CountRound[];
   /** Whether the queue of a UDP server has not shrunk in several looks. */
   readonly hasStandingQueue?: boolean;
+  /** A trace by ping between the same ends. */
+  readonly echo?: Trace | undefined;
 }
 
 /** Why the source does no more than send the probe; null: it does more. */

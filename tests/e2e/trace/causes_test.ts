@@ -14,7 +14,7 @@ import { serve } from "../../lab/cluster/greetings.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import type { TestLab } from "../../lab/hosts.ts";
 import { serveAt, useRouter } from "../host_interface/scene.ts";
-import { isBlamed, isHealthy, listen, nftRule, planted, trace } from "./traces.ts";
+import { applyEverywhere, isBlamed, isHealthy, listen, nftRule, planted, trace } from "./traces.ts";
 
 const [LAN, PRINTER] = ["192.168.7.0/24", "192.168.7.50"];
 
@@ -53,12 +53,7 @@ async function setUp(lab: TestLab, [one, two, outside]: readonly ClusterHost[]) 
   for (const ip of [db.ip, "10.64.0.102"]) {
     await waitFor(`web to reach ${ip}`, () => web.reaches(ip));
   }
-  const change = async (words: string) => {
-    const applied = () => Promise.all(hosts.map(async (host) => (await host.ready()).applied));
-    const before = await applied();
-    await one.must(...words.split(" "));
-    await waitFor(words, async () => (await applied()).every((now, at) => now !== before[at]));
-  };
+  const change = (words: string) => applyEverywhere(hosts, words);
   return { lab, one, two, outside, printer, web, db, change };
 }
 

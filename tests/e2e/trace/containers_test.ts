@@ -44,6 +44,25 @@ Deno.test("a trace starts and ends in Docker's containers and in pods", (t) =>
           isBlamed(one, `web ${two.address} 8000`, "host-firewall", /chain DOCKER-USER, rule 1/)),
     );
 
+    await t.step("a container's own files decide what a name leads to", async () => {
+      await one.sh(
+        "docker run -d --name pinned --user 1000 --network shop --add-host db:10.64.0.77 busybox sleep 600",
+      );
+      await waitFor(
+        "its name",
+        async () => /pinned/.test(await one.must("endpoint", "ls", "shop")),
+      );
+      await waitFor("its resolver", () => one.sh("docker exec pinned nslookup -type=a db.shop"));
+      await isBlamed(one, "pinned db", "name", /its \/etc\/hosts gives 10\.64\.0\.77/);
+      await isHealthy(one, "pinned db.shop", /ok lookup: .* 127\.0\.0\.11 gives/);
+      await one.sh("docker exec -u 0 pinned chmod 600 /etc/resolv.conf");
+      await isBlamed(one, "pinned db.shop", "name", /may not read its resolv\.conf/);
+      await one.sh(
+        "docker exec -u 0 pinned sh -c 'rm -f /etc/nsswitch.conf; busybox mkfifo /etc/nsswitch.conf'",
+      );
+      await isHealthy(one, "pinned db.shop", /unknown lookup: .*no regular file/);
+    });
+
     await one.must("network", "create", "pods", "--kubernetes");
     loadBridgeNetfilter();
     for (const host of [one, two]) {

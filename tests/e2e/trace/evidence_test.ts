@@ -134,6 +134,21 @@ Deno.test("a trace connects, counts, and tries each replica", (t) =>
         }),
     );
 
+    await t.step(
+      "a way back that is too narrow is found for TCP",
+      () =>
+        planted(
+          underlay,
+          nftRule(
+            "forward",
+            `ip saddr ${two.address} udp dport 19999 meta length > 1400 drop`,
+            "bridge",
+          ),
+          () =>
+            isBlamed(manager, "web db 5432", "mtu", /on the way back, packets of 1350 bytes pass/),
+        ),
+    );
+
     await t.step("trace, check and doctor show a partial loss, and blame no MTU", async () => {
       const lossy = `ip saddr ${one.address} udp dport 19999 numgen inc mod 5 < 2 drop`;
       await planted(underlay, nftRule("forward", lossy, "bridge"), async () => {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { Trace, TraceCause } from "../../../src/model/mod.ts";
 import type { ClusterHost, Workload } from "../../lab/cluster/cluster.ts";
+import { waitFor } from "../../lab/cluster/wait.ts";
 import { greeter } from "../../lab/greeter.ts";
 
 /** A host's root, or an operator. */
@@ -78,4 +79,12 @@ export function traceTables(host: ClusterHost): Promise<string> {
   return host.sh(
     `{ nft list tables; ip -all netns exec nft list tables; } | grep agent_trace; true`,
   );
+}
+
+/** Runs a command on the first host, and waits until all have applied a change. */
+export async function applyEverywhere(hosts: readonly ClusterHost[], words: string): Promise<void> {
+  const applied = () => Promise.all(hosts.map(async (host) => (await host.ready()).applied));
+  const before = await applied();
+  await hosts[0].must(...words.split(" "));
+  await waitFor(words, async () => (await applied()).every((now, at) => now !== before[at]));
 }
