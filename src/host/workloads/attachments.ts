@@ -60,7 +60,7 @@ export class Attachments {
     const gone = this.#records.gone();
     if (received === null) return gone;
     // A restore brings places back, and a new file of attachments knows none.
-    const used = this.#records.used();
+    const used = this.#keptAtLeader.length === 0 ? new Set() : this.#records.used();
     const unknown = this.#keptAtLeader.filter((id) => !used.has(id));
     return [...gone, ...unknown, ...received.revoked ?? []];
   }

@@ -239,7 +239,7 @@ export class EndpointSource {
     const { wanted: fresh, places } = wantedEndpoints(record, request);
     const wanted = fresh.map((one): WantedEndpoint => {
       const place = mayResume ? findOwnPlace(record, one, this.#freePlaces(record)) : undefined;
-      // A different workload gets a new id, so that peers end the connections of its predecessor.
+      // A different workload gets a new endpoint, to which the place yields its address.
       if (place === undefined || !mayBeSame(record, place)) return one;
       // If the request fails, the place stays.
       record = onPlace(record, one.id, place, { reserved: true });

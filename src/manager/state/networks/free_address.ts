@@ -38,7 +38,7 @@ export function requireFreeAddress(
 ): void {
   requireUsableAddress(tables, network, address, field);
   const holder = tables.networkIndex(network.id).byIp.get(ipv4Number(address));
-  if (holder === undefined) return;
+  if (holder === undefined || holder.kept !== undefined) return;
   reject("address-taken", `${address} is taken in ${network.name}`, {
     field,
     details: { endpoint: holder.id },

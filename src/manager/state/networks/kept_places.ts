@@ -4,9 +4,10 @@
  */
 import type { Id } from "../../../base/mod.ts";
 import type { Endpoint, NewEndpoint, ProjectedEndpoint } from "../../../model/mod.ts";
-import { Level, sharesName } from "../../../protocol/mod.ts";
+import { Level, routersOf, sharesName } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { NetworkIndex, Tables } from "../tables.ts";
+import { formatIpv4 } from "./ipam.ts";
 
 /** Whether an endpoint is anything but a kept place. */
 export function isNotKept({ kept }: Endpoint): boolean {
@@ -86,7 +87,10 @@ export function projectKept(
   const { kept: { name, ports }, nodeId, networkId } = place;
   const keptPorts = ports.filter(({ mode }) => mode === "ingress");
   const keptRoutes = tables.routes.ofNode(nodeId)
-    .filter((route) => route.networkId === networkId && name !== null && route.via === name)
+    .filter((route) =>
+      route.networkId === networkId && name !== null &&
+      routersOf(route).some((one) => one.nodeId === nodeId && one.via === name)
+    )
     .map(({ prefix }) => prefix).sort();
   return {
     isKept: true,
@@ -95,9 +99,10 @@ export function projectKept(
   };
 }
 
-/** The addresses that a node may still use offline, and that different endpoints have now. */
+/** The addresses that a node may still use offline, and that different endpoints or services have now. */
 export function contestedAddresses(tables: Tables, nodeId: Id): string[] {
   return tables.revoked.ofNode(nodeId).flatMap(({ networkId, ip }) => {
+    if (tables.isVirtualIp(networkId, ip)) return formatIpv4(ip);
     const holder = tables.networkIndex(networkId).byIp.get(ip);
     return holder === undefined || holder.nodeId === nodeId ? [] : holder.ip;
   });

@@ -91,6 +91,21 @@ Deno.test("its address yields to a choice and to its name, and is contested unti
   }
 });
 
+Deno.test("a kept place yields to a service that chooses its address, or finds no other", () => {
+  for (const choice of [{ ip: "10.9.0.2" }, {}]) {
+    const { c, run, add, kept } = cluster();
+    for (const id of "abcd") add(id, host1);
+    const service = {
+      networkId: shop,
+      name: "db",
+      ports: [{ protocol: "tcp", port: 80 }],
+    };
+    assert.equal(run("service.set", { ...service, ...choice }), "ok");
+    assert.deepEqual([kept(), c.state.contestedAddressesOf(host2)], [[], ["10.9.0.2"]]);
+    assert.equal(add("e", host1, { name: "web" }), "subnet-exhausted");
+  }
+});
+
 Deno.test("a shared name keeps a place on each host", () => {
   const { add, stop } = cluster();
   const shared = { name: "api", aliases: ["api"] };

@@ -2,6 +2,8 @@ import { Cidr, type Id, IpAddress, isSameJson, quote } from "../../../base/mod.t
 import type { CommandBodies, Network, NetworkService } from "../../../model/mod.ts";
 import { formatServicePort, MAX_SERVICES } from "../../../protocol/mod.ts";
 import type { Decide, Touched } from "../decision.ts";
+import { dropEndpoints } from "../networks/endpoints.ts";
+import { placesInTurn } from "../networks/kept_places.ts";
 import { requireFreeAddress } from "../networks/free_address.ts";
 import { formatIpv4 } from "../networks/ipam.ts";
 import { prefixSize } from "../networks/prefix_index.ts";
@@ -12,6 +14,25 @@ import type { Tables } from "../tables.ts";
 type Asked = CommandBodies["service.set"];
 
 export const setService: Decide<"service.set"> = (tables, body) => {
+  const decision = planService(tables, body);
+  if (!("commit" in decision)) return decision;
+  return {
+    commit: (revision) => {
+      const done = decision.commit(revision);
+      yieldToServices(tables, body.networkId);
+      return done;
+    },
+  };
+};
+
+/** Ends the kept places whose addresses services have got. A rehearsal could not undo that, so it is a step of its own. */
+export function yieldToServices(tables: Tables, networkId: Id): void {
+  const { kept } = tables.networkIndex(networkId);
+  dropEndpoints(tables, kept.ordered().filter(({ ip }) => tables.services.at(ip) !== undefined));
+}
+
+/** `service.set` without {@linkcode yieldToServices}. */
+export const planService: Decide<"service.set"> = (tables, body) => {
   const network = networkOf(tables, body);
   if (network.kubernetes !== undefined) {
     rejectValue("", `${network.name} is a pod network: use a Service of Kubernetes`);
@@ -131,14 +152,23 @@ function requireRouted(tables: Tables, { id, name }: Network, body: Asked): void
   });
 }
 
-/** Endpoints get the lowest addresses. An address that a name waits for is the last choice. */
+/** Endpoints get the lowest addresses. An address that a name waits for, or that of a kept place, is the last choice. */
 function highestFree(tables: Tables, { id, name, subnet }: Network): string {
   const { prefix, byIp } = tables.networkIndex(id);
   const former = tables.former.of(id);
+  // Offline, a host may still use the address of a revoked place.
+  const revoked = new Set(tables.revoked.ofNetwork(id).map(({ ip }) => ip));
+  const isFree = (ip: number): boolean => !byIp.has(ip) && !tables.isVirtualIp(id, ip);
   for (let ip = prefix.start + prefixSize(prefix.length) - 2; ip >= prefix.start + 2; ip--) {
-    if (!byIp.has(ip) && !former.has(ip) && !tables.isVirtualIp(id, ip)) return formatIpv4(ip);
+    if (isFree(ip) && !former.has(ip) && !revoked.has(ip)) return formatIpv4(ip);
   }
-  for (const ip of former.keys()) if (!tables.isVirtualIp(id, ip)) return formatIpv4(ip);
+  for (const ip of [...former.keys().filter((one) => !revoked.has(one)), ...revoked]) {
+    if (isFree(ip)) return formatIpv4(ip);
+  }
+  const place = placesInTurn(tables.networkIndex(id)).find(({ ip }) =>
+    tables.services.at(ip) === undefined
+  );
+  if (place !== undefined) return place.ip;
   reject(
     "subnet-exhausted",
     `All addresses of ${subnet} are taken in ${name}: delete endpoints or services`,

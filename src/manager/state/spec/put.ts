@@ -9,7 +9,7 @@
  * A step has to see the steps before it. So all are decided in a rehearsal, which leaves no trace. Only when none has
  * refused are their decisions committed. A route or a service that stays is not checked again, so an export always fits its cluster.
  */
-import { type Id, isSameJson } from "../../../base/mod.ts";
+import { type Id, isSameJson, present } from "../../../base/mod.ts";
 import type { CommandKind, Network, NetworkPut, SpecResult } from "../../../model/mod.ts";
 import { FIXED_SETTINGS, optionsOf, settingsOf, withoutOptions } from "../../../protocol/mod.ts";
 import type { Decide, Decision, Touched } from "../decision.ts";
@@ -17,7 +17,7 @@ import { createNetwork, updateNetwork } from "../networks/networks.ts";
 import { reject, Rejected, rejectValue } from "../rejected.ts";
 import { addRoute, deleteRoute } from "../routes/routes.ts";
 import { changeRules, planRules } from "../rules/rules.ts";
-import { deleteService, setService } from "../services/services.ts";
+import { deleteService, planService, yieldToServices } from "../services/services.ts";
 import type { Tables } from "../tables.ts";
 import { DEFAULT_TEXTS, fieldsOf, type SpecFields } from "./fields.ts";
 import { tagOf } from "./tags.ts";
@@ -40,6 +40,7 @@ export const putNetwork: Decide<"network.put"> = (tables, body) => {
       const all = steps.map((step): Touched =>
         "commit" in step ? step.commit(revision).touched : {}
       );
+      yieldToServices(tables, present(tables.networkByName.get(body.name), "The network").id);
       const nodes = new Set(all.values().flatMap(({ nodes = [] }) => nodes));
       return { value, touched: { nodes, subnets: all.some(({ subnets }) => subnets) } };
     },
@@ -167,7 +168,7 @@ function* decideServices(tables: Tables, networkId: Id, { services }: NetworkPut
   );
   for (const [at, service] of ordered) {
     if (isSameJson(service, before.get(service.name))) continue;
-    yield within(`/services/${at}`, () => setService(tables, service));
+    yield within(`/services/${at}`, () => planService(tables, service));
   }
 }
 
