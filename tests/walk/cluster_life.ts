@@ -12,13 +12,14 @@ import type { Walk } from "./walk.ts";
 const FEWEST_WORKLOADS = 3;
 
 async function populate(walk: Walk): Promise<void> {
-  const { createNetwork, start, attachHost, addRule, addRoute } = commands;
+  const { createNetwork, start, attachHost, addRule, addRoute, addService } = commands;
   while (walk.model.networks.length < 2) await walk.take({ createNetwork });
   for (const host of walk.model.hosts) {
     for (const step of [start, walk.pick([start, attachHost]), addRule, addRoute]) {
       await walk.attempt(step, host);
     }
   }
+  await walk.take({ addService });
   await check(walk);
 }
 

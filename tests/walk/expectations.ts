@@ -10,16 +10,18 @@ import {
   LISTENERS,
   type Model,
   NAMES,
+  type Network,
   type Party,
   PORTS,
   ROUTER,
+  SERVICE_PORT,
   underlay6,
   VPN,
   type Workload,
 } from "./model.ts";
 import { type Probe, SECRET, SILENCE } from "./probes.ts";
 
-const SUBJECTS = [overlay, egress, routes, publishedPorts, names, mtus];
+const SUBJECTS = [overlay, services, egress, routes, publishedPorts, names, mtus];
 
 /** All probes whose answers the manual states. */
 export function expectations(model: Model): Probe[] {
@@ -36,7 +38,7 @@ function connection(from: Party, to: string, port: string, servers: readonly str
 const isDocker = ({ request }: Party): boolean => request?.runtime === "docker";
 
 /** docs/network/ipv6.md: the address follows from that of IPv4. */
-function ipv6Of({ network, ip }: Endpoint): string[] {
+function ipv6Of({ network, ip }: Pick<Endpoint, "network" | "ip">): string[] {
   return network.stem6 ? [network.stem6 + Number(ip.split(".")[3]).toString(16)] : [];
 }
 
@@ -44,6 +46,13 @@ function hasEgress(party: Party, family: 4 | 6): boolean {
   return party.request?.networks.some(({ isInternal, stem6 }) =>
     !isInternal && (family === 4 || stem6 !== undefined && !isDocker(party))
   ) ?? true;
+}
+
+/** What a party is to a network's rules. Undefined: it has no way into the network. */
+function sourceOn(model: Model, from: Party, network: Network): Endpoint | string | undefined {
+  const isRouted = from.id === "lan" &&
+    model.routes.some((one) => one.to === LAN && one.network === network && model.routerOf(one));
+  return isRouted ? LAN.prefix : model.endpointOf(from, network);
 }
 
 /** docs/network/rules.md and docs/attach/hosts.md. Each party tries the endpoints of all networks. */
@@ -54,9 +63,7 @@ function* overlay(model: Model, from: Party): Generator<Probe> {
     const { network, party } = to;
     // A host answers its LAN at all of its addresses.
     if (party === from || isLan && party.id === LAN.via) continue;
-    const isRouted = isLan &&
-      model.routes.some((one) => one.to === LAN && one.network === network && model.routerOf(one));
-    const source = isRouted ? LAN.prefix : model.endpointOf(from, network);
+    const source = sourceOn(model, from, network);
     const text = source !== undefined && network.isEncrypted ? SECRET : "";
     for (const port of LISTENERS) {
       const passes = source !== undefined && model.allows(network, source, to, port) &&
@@ -65,6 +72,38 @@ function* overlay(model: Model, from: Party): Generator<Probe> {
         yield { ...connection(from, address, port, passes ? [party.id] : []), text };
       }
     }
+  }
+}
+
+/** docs/network/load-balancing.md. The rules judge the replica that was chosen, unless that is the client itself. */
+function* services(model: Model, from: Party): Generator<Probe> {
+  const published: string[] = [];
+  for (const service of model.networks.flatMap((network) => network.services)) {
+    const { network, name } = service;
+    const ready = model.named(network, name).filter(({ isDrained }) => !isDrained);
+    if (service.isPublished) published.push(...ready.map(({ party }) => party.id));
+    const entry = from.id === "lan" ? LAN.via : from.host.name;
+    const near = ready.filter(({ party }) => service.prefersHost && party.host.name === entry);
+    const source = sourceOn(model, from, network);
+    const text = source !== undefined && network.isEncrypted ? SECRET : "";
+    for (const port of LISTENERS) {
+      // A UDP flow stays with its replica when a nearer one starts.
+      const backends = near.length > 0 && port.endsWith("tcp") ? near : ready;
+      const answerOf = (to: Endpoint): string =>
+        source !== undefined && service.ports.includes(port) &&
+          (source === to || model.allows(network, source, to, port))
+          ? to.party.id
+          : SILENCE;
+      // A connection without an answer goes on to a different replica.
+      const answers = (backends.map(answerOf).includes(SILENCE) ? ready : backends).map(answerOf);
+      for (const address of [service.ip, ...from.id === "lan" ? [] : ipv6Of(service)]) {
+        yield { ...connection(from, address, port, answers), text };
+      }
+    }
+  }
+  if (from.id !== "router" || !model.isWhole) return;
+  for (const host of model.hosts) {
+    yield connection(from, model.addressOf(host), `${SERVICE_PORT}/tcp`, published);
   }
 }
 
@@ -126,7 +165,7 @@ function* names(model: Model, from: Party): Generator<Probe> {
   };
   for (const name of model.isWhole ? [...NAMES, ...ALIASES, LAN.via] : NAMES) {
     for (const network of model.networks) {
-      const found = own.includes(network) ? model.named(network, name) : [];
+      const found = own.includes(network) ? resolve(model, from, network, name) : [];
       const [full, ips] = [`${name}.${network.name}`, found.map(({ ip }) => ip)];
       if (found.length > 0 || model.isWhole) yield query("A", full, ips);
       if (found.length === 0) continue;
@@ -137,7 +176,20 @@ function* names(model: Model, from: Party): Generator<Probe> {
   }
 }
 
-/** docs/reference/network-reference.md, for an underlay of 1500 bytes. */
+/** A workload that has a name itself gets all that share it, so that replicas find each other. */
+function resolve(
+  model: Model,
+  from: Party,
+  network: Network,
+  name: string,
+): Pick<Endpoint, "network" | "ip">[] {
+  const all = model.named(network, name);
+  if (all.some((one) => one.party === from || one.name === name)) return all;
+  const service = network.services.find((one) => one.name === name);
+  return service === undefined ? all.filter(({ isDrained }) => !isDrained) : [service];
+}
+
+/** docs/reference/limits.md, for an underlay of 1500 bytes. */
 function* mtus(model: Model, from: Party): Generator<Probe> {
   for (const { party, network, device } of model.endpoints) {
     if (party !== from || device === undefined) continue;

@@ -18,6 +18,8 @@ export const PORTS = [
   { number: 9000, protocol: "tcp", isIngress: true },
   { number: 9001, protocol: "udp", isIngress: true },
 ] as const;
+/** The TCP port that a service may publish. */
+export const SERVICE_PORT = 9100;
 
 /** The hosts' default router and name server. It is no member. */
 export const ROUTER = "192.0.2.53";
@@ -46,8 +48,18 @@ export interface Network {
   readonly isEncrypted: boolean;
   denies: boolean;
   rules: Rule[];
+  services: Service[];
   allowedHosts?: readonly ClusterHost[];
   mtuBytes?: number;
+}
+
+export interface Service {
+  readonly name: string;
+  readonly network: Network;
+  readonly ip: string;
+  readonly ports: readonly string[];
+  readonly isPublished: boolean;
+  readonly prefersHost: boolean;
 }
 
 export type Port = (typeof PORTS)[number] & { readonly hasIpv6: boolean };
@@ -83,6 +95,7 @@ export interface Endpoint {
   readonly ip: string;
   name: string;
   readonly aliases: readonly string[];
+  isDrained?: boolean;
   /** Only a workload has it. */
   readonly device?: string;
   /** Only a host's interface has it. */

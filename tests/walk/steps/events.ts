@@ -19,6 +19,7 @@ import { wrongAnswers } from "../probes.ts";
 import type { Steps, Walk } from "../walk.ts";
 import { newRequest, revive, start } from "../workloads.ts";
 import { commands } from "./commands.ts";
+import { drainAndUndo } from "./services.ts";
 
 /** Ends an outage. */
 type Repair = () => Promise<unknown>;
@@ -125,6 +126,7 @@ async function victim(walk: Walk, host: ClusterHost): Promise<ClusterHost> {
 
 export const events = {
   ...localEvents,
+  drainAndUndo,
   blackout: { weight: 2, run: async (walk) => await (await cutPower(walk, walk.model.hosts))() },
   /** Packets go on, and nothing opens, while an agent restarts. Only what the agent itself serves may pause. */
   restartUnderTraffic: {

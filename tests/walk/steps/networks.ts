@@ -32,7 +32,7 @@ export async function createNetwork(
     flags,
   ));
   const stem = JSON.parse(json).subnet.replace("0/24", "");
-  walk.model.networks.push({ ...wanted, stem, stem6: stem6Of(json), rules: [] });
+  walk.model.networks.push({ ...wanted, stem, stem6: stem6Of(json), rules: [], services: [] });
 }
 
 /** Removes a network and all that is on it. */
