@@ -91,7 +91,7 @@ export class HostAgent {
     this.#checker = new Checker({
       link,
       logger,
-      projection: () => this.#desired.leader.value,
+      projection: () => this.#desired.merged,
       check: options.check,
       // The leader's verdict comes with the answer to a report.
       onReported: () => this.#reporter.sendSoon(),
