@@ -279,7 +279,7 @@ export async function startHost(
   const podman = new PodmanResolvers(watcher, nameServer, () => agent.workloads.attachments());
   const announcements = new Announcements({ addresses, datagrams, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer);
-  const docker = new DockerSetting({ agent, files, resolvers, logger });
+  const docker = new DockerSetting({ agent, overlay, files, resolvers, logger });
   const { runDir } = options;
   const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));

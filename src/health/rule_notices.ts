@@ -1,5 +1,5 @@
-import { formatRulePorts } from "../protocol/mod.ts";
-import type { RefusedView, RuleCountsView } from "../protocol/schema/mod.ts";
+import { formatRulePorts, restrictionsOf } from "../protocol/mod.ts";
+import type { NetworkView, RefusedView, RuleCountsView } from "../protocol/schema/mod.ts";
 import type { Notice, Observation } from "./notice.ts";
 
 /** Maximum number of kinds of refused connections in a notice. */
@@ -7,9 +7,10 @@ const MAX_KINDS = 3;
 
 /** One notice for each network whose rules have no effect, that is closed without any, or that has refused connections. */
 export function* ruleNotices({ networks = [], counts = [] }: Observation): Iterable<Notice> {
-  for (const { id, name, ruleCount = 0, defaultAction = "allow" } of networks) {
-    for (const one of counts) if (one.networkId === id) yield* refusalNotices(name, one);
-    if (ruleCount > 0 && defaultAction === "allow") {
+  for (const network of networks) {
+    const { id, name, ruleCount = 0, defaultAction = "allow" } = network;
+    for (const one of counts) if (one.networkId === id) yield* refusalNotices(network, one);
+    if (ruleCount > 0 && restrictionsOf(network).length === 0) {
       yield {
         subject: "workloads",
         tone: "warn",
@@ -32,8 +33,14 @@ export function* ruleNotices({ networks = [], counts = [] }: Observation): Itera
 }
 
 /** A notice if the rules of a closed network have lately refused connections. */
-export function refusalNotices(name: string, { refused }: RuleCountsView): readonly Notice[] {
-  const recent = refused.filter(({ isOld }) => !isOld);
+export function refusalNotices(
+  network: NetworkView,
+  { refused }: RuleCountsView,
+): readonly Notice[] {
+  const { name } = network;
+  const recent = refused.filter(({ isOld, direction }) =>
+    !isOld && network[direction ?? "defaultAction"] !== "count"
+  );
   if (recent.length === 0) return [];
   const kinds = recent.slice(0, MAX_KINDS).map(formatRefused).join("; ");
   const more = recent.length > MAX_KINDS ? `; and ${recent.length - MAX_KINDS} more` : "";

@@ -277,6 +277,10 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
     readonly removesOthers?: boolean;
     /** As in `network.update`. */
     readonly defaultAction?: DefaultAction;
+    /** The same for connections to the outside. */
+    readonly egress?: DefaultAction;
+    /** The same for connections to published ports. */
+    readonly ingress?: DefaultAction;
   };
   /** Makes all of them or none. */
   readonly "endpoints.create": SilentNodes & {

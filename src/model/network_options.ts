@@ -3,10 +3,10 @@ import type { Network } from "./cluster.ts";
 import type { CommandBodies, TagCondition } from "./command.ts";
 import type { FieldChange } from "./event.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
-import type { DefaultAction, RuleTerms } from "./rules.ts";
+import type { BorderActions, DefaultAction, RuleTerms } from "./rules.ts";
 
 /** The options of a network that its hosts get as they are. */
-export interface ProjectedOptions {
+export interface ProjectedOptions extends BorderActions {
   /** Its IPv6 prefix, a /64. Absent: it has only IPv4. It can be added later, and then never changes. */
   readonly subnet6?: string;
   /** Absent: it carries no multicast and no broadcast. */

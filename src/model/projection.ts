@@ -2,7 +2,7 @@ import type { Id, MacText } from "../base/mod.ts";
 import type { PublishedPort } from "./cluster.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute } from "./routes.ts";
-import type { BorderActions, ProjectedRules } from "./rules.ts";
+import type { ProjectedRules } from "./rules.ts";
 import type { ProjectedService, UnreadyReason } from "./services.ts";
 import type { ProjectedSites } from "./sites.ts";
 
@@ -188,7 +188,7 @@ export interface AbsentEndpoint {
 }
 
 /** A network as a member sees it. */
-export interface ProjectedNetwork extends BorderActions, ProjectedOptions {
+export interface ProjectedNetwork extends ProjectedOptions {
   /** The network's own. */
   readonly id: Id;
   /** For people. */

@@ -31,6 +31,18 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     absent: "allow",
   },
   spare: { level: Level.edge, what: "A spare endpoint", isRestriction: false, absent: 0 },
+  egress: {
+    level: Level.services,
+    what: "The action for egress",
+    isRestriction: true,
+    absent: "allow",
+  },
+  ingress: {
+    level: Level.services,
+    what: "The action for ingress",
+    isRestriction: true,
+    absent: "allow",
+  },
 };
 
 /** Their names, in that order. */
@@ -101,5 +113,7 @@ export function settingsOf(
     allowedNodes: network.allowedNodes,
     unguardedNodes: network.unguardedNodes,
     defaultAction: network.defaultAction ?? "allow",
+    egress: network.egress ?? "allow",
+    ingress: network.ingress ?? "allow",
   } as const satisfies Record<SettingName, unknown>;
 }

@@ -1,12 +1,5 @@
 import assert from "node:assert/strict";
-import {
-  Level,
-  NETWORK_OPTIONS,
-  optionChangesOf,
-  optionsOf,
-  projectedOptionsOf,
-  withoutOptions,
-} from "./mod.ts";
+import { optionChangesOf, optionsOf, projectedOptionsOf, withoutOptions } from "./mod.ts";
 
 Deno.test("a change names the options that it takes away, and a network has no field for them", () => {
   const change = {
@@ -23,10 +16,4 @@ Deno.test("a change names the options that it takes away, and a network has no f
 Deno.test("hosts get the default action only with the rules", () => {
   const projected = { subnet6: "fd00::/64", multicast: { packetsPerSecond: 5 } };
   assert.deepEqual(projectedOptionsOf({ ...projected, defaultAction: "deny" }), projected);
-});
-
-Deno.test("no restricting option is newer than the programs that read `extendedNetworks`", () => {
-  for (const { what, level, isRestriction } of Object.values(NETWORK_OPTIONS)) {
-    assert.ok(!isRestriction || level <= Level.rules, `${what}: see protocol/projection.ts`);
-  }
 });

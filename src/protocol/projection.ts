@@ -11,6 +11,7 @@ import type {
   PublishedPort,
 } from "../model/mod.ts";
 import { type PackedInstalled, unpackInstalled } from "./installed.ts";
+import { OWN_LEVEL } from "./levels.ts";
 
 /** Ports of the receiver that lead to one of its endpoints. They are sent apart from what all members get. */
 export interface PublishedPorts {
@@ -26,7 +27,7 @@ export interface SentRule extends Omit<ProjectedRule, "nodeIds"> {
   readonly trust?: string;
 }
 
-interface SentRules extends ProjectedRules {
+interface SentRules {
   readonly rules: readonly SentRule[];
   /** Absent: no rule is limited to some hosts. */
   readonly trusts?: Readonly<Record<string, readonly Id[]>>;
@@ -49,10 +50,11 @@ interface SentProjection extends Omit<Projection, "digest" | "transit" | "instal
   /** The networks with routes, and pod networks. For the same reason, they are in a field of their own. */
   readonly routedNetworks?: readonly ProjectedNetwork[];
   /**
-   * The networks with IPv6, multicast or rules. The programs that know routes ignore this field, too. A later restriction
-   * gets no field of its own: it begins one list in which each network names the level that it needs.
+   * The networks with IPv6, multicast or rules. The programs that know routes ignore this field, too.
    */
   readonly extendedNetworks?: readonly ProjectedNetwork[];
+  /** The networks with any later restriction. Each names the format level that it needs, and a program below that leaves it out. */
+  readonly levelledNetworks?: readonly (ProjectedNetwork & { readonly level: number })[];
   /** Packed, if the receiver has named its pieces and the leader knows what that means. */
   readonly installed?: readonly (InstalledNetwork | PackedInstalled)[];
   readonly published: readonly PublishedPorts[];
@@ -82,6 +84,7 @@ export function readProjection(
     farNetworks = [],
     routedNetworks = [],
     extendedNetworks = [],
+    levelledNetworks = [],
     published,
     published6 = [],
     ingress6,
@@ -94,7 +97,8 @@ export function readProjection(
     const ports = portsOf.get(endpoint.id)?.flatMap(({ ports }) => ports);
     return ports === undefined ? endpoint : { ...endpoint, ports };
   };
-  const all = [...networks, ...farNetworks, ...routedNetworks, ...extendedNetworks].sort((
+  const known = levelledNetworks.flatMap(({ level, ...one }) => level <= OWN_LEVEL ? [one] : []);
+  const all = [...networks, ...farNetworks, ...routedNetworks, ...extendedNetworks, ...known].sort((
     one,
     other,
   ) => one.id < other.id ? -1 : 1);
@@ -110,21 +114,19 @@ export function readProjection(
     networks: all.map((one) => ({
       ...one,
       endpoints: one.endpoints.map(withPorts),
-      ...(one.rules && { rules: readRules(one.rules) }),
+      ...(one.rules &&
+        { rules: { defaultAction: one.rules.defaultAction, rules: readRules(one.rules) } }),
+      ...(one.border && { border: { rules: readRules(one.border) } }),
     })),
     digest,
   };
 }
 
-function readRules(sent: SentRules): ProjectedRules {
-  const { defaultAction, rules, trusts } = sent;
-  if (trusts === undefined) return sent;
-  return {
-    defaultAction,
-    rules: rules.map(({ trust, ...rule }) =>
-      trust === undefined ? rule : { ...rule, nodeIds: trusts[trust] ?? [] }
-    ),
-  };
+function readRules({ rules, trusts }: SentRules): ProjectedRules["rules"] {
+  if (trusts === undefined) return rules;
+  return rules.map(({ trust, ...rule }) =>
+    trust === undefined ? rule : { ...rule, nodeIds: trusts[trust] ?? [] }
+  );
 }
 
 function isContent(value: unknown): value is SentProjection {

@@ -55,6 +55,21 @@ function sourceOn(model: Model, from: Party, network: Network): Endpoint | strin
   return isRouted ? LAN.prefix : model.endpointOf(from, network);
 }
 
+/** docs/network/border.md: one network that is not internal has to allow it. */
+function getsOut(model: Model, party: Party, address: string, port: string): boolean {
+  return hasEgress(party, address.includes(":") ? 6 : 4) &&
+    (party.request?.networks.some((one) =>
+      !one.isInternal && model.crosses(one, "egress", party, address, port)
+    ) ?? true);
+}
+
+/** A port belongs to the first network, and one of Docker to all. */
+function letsIn(model: Model, to: Workload, client: string, protocol: string): boolean {
+  return to.request.networks.slice(0, isDocker(to) ? undefined : 1).every((one) =>
+    model.crosses(one, "ingress", to, client, `80/${protocol}`)
+  );
+}
+
 /** docs/network/rules.md and docs/attach/hosts.md. Each party tries the endpoints of all networks. */
 function* overlay(model: Model, from: Party): Generator<Probe> {
   if (from.id === "router") return;
@@ -108,11 +123,12 @@ function* services(model: Model, from: Party): Generator<Probe> {
 }
 
 /** docs/network/egress.md */
-function* egress(_: Model, from: Party): Generator<Probe> {
+function* egress(model: Model, from: Party): Generator<Probe> {
   if (from.id === "lan") return;
   for (const port of ["80/tcp", "80/udp"]) {
-    yield connection(from, ROUTER, port, hasEgress(from, 4) ? ["router"] : []);
-    yield connection(from, underlay6(ROUTER), port, hasEgress(from, 6) ? ["router"] : []);
+    for (const address of [ROUTER, underlay6(ROUTER)]) {
+      yield connection(from, address, port, getsOut(model, from, address, port) ? ["router"] : []);
+    }
   }
 }
 
@@ -125,7 +141,7 @@ function* routes(model: Model, from: Party): Generator<Probe> {
     const router = route && model.routerOf(route);
     for (const port of ["80/tcp", "80/udp"]) {
       const passes = source === undefined
-        ? from.host.name === to.via && hasEgress(from, 4)
+        ? from.host.name === to.via && getsOut(model, from, to.address, port)
         : router !== undefined && model.allows(source.network, source, to.prefix, port);
       const server = to === VPN && router !== undefined ? router.party.id : "lan";
       yield connection(from, to.address, port, passes ? [server] : []);
@@ -143,13 +159,20 @@ function* publishedPorts(model: Model, from: Party): Generator<Probe> {
       const portOf = ({ request }: Workload) => request.ports.find((one) => one.number === number);
       const behind = model.workloads(isIngress ? model.hosts : [host]).filter(portOf);
       const [address, port] = [model.addressOf(host), `${number}/${protocol}`];
-      const ids = behind.map(({ id }) => id);
+      const idsFor = (client: string) =>
+        behind.map((one) => letsIn(model, one, client, protocol) ? one.id : SILENCE);
+      const ids = idsFor(from.id === "router" ? ROUTER : "a host");
       // Docker's own rules say whether a port of Docker can be reached from its host's workloads.
       if (behind.some(isDocker) && from.host === host) continue;
-      yield connection(from, address, port, hasEgress(from, 4) ? ids : []);
+      yield connection(from, address, port, getsOut(model, from, address, port) ? ids : []);
       if (from.id !== "router") continue;
       const hasIpv6 = behind.some((one) => portOf(one)?.hasIpv6);
-      yield connection(from, underlay6(host.address), port, hasIpv6 ? ids : []);
+      yield connection(
+        from,
+        underlay6(host.address),
+        port,
+        hasIpv6 ? idsFor(underlay6(ROUTER)) : [],
+      );
     }
   }
 }

@@ -47,6 +47,8 @@ export interface Network {
   readonly isInternal: boolean;
   readonly isEncrypted: boolean;
   denies: boolean;
+  egress?: string;
+  ingress?: string;
   rules: Rule[];
   services: Service[];
   allowedHosts?: readonly ClusterHost[];
@@ -206,6 +208,22 @@ export class Model {
         matches(rule.from, from, rule) && matches(rule.to, to, rule) &&
         ["", port].includes(rule.port)
       );
+  }
+
+  /** docs/network/border.md: whether a network lets a workload's connection cross. The walk's outside ends are single addresses. */
+  crosses(
+    network: Network,
+    direction: "egress" | "ingress",
+    party: Party,
+    address: string,
+    port: string,
+  ): boolean {
+    return network[direction] !== "deny" || network.rules.some((rule) => {
+      const [inner, outer] = direction === "egress" ? [rule.from, rule.to] : [rule.to, rule.from];
+      return ["outside:any", `outside:${address}`].includes(outer) &&
+        ["", port].includes(rule.port) &&
+        (inner === "any" || this.named(network, inner).some((one) => one.party === party));
+    });
   }
 
   /** A host that joins again is a new node, so it has none of the rights of the old one. */

@@ -1,5 +1,6 @@
 import { type Clock, type Id, messageOf, plainDuration } from "../../base/mod.ts";
 import type { Observation } from "../../health/mod.ts";
+import { restrictionsOf } from "../../protocol/mod.ts";
 import type {
   CheckDigestView,
   EndpointView,
@@ -120,8 +121,10 @@ export class Lookout {
 
 /** Those that only count come first, because someone is writing their rules. */
 function ruledAmong(networks: readonly NetworkView[]): readonly NetworkView[] {
-  return ["count", "deny"]
-    .flatMap((action) => networks.filter(({ defaultAction }) => defaultAction === action))
+  const ruled = (["count", "deny"] as const).flatMap((action) =>
+    networks.filter((one) => restrictionsOf(one).includes(action))
+  );
+  return [...new Set(ruled)]
     .slice(0, MAX_RULED_NETWORKS);
 }
 

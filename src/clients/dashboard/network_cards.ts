@@ -1,5 +1,6 @@
 import { listed } from "../../health/mod.ts";
 import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
+import { borderActionsOf, restrictionsOf } from "../../protocol/mod.ts";
 import type { EndpointView, RouteView, ServiceView } from "../../protocol/schema/mod.ts";
 import { cardRules } from "./rule_rows.ts";
 import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
@@ -52,11 +53,14 @@ export function networkCards(
         encrypted ? "encrypted" : "not encrypted",
         ...(internal ? ["internal"] : []),
         ...DEFAULT_TRAITS[network.view.defaultAction ?? "allow"],
+        ...Object.entries(borderActionsOf(network.view)).map(([direction, action]) =>
+          `${action === "deny" ? "denies" : "counts"} ${direction}`
+        ),
         ...(kubernetes === undefined ? [] : [`pods in ${kubernetes.podRange}`]),
         ...someLabels(labels),
       ],
       endpoints: endpointRows(endpoints, networks.length, ({ nodeId }) => hostnameOf(nodeId)),
-      ...(network.view.defaultAction !== undefined &&
+      ...(restrictionsOf(network.view).length > 0 &&
         { rules: cardRules(network.view, network.rules, networks.length) }),
       remarks: [
         ...routeRemarks(routesTo.get(null) ?? []),

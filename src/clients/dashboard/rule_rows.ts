@@ -1,5 +1,5 @@
 import { formatRefused, listed } from "../../health/mod.ts";
-import { formatRule, formatTraceCommand } from "../../protocol/mod.ts";
+import { formatRule, formatTraceCommand, restrictionsOf } from "../../protocol/mod.ts";
 import type {
   NetworkView,
   RefusedView,
@@ -20,10 +20,14 @@ export interface SeenRules {
 
 /** The busiest rules first. Without `seen`, the card says where to look. */
 export function cardRules(
-  { name, defaultAction }: NetworkView,
+  network: NetworkView,
   seen: SeenRules | undefined,
   cardCount: number,
 ): CardRules {
+  const { name } = network;
+  const isCounting = !restrictionsOf(network).includes("deny");
+  const hasPassed = ({ direction }: RefusedView) =>
+    network[direction ?? "defaultAction"] === "count";
   const limit = MAX_ROWS[cardCount === 1 ? "alone" : "among"];
   const { allowed = {}, refused = [], uncountedNodes = [] } = seen?.counts ?? {};
   const rules = (seen?.rules.items ?? [])
@@ -37,9 +41,9 @@ export function cardRules(
     allowed: excerptOf(rules, limit, ({ text, count }) => (
       { text: clipped(text), count: counted(count, "connection") }
     )),
-    refusedTitle: defaultAction === "count" ? "Would be refused" : "Refused",
+    refusedTitle: isCounting ? "Would be refused" : "Refused",
     refused: excerptOf(refused, limit, (kind) => ({
-      text: formatRefused(kind),
+      text: formatRefused(kind) + (!isCounting && hasPassed(kind) ? " (only counted)" : ""),
       count: kind.count === 1 ? "once" : `${formatCount(kind.count)} times`,
       ...(kind.command === null ? { advice: kind.advice ?? "" } : { command: kind.command }),
       ...traceOf(kind, name),
@@ -52,6 +56,7 @@ export function cardRules(
 /** The source has its network's name, because the two may share a second one. No probe has other protocols, or the port 0. */
 function traceOf(kind: RefusedView, network: string): Pick<CountRow, "trace"> {
   const { from, to, protocol, port } = kind;
+  if (kind.direction !== undefined) return {};
   if (protocol !== "icmp" && !(["tcp", "udp"].includes(protocol) && port)) return {};
   const isAddress = /^[0-9.]+$|:.*:/.test(from);
   return { trace: formatTraceCommand(isAddress ? from : `${from}.${network}`, to, kind) };

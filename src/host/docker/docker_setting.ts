@@ -9,8 +9,9 @@ import {
 } from "../../base/mod.ts";
 import { systemClock } from "../../lib/sys/mod.ts";
 import type { DockerStatus } from "../../model/mod.ts";
+import { hasBorder } from "../../protocol/mod.ts";
 import { inTime } from "../dataplane/mod.ts";
-import { type HostAgent, HostError, type NodeFiles } from "../mod.ts";
+import { type HostAgent, HostError, type NodeFiles, type Overlay } from "../mod.ts";
 import type { ContainerResolvers, DockerHost } from "./host.ts";
 import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
 import { RESTARTING_FILE } from "./restarting.ts";
@@ -24,6 +25,7 @@ const FILE = "docker";
 /** What a {@linkcode DockerSetting} works with. */
 export interface DockerSettingOptions {
   readonly agent: HostAgent;
+  readonly overlay: Pick<Overlay, "settled">;
   readonly files: NodeFiles;
   readonly resolvers: ContainerResolvers;
   readonly logger: Logger;
@@ -41,10 +43,10 @@ export class DockerSetting {
   #removal: Promise<readonly string[]> = Promise.resolve([]);
 
   /** Starts the plugin if Docker is enabled. */
-  constructor({ agent, files, resolvers, logger }: DockerSettingOptions) {
+  constructor({ agent, overlay, files, resolvers, logger }: DockerSettingOptions) {
     this.#files = files;
     this.#options = {
-      host: dockerHost(agent, this.#closing.signal),
+      host: dockerHost(agent, overlay, this.#closing.signal),
       resolvers,
       files,
       clock: systemClock,
@@ -127,7 +129,11 @@ export async function disableDocker(files: NodeFiles): Promise<readonly string[]
   return problems;
 }
 
-function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
+function dockerHost(
+  agent: HostAgent,
+  overlay: DockerSettingOptions["overlay"],
+  closing: AbortSignal,
+): DockerHost {
   return {
     // Docker's names replace those of the endpoint, and a reserved one would keep them.
     attach: (request, signal, container) =>
@@ -154,6 +160,10 @@ function dockerHost(agent: HostAgent, closing: AbortSignal): DockerHost {
       agent.projection()?.networks.find(({ id }) => id === networkId)?.name,
     hasWayOut: (networkId) =>
       agent.projection()?.networks.find(({ id }) => id === networkId)?.internal === false,
+    guarded: async (networkId) => {
+      const network = agent.projection()?.networks.find(({ id }) => id === networkId);
+      if (network !== undefined && hasBorder(network)) await overlay.settled();
+    },
     hasMulticast: (networkId) =>
       agent.projection()?.networks.find(({ id }) => id === networkId)?.multicast !== undefined,
     joinableNetworks: () => agent.joinableNetworks(closing, "present"),

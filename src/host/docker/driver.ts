@@ -239,6 +239,8 @@ async function join(host: DockerHost, call: z.infer<typeof joinCall>): Promise<J
   await host.started();
   const { id, networkId, interface: SrcName } = requireInterface(findClaimed(host, call));
   host.claim(id, { container: CONTAINER_PREFIX + call.EndpointID, netns: call.SandboxKey });
+  // Otherwise the container's port on Docker's bridge could be taken for that of a stranger.
+  await host.guarded(networkId);
   const isFirstWithMulticast = host.hasMulticast(networkId) &&
     !host.attachments().some((other) =>
       other.id !== id && other.netns === call.SandboxKey &&

@@ -40,6 +40,8 @@ export interface DockerHost {
   networkName(networkId: Id): string | undefined;
   /** Whether workloads of a network may reach the outside; false when this host does not know the network. */
   hasWayOut(networkId: Id): boolean;
+  /** Resolves when the border of a network, if it has one, knows all that was claimed. */
+  guarded(networkId: Id): Promise<void>;
   /** Whether a network carries multicast, as far as this host knows. */
   hasMulticast(networkId: Id): boolean;
   /** Asks the leader. */

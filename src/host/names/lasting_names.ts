@@ -106,9 +106,12 @@ export class LastingNames implements NameService {
   }
 
   #answerWith(names: Names): void {
+    const isUrgent = denyingAmong(names) !== denyingAmong(this.#newest);
     this.#unwritten = this.#newest = { ...names, lacksVirtualIps: this.#lacksVirtualIps };
     this.#ports.server.update(this.#newest, names.local);
-    this.#writes.later(WRITE_DELAY_MS);
+    // After a crash, an older file would let denied queries out.
+    if (isUrgent) this.#write();
+    else this.#writes.later(WRITE_DELAY_MS);
   }
 
   #resume(names: Names & { readonly v?: unknown }): void {
@@ -142,6 +145,10 @@ export class LastingNames implements NameService {
       this.#writes.later(WRITE_DELAY_MS);
     }
   }
+}
+
+function denyingAmong(names: Names | null): string {
+  return names?.networks.flatMap(({ id, egress }) => egress === "deny" ? id : []).join() ?? "";
 }
 
 function keyOf({ identity }: Namespace, networkId: Id): string {

@@ -15,6 +15,7 @@ export function worldOfHost(
     networks,
     onlyNodeId: self.nodeId,
     rulesOf: (networkId) => networks.find(({ id }) => id === networkId)?.rules,
+    borderRulesOf: (networkId) => networks.find(({ id }) => id === networkId)?.border?.rules ?? [],
     readinessOn: () => readinessIn(projection ?? {}),
     hostnameOf: (nodeId) =>
       named.find((one) => one.nodeId === nodeId)?.hostname ??

@@ -1,4 +1,4 @@
-import { type Clock, type Id, IpAddress } from "../../base/mod.ts";
+import { type Clock, type Id, IpAddress, type IpFamily } from "../../base/mod.ts";
 import {
   addNftElements,
   deleteNftElements,
@@ -22,9 +22,9 @@ import { readElements, surplusOf } from "../rules/counts.ts";
 import { BorderCounts } from "./counts.ts";
 import type { DesiredBorder, GuardedWorkload } from "./desired.ts";
 import { PORTS_TABLE } from "./docker_tables.ts";
-import { BorderLookups, permitsOfName } from "./lookups.ts";
+import { BorderLookups, permitsOfName, resolvedMap } from "./lookups.ts";
 import { MAX_TTL_SECONDS, type WorkloadNames } from "./resolved_names.ts";
-import { BORDER_TABLE, type BorderScene, PASSED, planBorderTable, refusedSet } from "./table.ts";
+import { BORDER_TABLE, type BorderScene, planBorderTable, refusedSet } from "./table.ts";
 
 /** What a {@linkcode LiveBorder} works with. */
 export interface LiveBorderOptions {
@@ -79,7 +79,9 @@ export class LiveBorder {
 
   /** Whether the kernel has this, by a look. Changes nothing. */
   async has(groups: Content["groups"], scene: BorderScene): Promise<boolean> {
-    return (await this.#planByLook(this.#contentOf(groups, scene))).length === 0;
+    // The order in which names were opened decides their maps.
+    const given = sourceOf(groups, scene) === this.#source ? this.#given : null;
+    return (await this.#planByLook(given ?? this.#contentOf(groups, scene))).length === 0;
   }
 
   /** Gives the kernel this, in one transaction. @throws when it does not have it afterwards */
@@ -87,7 +89,7 @@ export class LiveBorder {
     groups: Content["groups"],
     scene: BorderScene,
   ): Promise<"right" | "changed" | "repaired"> {
-    const source = JSON.stringify([groups, scene], (_, one) => spelled(one));
+    const source = sourceOf(groups, scene);
     const [before, isSame] = [this.#given, source === this.#source];
     const isKnown = before !== null && !this.#tables.isStale;
     if (isKnown && isSame) return "right";
@@ -111,16 +113,23 @@ export class LiveBorder {
   }
 
   /** Opens addresses of a name for a workload, as far as its rules allow. @throws {NetlinkError} */
-  open({ id }: GuardedWorkload, name: string, addresses: readonly IpAddress[]): void {
+  async open(
+    { id }: GuardedWorkload,
+    name: string,
+    addresses: readonly IpAddress[],
+  ): Promise<void> {
     if (this.#given === null) return;
-    const { scene, lookups } = this.#given;
+    const { groups, scene, lookups } = this.#given;
+    const { mapCount } = lookups;
     const added = scene.subjects.filter(({ workload }) => workload.id === id)
       .flatMap((subject) => addresses.flatMap((address) => lookups.open(subject, name, address)));
     const requests = [...Map.groupBy(added, ({ map }) => map)].flatMap(([map, some]) =>
       addNftElements(BORDER_TABLE, map, some.map(({ element }) => element))
     );
+    if (lookups.mapCount > mapCount) this.readAgain();
     try {
-      if (requests.length > 0) this.#tables.connection.transact(requests);
+      if (this.#tables.isStale) await this.set(groups, scene);
+      else if (requests.length > 0) this.#tables.connection.transact(requests);
     } catch (error) {
       this.readAgain();
       this.#options.onNews();
@@ -149,14 +158,10 @@ export class LiveBorder {
   readCounts(networkId: Id): RuleCounts | null {
     if (this.#given === null) return null;
     const { scene, lookups } = this.#given;
-    const allowed = this.#read(BORDER_TABLE, PASSED).flatMap(({ key: [number], packets }) => {
-      const permit = lookups.permits.get(Number(number));
-      return permit?.networkId === networkId ? [[permit.ruleId, Number(packets)] as const] : [];
-    });
     const read = (set: NftSetId) => this.#read(BORDER_TABLE, set);
     const refused = this.#counts.list(networkId, scene.proxies, read);
     const refusedCount = refused.reduce((sum, { count }) => sum + count, 0);
-    return { allowed: Object.fromEntries(allowed), refused, refusedCount };
+    return { allowed: lookups.countAllowed(networkId, read), refused, refusedCount };
   }
 
   /** @throws {NetlinkError} */
@@ -184,9 +189,13 @@ export class LiveBorder {
   #adoptNames({ subjects }: BorderScene, lookups: BorderLookups): void {
     const { clock, names } = this.#options;
     const workloads = new Map(subjects.map(({ address, workload }) => [`${address}`, workload]));
-    for (const { key } of lookups.namedMaps.flatMap((map) => this.#read(BORDER_TABLE, map))) {
+    const readFrom = (family: IpFamily, place: number): readonly NftElement[] => {
+      const found = this.#read(BORDER_TABLE, resolvedMap(family, place));
+      return found.length === 0 ? found : found.concat(readFrom(family, place + 1));
+    };
+    for (const { key } of readFrom(4, 0).concat(readFrom(6, 0))) {
       const [workload, address] = [workloads.get(`${key[0]}`), key[1]];
-      const name = lookups.permits.get(Number(key.at(-1)))?.end.name;
+      const name = lookups.patterns.get(Number(key[2]));
       if (workload === undefined || name === undefined || !(address instanceof IpAddress)) continue;
       names.of(workload).add(name, { address, ttlSeconds: MAX_TTL_SECONDS }, clock.monotonicMs());
     }
@@ -244,6 +253,6 @@ function planChange(before: Content, after: Content): readonly Request[] {
   return tablesOf(after).flatMap((table, at) => reshapeNftTable(former[at] ?? table, table));
 }
 
-function spelled(value: unknown): unknown {
-  return typeof value === "bigint" ? `${value}` : value;
+function sourceOf(groups: Content["groups"], scene: BorderScene): string {
+  return JSON.stringify([groups, scene], (_, one) => typeof one === "bigint" ? `${one}` : one);
 }

@@ -1,25 +1,32 @@
 /**
- * The maps that find the rule for a connection across the border. All are hash tables, so the number of rules costs a packet
- * nothing. Only the packet's priority holds a result meanwhile: the marks belong to the gateway's tunnels, and on the host to
+ * The sets that find the rule for a connection across the border. All are hash tables, so the number of rules costs a packet
+ * nothing. Only the packet's priority holds a group meanwhile: the marks belong to the gateway's tunnels, and on the host to
  * other programs.
  *
- * | map                    | key                                     | leads to |
- * |------------------------|-----------------------------------------|----------|
- * | `egress_groups0_ip4`   | the workload; the next map has its next | a group  |
- * | `egress_any_ports`     | group, protocol, port                   | a rule   |
- * | `egress_ip4_24_ports`  | group, masked address, protocol, port   | a rule   |
- * | `named_ip4_ports`      | workload, address, protocol, port       | a rule   |
+ * | name                  | key                                    | gives                                   |
+ * |-----------------------|----------------------------------------|-----------------------------------------|
+ * | `egress_groups0_ip4`  | workload                               | its first group; the next map, the next |
+ * | `resolved0_ip4`       | workload, address                      | the group of a name, in the same way    |
+ * | `egress_any_ports`    | group, protocol, port                  | the verdict                             |
+ * | `egress_ip4_24_ports` | group, masked address, protocol, port  | the verdict                             |
+ * | `…_ports_counted`     | the same, asked only for first packets | the counts of rules                     |
+ *
+ * The table also stands on the host, where a saved ruleset has to load again. `nft` reads no mask in the key of a map, and a
+ * port of conntrack only behind the packet's protocol. That is why no map leads to a rule, as it does within a network.
  */
-import { Cidr, type IpAddress, type IpFamily } from "../../base/mod.ts";
+import { Cidr, type Id, type IpAddress, type IpFamily } from "../../base/mod.ts";
 import {
+  conntrackStatus,
   conntrackTuple,
   netmask,
   type NftChain,
+  type NftElement,
   type NftField,
   type NftKey,
   type NftRule,
   type NftSet,
   type NftSetId,
+  type NftValue,
   packetField,
 } from "../../lib/netlink/mod.ts";
 import type { BorderDirection } from "../../model/mod.ts";
@@ -56,20 +63,43 @@ export const ENDS = {
   ingress: { inner: REPLY.source, outer: ORIGINAL.source, port: ANSWERING_PORT },
 } as const;
 
-interface PlannedMap extends NftSetId {
-  /** The chain that looks it up, and how. */
-  readonly chain: string;
+/** Gives the priority back, which would choose a queue. */
+export const CLEAR = { set: metaPriority, to: 0 } as const;
+
+interface GroupMap extends NftSetId {
+  readonly direction: BorderDirection;
   readonly rule: NftRule;
-  /** By their keys as text. Of two rules that allow the same, the first counts it. */
+  /** By their keys as text. */
   readonly elements: Map<string, NftKey>;
 }
 
-/** The maps for some subjects. `find_DIRECTION` jumps to `allowed` with the rule's number as the priority, or returns. */
+interface PermitSet extends NftSetId {
+  readonly direction: BorderDirection;
+  readonly hasPrefix: boolean;
+  readonly fields: readonly NftField[];
+  /** Those of its ports. */
+  readonly protocols: Set<NftValue>;
+  /** By their keys as text. Of two rules that allow the same, the first counts it. */
+  readonly elements: Map<string, { readonly key: NftKey; readonly permit: Permit }>;
+}
+
+/** The map from a workload and an address to one of the names that have led there. */
+export function resolvedMap(family: IpFamily, place: number): NftSetId {
+  const address = `ipv${family}_addr` as const;
+  return {
+    name: `resolved${place}_ip${family}`,
+    key: [address, address],
+    data: [metaPriority.type],
+  };
+}
+
+/** The sets for some subjects. The chain `find_DIRECTION` accepts a packet, or returns. */
 export class BorderLookups {
-  /** One permit of each rule, by the rule's number. */
-  readonly permits = new Map<number, Permit>();
+  /** The pattern of each group of a name, by its number. */
+  readonly patterns = new Map<number, string>();
   readonly #groups: DesiredBorder["groups"];
-  readonly #maps = new Map<string, PlannedMap>();
+  readonly #maps = new Map<string, GroupMap>();
+  readonly #sets = new Map<string, PermitSet>();
   readonly #numbers = new Numbers();
   readonly #numbered = new Map<string, number>();
 
@@ -78,116 +108,160 @@ export class BorderLookups {
     for (const direction of BORDER_DIRECTIONS) {
       for (const { address, [direction]: policy } of subjects) {
         policy?.groups.forEach((key, place) => {
-          const map = this.#mapOf(
-            `${direction}_groups${place}_ip${address.family}`,
-            [ENDS[direction].inner[address.family]],
-            [`find_${direction}`, `${direction}_to_any`],
+          const name = `${direction}_groups${place}_ip${address.family}`;
+          const group = this.#numbered.get(key) ?? this.#addGroup(direction, key);
+          this.#mapOf(name, direction, [ENDS[direction].inner[address.family]]).elements.set(
+            `${address}`,
+            [address, group],
           );
-          put(map, [address, this.#numbered.get(key) ?? this.#addGroup(direction, key)]);
         });
       }
     }
   }
 
   get sets(): readonly NftSet[] {
-    return [...this.#maps.values()].map(({ name, key, elements }) => (
+    const maps = [...this.#maps.values()].map(({ name, key, elements }): NftSet => (
       { name, key, data: [metaPriority.type], counting: false, elements: [...elements.values()] }
     ));
+    return maps.concat([...this.#sets.values()].flatMap((set) => {
+      const elements = [...set.elements.values()].map(({ key }) => key);
+      return [{ name: set.name, key: set.key, counting: false, elements }, {
+        ...counterOf(set),
+        counting: true,
+        elements,
+      }];
+    }));
   }
 
-  /** The maps that answers of DNS fill. */
-  get namedMaps(): readonly NftSetId[] {
-    return [...this.#maps.values()].filter(({ name }) => name.startsWith("named_"));
+  /** It rises when an address gets more names than any before. The table then needs a new map, and a rule for it. */
+  get mapCount(): number {
+    return this.#maps.size;
   }
 
   /** @param proxies sources that stand in for a client. No prefix covers them, because it would cover every such client. */
-  chains(proxies: readonly Cidr[]): readonly NftChain[] {
-    const chain = (name: string, ...last: readonly NftRule[]): NftChain => {
-      const maps = [...this.#maps.values()].filter((map) => map.chain === name);
-      return { name, rules: [...maps.map(({ rule }) => rule), ...last] };
-    };
-    const skips = proxies.map((is): NftRule => [
-      { field: ENDS.ingress.outer[is.family], is },
-      "return",
-    ]);
-    return BORDER_DIRECTIONS.flatMap((direction) => [
-      chain(`find_${direction}`),
-      chain(`${direction}_to_any`, ...direction === "ingress" ? skips : [], [{
-        jump: `${direction}_to_prefixes`,
-      }]),
-      chain(`${direction}_to_prefixes`),
-    ]);
+  chains(direction: BorderDirection, proxies: readonly Cidr[]): readonly NftChain[] {
+    const own = [...this.#sets.values()].filter((set) => set.direction === direction);
+    const [anywhere, prefixes] = [
+      own.filter((set) => !set.hasPrefix),
+      own.filter((set) => set.hasPrefix),
+    ];
+    const allow = (set: PermitSet) => lookUp(set, set, [{ jump: `${direction}_allowed` }]);
+    const skips = proxies.map((
+      is,
+    ): NftRule => [{ field: ENDS.ingress.outer[is.family], is }, "return"]);
+    return [{
+      name: `find_${direction}`,
+      rules: [...this.#maps.values()].filter((map) => map.direction === direction).map(({ rule }) =>
+        rule
+      ),
+    }, {
+      name: `${direction}_of_group`,
+      rules: [
+        ...anywhere.flatMap(allow),
+        ...direction === "ingress" ? skips : [],
+        ...prefixes.flatMap(allow),
+      ],
+    }, {
+      name: `${direction}_allowed`,
+      rules: [
+        [{ field: packetField.ctStatus, hasAnyOf: conntrackStatus.confirmed }, CLEAR, "accept"],
+        ...[...anywhere, ...prefixes].flatMap((set) =>
+          lookUp(set, counterOf(set), [CLEAR, "accept"])
+        ),
+      ],
+    }];
   }
 
   /** Opens an address of a name, as far as the subject's rules allow that name. @returns what is new */
   open(subject: Subject, name: string, address: IpAddress): readonly MapElement[] {
-    if (subject.address.family !== address.family) return [];
-    return permitsOfName(this.#groups, subject.egress, name).flatMap((permit) =>
-      servicesOf(permit).flatMap(({ map: service, values }) => {
-        const map = this.#namedMap(address.family, service);
-        const element = [subject.address, address, ...values, this.#numberOf(permit)];
-        return put(map, element) ? [{ map, element }] : [];
-      })
+    const { family } = address;
+    if (subject.address.family !== family) return [];
+    const fields = [ENDS.egress.inner[family], ENDS.egress.outer[family]];
+    const pair = `${subject.address} ${address}`;
+    const keys = (subject.egress?.groups ?? []).flatMap((key) =>
+      patternsOf(name).map((pattern) => `${key} ${pattern}`)
     );
+    return keys.flatMap((key) => this.#numbered.get(key) ?? []).flatMap((group) => {
+      for (let place = 0;; place++) {
+        const map = this.#mapOf(resolvedMap(family, place).name, "egress", fields);
+        const taken = map.elements.get(pair)?.at(-1);
+        if (taken === group) return [];
+        if (taken !== undefined) continue;
+        const element = [subject.address, address, group];
+        map.elements.set(pair, element);
+        return [{ map, element }];
+      }
+    });
   }
 
-  #addGroup(direction: BorderDirection, key: string): number {
-    const group = this.#number(key);
-    const { outer, port } = ENDS[direction];
-    for (const permit of this.#groups[key] ?? []) {
-      const number = this.#numberOf(permit);
-      const prefix = permit.end.prefix === undefined ? null : Cidr.parse(permit.end.prefix);
-      for (const { map: service, values } of servicesOf(permit)) {
-        const fields = serviceFieldsOf(service, port);
-        if (permit.end.name !== undefined) {
-          for (const family of [4, 6] as const) this.#namedMap(family, service);
-        } else if (prefix === null) {
-          const map = this.#mapOf(
-            `${direction}_any_${service.name}`,
-            [metaPriority, ...fields],
-            [`${direction}_to_any`, "allowed"],
-          );
-          put(map, [group, ...values, number]);
-        } else {
-          const map = this.#mapOf(
-            `${direction}_ip${prefix.family}_${prefix.prefixLength}_${service.name}`,
-            [metaPriority, { ...outer[prefix.family], mask: netmask(prefix) }, ...fields],
-            [`${direction}_to_prefixes`, "allowed"],
-          );
-          put(map, [group, prefix.address, ...values, number]);
-        }
+  /** The connections that each rule of a network has allowed, by its id. */
+  countAllowed(
+    networkId: Id,
+    read: (set: NftSetId) => readonly NftElement[],
+  ): Record<string, number> {
+    const counts: Record<string, number> = {};
+    for (const set of this.#sets.values()) {
+      for (const { key, packets } of read(counterOf(set))) {
+        const permit = set.elements.get(key.join(" "))?.permit;
+        if (permit?.networkId !== networkId) continue;
+        counts[permit.ruleId] = (counts[permit.ruleId] ?? 0) + Number(packets);
       }
     }
-    return group;
+    return counts;
   }
 
-  #namedMap(family: IpFamily, service: ServiceMap): PlannedMap {
-    const { inner, outer, port } = ENDS.egress;
-    const fields = [inner[family], outer[family], ...serviceFieldsOf(service, port)];
-    return this.#mapOf(`named_ip${family}_${service.name}`, fields, ["find_egress", "allowed"]);
+  /** The rules for one name are a group of their own, which may go to any address. Only `resolved…` leads to it. */
+  #addGroup(direction: BorderDirection, key: string): number {
+    for (const permit of this.#groups[key] ?? []) {
+      const { name, prefix: text } = permit.end;
+      const group = this.#number(name === undefined ? key : `${key} ${name}`);
+      if (name !== undefined) this.patterns.set(group, name);
+      const prefix = text === undefined ? null : Cidr.parse(text);
+      for (const { map: service, values } of servicesOf(permit)) {
+        const { elements, protocols } = this.#setOf(direction, prefix, service);
+        const element = [group, ...prefix === null ? [] : [prefix.address], ...values];
+        if (!elements.has(element.join(" "))) {
+          elements.set(element.join(" "), { key: element, permit });
+        }
+        if (service.blockSize !== undefined) protocols.add(values[0] ?? 0);
+      }
+    }
+    return this.#number(key);
   }
 
-  #mapOf(
-    name: string,
-    fields: readonly NftField[],
-    [chain, next]: readonly [chain: string, next: string],
-  ): PlannedMap {
+  #setOf(direction: BorderDirection, prefix: Cidr | null, service: ServiceMap): PermitSet {
+    const name = `${direction}_${
+      prefix === null ? "any" : `ip${prefix.family}_${prefix.prefixLength}`
+    }_${service.name}`;
+    const known = this.#sets.get(name);
+    if (known !== undefined) return known;
+    const { outer, port } = ENDS[direction];
+    const address = prefix === null ? [] : [{ ...outer[prefix.family], mask: netmask(prefix) }];
+    const fields = [metaPriority, ...address, ...serviceFieldsOf(service, port)];
+    const set: PermitSet = {
+      name,
+      key: fields.map(({ type }) => type),
+      direction,
+      hasPrefix: prefix !== null,
+      fields,
+      protocols: new Set(),
+      elements: new Map(),
+    };
+    this.#sets.set(name, set);
+    return set;
+  }
+
+  #mapOf(name: string, direction: BorderDirection, fields: readonly NftField[]): GroupMap {
     const map = this.#maps.get(name) ?? {
       name,
       key: fields.map(({ type }) => type),
       data: [metaPriority.type],
-      chain,
-      rule: [{ set: metaPriority, to: { fields, map: name } }, { jump: next }],
+      direction,
+      rule: [{ set: metaPriority, to: { fields, map: name } }, { jump: `${direction}_of_group` }],
       elements: new Map(),
     };
     this.#maps.set(name, map);
     return map;
-  }
-
-  #numberOf(permit: Permit): number {
-    const number = this.#number(`${permit.networkId} ${permit.ruleId}`);
-    this.permits.set(number, permit);
-    return number;
   }
 
   #number(key: string): number {
@@ -208,10 +282,23 @@ export function permitsOfName(
   );
 }
 
-/** False: the map has that key. */
-function put({ elements }: PlannedMap, element: NftKey): boolean {
-  const key = element.slice(0, -1).join(" ");
-  if (elements.has(key)) return false;
-  elements.set(key, element);
-  return true;
+/** All patterns that cover a name. */
+function patternsOf(name: string): readonly string[] {
+  const labels = name.split(".");
+  return labels.map((_, at) => at === 0 ? name : `*.${labels.slice(at).join(".")}`);
+}
+
+function counterOf({ name, key }: NftSetId): NftSetId {
+  return { name: `${name}_counted`, key };
+}
+
+function lookUp(
+  { fields, protocols }: PermitSet,
+  { name }: NftSetId,
+  then: NftRule,
+): readonly NftRule[] {
+  const rule = [{ fields, in: name }, ...then];
+  return protocols.size === 0
+    ? [rule]
+    : [...protocols].map((is) => [{ field: packetField.l4proto, is }, ...rule]);
 }

@@ -90,7 +90,7 @@ export class BorderNames implements NameGate {
           throw new Error("Too many addresses are in use");
         }
       }
-      live?.open(workload, name, open.map(({ address }) => address));
+      await live?.open(workload, name, open.map(({ address }) => address));
     });
   }
 

@@ -7,8 +7,10 @@ import type { Cidr, IpAddress, IpFamily } from "../../base/mod.ts";
 import {
   addressField,
   conntrackState,
+  IPPROTO,
   type NftBaseChain,
   type NftChain,
+  type NftField,
   type NftRule,
   type NftSet,
   type NftSetId,
@@ -21,13 +23,10 @@ import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
 import { kindsSet } from "../rules/counts.ts";
 import { IS_FIRST } from "../rules/table.ts";
 import type { BorderPolicy } from "./desired.ts";
-import { type BorderLookups, ENDS, type Subject } from "./lookups.ts";
+import { type BorderLookups, CLEAR, ENDS, type Subject } from "./lookups.ts";
 
 /** The same in the gateway's namespace and in the host's. */
 export const BORDER_TABLE: NftTableId = { family: "inet", name: "agent_border" };
-
-/** Connections that each rule has allowed, by the rule's number. */
-export const PASSED: NftSetId = { name: "allowed", key: ["classid"] };
 
 /** What one namespace has to judge. */
 export interface BorderScene {
@@ -46,8 +45,8 @@ const FAMILIES: readonly IpFamily[] = [4, 6];
 const ACTIONS = ["deny", "count"] as const;
 const NFPROTO = { 4: 2, 6: 10 } as const;
 
-const { ctProtocol, ctState, metaPriority, nfproto } = packetField;
-const CLEAR = { set: metaPriority, to: 0 } as const;
+const { ctProtocol, ctState, l4proto, nfproto, thSport } = packetField;
+const WITH_PORTS = [IPPROTO.tcp, IPPROTO.udp];
 
 /** The addresses that are judged in one way. */
 export function subjectSet(
@@ -65,22 +64,16 @@ export function refusedSet(direction: BorderDirection, family: IpFamily): NftSet
 
 /** The whole table. */
 export function planBorderTable(scene: BorderScene, lookups: BorderLookups): NftTable {
-  const numbers = [...lookups.permits.keys()].map((number) => [number]);
   return {
     ...BORDER_TABLE,
     sets: [
-      { ...PASSED, counting: true, elements: numbers },
       ...BORDER_DIRECTIONS.flatMap((direction) => setsOf(scene, direction)),
       ...lookups.sets,
     ],
     chains: [
       ...scene.chains,
       ...BORDER_DIRECTIONS.flatMap((direction) => chainsOf(scene, direction)),
-      ...lookups.chains(scene.proxies),
-      {
-        name: "allowed",
-        rules: [[IS_FIRST, { fields: [metaPriority], in: PASSED.name }], [CLEAR, "accept"]],
-      },
+      ...BORDER_DIRECTIONS.flatMap((direction) => lookups.chains(direction, scene.proxies)),
     ],
   };
 }
@@ -117,19 +110,45 @@ function chainsOf(scene: BorderScene, direction: BorderDirection): readonly NftC
       ]];
     })
   );
-  const count = FAMILIES.map((family): NftRule => [IS_FIRST, {
-    fields: [inner[family], outer[family], ctProtocol, port],
-    countIn: refusedSet(direction, family).name,
-  }]);
+  const count = FAMILIES.flatMap((family): NftRule[] => {
+    const countBy = (last: NftField) => ({
+      fields: [inner[family], outer[family], ctProtocol, last],
+      countIn: refusedSet(direction, family).name,
+    });
+    return [
+      ...WITH_PORTS.map((is) => [IS_FIRST, { field: l4proto, is }, countBy(port)]),
+      [IS_FIRST, ...WITH_PORTS.map((isNot) => ({ field: ctProtocol, isNot })), countBy(thSport)],
+    ];
+  });
   return [
+    errorChain(direction),
     ...scene.hooks.map((hook) => ({ ...hook, name: `${direction}_${hook.name}`, rules })),
     ...ACTIONS.map((action): NftChain => ({
       name: `${direction}_${action}`,
       rules: [
         [{ jump: `find_${direction}` }],
+        [{ field: ctState, hasAnyOf: conntrackState.related }, { jump: `${direction}_errors` }],
         ...count,
         action === "deny" ? ["drop"] : [CLEAR, "accept"],
       ],
     })),
   ];
+}
+
+/** No rule with ports covers an ICMP error. Paths need those of routers, but a workload could carry data in its own. */
+function errorChain(direction: BorderDirection): NftChain {
+  return {
+    name: `${direction}_errors`,
+    rules: [
+      ...FAMILIES.map((
+        family,
+      ): NftRule => [{ field: nfproto, is: NFPROTO[family] }, {
+        fields: [addressField[family].saddr],
+        in: subjectSet(direction, "deny", family).name,
+      }, "return"]),
+      ...[IPPROTO.icmp, IPPROTO.icmpv6].map((
+        is,
+      ): NftRule => [{ field: l4proto, is }, CLEAR, "accept"]),
+    ],
+  };
 }

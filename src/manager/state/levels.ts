@@ -15,6 +15,7 @@ import type {
   TagCondition,
 } from "../../model/mod.ts";
 import {
+  directionOf,
   isForIpv6,
   Level,
   NETWORK_OPTIONS,
@@ -202,7 +203,12 @@ const COMMAND_FEATURES: {
     ...ROUTES,
     isIn: () => true,
   }],
-  "rules.change": [TAG, { level: Level.rules, what: "A rule", isIn: () => true }],
+  "rules.change": [TAG, { level: Level.rules, what: "A rule", isIn: () => true }, {
+    level: Level.services,
+    what: "A rule at the border",
+    isIn: ({ add, egress, ingress }) =>
+      (egress ?? ingress) !== undefined || add.some((rule) => directionOf(rule) !== null),
+  }],
   "service.set": SERVICE,
   "service.delete": SERVICE,
   "endpoint.drain": SERVICE,

@@ -105,6 +105,10 @@ export interface CommandValues {
     readonly added: readonly string[];
     readonly removed: readonly string[];
     readonly defaultAction: DefaultAction;
+    /** Absent: `allow`. */
+    readonly egress?: DefaultAction;
+    /** Absent: `allow`. */
+    readonly ingress?: DefaultAction;
   };
   /** With its address. */
   readonly "service.set": NetworkService;

@@ -60,8 +60,8 @@ export interface NetworkPiece extends Piece {
   readonly isFar: boolean;
   /** Whether it has routes, or is a pod network. */
   readonly isRouted: boolean;
-  /** Whether it has IPv6, multicast or rules. */
-  readonly isExtended: boolean;
+  /** The format level that its restricting options need; 0: it has none. */
+  readonly level: number;
 }
 
 /** Indexes for fast look-ups in one network. */

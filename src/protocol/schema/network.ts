@@ -71,6 +71,11 @@ const askedOptions = {
     spare.optional(),
     "Number of endpoints that each of its hosts keeps for workloads that start without a leader; 0 at first.",
   ],
+  egress: [
+    defaultAction.optional(),
+    "What happens to a connection to the outside that no rule allows; `allow` at first.",
+  ],
+  ingress: [defaultAction.optional(), "The same for a connection to a published port."],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -91,6 +96,11 @@ const shownOptions = {
     spare.optional(),
     "Number of spare endpoints that each of its hosts keeps. Absent: none.",
   ],
+  egress: [
+    defaultAction.optional(),
+    "What happens to a connection to the outside that no rule allows. Absent: `allow`.",
+  ],
+  ingress: [defaultAction.optional(), "The same for a connection to a published port."],
 } as const satisfies OptionFields;
 
 const changeable = {

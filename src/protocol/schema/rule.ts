@@ -1,7 +1,7 @@
 import * as z from "zod";
 import { IpAddress } from "../../base/mod.ts";
 import type { CountReport } from "../../model/mod.ts";
-import { MAX_RULES, RULE_ID } from "../mod.ts";
+import { isOutsideName, MAX_RULES, RULE_ID } from "../mod.ts";
 import { id, labels, lineOfText, listOf, recordOf, reference, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 import { takingBack } from "./write_back.ts";
@@ -9,9 +9,10 @@ import { takingBack } from "./write_back.ts";
 const ruleId = z.string().regex(RULE_ID, {
   error: "The id of a rule is 12 characters of a-z and 2-7",
 });
-const end = lineOfText(1, 260);
+const end = lineOfText(1, 262);
 const protocol = z.enum(["tcp", "udp", "icmp", "any"]);
 const defaultAction = z.enum(["allow", "count", "deny"]);
+const direction = z.enum(["egress", "ingress"]);
 const PORT_RANGE = { error: "A port is a whole number from 1 to 65535" };
 export const rulePort = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
 export const portRange = modelShape("PortRange", { first: rulePort, last: rulePort });
@@ -23,9 +24,24 @@ const ports = listOf(
 );
 
 const FROM =
-  "Who begins the connection: a workload's name or alias, `host:HOSTNAME`, a subnet, an address, or `any`.";
-const TO = "To whom, in the same way.";
+  "Who begins the connection: a workload's name or alias, `host:HOSTNAME`, a subnet, an address, or `any`. Beyond the border: `outside:` and an address, a prefix or `any`.";
+const TO =
+  "To whom, in the same way. `outside:` can also have a name of DNS, or `*.` and a domain.";
 const DEFAULT_ACTION = "What happens to a connection that no rule allows.";
+
+/** @param absent what it means if one of them is */
+function borderFields(absent: string) {
+  return {
+    egress: [
+      defaultAction.optional(),
+      `The same for connections to the outside. Absent: ${absent}.`,
+    ],
+    ingress: [
+      defaultAction.optional(),
+      `The same for connections to published ports. Absent: ${absent}.`,
+    ],
+  } as const;
+}
 
 /** What a person says of a rule. */
 export const ruleFields = {
@@ -79,6 +95,7 @@ export const ruleReplacement = shape({
   ],
   items: [ruleRequests.optional(), "The same, as `GET` names it."],
   defaultAction: [defaultAction.optional(), `${DEFAULT_ACTION} Absent: it does not change.`],
+  ...borderFields("it does not change"),
 });
 export type RuleReplacement = Omit<z.output<typeof ruleReplacement>, "rules" | "items"> & {
   readonly rules: readonly RuleRequest[];
@@ -92,6 +109,7 @@ export const ruleQuery = shape({ id: [ruleId, "That of the rule."] });
 
 export const rulesView = shape({
   defaultAction: [defaultAction, DEFAULT_ACTION],
+  ...borderFields("`allow`"),
   items: [z.array(ruleView), "All rules, ordered by id."],
 });
 export type RulesView = z.output<typeof rulesView>;
@@ -100,6 +118,7 @@ export const ruleChangeView = named(
   "RuleChange",
   shape({
     defaultAction: [defaultAction, DEFAULT_ACTION],
+    ...borderFields("`allow`"),
     items: [z.array(ruleView), "The rules of the request, in its order."],
     added: [z.array(ruleId), "Those that the network did not have."],
     removed: [z.array(ruleId), "The rules that it has no longer."],
@@ -115,7 +134,10 @@ const refusedView = named(
       "Who began them: the name of the workload that has the address, or had it last, or its service's alias; else `host:HOSTNAME`, or the address.",
     ],
     to: [z.string(), TO],
-    protocol: [z.string(), "`tcp`, `udp`, `icmp`, or the number of a different protocol."],
+    protocol: [
+      z.string(),
+      "`tcp`, `udp`, `icmp`, or the number of a different protocol. `dns`: the query for the name was refused.",
+    ],
     port: [wholeNumber.nullable(), "Of the destination; null: the protocol has none."],
     lastPort: [
       wholeNumber.optional(),
@@ -124,6 +146,10 @@ const refusedView = named(
     count: [wholeNumber, "First packets; one that is sent again counts again."],
     command: [z.string().nullable(), "Adds the rule that would allow them. Null: see `advice`."],
     advice: [z.string().nullable(), "Why no command is offered, for people; null: one is."],
+    direction: [
+      direction.optional(),
+      "Which way they crossed the border. Absent: they stayed inside.",
+    ],
     isOld: [
       z.literal(true).optional(),
       "Present if this leader saw the same count 15 minutes ago, or earlier.",
@@ -173,6 +199,8 @@ export const countReport: z.ZodType<CountReport> = modelShape("CountReport", {
         protocol: z.int().min(0).max(255),
         port: z.int().min(0).max(65535).nullable(),
         count: wholeNumber,
+        direction: direction.exactOptional(),
+        name: z.string().refine(isOutsideName, { error: "This is no name of DNS" }).exactOptional(),
       }),
       0,
       MAX_RULES.refusedKinds,

@@ -58,7 +58,8 @@ function ownDrop(
 ): TraceFinding {
   const { plan } = leg;
   const { hostname, sight } = station.side;
-  const refusal = station.place === "network" ? judgeRules(plan).refusal : null;
+  const isAtBorder = rule.table === `${OWN_TABLES}border` && rule.chain === "egress_deny";
+  const refusal = station.place === "network" || isAtBorder ? judgeRules(plan).refusal : null;
   if (refusal !== null) return refusal;
   const isAtHost = station.place === "host" && !station.isWrapped && sighting.hook === "input";
   if (isAtHost && plan.to.kind === "host" && leg.packet === "probe" && !isOpen(plan, station)) {

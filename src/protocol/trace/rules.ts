@@ -1,7 +1,8 @@
 /** What the rules of a network say about a probe. */
 import { addressBits } from "../../base/mod.ts";
-import type { RuleEnd, TraceStep } from "../../model/mod.ts";
+import type { ProjectedRules, RuleEnd, TraceStep } from "../../model/mod.ts";
 import {
+  egressOf,
   formatRule,
   formatRuleCommand,
   matcherOf,
@@ -23,9 +24,11 @@ export interface RulesVerdict {
 export function judgeRules(plan: TracePlan): RulesVerdict {
   const { world, network, from, to, service } = plan;
   const allowed = (text: string) => ({ step: ok(network, "rules", text), refusal: null });
-  if (to.kind === "outside") return allowed("they do not govern the way out");
-  const projected = world.rulesOf(network.id);
-  if (projected === undefined) return allowed(`${network.name} is open`);
+  const isOutside = to.kind === "outside";
+  const projected = isOutside ? egressRulesOf(plan) : world.rulesOf(network.id);
+  if (projected === undefined) {
+    return allowed(isOutside ? "they do not govern the way out" : `${network.name} is open`);
+  }
   if (to.kind === "virtual") return allowed("they judge the connection to the replica");
   const parties = [partyOf(from), partyOf(to)] as const;
   const port = service.protocol === "icmp" ? null : service.port;
@@ -38,6 +41,11 @@ export function judgeRules(plan: TracePlan): RulesVerdict {
     return allowed(`allowed by "${formatRule(spellRule(rule, world.hostnameOf))}"`);
   }
   const refusal = refusalOf(plan, fitting[0]?.id);
+  if (isOutside && projected.rules.some(({ to }) => to.kind === "outside" && to.name)) {
+    const text =
+      `none has the address ${to.address}; one for a name holds once ${from.label} has asked for it`;
+    return { step: { subject: "rules", state: "warn", text }, refusal };
+  }
   if (projected.defaultAction === "deny") {
     return { step: { ...refusal.step, state: "warn" }, refusal };
   }
@@ -45,10 +53,19 @@ export function judgeRules(plan: TracePlan): RulesVerdict {
   return { step: { subject: "rules", state: "warn", text }, refusal };
 }
 
+/** Undefined: the network allows all egress. */
+function egressRulesOf({ world, network }: TracePlan): ProjectedRules | undefined {
+  const defaultAction = egressOf([network]);
+  return defaultAction === "allow"
+    ? undefined
+    : { defaultAction, rules: world.borderRulesOf(network.id) };
+}
+
 function refusalOf(plan: TracePlan, distrusting: string | undefined): TraceFinding {
   const { world, network, from, to, service: { protocol, port } } = plan;
   const what = `${serviceWords(plan)} from ${from.label} to ${to.label}`;
-  const closed = `${network.name} is closed, and no rule allows ${what}.`;
+  const state = to.kind === "outside" ? "denies egress" : "is closed";
+  const closed = `${network.name} ${state}, and no rule allows ${what}.`;
   const finding = { cause: "rule", step: bad("rules", `none allows ${what}`) } as const;
   const listing = onManager(`agent rule ls ${network.name}`);
   if (distrusting !== undefined) {
@@ -68,6 +85,7 @@ function refusalOf(plan: TracePlan, distrusting: string | undefined): TraceFindi
 }
 
 function partyOf({ kind, address, endpoint }: ProbeEnd): RuleParty {
+  if (kind === "outside") return { address, names: [], isOutside: true };
   if (kind === "host") return { address, endpoint, names: [] };
   if (kind !== "workload" || endpoint === undefined) return { address, names: [] };
   return { address, endpoint, names: ruleNamesOf(endpoint) };
@@ -79,7 +97,8 @@ function ruleEndOf(party: ProbeEnd): RuleEnd | null {
   const label = party.asked ?? party.label;
   if (kind === "host" && endpoint !== undefined) return { kind: "host", nodeId: endpoint.nodeId };
   if (kind !== "workload") {
-    return { kind: "subnet", prefix: `${address}/${addressBits(address.family)}` };
+    const prefix = `${address}/${addressBits(address.family)}`;
+    return kind === "outside" ? { kind, prefix } : { kind: "subnet", prefix };
   }
   const { names } = partyOf(party);
   const name = names.includes(label) ? label : names[0];

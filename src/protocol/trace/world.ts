@@ -14,7 +14,15 @@ export type TraceEndpoint =
 export interface TraceNetwork extends
   Pick<
     ProjectedNetwork,
-    "id" | "name" | "subnet" | "subnet6" | "internal" | "routes" | "kubernetes" | "services"
+    | "id"
+    | "name"
+    | "subnet"
+    | "subnet6"
+    | "internal"
+    | "egress"
+    | "routes"
+    | "kubernetes"
+    | "services"
   > {
   /** All of them. */
   readonly endpoints: readonly TraceEndpoint[];
@@ -30,6 +38,8 @@ export interface TraceWorld {
   rulesOf(networkId: Id): ProjectedRules | undefined;
   /** Which endpoints of a network are not ready, and why. */
   readinessOn(networkId: Id): ReadinessOf;
+  /** At least those with an outside end, if the network judges its egress. */
+  borderRulesOf(networkId: Id): ProjectedRules["rules"];
   /** What people call a host. */
   hostnameOf(nodeId: Id): string;
   /** Undefined: no such host is known. */

@@ -10,7 +10,7 @@ function update(walk: Walk, { name }: Network, flags: string): Promise<string> {
   return walk.manage(`network update ${name} ${flags}`);
 }
 
-function ruleFlags({ from, to, port, nodes }: Rule): string {
+export function ruleFlags({ from, to, port, nodes }: Rule): string {
   return words(
     `--from ${from} --to ${to}`,
     port && `--port ${port}`,

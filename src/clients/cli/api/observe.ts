@@ -1,5 +1,6 @@
 import type { Observation } from "../../../health/mod.ts";
 import type { HostStatus } from "../../../model/mod.ts";
+import { restrictionsOf } from "../../../protocol/mod.ts";
 import { RefusedError } from "../errors.ts";
 import { AgentClient } from "./client.ts";
 
@@ -30,7 +31,7 @@ export async function observe(agent: AgentClient): Promise<Observation> {
 export async function observeWithCounts(agent: AgentClient): Promise<Observation> {
   const seen = await observe(agent);
   const closed = (seen.networks ?? [])
-    .filter(({ defaultAction }) => defaultAction === "deny")
+    .filter((network) => restrictionsOf(network).includes("deny"))
     .sort((one, other) => one.name < other.name ? -1 : 1)
     .slice(0, MAX_COUNTED_NETWORKS);
   const counting = Promise.all(closed.map(({ id }) => agent.ruleCounts(id)));

@@ -29,6 +29,8 @@ const UNSET: ReadonlyMap<string, string> = new Map([
   ["relay", "default"],
   ["hasPods", "no"],
   ["defaultAction", "allow"],
+  ["egress", "allow"],
+  ["ingress", "allow"],
   ["siteMtuBytes", "default"],
   ["workAlone", "on"],
 ]);

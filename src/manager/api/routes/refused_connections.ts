@@ -7,9 +7,11 @@ import {
   formatRuleEnd,
   linkLocalOf,
   matcherOf,
+  type RuleMatcher,
   type RuleParty,
   spellRule,
   trustsEnds,
+  UNKNOWN_ADDRESS,
 } from "../../../protocol/mod.ts";
 import type { RefusedView, RuleCountsView } from "../../../protocol/schema/mod.ts";
 import type { View } from "../control.ts";
@@ -53,9 +55,14 @@ export function viewOfCounts(
   const tries: Try[] = [];
   let { refusedCount } = counts;
   for (const kind of counts.refused.slice(0, MAX_KINDS.compared)) {
-    const [from, to] = [partyOf(kind.source), partyOf(kind.destination)];
+    const from = kind.direction === "ingress" ? outsider(kind.source) : partyOf(kind.source);
+    const to = kind.direction === "egress"
+      ? outsider(kind.destination, kind.name)
+      : partyOf(kind.destination);
     const service = { protocol: PROTOCOLS.get(kind.protocol), port: kind.port };
-    const fitting = rules.filter(({ fits }) => fits(service, from, to)).map(({ rule }) => rule);
+    const fitting = rules.filter(({ rule, fits }) =>
+      fits(isQuery(kind) ? anyServiceOf(rule) : service, from, to)
+    ).map(({ rule }) => rule);
     const trusts = (rule: Rule) =>
       trustsEnds(rule, [from, to], (nodeId) => subjects.isTrusted(rule, nodeId));
     if (fitting.some(trusts)) refusedCount -= kind.count;
@@ -82,6 +89,28 @@ export function viewOfCounts(
   };
 }
 
+/** A rule would name it as the workload does, because the addresses of a name change. */
+function outsider(text: string, name?: string): Party {
+  const address = IpAddress.parse(text);
+  const prefix = `${address}/${addressBits(address.family)}`;
+  const which = name !== undefined ? { name } : text === UNKNOWN_ADDRESS ? {} : { prefix };
+  return {
+    address,
+    isOutside: true,
+    names: name === undefined ? [] : [name],
+    end: { kind: "outside", ...which },
+  };
+}
+
+/** Whether a DNS query was refused, so that no connection has shown its port. */
+function isQuery({ name, destination }: Try["kind"]): boolean {
+  return name !== undefined && destination === UNKNOWN_ADDRESS;
+}
+
+function anyServiceOf({ protocol, ports }: Rule): Parameters<RuleMatcher>[0] {
+  return { protocol, port: ports[0]?.first ?? null };
+}
+
 /**
  * Datagrams of one pair to several of the ports that clients choose. They answer a question to a group, which conntrack
  * cannot pair them with. The next question comes from a different port.
@@ -89,7 +118,7 @@ export function viewOfCounts(
 function answersAmong(tries: readonly Try[]): ReadonlySet<Try> {
   const high = tries.filter(({ kind, distrusting }) =>
     PROTOCOLS.get(kind.protocol) === "udp" && (kind.port ?? 0) >= CLIENT_PORTS.first &&
-    distrusting === undefined
+    distrusting === undefined && kind.direction === undefined
   );
   const pairs = Map.groupBy(
     high,
@@ -119,10 +148,11 @@ function lineOf(
   return {
     from: labelOf(from),
     to: labelOf(to),
-    protocol: PROTOCOLS.get(protocol) ?? `${protocol}`,
+    protocol: isQuery(one.kind) ? "dns" : PROTOCOLS.get(protocol) ?? `${protocol}`,
     port: ports?.first ?? null,
     ...(range !== null && { lastPort: range.last }),
     ...remedy,
+    ...(one.kind.direction && { direction: one.kind.direction }),
   };
 }
 
@@ -142,7 +172,12 @@ function remedyOf(
     return advise(`No workload with a name has ${address}, and a rule needs the name`);
   }
   if (kind.port === 0) return advise("No rule can name the port 0");
-  const protocol = PROTOCOLS.get(kind.protocol);
+  if (kind.direction === "ingress" && kind.source === UNKNOWN_ADDRESS) {
+    return advise(
+      "Its host or a proxy there has hidden the client's address, so only outside:any allows it",
+    );
+  }
+  const protocol = isQuery(kind) ? "any" : PROTOCOLS.get(kind.protocol);
   if (protocol === undefined) {
     return advise("Only a rule for every protocol and port allows this protocol");
   }
@@ -172,6 +207,10 @@ function partyFinder(
     const endpoint = byAddress.get(`${own}`);
     if (endpoint?.isHost === true) {
       return { address, endpoint, names: [], end: { kind: "host", nodeId: endpoint.nodeId } };
+    }
+    const service = state.services(network.id).find(({ ip }) => ip === text)?.name;
+    if (service !== undefined) {
+      return { address, names: [service], end: { kind: "name", name: service } };
     }
     const former = subnet.contains(own) ? state.formerNameAt(network.id, `${own}`) : undefined;
     const names = endpoint === undefined ? former === undefined ? [] : [former] : namesOf(endpoint);

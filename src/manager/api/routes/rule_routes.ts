@@ -1,7 +1,7 @@
 import { type Id, present } from "../../../base/mod.ts";
 import type { CommandBodies, RuleEnd, RuleTerms } from "../../../model/mod.ts";
 import { ApiProblem, MAX_RULES_BODY_BYTES, type Route } from "../../../protocol/http/mod.ts";
-import { type NamedEnd, parseRuleEnd } from "../../../protocol/mod.ts";
+import { borderActionsOf, type NamedEnd, parseRuleEnd } from "../../../protocol/mod.ts";
 import type { RuleChangeView, RuleReplacement, RuleRequest } from "../../../protocol/schema/mod.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import {
@@ -43,7 +43,8 @@ const addRules = clusterRoute({
   ...CHANGE,
   method: "POST",
   operationId: "addRules",
-  summary: "Allow connections within a network; it is no error if a rule exists",
+  summary:
+    "Allow connections within a network, or across its border; it is no error if a rule exists",
   body: ruleAddition,
   handle: async (call) => ({ body: await change(call, {}) }),
 });
@@ -55,14 +56,14 @@ const replaceRules = clusterRoute({
   summary: "Replace all rules of a network, and its default, in one step",
   body: ruleReplacement,
   handle: async (call) => {
-    const { items, rules = items, defaultAction } = call.body;
+    const { items, rules = items, ...actions } = call.body;
     if (rules === undefined || (items !== undefined && rules !== items)) {
       const detail = rules === undefined
         ? '"rules" is missing'
         : 'Give only one of "rules" and "items"';
       throw new ApiProblem("invalid-value", detail, { field: "/rules" });
     }
-    const asked = { ...call, body: { rules, defaultAction } };
+    const asked = { ...call, body: { rules, ...actions } };
     return { body: await change(asked, { removesOthers: true }, items && "/items") };
   },
 });
@@ -87,7 +88,7 @@ const listRules = clusterRoute({
     const subjects = new RuleSubjects(view.state, network.id, rules);
     const items = rules.map((rule) => subjects.viewOf(rule));
     return {
-      body: { defaultAction: network.defaultAction ?? "allow", items },
+      body: { defaultAction: network.defaultAction ?? "allow", ...borderActionsOf(network), items },
       revision: view.state.tagOf(network, "rules"),
     };
   },
@@ -167,6 +168,7 @@ async function change(
     ...others,
     ...found.tagAsked(),
     ...(defaultAction && { defaultAction }),
+    ...borderActionsOf(call.body),
   };
   const fieldOf: FieldNames = (field) =>
     field === "/networkId" ? null : field.replace(/^\/add/, list).replace(/\/trusted.*/, "/nodes");

@@ -1,6 +1,15 @@
 import { Cidr, closestTo, type Id, IpAddress } from "../../../base/mod.ts";
-import type { Endpoint, Network, Rule, RuleEnd, RuleTerms } from "../../../model/mod.ts";
+import type {
+  BorderDirection,
+  Endpoint,
+  Network,
+  OutsideEnd,
+  Rule,
+  RuleEnd,
+  RuleTerms,
+} from "../../../model/mod.ts";
 import {
+  directionOf,
   formatRuleEnd,
   formatRulePorts,
   ipv6AddressOf,
@@ -77,7 +86,9 @@ export class RuleSubjects {
     const end: RuleEnd = rule[side];
     const network = this.#network?.name;
     if (network === undefined || end.kind === "any") return null;
-    if (end.kind === "outside") return null;
+    if (end.kind === "outside") {
+      return this.#outsideWarning(end, side === "to" ? "egress" : "ingress");
+    }
     if (end.kind === "subnet") return this.#subnetWarning(end.prefix, side, rule.protocol);
     if (end.kind === "host") {
       if (this.#attachedHosts.has(end.nodeId)) return null;
@@ -92,6 +103,19 @@ export class RuleSubjects {
     return `No workload that is called ${end.name} is on a host that the rule trusts.`;
   }
 
+  #outsideWarning({ prefix }: OutsideEnd, direction: BorderDirection): string | null {
+    const { name, internal } = this.#network ?? {};
+    if (internal && direction === "egress") {
+      return `${name} is internal, so no rule gives it a way out.`;
+    }
+    const range = prefix === undefined ? null : Cidr.parse(prefix);
+    const isInside = range !== null &&
+      this.#prefixes.some((one) => one.overlaps(range) && one.prefixLength <= range.prefixLength);
+    return isInside
+      ? `${prefix} is in ${name} or behind one of its routes: leave out outside:.`
+      : null;
+  }
+
   #subnetWarning(text: string, side: "from" | "to", protocol: Rule["protocol"]): string | null {
     const prefix = Cidr.parse(text);
     const network = this.#network?.name;
@@ -100,7 +124,7 @@ export class RuleSubjects {
     }
     if (side === "from" || !GROUPS.some((one) => one.overlaps(prefix))) {
       return `${text} is neither in ${network} nor behind one of its routes. ` +
-        "Rules do not govern the way out, or published ports.";
+        `For the way out, or for clients of published ports, write outside:${text}.`;
     }
     if (this.#network?.multicast === undefined) {
       return `${network} carries no multicast: agent network update ${network} --multicast`;
@@ -110,6 +134,8 @@ export class RuleSubjects {
 
   /** Clients try IPv6 first, and many wait for their whole timeout before they try IPv4. */
   #familyWarning(rule: Rule): string | null {
+    // At the border, a part of the subnet stands for its workloads in both families.
+    if (directionOf(rule) !== null) return null;
     const [from, to] = [this.#inIpv6(rule.from), this.#inIpv6(rule.to)];
     if (from === null || to === null || (from === rule.from && to === rule.to)) return null;
     if (this.#ruleKeys.has(keyOf({ ...rule, from, to }))) return null;
@@ -137,6 +163,7 @@ export class RuleSubjects {
 
   #guess(name: string): string {
     if (this.#state.nodeByName(name) !== undefined) return ` The host itself is host:${name}.`;
+    if (name === "outside") return " For all that lies beyond the border, write outside:any.";
     if (EVERYBODY.includes(name)) return " For every address, write any.";
     // In DNS, the network's name follows that of the workload.
     const [short = name] = `${name}.`.split(`.${this.#network?.name}.`);

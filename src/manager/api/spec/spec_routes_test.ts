@@ -43,6 +43,8 @@ const specs = fc.record({
   allowedNodes: mostly("any", { ids: ["host2"], labels: {} }),
   unguardedNodes: fc.subarray(["host1", "host2"]),
   defaultAction: fc.constantFrom("allow", "count", "deny"),
+  egress: fc.constantFrom("allow", "count", "deny"),
+  ingress: fc.constantFrom("allow", "count", "deny"),
   rules: some(
     [{ from: "any", to: "web", protocol: "tcp", ports: [80, "90-99"] }],
     [{ from: "host:host2", to: "db", protocol: "icmp" }],

@@ -9,7 +9,7 @@ import type {
   TraceSight,
   TraceTask,
 } from "../../../model/mod.ts";
-import { hasTakenOver, Level, readinessIn } from "../../../protocol/mod.ts";
+import { borderActionsOf, hasTakenOver, Level, readinessIn } from "../../../protocol/mod.ts";
 import {
   conductTrace,
   noSight,
@@ -61,6 +61,7 @@ function worldOf(ports: LeaderTracePorts): TraceWorld {
     networks: [...state.networks.values()].map((network) => networkOf(ports, network)),
     onlyNodeId: null,
     rulesOf: (networkId) => rulesOf(state, networkId),
+    borderRulesOf: (networkId) => trustedRules(state, networkId),
     readinessOn: (networkId) => readinessIn({ absent: absentOn(networkId) }),
     hostnameOf: (nodeId) => hostnameOf(state, nodeId),
     nodeIdOf: (name) =>
@@ -81,6 +82,7 @@ function networkOf(
     name,
     subnet,
     internal,
+    ...borderActionsOf(network),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(kubernetes !== undefined && { kubernetes }),
     endpoints: state.endpointsOf(id),
@@ -97,11 +99,14 @@ function networkOf(
 function rulesOf(state: ClusterState, networkId: Id): ProjectedRules | undefined {
   const { defaultAction = "allow" } = state.networks.get(networkId) ?? {};
   if (defaultAction === "allow") return undefined;
+  return { defaultAction, rules: trustedRules(state, networkId) };
+}
+
+function trustedRules(state: ClusterState, networkId: Id): ProjectedRules["rules"] {
   const hosts = state.nodesOfNetwork(networkId).flatMap((id) => state.nodes.get(id) ?? []);
-  const rules = state.rules(networkId).map(({ trusted, ...rule }) =>
+  return state.rules(networkId).map(({ trusted, ...rule }) =>
     trusted === undefined
       ? rule
       : { ...rule, nodeIds: hosts.filter((node) => isAllowed(trusted, node)).map(({ id }) => id) }
   );
-  return { defaultAction, rules };
 }

@@ -1,5 +1,6 @@
 import { type Clock, type Id, newId, type Random } from "../../../base/mod.ts";
 import type { NetworkCounts, RefusedConnections, RuleCounts } from "../../../model/mod.ts";
+import { restrictionsOf } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { type HostQuestions, patienceForAll } from "./host_questions.ts";
 
@@ -48,7 +49,7 @@ export class RuleCounter {
     const known = this.#newest.get(networkId);
     if (known !== undefined) return known;
     const state = this.#options.state();
-    const isOpen = state.networks.get(networkId)?.defaultAction === undefined;
+    const isOpen = restrictionsOf(state.networks.get(networkId) ?? {}).length === 0;
     const hosts = isOpen ? [] : state.nodesOfNetwork(networkId);
     const counts = this.#ask(networkId, hosts);
     this.#newest.set(networkId, counts);
@@ -141,8 +142,10 @@ class Tally {
   }
 }
 
-function keyOf({ source, destination, protocol, port }: RefusedConnections): string {
-  return `${source} ${destination} ${protocol} ${port}`;
+function keyOf(
+  { source, destination, protocol, port, direction, name }: RefusedConnections,
+): string {
+  return `${source} ${destination} ${protocol} ${port} ${direction} ${name}`;
 }
 
 function plus(one: number, other: number): number {

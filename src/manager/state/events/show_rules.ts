@@ -1,6 +1,6 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies } from "../../../model/mod.ts";
-import { formatRule, spellRule } from "../../../protocol/mod.ts";
+import { borderActionsOf, formatRule, spellRule } from "../../../protocol/mod.ts";
 import { identified } from "../rules/rules.ts";
 import type { Tables } from "../tables.ts";
 
@@ -15,5 +15,10 @@ export function showRules(tables: Tables, body: CommandBodies["rules.change"]) {
   const hostnameOf = (nodeId: Id) => tables.nodes.get(nodeId)?.facts.hostname ?? nodeId;
   const rules = tables.rules.of(id).filter((rule) => named?.has(rule.id) ?? true)
     .map((rule) => [`rules.${rule.id}`, formatRule(spellRule(rule, hostnameOf))]);
-  return { kind: "network", id, name, fields: { defaultAction, ...Object.fromEntries(rules) } };
+  return {
+    kind: "network",
+    id,
+    name,
+    fields: { defaultAction, ...borderActionsOf(network), ...Object.fromEntries(rules) },
+  };
 }

@@ -13,7 +13,14 @@ import { subnet6 } from "./subnet.ts";
 /** The check of each option, in a new network and in a snapshot. */
 export const optionChecks: {
   readonly [Name in keyof NetworkOptions]-?: Check<NonNullable<NetworkOptions[Name]>>;
-} = { subnet6, multicast, defaultAction, spare: integer(0, MAX_SPARES) };
+} = {
+  subnet6,
+  multicast,
+  defaultAction,
+  spare: integer(0, MAX_SPARES),
+  egress: defaultAction,
+  ingress: defaultAction,
+};
 
 /** The same in a change. */
 export const optionChangeChecks = { ...optionChecks, multicast: nullable(multicast) };

@@ -6,7 +6,7 @@ import type {
   Projection,
   SpareHost,
 } from "../../../model/mod.ts";
-import { projectedOptionsOf, siteOf } from "../../../protocol/mod.ts";
+import { Level, projectedOptionsOf, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import { enforces, RESTRICTING_OPTIONS } from "../levels.ts";
 import { keepsPlaces, projectKept } from "../networks/kept_places.ts";
@@ -24,7 +24,7 @@ import {
   usableBootKey,
 } from "./project_keys.ts";
 import { projectRoutes } from "./project_routes.ts";
-import { projectRules } from "./project_rules.ts";
+import { projectBorder, projectRules } from "./project_rules.ts";
 import { projectServices } from "./project_services.ts";
 import { projectSigners } from "./project_signers.ts";
 import { projectSites, projectTransit } from "./project_sites.ts";
@@ -67,8 +67,9 @@ export function project(
     ? ids
     : [...ids, tables.transit.id].sort();
   const networks = ids.map((networkId) => projectNetwork(tables, networkId));
-  const extended = networks.filter(({ isExtended }) => isExtended);
-  const basic = networks.filter(({ isExtended }) => !isExtended);
+  const levelled = networks.filter(({ level }) => level > Level.rules);
+  const extended = networks.filter(({ level }) => level === Level.rules);
+  const basic = networks.filter(({ level }) => level < Level.rules);
   const near = basic.filter(({ isFar, isRouted }) => !isFar && !isRouted);
   const far = basic.filter(({ isFar, isRouted }) => isFar && !isRouted);
   const routed = basic.filter(({ isRouted }) => isRouted);
@@ -102,6 +103,7 @@ export function project(
     ...(far.length > 0 && { farNetworks: namePieces(far) }),
     ...(routed.length > 0 && { routedNetworks: namePieces(routed) }),
     ...(extended.length > 0 && { extendedNetworks: namePieces(extended) }),
+    ...(levelled.length > 0 && { levelledNetworks: namePieces(levelled) }),
     ...projectPublished(tables.nodeIndex(nodeId).endpoints.ordered()),
     ingress: namePieces([ingress.ports]),
     ...(ingress.ports6.length > 0 && { ingress6: namePieces(ingress.ports6) }),
@@ -172,6 +174,8 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const routes = projectRoutes(tables, networkId);
   const services = projectServices(tables, networkId);
   const rules = projectRules(tables, network, nodes);
+  const border = projectBorder(tables, network, nodes);
+  const level = Math.max(0, ...RESTRICTING_OPTIONS.map((one) => one.isIn(network) ? one.level : 0));
   const spareHosts = hasSpares(tables, id) ? projectSpareHosts(tables, nodes) : null;
   const signers = projectSigners(tables, index, nodes);
   const seen = {
@@ -192,6 +196,8 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     ...(kubernetes !== undefined && { kubernetes }),
     ...projectedOptionsOf(network),
     ...(rules !== null && { rules: rules.value }),
+    ...(border !== null && { border: border.value }),
+    ...(level > Level.rules && { level }),
     ...(spareHosts !== null && { spareHosts: namePieces(spareHosts) }),
     ...(signers.length > 0 && { signers: namePieces(signers) }),
   };
@@ -202,11 +208,11 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
     ...spareHosts ?? [],
     ...signers,
     ...rules?.pieces ?? [],
+    ...border?.pieces ?? [],
     ...encryption?.pieces ?? [],
   ]);
   const isRouted = routes.length > 0 || kubernetes !== undefined;
-  const isExtended = RESTRICTING_OPTIONS.some((one) => one.isIn(network));
-  return { ...piece, isFar: areInSeveralSites(nodes), isRouted, isExtended };
+  return { ...piece, isFar: areInSeveralSites(nodes), isRouted, level };
 }
 
 function projectSpareHosts(tables: Tables, nodes: readonly Node[]): readonly Piece[] {

@@ -1,6 +1,6 @@
 import { cutList, namePieces, type Piece } from "../../../base/mod.ts";
 import type { Network, Node, Rule, TrustedHosts } from "../../../model/mod.ts";
-import type { SentRule } from "../../../protocol/mod.ts";
+import { directionOf, hasBorder, type SentRule } from "../../../protocol/mod.ts";
 import { isAllowed } from "../networks/allowed.ts";
 import { shortDigest } from "../rules/rules.ts";
 import type { Tables } from "../tables.ts";
@@ -12,21 +12,33 @@ interface CutRules {
 }
 
 /** A list of rules never changes. So an endpoint that comes or goes does not make its pieces again. */
-const cut = new WeakMap<readonly Rule[], CutRules>();
+const cut = {
+  inside: new WeakMap<readonly Rule[], CutRules>(),
+  border: new WeakMap<readonly Rule[], CutRules>(),
+};
 
 /** The rules of a network as its members, the `hosts`, see them; null: it is open. */
 export function projectRules(tables: Tables, network: Network, hosts: readonly Node[]) {
   const { id, defaultAction = "allow" } = network;
   if (defaultAction === "allow") return null;
-  const rules = tables.rules.of(id);
-  const made = cut.get(rules) ?? cutRules(rules);
-  cut.set(rules, made);
+  const { value, pieces } = projectSide("inside", tables.rules.of(id), hosts);
+  return { value: { defaultAction, ...value }, pieces };
+}
+
+/** Those with an outside end; null: it allows all egress and ingress. Hosts that know no borders never get such an end. */
+export function projectBorder(tables: Tables, network: Network, hosts: readonly Node[]) {
+  return hasBorder(network) ? projectSide("border", tables.rules.of(network.id), hosts) : null;
+}
+
+function projectSide(side: keyof typeof cut, rules: readonly Rule[], hosts: readonly Node[]) {
+  const made = cut[side].get(rules) ??
+    cutRules(rules.filter((rule) => (directionOf(rule) === null) === (side === "inside")));
+  cut[side].set(rules, made);
   const trusted = [...made.trusts].map(([name, trust]) => [
     name,
     hosts.filter((node) => isAllowed(trust, node)).map(({ id }) => id).sort(),
   ]);
   const value = {
-    defaultAction,
     rules: namePieces(made.pieces),
     ...(trusted.length > 0 && { trusts: Object.fromEntries(trusted) }),
   };

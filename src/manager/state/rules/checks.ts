@@ -32,7 +32,7 @@ const ENDS: { readonly [Kind in RuleEnd["kind"]]: Check<RuleEnd> } = {
   subnet: object({ kind: oneOf("subnet"), prefix }, {}),
   outside: object({ kind: oneOf("outside") }, { prefix, name: namePattern }),
 };
-const endKind = oneOf("any", "name", "host", "subnet");
+const endKind = oneOf("any", "name", "host", "subnet", "outside");
 
 const end: Check<RuleEnd> = (value, at) =>
   ENDS[endKind(isObject(value) ? value.kind : undefined, `${at}/kind`)](value, at);
@@ -85,14 +85,35 @@ export const terms: Check<RuleTerms> = (value, at) => {
     from.kind === "subnet" && to.kind === "subnet" &&
     Cidr.parse(from.prefix).family !== Cidr.parse(to.prefix).family
   ) rejectValue(`${at}/to`, "No connection leads from IPv4 to IPv6, or back");
+  requireOneCrossing(rule, at);
   return rule;
 };
+
+function requireOneCrossing({ from, to }: RuleTerms, at: string): void {
+  if (from.kind !== "outside" && to.kind !== "outside") return;
+  if (from.kind === to.kind) rejectValue(`${at}/to`, "Only one end of a rule can be outside");
+  if (from.kind === "host" || to.kind === "host") {
+    rejectValue(
+      `${at}/${from.kind === "host" ? "from" : "to"}`,
+      "The border of a network does not govern a host: name a workload, or any",
+    );
+  }
+  if (from.kind === "outside" && from.name !== undefined) {
+    rejectValue(
+      `${at}/from`,
+      "A client has no name that a rule could check: write its address or prefix, such as outside:203.0.113.0/24",
+    );
+  }
+  if (to.kind === "outside" && to.name !== undefined && to.prefix !== undefined) {
+    rejectValue(`${at}/to`, "An end has a name or a prefix, and not both");
+  }
+}
 
 const change = object({
   networkId: id,
   add: array(terms, 0, MAX_RULES.network),
   remove: array(ruleId, 0, MAX_RULES.network),
-}, { removesOthers: flag, defaultAction });
+}, { removesOthers: flag, defaultAction, egress: defaultAction, ingress: defaultAction });
 
 /** The body of `rules.change`. */
 export const ruleChange: Check<CommandBodies["rules.change"]> = (value, at) => {

@@ -7,7 +7,13 @@ import {
   sha256,
 } from "../../../base/mod.ts";
 import type { CommandBodies, Network, Rule, RuleTerms } from "../../../model/mod.ts";
-import { MAX_RULES } from "../../../protocol/mod.ts";
+import {
+  borderActionsOf,
+  MAX_RULES,
+  optionChangesOf,
+  optionsOf,
+  restrictionsOf,
+} from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { updateNetwork } from "../networks/networks.ts";
 import type { CommandValues } from "../outcome.ts";
@@ -35,6 +41,7 @@ export const changeRules: Decide<"rules.change"> = (tables, body) => {
 /** Checks a change, and says what it would do. @throws {Rejected} */
 export function planRules(tables: Tables, body: Change) {
   const { networkId, defaultAction } = body;
+  const actions = optionChangesOf(body);
   const network = tables.networks.get(networkId);
   if (network === undefined) {
     reject("not-found", `There is no network ${networkId}`, { field: "/networkId" });
@@ -60,11 +67,12 @@ export function planRules(tables: Tables, body: Change) {
     added: [...after].filter((id) => !before.has(id)),
     removed: [...before.keys()].filter((id) => !after.has(id)),
     defaultAction: defaultAction ?? network.defaultAction ?? "allow",
+    ...borderActionsOf(optionsOf({ ...network, ...actions })),
   };
   if (value.added.length > 0) requireRoom(tables, network, rules);
-  const update = defaultAction === undefined
+  const update = Object.keys(actions).length === 0
     ? { value: network }
-    : updateNetwork(tables, { id: networkId, defaultAction });
+    : updateNetwork(tables, { id: networkId, ...actions });
   return { rules, value, update };
 }
 
@@ -102,7 +110,7 @@ export function nodesTrustingLabels(tables: Tables, nodeId: Id): Id[] {
 
 /** The nodes that get the rules of a network. Those of an open one are only kept. */
 function enforcersOf(tables: Tables, networkId: Id): Id[] {
-  const isOpen = (tables.networks.get(networkId)?.defaultAction ?? "allow") === "allow";
+  const isOpen = restrictionsOf(tables.networks.get(networkId) ?? {}).length === 0;
   return isOpen ? [] : [...tables.networkIndex(networkId).nodes.keys()];
 }
 

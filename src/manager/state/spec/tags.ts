@@ -19,7 +19,10 @@ import type { Tables } from "../tables.ts";
 export type TaggedPart = "rules" | "routes" | "services" | "spec";
 
 const CONTENTS: Readonly<Record<TaggedPart, (tables: Tables, network: Network) => object>> = {
-  rules: ({ rules }, { id, defaultAction }) => [defaultAction, rules.of(id).map((rule) => rule.id)],
+  rules: (
+    { rules },
+    { id, defaultAction, egress, ingress },
+  ) => [defaultAction, egress, ingress, rules.of(id).map((rule) => rule.id)],
   routes: ({ routes }, { id }) => routes.ofNetwork(id).filter(({ isPods }) => !isPods),
   services: ({ services }, { id }) => Object.fromEntries(services.of(id)),
   spec: (

@@ -36,6 +36,7 @@ export function worldOf(more: Partial<TraceWorld> & { rules?: ProjectedRules } =
     networks: [SHOP],
     onlyNodeId: null,
     rulesOf: () => more.rules,
+    borderRulesOf: () => [],
     readinessOn: () => () => undefined,
     hostnameOf: (nodeId) => nodeId,
     nodeIdOf: (name) => /^host\d$/.test(name) ? name : undefined,

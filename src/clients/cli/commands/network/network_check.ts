@@ -40,9 +40,12 @@ export const check = command("check", {
 /** The result of a check as text. */
 async function describe(agent: AgentClient, finished: NetworkCheckView): Promise<string> {
   const nodes = await agent.nodes();
-  const { id, name, defaultAction } = await agent.network(finished.networkId);
+  const checked = await agent.network(finished.networkId);
+  const { id, name, defaultAction } = checked;
   // The frames of a check need no rule.
-  const refusals = defaultAction === "deny" ? refusalNotices(name, await agent.ruleCounts(id)) : [];
+  const refusals = defaultAction === "deny"
+    ? refusalNotices(checked, await agent.ruleCounts(id))
+    : [];
   return formatCheck(finished, namesOf([], nodes)) + formatUnguardedOn(name, nodes) +
     await describeErrors(agent, finished, nodes) + formatNotices(refusals);
 }

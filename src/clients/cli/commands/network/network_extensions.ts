@@ -1,4 +1,8 @@
-import { MAX_SPARES, MULTICAST_PACKETS_PER_SECOND } from "../../../../protocol/mod.ts";
+import {
+  borderActionsOf,
+  MAX_SPARES,
+  MULTICAST_PACKETS_PER_SECOND,
+} from "../../../../protocol/mod.ts";
 import type { NetworkRequest } from "../../../../protocol/schema/mod.ts";
 import { flag, option, type Results } from "../../command.ts";
 import { choice, integer, text } from "../../options.ts";
@@ -22,6 +26,16 @@ export const extensionOptions = {
     choice("ACTION", ["allow", "count", "deny"]),
     "What happens to a connection that no rule allows: allow (as at first), count or deny.",
   ),
+  egress: option(
+    "--egress",
+    choice("ACTION", ["allow", "count", "deny"]),
+    "The same for a connection from a workload to the outside.",
+  ),
+  ingress: option(
+    "--ingress",
+    choice("ACTION", ["allow", "count", "deny"]),
+    "The same for a connection from the outside to a published port.",
+  ),
   spare: option(
     "--spare",
     integer("N", 0, MAX_SPARES),
@@ -31,15 +45,19 @@ export const extensionOptions = {
 
 /** Only what the options name: an older leader refuses these fields. */
 export function extensionsOf(
-  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare }: Results<
+  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare, ...border }: Results<
     typeof extensionOptions
   >,
-): Pick<NetworkRequest, "ipv6" | "subnet6" | "multicast" | "defaultAction" | "spare"> {
+): Pick<
+  NetworkRequest,
+  "ipv6" | "subnet6" | "multicast" | "defaultAction" | "spare" | "egress" | "ingress"
+> {
   return {
     ...(ipv6 && { ipv6 }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...((multicast || packetsPerSecond !== undefined) && { multicast: { packetsPerSecond } }),
     ...(defaultAction !== undefined && { defaultAction }),
+    ...borderActionsOf(border),
     ...(spare !== undefined && { spare }),
   };
 }

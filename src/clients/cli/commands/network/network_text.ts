@@ -37,6 +37,8 @@ export function formatNetwork(network: NetworkView, names: Names): string {
       ] as const,
     ]),
     ...(defaultAction === undefined ? [] : [["Default action", defaultAction] as const]),
+    ...(network.egress === undefined ? [] : [["Egress", network.egress] as const]),
+    ...(network.ingress === undefined ? [] : [["Ingress", network.ingress] as const]),
     ...(network.spare === undefined
       ? []
       : [["Spare endpoints", `${network.spare} on each host`] as const]),

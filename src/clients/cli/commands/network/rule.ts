@@ -1,8 +1,7 @@
 import { messageOf } from "../../../../base/mod.ts";
 import { listed } from "../../../../health/mod.ts";
-import type { DefaultAction } from "../../../../model/mod.ts";
-import { formatRule } from "../../../../protocol/mod.ts";
-import type { RuleChangeView, RuleRequest, RuleView } from "../../../../protocol/schema/mod.ts";
+import { formatRule, OUTSIDE } from "../../../../protocol/mod.ts";
+import type { RuleRequest, RulesView, RuleView } from "../../../../protocol/schema/mod.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import {
   argument,
@@ -36,9 +35,9 @@ const terms = {
   from: option(
     "--from",
     ruleEnd,
-    "Who begins the connection: a workload's name or alias, host:HOSTNAME, a subnet, or any.",
+    "Who begins the connection: a workload's name or alias, host:HOSTNAME, a subnet, or any. Beyond the border: outside:PREFIX or outside:any.",
   ),
-  to: option("--to", ruleEnd, "To whom, in the same way."),
+  to: option("--to", ruleEnd, "To whom, in the same way, or outside:NAME, or outside:*.DOMAIN."),
   ports: repeatedOption("--port", rulePorts, "5432, 8000-8100 or 53/udp. By default all."),
   protocol: option(
     "--protocol",
@@ -54,14 +53,16 @@ const terms = {
 };
 
 const add = command("add", {
-  brief: "Allow connections within a network.",
+  brief: "Allow connections within a network, or across its border.",
   description:
     "Allows connections, and their answers. A rule follows names as workloads come, go and move. It takes effect " +
-    "when the network's default is deny. Repeating the command is no error.",
+    "when the network's default is deny, or with an outside end its egress or ingress. Repeating the command is no error.",
   examples: [
     "agent rule add shop --from web --to db --port 5432",
     "agent rule add shop --from any --to dns --port 53/udp --port 53/tcp",
     "agent rule add shop --from host:host1 --to db --node-label tier=data",
+    "agent rule add shop --from pay --to outside:api.example.com --port 443",
+    "agent rule add shop --from outside:203.0.113.0/24 --to admin --port 80",
   ],
   parameters: { ...client, network, ...terms },
   run: async (ports, { runDir, format, network, ...given }) => {
@@ -235,9 +236,22 @@ export function warnOfRules(ports: Ports, warnings: readonly string[]): void {
 function warnIfOpen(
   ports: Ports,
   network: string,
-  { defaultAction, items }: { defaultAction: DefaultAction; items: RuleChangeView["items"] },
+  rules: RulesView,
 ): void {
-  if (defaultAction !== "allow" || items.length === 0) return;
+  const directions = new Set(
+    rules.items.map(({ from, to }) =>
+      to.startsWith(OUTSIDE) ? "egress" : from.startsWith(OUTSIDE) ? "ingress" : null
+    ),
+  );
+  for (const direction of directions) {
+    if (direction === null || rules[direction] !== undefined) continue;
+    note(
+      ports,
+      `${network} allows all ${direction}, whatever its rules say. ` +
+        `\`agent network update ${network} --${direction} count\` shows what they would refuse, and \`--${direction} deny\` refuses it.`,
+    );
+  }
+  if (rules.defaultAction !== "allow" || !directions.has(null)) return;
   note(
     ports,
     `${network} is open: everything passes, whatever its rules say. ` +

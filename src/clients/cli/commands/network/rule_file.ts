@@ -35,23 +35,33 @@ const KEYS = ["from", "to", "port", "protocol", "node", "node-label"];
 const EXAMPLE = "allow from web to db port 5432";
 const defaultAction = choice<DefaultAction>("ACTION", ["allow", "count", "deny"]);
 
+/** The first word of each line that says what happens without a rule. It is also the option of `agent network update`. */
+export const ACTION_WORDS = [["default", "defaultAction"], ["egress", "egress"], [
+  "ingress",
+  "ingress",
+]] as const;
+
 /** The same rules give the same text, and a rule that comes or goes changes one line. */
-export function formatRuleFile({ defaultAction, items }: RulesView): string {
-  const rules = items.map((rule) => `allow ${formatRule(rule)}\n`).sort();
-  return [`default ${defaultAction}\n`, ...(rules.length > 0 ? ["\n"] : []), ...rules].join("");
+export function formatRuleFile(view: RulesView): string {
+  const actions = ACTION_WORDS.flatMap(([word, name]) =>
+    view[name] ? `${word} ${view[name]}\n` : []
+  );
+  const rules = view.items.map((rule) => `allow ${formatRule(rule)}\n`).sort();
+  return [...actions, ...(rules.length > 0 ? ["\n"] : []), ...rules].join("");
 }
 
 /** @throws {RuleFileError} at the first fault */
 export function parseRuleFile(text: string): RuleFile {
   const rules: RuleRequest[] = [];
   const lines: number[] = [];
-  let action: DefaultAction | undefined;
+  const actions: { [Name in typeof ACTION_WORDS[number][1]]?: DefaultAction } = {};
   if (text.includes("\0")) throw new RuleFileError(null, "It is not text: save it as UTF-8");
   for (const [at, line] of text.split(/\r\n|[\r\n]/).entries()) {
     try {
       const [verb, ...words] = wordsOf(line);
       if (verb === undefined) continue;
-      if (verb.toLowerCase() === "default") action = defaultOf(words, action);
+      const [word, name] = ACTION_WORDS.find(([one]) => one === verb.toLowerCase()) ?? [];
+      if (word && name) actions[name] = actionOf(word, words, actions[name]);
       else if (verb.toLowerCase() === "allow") rules.push(...rulesOf(words));
       else throw unknownVerb(verb);
       while (lines.length < rules.length) lines.push(at + 1);
@@ -61,7 +71,7 @@ export function parseRuleFile(text: string): RuleFile {
     }
   }
   // An export that has failed leaves such a file.
-  if (action === undefined && rules.length === 0) {
+  if (Object.keys(actions).length === 0 && rules.length === 0) {
     throw new RuleFileError(
       null,
       "It is empty. To remove all rules, apply the line `default deny` alone",
@@ -73,7 +83,7 @@ export function parseRuleFile(text: string): RuleFile {
       `It has ${rules.length} rules, and a network at most ${MAX_RULES.network}`,
     );
   }
-  return { rules, lines, ...(action !== undefined && { defaultAction: action }) };
+  return { rules, lines, ...actions };
 }
 
 /** A word with spaces is a string of JSON. A comma joins what stands around it. */
@@ -107,13 +117,17 @@ function unquoted(word: string): string {
   );
 }
 
-function defaultOf(words: readonly string[], before: DefaultAction | undefined): DefaultAction {
+function actionOf(
+  word: string,
+  words: readonly string[],
+  before: DefaultAction | undefined,
+): DefaultAction {
   if (words.length !== 1) {
-    throw new SyntaxError("Write `default allow`, `default count` or `default deny`");
+    throw new SyntaxError(`Write \`${word} allow\`, \`${word} count\` or \`${word} deny\``);
   }
   const action = defaultAction.read(words.join().toLowerCase());
   if (before === undefined || before === action) return action;
-  throw new SyntaxError(`An earlier line says \`default ${before}\``);
+  throw new SyntaxError(`An earlier line says \`${word} ${before}\``);
 }
 
 function rulesOf(words: readonly string[]): RuleRequest[] {

@@ -1,4 +1,4 @@
-import { formatRule, formatRulePorts } from "../../../../protocol/mod.ts";
+import { formatRule, formatRulePorts, restrictionsOf } from "../../../../protocol/mod.ts";
 import type {
   RefusedView,
   RuleChangeView,
@@ -7,6 +7,7 @@ import type {
   RuleView,
 } from "../../../../protocol/schema/mod.ts";
 import { formatLabels, formatTable } from "../../table.ts";
+import { ACTION_WORDS } from "./rule_file.ts";
 
 /** A table of rules, in the order of their file. With `connections`, it has a column for what each has let through. */
 export function formatRules(
@@ -29,34 +30,40 @@ export function formatRules(
 }
 
 /** The rules with their counts, and below them the connections that none allows. */
-export function formatListing({ defaultAction, items }: RulesView, counts: RuleCountsView): string {
-  if (defaultAction === "allow") return formatRules(items);
+export function formatListing(view: RulesView, counts: RuleCountsView): string {
+  const [{ items }, restrictions] = [view, restrictionsOf(view)];
+  if (restrictions.length === 0) return formatRules(items);
   const { allowed, refused, refusedCount } = counts;
   const unlisted = refused.reduce((rest, { count }) => rest - count, refusedCount);
   const rules = formatRules(items, allowed);
-  const isCounting = defaultAction === "count";
+  const isCounting = !restrictions.includes("deny");
   if (refused.length === 0 && unlisted <= 0) {
     return `${rules}\n${
       isCounting ? "Nothing would be refused. The network is still open." : "Nothing was refused."
     }\n`;
   }
-  const heading = isCounting
-    ? "These have passed, and `--default deny` would refuse them:"
-    : "Refused:";
-  const table = formatTable(
-    ["FROM", "TO", "PORT", "TRIES", "TO ALLOW IT"],
-    refused.map((kind) => [
-      kind.from,
-      kind.to,
-      formatRefusedPort(kind),
-      `${kind.count}`,
-      kind.command ?? `(${kind.advice})`,
-    ]),
-  );
+  const headingOf = ({ direction }: Pick<RefusedView, "direction">) =>
+    view[direction ?? "defaultAction"] === "count"
+      ? `These have passed, and \`--${direction ?? "default"} deny\` would refuse them:`
+      : "Refused:";
+  const tableOf = (kinds: readonly RefusedView[]) =>
+    formatTable(
+      ["FROM", "TO", "PORT", "TRIES", "TO ALLOW IT"],
+      kinds.map((kind) => [
+        kind.from,
+        kind.to,
+        formatRefusedPort(kind),
+        `${kind.count}`,
+        kind.command ?? `(${kind.advice})`,
+      ]),
+    );
   const more = unlisted > 0
     ? `Tries of other kinds, or of workloads that are gone: ${unlisted}\n`
     : "";
-  return `${rules}\n${heading}\n${table}${more}`;
+  const tables = [...Map.groupBy(refused, headingOf)].map(([heading, kinds]) =>
+    `${heading}\n${tableOf(kinds)}`
+  );
+  return `${rules}\n${tables.join("\n")}${more}`;
 }
 
 /** The lines of the file that come and go, as a diff has them. */
@@ -67,9 +74,9 @@ export function formatChange(before: RulesView, change: RuleChangeView): string 
       const rule = known.get(id);
       return `${sign} ${rule === undefined ? `the rule ${id}` : `allow ${formatRule(rule)}`}\n`;
     }).sort();
-  const defaults = before.defaultAction === change.defaultAction
-    ? []
-    : [`- default ${before.defaultAction}\n+ default ${change.defaultAction}\n`];
+  const defaults = ACTION_WORDS.filter(([, name]) => before[name] !== change[name]).map((
+    [word, name],
+  ) => `- ${word} ${before[name] ?? "allow"}\n+ ${word} ${change[name] ?? "allow"}\n`);
   const lines = [...defaults, ...linesOf("-", change.removed), ...linesOf("+", change.added)];
   return lines.join("") || "No change.\n";
 }

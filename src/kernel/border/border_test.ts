@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { IpAddress } from "../../base/mod.ts";
+import { formatRulePorts, parseRuleEnd } from "../../protocol/mod.ts";
+import { buildBorder } from "./desired.ts";
+import { mayOpenByName, ResolvedNames } from "./resolved_names.ts";
+
+const MINUTE_MS = 60_000;
+const at = (number: number) => ({
+  address: new IpAddress(4, 0xc6120000n + BigInt(number)),
+  ttlSeconds: 60,
+});
+
+function rule(from: string, to: string, first: number, last = first, more = {}) {
+  return {
+    id: from + to,
+    from: parseRuleEnd(from),
+    to: parseRuleEnd(to),
+    protocol: "tcp",
+    ports: [{ first, last }],
+    ...more,
+  };
+}
+
+/** What `web` may do, on all these networks. */
+function rightsOf(kind: "path" | "handover", ...given: readonly object[]) {
+  const networks = given.map(({ rules = [], ...more }, id) => ({
+    id,
+    internal: false,
+    border: { rules },
+    endpoints: [{ id: `e${id}`, name: "web", aliases: [] }],
+    ...more,
+  }));
+  const endpoints = networks.map(({ id }) => ({
+    id: `e${id}`,
+    networkId: id,
+    ip: `10.64.${id}.2`,
+    target: { kind, path: "/web" },
+  }));
+  const { groups, workloads: [web] } = buildBorder({ networks, node: { id: "here" } }, endpoints, {
+    workloads: [],
+  });
+  const spell = (policy) =>
+    policy?.groups.flatMap((key) => groups[key]).map((one) =>
+      `${one.end.prefix} ${formatRulePorts(one)}`
+    ).join() ?? "all";
+  return {
+    egress: spell(web?.egress),
+    ingress: web?.endpoints.map(({ ingress }) => spell(ingress)),
+  };
+}
+
+Deno.test("a workload has the egress of all its networks that are not internal, on trusted hosts", () => {
+  const to = (port: number, more = {}) => ({
+    egress: "deny",
+    rules: [rule("web", "outside:192.0.2.1", port, port, more)],
+  });
+  const { egress } = rightsOf(
+    "path",
+    to(1),
+    to(2),
+    { ...to(3), internal: true },
+    to(4, { nodeIds: ["there"] }),
+  );
+  assert.equal(egress, "192.0.2.1/32 1/tcp,192.0.2.1/32 2/tcp");
+  assert.equal(rightsOf("path", to(1), {}).egress, "all");
+});
+
+Deno.test("a port is judged by its endpoint's network, and one of Docker by all that deny", () => {
+  const networks = [
+    { ingress: "deny", rules: [rule("outside:192.0.2.0/24", "web", 80, 90)] },
+    { ingress: "deny", rules: [rule("outside:192.0.2.7", "any", 85, 95)] },
+    {},
+  ];
+  assert.deepEqual(rightsOf("path", ...networks).ingress, [
+    "192.0.2.0/24 80-90/tcp",
+    "192.0.2.7/32 85-95/tcp",
+    "all",
+  ]);
+  assert.equal(rightsOf("handover", ...networks).ingress[0], "192.0.2.7/32 85-90/tcp");
+  const apart = { ingress: "deny", rules: [rule("outside:any", "web", 22)] };
+  assert.equal(rightsOf("handover", ...networks, apart).ingress[0], "");
+});
+
+Deno.test("an address outlasts its TTL by five minutes, and stays while it has a connection", () => {
+  const names = new ResolvedNames();
+  for (const number of [1, 2]) names.add("a.example", at(number), 0);
+  const leftAt = (minutes: number, used: number) => {
+    names.expire(minutes * MINUTE_MS, (one) => one.equals(at(used).address), String);
+    return names.all.map(({ address }) => `${address}`).join();
+  };
+  assert.deepEqual([leftAt(5.9, 0), leftAt(6.1, 2), leftAt(600, 2), leftAt(606, 0)], [
+    "198.18.0.1,198.18.0.2",
+    "198.18.0.2",
+    "198.18.0.2",
+    "",
+  ]);
+});
+
+Deno.test("a workload's names are bounded, and new ones push out no address that is in use", () => {
+  for (const addressOf of [at, () => at(0)]) {
+    const names = new ResolvedNames();
+    for (let number = 0; number < 10_000; number++) {
+      if (names.isFull) names.expire(0, (one) => one.equals(at(0).address), () => "one rule");
+      assert(names.add(`${number}.example`, addressOf(number), 0));
+      names.refuse(`${number}.example`);
+    }
+    assert(names.all.length <= 4096 && names.refused.size === 64);
+    assert.equal(`${names.all[0].address}`, "198.18.0.0");
+  }
+});
+
+Deno.test("no name opens a loopback address or a cloud's metadata", () => {
+  const all = [
+    "127.0.0.1",
+    "::1",
+    "169.254.169.254",
+    "::ffff:a9fe:a9fe",
+    "fd00:ec2::254",
+    "192.168.1.1",
+  ];
+  assert.deepEqual(all.filter((one) => mayOpenByName(IpAddress.parse(one))), ["192.168.1.1"]);
+});
