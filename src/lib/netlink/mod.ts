@@ -196,6 +196,7 @@ export {
 export { decodeNftTrace, dumpNftHandles, type NftTraceEvent } from "./nft/trace.ts";
 export type { NftKey, NftType, NftValue } from "./nft/value.ts";
 export { deleteFlow, dumpFlows, type Flow, type FlowFilter } from "./conntrack/flow.ts";
+export type { NftTimeoutPolicy } from "./conntrack/timeout_policy.ts";
 export type { Aead, AeadInfo } from "./xfrm/aead.ts";
 export {
   IPPROTO_ESP,
