@@ -5,7 +5,7 @@ import type { BorderActions, BorderDirection, DefaultAction } from "../../model/
 export const BORDER_DIRECTIONS: readonly BorderDirection[] = ["egress", "ingress"];
 
 /** The options that say what happens without a rule. */
-export const ACTION_NAMES = ["defaultAction", "egress", "ingress"] as const;
+const ACTION_NAMES = ["defaultAction", "egress", "ingress"] as const;
 
 /** Those that a network, a command or a request names. */
 export function borderActionsOf(
@@ -16,7 +16,7 @@ export function borderActionsOf(
 
 /** What a network does to connections without a rule, inside or at its border, other than to allow them. */
 export function restrictionsOf(
-  network: { readonly [Name in typeof ACTION_NAMES[number]]?: DefaultAction | undefined },
+  network: { readonly [Name in BorderDirection | "defaultAction"]?: DefaultAction | undefined },
 ): readonly DefaultAction[] {
   return ACTION_NAMES.map((name) => network[name] ?? "allow").filter((one) => one !== "allow");
 }
