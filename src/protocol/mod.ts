@@ -68,6 +68,7 @@ export {
   FIXED_SETTINGS,
   NETWORK_OPTIONS,
   type NetworkOption,
+  type NetworkSettings,
   OPTION_NAMES,
   optionChangesOf,
   optionsOf,
@@ -75,6 +76,7 @@ export {
   settingsOf,
   type WithOptions,
   withoutOptions,
+  type WithSettings,
 } from "./network_options.ts";
 export {
   isPublicCandidate,

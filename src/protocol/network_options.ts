@@ -3,6 +3,7 @@ import type {
   Network,
   NetworkOptionChanges,
   NetworkOptions,
+  NetworkPut,
   ProjectedOptions,
   SettingName,
 } from "../model/mod.ts";
@@ -90,6 +91,11 @@ export type WithSettings = {
     | (undefined extends Network[Name] ? undefined : never);
 };
 
+/** Every setting, each with a value. Only a network with IPv6 has `subnet6`. */
+export type NetworkSettings = Required<Pick<NetworkPut, Exclude<SettingName, "subnet6">>> & {
+  readonly subnet6: string | undefined;
+};
+
 /** The settings that only a new network can get. */
 export const FIXED_SETTINGS = ["subnet", "encrypted", "internal", "kubernetes"] as const;
 
@@ -97,7 +103,7 @@ export const FIXED_SETTINGS = ["subnet", "encrypted", "internal", "kubernetes"] 
 export function settingsOf(
   network: WithSettings,
   keys: { readonly rotationIntervalMs: number | null } | null,
-) {
+): NetworkSettings {
   return {
     subnet: network.subnet,
     encrypted: keys !== null,
@@ -115,5 +121,5 @@ export function settingsOf(
     defaultAction: network.defaultAction ?? "allow",
     egress: network.egress ?? "allow",
     ingress: network.ingress ?? "allow",
-  } as const satisfies Record<SettingName, unknown>;
+  };
 }
