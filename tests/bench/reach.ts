@@ -3,9 +3,9 @@
  * Published ports, the way out and the name server of the agent, beside the same by hand in the way of Docker, with
  * `dnsmasq` as its name server: in one run, in turn. What counts are the ratios within each pair of runs.
  *
- * Usage: scripts/bench reach [--pairs N] [--seconds N] [--names]
+ * Usage: scripts/bench reach [--pairs N] [--seconds N] [--names | --border]
  *
- * `--names` measures only the name server.
+ * `--names` measures only the name server, and `--border` only the rules at a network's border.
  *
  * @module
  */
@@ -25,6 +25,7 @@ import {
 } from "./load/traffic.ts";
 import { report, runPair, runPairs, type Titles } from "./pairs.ts";
 import { BRIDGE_ADDRESS, setUpNat } from "./peers/hand_made_nat.ts";
+import { measureBorder } from "./reach/border.ts";
 import { median, percentile } from "./statistics.ts";
 
 const NETWORK = "bench";
@@ -155,6 +156,7 @@ interface Options {
   readonly pairs: number;
   readonly seconds: number;
   readonly onlyNames: boolean;
+  readonly onlyBorder: boolean;
 }
 
 function parse(args: string[]): Options {
@@ -164,12 +166,18 @@ function parse(args: string[]): Options {
       pairs: { type: "string", default: "5" },
       seconds: { type: "string", default: "1" },
       names: { type: "boolean", default: false },
+      border: { type: "boolean", default: false },
     },
   });
-  return { pairs: Number(values.pairs), seconds: Number(values.seconds), onlyNames: values.names };
+  return {
+    pairs: Number(values.pairs),
+    seconds: Number(values.seconds),
+    onlyNames: values.names,
+    onlyBorder: values.border,
+  };
 }
 
-const { pairs, seconds, onlyNames } = parse(Deno.args);
+const { pairs, seconds, onlyNames, onlyBorder } = parse(Deno.args);
 
 async function compare(
   title: string,
@@ -182,6 +190,12 @@ async function compare(
   await runPair(paths, measurements);
   const measured = await runPairs(paths, measurements, { pairs, titles });
   return { measured, ratios: report(measured, titles) };
+}
+
+const border = onlyNames ? {} : await measureBorder(pairs, seconds);
+if (onlyBorder) {
+  console.log(JSON.stringify({ bench: "reach", kernel: Deno.osRelease(), pairs, ...border }));
+  Deno.exit(0);
 }
 
 await withHosts(3, async (_lab, [ours, docker, outside]) => {
@@ -241,5 +255,6 @@ await withHosts(3, async (_lab, [ours, docker, outside]) => {
     dnsmasq_p99_ms: dnsMedian("p99", "byHand", 3),
     forwarded_lost: lost("ours"),
     dnsmasq_forwarded_lost: lost("byHand"),
+    ...border,
   }));
 });

@@ -96,7 +96,9 @@ function* services(model: Model, from: Party): Generator<Probe> {
   for (const service of model.networks.flatMap((network) => network.services)) {
     const { network, name } = service;
     const ready = model.named(network, name).filter(({ isDrained }) => !isDrained);
-    if (service.isPublished) published.push(...ready.map(({ party }) => party.id));
+    if (service.isPublished && model.crosses(network, "ingress", name, ROUTER, "80/tcp")) {
+      published.push(...ready.map(({ party }) => party.id));
+    }
     const entry = from.id === "lan" ? LAN.via : from.host.name;
     const near = ready.filter(({ party }) => service.prefersHost && party.host.name === entry);
     const source = sourceOn(model, from, network);

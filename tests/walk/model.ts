@@ -214,7 +214,8 @@ export class Model {
   crosses(
     network: Network,
     direction: "egress" | "ingress",
-    party: Party,
+    /** A string is the name of a service. */
+    party: Party | string,
     address: string,
     port: string,
   ): boolean {
@@ -222,7 +223,8 @@ export class Model {
       const [inner, outer] = direction === "egress" ? [rule.from, rule.to] : [rule.to, rule.from];
       return ["outside:any", `outside:${address}`].includes(outer) &&
         ["", port].includes(rule.port) &&
-        (inner === "any" || this.named(network, inner).some((one) => one.party === party));
+        (inner === "any" || inner === party ||
+          this.named(network, inner).some((one) => one.party === party));
     });
   }
 
