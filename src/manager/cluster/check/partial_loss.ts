@@ -31,7 +31,8 @@ export function withLoss(
   to: CheckedEnd,
 ): DirectionVerdict {
   const loss = to.peers.get(from.nodeId)?.loss;
-  if (loss === undefined) return verdict;
+  // A path by TCP drops what exceeds its window, and the counted frames of several peers can do that themselves.
+  if (loss === undefined || verdict.path?.isByTcp) return verdict;
   if (loss.lost < FAULTY_LOSS) return { ...verdict, loss };
   const lossy = blame(
     "route",
