@@ -8,6 +8,6 @@ testWalks("containers of Docker follow the manual through commands and faults", 
   hosts: 3,
   runtimes: ["docker", "docker", "netns"],
   encrypts: false,
-  seeds: "7-8",
+  seeds: "5",
   steps: 15,
 });

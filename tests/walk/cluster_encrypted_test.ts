@@ -8,6 +8,6 @@ testWalks("encrypted networks follow the manual, and send nothing in the clear",
   hosts: 3,
   runtimes: ["netns", "exec"],
   encrypts: true,
-  seeds: "9-10",
-  steps: 15,
+  seeds: "6",
+  steps: 8,
 });

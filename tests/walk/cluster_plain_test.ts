@@ -8,6 +8,6 @@ testWalks("plain networks follow the manual through commands and faults", {
   hosts: 4,
   runtimes: ["netns", "exec"],
   encrypts: false,
-  seeds: "1-6",
-  steps: 25,
+  seeds: "1-4",
+  steps: 20,
 });

@@ -131,6 +131,7 @@ export class KeyLedger {
   readonly #sampling: Promise<void>;
   #active = true;
   #samples = 0;
+  readonly #firstAddresses = new Map<string, string>();
 
   constructor() {
     this.#sampling = this.#sampleOften();
@@ -177,6 +178,11 @@ export class KeyLedger {
     this.#monitors.delete(this.#hosts.get(host.name)?.process ?? assert.fail());
     this.forget(host);
     await this.watch(await reboot());
+  }
+
+  /** Says that both addresses are of one host. During its move, the two ends of an SA may each have a different one. */
+  sameHost(first: string, later: string): void {
+    this.#firstAddresses.set(later, first);
   }
 
   /** Stops watching a host, because an attacker will use it. */
@@ -246,7 +252,8 @@ export class KeyLedger {
     entry.sequence = sa.sequence;
   }
 
-  #mean(key: string, what: string): void {
+  #mean(key: string, sa: string): void {
+    const what = sa.split(" ").map((word) => this.#firstAddresses.get(word) ?? word).join(" ");
     const before = this.#meanings.get(key);
     this.#meanings.set(key, what);
     if (before !== undefined && before !== what) {
