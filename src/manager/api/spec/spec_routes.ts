@@ -139,13 +139,15 @@ function closingBy(
     state.endpointsOf(network.id).filter(({ isHost }) => isHost).map(({ nodeId }) => nodeId),
   );
   const present = new Map(state.routes(network.id).map((route) => [route.prefix, route]));
-  const prefixesFor = (id: string) =>
-    (hosts.has(id) ? routes : []).map((route) => closingRoute(route, id)).filter(
-      ({ prefix, role }) => {
-        const before = present.get(prefix);
-        return before === undefined || closingRoute(before, id).role !== role;
-      },
+  const closed = routes.filter((route) => {
+    const before = present.get(route.prefix);
+    return hosts.values().some((id) =>
+      before === undefined || closingRoute(before, id).role !== closingRoute(route, id).role
     );
-  const closed = new Set([...hosts].flatMap(prefixesFor).map(({ prefix }) => prefix));
-  return { prefixes: [...closed].map((prefix) => ({ prefix, role: "route" })), prefixesFor };
+  });
+  // A host names a prefix by its place in the list, so all get the same prefixes.
+  return {
+    prefixes: closed.map(({ prefix }) => ({ prefix, role: "route" })),
+    prefixesFor: (id) => hosts.has(id) ? closed.map((route) => closingRoute(route, id)) : [],
+  };
 }
