@@ -54,14 +54,22 @@ async function wrongReports(model: Model): Promise<string[]> {
   return (await Promise.all([...ofHosts, wrongEndpoints(model)])).flat();
 }
 
+/** The titles of the faults that the users' own commands have made. */
+function dueNotices(model: Model): string[] {
+  return [
+    ...model.routes.filter((route) => !model.routerOf(route))
+      .map(({ network, to }) => `${network.name} does not reach ${to.prefix}`),
+    ...model.networks.flatMap(({ services }) => services)
+      .filter(({ network, name }) => model.named(network, name).length === 0)
+      .map(({ network, name }) => `No replica of ${name}.${network.name} is ready`),
+  ];
+}
+
 async function wrongNotices(model: Model, host: ClusterHost): Promise<string[]> {
   const items: { notices: { tone: string; title: string; text: string }[] }[] =
     JSON.parse((await host.agent("doctor", "--json")).stdout).items;
   const notices = items.flatMap((item) => item.notices);
-  const due = model.routes.filter((route) =>
-    model.managers.includes(host) && !model.routerOf(route)
-  )
-    .map(({ network, to }) => `${network.name} does not reach ${to.prefix}`);
+  const due = model.managers.includes(host) ? dueNotices(model) : [];
   return [
     ...notices.filter(({ tone, title }) => tone === "bad" && !due.includes(title))
       .map(({ title, text }) => `agent doctor on ${host.name} says: ${title}: ${text}`),
