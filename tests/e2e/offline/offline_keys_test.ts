@@ -16,6 +16,8 @@ import { MARKER_HEX, Pinger } from "../../lab/traffic/pinger.ts";
 import { addNamespace, alone, KEPT, onDisk } from "./scene.ts";
 
 const STATEMENTS = "/run/agent/peer_keys.json";
+/** A filter for datagrams that begin with `agent-keys`. */
+const OF_KEYS = "udp[14:4] = 0x6b657973";
 const SEND = `import socket, sys, time
 for text in sys.argv[2:]:
     socket.socket(type=socket.SOCK_DGRAM).sendto(text.encode(), (sys.argv[1], 7443)); time.sleep(0.1)`;
@@ -97,15 +99,17 @@ Deno.test("an encrypted network works without its manager", (t) =>
           await waitFor("the member to go", () => !read(host, KEPT).includes(scale.ip));
         }
         await setLine();
+        // Its peers have answered its statements while it was a member.
+        const { length: asMember } = await wire.packets(`udp and dst ${spare.address}`);
         await boot(back, front);
         await powerCycle(lab, spare);
         spare.startAgent();
         await alone(back, front, spare);
         [stock, till] = [await add(back, "stock"), await add(front, "till")];
         await sells();
-        const asked = `udp and src ${spare.address} and dst ${back.address}`;
+        const asked = `${OF_KEYS} and src ${spare.address} and dst ${back.address}`;
         await waitFor("its questions", async () => (await wire.packets(asked)).length > 2);
-        assert.deepEqual(await wire.packets(`udp and dst ${spare.address}`), []);
+        assert.deepEqual((await wire.packets(`udp and dst ${spare.address}`)).slice(asMember), []);
         assert.match(
           (await spare.agent("doctor")).stdout,
           /lacks keys for vault: \S+ does not answer/,
@@ -151,7 +155,8 @@ Deno.test("an encrypted network works without its manager", (t) =>
         // On a slow machine, the host has also asked the former member.
         const isQuestion = ({ from, to, asks }) => from === nodeId && to === last.to && asks;
         const question = present(recorded[messages.findIndex(isQuestion)], "a question");
-        const answers = async () => (await wire.packets(`udp and src ${front.address}`)).length;
+        const answers = async () =>
+          (await wire.packets(`${OF_KEYS} and src ${front.address}`)).length;
         const [before, sas] = [read(front, STATEMENTS), await sasOf(front)];
         const pinger = await Pinger.start(till, stock.ip);
         await back.lab.exec(
