@@ -81,11 +81,11 @@ export function sharesName({ name, aliases }: EndpointNames): boolean {
   return name !== null && aliases.includes(name);
 }
 
-/** An endpoint with the names that it has or wants. */
-type Claim = EndpointNames & { readonly nodeId: Id };
-
 /** The names of a claim that the leader would refuse because of a different endpoint. */
-export function takenNames(claim: Claim, other: Claim): readonly string[] {
+export function takenNames(
+  claim: EndpointNames & { readonly nodeId: Id },
+  other: EndpointNames & { readonly nodeId: Id },
+): readonly string[] {
   const { name, aliases } = claim;
   const hasName = name !== null &&
     (sharesName(claim)
