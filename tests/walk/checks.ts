@@ -59,9 +59,11 @@ function dueNotices(model: Model): string[] {
   return [
     ...model.routes.filter((route) => !model.routerOf(route))
       .map(({ network, to }) => `${network.name} does not reach ${to.prefix}`),
-    ...model.networks.flatMap(({ services }) => services)
-      .filter(({ network, name }) => model.named(network, name).length === 0)
-      .map(({ network, name }) => `No replica of ${name}.${network.name} is ready`),
+    ...model.networks.flatMap((network) => {
+      const down = network.services.filter(({ name }) => model.named(network, name).length === 0)
+        .map(({ name }) => `${name}.${network.name}`).sort();
+      return down.length > 0 ? `No replica of ${down.join(" and ")} is ready` : [];
+    }),
   ];
 }
 
