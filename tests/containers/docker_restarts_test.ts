@@ -32,6 +32,10 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     await host.killAgent();
     assert(await peer.reaches(WEB));
     const ask = () => host.sh(`${dig} +time=1 +tries=1 web`);
+    // A C library gives up at once if it cannot even send.
+    await host.sh(
+      "nsenter -n -t $(docker inspect -f '{{.State.Pid}}' web) bash -c 'echo >/dev/udp/127.0.0.11/53'",
+    );
     await assert.rejects(ask(), "at first, nothing answers in the agent's place");
     assert.equal(await waitFor("dockerd to answer alone", ask), `${WEB}\n`);
     await host.sh("docker run --rm busybox true");

@@ -2,12 +2,14 @@
  * While the agent is away, a container's runtime would answer in its place. It knows only its own host, and sends other names
  * outside. So a second table outlasts the agent, and drops the DNS queries that the first one has not led to it. Clients ask again.
  *
+ * It drops at the input: the query if the server is on the loopback device, and else the answer. A drop at the output would fail
+ * the client's `send`, and glibc would give up at once.
+ *
  * The first such query starts a timer in the kernel. After it, the runtime answers, so that outside names go on. A new agent
  * replaces the table, which resets the timer. So a running agent has nothing to renew.
  */
 import { IpAddress } from "../../base/mod.ts";
 import {
-  conntrackDirection,
   conntrackTuple,
   type NftRule,
   type NftSet,
@@ -24,8 +26,9 @@ export const HOLDING_TABLE = { family: "ip", name: "agent_names_held" } as const
 
 /** The table for a container with these name servers. `ownMark` is that of the agent's own queries to them. */
 export function holdingTable(servers: readonly string[], ownMark: number): NftTable {
-  const { ctDirection, ipDaddr, metaMark } = packetField;
-  const fields = [ipDaddr];
+  const { ctMark, metaMark } = packetField;
+  const answerer = conntrackTuple("reply").source[4];
+  const fields = [answerer];
   const set: Omit<NftSet, "name"> = {
     key: ["ipv4_addr"],
     counting: false,
@@ -33,9 +36,8 @@ export function holdingTable(servers: readonly string[], ownMark: number): NftTa
     maxElements: servers.length,
   };
   const rules = servers.map((server): NftRule => [
-    { field: ipDaddr, is: IpAddress.parse(server) },
-    { field: metaMark, isNot: ownMark },
-    { field: ctDirection, is: conntrackDirection.original },
+    { field: answerer, is: IpAddress.parse(server) },
+    { field: ctMark, isNot: ownMark },
     // Docker's own rules have changed the port by now.
     { field: conntrackTuple("original").port, is: DNS_PORT },
     { jump: "hold" },
@@ -43,13 +45,22 @@ export function holdingTable(servers: readonly string[], ownMark: number): NftTa
   return {
     ...HOLDING_TABLE,
     sets: [{ ...set, name: "held", timeoutMs: HOLD_MS }, { ...set, name: "asked" }],
-    chains: [{ name: "output", hook: "output", priority: 0, rules }, {
-      name: "hold",
-      rules: [
-        [{ fields, in: "held" }, "drop"],
-        [{ fields, in: "asked" }, "accept"],
-        [{ fields, addTo: "held" }, { fields, addTo: "asked" }, "drop"],
-      ],
-    }],
+    chains: [
+      {
+        name: "output",
+        hook: "output",
+        priority: 0,
+        rules: [[{ field: metaMark, is: ownMark }, { set: ctMark, to: ownMark }]],
+      },
+      { name: "input", hook: "input", priority: 0, rules },
+      {
+        name: "hold",
+        rules: [
+          [{ fields, in: "held" }, "drop"],
+          [{ fields, in: "asked" }, "accept"],
+          [{ fields, addTo: "held" }, { fields, addTo: "asked" }, "drop"],
+        ],
+      },
+    ],
   };
 }

@@ -85,8 +85,8 @@ export function intercept(
     [tableFor(servers), holdingTable(servers, OWN_MARK)].flatMap(replaceNftTable),
   );
   // A client that keeps its socket, as nginx does, would otherwise stay with the runtime after the agent's restart.
-  const flows = connection.dump(
-    dumpFlows({ family: 4, protocol: PROTOCOLS.udp, destinationPort: DNS_PORT }),
+  const flows = Object.values(PROTOCOLS).flatMap((protocol) =>
+    connection.dump(dumpFlows({ family: 4, protocol, destinationPort: DNS_PORT }))
   );
   connection.batch(
     flows.filter(({ answeredBy }) => servers.includes(`${answeredBy}`)).map(deleteFlow),
