@@ -5,6 +5,7 @@ import { disableDocker } from "../../host/docker/mod.ts";
 import { pathsOf, removeIfEmpty, removeUnlessMounted, StateFiles } from "../../host/files/mod.ts";
 import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
+import { releaseHeldQueries } from "../../host/names/mod.ts";
 import { Service, systemd } from "../../host/service/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
@@ -38,6 +39,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
   const lock = await stopAgent(directories);
   try {
     say("Removing its networks from this host");
+    releaseHeldQueries();
     const files = new StateFiles(directories.stateDir);
     for (const problem of await disableDocker(files)) say(problem);
     await withHost((host) => removePodNetwork({ host, files, runDir: directories.runDir }));

@@ -8,18 +8,26 @@
  * The first such query starts a timer in the kernel. After it, the runtime answers, so that outside names go on. A new agent
  * replaces the table, which resets the timer. So a running agent has nothing to renew.
  */
+import { existsSync, readdirSync } from "node:fs";
 import { IpAddress } from "../../base/mod.ts";
 import {
+  Connection,
   conntrackTuple,
+  deleteNftTable,
+  hasNftTable,
   type NftRule,
   type NftSet,
   type NftTable,
   packetField,
 } from "../../lib/netlink/mod.ts";
+import { openNamespace, openNetlinkSocket } from "../../lib/sys/mod.ts";
 import { DNS_PORT } from "../../protocol/mod.ts";
 
 /** How long queries are dropped. */
 const HOLD_MS = 15_000;
+
+/** Where Docker and Podman keep the namespaces of containers by default. */
+const NAMESPACE_DIRECTORIES = ["/run/docker/netns", "/run/netns"];
 
 /** Identifies the table. */
 export const HOLDING_TABLE = { family: "ip", name: "agent_names_held" } as const;
@@ -63,4 +71,23 @@ export function holdingTable(servers: readonly string[], ownMark: number): NftTa
       },
     ],
   };
+}
+
+/** No agent will come back, so the runtimes answer from now on. A table that this misses lets go by its timer. */
+export function releaseHeldQueries(): void {
+  for (const directory of NAMESPACE_DIRECTORIES.filter((one) => existsSync(one))) {
+    for (const name of readdirSync(directory)) {
+      try {
+        using stack = new DisposableStack();
+        const namespace = stack.use(openNamespace(`${directory}/${name}`));
+        const connection = new Connection(openNetlinkSocket({ family: "netfilter", namespace }));
+        stack.defer(() => connection.close());
+        if (hasNftTable(connection, HOLDING_TABLE)) {
+          connection.transact([deleteNftTable(HOLDING_TABLE)]);
+        }
+      } catch {
+        // The container has just ended, or the kernel has no nftables.
+      }
+    }
+  }
 }

@@ -54,3 +54,4 @@ export { PodmanResolvers } from "./podman_resolvers.ts";
 export { Resolved } from "./resolved.ts";
 export { ResolvConfWatch } from "./resolv_conf_watch.ts";
 export { resolveName, type ResolverFiles, type StubPorts } from "./stub_resolver.ts";
+export { releaseHeldQueries } from "./holding.ts";
