@@ -60,7 +60,17 @@ export const Level = {
    * - A host sends a packet to a different site in pieces, if it is larger than `siteMtuBytes` allows.
    */
   edge: 9,
-  /** Release 0.4.0. */
+  /**
+   * Release 0.4.0:
+   *
+   * - A workload that stops keeps its place. Networks list the hosts that sign statements.
+   * - A network can have services, an endpoint can be drained, and reports say which endpoints are not ready.
+   * - A route can have standby routers.
+   * - A network can restrict egress and ingress, and a rule can have an end outside.
+   * - One command puts a whole network. Commands for rules, routes and services can be conditional.
+   * - A join token can give labels and a site.
+   * - A host connects and counts for traces and checks.
+   */
   services: 10,
 } as const;
 
