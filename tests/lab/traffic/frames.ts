@@ -108,7 +108,9 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
     case ICMP: {
       if (ECHO_TYPES.includes(payload[0] ?? 0)) return "icmp";
       // An error quotes a packet, which must be harmless, too.
-      return classifyPacket(payload.subarray(8), allowance) === "cleartext" ? "cleartext" : "icmp";
+      const quoted = classifyPacket(payload.subarray(8), allowance);
+      // The kernel of a stopped agent refuses the statements of its peers.
+      return quoted === "cleartext" || quoted === "control" ? quoted : "icmp";
     }
     default:
       return "cleartext";
@@ -117,7 +119,9 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
 
 /** The announcement of a manager that has moved, and what hosts tell each other without a leader. */
 function isControlDatagram(udp: Uint8Array): boolean {
-  return /^agent-(manager|keys\/1|names\/1) /.test(new TextDecoder().decode(udp.subarray(8, 32)));
+  return /^agent-(manager|keys\/1|names\/1|statement\/1) /.test(
+    new TextDecoder().decode(udp.subarray(8, 32)),
+  );
 }
 
 /** The probe of a new address is 16 random bytes, too few for VXLAN. Its answer adds the asker's address as text. */
