@@ -51,8 +51,10 @@ Deno.test(
       await capture.end();
       const overlay = "net 10.64.0.0/11 or net 172.30.0.0/24 or udp portrange 20000-28191";
       const between = `host ${one.address} and host ${two.address}`;
+      // Without its leader, a host sends statements to UDP 7443, and the dead agent's kernel refuses them.
+      const control = "port 7443 or (icmp[icmptype] = icmp-unreach and icmp[30:2] = 7443)";
       assert.deepEqual(
-        await capture.packets(`ip and ${between} and not esp and not tcp port 7443`),
+        await capture.packets(`ip and ${between} and not esp and not (${control})`),
         [],
       );
       assert.deepEqual(await capture.packets(overlay), []);
