@@ -129,7 +129,9 @@ export async function assertNothingLost(
       assert.equal(state.endpoints.get(id)?.ip, ip, `${key} on ${host.name}`);
     }
     // Every key was sent until it was acknowledged, so any further endpoint was made twice.
-    const made = [...state.endpoints.values()].filter(({ name }) => name === null);
+    // The kept place of a workload that has ended has no name either, but no writer has made it.
+    const made = [...state.endpoints.values()]
+      .filter(({ name, kept }) => name === null && kept === undefined);
     assert.equal(made.length, acknowledged.length, `endpoints on ${host.name}`);
   }
 }
