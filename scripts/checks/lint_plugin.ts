@@ -11,6 +11,12 @@ import { isTest } from "./layers.ts";
 import { pureFiles } from "./pure_files.ts";
 
 const product = /\/src\//;
+const root = decodeURIComponent(new URL("../..", import.meta.url).pathname);
+
+/** Without the folders above the project, which may be called `src`, too. */
+function pathInProject({ filename }: Deno.lint.RuleContext): string {
+  return filename.startsWith(root) ? filename.slice(root.length - 1) : filename;
+}
 
 const timers = [
   "setTimeout",
@@ -62,7 +68,7 @@ function pathOf(node: Deno.lint.MemberExpression): string | undefined {
 
 const pureRule: Deno.lint.Rule = {
   create(context) {
-    const file = context.filename;
+    const file = pathInProject(context);
     if (!pureFiles.some((pattern) => pattern.test(file)) || isTest(file)) return {};
     const report = (node: Deno.lint.Node, what: string, instead: string) =>
       context.report({ node, message: `${what} in a pure folder: ${instead}` });
@@ -116,7 +122,7 @@ const verdict = /^(?:authorized|authorizationError)$/;
 
 const peerVerdictRule: Deno.lint.Rule = {
   create(context) {
-    if (!product.test(context.filename) || isTest(context.filename)) return {};
+    if (!product.test(pathInProject(context)) || isTest(pathInProject(context))) return {};
     const message =
       "the runtime's verdict on a peer is wrong on resumed sessions and for forged chains: " +
       "only our own check of the certificate decides";
@@ -142,7 +148,7 @@ const peerVerdictRule: Deno.lint.Rule = {
 
 const noFetchRule: Deno.lint.Rule = {
   create(context) {
-    if (!product.test(context.filename) || isTest(context.filename)) return {};
+    if (!product.test(pathInProject(context)) || isTest(pathInProject(context))) return {};
     const message = "fetch adds to the default certificate roots and cannot check a peer's role: " +
       "use the dialer of src/lib/tls";
     return {
