@@ -73,7 +73,15 @@ for (const role of ["manager", "worker", "operator"] as const) {
     const leaf = await issueFor(role);
     await withFiles(files(leaf), async (directory) => {
       const identity = verifyPeer(leaf, trust, NOW_MS);
-      const text = await opensslOk(directory, "x509", "-in", "leaf.pem", "-noout", "-text");
+      const text = await opensslOk(
+        directory,
+        "x509",
+        "-in",
+        "leaf.pem",
+        "-noout",
+        "-text",
+        "-nameopt=oneline",
+      );
       const dns = role === "manager" ? `, DNS:manager\\.${CLUSTER}\\.agent\\.internal` : "";
       const expected = [
         /Version: 3 \(0x2\)/,

@@ -89,6 +89,7 @@ Deno.test("openssl shows the intended fields of a root", async () => {
       "-in",
       "root.pem",
       "-noout",
+      "-nameopt=oneline",
       "-subject",
       "-issuer",
       "-serial",
