@@ -108,9 +108,11 @@ function classifyPacket(packet: Uint8Array, allowance: Allowance): FrameKind {
     case ICMP: {
       if (ECHO_TYPES.includes(payload[0] ?? 0)) return "icmp";
       // An error quotes a packet, which must be harmless, too.
-      const quoted = classifyPacket(payload.subarray(8), allowance);
-      // The kernel of a stopped agent refuses the statements of its peers.
-      return quoted === "cleartext" || quoted === "control" ? quoted : "icmp";
+      const quoted = payload.subarray(8);
+      if (classifyPacket(quoted, allowance) === "cleartext") return "cleartext";
+      // The kernel of a stopped agent refuses the datagrams of its peers.
+      const refused = transport(quoted);
+      return refused?.protocol === UDP && isControlDatagram(refused.payload) ? "control" : "icmp";
     }
     default:
       return "cleartext";
