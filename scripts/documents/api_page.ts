@@ -60,7 +60,7 @@ curl --unix-socket /run/agent/agent.sock http://agent/openapi.json
 
 - Bodies are JSON. A field that is not known is refused. The body of a \`PATCH\` is a JSON merge patch (RFC 7396).
 - Patches at the same time all take effect, one after the other. A patch replaces a list whole: to add an item, send the \`ETag\` that you read as
-  \`If-Match\`, and read again after \`revision-mismatch\`. Until all managers run 0.3, a patch without \`If-Match\` can get that refusal, too.
+  \`If-Match\`, and read again after \`revision-mismatch\`.
 - The rules, routes, services and specification of a network each have their own \`ETag\`. A route that does not list \`If-Match\` overwrites nothing that has one, and ignores the header.
 - A program can write back a whole network, rule, list of rules, route, service, specification, node, endpoint or cluster as it has read it. Fields that only report, such as
   \`createdAt\`, then have no effect. A new value for a field that cannot change, such as \`encrypted\`, is refused.
