@@ -55,7 +55,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     );
   }
   settleStore(options);
-  const logger = createLogger({ level: options.logLevel });
+  const logger = createLogger({ level: options.logLevel, files: paths });
   const stop = Promise.withResolvers<number>();
   const files = new LockableFiles(new StateFiles(options.stateDir), systemRandom);
   const record = readCheckedRecord(options, files);

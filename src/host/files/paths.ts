@@ -11,6 +11,8 @@ export function pathsOf({ stateDir, runDir }: Directories) {
     oldStore: `${stateDir}/store.old`,
     attachments: `${stateDir}/attachments.db`,
     log: `${stateDir}/agent.log`,
+    /** Not `.1`, which may be a file of logrotate. */
+    oldLog: `${stateDir}/agent.log.old`,
     /** Directory into which the single file unpacks the program. */
     runtime: `${stateDir}/runtime`,
     socket: `${runDir}/agent.sock`,
@@ -42,6 +44,7 @@ export const MEMBERSHIP_ENTRIES = [
   "attachments.db-wal",
   "attachments.db-shm",
   "agent.log",
+  "agent.log.old",
   "encryption",
   SUBNETS_FILE,
   LAST_ADDRESSES_FILE,

@@ -6,6 +6,7 @@ import {
   type LogLevel,
   visible,
 } from "../../base/mod.ts";
+import { type LogFiles, LogRotation } from "./log_rotation.ts";
 
 const LEVELS: readonly LogLevel[] = ["error", "warn", "info", "debug"];
 
@@ -15,6 +16,8 @@ export interface LoggerOptions {
   readonly level: LogLevel;
   /** Writes one line, or throws when it cannot; by default to stderr. */
   readonly write?: (line: Bytes) => void;
+  /** Absent: nothing is rotated. */
+  readonly files?: LogFiles;
 }
 
 /**
@@ -26,8 +29,13 @@ export interface LoggerOptions {
  * createLogger({ level: "info" }).with({ network: "shop" }).info("Sandbox made");
  * ```
  */
-export function createLogger(options: LoggerOptions): Logger {
-  return new JsonLogger(new LineSink(options.write ?? writeToStderr), options.level, {});
+export function createLogger({ level, write = writeToStderr, files }: LoggerOptions): Logger {
+  const rotation = files && new LogRotation(files);
+  const sink = new LineSink((line) => {
+    rotation?.willWrite(line.length);
+    write(line);
+  });
+  return new JsonLogger(sink, level, {});
 }
 
 class JsonLogger implements Logger {

@@ -63,6 +63,7 @@ export type {
   SharedPortListener,
 } from "./sockets/raw_udp_socket.ts";
 export type { TappedPort } from "./sockets/udp_tap.ts";
+export type { LogFiles } from "./log_rotation.ts";
 export { createLogger, type LoggerOptions } from "./logger.ts";
 export { type OwnHeap, ownHeap, returnFreeMemory } from "./processes/memory.ts";
 export {
