@@ -299,7 +299,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "a repeated request is done twice",
     edits: [{
-      file: "manager/state/cluster_state.ts",
+      file: "manager/state/apply_entry.ts",
       before: 'if (verdict.kind !== "new") {',
       after: 'if (verdict.kind === "refused") {',
     }],
