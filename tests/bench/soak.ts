@@ -29,7 +29,7 @@ const HOLDINGS: Readonly<Record<string, string>> = {
   threads: "ls task | wc -l",
   mounts: "wc -l <mountinfo",
   files: `find ${STATE_DIR} ${RUN_DIR} -name 'runtime*' -prune -o -print | wc -l`,
-  // The log is rotated only at twice the size that this run gives it: see tests/e2e/log_test.ts.
+  // This run is too short to fill agent.log. tests/e2e/log_test.ts checks its rotation.
   state_kb: `du -sk --exclude='runtime*' --exclude='agent.log*' ${STATE_DIR} | cut -f1`,
   run_kb: `du -sk ${RUN_DIR} | cut -f1`,
   kernel_words: `{ ${KERNEL_OBJECTS}; ip -all netns exec sh -c '${KERNEL_OBJECTS}'; } | wc -w`,

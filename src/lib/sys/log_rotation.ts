@@ -12,7 +12,7 @@ const LOOK_BYTES = 64 * 1024;
 
 /** A log file that no other program looks after. */
 export interface LogFiles {
-  /** It is rotated only while it is this process's stderr. */
+  /** This file is rotated only while it is this process's stderr. */
   readonly log: string;
   /** The name that a full log gets. It replaces the file of that name. */
   readonly oldLog: string;
@@ -33,7 +33,7 @@ export class LogRotation {
     if (this.#bytesUntilLook >= 0) return;
     this.#bytesUntilLook = LOOK_BYTES;
     try {
-      // The target of a symbolic link belongs to whoever made the link.
+      // A symbolic link is not followed, so its target is never rotated.
       const file = Deno.lstatSync(this.#files.log);
       if (file.size < MAX_BYTES || !isOpenAs(file, STDERR)) return;
       this.#rotate([STDERR, STDOUT].filter((fd) => isOpenAs(file, fd)));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
+import { spawnScript } from "./testing/script.ts";
 
 const MIB = 1024 * 1024;
 
@@ -7,24 +8,15 @@ const MIB = 1024 * 1024;
 async function logWith(shell, check, before = "") {
   const directory = Deno.makeTempDirSync();
   const script = `
-    import { createLogger } from ${JSON.stringify(import.meta.resolve("./logger.ts"))};
     Deno.chdir(${JSON.stringify(directory)});
-    const logger = createLogger({ level: "info", files: { log: "log", oldLog: "old" } });
+    const logger = sys.createLogger({ level: "info", files: { log: "log", oldLog: "old" } });
     ${before}
     for (let line = 0; line < 1000; line++) logger.info("x".repeat(20_000), { line });
     console.log(JSON.stringify({ line: 1000 }));
   `;
   try {
-    const { success } = await new Deno.Command("sh", {
-      cwd: directory,
-      args: [
-        "-c",
-        `${shell}; cd "$2"; exec "$0" eval --quiet "$1"`,
-        Deno.execPath(),
-        script,
-        import.meta.dirname,
-      ],
-    }).output();
+    const under = ["sh", "-c", `cd "$0"; ${shell}; cd "$OLDPWD"; exec "$@"`, directory];
+    const { success } = await spawnScript(script, {}, under).output();
     assert(success);
     check((name) => `${directory}/${name}`);
   } finally {
@@ -68,4 +60,14 @@ Deno.test("without a free descriptor, the log goes on under its name", () =>
     "ulimit -n 256; exec >>log 2>&1",
     (at) => assert.equal(linesOf(at("log")).length, 1001),
     `globalThis.held = []; try { for (;;) held.push(Deno.openSync("log")); } catch {}`,
+  ));
+
+Deno.test("a new log does not overwrite what a different writer appends", () =>
+  logWith(
+    "truncate -s 9M log; exec >>log 2>&1",
+    (at) => assert.deepEqual(linesOf(at("log")), [0, 1, 2]),
+    `logger.info("own", { line: 0 });
+    Deno.writeTextFileSync("log", '{"line":1}\\n', { append: true });
+    logger.info("own", { line: 2 });
+    Deno.exit();`,
   ));
