@@ -6,6 +6,7 @@
 import { rmSync } from "node:fs";
 import process from "node:process";
 import { availableCpus, isPrivileged, onInterrupt } from "./child.ts";
+import { fillDenoCache } from "./deno_cache.ts";
 import type { Job, Outcome } from "./jobs.ts";
 import { choose, prepare, type Prepared } from "./prepare.ts";
 import { Progress, runName } from "./progress.ts";
@@ -104,6 +105,7 @@ async function main(): Promise<number> {
   Deno.env.set("AGENT_FORM", form);
   if (request.release !== undefined) Deno.env.set("AGENT_LAB_RELEASE", request.release);
   if (request.coverage) rmSync(COVERAGE, { recursive: true, force: true });
+  await fillDenoCache();
   const prepared = await prepare(choice, {
     mayFetch: request.size !== "quick",
     form,
