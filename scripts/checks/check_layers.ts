@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { checkLayers, type Import, type SourceFile } from "./layers.ts";
 import { checkTree } from "./tree.ts";
 import { checkTypeNames } from "./type_names.ts";
@@ -38,7 +39,7 @@ async function readGraph(entries: readonly string[]): Promise<Info> {
   const all = Deno.makeTempFileSync({ suffix: ".ts" });
   try {
     Deno.writeTextFileSync(all, entries.map((href) => `import "${href}";\n`).join(""));
-    const config = `--config=${new URL("deno.json", root).pathname}`;
+    const config = `--config=${fileURLToPath(new URL("deno.json", root))}`;
     const output = await new Deno.Command(Deno.execPath(), {
       args: ["info", "--json", config, all],
       stdin: "null",

@@ -5,6 +5,7 @@
  */
 import { parseArgs } from "node:util";
 import process from "node:process";
+import { fileURLToPath } from "node:url";
 import { availableCpus, Child, onInterrupt } from "../runner/child.ts";
 import { Guest } from "./guest.ts";
 import { type Feature, features, missingFeatures, parseNeeds } from "./kernel_probe.ts";
@@ -29,7 +30,7 @@ and each --share; all else is gone with the guest.
 
 Exit status 125: the lab itself failed.`;
 
-const root = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
+const root = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "");
 
 class UsageError extends Error {}
 

@@ -9,6 +9,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type { NetworkView } from "../../src/protocol/schema/mod.ts";
 import { Cluster, type ClusterHost, withHosts, type Workload } from "../lab/cluster/cluster.ts";
@@ -111,7 +112,7 @@ async function startTraffic(
   workloads: readonly Workload[],
   rate: number,
 ): Promise<readonly TestProcess[]> {
-  const program = new URL("load/steady_traffic.ts", import.meta.url).pathname;
+  const program = fileURLToPath(new URL("load/steady_traffic.ts", import.meta.url));
   const deno = `${Deno.execPath()} run --allow-all --no-check --quiet`;
   const processes = workloads.map((own, number) => {
     const others = workloads.filter((other) => other !== own).map(({ ip }) => ip);

@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { encodeBase64url, type Id } from "../../src/base/mod.ts";
 import { ReconciledOverlay } from "../../src/host/dataplane/overlay_adapter.ts";
 import { Sleeper } from "../../src/host/machine/testing/namespaces.ts";
@@ -21,7 +22,7 @@ const NETWORK = "crowd";
 const ROTATIONS = 5;
 /** Times of changes of keys in ms, from the command until nobody needs the old ones. */
 export async function measureManyMembers(members: number): Promise<readonly number[]> {
-  const program = new URL(import.meta.url).pathname;
+  const program = fileURLToPath(import.meta.url);
   const flags = ["run", "--allow-all", "--no-check", "--quiet"];
   const { success, stdout } = await new Deno.Command("unshare", {
     args: ["--net", Deno.execPath(), ...flags, program, `${members}`, `${ROTATIONS}`],

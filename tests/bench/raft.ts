@@ -13,6 +13,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { leaderOf, voters } from "../lab/cluster/managers.ts";
@@ -91,7 +92,7 @@ async function startOurs(
 }
 
 async function startEtcd(hosts: readonly TestHost[], directory: string): Promise<Contender> {
-  const setup = new URL("../../scripts/setup", import.meta.url).pathname;
+  const setup = fileURLToPath(new URL("../../scripts/setup", import.meta.url));
   const args = ["--program", "etcd-server", "usr/bin/etcd"];
   const { success, stdout } = await new Deno.Command(setup, { args, stderr: "inherit" }).output();
   if (!success) throw new Error("etcd could not be had: see above");

@@ -7,11 +7,12 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { AGENT, Cluster, withHosts } from "../lab/cluster/cluster.ts";
 import { median } from "./statistics.ts";
 
-const EMPTY = new URL("../../dist/empty/agent", import.meta.url).pathname;
+const EMPTY = fileURLToPath(new URL("../../dist/empty/agent", import.meta.url));
 /** Calls the plugin as a runtime does. */
 const cni = (command: string) => [
   "sh",
@@ -39,7 +40,7 @@ if (!(runs >= 1)) throw new RangeError(`--runs ${values.runs} is not a number ab
 const build = new Deno.Command("scripts/build", {
   args: [
     "--entry",
-    new URL("peers/empty_program.ts", import.meta.url).pathname,
+    fileURLToPath(new URL("peers/empty_program.ts", import.meta.url)),
     "--output",
     "dist/empty",
   ],

@@ -1,5 +1,6 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { decodeBase64url, newId, present } from "../../src/base/mod.ts";
 import { certificateToPem, checkCsr, createKeyAndCsr } from "../../src/lib/ca/mod.ts";
 import { systemClock, systemRandom } from "../../src/lib/sys/mod.ts";
@@ -43,7 +44,7 @@ async function forge(stolen: ClusterState, id: string): Promise<string> {
 /** Runs an impostor until the result is disposed of. Resolves when it has printed something. */
 async function run(host: ClusterHost, script: string, ...args: readonly string[]) {
   const [path = "", config = ""] = [`../lab/impostors/${script}`, "../../deno.json"].map((name) =>
-    new URL(name, import.meta.url).pathname
+    fileURLToPath(new URL(name, import.meta.url))
   );
   const log = `/run/${newId(systemRandom)}`;
   const deno = [

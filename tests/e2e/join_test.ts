@@ -1,5 +1,6 @@
 // needs: root vxlan main
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { makeToken } from "../../src/lib/ca/mod.ts";
 import type { NodeView, TokenCreated, TokenView } from "../../src/protocol/schema/mod.ts";
 import {
@@ -124,7 +125,7 @@ function malformedToken(scene: Scene) {
 }
 
 async function workerPoses({ joiner, worker, token }: Scene): Promise<CommandOutput> {
-  const script = new URL("../lab/impostors/impostor.ts", import.meta.url).pathname;
+  const script = fileURLToPath(new URL("../lab/impostors/impostor.ts", import.meta.url));
   const args = ["run", "--allow-all", "--no-check", script, STATE_DIR, "7443"];
   const impostor = worker.start([Deno.execPath(), ...args]);
   let said = "";

@@ -1,5 +1,6 @@
 // needs: root vxlan by-name
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import type { ManagerAddress } from "../../src/model/mod.ts";
 import type { ManagersView } from "../../src/protocol/schema/mod.ts";
 import { Cluster, type ClusterHost, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
@@ -175,8 +176,8 @@ async function beFalseLeader(removed: ClusterHost, worker: ClusterHost): Promise
     path,
     JSON.stringify({ ...rest, managers: [...managers, ...removedOnes] }),
   );
-  const script = new URL("../lab/impostors/false_leader.ts", import.meta.url).pathname;
-  const config = new URL("../../deno.json", import.meta.url).pathname;
+  const script = fileURLToPath(new URL("../lab/impostors/false_leader.ts", import.meta.url));
+  const config = fileURLToPath(new URL("../../deno.json", import.meta.url));
   const args = [
     "--allow-all",
     "--no-check",

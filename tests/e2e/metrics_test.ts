@@ -1,6 +1,7 @@
 // needs: root netns vxlan
 // uses: prometheus
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { ruleFile } from "../../scripts/documents/alert_rules.ts";
 import { formatMetrics } from "../../src/host/metrics/mod.ts";
 import { OF_LEADER } from "../../src/host/metrics/testing/measurements.ts";
@@ -8,7 +9,7 @@ import { AGENT, agentCommand, type ClusterHost, withCluster } from "../lab/clust
 import { User } from "../lab/cluster/operator.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 
-const ROOT = new URL("../..", import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const RULES = `${ROOT}prometheus/agent.rules.yml`;
 
 /** Runs a program of this machine, which must succeed. */

@@ -8,9 +8,10 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { fileURLToPath } from "node:url";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
-const root = new URL("../..", import.meta.url).pathname;
+const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** The output of the program. */
 interface Start {

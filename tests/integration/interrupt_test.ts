@@ -7,9 +7,10 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import process from "node:process";
+import { fileURLToPath } from "node:url";
 import { waitFor } from "../lab/cluster/wait.ts";
 
-const root = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
+const root = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "");
 
 /** All processes with this variable in their environment, including daemons. */
 function processesWith(variable: string): string[] {

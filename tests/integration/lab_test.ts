@@ -7,10 +7,11 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { fileURLToPath } from "node:url";
 import { waitFor } from "../lab/cluster/wait.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
-const root = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
+const root = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "");
 const lab = `${root}/scripts/lab`;
 
 interface Options {

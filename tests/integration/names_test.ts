@@ -1,5 +1,6 @@
 // needs: root netns
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { hostResolver, MachineNameService, NameServer } from "../../src/host/names/mod.ts";
 import {
   endpointOf,
@@ -76,7 +77,7 @@ Deno.test(
   () =>
     withServer(async (dig) => {
       await run("ip link set lo up");
-      const program = new URL("../lab/traffic/host_resolver.ts", import.meta.url).pathname;
+      const program = fileURLToPath(new URL("../lab/traffic/host_resolver.ts", import.meta.url));
       const args = ["run", "-A", "--quiet", program];
       await using _resolver = new Deno.Command(Deno.execPath(), { args, stdin: "null" }).spawn();
       await run("until dig +short +tries=1 +time=1 @127.0.0.1 ready; do :; done");

@@ -23,13 +23,14 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
+import { fileURLToPath } from "node:url";
 
 /** The command line that runs this program. */
 export function greeter(...args: readonly (string | number)[]): readonly string[] {
   // It would look for updates of itself, which is traffic that no test expects.
   const deno = ["env", "DENO_NO_UPDATE_CHECK=1", Deno.execPath()];
   const flags = ["run", "-A", "--no-check", "--no-lock", "--quiet"];
-  return [...deno, ...flags, new URL(import.meta.url).pathname, ...args.map(String)];
+  return [...deno, ...flags, fileURLToPath(import.meta.url), ...args.map(String)];
 }
 
 /** How long a client waits for an answer. */

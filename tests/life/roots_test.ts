@@ -1,5 +1,6 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { MAX_KEY_LINKS } from "../../src/lib/ca/mod.ts";
 import {
   agentCommand,
@@ -108,7 +109,7 @@ async function beFalseAuthority(former: ClusterHost, worker: ClusterHost): Promi
     former.lab.path("/run/kept"),
     JSON.stringify({ clusterId, authority, key, ownId, workerId }),
   );
-  const script = new URL("../pki/false_authority.ts", import.meta.url).pathname;
+  const script = fileURLToPath(new URL("../pki/false_authority.ts", import.meta.url));
   former.start([Deno.execPath(), "run", "--allow-all", "--no-check", script, "/run/kept"], {
     output: "null",
   });

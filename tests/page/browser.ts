@@ -5,6 +5,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import axe from "axe-core";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -20,7 +21,7 @@ export function launchBrowser(): Promise<Browser> {
     args: [`--host-resolver-rules=MAP ${REBOUND} 127.0.0.1`, "--disable-lcd-text", "--disable-gpu"],
     env: {
       ...Deno.env.toObject(),
-      FONTCONFIG_FILE: new URL("fonts.conf", import.meta.url).pathname,
+      FONTCONFIG_FILE: fileURLToPath(new URL("fonts.conf", import.meta.url)),
     },
   });
 }

@@ -16,6 +16,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { memoryDirectory } from "../../scripts/guests/guest.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import type { CommandOutput, TestLab, TestProcess } from "../lab/hosts.ts";
@@ -213,7 +214,7 @@ export class Server {
 
 /** The output of `scripts/setup`, which has made everything before the tests run. */
 async function setup(option: string): Promise<string> {
-  const script = new URL("../../scripts/setup", import.meta.url).pathname;
+  const script = fileURLToPath(new URL("../../scripts/setup", import.meta.url));
   const { code, stdout, stderr } = await new Deno.Command(script, { args: [option] }).output();
   const [said, error] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes).trim());
   assert.equal(code, 0, error);

@@ -2,12 +2,13 @@
 /** What the tests of upgrades share: other programs than the present one, and hosts that change theirs. */
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import type { ClusterView, NodeView } from "../../src/protocol/schema/mod.ts";
 import { AGENT, type ClusterHost, STATE_DIR } from "../lab/cluster/cluster.ts";
 import { leaderOf, voters } from "../lab/cluster/managers.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 
-const root = new URL("../../", import.meta.url).pathname;
+const root = fileURLToPath(new URL("../../", import.meta.url));
 
 async function output(command: string, ...args: string[]): Promise<string> {
   const { success, stdout, stderr } = await new Deno.Command(root + command, { args }).output();

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import type { HostStatus } from "../../src/model/mod.ts";
 import { reboot } from "../containers/runtimes.ts";
 import { AGENT, ClusterHost } from "../lab/cluster/cluster.ts";
@@ -14,7 +15,7 @@ import { PROBE } from "./probes.ts";
 import type { Walk } from "./walk.ts";
 import { serve } from "./workloads.ts";
 
-const PROBE_SOURCE = new URL("probe.py", import.meta.url).pathname;
+const PROBE_SOURCE = fileURLToPath(new URL("probe.py", import.meta.url));
 /** The address of {@linkcode LAN.via} on the LAN. */
 const LAN_ROUTER = "192.168.7.2";
 /** How long a power cut waits. By the manual, the last quarter of a second may be missing on the disk. */

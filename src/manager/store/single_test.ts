@@ -1,5 +1,6 @@
 // needs: root
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { encodeUtf8, newId } from "../../base/mod.ts";
 import { createStore, DataLostError, openSingleStore, StoreFailedError } from "./mod.ts";
 import { openAlone as open, random, Recorder, run, withStore } from "./testing/store.ts";
@@ -158,7 +159,7 @@ Deno.test("after a kill at any moment, a store has all acknowledged entries, in 
         args: [
           "run",
           "-A",
-          new URL("./testing/child.ts", import.meta.url).pathname,
+          fileURLToPath(new URL("./testing/child.ts", import.meta.url)),
           directory,
           String(acknowledged + 1),
         ],

@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { type ClusterHost, RUN_DIR } from "../../lab/cluster/cluster.ts";
 import { percentile, spread } from "../statistics.ts";
 import type { FirstReply, FirstReplyPlan, FirstReplySide } from "./first_reply.ts";
@@ -24,7 +25,7 @@ export async function measureFirstReply(
     asking: await readySide(asking, count),
     answering: await readySide(answering, count),
   };
-  const program = new URL("first_reply.ts", import.meta.url).pathname;
+  const program = fileURLToPath(new URL("first_reply.ts", import.meta.url));
   const flags = ["run", "--allow-all", "--no-check", "--quiet", "--unstable-net"];
   const output = await new Deno.Command(Deno.execPath(), {
     args: [...flags, program, JSON.stringify(plan)],

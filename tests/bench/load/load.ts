@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { StateFiles } from "../../../src/host/files/mod.ts";
 import { IdentityStore } from "../../../src/host/mod.ts";
 import { certificateToPem, managerServerName } from "../../../src/lib/ca/mod.ts";
@@ -35,7 +36,7 @@ export function tlsServer(
 export async function runLoad(from: TestHost, plan: LoadPlan): Promise<LoadResult> {
   const file = from.path("/run/load.json");
   Deno.writeTextFileSync(file, JSON.stringify(plan), { mode: 0o600 });
-  const program = new URL("load_client.ts", import.meta.url).pathname;
+  const program = fileURLToPath(new URL("load_client.ts", import.meta.url));
   const flags = ["run", "--allow-all", "--no-check", "--quiet"];
   const said = await from.exec(Deno.execPath(), ...flags, program, "/run/load.json");
   Deno.removeSync(file);

@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { availableCpus } from "../../../scripts/runner/child.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import type { TestHost } from "../../lab/hosts.ts";
@@ -147,7 +148,7 @@ async function iperf({ from, netns, ip }: Path, options: readonly string[]): Pro
 
 /** The command line that runs a program of this folder. */
 export function program(name: string, ...args: readonly string[]): string[] {
-  const file = new URL(`${name}.ts`, import.meta.url).pathname;
+  const file = fileURLToPath(new URL(`${name}.ts`, import.meta.url));
   return [Deno.execPath(), "run", "--allow-all", "--no-check", "--quiet", file, ...args];
 }
 

@@ -1,4 +1,5 @@
 /** All light members, as the benchmark drives them. They share one host of the lab, in a few processes. */
+import { fileURLToPath } from "node:url";
 import { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { Socket } from "../../lab/cluster/socket.ts";
 import { pause, waitFor } from "../../lab/cluster/wait.ts";
@@ -55,7 +56,7 @@ export class Members {
     const host = new ClusterHost(await lab.addHost("members", { address: `${ADDRESS}/24` }));
     await host.sh(`ip route add local ${MEMBERS_PREFIX} dev lo`);
     for (const one of managers) await one.sh(`ip route add ${MEMBERS_PREFIX} via ${ADDRESS}`);
-    const program = new URL("members_process.ts", import.meta.url).pathname;
+    const program = fileURLToPath(new URL("members_process.ts", import.meta.url));
     const heap = "--v8-flags=--max-old-space-size=8192,--min-semi-space-size=64";
     const statuses: Promise<number>[] = [];
     const sockets = places(Math.ceil(count / PER_PROCESS)).map((number) => {

@@ -5,6 +5,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { Cluster, type ClusterHost, type Workload } from "../../lab/cluster/cluster.ts";
 import { leaderOf, voters } from "../../lab/cluster/managers.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
@@ -16,7 +17,7 @@ import { places } from "../scale/places.ts";
 export const AT_ONCE = 25;
 /** Number of them that come back under their names. The others get new names each time. */
 const RETURNING = 3;
-const NAME_SERVER = new URL("../../e2e/borders/name_server.py", import.meta.url).pathname;
+const NAME_SERVER = fileURLToPath(new URL("../../e2e/borders/name_server.py", import.meta.url));
 
 export class Churn {
   starts = 0;

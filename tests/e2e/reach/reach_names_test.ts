@@ -1,6 +1,7 @@
 // needs: root vxlan
 // uses: gcc musl-gcc
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { concatBytes, IpAddress, parseMac } from "../../../src/base/mod.ts";
 import {
   AGENT,
@@ -89,7 +90,7 @@ async function setUp({ hosts: [one, two] }: Cluster): Promise<Scene> {
   // An /etc of its own: the machine's must not change.
   await two.sh("cp -a /etc /run/etc && mount --bind /run/etc /etc");
   await two.sh("echo 'nameserver 127.0.0.1' >/etc/resolv.conf");
-  const resolver = new URL("../../lab/traffic/host_resolver.ts", import.meta.url).pathname;
+  const resolver = fileURLToPath(new URL("../../lab/traffic/host_resolver.ts", import.meta.url));
   two.start([Deno.execPath(), "run", "-A", "--quiet", resolver], { output: "null" });
   await two.sh("until dig +short +tries=1 +time=1 @127.0.0.1 ready >/dev/null; do :; done");
   return { one, two, vni, web, client, server };
@@ -101,7 +102,7 @@ function exec(host: ClusterHost, ...command: readonly string[]): Promise<string>
 }
 
 async function withMusl({ two, web }: Scene): Promise<void> {
-  const source = new URL("../../lab/traffic/getaddrinfo.c", import.meta.url).pathname;
+  const source = fileURLToPath(new URL("../../lab/traffic/getaddrinfo.c", import.meta.url));
   await two.sh(`musl-gcc -static -o /run/getaddrinfo ${source}`);
   assert.equal(await exec(two, "/run/getaddrinfo", "web"), `${web.ip}\n`);
   const unknown = await two.agent("exec", "shop", "--", "/run/getaddrinfo", "nobody");

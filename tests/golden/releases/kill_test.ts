@@ -1,5 +1,6 @@
 // needs: slow
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { decodeUtf8 } from "../../../src/base/mod.ts";
 import { encodeSnapshot } from "../../../src/manager/state/mod.ts";
 import { formatOf, stateIn, unpack } from "./recordings.ts";
@@ -9,7 +10,7 @@ const [WAL_HEAD_BYTES, FRAME_BYTES] = [32, 24 + 4096];
 
 /** Runs a migration in a process of its own. Returns whether it was killed. */
 function migrate(store: string, killedAt: number): boolean {
-  const script = new URL("killed_migration.ts", import.meta.url).pathname;
+  const script = fileURLToPath(new URL("killed_migration.ts", import.meta.url));
   const args = ["run", "-A", "--no-check", "--quiet", script, store, `${killedAt}`];
   const { success, signal } = new Deno.Command(Deno.execPath(), { args, stderr: "inherit" })
     .outputSync();

@@ -14,6 +14,7 @@
  * The keys in it are those of a cluster that has lived for a few seconds in the lab.
  */
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import type { OperatorCreated } from "../../../src/protocol/schema/mod.ts";
 import { RUN_DIR, STATE_DIR, withHosts } from "../../lab/cluster/cluster.ts";
 import { releasedProgram } from "../../upgrade/rolling.ts";
@@ -75,6 +76,6 @@ await withHosts(2, async (_lab, [manager, worker]) => {
   }
 });
 await sh(
-  `tar --sort=name -c * | gzip -9n >${new URL(`${commit}.tar.gz`, import.meta.url).pathname}`,
+  `tar --sort=name -c * | gzip -9n >${fileURLToPath(new URL(`${commit}.tar.gz`, import.meta.url))}`,
 );
 Deno.removeSync(directory, { recursive: true });

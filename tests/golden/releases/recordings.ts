@@ -1,6 +1,7 @@
 /** The archives that `record.ts` has made. */
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
+import { fileURLToPath } from "node:url";
 import type { RELEASES } from "../../../scripts/runner/supplies.ts";
 import { keepingLogger } from "../../../src/base/testing/logger.ts";
 import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
@@ -27,7 +28,7 @@ export interface Recording extends Recorded, Disposable {
 
 export function unpack(release: typeof RELEASES[number]): Recording {
   const directory = Deno.makeTempDirSync({ prefix: "agent-release-" });
-  const archive = new URL(`${release}.tar.gz`, import.meta.url).pathname;
+  const archive = fileURLToPath(new URL(`${release}.tar.gz`, import.meta.url));
   const args = ["--no-same-owner", "-C", directory, "-xzf", archive];
   assert.ok(new Deno.Command("tar", { args, stderr: "inherit" }).outputSync().success);
   return {

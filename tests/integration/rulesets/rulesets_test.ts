@@ -1,11 +1,12 @@
 // needs: root netns vxlan esp nft rules
 // After a change of rules: RECORD=1 ./scripts/test integration rulesets
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { NAT_ANCHOR } from "../../lab/cluster/firewalls.ts";
 import { overlayTest } from "../overlay/overlay_lab.ts";
 import { startAllFeatures } from "./all_features.ts";
 
-const GOLDEN = new URL("../../golden/rulesets/", import.meta.url).pathname;
+const GOLDEN = fileURLToPath(new URL("../../golden/rulesets/", import.meta.url));
 
 /** Leaves out what depends on the kernel or on the moment: the order of tables, `agent_nat`, and the form of `agent_rules`. */
 function normalize(ruleset: string): string {

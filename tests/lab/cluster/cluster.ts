@@ -17,6 +17,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { unitText } from "../../../src/host/service/service_unit.ts";
 import type { Attachment, AttachmentRequest, HostStatus } from "../../../src/model/mod.ts";
 import type {
@@ -33,7 +34,7 @@ import { waitFor } from "./wait.ts";
 
 /** The program under test; the environment variable `AGENT` can name a different one. */
 export const AGENT = Deno.env.get("AGENT") ??
-  new URL("../../../dist/agent", import.meta.url).pathname;
+  fileURLToPath(new URL("../../../dist/agent", import.meta.url));
 
 /** Directory of an agent's files that survive a reboot. */
 export const STATE_DIR = "/var/lib/agent";

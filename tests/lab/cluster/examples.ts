@@ -1,7 +1,8 @@
 /** Runs the commands of the manual and of `examples` as they stand. */
+import { fileURLToPath } from "node:url";
 import { AGENT, type ClusterHost } from "./cluster.ts";
 
-export const ROOT = new URL("../../../", import.meta.url).pathname;
+export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
 /** The code blocks of a page that are in one language. */
 export function blocksOf(page: string, language = "sh"): string[] {

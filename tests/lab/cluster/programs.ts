@@ -6,6 +6,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import type { ClusterHost } from "./cluster.ts";
 import { waitFor } from "./wait.ts";
 
@@ -17,7 +18,7 @@ export const DISK = "/run/disk";
 
 /** The tree of programs that `scripts/setup` unpacks with these arguments. */
 export async function unpackedTree(...args: string[]): Promise<string> {
-  const setup = new URL("../../../scripts/setup", import.meta.url).pathname;
+  const setup = fileURLToPath(new URL("../../../scripts/setup", import.meta.url));
   const { success, stdout } = await new Deno.Command(setup, { args, stderr: "inherit" }).output();
   assert(success, "scripts/setup has unpacked the programs");
   return new TextDecoder().decode(stdout).trim();

@@ -1,5 +1,6 @@
 // uses: strongswan
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import type { TestProcess } from "../hosts.ts";
 import type { ClusterHost } from "./cluster.ts";
 import { waitFor } from "./wait.ts";
@@ -37,7 +38,7 @@ export class StrongSwan {
   }
 
   static async prepare(host: ClusterHost): Promise<StrongSwan> {
-    const setup = new URL("../../../scripts/setup", import.meta.url).pathname;
+    const setup = fileURLToPath(new URL("../../../scripts/setup", import.meta.url));
     const { stdout } = await new Deno.Command(setup, { args: ["--strongswan"] }).output();
     const [tree] = new TextDecoder().decode(stdout).split("/usr/lib/ipsec/charon");
     assert(tree, "scripts/setup has unpacked strongSwan");

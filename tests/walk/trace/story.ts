@@ -4,6 +4,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { shellWord } from "../../../src/protocol/mod.ts";
 import { planted, trace } from "../../e2e/trace/traces.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
@@ -12,7 +13,7 @@ import type { Step, Walk } from "../walk.ts";
 import { serve } from "../workloads.ts";
 import { type Call, FAULTS, type Peer, type PlantedFault } from "./faults.ts";
 
-const CLIENT = new URL("client.py", import.meta.url).pathname;
+const CLIENT = fileURLToPath(new URL("client.py", import.meta.url));
 /** How long the client waits where an answer is due, and where it is not. The second is below TCP's first repetition. */
 const [DUE_SECONDS, UNDUE_SECONDS] = [20, 0.5];
 /** Number of calls in a row. With 45 % loss, all succeed once in 60 million times. */

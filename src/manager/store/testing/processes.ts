@@ -1,4 +1,5 @@
 // Managers as separate processes, on a real disk, with mutual TLS between them.
+import { fileURLToPath } from "node:url";
 import { encodeBase64url, encodeUtf8, type Id, newId } from "../../../base/mod.ts";
 import { createStore, LOCAL_TIMING, type StoreStatus, type Timing } from "../mod.ts";
 import { type ChildCommand, type ChildOptions, lines } from "./manager_child.ts";
@@ -38,7 +39,7 @@ export class ChildManager {
   async start(): Promise<void> {
     const path = `${this.options.directory}.json`;
     Deno.writeTextFileSync(path, JSON.stringify({ ...this.options, port: this.port }));
-    const child = new URL("./manager_child.ts", import.meta.url).pathname;
+    const child = fileURLToPath(new URL("./manager_child.ts", import.meta.url));
     const process = new Deno.Command(Deno.execPath(), {
       args: ["run", "-A", "--no-check", child, path],
       stdin: "piped",
