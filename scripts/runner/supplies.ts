@@ -7,7 +7,7 @@
 import { existsSync } from "node:fs";
 
 /** The released commits, oldest first. */
-export const RELEASES = ["c7976cd", "a1c3dc2", "ab4493af", "648144cf"] as const;
+export const RELEASES = ["c7976cd", "a1c3dc2", "ab4493af", "648144cf", "529dc90d"] as const;
 
 /** Single commands, each with its Debian package. */
 const commands = {

@@ -72,6 +72,8 @@ export const Level = {
    * - A host connects and counts for traces and checks.
    */
   services: 10,
+  /** Release 0.5.0. Each change of a format until that release belongs to this level. */
+  spokes: 11,
 } as const;
 
 /** The highest level that this program understands. */

@@ -48,7 +48,7 @@ async function refusedBy(release: string): Promise<string[]> {
   return refused;
 }
 
-for (const release of ["a1c3dc2", "648144cf"]) {
+for (const release of ["a1c3dc2", "648144cf", "529dc90d"]) {
   Deno.test(`commands go on working with a running agent of ${release}`, async () => {
     assert.deepEqual(await refusedBy(release), []);
   });
