@@ -48,6 +48,7 @@ import {
   createLogger,
   isRoot,
   lockFile,
+  privilegeProblem,
   RESOLV_CONF_DIRECTORY,
   systemClock,
   systemRandom,
@@ -220,11 +221,8 @@ export async function becomeMember(
   say: Say,
   become: (store: IdentityStore) => Promise<Joined>,
 ): Promise<Membership> {
-  if (!isRoot()) {
-    throw new LifecycleError(
-      "Only root can make networks: run this as root, for example with sudo",
-    );
-  }
+  const problem = privilegeProblem();
+  if (problem !== null) throw new LifecycleError(problem);
   Deno.mkdirSync(options.stateDir, { recursive: true, mode: 0o700 });
   // Otherwise the cluster would have a member that cannot keep its certificate, and the token would be used.
   requireRoom(options.stateDir);

@@ -24,7 +24,7 @@ import { check } from "../errors.ts";
 import { lastErrno, libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { encodeAddress, SOCKADDRS } from "./inet_socket.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 
 /** Where a {@linkcode ClientSocket} connects to. */
 export interface ClientTarget {

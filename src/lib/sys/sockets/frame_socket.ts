@@ -17,7 +17,7 @@ import { check } from "../errors.ts";
 import { ffiBytes, lastErrno, libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { enlargeQueue } from "./inet_socket.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 import { attachFilter } from "./socket_filter.ts";
 
 /** Selects the frames to receive. */

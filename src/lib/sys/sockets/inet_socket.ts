@@ -7,7 +7,6 @@ import {
   ENOBUFS,
   MSG_DONTWAIT,
   SO_MARK,
-  SO_RCVBUFFORCE,
   SO_REUSEADDR,
   SOCK_CLOEXEC,
   SOCK_DGRAM,
@@ -20,7 +19,7 @@ import { check, isErrno, SyscallError } from "../errors.ts";
 import { ffiBytes, lastErrno, libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { BATCH_DATAGRAMS, DatagramBatch, SOCKADDR_IN_BYTES } from "./datagram_batch.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setBufferSize, setSocketOption } from "./socket_options.ts";
 
 /** An IPv4 address of a namespace, and a port. */
 export interface LocalAddress {
@@ -189,9 +188,9 @@ function openBound({ namespace, ip, port, mark }: LocalAddress, type: number): n
 /** Gives a socket room for a burst. */
 export function enlargeQueue(fd: number, bytes = QUEUE_BYTES): void {
   try {
-    setSocketOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes, "SO_RCVBUFFORCE");
+    setBufferSize(fd, "receive", bytes);
   } catch (error) {
-    // Root of a user namespace keeps the usual size.
+    // A plain user keeps the usual size.
     if (!isErrno(error, "EPERM")) throw error;
   }
 }

@@ -10,18 +10,16 @@ import {
   NETLINK_NETFILTER,
   NETLINK_ROUTE,
   NETLINK_XFRM,
-  SO_RCVBUFFORCE,
-  SO_SNDBUFFORCE,
   SOCK_CLOEXEC,
   SOCK_RAW,
   SOL_NETLINK,
-  SOL_SOCKET,
 } from "../constants.ts";
 import { closeDescriptor } from "../descriptor.ts";
 import { check, isErrno, SyscallError } from "../errors.ts";
 import { ffiBytes, libc, pinnedBytes } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { type Datagram, receiveDatagrams, visitDatagrams } from "./netlink_receiver.ts";
+import { setBufferSize, setSocketOption } from "./socket_options.ts";
 
 /** `route`: links, addresses, routes, neighbours. `xfrm`: IPsec. `netfilter`: nf_tables. */
 export type NetlinkFamily = "route" | "xfrm" | "netfilter";
@@ -50,8 +48,6 @@ const SOCKET_BUFFER_BYTES = 8 << 20;
 const SOCKADDR_NL_BYTES = 12;
 /** Maximum length of arrays that V8 keeps in its heap, and so may move (`typed_array_max_size_in_heap`). */
 const MOVED_BYTES = 64;
-/** Shared by all calls of `setsockopt`, which are synchronous. */
-const optionValue = new Int32Array(1);
 const NOTHING: readonly Datagram[] = [];
 
 /** One netlink socket, for `src/lib/netlink`. */
@@ -170,9 +166,9 @@ export function openNetlinkDescriptor(options: NetlinkSocketOptions): number {
   const { namespace } = options;
   const fd = namespace === undefined ? open() : inNamespace(namespace, open);
   try {
-    setSocketOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, SOCKET_BUFFER_BYTES, "SO_RCVBUFFORCE");
+    setBufferSize(fd, "receive", SOCKET_BUFFER_BYTES);
     // The kernel refuses a datagram that is longer than this buffer, and a batch is one datagram.
-    setSocketOption(fd, SOL_SOCKET, SO_SNDBUFFORCE, SOCKET_BUFFER_BYTES, "SO_SNDBUFFORCE");
+    setBufferSize(fd, "send", SOCKET_BUFFER_BYTES);
     setSocketOption(fd, SOL_NETLINK, NETLINK_EXT_ACK, 1, "NETLINK_EXT_ACK");
     setSocketOption(fd, SOL_NETLINK, NETLINK_CAP_ACK, 1, "NETLINK_CAP_ACK");
     setSocketOption(fd, SOL_NETLINK, NETLINK_GET_STRICT_CHK, 1, "NETLINK_GET_STRICT_CHK");
@@ -184,22 +180,6 @@ export function openNetlinkDescriptor(options: NetlinkSocketOptions): number {
     closeDescriptor(fd);
     throw error;
   }
-}
-
-/** `setsockopt(2)` with an int. @throws {SyscallError} */
-export function setSocketOption(
-  fd: number,
-  level: number,
-  option: number,
-  value: number,
-  name: string,
-): void {
-  optionValue[0] = value;
-  check(
-    libc.setsockopt(fd, level, option, optionValue, optionValue.byteLength),
-    "setsockopt",
-    name,
-  );
 }
 
 /** The same bytes at an address that V8 does not change. Only arrays of up to 64 bytes are copied for that. */

@@ -10,11 +10,8 @@ import {
 import { closeDescriptor } from "../descriptor.ts";
 import { isErrno } from "../errors.ts";
 import { receiveDatagrams } from "./netlink_receiver.ts";
-import {
-  type NetlinkSocketOptions,
-  openNetlinkDescriptor,
-  setSocketOption,
-} from "./netlink_socket.ts";
+import { type NetlinkSocketOptions, openNetlinkDescriptor } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 import { attachFilter } from "./socket_filter.ts";
 
 /** The notifications to receive. */

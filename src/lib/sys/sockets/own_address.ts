@@ -23,7 +23,7 @@ import {
   NAMELEN,
   RECEIVED,
 } from "./mmsghdr.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 
 /** `struct cmsghdr`: u64 length, i32 level, i32 type. */
 const CMSG_BYTES = 16;

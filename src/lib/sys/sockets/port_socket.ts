@@ -15,7 +15,7 @@ import { check, isErrno } from "../errors.ts";
 import { libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { encodeAddress } from "./inet_socket.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 import { attachFilter } from "./socket_filter.ts";
 
 /** Which port to hold. */

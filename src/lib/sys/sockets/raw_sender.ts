@@ -15,7 +15,7 @@ import { check } from "../errors.ts";
 import { ffiBytes, libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { encodeAddress, SOCKADDRS } from "./inet_socket.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 import { attachFilter } from "./socket_filter.ts";
 
 /**

@@ -24,7 +24,7 @@ import { check } from "../errors.ts";
 import { libc } from "../libc.ts";
 import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { enlargeQueue, SOCKADDRS } from "./inet_socket.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 import { AddressedMessages, usualAddressTo } from "./own_address.ts";
 import { attachFilter } from "./socket_filter.ts";
 

@@ -7,7 +7,7 @@ import {
   TCP_MAXSEG,
 } from "../constants.ts";
 import { libc } from "../libc.ts";
-import { setSocketOption } from "./netlink_socket.ts";
+import { setSocketOption } from "./socket_options.ts";
 
 /**
  * Limits the segments of all later connections to a TCP port of this process, in both directions: the listener

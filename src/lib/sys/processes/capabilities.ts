@@ -1,0 +1,21 @@
+import { isRoot } from "./process.ts";
+
+/** The bits of linux/capability.h. */
+const BITS = { CAP_NET_ADMIN: 12n, CAP_SYS_ADMIN: 21n } as const;
+
+/** Whether this process has a capability in its own user namespace. */
+export function hasCapability(name: keyof typeof BITS): boolean {
+  const effective = Deno.readTextFileSync("/proc/self/status").match(/^CapEff:\s*(\w+)$/m)?.[1];
+  return (BigInt(`0x${effective ?? 0}`) >> BITS[name] & 1n) === 1n;
+}
+
+/** Why this process cannot make networks, and what to do; null if it can. */
+export function privilegeProblem(): string | null {
+  if (!isRoot()) return "Only root can make networks: run this as root, for example with sudo";
+  const lacking = (["CAP_NET_ADMIN", "CAP_SYS_ADMIN"] as const).filter((one) =>
+    !hasCapability(one)
+  );
+  if (lacking.length === 0) return null;
+  const names = lacking.join(" and ");
+  return `Root lacks ${names} here, and cannot make networks: run this on the host, not in a container`;
+}
