@@ -224,10 +224,11 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     // The host has a router, and does not check source addresses itself.
     await two.sh(`ip route replace default via ${one.address}
       sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.docker_gwbridge.rp_filter=0`);
+    // The AppArmor profile of tcpdump lets it write only to files that are named like captures.
     const firstPing = two.sh(
-      "timeout 60 tcpdump -ni eth0 --immediate-mode -c 1 icmp[0] = 8 2>/run/capture",
+      "timeout 60 tcpdump -ni eth0 --immediate-mode -c 1 icmp[0] = 8 2>/run/ping.cap",
     );
-    await waitFor("the capture", () => two.sh("grep listening /run/capture"));
+    await waitFor("the capture", () => two.sh("grep listening /run/ping.cap"));
     await client.sh(`own=$(ip -o -4 address show eth0 | grep -o '10.64.0.[0-9]*' | head -n 1)
       ping -c 1 -W 1 -I $own 198.51.100.1
       ip link set eth0 down
