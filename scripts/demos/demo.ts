@@ -6,15 +6,21 @@
  * @module
  */
 import { parseArgs } from "node:util";
+import { ClusterHost } from "../../tests/lab/cluster/cluster.ts";
+import type { TestHost } from "../../tests/lab/hosts.ts";
+import { Pinger } from "../../tests/lab/traffic/pinger.ts";
+import { UnderlayWatch } from "../../tests/lab/traffic/underlay_watch.ts";
+import { missingFeatures } from "../guests/kernel_probe.ts";
+import { sendMessage } from "./demo_message.ts";
 import { rules } from "./demo_rules.ts";
-import { type Demo, demonstrate, type Stage } from "./demo_stage.ts";
+import { type Demo, demonstrate, OUTSIDE, type Stage } from "./demo_stage.ts";
 
-const PING_INTERVAL_S = 0.01;
+const encrypted = (await missingFeatures(["esp"])).length === 0;
 
 async function segment({ demo, narrator, hosts: [one, two, three] }: Stage): Promise<string> {
   narrator.chapter("Two networks");
-  narrator.say("Networks are made over HTTP.");
-  await demo.createNetwork(one, "shop");
+  narrator.say(`Networks are made over HTTP.${encrypted ? " The first one is encrypted." : ""}`);
+  await demo.createNetwork(one, "shop", encrypted ? { encrypted } : {});
   await demo.createNetwork(one, "bank");
   narrator.say(
     "A workload on host2: `agent exec` gives it a namespace, attaches it, and becomes it.",
@@ -45,10 +51,22 @@ async function segment({ demo, narrator, hosts: [one, two, three] }: Stage): Pro
   return address;
 }
 
+async function showWire(stage: Stage, address: string): Promise<void> {
+  if (!encrypted) {
+    return stage.narrator.omit(
+      "No network was encrypted: this kernel has no ESP.\n" +
+        "./scripts/demo --encrypted shows encryption in a guest kernel.",
+    );
+  }
+  const watch = await UnderlayWatch.start(stage.lab);
+  await sendMessage(stage, watch, address);
+  await watch.stop();
+}
+
 /** Names, a published port, and a way out: what workloads need beside each other's addresses. */
 async function reach({ demo, narrator, lab, hosts: [one, two, three] }: Stage): Promise<void> {
   narrator.chapter("Names, a published port, and egress");
-  const visitor = await lab.addHost("visitor", { address: "192.0.2.9/24" });
+  const visitor = await lab.addHost("visitor", { address: `${OUTSIDE}/24`, nameServer: OUTSIDE });
   const serve = ["python3", "-m", "http.server", "--directory", "docs"];
   narrator.say("A machine that is not in the cluster has a web server.");
   demo.start(visitor, ...serve, "80");
@@ -63,63 +81,65 @@ async function reach({ demo, narrator, lab, hosts: [one, two, three] }: Stage): 
   const published = await demo.type(visitor, ...fetch, "http://192.0.2.2:8080/");
   narrator.check("the published port answers from outside", published.status === 0);
   narrator.say("The other way round, a workload reaches the server outside.");
-  const outside = "http://192.0.2.9/";
+  const outside = `http://${OUTSIDE}/`;
   const wayOut = await demo.type(three, "agent", "exec", "shop", "--", ...fetch, outside);
   narrator.check("a workload reaches the outside", wayOut.status === 0);
 }
 
-async function survive(
-  { demo, narrator, hosts: [one, two, three] }: Stage,
+/** Checks that a workload on `from` loses no ping, from before `action` until after it. */
+async function underPing(
+  { demo, narrator }: Stage,
+  from: TestHost,
   address: string,
+  action: () => Promise<void>,
 ): Promise<void> {
+  const inShop = ["agent", "exec", "shop", "--"];
+  narrator.command(from, [...inShop, "ping", "-i", "0.01", address, "&"]);
+  // The count begins when both hosts know the new workload.
+  const spawn = (ping: string) =>
+    demo.spawn(from, ...inShop, "sh", "-c", `ping -q -c 1 -w 30 ${address}; exec ${ping}`);
+  const pinger = await Pinger.start({ spawn }, address);
+  await action();
+  const { answered, lost } = await pinger.stop();
+  narrator.say(`${answered} of ${answered + lost.length} pings were answered.`);
+  narrator.check("no packet was lost", lost.length === 0);
+}
+
+async function survive(stage: Stage, address: string): Promise<void> {
+  const { demo, narrator, hosts: [, two, three] } = stage;
   narrator.chapter("An agent is killed");
   narrator.say("While a ping runs, the agent on host2 is killed and started again.");
-  const command = [
-    ...["agent", "exec", "shop", "--name", "pinger", "--"],
-    ...["ping", "-q", "-i", String(PING_INTERVAL_S), "-w", "4", address],
-  ];
-  narrator.command(three, [...command, "&"]);
-  const pinging = demo.quietly(three, ...command);
-  // A host can answer a workload only after it has learned of its endpoint.
-  await demo.addressOf(one, "shop", "pinger");
-  await new Promise((resolve) => setTimeout(resolve, 1000));
-  await demo.must(two, "pkill", "-KILL", "-f", "agent.* run");
-  const again = demo.start(two, "agent", "run");
-  const { stdout } = await pinging;
-  narrator.output(stdout);
-  narrator.check("no packet was lost", / 0% packet loss/.test(stdout));
-  const plan = await demo.type(two, "agent", "plan");
-  narrator.check("the new agent finds everything as it should be", plan.status === 0);
-  void again;
+  await underPing(stage, three, address, async () => {
+    await demo.must(two, "pkill", "-KILL", "-f", "agent.* run");
+    demo.start(two, "agent", "run");
+    await new ClusterHost(two).ready();
+    const plan = await demo.type(two, "agent", "plan");
+    narrator.check("the new agent finds everything as it should be", plan.status === 0);
+  });
 }
 
 /** Kills the leader: the other managers go on, and no packet is lost. */
-async function failOver({ demo, narrator, hosts }: Stage, address: string): Promise<void> {
+async function failOver(stage: Stage, address: string): Promise<void> {
+  const { demo, narrator, hosts } = stage;
   narrator.chapter("The manager that leads is killed");
   const leader = await leaderAmong(demo, hosts);
   const others = hosts.filter((host) => host !== leader);
   const [other, last] = others;
   if (other === undefined || last === undefined) throw new TypeError("there are three hosts");
   narrator.say(`${leader.name} leads. It is killed while a ping runs.`);
-  const command = [
-    ...["agent", "exec", "shop", "--name", "pinger", "--"],
-    ...["ping", "-q", "-i", String(PING_INTERVAL_S), "-w", "6", address],
-  ];
-  narrator.command(last, [...command, "&"]);
-  const pinging = demo.quietly(last, ...command);
-  await demo.addressOf(other, "shop", "pinger");
-  await new Promise((resolve) => setTimeout(resolve, 1000));
-  await demo.must(leader, "pkill", "-KILL", "-f", "agent.* run");
-  const beganMs = performance.now();
-  narrator.say(
-    `A network is made on ${other.name} meanwhile: its request waits for the next leader.`,
-  );
-  const made = await demo.type(other, "agent", "network", "create", "meanwhile");
-  const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
-  narrator.check(`a different manager leads and has made it after ${seconds} s`, made.status === 0);
-  const { stdout } = await pinging;
-  narrator.output(stdout);
-  narrator.check("no packet was lost", / 0% packet loss/.test(stdout));
+  await underPing(stage, last, address, async () => {
+    await demo.must(leader, "pkill", "-KILL", "-f", "agent.* run");
+    const beganMs = performance.now();
+    narrator.say(
+      `A network is made on ${other.name} meanwhile: its request waits for the next leader.`,
+    );
+    const made = await demo.type(other, "agent", "network", "create", "meanwhile");
+    const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
+    narrator.check(
+      `a different manager leads and has made it after ${seconds} s`,
+      made.status === 0,
+    );
+  });
   demo.start(leader, "agent", "run");
   let said = "";
   for (let tries = 0; tries < 100 && !/ 1 of the managers may fail/.test(said); tries++) {
@@ -148,6 +168,7 @@ const managers = values.managers === "3" ? 3 : 1;
 Deno.exit(
   await demonstrate(async (stage) => {
     const address = await segment(stage);
+    await showWire(stage, address);
     await reach(stage);
     await rules(stage);
     await (managers === 3 ? failOver(stage, address) : survive(stage, address));

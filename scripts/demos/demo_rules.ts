@@ -13,6 +13,7 @@ export async function rules({ demo, narrator, hosts: [one, two, three] }: Stage)
     narrator.say("This kernel cannot enforce rules, so no host gets the network:");
     narrator.output(stderr);
     await demo.must(one, "agent", "network", "rm", "office");
+    narrator.omit("No rule was shown: this kernel has no connection tracking for bridges.");
     return;
   }
   const on = (name: string) => ["agent", "exec", "office", "--name", name, "--"];

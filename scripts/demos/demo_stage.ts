@@ -5,6 +5,7 @@
  * @module
  */
 import type { EndpointView, NetworkView } from "../../src/protocol/schema/mod.ts";
+import { DIST } from "../../tests/lab/cluster/cluster.ts";
 import {
   type CommandOutput,
   type TestHost,
@@ -12,6 +13,8 @@ import {
   type TestProcess,
 } from "../../tests/lab/hosts.ts";
 
+/** An address of the lab that is not in the cluster. Hosts ask it for names, and never the machine's name server. */
+export const OUTSIDE = "192.0.2.9";
 const SOCKET = "/run/agent/agent.sock";
 /** How long to wait for a condition. It is long because a guest starts processes slowly. */
 const PATIENCE_MS = 60_000;
@@ -19,6 +22,7 @@ const PATIENCE_MS = 60_000;
 /** Prints each step, and remembers the checks. */
 export class Narrator {
   readonly #checks: { readonly claim: string; readonly holds: boolean }[] = [];
+  readonly #omissions: string[] = [];
 
   chapter(title: string): void {
     console.log(`\n== ${title}`);
@@ -41,13 +45,19 @@ export class Narrator {
     console.log(`   ${holds ? "checked" : "FAILED"}: ${claim}`);
   }
 
-  /** Prints all checks; returns the exit status. */
+  /** Notes for the last lines what this machine cannot show. */
+  omit(words: string): void {
+    this.#omissions.push(words);
+  }
+
+  /** Prints all checks and what was not shown; returns the exit status. */
   end(): number {
     const failed = this.#checks.filter(({ holds }) => !holds);
     console.log(`\n== What was checked`);
     for (const { claim, holds } of this.#checks) {
       console.log(`   ${holds ? "ok  " : "FAIL"} ${claim}`);
     }
+    for (const words of this.#omissions) console.log(`\n${words}`);
     console.log(`\n${this.#checks.length - failed.length} checks passed, ${failed.length} failed`);
     return failed.length === 0 ? 0 : 1;
   }
@@ -60,7 +70,7 @@ export class Demo {
 
   constructor(narrator: Narrator) {
     this.#narrator = narrator;
-    this.#env = { PATH: `${Deno.cwd()}/dist:/usr/sbin:/usr/bin:/sbin:/bin` };
+    this.#env = { PATH: `${DIST}:/usr/sbin:/usr/bin:/sbin:/bin` };
   }
 
   /** Runs a command as a person would, and shows it with its output. */
@@ -259,11 +269,12 @@ export async function demonstrate(
   options: DemoOptions = { managers: 1 },
 ): Promise<number> {
   const narrator = new Narrator();
-  const lab = await TestLab.start();
-  const close = () => lab.close().then(options.cleanUp);
+  const starting = TestLab.start();
+  const close = () => starting.then((lab) => lab.close(), () => {}).then(options.cleanUp);
   const stop = () => close().finally(() => Deno.exit(130));
   for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, stop);
   try {
+    const lab = await starting;
     const [one, two, three] = [await add(lab, 1), await add(lab, 2), await add(lab, 3)];
     const hosts = [one, two, three];
     await Promise.all(hosts.map((host) => options.prepare?.(host)));
@@ -281,7 +292,7 @@ export async function demonstrate(
 }
 
 function add(lab: TestLab, number: number): Promise<TestHost> {
-  return lab.addHost(`host${number}`, { address: `192.0.2.${number}/24` });
+  return lab.addHost(`host${number}`, { address: `192.0.2.${number}/24`, nameServer: OUTSIDE });
 }
 
 /** Options of a demonstration. */
@@ -315,5 +326,5 @@ export function hexDump(bytes: Uint8Array): string {
 }
 
 function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return /^([\w@%+=:,./-]+|&)$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

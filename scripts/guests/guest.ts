@@ -14,12 +14,16 @@ import { RunDirectory } from "../runner/run_directory.ts";
 export interface GuestOptions {
   readonly cpu: number;
   readonly memoryMiB: number;
+  /** See {@linkcode memoryDirectory}. */
+  readonly memory: string;
   /** The library to preload for its kernel on this CPU; empty when none is needed. */
   readonly library: string;
   /** Directory of its kernel and the modules. */
   readonly modules: string;
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
+  /** Directories below the guest's own /tmp or /run that it sees all the same. */
+  readonly hidden: readonly string[];
   /** Directories in which the guest's writes go to this machine. */
   readonly shares: readonly string[];
 }
@@ -35,6 +39,8 @@ export function commandScript(command: readonly string[], options: GuestOptions)
   return [
     ...exports,
     "export PATH=$PATH:/usr/sbin:/sbin AGENT_LAB=guest",
+    // The guest has a /tmp of its own.
+    '[ -d "$TMPDIR" ] || unset TMPDIR',
     `cd ${quote(options.cwd)} || exit 125`,
     `exec ${command.map(quote).join(" ")}`,
     "",
@@ -43,21 +49,30 @@ export function commandScript(command: readonly string[], options: GuestOptions)
 
 /**
  * The directory for the guest's memory file. Its file system must have room for all of it, or the guest dies
- * of SIGBUS (containers often have a /dev/shm of 64 MiB).
+ * of SIGBUS (containers often have a /dev/shm of 64 MiB). It must also allow execution, which Docker's /dev/shm does not.
  */
 export function memoryDirectory(memoryMiB: number): string {
   for (const directory of ["/dev/shm", "/tmp", "/var/tmp"]) {
     try {
       const { bavail, bsize } = statfsSync(directory);
-      if (bavail * bsize >= memoryMiB * 2 ** 20) return directory;
+      if (bavail * bsize >= memoryMiB * 2 ** 20 && allowsExecution(directory)) return directory;
     } catch {
       // It does not exist: try the next one.
     }
   }
   throw new Error(
-    `Cannot start the guest: none of /dev/shm, /tmp and /var/tmp has ${memoryMiB} MiB free; ` +
+    `Cannot start the guest: none of /dev/shm, /tmp and /var/tmp has ${memoryMiB} MiB free and allows execution; ` +
       "free some space, or give it less with --memory",
   );
+}
+
+function allowsExecution(directory: string): boolean {
+  const args = ["--noheadings", "--output", "OPTIONS", "--target", directory];
+  const mounts = new TextDecoder().decode(
+    new Deno.Command("findmnt", { args }).outputSync().stdout,
+  );
+  // Of several mounts at one place, the last is on top.
+  return !/\bnoexec\b.*$/.test(mounts.trimEnd());
 }
 
 /** One guest, from boot to the end of its one command. */
@@ -84,6 +99,10 @@ export class Guest {
     const shares = [directory, ...options.shares].map((share) => `${share}\n`).join("");
     Deno.writeTextFileSync(`${directory}/command`, commandScript(command, options));
     Deno.writeTextFileSync(`${directory}/shares`, shares);
+    Deno.writeTextFileSync(
+      `${directory}/hidden`,
+      options.hidden.map((path) => `${path}\n`).join(""),
+    );
     Deno.symlinkSync(options.modules, `${directory}/modules`);
     Deno.copyFileSync(new URL("./lab_guest.sh", import.meta.url), `${directory}/init`);
     Deno.chmodSync(`${directory}/init`, 0o755);
@@ -111,7 +130,7 @@ export class Guest {
       stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"],
       env: {
         PATH: `${options.env.PATH ?? ""}:/usr/sbin:/usr/bin:/sbin:/bin`,
-        TMPDIR: memoryDirectory(options.memoryMiB),
+        TMPDIR: options.memory,
         ...(options.library !== "" && { LD_PRELOAD: options.library }),
       },
     });

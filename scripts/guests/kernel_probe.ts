@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { isPrivileged, USER_NAMESPACE } from "../runner/privileges.ts";
 
 /**
  * Features that a `// needs:` line may name, beside `root` and `real-hosts`. `clock`: a clock that tests may
@@ -53,11 +54,17 @@ const attempts: Readonly<Record<Feature, string>> = {
   rules: `test -d /proc/sys/net/bridge || ${bridgeConntrack}`,
 };
 
-/** The features that this kernel lacks, in the given order. For a plain user, all of them. */
+/** The features that this kernel lacks, in the given order. Where no namespace can be made, all of them. */
 export async function missingFeatures(wanted: readonly Feature[]): Promise<Feature[]> {
   const script = wanted.map((name) => `(${attempts[name]}) >/dev/null 2>&1 && echo ${name}`);
   const output = await new Deno.Command("unshare", {
-    args: ["--net", "sh", "-c", [...script, "true"].join("\n")],
+    args: [
+      ...isPrivileged() ? [] : USER_NAMESPACE,
+      "--net",
+      "sh",
+      "-c",
+      [...script, "true"].join("\n"),
+    ],
     stdin: "null",
     stdout: "piped",
     stderr: "null",

@@ -3,16 +3,18 @@
  *
  * @module
  */
+import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
 import process from "node:process";
-import { fileURLToPath } from "node:url";
+import { root } from "../packing/commands.ts";
 import { availableCpus, Child, onInterrupt } from "../runner/child.ts";
-import { Guest } from "./guest.ts";
-import { type Feature, features, missingFeatures, parseNeeds } from "./kernel_probe.ts";
+import { isPrivileged, privileges } from "../runner/privileges.ts";
+import { Guest, memoryDirectory } from "./guest.ts";
+import { features, missingFeatures, type Needs, parseNeeds } from "./kernel_probe.ts";
 
 /** Features that must be requested: only the guest has a clock that may be set, and few tests need the modules of bridges. */
 const onRequest = ["clock", "bridge-nf", "bridge-ct"];
-const usual = features.filter((feature) => !onRequest.includes(feature)).join(" ");
+const usual = ["root", ...features.filter((feature) => !onRequest.includes(feature))].join(" ");
 
 const usage = `Usage: scripts/lab [OPTIONS] -- CMD [ARG...]
 
@@ -22,15 +24,16 @@ its standard input is closed. In the guest, what CMD writes stays only below the
 and each --share; all else is gone with the guest.
 
   --kernel auto|host|guest   where (default: auto)
-  --needs "FEATURE..."       what auto looks for (default: ${usual})
-  --cpu N                    the one CPU it runs on (default: the last)
+  --needs "FEATURE..."       what this kernel must have (default for auto: ${usual});
+                             without "root", a user namespace can stand in for root's privileges
+  --for PURPOSE              also installs these packages; see scripts/setup
+  --prepare                  only sets up, or says what is missing; takes no CMD
+  --cpu N|any                the one CPU it runs on (default: the last); a guest always has one
   --timeout SECONDS          ends it after that time, with exit status 124
   --share DIR                the guest's writes below DIR stay, too; may be repeated
   --memory MIB               the guest's memory (default: 2048)
 
 Exit status 125: the lab itself failed.`;
-
-const root = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "");
 
 class UsageError extends Error {}
 
@@ -40,7 +43,9 @@ function parse(args: string[]) {
     args: split < 0 ? args : args.slice(0, split),
     options: {
       kernel: { type: "string", default: "auto" },
-      needs: { type: "string", default: usual },
+      needs: { type: "string" },
+      for: { type: "string", multiple: true, default: [] },
+      prepare: { type: "boolean", default: false },
       cpu: { type: "string" },
       timeout: { type: "string" },
       share: { type: "string", multiple: true, default: [] },
@@ -50,17 +55,24 @@ function parse(args: string[]) {
   });
   if (values.help) return undefined;
   const command = split < 0 ? [] : args.slice(split + 1);
-  if (command.length === 0) throw new UsageError("no command was given after --");
+  if (command.length === 0 && !values.prepare) {
+    throw new UsageError("no command was given after --");
+  }
   if (!["auto", "host", "guest"].includes(values.kernel)) {
     throw new UsageError(`--kernel ${values.kernel} is none of auto, host, guest`);
   }
   return {
     command,
     kernel: values.kernel,
-    needs: parseNeeds(`// needs: ${values.needs}`).features,
+    needs: parseNeeds(`// needs: ${values.needs ?? (values.kernel === "host" ? "" : usual)}`),
+    purposes: values.for.flatMap((purpose) => ["--for", purpose]),
+    onlyPrepares: values.prepare,
+    isPinned: values.cpu !== "any",
     shares: values.share.map((directory) => Deno.realPathSync(directory)),
     // Not the first CPU, because that one serves most interrupts.
-    cpu: values.cpu === undefined ? availableCpus().at(-1) ?? 0 : natural("--cpu", values.cpu),
+    cpu: values.cpu === undefined || values.cpu === "any"
+      ? availableCpus().at(-1) ?? 0
+      : natural("--cpu", values.cpu),
     memoryMiB: natural("--memory", values.memory),
     timeoutMs: values.timeout === undefined
       ? undefined
@@ -84,20 +96,41 @@ async function setup(...args: readonly string[]): Promise<string> {
   return new TextDecoder().decode(stdout).trim();
 }
 
-async function useGuest(kernel: string, needs: readonly Feature[]): Promise<boolean> {
-  if (kernel !== "auto") return kernel === "guest";
-  await setup("--for", "host-lab");
-  return (await missingFeatures(needs)).length > 0;
+/** Why a command with these needs cannot run in this kernel. */
+async function hostObstacle(
+  needs: Needs,
+  purposes: readonly string[],
+): Promise<string | undefined> {
+  const unprivileged = "this process is not root with CAP_SYS_ADMIN and CAP_NET_ADMIN";
+  if (needs.root && !isPrivileged()) return unprivileged;
+  if (needs.features.length === 0) return undefined;
+  if (privileges() === "none") return `${unprivileged}, nor may it use a user namespace`;
+  await setup("--for", "host-lab", ...purposes);
+  const missing = await missingFeatures(needs.features);
+  return missing.length === 0 ? undefined : `this kernel lacks ${missing.join(", ")}`;
 }
 
-/**
- * Directories that the guest must share with this machine: the current one, and the repository if the guest's
- * tmpfs would hide it.
- */
-function sharedDirectories(cwd: string, asked: readonly string[]): string[] {
-  const hidden = /^\/(tmp|run|dev\/shm)\//.test(root) ? [root] : [];
-  const all = [...hidden, ...(cwd === "/" ? [] : [cwd]), ...asked];
-  return all.filter((directory, index) => all.indexOf(directory) === index);
+/** Decides before any long step. @throws {Error} if neither kernel will do */
+async function useGuest(
+  kernel: string,
+  needs: Needs,
+  purposes: readonly string[],
+): Promise<boolean> {
+  if (kernel === "guest") return true;
+  const ofHost = await hostObstacle(needs, purposes);
+  if (ofHost === undefined) return false;
+  if (kernel === "host") throw new Error(`cannot run here: ${ofHost}`);
+  const ofGuest = await setup("--guest-obstacle");
+  if (ofGuest !== "") throw new Error(`${ofHost}, and no guest can run: ${ofGuest}`);
+  return true;
+}
+
+/** The repository and the caches, where the guest's own /tmp, /run or /dev/shm would hide them. */
+function hiddenDirectories(): string[] {
+  const { AGENT_CACHE, AGENT_DIST, DENO_DIR, XDG_CACHE_HOME, HOME } = Deno.env.toObject();
+  return [root, XDG_CACHE_HOME ?? `${HOME}/.cache`, AGENT_CACHE, AGENT_DIST, DENO_DIR]
+    .flatMap((path) => path !== undefined && existsSync(path) ? Deno.realPathSync(path) : [])
+    .filter((path) => /^\/(tmp|run|dev\/shm)\//.test(path));
 }
 
 async function run(): Promise<number> {
@@ -106,8 +139,10 @@ async function run(): Promise<number> {
     console.log(usage);
     return 0;
   }
-  const inGuest = await useGuest(options.kernel, options.needs);
-  if (inGuest) await setup("--for", "guest-lab");
+  const inGuest = await useGuest(options.kernel, options.needs, options.purposes);
+  const memory = inGuest ? memoryDirectory(options.memoryMiB) : "";
+  await setup(...options.purposes, ...inGuest ? ["--for", "guest-lab"] : []);
+  if (options.onlyPrepares) return 0;
   const library = inGuest ? await setup("--guest-library") : "";
   const modules = inGuest ? await setup("--guest-modules") : "";
   let over: number | undefined;
@@ -128,14 +163,17 @@ async function run(): Promise<number> {
       modules,
       cwd,
       env: Deno.env.toObject(),
-      shares: sharedDirectories(cwd, options.shares),
+      memory,
+      hidden: hiddenDirectories(),
+      shares: [...new Set([...cwd === "/" ? [] : [cwd], ...options.shares])],
     });
     end = () => guest.end();
     status = guest.status();
     close = () => guest.close();
   } else {
     const child = new Child(options.command, {
-      cpu: options.cpu,
+      cpu: options.isPinned ? options.cpu : undefined,
+      apart: options.needs.features.length > 0 && !isPrivileged() ? "machine" : "processes",
       stdio: ["ignore", "inherit", "inherit"],
     });
     end = () => child.end({ graceMs: 10_000 });

@@ -1,7 +1,7 @@
 #!/bin/bash
 # PID 1 of the lab's guest: a root file system of its own over this machine's, the kernel modules,
 # one command, the end. Copied into the run directory (which `agent.run=` on the kernel's command
-# line names) beside `command`, `shares` and `modules`; leaves the command's exit status in `status` there.
+# line names) beside `command`, `hidden`, `shares` and `modules`; leaves the command's exit status in `status` there.
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 set -e
 mount -t proc proc /proc
@@ -12,9 +12,10 @@ modules=$run/modules
 # Everything that the guest writes goes to memory and is gone with it. So it cannot damage this machine, nor
 # share SQLite files with it: file locks do not work across kernels.
 mount -t tmpfs -o mode=755 tmpfs /run
-mkdir /run/upper /run/work /run/root
+mkdir /run/upper /run/work /run/root /run/whole
 insmod "$modules/kernel/fs/overlayfs/overlay.ko" 2>/dev/null || modprobe -d / overlay
 mount -t overlay -o lowerdir=/,upperdir=/run/upper,workdir=/run/work overlay /run/root
+mount --bind /run/root /run/whole
 cd /run/root
 mkdir -p .lab-old "lib/modules/$version" dev proc sys run tmp
 mount -t devtmpfs dev dev
@@ -29,6 +30,10 @@ mount -t proc proc proc
 mount -t sysfs sys sys
 mount -t tmpfs -o mode=755 tmpfs run
 mount -t tmpfs -o mode=1777 tmpfs tmp
+while IFS= read -r dir; do
+  mkdir -p "./$dir"
+  mount --bind "/run/whole$dir" "./$dir"
+done <"$run/hidden"
 # These directories are this machine's own: files that the command writes there stay.
 while IFS= read -r dir; do
   mkdir -p "./$dir"

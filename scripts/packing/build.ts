@@ -17,7 +17,8 @@ const usage =
                      [--entry FILE] [--output DIR]
 
 Builds DIR/agent for the architecture of this machine, and DIR/agent-x86_64 or DIR/agent-aarch64 for a
-different one. The default is this machine, main.ts and dist. A file that is up to date is not built again.
+different one. The default is this machine, main.ts and dist, or the cache if this user cannot write to dist.
+A file that is up to date is not built again.
 Uses "deno compile" if its runtime is available, and tries each part of the result. If that fails, for a different
 architecture, or with --form self-extracting, it makes a self-extracting file. With --form compiled, it fails then.`;
 
@@ -95,7 +96,7 @@ function parse(args: string[]) {
       target: { type: "string", default: Deno.build.arch },
       form: { type: "string", default: "auto" },
       entry: { type: "string", default: `${root}/main.ts` },
-      output: { type: "string", default: `${root}/dist` },
+      output: { type: "string", default: Deno.env.get("AGENT_DIST") ?? `${root}/dist` },
       help: { type: "boolean" },
     },
   });

@@ -7,6 +7,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import process from "node:process";
+import { isPrivileged, USER_NAMESPACE } from "./privileges.ts";
 
 export interface ChildOptions {
   readonly env?: Readonly<Record<string, string>>;
@@ -16,18 +17,9 @@ export interface ChildOptions {
   readonly cpu?: number | undefined;
   /**
    * `machine`: the child also has its own network and /run, so that it neither changes this machine nor
-   * leaves anything on it. Needs root.
+   * leaves anything on it. Without root's privileges, it is root of a user namespace.
    */
   readonly apart?: "processes" | "machine";
-}
-
-let privileged: boolean | undefined;
-
-/** Whether this process may make namespaces. The root of a usual container may not. */
-export function isPrivileged(): boolean {
-  const args = ["--pid", "--fork", "--mount-proc", "true"];
-  privileged ??= Deno.uid() === 0 && new Deno.Command("unshare", { args }).outputSync().success;
-  return privileged;
 }
 
 /** Passes the status on, and keeps the shell's own remarks ("Killed") out of the command's stderr. */
@@ -41,9 +33,10 @@ function bound(command: readonly string[], { cpu, apart }: ChildOptions): string
     : "";
   // Only root may make a process namespace. A shell is its first process, because the first process of a
   // namespace has no default signal actions and must reap orphans.
-  const namespace = isPrivileged()
+  const namespace = isPrivileged() || apart === "machine"
     ? [
       "unshare",
+      ...(isPrivileged() ? [] : USER_NAMESPACE),
       "--pid",
       "--fork",
       "--kill-child=KILL",
@@ -61,6 +54,8 @@ function bound(command: readonly string[], { cpu, apart }: ChildOptions): string
     "-c",
     prepare + supervise,
     "sh",
+    // Without a process namespace, nothing else ends the command with its shell.
+    ...(namespace.length === 0 ? ["setpriv", "--pdeathsig", "KILL"] : []),
     ...command,
   ];
 }

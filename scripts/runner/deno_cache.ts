@@ -10,7 +10,7 @@ const configs = ["deno.json", "src/clients/dashboard/page/deno.json"];
 async function deno(...args: readonly string[]): Promise<void> {
   const { code, stderr } = await run([Deno.execPath(), ...args]);
   if (code === 0) return;
-  const cause = stderr.replace(/Stack backtrace:[^]*/, "").replaceAll(/\s+/g, " ").trim();
+  const cause = stderr.replaceAll(/\s+/g, " ").trim();
   throw new Error(`could not get the project's packages from npm: ${cause}`);
 }
 

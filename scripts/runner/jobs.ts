@@ -6,7 +6,9 @@
 import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
-import { Child, type ChildOptions, isPrivileged } from "./child.ts";
+import { withoutProxies } from "../../tests/lab/namespaces.ts";
+import { Child, type ChildOptions } from "./child.ts";
+import { isPrivileged } from "./privileges.ts";
 import { isOnPath, type Supply } from "./supplies.ts";
 import { casesOf, type Place, readReport, type TestRun } from "./test_plan.ts";
 
@@ -60,7 +62,7 @@ async function capture(
   const began = performance.now();
   const child = new Child(command, {
     ...options,
-    env: { ...Deno.env.toObject(), NO_COLOR: "1", ...options.env },
+    env: { ...options.env ?? Deno.env.toObject(), NO_COLOR: "1" },
     stdio: ["ignore", "pipe", "pipe"],
   });
   const parts: Uint8Array[] = [];
@@ -118,7 +120,9 @@ async function runTests(
   const report = `${work}/${name}.xml`;
   // All files are in one module graph, so that shared modules are loaded only once.
   const entry = `${work}/${name}_test.ts`;
-  const isApart = isPrivileged() && isOnPath("ip");
+  // Only the suite `fresh` has the machine's network: it tries the scripts' downloads.
+  const isOnline = run.suite === "fresh";
+  const isApart = isPrivileged() && isOnPath("ip") && !isOnline;
   const guards = isApart && !run.needsLab ? ["scripts/runner/loopback_only.ts"] : [];
   const imports = [...guards, ...run.files].map((file) =>
     `import ${JSON.stringify(pathToFileURL(file))};\n`
@@ -140,7 +144,11 @@ async function runTests(
   ];
   const lab = ["scripts/lab", "--kernel", "guest", "--cpu", `${cpu}`, "--share", work, "--"];
   const stockGuest = [deno, "run", "-A", "--no-check", "scripts/guests/stock_guest.ts"];
-  const env = { AGENT_LAB_HOSTS: run.hostKind };
+  const inherited = Deno.env.toObject();
+  const env = {
+    ...isOnline ? inherited : withoutProxies(inherited),
+    AGENT_LAB_HOSTS: run.hostKind,
+  };
   const { status, output, seconds } = run.kernel !== undefined
     ? await capture([...stockGuest, run.kernel, entry, report, ...filters], { cpu }, signal)
     : run.place === "guest"

@@ -6,8 +6,8 @@
 import { type Feature, features, missingFeatures, parseNeeds } from "../guests/kernel_probe.ts";
 import { type StockKernel, stockKernels } from "../guests/stock_kernels.ts";
 import { mustRun } from "../packing/commands.ts";
-import { isPrivileged } from "./child.ts";
 import { checkJob, type Job, staticChecks, testJob } from "./jobs.ts";
+import { isPrivileged } from "./privileges.ts";
 import type { Request } from "./request.ts";
 import { filesOfShard, filesOfSize, tierOf } from "./sizes.ts";
 import { Supplies, type Supply } from "./supplies.ts";
@@ -88,8 +88,10 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
   }
   const files: TestFile[] = [];
   for (const file of choice.files) {
-    const lab: Supply[] = needsLab(file) ? ["lab"] : [];
-    if (needsLab(file) && !isPrivileged()) unable.set(file.path, "root");
+    const lacksRoot = needsLab(file) && !isPrivileged();
+    // The guest has a root of its own, and that is enough for the main job.
+    const lab: Supply[] = lacksRoot ? ["lab", "guest"] : needsLab(file) ? ["lab"] : [];
+    if (lacksRoot && tierOf(file) !== "main") unable.set(file.path, "root");
     else if (await has(file.path, [...lab, ...usesOf(file.path)])) files.push(file);
   }
   const testOptions = { filter: choice.testName, coverage: options.coverage };
@@ -97,7 +99,9 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
     files,
     ({ path }) => suiteOf(path) === "kernels" ? "stock" : "usual",
   );
-  const missing = new Set<Feature>(usual.some(needsLab) ? await missingFeatures(features) : []);
+  const missing = new Set<Feature>(
+    isPrivileged() && usual.some(needsLab) ? await missingFeatures(features) : features,
+  );
   for (const run of planRuns(usual, missing).filter(choice.includes)) {
     if (await has(run.title, run.place === "guest" ? ["guest"] : [])) {
       jobs.push(testJob(run, testOptions));

@@ -12,7 +12,7 @@ export const usage: string = `Usage: scripts/test [SIZE | SUITE [FILTER]] [OPTIO
 Sizes:
   quick   the tests that need only Deno; "deno task test" runs these
   main    the default: quick, the static checks, and the main job on real hosts
-  rest    what .ci/run runs after main
+  rest    what .ci/run runs after the demo and main
   all     every file
 
 A SUITE is static (format, lint, types, documentation, layers, imports, shell), unit (beside the code in src and

@@ -5,10 +5,11 @@
  */
 import { rmSync } from "node:fs";
 import process from "node:process";
-import { availableCpus, isPrivileged, onInterrupt } from "./child.ts";
+import { availableCpus, onInterrupt } from "./child.ts";
 import { fillDenoCache } from "./deno_cache.ts";
 import type { Job, Outcome } from "./jobs.ts";
 import { choose, prepare, type Prepared } from "./prepare.ts";
+import { isPrivileged } from "./privileges.ts";
 import { Progress, runName } from "./progress.ts";
 import { parseRequest, type Request, usage } from "./request.ts";
 import { RunDirectory } from "./run_directory.ts";

@@ -31,10 +31,11 @@ const runtimesRelease = (): string => Deno.env.get("AGENT_LAB_RELEASE") ?? "";
 const recipes = {
   /** The usual tools of hosts. Each file that needs root has them. */
   lab: () => [["--for", "test"]],
-  guest: () => [["--for", "guest-lab"]],
+  guest: () => [["--kernel", "guest", "--prepare"]],
   actionlint: () => [["--actionlint"]],
   "arm-runtime": () => [["--runtime", "aarch64"]],
   avahi: () => [["--avahi"]],
+  "bare-debian": () => [["--bare-debian", "bookworm"], ["--bare-debian", "trixie"]],
   browser: () => [["--for", "page"]],
   nginx: () => [["--program", "nginx", "usr/sbin/nginx"]],
   orchestrators: () => [["--orchestrators"]],
@@ -93,8 +94,10 @@ export class Supplies {
     const calls = isCommand(supply)
       ? [["--for", `${supply}:${commands[supply]}`]]
       : recipes[supply]();
+    // The lab also checks that its guest has room.
+    const script = supply === "guest" ? "scripts/lab" : "scripts/setup";
     for (const args of calls) {
-      const setup = new Deno.Command("scripts/setup", { args, stdin: "null", stdout: "null" });
+      const setup = new Deno.Command(script, { args, stdin: "null", stdout: "null" });
       if (!(await setup.spawn().status).success) return false;
     }
     return true;

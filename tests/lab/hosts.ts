@@ -175,7 +175,7 @@ mkdir -m 700 /run/runtime
 ${shareRuntime}
 if [ ! -d /var/lib/agent ]; then
   mkdir /run/var-lib
-  mount --bind /var/lib /run/var-lib
+  mount --rbind /var/lib /run/var-lib
   mount -t tmpfs -o mode=755 tmpfs /var/lib
   mkdir /var/lib/agent /var/lib/.real
   mount --move /run/var-lib /var/lib/.real
@@ -205,7 +205,7 @@ address add ${options.address} dev eth0
 link set eth0 up
 ${routes.map((route) => `route add ${route}`).join("\n")}
 BATCH
-echo ${name} >/proc/sys/kernel/hostname
+hostname ${name}
 mount -t tmpfs -o mode=755 tmpfs /var/lib/agent
 mkdir -m 700 /var/lib/agent/runtime.shared
 mount --bind /run/runtime /var/lib/agent/runtime.shared

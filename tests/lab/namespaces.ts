@@ -177,8 +177,9 @@ export class Namespaces {
   ): Deno.Command {
     const cwd = options.cwd ?? Deno.cwd();
     return new Deno.Command("nsenter", {
-      args: ["--target", `${this.pid}`, "--all", `--wdns=${cwd}`, "--", ...argv],
-      env: { PATH: path(), ...options.env },
+      args: ["--target", `${this.pid}`, ...KINDS, `--wdns=${cwd}`, "--", ...argv],
+      clearEnv: true,
+      env: { ...withoutProxies(Deno.env.toObject()), PATH: path(), ...options.env },
       stdin: "null",
       stdout: output,
       stderr: output,
@@ -195,16 +196,17 @@ const wait = 'echo "ready $pid"; exec 2>/dev/null; (read -r _) || read -r _ || :
 /** Reads the shell's process number on the machine, so it must run before /proc is mounted anew. */
 export const ownPid = "read -r pid _ </proc/self/stat";
 
-export const unshare = [
-  "unshare",
-  "--net",
-  "--mount",
-  "--pid",
-  "--ipc",
-  "--uts",
-  "--fork",
-  "--kill-child=KILL",
-];
+/** The namespaces of a host. Root of a user namespace may not enter the others, not even those that it is in. */
+const KINDS = ["--net", "--mount", "--pid", "--ipc", "--uts"];
+
+export const unshare = ["unshare", ...KINDS, "--fork", "--kill-child=KILL"];
+
+/** No host of a lab can reach the machine's proxy. */
+export function withoutProxies(env: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(env).filter(([name]) => !/^(https?|all|no)_proxy$/i.test(name)),
+  );
+}
 
 /** A plain user's PATH lacks sbin, where `ip` is. */
 const path = () => `${Deno.env.get("PATH") ?? ""}:/usr/sbin:/usr/bin:/sbin:/bin`;

@@ -32,9 +32,11 @@ import { type CommandOutput, type TestHost, TestLab, type TestProcess } from "..
 import { Socket } from "./socket.ts";
 import { waitFor } from "./wait.ts";
 
+/** Where `scripts/build` puts the program. */
+export const DIST: string = Deno.env.get("AGENT_DIST") ??
+  fileURLToPath(new URL("../../../dist", import.meta.url));
 /** The program under test; the environment variable `AGENT` can name a different one. */
-export const AGENT = Deno.env.get("AGENT") ??
-  fileURLToPath(new URL("../../../dist/agent", import.meta.url));
+export const AGENT = Deno.env.get("AGENT") ?? `${DIST}/agent`;
 
 /** Directory of an agent's files that survive a reboot. */
 export const STATE_DIR = "/var/lib/agent";

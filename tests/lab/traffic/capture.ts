@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { waitFor } from "../cluster/wait.ts";
 import type { TestHost, TestProcess } from "../hosts.ts";
+import { skipDeniedSetgroups } from "./setgroups.ts";
 
 /** A host, or the underlay between the hosts. */
 type Place = Pick<TestHost, "spawn" | "output" | "path">;
@@ -49,6 +50,7 @@ export class Capture {
     const { host, netns, device, direction, filter } = point;
     const file = `/run/capture-${captures++}.pcap`;
     const where = netns === undefined ? [] : ["ip", "netns", "exec", netns];
+    skipDeniedSetgroups();
     const process = host.spawn([
       ...where,
       ...["tcpdump", "-n", "-U", "--immediate-mode", "-Z", "root"],
@@ -74,7 +76,7 @@ export class Capture {
   /** The packets so far that match `filter`, each as a line of tcpdump. */
   async packets(filter = ""): Promise<string[]> {
     const { stdout } = await this.#host.output([
-      ...["tcpdump", "-n", "-e", "-t", "-r", this.#file],
+      ...["tcpdump", "-n", "-e", "-t", "-Z", "root", "-r", this.#file],
       ...(filter === "" ? [] : [filter]),
     ]);
     return stdout.split("\n").filter((line) => line !== "");
