@@ -1,0 +1,4 @@
+// needs: root all-cpus
+import { tryReadme } from "./readme.ts";
+
+Deno.test("the README's commands pass on a bare Debian 12", () => tryReadme("bookworm"));
