@@ -91,6 +91,7 @@ async function setup(...args: readonly string[]): Promise<string> {
     args: [...args],
     stdin: "null",
     stdout: "piped",
+    stderr: "inherit",
   }).output();
   if (!success) Deno.exit(125);
   return new TextDecoder().decode(stdout).trim();
