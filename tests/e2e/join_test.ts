@@ -194,7 +194,7 @@ async function takenPort(scene: Scene): Promise<CommandOutput> {
 
 async function notRoot({ joiner, manager, token }: Scene): Promise<CommandOutput> {
   // Other users may be unable to read the checkout and root's cache.
-  await joiner.sh(`cp ${AGENT} /run/agent-for-all; mkdir -m 777 /run/cache`);
+  await joiner.sh(`cp "${AGENT}" /run/agent-for-all; mkdir -m 777 /run/cache`);
   const user = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"];
   const argv = ["/run/agent-for-all", "join", manager.address, "--token", token.token];
   return await joiner.lab.output(
