@@ -28,17 +28,10 @@ async function segment({ demo, narrator, hosts: [one, two, three] }: Stage): Pro
   demo.start(two, "agent", "exec", "shop", "--name", "web", "--", "sleep", "600");
   const address = await demo.addressOf(one, "shop", "web");
   narrator.say("A workload on host3, on the same network, gets a reply across the hosts.");
+  // With a deadline, ping goes on until it has its replies: host2 may still be installing the keys for host3.
   const same = await demo.type(
     three,
-    "agent",
-    "exec",
-    "shop",
-    "--",
-    "ping",
-    "-c",
-    "3",
-    "-i",
-    "0.2",
+    ..."agent exec shop -- ping -c 3 -i 0.2 -w 30".split(" "),
     address,
   );
   narrator.check(`a reply from ${address}, across hosts, on one network`, same.status === 0);
