@@ -8,8 +8,7 @@ import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { withoutProxies } from "../../tests/lab/namespaces.ts";
 import { Child, type ChildOptions } from "./child.ts";
-import { isPrivileged } from "./privileges.ts";
-import { isOnPath, type Supply } from "./supplies.ts";
+import { hasOwnNetwork, type Supply } from "./supplies.ts";
 import { casesOf, type Place, readReport, type TestRun } from "./test_plan.ts";
 
 /** How long one job may take. */
@@ -122,7 +121,7 @@ async function runTests(
   const entry = `${work}/${name}_test.ts`;
   // Only the suite `fresh` has the machine's network: it tries the scripts' downloads.
   const isOnline = run.suite === "fresh";
-  const isApart = isPrivileged() && isOnPath("ip") && !isOnline;
+  const isApart = hasOwnNetwork() && !isOnline;
   const guards = isApart && !run.needsLab ? ["scripts/runner/loopback_only.ts"] : [];
   const imports = [...guards, ...run.files].map((file) =>
     `import ${JSON.stringify(pathToFileURL(file))};\n`

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { existsSync } from "node:fs";
 
 /** `root`: it can. `user-namespace`: it can as root of a new user namespace. */
 export type Privileges = "root" | "user-namespace" | "none";
@@ -25,12 +26,21 @@ function canMakeHost(options: readonly string[]): boolean {
   return (effective & NETWORK_CAPABILITIES) === NETWORK_CAPABILITIES;
 }
 
+/** Root of a user namespace, as in LXC, is not: the kernel refuses it some rules of nftables. */
+function isRootOfMachine(): boolean {
+  const map = "/proc/self/uid_map";
+  return Deno.uid() === 0 &&
+    (!existsSync(map) || Deno.readTextFileSync(map).includes("4294967295"));
+}
+
+function tryPrivileges(): Privileges {
+  if (isRootOfMachine() && canMakeHost([])) return "root";
+  return canMakeHost(USER_NAMESPACE) ? "user-namespace" : "none";
+}
+
 let known: Privileges | undefined;
 
-export function privileges(): Privileges {
-  if (Deno.uid() === 0 && known === undefined && canMakeHost([])) known = "root";
-  return known ??= canMakeHost(USER_NAMESPACE) ? "user-namespace" : "none";
-}
+export const privileges = (): Privileges => known ??= tryPrivileges();
 
 /** The root of a usual container is not. */
 export const isPrivileged = (): boolean => privileges() === "root";

@@ -5,6 +5,7 @@
  * @module
  */
 import { existsSync } from "node:fs";
+import { isPrivileged } from "./privileges.ts";
 
 /** The released commits, oldest first. */
 export const RELEASES = ["c7976cd", "a1c3dc2", "ab4493af", "648144cf", "529dc90d"] as const;
@@ -37,6 +38,8 @@ const recipes = {
   avahi: () => [["--avahi"]],
   "bare-debian": () => [["--bare-debian", "bookworm"], ["--bare-debian", "trixie"]],
   browser: () => [["--for", "page"]],
+  /** The address ::1. It cannot be fetched, and many containers lack it. */
+  ipv6: () => [],
   nginx: () => [["--program", "nginx", "usr/sbin/nginx"]],
   orchestrators: () => [["--orchestrators"]],
   packaging: () => [["--for", "package", "--runtime-licence"]],
@@ -70,6 +73,15 @@ export function isOnPath(command: string): boolean {
   return (Deno.env.get("PATH") ?? "").split(":").some((one) => existsSync(`${one}/${command}`));
 }
 
+function hasIpv6(): boolean {
+  const addresses = "/proc/net/if_inet6";
+  if (!existsSync(addresses)) return false;
+  return hasOwnNetwork() || /^0{31}1 /m.test(Deno.readTextFileSync(addresses));
+}
+
+/** Whether tests get a new network namespace. */
+export const hasOwnNetwork = (): boolean => isPrivileged() && isOnPath("ip");
+
 /** Gets each supply once. */
 export class Supplies {
   readonly #known = new Map<Supply, boolean>();
@@ -90,6 +102,7 @@ export class Supplies {
 
   async #get(supply: Supply): Promise<boolean> {
     if (isCommand(supply) && isOnPath(supply)) return true;
+    if (supply === "ipv6") return hasIpv6();
     if (!this.#mayFetch) return false;
     const calls = isCommand(supply)
       ? [["--for", `${supply}:${commands[supply]}`]]

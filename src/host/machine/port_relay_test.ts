@@ -1,3 +1,4 @@
+// uses: ipv6
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
