@@ -7,11 +7,10 @@
  */
 import { parseArgs } from "node:util";
 import { ClusterHost } from "../../tests/lab/cluster/cluster.ts";
-import type { TestHost } from "../../tests/lab/hosts.ts";
-import { Pinger } from "../../tests/lab/traffic/pinger.ts";
 import { UnderlayWatch } from "../../tests/lab/traffic/underlay_watch.ts";
 import { missingFeatures } from "../guests/kernel_probe.ts";
 import { sendMessage } from "./demo_message.ts";
+import { underPing } from "./demo_ping.ts";
 import { rules } from "./demo_rules.ts";
 import { type Demo, demonstrate, OUTSIDE, type Stage } from "./demo_stage.ts";
 
@@ -79,36 +78,18 @@ async function reach({ demo, narrator, lab, hosts: [one, two, three] }: Stage): 
   narrator.check("a workload reaches the outside", wayOut.status === 0);
 }
 
-/** Checks that a workload on `from` loses no ping, from before `action` until after it. */
-async function underPing(
-  { demo, narrator }: Stage,
-  from: TestHost,
-  address: string,
-  action: () => Promise<void>,
-): Promise<void> {
-  const inShop = ["agent", "exec", "shop", "--"];
-  narrator.command(from, [...inShop, "ping", "-i", "0.01", address, "&"]);
-  // The count begins when both hosts know the new workload.
-  const spawn = (ping: string) =>
-    demo.spawn(from, ...inShop, "sh", "-c", `ping -q -c 1 -w 30 ${address}; exec ${ping}`);
-  const pinger = await Pinger.start({ spawn }, address);
-  await action();
-  const { answered, lost } = await pinger.stop();
-  narrator.say(`${answered} of ${answered + lost.length} pings were answered.`);
-  narrator.check("no packet was lost", lost.length === 0);
-}
-
 async function survive(stage: Stage, address: string): Promise<void> {
   const { demo, narrator, hosts: [, two, three] } = stage;
   narrator.chapter("An agent is killed");
   narrator.say("While a ping runs, the agent on host2 is killed and started again.");
-  await underPing(stage, three, address, async () => {
+  const lost = await underPing(stage, three, address, async () => {
     await demo.must(two, "pkill", "-KILL", "-f", "agent.* run");
     demo.start(two, "agent", "run");
     await new ClusterHost(two).ready();
     const plan = await demo.type(two, "agent", "plan");
     narrator.check("the new agent finds everything as it should be", plan.status === 0);
   });
+  narrator.check("no packet was lost", lost === 0);
 }
 
 /** Kills the leader: the other managers go on, and no packet is lost. */
@@ -120,7 +101,7 @@ async function failOver(stage: Stage, address: string): Promise<void> {
   const [other, last] = others;
   if (other === undefined || last === undefined) throw new TypeError("there are three hosts");
   narrator.say(`${leader.name} leads. It is killed while a ping runs.`);
-  await underPing(stage, last, address, async () => {
+  const lost = await underPing(stage, last, address, async () => {
     await demo.must(leader, "pkill", "-KILL", "-f", "agent.* run");
     const beganMs = performance.now();
     narrator.say(
@@ -133,6 +114,7 @@ async function failOver(stage: Stage, address: string): Promise<void> {
       made.status === 0,
     );
   });
+  narrator.check("no packet was lost", lost === 0);
   demo.start(leader, "agent", "run");
   let said = "";
   for (let tries = 0; tries < 100 && !/ 1 of the managers may fail/.test(said); tries++) {

@@ -9,6 +9,7 @@ import type { TestHost } from "../../tests/lab/hosts.ts";
 import { Forger } from "../../tests/lab/traffic/forger.ts";
 import { UnderlayWatch } from "../../tests/lab/traffic/underlay_watch.ts";
 import { sendMessage } from "./demo_message.ts";
+import { underPing } from "./demo_ping.ts";
 import { demonstrate, type Stage } from "./demo_stage.ts";
 
 /** The workload that the others send to. */
@@ -34,55 +35,20 @@ async function network({ demo, narrator, hosts: [one, two] }: Stage): Promise<We
   return { ip, mac: endpoint.mac, netns };
 }
 
-/**
- * Does something while a workload on host3 pings the one on host2.
- *
- * @returns the output of the ping
- */
-async function underPing(
-  { demo, narrator, hosts: [one, , three] }: Stage,
-  { ip }: Web,
-  intervalSeconds: number,
-  action: () => Promise<void>,
-): Promise<string> {
-  const interval = String(intervalSeconds);
-  const command = ["agent", "exec", "shop", "--", "ping", "-i", interval, "-w", "120", ip];
-  narrator.command(three, [...command, "&"]);
-  const ping = demo.spawn(three, ...command);
-  const said = new Response(ping.stdout).text();
-  await demo.attached(one, "shop", 2);
-  await action();
-  await ping.kill("SIGINT");
-  await ping.stderr.cancel();
-  const text = await said;
-  narrator.output(text.slice(text.indexOf("\n---") + 1));
-  return text;
-}
-
 async function rotate(stage: Stage, web: Web): Promise<void> {
-  const { demo, narrator, hosts: [one] } = stage;
+  const { demo, narrator, hosts: [one, , three] } = stage;
   narrator.chapter("New keys while packets flow");
-  const said = await underPing(stage, web, 0.01, async () => {
+  const lost = await underPing(stage, three, web.ip, async () => {
     await demo.must(one, "agent", "network", "rotate", "shop", "--wait");
   });
-  narrator.check("no packet was lost while the keys changed", isLossless(said));
-}
-
-/**
- * Counts only between the first and the last answer. Packets under way when the ping ends are not lost, and a
- * new workload is not known to its peers at once.
- */
-function isLossless(said: string): boolean {
-  const answered = [...said.matchAll(/icmp_seq=(\d+) ttl/g)].map(([, number]) => Number(number));
-  const span = Math.max(...answered) - Math.min(...answered) + 1;
-  return answered.length > 0 && new Set(answered).size === span;
+  narrator.check("no packet was lost while the keys changed", lost === 0);
 }
 
 async function deleteKey(stage: Stage, watch: UnderlayWatch, web: Web): Promise<void> {
   const { demo, narrator, hosts: [one, , three] } = stage;
   narrator.chapter("A key is deleted by hand");
   const from = await watch.mark();
-  await underPing(stage, web, 0.02, async () => {
+  await underPing(stage, three, web.ip, async () => {
     await demo.must(three, "ip", "xfrm", "state", "deleteall", "src", three.address);
     await demo.epoch(one, "shop", 3);
   });
