@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { availableCpus } from "./child.ts";
 import { testJob } from "./jobs.ts";
 import { RunDirectory } from "./run_directory.ts";
+import { hasOwnNetwork } from "./supplies.ts";
 import { planRuns } from "./test_plan.ts";
 
 Deno.test("a test that dials outside fails, and one that imports a package does not", async () => {
+  assert(hasOwnNetwork(), "without a network of its own, the packet would leave this machine");
   using work = new RunDirectory("agent-guard");
   const path = `${work.path}/dials_test.ts`;
   Deno.writeTextFileSync(
