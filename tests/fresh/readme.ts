@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { AS_USER, BareDebian } from "./bare_debian.ts";
 
-/** The README's commands in its order, between two tries of a user who has left out `sudo`. */
+/** Runs the demo and then the tests as root. A plain user tries the demo before and after that. */
 export async function tryReadme(release: "bookworm" | "trixie"): Promise<void> {
   using machine = await BareDebian.make(release, release);
   const { status, stdout } = await machine.run(`${AS_USER} ./scripts/demo`);
