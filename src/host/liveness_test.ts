@@ -188,6 +188,6 @@ Deno.test("two routers that do not hear each other do not take turns", () => {
 
 Deno.test("a router whose workload has ended without a leader is left at once", () => {
   const { network, routers } = cluster("routers");
-  network.endpoints[0].isKept = true;
+  network.routes[0].routers[0].endpointId = null;
   assert.deepEqual(routers(), ["second"]);
 });

@@ -66,7 +66,7 @@ export interface ProjectedEndpoint {
   readonly isKept?: boolean;
   /** The ingress ports that a kept place has again when it runs. */
   readonly keptPorts?: readonly PublishedPort[];
-  /** The prefixes of the routes that then lead to it. */
+  /** The prefixes of the routes that then lead to it, if its workload has the same name again. */
   readonly keptRoutes?: readonly string[];
 }
 

@@ -40,6 +40,10 @@ export interface ProjectedRoute
   extends Omit<NetworkRoute, "networkId" | "nodeId" | "via" | "standbys"> {
   /** One of the network's endpoints. Null: there is none now, so the prefix is closed. */
   readonly endpointId: Id | null;
+  /** The host of its only router, if that is a workload. */
+  readonly nodeId?: Id;
+  /** The name of that workload. Both are absent if the leader is of a release before 0.5.0. */
+  readonly via?: string;
   /** All that may forward, the first one included. Each host chooses `endpointId` among them. Absent: it has no standby. */
   readonly routers?: readonly ProjectedRouter[];
 }
@@ -48,6 +52,8 @@ export interface ProjectedRoute
 export interface ProjectedRouter {
   /** Its host. */
   readonly nodeId: Id;
+  /** The name of its workload. Absent: it is the host's own interface, or the leader is of a release before 0.5.0. */
+  readonly via?: string;
   /** Null: it has no endpoint now. */
   readonly endpointId: Id | null;
 }

@@ -118,9 +118,13 @@ export {
   DEFAULT_KUBERNETES_RANGES,
   hasTakenOver,
   isLan,
+  isRouterEndpoint,
   MAX_ROUTES,
   MAX_STANDBYS,
   podPrefixesOf,
+  projectedRoutersOf,
+  resolveRoute,
+  type RouterOfRoute,
   routersOf,
 } from "./routes.ts";
 export {

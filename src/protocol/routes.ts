@@ -1,6 +1,14 @@
 /** The rules of routes and pod ranges that managers and clients must agree on. */
-import { Cidr } from "../base/mod.ts";
-import type { Fault, KubernetesRanges, NetworkRoute, RouteTarget } from "../model/mod.ts";
+import { Cidr, type Id } from "../base/mod.ts";
+import type {
+  Fault,
+  KubernetesRanges,
+  NetworkRoute,
+  ProjectedEndpoint,
+  ProjectedRoute,
+  ProjectedRouter,
+  RouteTarget,
+} from "../model/mod.ts";
 
 /** Maximum number of routes, without those of pods. Each is in every workload of its network, and closed on every host. */
 export const MAX_ROUTES = { network: 256, cluster: 4096 } as const;
@@ -11,6 +19,34 @@ export const MAX_STANDBYS = 7;
 /** The first router of a route, and then its standbys. */
 export function routersOf({ nodeId, via, standbys = [] }: NetworkRoute): readonly RouteTarget[] {
   return [{ nodeId, via }, ...standbys];
+}
+
+/** A router as a projection has it. The only router of a route names its node only if it is a workload. */
+export type RouterOfRoute = Partial<ProjectedRouter> & Pick<ProjectedRouter, "endpointId">;
+
+/** The routers of a projected route, in their order. */
+export function projectedRoutersOf(route: ProjectedRoute): readonly RouterOfRoute[] {
+  return route.routers ?? [route];
+}
+
+/** Whether an endpoint is the workload to which a router is bound. A spare never is: it changes names before all peers know. */
+export function isRouterEndpoint(
+  { nodeId, via }: RouteTarget,
+  endpoint: Pick<ProjectedEndpoint, "nodeId" | "name" | "isHost" | "isSpare">,
+): boolean {
+  return via !== null && endpoint.name === via && endpoint.nodeId === nodeId &&
+    endpoint.isHost !== true && endpoint.isSpare !== true;
+}
+
+/** Gives each router of a route its endpoint, and leads the route to the first that has one. The leader and the hosts both use it. */
+export function resolveRoute(
+  route: ProjectedRoute,
+  endpointOf: (router: RouterOfRoute) => Id | null,
+): ProjectedRoute {
+  if (route.routers === undefined) return { ...route, endpointId: endpointOf(route) };
+  const routers = route.routers.map((one) => ({ ...one, endpointId: endpointOf(one) }));
+  const endpointId = routers.find((one) => one.endpointId !== null)?.endpointId ?? null;
+  return { ...route, endpointId, routers };
 }
 
 /** Whether a host says by these faults that it has taken a prefix over as a standby. */

@@ -3,7 +3,7 @@
  * away, and the disk must have that at once: a reboot gives no right back. The compiler demands a row for each field. Pure.
  */
 import type { ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { ruleNamesOf } from "../../../protocol/mod.ts";
+import { projectedRoutersOf, ruleNamesOf } from "../../../protocol/mod.ts";
 import { exchangedKeysOf } from "../keys/peers.ts";
 
 /** `urgent`: any change may take a right away. `lazy`: none does. A function lists the grants of the field. */
@@ -26,7 +26,9 @@ const NETWORK: Rows<ProjectedNetwork> = {
   endpoints: endpointGrants,
   routes: ({ routes = [] }) =>
     routes.flatMap((route) =>
-      (route.routers ?? [route]).map(({ endpointId }) => `${route.prefix} ${endpointId}`)
+      projectedRoutersOf(route).map(({ nodeId, via, endpointId }) =>
+        `${route.prefix} ${nodeId} ${via} ${endpointId}`
+      )
     ),
   services: ({ services = [] }) => services.map((one) => JSON.stringify(one)),
   // The epochs are in the row of the transit keys.

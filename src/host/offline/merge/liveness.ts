@@ -27,16 +27,8 @@ export function withLiveness(projection: Projection, liveness: PeerLiveness): Pr
 /** If no router works, the active one stays: this host's own link may be what has failed. */
 function withRouters(network: ProjectedNetwork, liveness: PeerLiveness): ProjectedNetwork {
   if (!hasStandbys(network)) return network;
-  // Without a leader, only its host has said that a router's workload has ended.
-  const running = new Set<string | null>(
-    network.endpoints.filter(({ isKept }) => !isKept).map(({ id }) => id),
-  );
-  const routes = (network.routes ?? []).map((granted) => {
-    if (granted.routers === undefined) return granted;
-    const routers = granted.routers.map((one) =>
-      running.has(one.endpointId) ? one : { ...one, endpointId: null }
-    );
-    const route = { ...granted, routers };
+  const routes = (network.routes ?? []).map((route) => {
+    if (route.routers === undefined) return route;
     const chosen = workingRoutersOf(network.id, route, liveness)[0] ??
       activeRouterOf(route, liveness);
     return { ...route, endpointId: chosen?.endpointId ?? route.endpointId };

@@ -1,9 +1,8 @@
 /** The last step of the merge: a kept place counts only while its host says that it runs. All pure. */
-import { findOrdered } from "../../../base/mod.ts";
 import type { IngressHost, IngressPort, ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { isForIpv6, isSamePort, reachIn } from "../../../protocol/mod.ts";
 
-/** Leaves the stopped places out, and gives the resumed ones their routes and ingress ports. Without any, it is the same object. */
+/** Leaves the stopped places out, and gives the resumed ones their ingress ports. Without any, it is the same object. */
 export function withRunningPlaces<Merged extends Projection>(projection: Merged): Merged {
   const networks = projection.networks.map(runningOn);
   if (networks.every((one, at) => one === projection.networks[at])) return projection;
@@ -19,19 +18,8 @@ export function withoutIdleNetworks<Merged extends Projection>(projection: Merge
 }
 
 function runningOn(network: ProjectedNetwork): ProjectedNetwork {
-  if (!network.endpoints.some((one) => one.isKept || one.keptRoutes || one.keptPorts)) {
-    return network;
-  }
-  const endpoints = network.endpoints.filter(({ isKept }) => isKept !== true);
-  const routers = new Map(
-    endpoints.flatMap(({ id, keptRoutes = [] }) => keptRoutes.map((prefix) => [prefix, id])),
-  );
-  const routes = network.routes?.map((route) => ({
-    ...route,
-    endpointId: findOrdered(endpoints, ({ id }) => id, route.endpointId ?? "")?.id ??
-      routers.get(route.prefix) ?? null,
-  }));
-  return { ...network, endpoints, ...(routes && { routes }) };
+  if (!network.endpoints.some((one) => one.isKept || one.keptPorts)) return network;
+  return { ...network, endpoints: network.endpoints.filter(({ isKept }) => isKept !== true) };
 }
 
 /**

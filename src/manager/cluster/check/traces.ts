@@ -98,7 +98,8 @@ function networkOf(
       const standby = route.standbys?.find(({ nodeId }) =>
         isReachable(nodeId) && hasTakenOver(hostFaults(nodeId), route.prefix)
       );
-      return { ...route, endpointId: state.endpointOfRoute({ ...route, ...standby })?.id ?? null };
+      const { via: _, ...rest } = route;
+      return { ...rest, endpointId: state.endpointOfRoute({ ...route, ...standby })?.id ?? null };
     }),
   };
 }

@@ -1,6 +1,6 @@
 import { cutList, type Id, type Piece } from "../../../base/mod.ts";
 import type { ProjectedRoute } from "../../../model/mod.ts";
-import { routersOf } from "../../../protocol/mod.ts";
+import { resolveRoute, routersOf } from "../../../protocol/mod.ts";
 import { endpointOfRoute } from "../routes/routes.ts";
 import type { Tables } from "../tables.ts";
 
@@ -8,18 +8,21 @@ import type { Tables } from "../tables.ts";
 export function projectRoutes(tables: Tables, networkId: Id): readonly Piece[] {
   const shown = tables.routes.ofNetwork(networkId).map((route): ProjectedRoute => {
     const { prefix, keepsSource, isPods } = route;
-    const routers = routersOf(route).map((one) => ({
-      nodeId: one.nodeId,
-      endpointId: endpointOfRoute(tables, { ...route, ...one })?.id ?? null,
-    }));
-    const endpointId = routers.find((one) => one.endpointId !== null)?.endpointId ?? null;
-    return {
+    const routers = routersOf(route).map(({ nodeId, via }) => (
+      { nodeId, ...(via !== null && { via }), endpointId: null }
+    ));
+    const unresolved = {
       prefix,
-      endpointId,
+      endpointId: null,
       ...(keepsSource && { keepsSource }),
       ...(isPods && { isPods }),
-      ...(routers.length > 1 && { routers }),
+      ...(routers.length > 1 ? { routers } : route.via !== null && routers[0]),
     };
+    return resolveRoute(
+      unresolved,
+      ({ nodeId = route.nodeId, via = null }) =>
+        endpointOfRoute(tables, { ...route, nodeId, via })?.id ?? null,
+    );
   });
   return cutList(shown, ({ prefix }) => tables.routes.get(prefix)?.nodeId ?? "");
 }

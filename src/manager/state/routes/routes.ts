@@ -1,6 +1,6 @@
 import { present } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkRoute } from "../../../model/mod.ts";
-import { MAX_ROUTES } from "../../../protocol/mod.ts";
+import { isRouterEndpoint, MAX_ROUTES } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { requireKnownOn, ROUTES } from "../levels.ts";
 import { requireAllowed } from "../networks/allowed.ts";
@@ -88,7 +88,7 @@ export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
 export function endpointOfRoute(tables: Tables, route: NetworkRoute): Endpoint | undefined {
   const { names, hosts } = tables.networkIndex(route.networkId);
   if (route.via !== null) {
-    return names.called(route.via).find(({ nodeId, isHost }) => nodeId === route.nodeId && !isHost);
+    return names.called(route.via).find((one) => isRouterEndpoint(route, one));
   }
   const host = hosts.get(route.nodeId);
   return route.isPods === true && host?.hasPods !== true ? undefined : host;

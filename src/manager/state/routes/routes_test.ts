@@ -14,21 +14,23 @@ function shop(...lines: readonly string[]): StateConversation {
   return routable("network shop", "endpoint shop/web@host1", ...lines);
 }
 
+const VIA_VPN = { prefix: VPN, nodeId: idOf("host2"), via: "vpn" };
+
 function routesOf(talk: StateConversation) {
   return projected(talk, "host1").networks[0]?.routes;
 }
 
 Deno.test("a route follows its name on its node, and no other node gets it by taking the name", () => {
   const talk = shop(`route shop ${VPN} vpn@host2`);
-  assert.deepEqual(routesOf(talk), [{ prefix: VPN, endpointId: null }]);
+  assert.deepEqual(routesOf(talk), [{ ...VIA_VPN, endpointId: null }]);
   assertDone(talk, "endpoint shop/vpn@host2 id=first");
-  assert.deepEqual(routesOf(talk), [{ prefix: VPN, endpointId: idOf("first") }]);
+  assert.deepEqual(routesOf(talk), [{ ...VIA_VPN, endpointId: idOf("first") }]);
   assertDone(talk, "drop first", "endpoint shop/vpn@host3 id=thief");
-  assert.deepEqual(routesOf(talk), [{ prefix: VPN, endpointId: null }]);
+  assert.deepEqual(routesOf(talk), [{ ...VIA_VPN, endpointId: null }]);
   assertDone(talk, "drop thief", "endpoint shop/vpn@host2 id=own isHost=yes");
-  assert.deepEqual(routesOf(talk), [{ prefix: VPN, endpointId: null }]);
+  assert.deepEqual(routesOf(talk), [{ ...VIA_VPN, endpointId: null }]);
   assertDone(talk, "drop own", "endpoint shop/vpn@host2 id=second");
-  assert.deepEqual(routesOf(talk), [{ prefix: VPN, endpointId: idOf("second") }]);
+  assert.deepEqual(routesOf(talk), [{ ...VIA_VPN, endpointId: idOf("second") }]);
 });
 
 Deno.test("every host closes routed prefixes, and only members of the network learn their endpoints", () => {
@@ -43,7 +45,7 @@ Deno.test("every host closes routed prefixes, and only members of the network le
     lans: [LAN],
     networks: [],
   });
-  assert.deepEqual(routesOf(talk), [{ prefix: VPN, endpointId: null }, {
+  assert.deepEqual(routesOf(talk), [{ ...VIA_VPN, endpointId: null }, {
     prefix: LAN,
     endpointId: idOf("gate"),
   }]);
