@@ -8,7 +8,7 @@ import type {
   Projection,
   PublishedPort,
 } from "../../model/mod.ts";
-import { isSamePort, publishedPortOf } from "../../protocol/mod.ts";
+import { isSamePort, projectedRoutersOf, publishedPortOf } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { PlaceUse } from "../ports.ts";
@@ -150,10 +150,13 @@ export function grantUse(
     !isHandedOver(place.record) &&
     hasAll({ name, aliases: place.attached !== place.record.endpoints[0] ? [] : aliases });
   const inherits = network.rules?.defaultAction === "deny" && !hasAll(last) && !isAsBefore;
+  // Such a peer also sends it the packets of the earlier name's routes. Docker may tell a router's name only after the start.
+  const inheritsRoute = isRouter(place) && asked.name !== last.name && !isAsBefore &&
+    !(isHandedOver(draft) && asked.name === null);
   const lacksGrant = asked.ports.some((port) =>
-    port.mode === "ingress" && !hasIngress(place.own, port, asked, network, facts.projection)
+    port.mode === "ingress" && !hasIngress(place, port, asked, network, facts.projection)
   );
-  return inherits || lacksGrant ? null : free(asked);
+  return inherits || inheritsRoute || lacksGrant ? null : free(asked);
 }
 
 /** The kept places whose workloads run at a different address of the same network. */
@@ -200,18 +203,34 @@ function hasAddresses({ network, own }: HostPlace, wanted: WantedEndpoint): bool
     mac.toLowerCase() === own.mac;
 }
 
-/** Whether the leader has granted an ingress port to a place, and has not given it to a different service since. */
+/** Whether peers may lead a route to a place, by the leader's word or by the name of its last workload. */
+function isRouter(place: HostPlace): boolean {
+  const { own, network: { routes = [] } } = place;
+  const { name } = lastUseOf(place);
+  return own.keptRoutes !== undefined ||
+    routes.flatMap(projectedRoutersOf).some(({ nodeId, via, endpointId }) =>
+      endpointId === own.id || (nodeId === own.nodeId && via === name)
+    );
+}
+
+/** Whether the leader has granted an ingress port to a place. Only replicas of one first alias share a port. */
 function hasIngress(
-  own: ProjectedEndpoint,
+  place: HostPlace,
   port: PublishedPort,
   { aliases: [alias] }: PlaceUse,
   { endpoints }: ProjectedNetwork,
   { ingress }: Projection,
 ): boolean {
-  if (own.ports.some((one) => one.mode === "ingress" && isSamePort(one, port))) return true;
-  const hasReplica = alias !== undefined && endpoints.some(({ aliases }) => aliases[0] === alias);
+  const { own } = place;
+  const hasReplicas = (first: string | undefined): boolean =>
+    first !== undefined &&
+    endpoints.some(({ id, aliases }) => id !== own.id && aliases[0] === first);
+  if (own.ports.some((one) => one.mode === "ingress" && isSamePort(one, port))) {
+    return alias === own.aliases[0] || !hasReplicas(own.aliases[0]);
+  }
+  const isReplica = alias === lastUseOf(place).aliases[0] && hasReplicas(alias);
   return own.keptPorts?.some((one) => isSamePort(one, port)) === true &&
-    (hasReplica || !ingress.some((one) => isSamePort(one, port)));
+    (isReplica || !ingress.some((one) => isSamePort(one, port)));
 }
 
 /** A container that is made anew, as by a systemd unit, has a different id among its aliases. */

@@ -137,3 +137,53 @@ Deno.test("under a leader of 0.3.0, a workload takes over only an endpoint with 
     ]
   ) assert(!gets(change), JSON.stringify(change));
 });
+
+/** Whether a workload gets the first endpoint offline. `web` has run there, with the alias `www`. */
+function getsPlaceOfWeb(projection, wanted, target = { kind: "pid" }): boolean {
+  const record = recordOf("a", { kind: "pid" }, { name: "web", aliases: ["www"] });
+  record.endpoints[0].use = { name: "web", aliases: ["www"], ports: [] };
+  const draft = recordOf("new", target, { name: wanted.name ?? null });
+  const facts = { projection: { ...projection, keepsPlaces: true }, used: new Set() };
+  return grantUse(draft, wanted, placesOf(record, projection)[0], facts, "") !== null;
+}
+
+Deno.test("offline, a different name does not get the endpoint of a router", () => {
+  const prefix = "172.20.0.0/16";
+  const routed = (own, route) => {
+    const projection = projectionOf({ id: "a", ...own });
+    projection.networks[0].routes = [{ prefix, endpointId: null, ...route }];
+    return projection;
+  };
+  const router = { nodeId: "here", via: "web", endpointId: null };
+  for (
+    const projection of [
+      routed({ name: "web" }, { endpointId: "a" }),
+      routed({ isKept: true, keptRoutes: [prefix] }, {}),
+      routed({ isKept: true }, router),
+      routed({ isKept: true }, { routers: [{ ...router, nodeId: "peer" }, router] }),
+    ]
+  ) {
+    assert(getsPlaceOfWeb(projection, { name: "web", aliases: ["front"] }));
+    assert(getsPlaceOfWeb(projection, {}, { kind: "handover" }), "Docker names it later");
+    assert(!getsPlaceOfWeb(projection, { name: "blog" }));
+    assert(!getsPlaceOfWeb(projection, {}));
+  }
+  assert(getsPlaceOfWeb(routed({ isKept: true }, { ...router, nodeId: "peer" }), { name: "blog" }));
+});
+
+Deno.test("offline, a successor shares an ingress port only with the replicas of its first alias", () => {
+  const port = { mode: "ingress", protocol: "tcp", hostAddress: null, hostPort: 8080, port: 80 };
+  const others = [["b", "www"], ["c", "news"]].map(([id, alias]) => (
+    { id, nodeId: "peer", aliases: [alias] }
+  ));
+  const gets = (projection, alias) =>
+    getsPlaceOfWeb(projection, { name: "next", aliases: [alias], publish: [port] });
+  for (
+    const own of [{ aliases: ["www"], ports: [port] }, { isKept: true, keptPorts: [port] }]
+  ) {
+    const shared = { ...projectionOf({ id: "a", ...own }, ...others), ingress: [port] };
+    assert.deepEqual(["www", "news", "blog"].map((one) => gets(shared, one)), [true, false, false]);
+    const alone = { ...projectionOf({ id: "a", ...own }), ingress: own.isKept ? [] : [port] };
+    assert(gets(alone, "blog"));
+  }
+});
