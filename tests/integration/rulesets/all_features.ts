@@ -1,7 +1,9 @@
 /** A host with all features. Host 2 is in its site, and host 3 in a different one. */
 import assert from "node:assert/strict";
-import type { Desired } from "../../../src/kernel/mod.ts";
+import { CarrierTables } from "../../../src/kernel/far/mod.ts";
+import { buildDesired, type Desired } from "../../../src/kernel/mod.ts";
 import type { PublishedPort } from "../../../src/model/mod.ts";
+import { parseRuleEnd } from "../../../src/protocol/mod.ts";
 import { ofHost } from "../host_interfaces/scene.ts";
 import { projected } from "../overlay/anywhere_lab.ts";
 import { type Lab, type LabNetwork, nodeOf } from "../overlay/overlay_lab.ts";
@@ -55,10 +57,31 @@ const NETWORKS: readonly LabNetwork[] = [{
   routes: [1, 2].map((host) => ({ prefix: `10.244.${host}.0/24`, via: 100 + host, isPods: true })),
 }];
 
-function desiredOf(lab: Lab): Desired {
+/** Gives the network `shop` a service and a border. Its replicas on several hosts make them answer echoes. */
+const SERVICE_AND_BORDER = {
+  services: [{
+    name: "front",
+    ip: "10.64.1.254",
+    ports: [{ protocol: "tcp", port: 80 }, { protocol: "udp", port: 53 }],
+    published: [{ protocol: "tcp", hostPort: 8088, port: 80 }],
+  }],
+  egress: "deny",
+  ingress: "count",
+  border: {
+    rules: [
+      rule("front", "any", "443", { to: parseRuleEnd("outside:198.51.100.0/24") }),
+      rule("any", "any", "53/udp", { to: parseRuleEnd("outside:2001:db8:1::/48") }),
+      rule("front", "any", "8000-8100", { to: parseRuleEnd("outside:*.example") }),
+      rule("any", "front", "80", { from: parseRuleEnd("outside:203.0.113.0/24") }),
+    ],
+  },
+};
+
+/** What the host is to have. `ofShop` is added to that network. */
+function desiredOf(lab: Lab, ofShop: object): Desired {
   const onHost2 = { serving: [nodeOf(2)], standby: [] };
   const port = { protocol: "tcp", standby: [], nodeIds: onHost2 } as const;
-  return lab.desired(1, NETWORKS, {
+  const [projection, endpoints] = lab.inputs(1, NETWORKS, {
     ...projected(lab, 1, { sites: ["office", "office", "cloud"], epochs: [1] }),
     subnets6: [SUBNET6],
     ingress: [
@@ -69,6 +92,10 @@ function desiredOf(lab: Lab): Desired {
       { nodeId: nodeOf(host), vtepAddress: `192.0.2.${host}`, mtuBytes: 1450 }
     )),
   });
+  const networks = projection.networks.map((one) =>
+    one.name === "shop" ? { ...one, ...ofShop } : one
+  );
+  return buildDesired({ ...projection, networks }, endpoints);
 }
 
 /** Sets up host 1 of a lab with three hosts. */
@@ -84,6 +111,25 @@ export async function startAllFeatures(lab: Lab): Promise<void> {
     ip link add cni0 up type bridge; ip address add 10.244.1.1/24 dev cni0
     ip route add default via 192.0.2.254'`,
   );
-  lab.reconciler(1).setDesired(desiredOf(lab));
+  lab.reconciler(1).setDesired(desiredOf(lab, {}));
   assert.deepEqual((await lab.reconciler(1).settled()).problems, []);
+}
+
+/** Adds a service, a border, and paths that leave from unusual sources. */
+export async function addServiceAndBorder(lab: Lab): Promise<void> {
+  const { endpoints } = lab.inputs(1, NETWORKS)[0].networks.find(({ name }) => name === "shop");
+  const replicas = endpoints.map((one) =>
+    /\.[245]$/.test(one.ip) ? { ...one, aliases: ["front"] } : one
+  );
+  lab.reconciler(1).setDesired(desiredOf(lab, { ...SERVICE_AND_BORDER, endpoints: replicas }));
+  assert.deepEqual((await lab.reconciler(1).settled()).problems, []);
+
+  const carrier = CarrierTables.open(lab.testHost(1), 1, () => {}) ?? assert.fail("no far side");
+  try {
+    const sources = ["192.0.2.1", "2001:db8::1", 40_001];
+    const entries = sources.map((source, at) => [3 + at, { place: null, hop: null, source }]);
+    carrier.write(new Map(entries), new Set([40_001]));
+  } finally {
+    carrier.close();
+  }
 }
