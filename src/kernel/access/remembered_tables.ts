@@ -1,9 +1,8 @@
-import { isSameJson } from "../../base/mod.ts";
 import {
-  changeNftElements,
   type NftTable,
   type NftTableId,
   type Request,
+  reshapeNftTable,
 } from "../../lib/netlink/mod.ts";
 import { KeptTables } from "./kept_tables.ts";
 
@@ -24,7 +23,7 @@ export class RememberedTables extends KeptTables {
 
   override plan(table: NftTable): readonly Request[] {
     const known = this.#known.get(keyOf(table));
-    return this.#note(table, table, (known && changeElements(known, table)) ?? super.plan(table));
+    return this.#note(table, table, known ? reshapeNftTable(known, table) : super.plan(table));
   }
 
   override planDeletion(table: NftTableId): readonly Request[] {
@@ -69,20 +68,4 @@ export class RememberedTables extends KeptTables {
 
 function keyOf({ family, name }: NftTableId): string {
   return `${family} ${name}`;
-}
-
-/** The requests that turn one table into the other; null when they differ in more than single elements. */
-function changeElements(before: NftTable, after: NftTable): readonly Request[] | null {
-  if (!isSameJson(frameOf(before), frameOf(after))) return null;
-  return after.sets.flatMap((set, place) => {
-    const had = before.sets[place]?.elements ?? [];
-    if (isSameJson(had, set.elements)) return [];
-    return changeNftElements(after, set, set.elements, had.map((key) => ({ key })));
-  });
-}
-
-/** Ranges cannot change in place, so they belong to the frame. */
-function frameOf(table: NftTable): NftTable {
-  const sets = table.sets.map((set) => set.isInterval ? set : { ...set, elements: [] });
-  return { ...table, sets };
 }

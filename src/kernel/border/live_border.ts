@@ -8,6 +8,7 @@ import {
 } from "../../base/mod.ts";
 import {
   addNftElements,
+  changeNftTableInParts,
   deleteNftElements,
   dumpFlows,
   hasNftTable,
@@ -17,7 +18,6 @@ import {
   type NftSetId,
   type NftTable,
   type NftTableId,
-  planNftReshape,
   replaceNftTable,
   type Request,
   reshapeNftTable,
@@ -241,7 +241,11 @@ export class LiveBorder {
   async #planByLook(content: Content): Promise<readonly Request[]> {
     let requests: readonly Request[] = [];
     for (const table of tablesOf(content)) {
-      const more = await planNftReshape(this.#tables.connection, table, () => Promise.resolve());
+      const more = await changeNftTableInParts(
+        this.#tables.connection,
+        table,
+        () => Promise.resolve(),
+      );
       requests = requests.concat(more);
     }
     return requests;

@@ -1,7 +1,7 @@
 // needs: root nft
 import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import { Connection, createNftTable, planNftReshape } from "../../lib/netlink/mod.ts";
+import { changeNftTableInParts, Connection, createNftTable } from "../../lib/netlink/mod.ts";
 import { openNamespace, openNetlinkSocket } from "../../lib/sys/mod.ts";
 import { parseRuleEnd } from "../../protocol/mod.ts";
 import { HOOKS } from "../access/mod.ts";
@@ -59,7 +59,7 @@ Deno.test("a host's ruleset with every kind of rule at the border can be saved a
   const connection = new Connection(openNetlinkSocket({ family: "netfilter", namespace }));
   for (const table of [planBorderTable(scene, lookups, 0), planPortsTable(ports)]) {
     connection.transact(createNftTable(table));
-    assert.deepEqual(await planNftReshape(connection, table, () => Promise.resolve()), []);
+    assert.deepEqual(await changeNftTableInParts(connection, table, () => Promise.resolve()), []);
   }
   connection.close();
   await shell.stdin.close();

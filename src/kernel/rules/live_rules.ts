@@ -1,9 +1,9 @@
 import { isSameJson, messageOf, shortageOf, type Slicer } from "../../base/mod.ts";
 import {
+  changeNftTableInParts,
   Connection,
   createNftTable,
   type NftTable,
-  planNftReshape,
   type Request,
   reshapeNftTable,
 } from "../../lib/netlink/mod.ts";
@@ -239,7 +239,7 @@ export class LiveRules {
   async #planByLook(table: NftTable): Promise<readonly Request[]> {
     const pause = () => this.#options.slicer.pause();
     return [
-      ...await planNftReshape(this.#tables.connection, table, pause),
+      ...await changeNftTableInParts(this.#tables.connection, table, pause),
       ...this.#planDeletion(FAMILIES.filter((family) => family !== table.family)),
     ];
   }

@@ -1,5 +1,6 @@
 import { isSameJson, type Slicer } from "../../base/mod.ts";
 import {
+  changeNftTableInParts,
   Connection,
   deleteFlow,
   dumpAddresses,
@@ -10,7 +11,6 @@ import {
   dumpRoutes,
   IPPROTO,
   type NftTable,
-  planNftReshape,
   replaceNftTable,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
@@ -229,7 +229,11 @@ export class LiveBalancer {
     { connection }: KeptTables,
     table: NftTable,
   ): Promise<readonly Step[]> {
-    const requests = await planNftReshape(connection, table, () => this.#options.slicer.pause());
+    const requests = await changeNftTableInParts(
+      connection,
+      table,
+      () => this.#options.slicer.pause(),
+    );
     // What a different program has done to the table may stand in the way of a change in place.
     const run = (): Promise<void> =>
       connection.transactOffThread(requests).catch(() =>

@@ -163,7 +163,6 @@ export {
   type InstalledForwardRule,
 } from "./nft/forward_rule.ts";
 export {
-  changeNftTable,
   compareNftContent,
   findNftDifference,
   hasNftTable,
@@ -180,7 +179,7 @@ export { decodeNftNotifications, type NftNotification } from "./nft/notification
 export { prefixSet } from "./nft/prefix_set.ts";
 export type { NftRejection } from "./nft/reject.ts";
 export type { NftRewrite } from "./nft/rewrite.ts";
-export { planNftReshape, reshapeNftTable } from "./nft/reshape.ts";
+export { changeNftTable, changeNftTableInParts, reshapeNftTable } from "./nft/reshape.ts";
 export { netmask, type NftRule, type NftStatement, type NftVerdict } from "./nft/rule.ts";
 export type { NftSet, NftSetId } from "./nft/set.ts";
 export {

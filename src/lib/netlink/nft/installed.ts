@@ -5,7 +5,6 @@ import { NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
 import type { Dump, Request } from "../request.ts";
 import * as c from "./constants.ts";
 import { hasAttributes } from "./contains.ts";
-import { changeNftElements, dumpNftElements } from "./element.ts";
 import { readLimitRate } from "./limit.ts";
 import {
   describeTable,
@@ -14,8 +13,7 @@ import {
   type NftFamily,
   type NftTableId,
 } from "./nfgenmsg.ts";
-import { createNftTable, type NftTable, replaceNftTable } from "./table.ts";
-import type { NftKey } from "./value.ts";
+import { createNftTable, type NftTable } from "./table.ts";
 
 /** For each kind of object: the type of the message that makes one, and of the message that dumps all. */
 const KINDS = [
@@ -31,36 +29,8 @@ export function hasNftTable(connection: Connection, { family, name }: NftTableId
 }
 
 /**
- * The requests that install this table, for {@linkcode Connection.transact}; none when the kernel already has it.
- * Elements that stay keep their counters, unless the table was changed and is replaced.
- *
- * @throws {NetlinkError}
- * @throws {DecodeError}
- */
-export function changeNftTable(connection: Connection, table: NftTable): readonly Request[] {
-  if (findNftDifference(connection, table) !== null) return replaceNftTable(table);
-  const requests: Request[] = [];
-  for (const set of table.sets) {
-    const installed = connection.dump(dumpNftElements(table, set)).flat();
-    if (!set.isInterval) requests.push(...changeNftElements(table, set, set.elements, installed));
-    // The kernel checks each new range against those that the set has, so ranges are not changed in place.
-    else if (formatBounds(installed.map(({ key }) => key)) !== formatBounds(set.elements)) {
-      return replaceNftTable(table);
-    }
-  }
-  return requests;
-}
-
-/** Equal for equal ranges. `nft` adds a bound at 0.0.0.0 or :: when it loads a saved set. */
-function formatBounds(bounds: readonly NftKey[]): string {
-  return bounds.map(String).filter((bound) => bound !== "0.0.0.0" && bound !== "::").sort().join(
-    " ",
-  );
-}
-
-/**
- * Compares the kernel's table with the one that {@linkcode replaceNftTable} makes. Anything more in it is a
- * difference too. Elements of sets are not compared: see {@linkcode changeNftElements}.
+ * Compares the kernel's table with this one. Anything more in it is a difference too. The order of sets and their elements
+ * are not compared.
  *
  * This decodes no rules. The kernel answers in the form of requests, so an object is as wanted when the answer has
  * every attribute of the request that makes it.
@@ -70,15 +40,38 @@ function formatBounds(bounds: readonly NftKey[]): string {
  * @throws {DecodeError}
  */
 export function findNftDifference(connection: Connection, table: NftTable): string | null {
-  const { family, name } = table;
-  return findDifference(
-    table,
-    (kind) => connection.dump(dumpObjects(family, name, kind)).map(({ attributes }) => attributes),
-  );
+  return compareNftContent(readNftTable(connection, table), table);
 }
 
 /** What a table contains: the attributes of its objects of each kind, as the kernel answers them. */
 export type NftContent = ReadonlyMap<number, readonly Uint8Array[]>;
+
+/** Reads one table. The content is empty when there is no such table. @throws {NetlinkError} @throws {DecodeError} */
+export function readNftTable(connection: Connection, { family, name }: NftTableId): NftContent {
+  const content = new Map<number, readonly Uint8Array[]>();
+  for (const [, kind] of KINDS) {
+    const objects = connection.dump(dumpObjects(family, name, kind));
+    // The kernel refuses to dump the sets of a missing table.
+    if (kind === c.NFT_MSG_GETTABLE && objects.length === 0) break;
+    content.set(kind, objects.map(({ attributes }) => attributes));
+  }
+  return content;
+}
+
+/** Like {@linkcode readNftTable}. It awaits `pause` between parts. */
+export async function readNftTableInParts(
+  connection: Connection,
+  { family, name }: NftTableId,
+  pause: () => Promise<void>,
+): Promise<NftContent> {
+  const content = new Map<number, readonly Uint8Array[]>();
+  for (const [, kind] of KINDS) {
+    const objects = await connection.dumpInParts(dumpObjects(family, name, kind), pause);
+    if (kind === c.NFT_MSG_GETTABLE && objects.length === 0) break;
+    content.set(kind, objects.map(({ attributes }) => attributes));
+  }
+  return content;
+}
 
 /**
  * Reads all tables of a family, by their names. It awaits `pause` between parts.
@@ -104,7 +97,35 @@ export async function readNftTables(
 
 /** Like {@linkcode findNftDifference}, for a table that was read already. */
 export function compareNftContent(content: NftContent, table: NftTable): string | null {
-  return findDifference(table, (kind) => content.get(kind) ?? []);
+  // A set that was added in place is the last one in the kernel.
+  const sets = table.sets.map((set) => ({ ...set, elements: [] }))
+    .sort((one, other) => one.name < other.name ? -1 : 1);
+  const installed = content.get(c.NFT_MSG_GETSET)
+    ?.toSorted((one, other) => readSetName(one) < readSetName(other) ? -1 : 1);
+  const sorted = new Map(content).set(c.NFT_MSG_GETSET, installed ?? []);
+  const requests = createNftTable({ ...table, sets });
+  for (const [makes, kind] of KINDS) {
+    const wanted = requests.filter(({ type }) => type === makes);
+    const found = sorted.get(kind) ?? [];
+    for (const [place, request] of wanted.entries()) {
+      if (found[place] === undefined) return `missing: ${request.describe()}`;
+      if (!isMadeBy(found[place], request)) return `changed: ${request.describe()}`;
+    }
+    if (found.length > wanted.length) return `not ours: something in ${describeTable(table)}`;
+  }
+  return null;
+}
+
+/** Whether the kernel's object is the one that a request makes. @throws {DecodeError} */
+export function isMadeBy(attributes: Uint8Array | undefined, { payload }: Request): boolean {
+  return attributes !== undefined && hasAttributes(attributes, payload.subarray(NFGENMSG_BYTES));
+}
+
+/** The name of a set, from the kernel's answer. @throws {DecodeError} */
+export function readSetName(attributes: Uint8Array): string {
+  const reader = new AttributeReader(attributes, 0);
+  while (reader.next() && reader.type !== c.NFTA_SET_NAME);
+  return reader.string();
 }
 
 /** The values that the rules of a table compare with, in their order. @throws {DecodeError} */
@@ -166,25 +187,6 @@ function nestsIn(reader: AttributeReader, type: number): AttributeReader[] {
     if (reader.type === type) nests.push(reader.nest());
   }
   return nests;
-}
-
-function findDifference(
-  table: NftTable,
-  installedOf: (kind: number) => readonly Uint8Array[],
-): string | null {
-  const sets = table.sets.map((set) => ({ ...set, elements: [] }));
-  const requests = createNftTable({ ...table, sets });
-  for (const [makes, kind] of KINDS) {
-    const wanted = requests.filter(({ type }) => type === makes);
-    const installed = installedOf(kind);
-    for (const [place, { payload, describe }] of wanted.entries()) {
-      const found = installed[place];
-      if (found === undefined) return `missing: ${describe()}`;
-      if (!hasAttributes(found, payload.subarray(NFGENMSG_BYTES))) return `changed: ${describe()}`;
-    }
-    if (installed.length > wanted.length) return `not ours: something in ${describeTable(table)}`;
-  }
-  return null;
 }
 
 /** An object of a table. */

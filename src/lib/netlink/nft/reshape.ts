@@ -1,15 +1,26 @@
 /**
- * Changes the sets and rules of a table in place. The table keeps its chains, and elements that stay keep their counters.
- * The elements of a set that rules fill are left alone. Sets of ranges are not supported.
+ * Plans the one transaction that turns a table into the wanted one. It is empty when the table is right.
+ *
+ * | what differs                      | what changes                  | which counters stay          |
+ * |-----------------------------------|-------------------------------|------------------------------|
+ * | elements                          | only those elements           | all others                   |
+ * | rules, sets, ranges, or the flags | all rules, and those sets     | those of elements that stay  |
+ * | chains                            | the whole table               | none                         |
+ *
+ * The elements of a set that rules fill are left alone.
  */
-import { AttributeReader } from "../attribute_reader.ts";
+import { equalBytes, IpAddress, isSameJson } from "../../../base/mod.ts";
 import type { Connection } from "../connection.ts";
 import type { Request } from "../request.ts";
 import * as c from "./constants.ts";
-import { hasAttributes } from "./contains.ts";
 import { addNftElements, changeNftElements, dumpNftElements } from "./element.ts";
-import { readNftTables } from "./installed.ts";
-import { NFGENMSG_BYTES } from "./nfgenmsg.ts";
+import {
+  isMadeBy,
+  type NftContent,
+  readNftTable,
+  readNftTableInParts,
+  readSetName,
+} from "./installed.ts";
 import { createSet, type NftSet } from "./set.ts";
 import {
   createNftTable,
@@ -17,105 +28,146 @@ import {
   deleteNftSet,
   deleteNftTable,
   type NftTable,
+  replaceNftTable,
 } from "./table.ts";
 import type { NftKey } from "./value.ts";
 
-/** The elements of each set that a table has, by its name. Null: the set cannot stay. */
-type FoundSets = ReadonlyMap<string, readonly NftKey[] | null>;
-
-/**
- * One transaction that turns a table into the next one, without a look at the kernel. Both have the same chains, and sets
- * of the same name differ only in their elements.
- */
-export function reshapeNftTable(before: NftTable, after: NftTable): readonly Request[] {
-  const wanted = new Set(after.sets.map(({ name }) => name));
-  const found = before.sets.map(({ name, elements }) =>
-    [name, wanted.has(name) ? elements : null] as const
-  );
-  return withRules(after, changeSets(after, new Map(found)));
+/** How a table compares with the wanted one, apart from elements. */
+interface Frame {
+  readonly exists: boolean;
+  readonly hasChains: boolean;
+  /** And the wanted flags. */
+  readonly hasRules: boolean;
+  /** All its sets. */
+  readonly setNames: readonly string[];
+  /** The wanted sets that it has, with the same declaration. */
+  readonly sameSets: readonly NftSet[];
 }
 
-/**
- * One transaction that makes the kernel's table like this one; empty when it is. A table with other chains is replaced.
- *
- * @param pause awaited between parts
- * @throws {NetlinkError}
- * @throws {DecodeError}
- */
-export async function planNftReshape(
+/** The plan for the kernel's table. @throws {NetlinkError} @throws {DecodeError} */
+export function changeNftTable(connection: Connection, table: NftTable): readonly Request[] {
+  const frame = compareFrame(readNftTable(connection, table), table);
+  const elements = setsToRead(frame).map((set) =>
+    [set.name, connection.dump(dumpNftElements(table, set)).flat().map(({ key }) => key)] as const
+  );
+  return planChange(table, frame, new Map(elements));
+}
+
+/** Like {@linkcode changeNftTable}, for long tables. It awaits `pause` between parts. */
+export async function changeNftTableInParts(
   connection: Connection,
   table: NftTable,
   pause: () => Promise<void>,
 ): Promise<readonly Request[]> {
-  const content = (await readNftTables(connection, table.family, pause)).get(table.name);
-  if (content === undefined) return createNftTable(table);
-  const frame = createNftTable({ ...table, sets: [] });
+  const frame = compareFrame(await readNftTableInParts(connection, table, pause), table);
+  const elements = new Map<string, readonly NftKey[]>();
+  for (const set of setsToRead(frame)) {
+    const parts = await connection.dumpInParts(dumpNftElements(table, set), pause);
+    elements.set(set.name, parts.flat().map(({ key }) => key));
+  }
+  return planChange(table, frame, elements);
+}
+
+/** The plan for a kernel that is known to have `before`; null: no such table. Pure. */
+export function reshapeNftTable(before: NftTable | null, after: NftTable): readonly Request[] {
+  if (before === null) return planChange(after, compareFrame(new Map(), after), new Map());
+  const [had, wanted] = [{ ...before, sets: [] }, { ...after, sets: [] }];
+  // Rules that look different may be the same in the kernel: a rule can name a map with all its elements.
+  const [made, due] = isSameJson(had, wanted) ? [] : [had, wanted].map(createNftTable);
+  const has = (type: number): boolean => {
+    const [one, other] = [ofType(made ?? [], type), ofType(due ?? [], type)];
+    return one.length === other.length &&
+      one.every(({ payload }, at) => equalBytes(payload, other[at]?.payload ?? new Uint8Array()));
+  };
+  const declared = new Map(before.sets.map((set) => [set.name, { ...set, elements: [] }]));
+  return planChange(after, {
+    exists: true,
+    hasChains: has(c.NFT_MSG_NEWCHAIN) && isSameJson(before.timeoutPolicies, after.timeoutPolicies),
+    hasRules: has(c.NFT_MSG_NEWTABLE) && has(c.NFT_MSG_NEWRULE),
+    setNames: [...declared.keys()],
+    sameSets: after.sets.filter((set) =>
+      isSameJson(declared.get(set.name), { ...set, elements: [] })
+    ),
+  }, new Map(before.sets.map(({ name, elements }) => [name, elements])));
+}
+
+function compareFrame(content: NftContent, table: NftTable): Frame {
+  const requests = content.size === 0 ? [] : createNftTable({ ...table, sets: [] });
   const has = (makes: number, kind: number): boolean => {
-    const wanted = frame.filter(({ type }) => type === makes);
-    const installed = content.get(kind) ?? [];
-    return wanted.length === installed.length &&
+    const [wanted, installed] = [ofType(requests, makes), content.get(kind)];
+    return wanted.length === installed?.length &&
       wanted.every((request, place) => isMadeBy(installed[place], request));
   };
-  if (!has(c.NFT_MSG_NEWCHAIN, c.NFT_MSG_GETCHAIN)) {
-    return [deleteNftTable(table), ...createNftTable(table)];
-  }
-  const found = new Map<string, readonly NftKey[] | null>();
-  for (const attributes of content.get(c.NFT_MSG_GETSET) ?? []) {
-    const name = readSetName(attributes);
-    const set = table.sets.find((one) => one.name === name);
-    const stays = set !== undefined && isMadeBy(attributes, createSet(table, set));
-    found.set(name, stays ? await readKeys(connection, table, set, pause) : null);
-  }
-  const changes = changeSets(table, found);
-  const isRight = changes.length === 0 && has(c.NFT_MSG_NEWTABLE, c.NFT_MSG_GETTABLE) &&
-    has(c.NFT_MSG_NEWRULE, c.NFT_MSG_GETRULE);
-  return isRight ? [] : withRules(table, changes);
+  const sets = new Map(content.get(c.NFT_MSG_GETSET)?.map((one) => [readSetName(one), one]));
+  return {
+    exists: content.size > 0,
+    hasChains: has(c.NFT_MSG_NEWCHAIN, c.NFT_MSG_GETCHAIN),
+    hasRules: has(c.NFT_MSG_NEWTABLE, c.NFT_MSG_GETTABLE) &&
+      has(c.NFT_MSG_NEWRULE, c.NFT_MSG_GETRULE),
+    setNames: [...sets.keys()],
+    sameSets: table.sets.filter((set) => isMadeBy(sets.get(set.name), createSet(table, set))),
+  };
 }
 
-function isMadeBy(attributes: Uint8Array | undefined, { payload }: Request): boolean {
-  return attributes !== undefined && hasAttributes(attributes, payload.subarray(NFGENMSG_BYTES));
+function setsToRead({ hasChains, sameSets }: Frame): readonly NftSet[] {
+  return hasChains ? sameSets.filter(({ maxElements }) => maxElements === undefined) : [];
 }
 
-function readSetName(attributes: Uint8Array): string {
-  const reader = new AttributeReader(attributes, 0);
-  while (reader.next() && reader.type !== c.NFTA_SET_NAME);
-  return reader.string();
-}
-
-async function readKeys(
-  connection: Connection,
+function planChange(
   table: NftTable,
-  set: NftSet,
-  pause: () => Promise<void>,
-): Promise<readonly NftKey[]> {
-  if (set.maxElements !== undefined) return [];
-  const parts = await connection.dumpInParts(dumpNftElements(table, set), pause);
-  // A hash table that the kernel resizes meanwhile may name an element twice.
-  return [...new Map(parts.flat().map(({ key }) => [key.join(" "), key])).values()];
-}
-
-function changeSets(table: NftTable, found: FoundSets): readonly Request[] {
-  return [
-    ...[...found].flatMap(([name, keys]) => keys === null ? [deleteNftSet(table, name)] : []),
+  { exists, hasChains, hasRules, setNames, sameSets }: Frame,
+  elements: ReadonlyMap<string, readonly NftKey[]>,
+): readonly Request[] {
+  if (!hasChains) {
+    // A replacement begins by creating the table, and the kernel gives no owner to one that was made without.
+    if (!table.owned) return replaceNftTable(table);
+    return [...exists ? [deleteNftTable(table)] : [], ...createNftTable(table)];
+  }
+  const keysOf = ({ name }: NftSet): readonly NftKey[] => elements.get(name) ?? [];
+  // The kernel checks each new range against those that the set has, so a set with different ranges is made anew.
+  const staying = new Set(
+    sameSets.filter((set) => !set.isInterval || hasSameRanges(keysOf(set), set.elements))
+      .map(({ name }) => name),
+  );
+  const changes = [
+    ...setNames.filter((name) => !staying.has(name)).map((name) => deleteNftSet(table, name)),
     ...table.sets.flatMap((set) => {
-      const keys = found.get(set.name);
-      if (!keys) return [createSet(table, set), ...addNftElements(table, set, set.elements)];
-      // Elements that are the same object need no comparison.
-      const [before, after] = [new Set(keys), new Set(set.elements)];
-      const others = [...before.difference(after)].map((key) => ({ key }));
-      return changeNftElements(table, set, [...after.difference(before)], others);
+      if (staying.has(set.name)) return set.isInterval ? [] : changeKeys(table, set, keysOf(set));
+      return [createSet(table, set), ...addNftElements(table, set, set.elements)];
     }),
   ];
+  if (hasRules && staying.size === setNames.length && staying.size === table.sets.length) {
+    return changes;
+  }
+  // A set can go only when no rule looks it up. The first request gives the table its flags, and so its owner.
+  const frame = createNftTable({ ...table, sets: [] });
+  return [
+    ...ofType(frame, c.NFT_MSG_NEWTABLE),
+    deleteNftRules(table),
+    ...changes,
+    ...ofType(frame, c.NFT_MSG_NEWRULE),
+  ];
 }
 
-/** A set can go only when no rule looks it up. The first request gives the table its flags, and so its owner. */
-function withRules(table: NftTable, changesOfSets: readonly Request[]): readonly Request[] {
-  const frame = createNftTable({ ...table, sets: [] });
-  const ofType = (wanted: number) => frame.filter(({ type }) => type === wanted);
-  return [
-    ...ofType(c.NFT_MSG_NEWTABLE),
-    deleteNftRules(table),
-    ...changesOfSets,
-    ...ofType(c.NFT_MSG_NEWRULE),
-  ];
+/** Elements that are the same object need no comparison as text, unless a changed element may be a second copy of them. */
+function changeKeys(table: NftTable, set: NftSet, had: readonly NftKey[]): readonly Request[] {
+  if (isSameJson(had, set.elements)) return [];
+  const startOf = ([first]: NftKey) => first instanceof IpAddress ? first.value : first;
+  const changed = new Set(
+    [...new Set(had).symmetricDifference(new Set(set.elements))].map(startOf),
+  );
+  const mayDiffer = (key: NftKey): boolean => changed.has(startOf(key));
+  const installed = had.filter(mayDiffer).map((key) => ({ key }));
+  return changeNftElements(table, set, set.elements.filter(mayDiffer), installed);
+}
+
+/** `nft` adds a bound at 0.0.0.0 or :: when it loads a saved set. */
+function hasSameRanges(one: readonly NftKey[], other: readonly NftKey[]): boolean {
+  const format = (bounds: readonly NftKey[]): string =>
+    bounds.map(String).filter((bound) => bound !== "0.0.0.0" && bound !== "::").sort().join(" ");
+  return isSameJson(one, other) || format(one) === format(other);
+}
+
+function ofType(requests: readonly Request[], wanted: number): readonly Request[] {
+  return requests.filter(({ type }) => type === wanted);
 }
