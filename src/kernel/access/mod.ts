@@ -1,6 +1,6 @@
 /**
  * What networks, filters, IPsec and the gateway stand on: the interface to the machine ({@linkcode Host}), nftables tables
- * that are watched ({@linkcode KeptTables}), namespaces that are marked as ours ({@linkcode createOwned}), and tests of
+ * and their driver ({@linkcode KeptTables}), namespaces that are marked as ours ({@linkcode createOwned}), and tests of
  * what the kernel can do ({@linkcode Ability}).
  *
  * A planner of links, addresses, routes and settings compares an {@linkcode ObservedNamespace} with what it wants, and
@@ -14,10 +14,10 @@
  * import type { NftTable } from "../../lib/netlink/mod.ts";
  * import { type Host, KeptTables, type Namespace } from "./mod.ts";
  *
- * function keep(host: Host, namespace: Namespace, table: NftTable) {
- *   const repair = () => tables.connection.transact(tables.plan(table));
- *   const tables: KeptTables = new KeptTables(host, namespace, [table], repair);
- *   repair();
+ * async function keep(host: Host, namespace: Namespace, table: NftTable, onNews: () => void) {
+ *   const tables = new KeptTables([table], { host, namespace, onNews });
+ *   await tables.set([table]); // "changed"
+ *   await tables.set([table]); // "right", or "repaired" after a call of `onNews`
  * }
  * ```
  *
@@ -38,7 +38,8 @@ export type {
   ProcessName,
   RelayedPort,
 } from "./host.ts";
-export { KeptTables, type TableSelector } from "./kept_tables.ts";
+export { KeptTables, type KeptTablesOptions, type TableOutcome } from "./kept_tables.ts";
+export { type TableSelector, WatchedTables } from "./watched_tables.ts";
 export { createOwned, deleteOwnLinks, hasName, LINK_GROUP, readMark } from "./owned_namespace.ts";
 export {
   ANY_SOURCE_PORT,

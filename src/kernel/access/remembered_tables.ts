@@ -4,13 +4,13 @@ import {
   type Request,
   reshapeNftTable,
 } from "../../lib/netlink/mod.ts";
-import { KeptTables } from "./kept_tables.ts";
+import { WatchedTables } from "./watched_tables.ts";
 
 /**
  * Kept tables that are planned without a look at the kernel. What was last found or written there holds until a
  * different program changes it, or until {@linkcode readAgain}. So all own changes must go through {@linkcode commit}.
  */
-export class RememberedTables extends KeptTables {
+export class RememberedTables extends WatchedTables {
   /** What the kernel has, by family and name; null: no such table. */
   readonly #known = new Map<string, NftTable | null>();
   /** What it will have after a plan, by the plan's first request. */

@@ -24,7 +24,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { RuleCounts } from "../../model/mod.ts";
 import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
-import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
+import { type Host, isLack, type Namespace, WatchedTables } from "../access/mod.ts";
 import { readElements, surplusOf } from "../rules/counts.ts";
 import { BorderCounts } from "./counts.ts";
 import type { DesiredBorder, GuardedWorkload } from "./desired.ts";
@@ -55,7 +55,7 @@ const TABLES = [BORDER_TABLE, PORTS_TABLE];
 export class LiveBorder {
   readonly namespace: Namespace;
   readonly #options: LiveBorderOptions;
-  readonly #tables: KeptTables;
+  readonly #tables: WatchedTables;
   readonly #counts = new BorderCounts();
   /** What the kernel was last given. */
   #given: Content | null = null;
@@ -66,7 +66,7 @@ export class LiveBorder {
   constructor(options: LiveBorderOptions, namespace: Namespace) {
     this.#options = options;
     this.namespace = namespace;
-    this.#tables = new KeptTables(options.host, namespace, TABLES, options.onNews);
+    this.#tables = new WatchedTables(options.host, namespace, TABLES, options.onNews);
   }
 
   /** Whether the kernel has the table, such as from an earlier agent. */

@@ -29,7 +29,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { CarrierEntry, FlowSource } from "../../lib/paths/mod.ts";
 import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
-import { hasName, type Host, KeptTables, type Namespace } from "../access/mod.ts";
+import { hasName, type Host, type Namespace, WatchedTables } from "../access/mod.ts";
 import { CARRIER_FAMILIES, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 import { readSources, SOURCE_TABLE, sourceTable } from "./source_table.ts";
 
@@ -75,7 +75,7 @@ export class CarrierTables {
   readonly #ownIndex: number;
   readonly #unwatch: Cancel;
   readonly #hostNamespace: Namespace;
-  readonly #sourceTable: KeptTables;
+  readonly #sourceTable: WatchedTables;
   #wanted = new Map<number, CarrierEntry>();
   #ports: ReadonlySet<number> = new Set();
   /** The sources and ports that were last written, as text. */
@@ -92,7 +92,7 @@ export class CarrierTables {
     this.#connection = new Connection(host.openTransport(namespace));
     opened.defer(() => this.#connection.close());
     this.#hostNamespace = opened.adopt(host.openHostNamespace(), (one) => one.close());
-    this.#sourceTable = new KeptTables(host, this.#hostNamespace, [SOURCE_TABLE], onChange);
+    this.#sourceTable = new WatchedTables(host, this.#hostNamespace, [SOURCE_TABLE], onChange);
     this.#unwatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_NEIGH, RTNLGRP_IPV4_ROUTE], {
       onDatagram: (_, nsid) => void (nsid === null && onChange()),
       onOverrun: onChange,

@@ -21,8 +21,8 @@ import {
   hasNews,
   KeptNamespace,
   type KeptNamespaceOptions,
-  KeptTables,
   type Namespace,
+  WatchedTables,
 } from "../access/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { OpenFarSide } from "./far_side.ts";
@@ -39,7 +39,7 @@ export class LiveFar implements OpenFarSide {
   /** Keeps the carrier and the settings. */
   readonly kept: KeptNamespace;
   /** Keeps the guard. */
-  readonly tables: KeptTables;
+  readonly tables: WatchedTables;
   readonly #options: Options;
   #xfrm: { readonly connection: Connection; readonly cancelWatch: Cancel } | null = null;
 
@@ -47,7 +47,7 @@ export class LiveFar implements OpenFarSide {
   constructor(options: Options, namespace: Namespace) {
     const { host, onNews } = this.#options = options;
     this.namespace = namespace;
-    this.tables = new KeptTables(host, namespace, [FAR_TABLE], onNews);
+    this.tables = new WatchedTables(host, namespace, [FAR_TABLE], onNews);
     try {
       this.connection = new Connection(host.openTransport(namespace));
     } catch (error) {

@@ -1,5 +1,5 @@
 import { type Connection, deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
-import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
+import { type Host, type Namespace, WatchedTables } from "../access/mod.ts";
 import { RisingCount } from "../round/rising_count.ts";
 import { countOverRate } from "./port_multicast.ts";
 import { countForeign, PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
@@ -9,14 +9,14 @@ export type DropReason = "foreign" | "rate";
 
 /** The tables of the ports in a sandbox that is open. The kernel keeps them when this is closed. */
 export class PortTables {
-  readonly #tables: KeptTables;
+  readonly #tables: WatchedTables;
   #senders = new Map<string, Sender | null>();
   /** Dropped packets, by port. */
   readonly #drops = new Map<string, Readonly<Record<DropReason, RisingCount>>>();
 
   /** @param onNews called when a different program has changed a table */
   constructor(host: Host, namespace: Namespace, onNews: () => void) {
-    this.#tables = new KeptTables(host, namespace, [{ family: PORT_TABLES }], onNews);
+    this.#tables = new WatchedTables(host, namespace, [{ family: PORT_TABLES }], onNews);
   }
 
   /** For requests about the sandbox's other tables. @throws when the kernel has no netfilter */

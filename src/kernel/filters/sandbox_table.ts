@@ -7,7 +7,7 @@ import {
   type Request,
 } from "../../lib/netlink/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
-import { type Host, KeptTables } from "../access/mod.ts";
+import { type Host, WatchedTables } from "../access/mod.ts";
 import type { LiveSandbox } from "../networks/live_sandbox.ts";
 import type { Sandboxes } from "../networks/sandboxes.ts";
 import type { DesiredNetwork } from "../round/desired.ts";
@@ -25,7 +25,7 @@ export interface SandboxTable {
 
 /** A sandbox that has the table, or should have it. */
 interface Kept {
-  readonly tables: KeptTables;
+  readonly tables: WatchedTables;
   /** What was last wanted; null: it is being deleted. */
   table: NftTable | null;
   /** Null: the kernel has taken the last change. */
@@ -141,7 +141,7 @@ export class SandboxTablePart implements KernelPart {
 
   #keep(live: LiveSandbox): Kept {
     const kept = this.#kept.get(live) ?? {
-      tables: new KeptTables(
+      tables: new WatchedTables(
         this.#host,
         live.namespace,
         [this.#kind.id],

@@ -27,7 +27,6 @@ import {
   isContainerPort,
   KeptNamespace,
   type KeptNamespaceOptions,
-  KeptTables,
   type ObservedNamespace,
   observeLinks,
   readElements,
@@ -35,6 +34,7 @@ import {
   RememberedTables,
   type Step,
   type StepLog,
+  WatchedTables,
 } from "../access/mod.ts";
 import { BRIDGE_NETFILTER, NO_BRIDGES, planBridges } from "./bridges.ts";
 import { FIREWALLD } from "./firewalld.ts";
@@ -102,7 +102,7 @@ export class HostNamespace {
   readonly #kept: KeptNamespace;
   readonly #tables: RememberedTables;
   /** Looked at once a second and not at each change: kube-proxy changes them all the time. */
-  readonly #foreign: KeptTables;
+  readonly #foreign: WatchedTables;
   readonly #firewalls: Firewalls;
   readonly #anchors: NatAnchors;
   readonly #states = { 4: initialState(), 6: initialState() };
@@ -120,7 +120,7 @@ export class HostNamespace {
     const own = FAMILIES.flatMap((family) => [HOST_TABLES[family], ...FORMER_TABLES[family]]);
     this.#kept = new KeptNamespace(options, { groups, isNews });
     this.#tables = new RememberedTables(host, namespace, [...own, FIREWALLD], onNews);
-    this.#foreign = new KeptTables(host, namespace, FIREWALL_TABLES, () => {});
+    this.#foreign = new WatchedTables(host, namespace, FIREWALL_TABLES, () => {});
     this.#firewalls = new Firewalls(clock, host);
     this.#anchors = new NatAnchors(host, namespace);
   }

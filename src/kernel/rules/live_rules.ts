@@ -8,7 +8,7 @@ import {
   reshapeNftTable,
 } from "../../lib/netlink/mod.ts";
 import type { RuleCounts } from "../../model/mod.ts";
-import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
+import { type Host, isLack, type Namespace, WatchedTables } from "../access/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import {
   countRefused,
@@ -45,7 +45,7 @@ const MAX = "net/netfilter/nf_conntrack_max";
 /** The table of rules in a sandbox that is open. The kernel keeps it when this is closed. */
 export class LiveRules {
   readonly #options: LiveRulesOptions;
-  readonly #tables: KeptTables;
+  readonly #tables: WatchedTables;
   readonly #holders = new Holders();
   readonly #memos = new ElementMemos();
   #installed: Installed | null = null;
@@ -55,7 +55,7 @@ export class LiveRules {
   constructor(options: LiveRulesOptions) {
     const { host, namespace, onNews } = this.#options = options;
     const tables = FAMILIES.map((family) => ({ family, name: RULES_TABLE }));
-    this.#tables = new KeptTables(host, namespace, tables, onNews);
+    this.#tables = new WatchedTables(host, namespace, tables, onNews);
   }
 
   /** The form of the table; null while it is not as it should be. */

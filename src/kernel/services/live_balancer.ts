@@ -23,11 +23,11 @@ import {
   hasName,
   type Host,
   KeptNamespace,
-  KeptTables,
   type Namespace,
   type OpenNamespace,
   type Step,
   type StepLog,
+  WatchedTables,
 } from "../access/mod.ts";
 import type { LiveSandbox } from "../networks/live_sandbox.ts";
 import { type BalancerSupport, balancerTable } from "./balancer_table.ts";
@@ -54,8 +54,8 @@ export class LiveBalancer {
   readonly #options: LiveBalancerOptions;
   readonly #own: OpenNamespace;
   readonly #routing: KeptNamespace;
-  readonly #tables: KeptTables;
-  readonly #steering: KeptTables;
+  readonly #tables: WatchedTables;
+  readonly #steering: WatchedTables;
   /** By family and protocol, as of the last look at conntrack. */
   readonly #answerers = new Map<string, Answerers>();
   #installed: DesiredBalancer | null = null;
@@ -71,8 +71,8 @@ export class LiveBalancer {
       isNews: () => true,
     });
     const own = (["ip", "ip6"] as const).map((family) => ({ family, name: SERVICES_TABLE }));
-    this.#tables = new KeptTables(host, namespace, own, onNews);
-    this.#steering = new KeptTables(host, sandbox.namespace, [STEERING_TABLE], onNews);
+    this.#tables = new WatchedTables(host, namespace, own, onNews);
+    this.#steering = new WatchedTables(host, sandbox.namespace, [STEERING_TABLE], onNews);
   }
 
   /** What the kernel was last given in full; null before that. */
@@ -226,7 +226,7 @@ export class LiveBalancer {
 
   async #planTable(
     where: string,
-    { connection }: KeptTables,
+    { connection }: WatchedTables,
     table: NftTable,
   ): Promise<readonly Step[]> {
     const requests = await changeNftTableInParts(

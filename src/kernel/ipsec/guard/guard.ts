@@ -8,7 +8,7 @@ import {
   hasNftTable,
   NetlinkError,
 } from "../../../lib/netlink/mod.ts";
-import { type Host, isLack, KeptTables, type Namespace } from "../../access/mod.ts";
+import { type Host, isLack, type Namespace, WatchedTables } from "../../access/mod.ts";
 import { formatIpsecOperation, type GuardOperation } from "../operation.ts";
 import { GUARD_TABLE, guardTable, readDropped } from "./guard_table.ts";
 import type { GuardState } from "./plan_guard.ts";
@@ -18,7 +18,7 @@ import type { GuardState } from "./plan_guard.ts";
  * whatever the IPsec policies say. `guard_table.ts` has the rules. The table stays when the agent ends.
  */
 export class Guard {
-  readonly #tables: KeptTables;
+  readonly #tables: WatchedTables;
   readonly #isSupported: () => boolean;
   #state: GuardState = { table: "missing" };
 
@@ -29,7 +29,7 @@ export class Guard {
     isSupported: () => boolean,
     onNews: () => void,
   ) {
-    this.#tables = new KeptTables(host, namespace, [GUARD_TABLE], onNews);
+    this.#tables = new WatchedTables(host, namespace, [GUARD_TABLE], onNews);
     this.#isSupported = isSupported;
   }
 
