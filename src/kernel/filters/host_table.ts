@@ -1,6 +1,6 @@
 import { messageOf, type Slicer } from "../../base/mod.ts";
 import type { Connection, NftTable, NftTableId, Request } from "../../lib/netlink/mod.ts";
-import { type Host, type Namespace, RememberedTables } from "../access/mod.ts";
+import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import type { Desired, DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
 import type { KernelPart, Round } from "../round/kernel_part.ts";
 import type { GuardSupport } from "./guard_support.ts";
@@ -33,7 +33,7 @@ export interface HostTableOptions {
 export class HostTable implements KernelPart {
   readonly #filter: HostFilter;
   readonly #options: HostTableOptions;
-  readonly #tables: RememberedTables;
+  readonly #tables: KeptTables;
   /**
    * What the table was last made right for. It is compared by identity, which is enough: a desired
    * state never changes, and after a new one the table is only planned once more than necessary.
@@ -45,12 +45,7 @@ export class HostTable implements KernelPart {
   constructor(filter: HostFilter, options: HostTableOptions) {
     this.#filter = filter;
     this.#options = options;
-    this.#tables = new RememberedTables(
-      options.host,
-      options.namespace,
-      [filter.table],
-      options.onNews,
-    );
+    this.#tables = new KeptTables([filter.table], options);
   }
 
   /** Whether the table may have been changed. */
@@ -63,7 +58,7 @@ export class HostTable implements KernelPart {
     return this.#failure !== null;
   }
 
-  /** For questions about the table. @throws when the kernel has no netfilter */
+  /** For questions about the table, between rounds or from a part. @throws when the kernel has no netfilter */
   get connection(): Connection {
     return this.#tables.connection;
   }
@@ -93,12 +88,15 @@ export class HostTable implements KernelPart {
 
   /** Makes the table right, before later parts make the interfaces that need it. */
   async apply(round: Round): Promise<void> {
-    if (this.#tableOf(round.desired) !== null) await this.#correct(round);
+    if (this.#isRightFor(round)) return;
+    const table = this.#tableOf(round.desired);
+    if (table !== null) await this.#set(table, round);
   }
 
   /** Deletes the table when nothing needs it. */
   async sweep(round: Round): Promise<void> {
-    if (this.#tableOf(round.desired) === null) await this.#correct(round);
+    if (this.#isRightFor(round)) return;
+    if (this.#tableOf(round.desired) === null) await this.#set(null, round);
   }
 
   /** Stops watching; the kernel goes on. */
@@ -106,25 +104,21 @@ export class HostTable implements KernelPart {
     this.#tables.close();
   }
 
-  async #correct(round: Round): Promise<void> {
+  #isRightFor({ desired }: Round): boolean {
+    return this.#desired === desired && !this.#tables.isStale;
+  }
+
+  async #set(wanted: NftTable | null, round: Round): Promise<void> {
     const { table, title } = this.#filter;
-    const isSame = this.#desired === round.desired;
-    if (isSame && !this.#tables.isStale) return;
     const failures: string[] = [];
-    // Reset before the table is read, so that no later change is missed.
-    this.#tables.markRead();
-    // Until it has succeeded: a failure is reported in each round.
-    this.#desired = null;
     try {
-      const requests = this.#plan(this.#tableOf(round.desired));
-      if (requests.length > 0) {
-        await this.#options.slicer.offThread(() => this.#tables.commit(requests));
-        round.note(this.#where, 1, isSame ? [title] : []);
-      }
-      this.#desired = round.desired;
+      const outcome = await this.#tables.set(wanted === null ? [] : [wanted]);
+      if (outcome !== "right") round.note(this.#where, 1, outcome === "repaired" ? [title] : []);
     } catch (error) {
-      failures.push(messageOf(error));
+      if (wanted !== null || this.#plan(null).length > 0) failures.push(messageOf(error));
     }
+    // A failure is reported in each round.
+    this.#desired = failures.length === 0 ? round.desired : null;
     this.#failure = failures[0] ?? null;
     round.problems.set(
       `${this.#where} ${table.family} ${table.name}`,
@@ -143,9 +137,9 @@ export class HostTable implements KernelPart {
   }
 
   #plan(table: NftTable | null): readonly Request[] {
-    if (table !== null) return this.#tables.plan(table);
+    if (table !== null) return this.#tables.planAtOnce([table]);
     try {
-      return this.#tables.planDeletion(this.#filter.table);
+      return this.#tables.planAtOnce([]);
     } catch {
       // A kernel without nf_tables has no table, and this host needs none.
       return [];
