@@ -29,7 +29,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { CarrierEntry, FlowSource } from "../../lib/paths/mod.ts";
 import { CARRIER_PORT, farAddressOf } from "../../protocol/mod.ts";
-import { hasName, type Host, type Namespace, WatchedTables } from "../access/mod.ts";
+import { hasName, type Host, KeptTables, type Namespace } from "../access/mod.ts";
 import { CARRIER_FAMILIES, carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 import { readSources, SOURCE_TABLE, sourceTable } from "./source_table.ts";
 
@@ -75,11 +75,9 @@ export class CarrierTables {
   readonly #ownIndex: number;
   readonly #unwatch: Cancel;
   readonly #hostNamespace: Namespace;
-  readonly #sourceTable: WatchedTables;
+  readonly #sourceTable: KeptTables;
   #wanted = new Map<number, CarrierEntry>();
   #ports: ReadonlySet<number> = new Set();
-  /** The sources and ports that were last written, as text. */
-  #writtenSources: string | null = null;
   /** What each device had when it was read, with the writes since. */
   #live: ReadonlyMap<IpFamily, Map<number, DeviceEntry>> = new Map();
 
@@ -92,7 +90,11 @@ export class CarrierTables {
     this.#connection = new Connection(host.openTransport(namespace));
     opened.defer(() => this.#connection.close());
     this.#hostNamespace = opened.adopt(host.openHostNamespace(), (one) => one.close());
-    this.#sourceTable = new WatchedTables(host, this.#hostNamespace, [SOURCE_TABLE], onChange);
+    this.#sourceTable = new KeptTables([SOURCE_TABLE], {
+      host,
+      namespace: this.#hostNamespace,
+      onNews: onChange,
+    });
     this.#unwatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_NEIGH, RTNLGRP_IPV4_ROUTE], {
       onDatagram: (_, nsid) => void (nsid === null && onChange()),
       onOverrun: onChange,
@@ -205,19 +207,13 @@ export class CarrierTables {
     this.#hostNamespace.close();
   }
 
+  /** At once, because the datagrams that follow tell other hosts that packets pass. */
   #correctSources(): void {
     const sources = [...this.#wanted].flatMap(([index, { source }]) =>
       source === null ? [] : [[index, source] as const]
     );
-    const text = JSON.stringify([sources, ...this.#ports]);
-    const kept = this.#sourceTable;
-    if (text === this.#writtenSources && !kept.isStale) return;
-    this.#writtenSources = null;
-    kept.markRead();
     const table = sourceTable({ sources: new Map(sources), ports: this.#ports });
-    const requests = table === null ? kept.planDeletion(SOURCE_TABLE) : kept.plan(table);
-    if (requests.length > 0) kept.connection.transact(requests);
-    this.#writtenSources = text;
+    this.#sourceTable.setAtOnce(table === null ? [] : [table]);
   }
 
   #readDevice(family: IpFamily): Map<number, DeviceEntry> {
