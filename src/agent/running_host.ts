@@ -50,6 +50,7 @@ import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
 import { probeEncryption } from "../kernel/ipsec/mod.ts";
 import {
+  describeCutOffPorts,
   EchoPort,
   findPrefixUses,
   hostInterfaces,
@@ -258,6 +259,8 @@ export async function startHost(
       overlay.removeAll().then(([problem]) => {
         bootKeys.remove();
         if (problem !== undefined) throw new Error(problem.message);
+        const advice = describeCutOffPorts(host);
+        if (advice !== null) logger.warn("Containers are left on this host", { advice });
       }).then(() => stop(0), (error: unknown) => {
         logger.error("Not all networks could be removed", { reason: String(error) });
         stop(1);

@@ -123,6 +123,7 @@ function buildEndpoint(
     nameServer,
     ...(ip6 !== undefined && { ip6 }),
     ...(isContainer !== undefined && { isContainer }),
+    ...(network.internal && { isInternal: true }),
     ...(multicast && { multicast }),
     ...(routes.length > 0 && { routes }),
     ...(behind.length > 0 && { behind }),

@@ -88,6 +88,7 @@ export {
 } from "./route.ts";
 export { hasIpv6, POD_BRIDGE } from "./access/mod.ts";
 export { type NetworkTraffic, readTraffic } from "./networks/traffic.ts";
+export { describeCutOffPorts } from "./border/docker_bridge.ts";
 export { FLUSH_GUARD_PRIORITY } from "./border/flush_guard.ts";
 export type { NameGate } from "./border/name_gate.ts";
 export { MAX_TTL_SECONDS, type ResolvedAddress } from "./border/resolved_names.ts";

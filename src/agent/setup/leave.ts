@@ -7,6 +7,7 @@ import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { releaseHeldQueries } from "../../host/names/mod.ts";
 import { Service, systemd } from "../../host/service/mod.ts";
+import { describeCutOffPorts } from "../../kernel/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import {
@@ -44,6 +45,8 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     for (const problem of await disableDocker(files)) say(problem);
     await withHost((host) => removePodNetwork({ host, files, runDir: directories.runDir }));
     await clearKernel();
+    const advice = await withHost(describeCutOffPorts);
+    if (advice !== null) say(advice);
     new CniFiles(directories).removeAll();
     forgetMembership(directories);
     Deno.removeSync(pathsOf(directories).lock);

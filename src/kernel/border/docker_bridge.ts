@@ -9,6 +9,7 @@ import {
   getNamespaceId,
   hasNftTable,
   type Link,
+  NetlinkError,
   type NftKey,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_LINK,
@@ -33,6 +34,32 @@ import type { LiveBorder } from "./live_border.ts";
 import type { Subject } from "./lookups.ts";
 import type { BorderScene } from "./table.ts";
 
+/** Docker's containers that have an endpoint. */
+export interface DockerContainers {
+  /** Those on at least one network that is not internal. */
+  readonly open: readonly WorkloadTarget[];
+  /** The others. No network gives them a right to a port on the bridge. */
+  readonly internal: readonly WorkloadTarget[];
+}
+
+/** The alias of a port that was taken down for good. `ip link` shows it. */
+const CUT_OFF = "cut off by agent: the host has left its cluster";
+
+/** Tells a person which ports {@linkcode DockerBridge.cutPortsOff} has left, and how to remove them. Null: none. */
+export function describeCutOffPorts(host: Host): string | null {
+  using stack = new DisposableStack();
+  const namespace = stack.adopt(host.openHostNamespace(), (one) => one.close());
+  const connection = stack.adopt(
+    new Connection(host.openTransport(namespace)),
+    (one) => one.close(),
+  );
+  const ports = readBridge(connection).links.filter(({ alias, up }) => alias === CUT_OFF && !up);
+  if (ports.length === 0) return null;
+  const names = ports.map(({ name }) => name).join(", ");
+  return `Docker's containers that had a border stay cut off: their ports on ${DOCKER_WAY_OUT} are down (${names}). ` +
+    "Remove these containers with `docker rm -f`, and the ports go too";
+}
+
 /** Finds Docker's containers on `docker_gwbridge`. The kernel says whose a port is, so dockerd need not answer. */
 export class DockerBridge {
   readonly #host: Host;
@@ -55,29 +82,27 @@ export class DockerBridge {
     this.#cancelWatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR], listener);
   }
 
-  /**
-   * What the host has to judge now.
-   *
-   * @param containers all of Docker that have an endpoint
-   */
+  /** What the host has to judge now. */
   look(
     workloads: readonly GuardedWorkload[],
-    containers: readonly WorkloadTarget[],
+    containers: DockerContainers,
     before: Pick<LiveBorder, "elementsOf">,
   ): BorderScene {
-    const bridge = this.#bridge = findLinkAt(this.#connection, DOCKER_WAY_OUT);
     // Before the containers: Docker names a namespace before it moves an interface there.
-    const links = bridge === null ? [] : this.#connection.dump(dumpLinks({ master: bridge.index }));
+    const { bridge, links } = readBridge(this.#connection);
+    this.#bridge = bridge;
     const found = workloads.map((one) => ({ one, ports: this.#portsOf(one.target, links) }));
     const denying = found.filter(({ one }) => isDenying(one));
     const guarded = new Set(denying.flatMap(({ ports }) => ports));
     this.#guarded = [...guarded].map((link) => ({ ...link, mac: null }));
-    // A container whose endpoint was deleted still has its way out. That stays closed.
+    // A container whose endpoint was deleted still has its way out. That stays closed, unless a different network opens it.
     const former = new Set(before.elementsOf(PORTS_TABLE, GUARDED).flat());
     const left = links.filter((link) =>
       (former.has(link.name) || this.#flushGuard.covers(link)) && !guarded.has(link)
     );
-    const freed = left.length === 0 ? [] : containers.flatMap((one) => this.#portsOf(one, left));
+    const freed = left.length === 0
+      ? []
+      : containers.open.flatMap((one) => this.#portsOf(one, left));
     const senders = this.#sendersOf(found, before.elementsOf(PORTS_TABLE, SENDERS));
     this.#guarded = [...guarded, ...left.filter((link) => !freed.includes(link))]
       .map((link) => ({ ...link, mac: senders.get(link.name)?.[1]?.toString() ?? null }));
@@ -148,10 +173,28 @@ export class DockerBridge {
     this.#takenDown.clear();
   }
 
+  /**
+   * Takes the guarded ports down for good, before the tables go. No agent would delete tables that stayed, but a port ends with
+   * its container.
+   *
+   * @throws {NetlinkError} if a port stays up
+   */
+  cutPortsOff(before: Pick<LiveBorder, "elementsOf">): void {
+    this.look([], { open: [], internal: [] }, before);
+    this.#takenDown.clear();
+    for (const { index } of this.#guarded) {
+      try {
+        this.#connection.request(setLink(index, { up: false, alias: CUT_OFF }));
+      } catch (error) {
+        if (!(error instanceof NetlinkError && error.code === "ENODEV")) throw error;
+      }
+    }
+  }
+
   /** Closes dockerd's resolver where egress is denied, and opens it elsewhere. @returns what has failed */
   setResolvers(
     workloads: readonly GuardedWorkload[],
-    containers: readonly WorkloadTarget[],
+    { open, internal }: DockerContainers,
   ): readonly string[] {
     const denied = new Set(
       workloads.filter(({ egress }) => egress?.action === "deny")
@@ -159,7 +202,10 @@ export class DockerBridge {
     );
     const before = this.#resolvers;
     this.#resolvers = new Map();
-    return containers.flatMap((target) => {
+    // With a port, such a container has lost the network that gave it egress. Its resolver stays as it was.
+    const links = internal.length === 0 ? [] : readBridge(this.#connection).links;
+    const portless = internal.filter((one) => this.#portsOf(one, links).length === 0);
+    return [...open, ...portless].flatMap((target) => {
       const key = formatTarget(target);
       const isClosed = denied.has(key);
       try {
@@ -225,6 +271,17 @@ export class DockerBridge {
     if (requests.length > 0) inside.transact(requests);
     return true;
   }
+}
+
+/** `docker_gwbridge` and its ports. */
+function readBridge(
+  connection: Connection,
+): { readonly bridge: Link | null; readonly links: readonly Link[] } {
+  const bridge = findLinkAt(connection, DOCKER_WAY_OUT);
+  return {
+    bridge,
+    links: bridge === null ? [] : connection.dump(dumpLinks({ master: bridge.index })),
+  };
 }
 
 /** Docker sets the MAC address before the IP address, so they are read the other way round. */

@@ -3,6 +3,7 @@ import { Cidr, IpAddress, isSameJson, messageOf, shortageOf } from "../../base/m
 import { BORDER_DIRECTIONS, GATEWAY_PREFIX6 } from "../../protocol/mod.ts";
 import { HOOKS, type Namespace } from "../access/mod.ts";
 import { type DesiredGateway, GATEWAY, LINK_LOCAL, LINK_LOCAL6 } from "../gateway/mod.ts";
+import { formatTarget } from "../networks/operation.ts";
 import type { Desired } from "../round/desired.ts";
 import {
   type GuardedWorkload,
@@ -11,7 +12,7 @@ import {
   NO_BORDER,
   routedAddressesOf,
 } from "./desired.ts";
-import { DockerBridge } from "./docker_bridge.ts";
+import { DockerBridge, type DockerContainers } from "./docker_bridge.ts";
 import { LiveBorder, type LiveBorderOptions } from "./live_border.ts";
 import { BORDER_TABLE, type BorderScene, subjectSet } from "./table.ts";
 
@@ -214,13 +215,13 @@ export class DockerPlace extends BorderPlace {
   }
 
   protected override prepare(desired: Desired, live: LiveBorder): void {
-    this.otherFailures = this.#bridgeOf(live)
-      .setResolvers(this.workloadsOf(desired), containersOf(desired));
+    const bridge = this.#bridgeOf(live);
+    this.otherFailures = bridge.setResolvers(this.workloadsOf(desired), containersOf(desired));
+    if (isLeaving(desired)) bridge.cutPortsOff(live);
   }
 
   protected look(desired: Desired, live: LiveBorder): BorderScene | null {
-    // The host leaves the cluster.
-    if (desired.host.nodeId === "") return null;
+    if (isLeaving(desired)) return null;
     const bridge = this.#bridgeOf(live);
     const scene = bridge.look(this.workloadsOf(desired), containersOf(desired), live);
     return desired.border === undefined && !bridge.guardsPorts ? null : scene;
@@ -250,6 +251,15 @@ export class DockerPlace extends BorderPlace {
   }
 }
 
-function containersOf({ endpoints }: Desired): readonly GuardedWorkload["target"][] {
-  return endpoints.filter(isOfDocker).map(({ target }) => target);
+/** Whether the host leaves the cluster, or was removed. */
+function isLeaving({ host }: Desired): boolean {
+  return host.nodeId === "";
+}
+
+function containersOf({ endpoints }: Desired): DockerContainers {
+  const own = endpoints.filter(isOfDocker);
+  const open = own.filter(({ isInternal }) => !isInternal).map(({ target }) => target);
+  const keys = new Set(open.map(formatTarget));
+  const internal = own.map(({ target }) => target).filter((one) => !keys.has(formatTarget(one)));
+  return { open, internal };
 }

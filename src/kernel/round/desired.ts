@@ -166,6 +166,8 @@ export interface DesiredEndpoint {
   readonly interfaceName: string | null;
   /** Whether a container runtime has made the workload. */
   readonly isContainer?: boolean;
+  /** True when its network gives it no egress. */
+  readonly isInternal?: true;
   /** The network's routes that lead to other endpoints, and those for multicast. Absent: none. */
   readonly routes?: readonly DesiredRoute[];
   /** The network's routes that lead to this endpoint. It may send from their prefixes. Absent: none. */
