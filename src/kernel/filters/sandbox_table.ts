@@ -1,13 +1,7 @@
 import { isSameJson, messageOf } from "../../base/mod.ts";
-import {
-  findLinkAt,
-  hasNftTable,
-  type NftTable,
-  type NftTableId,
-  type Request,
-} from "../../lib/netlink/mod.ts";
+import { findLinkAt, hasNftTable, type NftTable, type NftTableId } from "../../lib/netlink/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
-import { type Host, WatchedTables } from "../access/mod.ts";
+import { type Host, KeptTables } from "../access/mod.ts";
 import type { LiveSandbox } from "../networks/live_sandbox.ts";
 import type { Sandboxes } from "../networks/sandboxes.ts";
 import type { DesiredNetwork } from "../round/desired.ts";
@@ -25,7 +19,7 @@ export interface SandboxTable {
 
 /** A sandbox that has the table, or should have it. */
 interface Kept {
-  readonly tables: WatchedTables;
+  readonly tables: KeptTables;
   /** What was last wanted; null: it is being deleted. */
   table: NftTable | null;
   /** Null: the kernel has taken the last change. */
@@ -63,7 +57,9 @@ export class SandboxTablePart implements KernelPart {
     return Promise.resolve(
       this.#due(round).flatMap(({ live, kept, table }) => {
         try {
-          return this.#plan(kept, table).map((one) => `${live.name}: ${one.describe()}`);
+          return kept.tables.planAtOnce(table === null ? [] : [table]).map((one) =>
+            `${live.name}: ${one.describe()}`
+          );
         } catch {
           // Nothing can be done in a kernel without such tables, and `apply` reports that.
           return [];
@@ -74,16 +70,11 @@ export class SandboxTablePart implements KernelPart {
 
   async apply(round: Round): Promise<void> {
     for (const { live, network, kept, table } of this.#due(round)) {
-      const isRepair = isSameJson(kept.table, table) && kept.fault === null;
       kept.table = table;
-      kept.tables.markRead();
       try {
-        const requests = this.#plan(kept, table);
-        if (requests.length > 0) {
-          // The first table of its family makes the kernel load a module.
-          await kept.tables.connection.transactOffThread(requests);
-          round.note(live.name, 1, isRepair ? [`the table ${this.#kind.id.name}`] : []);
-        }
+        const outcome = await kept.tables.set(table === null ? [] : [table]);
+        const repairs = outcome === "repaired" ? [`the table ${this.#kind.id.name}`] : [];
+        if (outcome !== "right") round.note(live.name, 1, repairs);
         kept.fault = null;
       } catch (error) {
         const reason = messageOf(error);
@@ -116,14 +107,10 @@ export class SandboxTablePart implements KernelPart {
       const table = this.#kind.build(network, (link) => findLinkAt(live.connection, link) !== null);
       if (table === null && !this.#mayHaveTable(live)) return [];
       const kept = this.#keep(live);
-      const isRight = isSameJson(kept.table, table) && !kept.tables.isStale &&
-        (!this.#kind.isOnDevices || kept.fault !== null);
+      if (this.#kind.isOnDevices && kept.fault === null) kept.tables.readAgain();
+      const isRight = isSameJson(kept.table, table) && !kept.tables.isStale;
       return isRight ? [] : [{ live, network: network.name, kept, table }];
     });
-  }
-
-  #plan({ tables }: Kept, table: NftTable | null): readonly Request[] {
-    return table === null ? tables.planDeletion(this.#kind.id) : tables.plan(table);
   }
 
   /** An earlier agent may have left one. */
@@ -141,12 +128,11 @@ export class SandboxTablePart implements KernelPart {
 
   #keep(live: LiveSandbox): Kept {
     const kept = this.#kept.get(live) ?? {
-      tables: new WatchedTables(
-        this.#host,
-        live.namespace,
-        [this.#kind.id],
-        () => this.#onNews(live.name),
-      ),
+      tables: new KeptTables([this.#kind.id], {
+        host: this.#host,
+        namespace: live.namespace,
+        onNews: () => this.#onNews(live.name),
+      }),
       table: null,
       fault: null,
     };
