@@ -1,14 +1,7 @@
 import { isSameJson, messageOf, shortageOf, type Slicer } from "../../base/mod.ts";
-import {
-  changeNftTableInParts,
-  Connection,
-  createNftTable,
-  type NftTable,
-  type Request,
-  reshapeNftTable,
-} from "../../lib/netlink/mod.ts";
+import { Connection, type NftTable } from "../../lib/netlink/mod.ts";
 import type { RuleCounts } from "../../model/mod.ts";
-import { type Host, isLack, type Namespace, WatchedTables } from "../access/mod.ts";
+import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
 import type { DesiredRules } from "../round/desired.ts";
 import {
   countRefused,
@@ -45,7 +38,7 @@ const MAX = "net/netfilter/nf_conntrack_max";
 /** The table of rules in a sandbox that is open. The kernel keeps it when this is closed. */
 export class LiveRules {
   readonly #options: LiveRulesOptions;
-  readonly #tables: WatchedTables;
+  readonly #tables: KeptTables;
   readonly #holders = new Holders();
   readonly #memos = new ElementMemos();
   #installed: Installed | null = null;
@@ -53,9 +46,11 @@ export class LiveRules {
   #refusedCount = 0;
 
   constructor(options: LiveRulesOptions) {
-    const { host, namespace, onNews } = this.#options = options;
-    const tables = FAMILIES.map((family) => ({ family, name: RULES_TABLE }));
-    this.#tables = new WatchedTables(host, namespace, tables, onNews);
+    this.#options = options;
+    this.#tables = new KeptTables(
+      FAMILIES.map((family) => ({ family, name: RULES_TABLE })),
+      options,
+    );
   }
 
   /** The form of the table; null while it is not as it should be. */
@@ -78,11 +73,11 @@ export class LiveRules {
     return !this.#tables.isStale && this.wasGiven(rules);
   }
 
-  /** Whether it has them, by a look. Changes nothing. @throws {NetlinkError} */
+  /** Whether the kernel has them. Changes nothing. @throws {NetlinkError} */
   async has(rules: DesiredRules): Promise<boolean> {
     const { form } = this;
     if (form === null || this.#wrongSettings(form).length > 0) return false;
-    return (await this.#planByLook(tableOf(form, planRules(rules)))).length === 0;
+    return (await this.#tables.plan([tableOf(form, planRules(rules))])).length === 0;
   }
 
   /**
@@ -97,14 +92,9 @@ export class LiveRules {
     const content = before !== null && this.wasGiven(rules)
       ? before.content
       : planRules(rules, this.#memos);
-    const isKnown = before !== null && !this.#tables.isStale;
-    // From here on, a notification makes it stale again.
-    this.#tables.markRead();
     await this.#options.slicer.pause();
     try {
-      const { form, isChanged } = isKnown && await this.#reshape(before, content)
-        ? { form: before.form, isChanged: true }
-        : await this.#install(content, before?.form ?? likely);
+      const { form, isChanged } = await this.#install(content, before?.form ?? likely);
       this.#installed = { rules, content, form };
       this.#forgetFormerHolders(this.#installed);
       return isChanged;
@@ -120,7 +110,7 @@ export class LiveRules {
   async delete(): Promise<void> {
     const { host, namespace } = this.#options;
     this.#installed = null;
-    await this.#transact(this.#planDeletion(FAMILIES));
+    await this.#tables.set([]);
     for (const name of host.readSysctls(namespace, BRIDGE_NETFILTER).keys()) {
       host.writeSysctl(namespace, name, "0");
     }
@@ -189,12 +179,6 @@ export class LiveRules {
     }
   }
 
-  /** False: the kernel has refused, so it does not have what it was given. */
-  #reshape({ form, content }: Installed, next: RulesContent): Promise<boolean> {
-    const requests = reshapeNftTable(tableOf(form, content), tableOf(form, next));
-    return this.#transact(requests).then(() => true, () => false);
-  }
-
   /** Tries the forms in turn. */
   async #install(
     content: RulesContent,
@@ -206,10 +190,10 @@ export class LiveRules {
     for (const form of new Set([likely ?? [], FORMS].flat())) {
       if (form.family === "inet" && !canPassToInet) continue;
       try {
-        const isChanged = await this.#installAs(tableOf(form, content));
+        const outcome = await this.#tables.set([tableOf(form, content)]);
         const settings = this.#wrongSettings(form);
         for (const [name, value] of settings) host.writeSysctl(namespace, name, value);
-        return { form, isChanged: isChanged || settings.length > 0 };
+        return { form, isChanged: outcome !== "right" || settings.length > 0 };
       } catch (error) {
         if (!isLack(error)) throw error;
         lack = error;
@@ -221,37 +205,6 @@ export class LiveRules {
       }). It needs nft_ct, and nf_conntrack_bridge or a loaded br_netfilter. ` +
         "Run: modprobe br_netfilter && echo br_netfilter >/etc/modules-load.d/agent.conf",
     );
-  }
-
-  async #installAs(table: NftTable): Promise<boolean> {
-    const requests = await this.#planByLook(table);
-    try {
-      await this.#transact(requests);
-    } catch (error) {
-      // What a different program has put into the table may stand in the way. Then the counts are lost.
-      const deletions = this.#planDeletion(FAMILIES);
-      if (deletions.length === 0) throw error;
-      await this.#transact([...deletions, ...createNftTable(table)]);
-    }
-    return requests.length > 0;
-  }
-
-  async #planByLook(table: NftTable): Promise<readonly Request[]> {
-    const pause = () => this.#options.slicer.pause();
-    return [
-      ...await changeNftTableInParts(this.#tables.connection, table, pause),
-      ...this.#planDeletion(FAMILIES.filter((family) => family !== table.family)),
-    ];
-  }
-
-  #planDeletion(families: readonly TableForm["family"][]): readonly Request[] {
-    return families.flatMap((family) => this.#tables.planDeletion({ family, name: RULES_TABLE }));
-  }
-
-  /** Off the thread, because the kernel may have to load modules. */
-  async #transact(requests: readonly Request[]): Promise<void> {
-    if (requests.length === 0) return;
-    await this.#options.slicer.offThread(() => this.#tables.connection.transactOffThread(requests));
   }
 
   /** A setting that the kernel does not have is wrong only if the form needs it. */
