@@ -188,6 +188,17 @@ Deno.test("a refused change keeps the counters if a look helps, and the table if
     assert.equal(await tables.set([next]), "right");
   }));
 
+Deno.test("an element that was added at once stays as long as it is declared", () =>
+  withTables(async (tables, host) => {
+    tables.addAtOnce(TABLE, new Map([[FIRST.sets[1], [[IpAddress.parse("10.0.0.7")]]]]));
+    assert.match(await nft("list ruleset"), /10\.0\.0\.7/);
+    host.reads = 0;
+    assert.deepEqual(await tables.plan([tableOf(["127.0.0.1", "10.0.0.2", "10.0.0.7"])]), []);
+    assert.equal(await tables.set([FIRST]), "changed");
+    assert.equal(host.reads, 0);
+    assert.doesNotMatch(await nft("list ruleset"), /10\.0\.0\.7/);
+  }));
+
 Deno.test("a call that is limited to some tables leaves the others alone", () =>
   withTables(async (tables) => {
     await tables.set([OTHER], [OTHER]);

@@ -9,12 +9,15 @@
  */
 import { assert, isSameJson, type Slicer } from "../../base/mod.ts";
 import {
+  addNftElements,
   changeNftTable,
   changeNftTableInParts,
   type Connection,
   createNftTable,
   deleteNftTable,
   hasNftTable,
+  type NftKey,
+  type NftSetId,
   type NftTable,
   type NftTableId,
   type Request,
@@ -143,6 +146,26 @@ export class KeptTables {
       this.connection.transact(this.#planReplacement(changes, error));
     }
     return this.#note(changes, this.#known);
+  }
+
+  /**
+   * Adds elements to sets of a table that was set, on the thread and without a comparison. They stay if the next call declares them.
+   *
+   * @throws {NetlinkError}
+   */
+  addAtOnce(id: NftTableId, elements: ReadonlyMap<NftSetId, readonly NftKey[]>): void {
+    const requests = [...elements].flatMap(([set, keys]) => addNftElements(id, set, keys));
+    if (requests.length === 0) return;
+    const [key, known] = [keyOf(id), this.#known.get(keyOf(id))];
+    this.#known.delete(key);
+    this.connection.transact(requests);
+    if (!known) return;
+    const added = new Map([...elements].map(([{ name }, keys]) => [name, keys]));
+    const sets = known.sets.map((set) => {
+      const keys = added.get(set.name);
+      return keys === undefined ? set : { ...set, elements: set.elements.concat(keys) };
+    });
+    for (const tables of [this.#known, this.#given]) tables.set(key, { ...known, sets });
   }
 
   /** Stops watching, until the next use. An owned table loses its owner. */

@@ -5,10 +5,9 @@ import {
   IpAddress,
   type IpFamily,
   sha256,
+  Slicer,
 } from "../../base/mod.ts";
 import {
-  addNftElements,
-  changeNftTableInParts,
   deleteNftElements,
   dumpFlows,
   hasNftTable,
@@ -18,13 +17,10 @@ import {
   type NftSetId,
   type NftTable,
   type NftTableId,
-  replaceNftTable,
-  type Request,
-  reshapeNftTable,
 } from "../../lib/netlink/mod.ts";
 import type { RuleCounts } from "../../model/mod.ts";
 import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
-import { type Host, isLack, type Namespace, WatchedTables } from "../access/mod.ts";
+import { type Host, isLack, KeptTables, type Namespace, type TableOutcome } from "../access/mod.ts";
 import { readElements, surplusOf } from "../rules/counts.ts";
 import { BorderCounts } from "./counts.ts";
 import type { DesiredBorder, GuardedWorkload } from "./desired.ts";
@@ -55,7 +51,9 @@ const TABLES = [BORDER_TABLE, PORTS_TABLE];
 export class LiveBorder {
   readonly namespace: Namespace;
   readonly #options: LiveBorderOptions;
-  readonly #tables: WatchedTables;
+  /** Its own, because the border also works between rounds. */
+  readonly #slicer: Slicer;
+  readonly #tables: KeptTables;
   readonly #counts = new BorderCounts();
   /** What the kernel was last given. */
   #given: Content | null = null;
@@ -66,7 +64,8 @@ export class LiveBorder {
   constructor(options: LiveBorderOptions, namespace: Namespace) {
     this.#options = options;
     this.namespace = namespace;
-    this.#tables = new WatchedTables(options.host, namespace, TABLES, options.onNews);
+    const slicer = this.#slicer = new Slicer(options.clock);
+    this.#tables = new KeptTables(TABLES, { ...options, namespace, slicer });
   }
 
   /** Whether the kernel has the table, such as from an earlier agent. */
@@ -85,35 +84,33 @@ export class LiveBorder {
     return given?.sets.find(({ name }) => name === set.name)?.elements ?? [];
   }
 
-  /** Whether the kernel has this, by a look. Changes nothing. */
+  /** Whether the kernel has this. Changes nothing. */
   async has(groups: Content["groups"], scene: BorderScene): Promise<boolean> {
     // The order in which names were opened decides their maps.
     const given = sourceOf(groups, scene) === this.#source ? this.#given : null;
-    return (await this.#planByLook(given ?? this.#contentOf(groups, scene))).length === 0;
+    this.#slicer.begin();
+    return (await this.#tables.plan(tablesOf(given ?? this.#contentOf(groups, scene)))).length ===
+      0;
   }
 
   /** Gives the kernel this, in one transaction. @throws when it does not have it afterwards */
   async set(
     groups: Content["groups"],
     scene: BorderScene,
-  ): Promise<"right" | "changed" | "repaired"> {
+  ): Promise<TableOutcome> {
     const source = sourceOf(groups, scene);
     const [before, isSame] = [this.#given, source === this.#source];
-    const isKnown = before !== null && !this.#tables.isStale;
-    if (isKnown && isSame) return "right";
+    if (before !== null && isSame && !this.#tables.isStale) return "right";
+    this.#slicer.begin();
     const content = isSame && before !== null ? before : this.#contentOf(groups, scene);
-    this.#tables.markRead();
     try {
-      const requests = isKnown ? planChange(before, content) : await this.#planByLook(content);
-      // What a different program has put into the tables may stand in the way. Then the counts are lost.
-      await this.#transact(requests)
-        .catch(() => this.#transact(tablesOf(content).flatMap(replaceNftTable)));
+      const outcome = await this.#tables.set(tablesOf(content));
       [this.#given, this.#source] = [content, source];
       const passed = this.#counts.note(scene.subjects, this.#options.names);
       if (passed.size > 0) {
         this.#forget((kinds) => kinds.filter(({ key }) => passed.has(`${key[0]}`)));
       }
-      return requests.length === 0 ? "right" : isSame ? "repaired" : "changed";
+      return outcome;
     } catch (error) {
       this.readAgain();
       throw error;
@@ -131,13 +128,13 @@ export class LiveBorder {
     const { mapCount } = lookups;
     const added = scene.subjects.filter(({ workload }) => workload.id === id)
       .flatMap((subject) => addresses.flatMap((address) => lookups.open(subject, name, address)));
-    const requests = [...Map.groupBy(added, ({ map }) => map)].flatMap(([map, some]) =>
-      addNftElements(BORDER_TABLE, map, some.map(({ element }) => element))
+    const elements = [...Map.groupBy(added, ({ map }) => map)].map(([map, some]) =>
+      [map, some.map(({ element }) => element)] as const
     );
     if (lookups.mapCount > mapCount) this.readAgain();
     try {
       if (this.#tables.isStale) await this.set(groups, scene);
-      else if (requests.length > 0) this.#tables.connection.transact(requests);
+      else this.#tables.addAtOnce(BORDER_TABLE, new Map(elements));
     } catch (error) {
       this.readAgain();
       this.#options.onNews();
@@ -174,7 +171,7 @@ export class LiveBorder {
 
   /** @throws {NetlinkError} */
   async delete(): Promise<void> {
-    await this.#transact(TABLES.flatMap((table) => this.#tables.planDeletion(table)));
+    await this.#tables.set([]);
   }
 
   close(): void {
@@ -237,33 +234,10 @@ export class LiveBorder {
       throw error;
     }
   }
-
-  async #planByLook(content: Content): Promise<readonly Request[]> {
-    let requests: readonly Request[] = [];
-    for (const table of tablesOf(content)) {
-      const more = await changeNftTableInParts(
-        this.#tables.connection,
-        table,
-        () => Promise.resolve(),
-      );
-      requests = requests.concat(more);
-    }
-    return requests;
-  }
-
-  /** Off the thread, because the kernel may have to load modules. */
-  async #transact(requests: readonly Request[]): Promise<void> {
-    if (requests.length > 0) await this.#tables.connection.transactOffThread(requests);
-  }
 }
 
 function tablesOf({ scene, lookups, digest }: Content): readonly NftTable[] {
   return [planBorderTable(scene, lookups, digest), scene.bridge ?? []].flat();
-}
-
-function planChange(before: Content, after: Content): readonly Request[] {
-  const former = tablesOf(before);
-  return tablesOf(after).flatMap((table, at) => reshapeNftTable(former[at] ?? table, table));
 }
 
 function sourceOf(groups: Content["groups"], scene: BorderScene): string {
