@@ -1,6 +1,5 @@
 import { isSameJson, type Slicer } from "../../base/mod.ts";
 import {
-  changeNftTableInParts,
   Connection,
   deleteFlow,
   dumpAddresses,
@@ -11,7 +10,6 @@ import {
   dumpRoutes,
   IPPROTO,
   type NftTable,
-  replaceNftTable,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
   RTNLGRP_LINK,
@@ -23,11 +21,11 @@ import {
   hasName,
   type Host,
   KeptNamespace,
+  KeptTables,
   type Namespace,
   type OpenNamespace,
   type Step,
   type StepLog,
-  WatchedTables,
 } from "../access/mod.ts";
 import type { LiveSandbox } from "../networks/live_sandbox.ts";
 import { type BalancerSupport, balancerTable } from "./balancer_table.ts";
@@ -54,8 +52,8 @@ export class LiveBalancer {
   readonly #options: LiveBalancerOptions;
   readonly #own: OpenNamespace;
   readonly #routing: KeptNamespace;
-  readonly #tables: WatchedTables;
-  readonly #steering: WatchedTables;
+  readonly #tables: KeptTables;
+  readonly #steering: KeptTables;
   /** By family and protocol, as of the last look at conntrack. */
   readonly #answerers = new Map<string, Answerers>();
   #installed: DesiredBalancer | null = null;
@@ -64,15 +62,20 @@ export class LiveBalancer {
   #observed: ObservedBalancer | null = null;
 
   constructor(options: LiveBalancerOptions) {
-    const { host, namespace, sandbox, onNews } = this.#options = options;
+    const { host, namespace, sandbox, slicer } = this.#options = options;
     this.#own = { namespace, connection: new Connection(host.openTransport(namespace)) };
     this.#routing = new KeptNamespace({ ...options, ...this.#own }, {
       groups: [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE],
       isNews: () => true,
     });
     const own = (["ip", "ip6"] as const).map((family) => ({ family, name: SERVICES_TABLE }));
-    this.#tables = new WatchedTables(host, namespace, own, onNews);
-    this.#steering = new WatchedTables(host, sandbox.namespace, [STEERING_TABLE], onNews);
+    const onNews = (): void => {
+      this.#routing.readAgain();
+      options.onNews();
+    };
+    const ofBoth = { host, slicer, onNews };
+    this.#tables = new KeptTables(own, { ...ofBoth, namespace });
+    this.#steering = new KeptTables([STEERING_TABLE], { ...ofBoth, namespace: sandbox.namespace });
   }
 
   /** What the kernel was last given in full; null before that. */
@@ -88,7 +91,7 @@ export class LiveBalancer {
 
   /** Has the next change begin with a look at the kernel. */
   readAgain(): void {
-    this.#routing.readAgain();
+    for (const one of [this.#routing, this.#tables, this.#steering]) one.readAgain();
   }
 
   /** What {@linkcode set} would do, one line for each operation. */
@@ -103,7 +106,7 @@ export class LiveBalancer {
   /** Makes the kernel right. @throws when it is not right afterwards */
   async set(wanted: DesiredBalancer, support: BalancerSupport, log: StepLog): Promise<void> {
     const isRepair = this.#isComplete && isSameJson(wanted, this.#installed);
-    const isKnown = ![this.#routing, this.#tables, this.#steering].some((one) => one.isStale);
+    const isKnown = !this.#routing.isStale;
     // The sandbox hears of changes of its ports itself.
     if (
       isRepair && isKnown && this.#observed && this.#planLinks(wanted, this.#observed).length === 0
@@ -120,8 +123,6 @@ export class LiveBalancer {
     this.#isComplete = false;
     this.#routing.watch();
     this.#routing.begin("");
-    this.#tables.markRead();
-    this.#steering.markRead();
     this.#observed = this.#observe(wanted);
     const links = this.#planLinks(wanted, this.#observed);
     if (links.length > 0) {
@@ -226,22 +227,12 @@ export class LiveBalancer {
 
   async #planTable(
     where: string,
-    { connection }: WatchedTables,
+    kept: KeptTables,
     table: NftTable,
   ): Promise<readonly Step[]> {
-    const requests = await changeNftTableInParts(
-      connection,
-      table,
-      () => this.#options.slicer.pause(),
-    );
-    // What a different program has done to the table may stand in the way of a change in place.
-    const run = (): Promise<void> =>
-      connection.transactOffThread(requests).catch(() =>
-        connection.transactOffThread(replaceNftTable(table))
-      );
-    return requests.length === 0
-      ? []
-      : [{ where, lines: [`set table ${table.family} ${table.name}`], run }];
+    if ((await kept.plan([table], [table])).length === 0) return [];
+    const run = async (): Promise<void> => void await kept.set([table], [table]);
+    return [{ where, lines: [`set table ${table.family} ${table.name}`], run }];
   }
 
   async #forgetStaleFlows(wanted: DesiredBalancer): Promise<void> {
