@@ -3,12 +3,11 @@ import type { Slicer } from "../../../base/mod.ts";
 import {
   changeNftTable,
   type Connection,
-  deleteNftTable,
   findNftDifference,
   hasNftTable,
   NetlinkError,
 } from "../../../lib/netlink/mod.ts";
-import { type Host, isLack, type Namespace, WatchedTables } from "../../access/mod.ts";
+import { type Host, isLack, KeptTables, type Namespace } from "../../access/mod.ts";
 import { formatIpsecOperation, type GuardOperation } from "../operation.ts";
 import { GUARD_TABLE, guardTable, readDropped } from "./guard_table.ts";
 import type { GuardState } from "./plan_guard.ts";
@@ -18,9 +17,11 @@ import type { GuardState } from "./plan_guard.ts";
  * whatever the IPsec policies say. `guard_table.ts` has the rules. The table stays when the agent ends.
  */
 export class Guard {
-  readonly #tables: WatchedTables;
+  readonly #tables: KeptTables;
   readonly #isSupported: () => boolean;
   #state: GuardState = { table: "missing" };
+  /** Whether the state may be out of date. Only a look ends that, because the round is planned from the state. */
+  #isStale = true;
 
   /** @param isSupported whether the kernel can have the table: without that, nothing is done */
   constructor(
@@ -29,13 +30,20 @@ export class Guard {
     isSupported: () => boolean,
     onNews: () => void,
   ) {
-    this.#tables = new WatchedTables(host, namespace, [GUARD_TABLE], onNews);
+    this.#tables = new KeptTables([GUARD_TABLE], {
+      host,
+      namespace,
+      onNews: () => {
+        this.#isStale = true;
+        onNews();
+      },
+    });
     this.#isSupported = isSupported;
   }
 
   /** Whether {@linkcode look} has something to do. */
   get hasWork(): boolean {
-    return this.#tables.isStale;
+    return this.#isStale;
   }
 
   /** Whether there is no table. */
@@ -45,6 +53,7 @@ export class Guard {
 
   /** Makes the next {@linkcode look} read the table again. */
   readAgain(): void {
+    this.#isStale = true;
     this.#tables.readAgain();
   }
 
@@ -54,10 +63,10 @@ export class Guard {
    * @returns whether it is different from what was last known
    */
   look(): boolean {
-    if (!this.#tables.isStale) return false;
+    if (!this.#isStale) return false;
     const before = this.#state;
     this.#state = this.#isSupported() ? read(this.#tables.connection) : { table: "missing" };
-    this.#tables.markRead();
+    this.#isStale = false;
     return !isDeepStrictEqual(before, this.#state);
   }
 
@@ -69,16 +78,12 @@ export class Guard {
   /** Changes the table. @returns why that was not done; null when it was */
   async apply(operation: GuardOperation, slicer: Slicer): Promise<string | null> {
     const ports = new Set(operation.ports);
-    const { connection } = this.#tables;
     try {
-      const requests = ports.size === 0
-        ? [deleteNftTable(GUARD_TABLE)]
-        : this.#tables.plan(guardTable(operation.ports));
-      // Off the thread, because the first request makes the kernel load modules.
-      await slicer.offThread(() => connection.transactOffThread(requests));
+      const tables = ports.size === 0 ? [] : [guardTable(operation.ports)];
+      await slicer.offThread(() => this.#tables.set(tables));
     } catch (error) {
       if (!(error instanceof NetlinkError)) throw error;
-      this.#tables.readAgain();
+      this.readAgain();
       const isGone = ports.size === 0 && error.code === "ENOENT";
       return isGone ? null : `${formatIpsecOperation(operation)} failed: ${error.message}`;
     }
