@@ -60,6 +60,7 @@ export class FarNamespace implements FarSide {
   /** Makes the namespace count as changed. */
   readAgain(): void {
     this.#live?.kept.readAgain();
+    this.#live?.tables.readAgain();
   }
 
   /** Looks at what the kernel does not notify of. To be called every second. */

@@ -21,8 +21,8 @@ import {
   hasNews,
   KeptNamespace,
   type KeptNamespaceOptions,
+  KeptTables,
   type Namespace,
-  WatchedTables,
 } from "../access/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { OpenFarSide } from "./far_side.ts";
@@ -39,15 +39,15 @@ export class LiveFar implements OpenFarSide {
   /** Keeps the carrier and the settings. */
   readonly kept: KeptNamespace;
   /** Keeps the guard. */
-  readonly tables: WatchedTables;
+  readonly tables: KeptTables;
   readonly #options: Options;
   #xfrm: { readonly connection: Connection; readonly cancelWatch: Cancel } | null = null;
 
   /** Takes over the namespace, also when this throws. */
   constructor(options: Options, namespace: Namespace) {
-    const { host, onNews } = this.#options = options;
+    const { host } = this.#options = options;
     this.namespace = namespace;
-    this.tables = new WatchedTables(host, namespace, [FAR_TABLE], onNews);
+    this.tables = new KeptTables([FAR_TABLE], { host, namespace, onNews: () => this.#hear() });
     try {
       this.connection = new Connection(host.openTransport(namespace));
     } catch (error) {
@@ -62,7 +62,7 @@ export class LiveFar implements OpenFarSide {
 
   /** Whether something may have changed since {@linkcode read}. */
   get isStale(): boolean {
-    return this.kept.isStale || this.tables.isStale;
+    return this.kept.isStale;
   }
 
   /** For requests about policies. Its own changes are no news. @throws when the kernel has no IPsec */
@@ -73,7 +73,6 @@ export class LiveFar implements OpenFarSide {
   /** What the kernel has now. @throws {NetlinkError} */
   read(desired: DesiredCarrier): ObservedFar {
     this.kept.watch();
-    this.tables.markRead();
     const policies = new Map<NewPolicy, Policy>();
     for (const wanted of [...BLOCKS, ...RELAY_POLICIES]) {
       try {
@@ -85,7 +84,7 @@ export class LiveFar implements OpenFarSide {
     return {
       settings: this.kept.readSettings(SETTING_NAMES),
       policies,
-      guard: this.tables.plan(farTable(desired)),
+      hasGuard: this.tables.planAtOnce([farTable(desired)]).length === 0,
       links: byIndex(this.connection.dump(dumpLinks())),
       addresses: this.connection.dump(dumpAddresses()),
       // The kernel refuses to dump a table that has never had a route.
@@ -104,12 +103,14 @@ export class LiveFar implements OpenFarSide {
     this.namespace.close();
   }
 
+  #hear(): void {
+    this.kept.readAgain();
+    this.#options.onNews();
+  }
+
   #openXfrm(): Connection {
-    const { host, onNews } = this.#options;
-    const hear = (): void => {
-      this.kept.readAgain();
-      onNews();
-    };
+    const { host } = this.#options;
+    const hear = (): void => this.#hear();
     const transport = host.openXfrmTransport(this.namespace);
     const { portId } = transport;
     try {

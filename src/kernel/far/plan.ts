@@ -34,7 +34,7 @@ import {
   type Setting,
   sourcePortSettings,
 } from "../access/mod.ts";
-import { BLOCKS, FAR_ADDRESSES, isAsMade, RELAY_POLICIES } from "./guards.ts";
+import { BLOCKS, FAR_ADDRESSES, farTable, isAsMade, RELAY_POLICIES } from "./guards.ts";
 import { carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 import { type FarStep, makeCarrier, setGuard, setUp, toXfrm } from "./steps.ts";
 
@@ -54,8 +54,8 @@ export interface DesiredCarrier {
 export interface ObservedFar extends ObservedNamespace {
   /** The kernel's policies in the places of the blocks and of a relay's policies. */
   readonly policies: ReadonlyMap<NewPolicy, Policy>;
-  /** The transaction that makes the guard's table as desired. */
-  readonly guard: readonly Request[];
+  /** Whether the guard's table is as desired. */
+  readonly hasGuard: boolean;
 }
 
 /** The changes that are due. */
@@ -102,7 +102,7 @@ export function planFar(
   there: ObservedFar | null,
   end: RangeEnd,
 ): FarPlan {
-  const observed = there ?? { ...NOTHING, policies: new Map(), guard: [] };
+  const observed = there ?? { ...NOTHING, policies: new Map(), hasGuard: false };
   const set = (wanted: readonly Setting[]): readonly FarStep[] =>
     planPresentSettings(FAR_NAMESPACE, observed, wanted);
   const forwarding = set(FORWARDING.map((name) => [name, desired.isRelay ? "1" : "0"]));
@@ -118,7 +118,7 @@ export function planFar(
     guards: [
       ...set([...SETTINGS, ...sourcePortSettings(CARRIER_PORT, end)]),
       ...planPolicies(BLOCKS, observed),
-      ...(there !== null && there.guard.length === 0 ? [] : [setGuard(observed.guard)]),
+      ...(observed.hasGuard ? [] : [setGuard(farTable(desired))]),
       ...noRelay,
     ],
     // A failure of the device for IPv6 must not stop the paths over IPv4.

@@ -1,20 +1,20 @@
 /** The steps that only the far side has. They leave the thread: the first request of a kind may make the kernel load a module. */
 import {
+  type Connection,
   createLink,
   NetlinkError,
   type NewLink,
+  type NftTable,
   type Request,
   setLink,
 } from "../../lib/netlink/mod.ts";
 import { CARRIER_PORT, CARRIER_VNI } from "../../protocol/mod.ts";
-import { batch, HOST, type Step, type StepContext } from "../access/mod.ts";
-import { FAR_TABLE } from "./guards.ts";
-import type { LiveFar } from "./live_far.ts";
+import { batch, HOST, type KeptTables, type Step, type StepContext } from "../access/mod.ts";
 import { FAR_NAMESPACE as where } from "./names.ts";
 
 /** What these steps work with. */
 export interface FarContext extends StepContext {
-  readonly live: Pick<LiveFar, "xfrm" | "tables">;
+  readonly live: { readonly xfrm: Connection; readonly tables: KeptTables };
   /** Names the programs that have a UDP port of the host. */
   readonly describeHolder: (port: number) => string;
 }
@@ -28,11 +28,10 @@ export function toXfrm(request: Request): FarStep {
   return { where, lines: [request.describe()], run };
 }
 
-/** The transaction that changes the guard's table. */
-export function setGuard(requests: readonly Request[]): FarStep {
-  const run = ({ live }: FarContext): Promise<void> =>
-    live.tables.connection.transactOffThread(requests);
-  return { where, lines: [`nft table ${FAR_TABLE.family} ${FAR_TABLE.name}`], run };
+/** Sets the guard's table. */
+export function setGuard(table: NftTable): FarStep {
+  const run = async ({ live }: FarContext): Promise<void> => void await live.tables.set([table]);
+  return { where, lines: [`nft table ${table.family} ${table.name}`], run };
 }
 
 /** A carrier is made from the host's namespace, where its socket then stays. */
