@@ -83,9 +83,8 @@ export async function look(
     : desired;
   const own = gateway && namespaces.tables;
   const table = needed ? gatewayTable(possible, new Set(withOtherWayOut)) : null;
-  const rules = table === null
-    ? own?.planDeletion(family.table) ?? []
-    : own?.plan(table) ?? replaceNftTable(table);
+  const tables = table === null ? [] : [table];
+  const rules = own?.planAtOnce(tables, [family.table]) ?? tables.flatMap(replaceNftTable);
   const areRulesRight = needed && rules.length === 0 && !inHost.wereRulesMissing;
   return {
     family: family.version,
@@ -101,6 +100,7 @@ export async function look(
       wasHostDamaged: inHost.wereRulesMissing,
       hostAddresses: ofHost.addresses.map(({ address }) => address),
     }),
+    tables,
     rules,
     inHost,
   };

@@ -20,10 +20,10 @@ import {
   hasNews,
   HOST,
   type Host,
+  KeptTables,
   type Namespace,
   type OpenNamespace,
   readMark,
-  RememberedTables,
 } from "../access/mod.ts";
 import { IPV4, IPV6 } from "./families/family.ts";
 import { ALIAS, GATEWAY, inWorkload, LINK_INDEX } from "./names.ts";
@@ -51,7 +51,7 @@ export class GatewayNamespaces {
   #gateway: OpenNamespace | null = null;
   #cancelWatch: Cancel = () => {};
   #cancelIpv6: Cancel | null = null;
-  #tables: RememberedTables | null = null;
+  #tables: KeptTables | null = null;
   #hostFlows: Connection | null = null;
 
   constructor(machine: Host, host: OpenNamespace, listener: NamespaceListener) {
@@ -73,13 +73,12 @@ export class GatewayNamespaces {
   }
 
   /** The tables of the gateway's namespace. */
-  get tables(): RememberedTables {
-    return this.#tables ??= new RememberedTables(
-      this.#machine,
-      this.open(GATEWAY).namespace,
-      [IPV4.table, IPV6.table],
-      this.#listener.onRules,
-    );
+  get tables(): KeptTables {
+    return this.#tables ??= new KeptTables([IPV4.table, IPV6.table], {
+      host: this.#machine,
+      namespace: this.open(GATEWAY).namespace,
+      onNews: this.#listener.onRules,
+    });
   }
 
   /** A connection to the host's conntrack. */

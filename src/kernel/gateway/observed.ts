@@ -11,6 +11,7 @@ import {
   findLinkAt,
   type MarkRule,
   NetlinkError,
+  type NftTable,
   type Request,
   type Route,
   RT_TABLE_MAIN,
@@ -86,7 +87,9 @@ export interface ObservedGateway {
   readonly workloads: ReadonlyMap<Id, ObservedPeer>;
   /** By id. Absent: none. */
   readonly settled?: Settled["workloads"];
-  /** What is to do to the table of `tables.ts`. */
+  /** The table of `tables.ts`, if the gateway needs it. */
+  readonly tables: readonly NftTable[];
+  /** What is to do to that table. */
   readonly rules: readonly Request[];
   /** What is to do for the gateway's share in the host's namespace. */
   readonly inHost: HostPlan;

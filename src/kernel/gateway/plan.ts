@@ -167,7 +167,7 @@ function planCommon(
     ),
     ...planLink(GATEWAY, gateway.links.get(LOOPBACK_INDEX), LOOPBACK_INDEX),
     ...planAddress(GATEWAY, gateway, gatewayAddressAt(family, LOOPBACK_INDEX), "lo"),
-    ...planRules(observed.rules),
+    ...planRules(observed),
     ...planRoutes(GATEWAY, gateway, barriers),
     ...removeOthers(gateway, new Set(ports.values()), [...barriers, wayOut, ...toWorkloads]),
     ...planPair(HOST, gateway, observed.host, uplink),

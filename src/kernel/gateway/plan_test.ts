@@ -57,6 +57,7 @@ const EMPTY: ObservedGateway = {
   underlays: new Map(),
   host: peer({ addresses: [address(2, "192.0.2.1")], links: new Map([[2, link(2, "eth0")]]) }),
   workloads: new Map([[WEB.id, peer({ addresses: [address(5, "10.64.0.2")] })]]),
+  tables: [],
   rules: [],
   inHost: {
     rules: [],

@@ -8,7 +8,6 @@ import {
   type Flow,
   NetlinkError,
   type NewLink,
-  type Request,
 } from "../../lib/netlink/mod.ts";
 import { HOST, type Step, type StepContext, sysctl } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
@@ -57,18 +56,18 @@ export function makeTunnel(link: NewLink, from: "host" | "far"): GatewayStep {
 }
 
 /** One transaction of nf_tables in the gateway, unless it is empty. */
-export function planRules(requests: readonly Request[]): readonly GatewayStep[] {
+export function planRules({ tables, rules }: ObservedGateway): readonly GatewayStep[] {
   const run = async (context: GatewayContext): Promise<void> => {
     try {
-      await context.namespaces.tables.commit(requests);
+      await context.namespaces.tables.set(tables, [context.family.table]);
     } catch (error) {
       // Without its rules, the gateway would connect workloads of different networks.
       sysctl(GATEWAY, [context.family.forwarding, "0"]).run(context);
       throw error;
     }
   };
-  const lines = requests.map((request) => request.describe());
-  return requests.length === 0 ? [] : [{ where: GATEWAY, lines, run }];
+  const lines = rules.map((request) => request.describe());
+  return rules.length === 0 ? [] : [{ where: GATEWAY, lines, run }];
 }
 
 /** The gateway's share in the host's namespace, and the end of flows that began with former rules. */

@@ -46,7 +46,7 @@ export function planIpv4Workload(id: Id, workload: ObservedNamespace): readonly 
 
 /** Ends IPv6: the host's part first, so that no interface forwards without the host's rules. */
 export function planIpv6Removal(observed: ObservedGateway): GatewayPlan {
-  const { host, rules } = observed;
+  const { host } = observed;
   const gateway = observed.gateway ?? NOTHING;
   const common = [
     ...(hasAddress(host, HOST_END.address, LINK_INDEX)
@@ -63,7 +63,7 @@ export function planIpv6Removal(observed: ObservedGateway): GatewayPlan {
     ...gateway.routes.filter(({ type }) => type === "unreachable")
       .map(({ destination }) => deletion(GATEWAY, deleteRoute({ destination }))),
     ...planTunnels([], { ...observed, gateway: NOTHING }).flat(),
-    ...planRules(rules),
+    ...planRules(observed),
     ...planSettings(GATEWAY, gateway, [[IPV6.forwarding, "0"]]),
   ];
   return { common, workloads, tunnels: [inGateway], ports: new Map() };
