@@ -5,7 +5,7 @@ import { withoutIpv6Addresses } from "../../src/kernel/gateway/desired.ts";
 import { gatewayShare } from "../../src/kernel/gateway/rules/host_share.ts";
 import { ALL_LINKS } from "../../src/kernel/host_namespace/plan_ipv6_forwarding.ts";
 import { planTable } from "../../src/kernel/host_namespace/plan_table.ts";
-import { RememberedTables } from "../../src/kernel/access/mod.ts";
+import { KeptTables } from "../../src/kernel/access/mod.ts";
 import { holdPort } from "../../src/lib/sys/mod.ts";
 import { attempt, id, overlayTest, run, until } from "./overlay/overlay_lab.ts";
 
@@ -15,10 +15,10 @@ overlayTest(
   async (lab) => {
     const host = lab.testHost(1);
     using namespace = host.openHostNamespace();
-    const tables = new RememberedTables(host, namespace, [IPV6.table], () => {});
+    const tables = new KeptTables([IPV6.table], { host, namespace, onNews: () => {} });
     try {
       const gateway = gatewayShare(withoutIpv6Addresses([]));
-      await tables.commit(tables.plan(planTable(6, { gateway }, [ALL_LINKS])));
+      await tables.set([planTable(6, { gateway }, [ALL_LINKS])]);
     } finally {
       tables.close();
     }

@@ -27,11 +27,11 @@ import {
   isContainerPort,
   KeptNamespace,
   type KeptNamespaceOptions,
+  KeptTables,
   type ObservedNamespace,
   observeLinks,
   readElements,
   refusal,
-  RememberedTables,
   type Step,
   type StepLog,
   WatchedTables,
@@ -100,9 +100,10 @@ const NO_PLAN: HostPlan = { rules: [], openings: [], wereRulesMissing: false };
 /** Keeps the host's table, its forwarding and the openings in other firewalls as the shares want them. */
 export class HostNamespace {
   readonly #kept: KeptNamespace;
-  readonly #tables: RememberedTables;
+  readonly #tables: KeptTables;
   /** Looked at once a second and not at each change: kube-proxy changes them all the time. */
   readonly #foreign: WatchedTables;
+  #hasForeignNews = true;
   readonly #firewalls: Firewalls;
   readonly #anchors: NatAnchors;
   readonly #states = { 4: initialState(), 6: initialState() };
@@ -119,15 +120,25 @@ export class HostNamespace {
     const groups = [RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_LINK];
     const own = FAMILIES.flatMap((family) => [HOST_TABLES[family], ...FORMER_TABLES[family]]);
     this.#kept = new KeptNamespace(options, { groups, isNews });
-    this.#tables = new RememberedTables(host, namespace, [...own, FIREWALLD], onNews);
-    this.#foreign = new WatchedTables(host, namespace, FIREWALL_TABLES, () => {});
+    this.#tables = new KeptTables(own, {
+      host,
+      namespace,
+      foreign: [FIREWALLD],
+      onNews: () => {
+        this.#kept.readAgain();
+        onNews();
+      },
+    });
+    this.#foreign = new WatchedTables(host, namespace, FIREWALL_TABLES, () => {
+      this.#hasForeignNews = true;
+    });
     this.#firewalls = new Firewalls(clock, host);
     this.#anchors = new NatAnchors(host, namespace);
   }
 
   /** Whether something may have been changed. */
   get hasWork(): boolean {
-    return this.#kept.isStale || this.#tables.isStale;
+    return this.#kept.isStale;
   }
 
   /** For each feature whose connections a different program has dropped within the last minute: which, and what to do. */
@@ -189,7 +200,7 @@ export class HostNamespace {
     this.#kept.poll();
     const openers = FAMILIES.flatMap((family) => this.#openers(family));
     let isNews = openers.some(({ share, links }) => links.length > linksOf(share).length) ||
-      !!this.#states[4].shares.interfaces && this.#foreign.isStale;
+      !!this.#states[4].shares.interfaces && this.#hasForeignNews;
     try {
       for (const one of openers) {
         isNews = this.#firewalls.count(this.#tables.connection, one) || isNews;
@@ -212,9 +223,8 @@ export class HostNamespace {
   /** Makes the kernel as the shares want it. Does nothing when all is right. @returns why something has failed */
   async keep(log: StepLog): Promise<readonly string[]> {
     const aim = `${this.#version}`;
-    if (this.#kept.isRightFor(aim) && !this.#tables.isStale) return [];
+    if (this.#kept.isRightFor(aim)) return [];
     this.#kept.begin(aim);
-    this.#tables.markRead();
     const shares = FAMILIES.flatMap((family) => listShares(this.#states[family].shares));
     const { containers } = this.#states[4].shares;
     if (containers || shares.some(({ forwarding }) => forwarding)) this.#kept.watch();
@@ -324,15 +334,10 @@ export class HostNamespace {
       forwarding?.exempt,
     );
     const list = family === 4 ? planListTable(shares) : null;
-    const own = table === null ? tables.planDeletion(HOST_TABLES[family]) : tables.plan(table);
-    const requests = [
-      ...own,
-      ...FORMER_TABLES[family].flatMap((one) =>
-        one === LIST_TABLE && list !== null ? tables.plan(list) : tables.planDeletion(one)
-      ),
-    ];
-    const lines = requests.map((request) => request.describe());
-    const commit: Step = { where: HOST, lines, run: () => tables.commit(requests) };
+    const wanted = [table, list].filter((one) => one !== null);
+    const among = [HOST_TABLES[family], ...FORMER_TABLES[family]];
+    const lines = tables.planAtOnce(wanted, among).map((request) => request.describe());
+    const run = async (): Promise<void> => void await tables.set(wanted, among);
     const done = remember(() => {
       const state = this.#states[family];
       state.table = table;
@@ -341,12 +346,12 @@ export class HostNamespace {
     return {
       rules: [
         ...forwarding?.stop ?? [],
-        ...requests.length === 0 ? [] : [commit],
+        ...lines.length === 0 ? [] : [{ where: HOST, lines, run }],
         done,
         ...this.#anchors.plan(family, planAnchor(table, shares)),
       ],
       openings: [],
-      wereRulesMissing: table !== null && own.length > 0 &&
+      wereRulesMissing: table !== null && lines.length > 0 &&
         findNftDifference(tables.connection, expected ?? table) !== null,
     };
   }
@@ -354,7 +359,7 @@ export class HostNamespace {
   #planFirewalls(openers: readonly Opener[], host: ObservedHost): readonly Step[] {
     const isWatched = !!this.#states[4].shares.interfaces;
     const { connection } = isWatched ? this.#foreign : this.#tables;
-    if (openers.some(({ feature }) => feature === "interfaces")) this.#foreign.markRead();
+    if (openers.some(({ feature }) => feature === "interfaces")) this.#hasForeignNews = false;
     return openers.flatMap((opener) => this.#firewalls.plan(connection, opener, host));
   }
 
