@@ -64,7 +64,6 @@ export {
   trialUnderlayRequests,
   trialVxlanRequests,
 } from "./trial_tunnel.ts";
-export { RememberedTables } from "./remembered_tables.ts";
 export {
   byDestination,
   hasAddress,

@@ -1,14 +1,9 @@
 import type { Cancel } from "../../base/mod.ts";
 import {
-  changeNftTable,
   Connection,
   decodeNftNotifications,
-  deleteNftTable,
-  hasNftTable,
   NFNLGRP_NFTABLES,
-  type NftTable,
   type NftTableId,
-  type Request,
 } from "../../lib/netlink/mod.ts";
 import type { Host, Namespace } from "./host.ts";
 import { hasNews } from "./kept_namespace.ts";
@@ -16,17 +11,13 @@ import { hasNews } from "./kept_namespace.ts";
 /** One table, or without a name all tables of a family. */
 export type TableSelector = Pick<NftTableId, "family"> & Partial<NftTableId>;
 
-/**
- * Keeps nftables tables of one namespace: hears when a different program changes them, and plans their repair. Its
- * owner decides when a table changes. The kernel keeps the tables when this is closed.
- */
+/** A socket for nftables tables of one namespace, which hears when a different program changes them. */
 export class WatchedTables {
   readonly #host: Host;
   readonly #namespace: Namespace;
   readonly #tables: readonly TableSelector[];
   readonly #onNews: () => void;
   #socket: { readonly connection: Connection; readonly cancelWatch: Cancel } | null = null;
-  #isStale = true;
 
   /**
    * Opens nothing before the first use, because the kernel may have no netfilter.
@@ -50,31 +41,6 @@ export class WatchedTables {
     return this.#socket?.connection ?? this.#open();
   }
 
-  /** Whether the tables may have been changed since {@linkcode markRead}. */
-  get isStale(): boolean {
-    return this.#isStale;
-  }
-
-  /** Makes the tables count as changed. */
-  readAgain(): void {
-    this.#isStale = true;
-  }
-
-  /** Makes the tables count as known. Between their reading and this call, no `await` may come. */
-  markRead(): void {
-    this.#isStale = false;
-  }
-
-  /** One transaction that makes the kernel's table like this one; empty when it is. @throws {NetlinkError} */
-  plan(table: NftTable): readonly Request[] {
-    return changeNftTable(this.connection, table);
-  }
-
-  /** One transaction that deletes a table; empty when there is none. @throws {NetlinkError} */
-  planDeletion(table: NftTableId): readonly Request[] {
-    return hasNftTable(this.connection, table) ? [deleteNftTable(table)] : [];
-  }
-
   /** Stops watching, until the next use. */
   close(): void {
     this.#socket?.cancelWatch();
@@ -83,10 +49,7 @@ export class WatchedTables {
   }
 
   #open(): Connection {
-    const hear = (): void => {
-      this.readAgain();
-      this.#onNews();
-    };
+    const hear = this.#onNews;
     const transport = this.#host.openNftTransport(this.#namespace);
     try {
       const cancelWatch = this.#host.watchOthers(
