@@ -53,12 +53,26 @@ export const allowed: Readonly<Record<string, string>> = {
   "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
 
   "kernel":
-    "kernel/access kernel/far kernel/ipsec kernel/gateway kernel/host_namespace protocol lib/netlink lib/esp",
+    "kernel/access kernel/border kernel/check kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round kernel/rules kernel/services protocol lib/netlink lib/esp",
   "kernel/access": "protocol lib/netlink",
   "kernel/ipsec": "kernel/access protocol lib/netlink lib/esp lib/paths",
   "kernel/far": "kernel/access kernel/ipsec protocol lib/netlink lib/paths:type",
   "kernel/host_namespace": "kernel/access lib/netlink",
   "kernel/gateway": "kernel/access kernel/host_namespace kernel/far:type protocol lib/netlink",
+  "kernel/round": "kernel/gateway:type kernel/ipsec:type protocol",
+  "kernel/filters":
+    "kernel/access kernel/far kernel/gateway kernel/host_namespace kernel/ipsec kernel/round protocol lib/netlink",
+  "kernel/networks": "kernel/access kernel/far kernel/filters kernel/round protocol lib/netlink",
+  "kernel/check":
+    "kernel/access kernel/far kernel/filters kernel/round protocol lib/esp lib/netlink",
+  "kernel/host_interfaces":
+    "kernel/access kernel/filters kernel/gateway kernel/host_namespace kernel/networks kernel/round protocol lib/netlink",
+  "kernel/rules":
+    "kernel/access kernel/filters:type kernel/networks:type kernel/round protocol lib/netlink",
+  "kernel/services":
+    "kernel/access kernel/gateway kernel/networks kernel/round kernel/rules protocol lib/netlink",
+  "kernel/border":
+    "kernel/access kernel/filters kernel/gateway kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/netlink",
 
   "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/tls",
   "host/files": "host:type lib/sys",
@@ -144,7 +158,12 @@ export function checkLayers(files: readonly SourceFile[]): string[] {
   return [
     ...files.flatMap((
       file,
-    ) => [...checkImports(file), ...checkHostParts(file), ...checkPrivileges(file)]),
+    ) => [
+      ...checkImports(file),
+      ...checkHostParts(file),
+      ...checkKernelFolder(file),
+      ...checkPrivileges(file),
+    ]),
     ...findCycles(files),
   ];
 }
@@ -198,6 +217,14 @@ function* checkHostParts(file: SourceFile): Generator<string> {
   }
 }
 
+/** A folder of `kernel` without a row would count as a part of `kernel` itself, which may import all the others. */
+function* checkKernelFolder({ path }: SourceFile): Generator<string> {
+  const [, folder] = path.match(/^src\/(kernel\/[^/]+)\//) ?? [];
+  if (folder !== undefined && !isTest(path) && !Object.hasOwn(allowed, folder)) {
+    yield `${path}: ${folder} needs a mod.ts, and a row in scripts/checks/layers.ts`;
+  }
+}
+
 /** Why a file of folder `own` must not import folder `other`; undefined if it may. */
 function refusal(
   path: string,
@@ -246,14 +273,14 @@ function withoutComments(text: string): string {
 
 /**
  * One cycle of run-time imports, if there is any: in a cycle, a module can run before its imports are ready.
- * Within src/host, imports of types count, too.
+ * Within src/host and src/kernel, imports of types count, too.
  */
 function findCycles(files: readonly SourceFile[]): string[] {
   const graph = new Map(files.map(({ path, imports }) => [
     path,
-    imports.filter(({ kind }) => kind === "code" || path.startsWith("src/host/")).map((target) =>
-      target.path
-    ),
+    imports.filter(({ kind }) => kind === "code" || /^src\/(host|kernel)\//.test(path)).map((
+      target,
+    ) => target.path),
   ]));
   const finished = new Set<string>();
   const path: string[] = [];

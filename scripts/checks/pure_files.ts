@@ -15,6 +15,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/host\/trace\/(packets|table|passages|net_files)\.ts$/,
   /(^|\/)src\/host\/metrics\//,
   /(^|\/)src\/kernel\/networks\/plan/,
+  /(^|\/)src\/kernel\/filters\/plan/,
   /(^|\/)src\/kernel\/gateway\/plan/,
   /(^|\/)src\/kernel\/host_interfaces\/plan/,
   /(^|\/)src\/kernel\/host_namespace\/plan/,

@@ -12,24 +12,24 @@ import {
   reachIn,
   type ReachOf,
 } from "../protocol/mod.ts";
-import { buildBorder } from "./border/desired.ts";
+import { buildBorder } from "./border/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
-import { buildSubnets, routesOf } from "./build_subnets.ts";
-import { mergePrefixes } from "./filters/prefixes.ts";
-import { buildHostInterfaces } from "./host_interfaces/desired.ts";
-import { multicastRoutes } from "./networks/endpoint_routes.ts";
-import type {
-  Desired,
-  DesiredEndpoint,
-  DesiredNetwork,
-  DesiredRoute,
-  DesiredSubnets,
-  NameServerAddress,
-  RemoteEndpoint,
-} from "./round/desired.ts";
-import { buildBalancer } from "./services/desired.ts";
-import { gatewayWorkloadsOf } from "./services/gateway_workload.ts";
+import { buildSubnets } from "./build_subnets.ts";
+import {
+  type Desired,
+  type DesiredEndpoint,
+  type DesiredNetwork,
+  type DesiredRoute,
+  type DesiredSubnets,
+  type NameServerAddress,
+  type RemoteEndpoint,
+  routesOf,
+} from "./round/mod.ts";
+import { mergePrefixes } from "./filters/mod.ts";
+import { buildHostInterfaces } from "./host_interfaces/mod.ts";
+import { multicastRoutes } from "./networks/mod.ts";
+import { buildBalancer, gatewayWorkloadsOf } from "./services/mod.ts";
 
 /**
  * Joins the cluster's projection with this host's attachments. Returns a network for each one in the

@@ -14,7 +14,8 @@ import {
   MIN_IPV6_MTU_BYTES,
   readinessIn,
 } from "../protocol/mod.ts";
-import { buildRefused, routesOf } from "./build_subnets.ts";
+import { buildRefused } from "./build_subnets.ts";
+import { type DesiredEndpoint, routesOf } from "./round/mod.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
 import {
   type DesiredGateway,
@@ -25,8 +26,7 @@ import {
   isNeeded,
   type WorkloadPort,
 } from "./gateway/mod.ts";
-import { formatTarget } from "./networks/operation.ts";
-import type { DesiredEndpoint } from "./round/desired.ts";
+import { formatTarget } from "./networks/mod.ts";
 
 /** An endpoint of this host with what the cluster knows of it. */
 interface Joined {

@@ -22,7 +22,7 @@ import type {
   DesiredRetained,
   IpsecNetwork,
 } from "./ipsec/mod.ts";
-import type { Desired, DesiredFar } from "./round/desired.ts";
+import type { Desired, DesiredFar } from "./round/mod.ts";
 
 /** What {@linkcode buildIpsec} contributes. */
 export interface BuiltIpsec

@@ -6,18 +6,8 @@
  */
 import { Cidr, type Id } from "../base/mod.ts";
 import type { LocalEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
-import { mergePrefixes, prefixFinder, subtractPrefixes } from "./filters/prefixes.ts";
-import type { DesiredInterface, DesiredSubnets } from "./round/desired.ts";
-
-/** The prefixes of a network's routes, without those of pods. */
-export function routesOf({ routes = [] }: ProjectedNetwork): readonly string[] {
-  return routes.filter(({ isPods }) => !isPods).map(({ prefix }) => prefix);
-}
-
-/** The same with its pod range. */
-export function reachedBy(network: ProjectedNetwork): readonly string[] {
-  return [...routesOf(network), ...network.kubernetes ? [network.kubernetes.podRange] : []];
-}
+import { mergePrefixes, prefixFinder, subtractPrefixes } from "./filters/mod.ts";
+import { type DesiredInterface, type DesiredSubnets, reachedBy } from "./round/mod.ts";
 
 /**
  * What the host closes for itself, and for its containers.

@@ -2,11 +2,15 @@ import { isDeepStrictEqual } from "node:util";
 import type { Clock } from "../base/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
-import type { PortTables } from "./filters/port_tables.ts";
-import { portName, sandboxName } from "./names.ts";
-import type { Desired, DesiredEndpoint } from "./round/desired.ts";
-import type { KernelPart } from "./round/kernel_part.ts";
-import { RisingCount } from "./round/rising_count.ts";
+import type { PortTables } from "./filters/mod.ts";
+import {
+  type Desired,
+  type DesiredEndpoint,
+  type KernelPart,
+  portName,
+  RisingCount,
+  sandboxName,
+} from "./round/mod.ts";
 
 /** Maximum number of ports whose counters one poll reads. Each costs a request, so the ports take turns. */
 const PORTS_PER_POLL = 32;

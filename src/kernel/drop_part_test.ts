@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { HandClock } from "../base/testing/clock.ts";
 import { DropPart } from "./drop_part.ts";
-import { portName } from "./names.ts";
-import type { Desired } from "./round/desired.ts";
-import { REMEMBERED_MS } from "./round/rising_count.ts";
+import { type Desired, portName, REMEMBERED_MS } from "./round/mod.ts";
 
 /** `/proc/net/stat/arp_cache` of a machine with two processors, with this last figure. */
 function arpCache(tableFulls: string, forcedRuns = "00000000"): string {

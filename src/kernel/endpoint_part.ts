@@ -1,17 +1,26 @@
 import { messageOf, type Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
-import type { HostTable } from "./filters/host_table.ts";
-import { BRIDGE, portName, sandboxName } from "./names.ts";
-import type { EndpointKind, Endpoints } from "./networks/endpoints.ts";
-import { linkNamed } from "./networks/model.ts";
-import { formatOperation } from "./networks/operation.ts";
-import { deviceOf } from "./networks/plan.ts";
-import type { SandboxApplier } from "./networks/sandbox_applier.ts";
-import type { Sandboxes } from "./networks/sandboxes.ts";
-import { bySandbox } from "./networks/wanted.ts";
-import type { Desired, DesiredEndpoint } from "./round/desired.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
-import type { ReconcileResult } from "./round/result.ts";
+import type { HostTable } from "./filters/mod.ts";
+import {
+  BRIDGE,
+  bySandbox,
+  type Desired,
+  type DesiredEndpoint,
+  type KernelPart,
+  portName,
+  type ReconcileResult,
+  type Round,
+  sandboxName,
+} from "./round/mod.ts";
+import {
+  deviceOf,
+  type EndpointKind,
+  type Endpoints,
+  formatOperation,
+  linkNamed,
+  type SandboxApplier,
+  type Sandboxes,
+} from "./networks/mod.ts";
 
 /** What an {@linkcode EndpointPart} works with. */
 export interface EndpointPartOptions {

@@ -1,7 +1,6 @@
 import type { FarSide, OpenFarSide } from "./far/mod.ts";
-import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
-import { FAR_VXLAN_FILTER } from "./filters/vxlan_filter.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
+import { FAR_VXLAN_FILTER, HostTable, type HostTableOptions } from "./filters/mod.ts";
+import type { KernelPart, Round } from "./round/mod.ts";
 
 /**
  * The filter of plain networks' packets in `agent_far`. These networks share the transit keys, which every member has.

@@ -12,7 +12,7 @@ import {
   type FarSide,
   type OpenFarSide,
 } from "./far/mod.ts";
-import type { GuardSupport } from "./filters/guard_support.ts";
+import type { GuardSupport } from "./filters/mod.ts";
 import {
   HostIpsec,
   type IpsecNetwork,
@@ -21,10 +21,8 @@ import {
   mergeStatuses,
 } from "./ipsec/mod.ts";
 import { type IpsecPart, noteOf } from "./ipsec_part.ts";
-import { findPortHolders } from "./networks/port_holder.ts";
-import type { Desired, DesiredFar } from "./round/desired.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
-import type { ReconcileResult } from "./round/result.ts";
+import { findPortHolders } from "./networks/mod.ts";
+import type { Desired, DesiredFar, KernelPart, ReconcileResult, Round } from "./round/mod.ts";
 
 /** What a {@linkcode FarPart} works with. */
 export interface FarPartOptions extends Omit<FarNamespaceOptions, "describeHolder"> {

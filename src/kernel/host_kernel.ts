@@ -1,34 +1,39 @@
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
-import { BorderPart } from "./border/border_part.ts";
-import { ECHO_TABLE } from "./check/echo.ts";
+import { BorderPart } from "./border/mod.ts";
+import { ECHO_TABLE } from "./check/mod.ts";
 import { DropPart } from "./drop_part.ts";
 import { EndpointPart } from "./endpoint_part.ts";
 import type { FarSide } from "./far/mod.ts";
-import { PIECES_TABLE } from "./filters/pieces.ts";
-import { SandboxTablePart } from "./filters/sandbox_table.ts";
-import { GuardSupport } from "./filters/guard_support.ts";
+import { GuardSupport, PIECES_TABLE } from "./filters/mod.ts";
+import {
+  describeHolder,
+  Endpoints,
+  SandboxApplier,
+  Sandboxes,
+  SandboxTablePart,
+} from "./networks/mod.ts";
 import { HostGateway } from "./gateway/mod.ts";
 import { FarMembersPart } from "./far_members_part.ts";
 import { FarPart } from "./far_part.ts";
 import { GatewayPart } from "./gateway_part.ts";
-import { HostInterfacePart } from "./host_interfaces/interface_part.ts";
+import { HostInterfacePart } from "./host_interfaces/mod.ts";
 import { HostNamespace } from "./host_namespace/mod.ts";
 import { HostNamespacePart } from "./host_namespace_part.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { IpsecPart } from "./ipsec_part.ts";
 import { NamePart, type NameService } from "./name_part.ts";
 import { NetworkPart } from "./network_part.ts";
-import { Endpoints } from "./networks/endpoints.ts";
-import { describeHolder } from "./networks/port_holder.ts";
-import { SandboxApplier } from "./networks/sandbox_applier.ts";
-import { Sandboxes } from "./networks/sandboxes.ts";
-import type { Desired } from "./round/desired.ts";
-import { type KernelPart, Round } from "./round/kernel_part.ts";
-import { Problems } from "./round/problems.ts";
-import type { Problem, ReconcileResult } from "./round/result.ts";
-import { RulesPart } from "./rules/rules_part.ts";
-import { ServicesPart } from "./services/services_part.ts";
+import {
+  type Desired,
+  type KernelPart,
+  type Problem,
+  Problems,
+  type ReconcileResult,
+  Round,
+} from "./round/mod.ts";
+import { RulesPart } from "./rules/mod.ts";
+import { ServicesPart } from "./services/mod.ts";
 import { SubnetPart } from "./subnet_part.ts";
 import { TrackingPart } from "./tracking_part.ts";
 

@@ -8,10 +8,14 @@ import {
   type Note,
   statusWithoutPeers,
 } from "./ipsec/mod.ts";
-import { sandboxName } from "./names.ts";
-import type { Desired, DesiredNetwork } from "./round/desired.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
-import type { ReconcileResult } from "./round/result.ts";
+import {
+  type Desired,
+  type DesiredNetwork,
+  type KernelPart,
+  type ReconcileResult,
+  type Round,
+  sandboxName,
+} from "./round/mod.ts";
 
 /** Key of the problem of the transit keys, and what it calls them. */
 const TRANSIT_PROBLEM = "transit keys";

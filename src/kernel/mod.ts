@@ -36,14 +36,20 @@
  *
  * @module
  */
-export type {
-  Desired,
-  DesiredEndpoint,
-  DesiredNetwork,
-  DesiredSubnets,
-  NameServerAddress,
-  RemoteEndpoint,
-} from "./round/desired.ts";
+export {
+  type Desired,
+  type DesiredEndpoint,
+  type DesiredNetwork,
+  type DesiredSubnets,
+  endpointOfAlias,
+  type NameServerAddress,
+  type Problem,
+  type ReconcileResult,
+  type ReconcilerStats,
+  type RemoteEndpoint,
+  SANDBOX_PREFIX,
+  sandboxName,
+} from "./round/mod.ts";
 export { buildDesired } from "./build_desired.ts";
 export type {
   FrameChannel,
@@ -57,19 +63,25 @@ export type {
   RelayedPort,
 } from "./access/mod.ts";
 export type { NameService } from "./name_part.ts";
-export { checkPairs, type CheckPorts, type PairFindings } from "./check/check_pairs.ts";
-export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./check/pair_counters.ts";
-export type { EchoFrame, EchoKind } from "./check/echo.ts";
-export { EchoPort, type EchoSide } from "./check/echo_port.ts";
-export { pathDigest } from "./check/path_digest.ts";
-export { carriesPackets } from "./check/peer_routes.ts";
-export { endpointOfAlias, SANDBOX_PREFIX, sandboxName } from "./names.ts";
-export { deleteUnguardedLinks } from "./host_interfaces/unguarded.ts";
+export {
+  carriesPackets,
+  checkPairs,
+  type CheckPorts,
+  type EchoFrame,
+  type EchoKind,
+  EchoPort,
+  type EchoSide,
+  type EncryptionToCheck,
+  type NetworkToCheck,
+  type PairFindings,
+  pathDigest,
+  type PeerToCheck,
+} from "./check/mod.ts";
+export { deleteUnguardedLinks } from "./host_interfaces/mod.ts";
 export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";
 export { findPolicyProgram } from "./policy_programs.ts";
 export { findPrefixUses } from "./prefix_uses.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
-export type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
 export {
   closeSubnets,
   deadInterface,
@@ -87,8 +99,11 @@ export {
   uplinkAddress,
 } from "./route.ts";
 export { hasIpv6, POD_BRIDGE } from "./access/mod.ts";
-export { type NetworkTraffic, readTraffic } from "./networks/traffic.ts";
-export { describeCutOffPorts } from "./border/docker_bridge.ts";
-export { FLUSH_GUARD_PRIORITY } from "./border/flush_guard.ts";
-export type { NameGate } from "./border/name_gate.ts";
-export { MAX_TTL_SECONDS, type ResolvedAddress } from "./border/resolved_names.ts";
+export { type NetworkTraffic, readTraffic } from "./networks/mod.ts";
+export {
+  describeCutOffPorts,
+  FLUSH_GUARD_PRIORITY,
+  MAX_TTL_SECONDS,
+  type NameGate,
+  type ResolvedAddress,
+} from "./border/mod.ts";

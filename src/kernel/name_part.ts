@@ -1,8 +1,7 @@
 import { type Cancel, type Id, messageOf } from "../base/mod.ts";
 import type { Namespace } from "./access/mod.ts";
-import type { LiveSandbox } from "./networks/live_sandbox.ts";
-import type { Sandboxes } from "./networks/sandboxes.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
+import type { LiveSandbox, Sandboxes } from "./networks/mod.ts";
+import type { KernelPart, Round } from "./round/mod.ts";
 
 /** Answers the names that workloads ask for. */
 export interface NameService {

@@ -1,18 +1,21 @@
 import { messageOf, type Slicer } from "../base/mod.ts";
 import type { OpenFarSide } from "./far/mod.ts";
 import type { FarMembersPart } from "./far_members_part.ts";
-import type { GuardSupport } from "./filters/guard_support.ts";
+import type { GuardSupport } from "./filters/mod.ts";
 import type { NetworkSteps } from "./ipsec/mod.ts";
 import { type IpsecPart, noteOf } from "./ipsec_part.ts";
-import type { Endpoints } from "./networks/endpoints.ts";
-import type { LiveSandbox } from "./networks/live_sandbox.ts";
-import { formatOperation } from "./networks/operation.ts";
-import { planSandbox, type SandboxPlan } from "./networks/plan.ts";
-import { previewSandbox } from "./networks/preview.ts";
-import type { SandboxApplier, SandboxFailures } from "./networks/sandbox_applier.ts";
-import type { Sandboxes } from "./networks/sandboxes.ts";
-import type { DesiredNetwork } from "./round/desired.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
+import {
+  type Endpoints,
+  formatOperation,
+  type LiveSandbox,
+  planSandbox,
+  previewSandbox,
+  type SandboxApplier,
+  type Sandboxes,
+  type SandboxFailures,
+  type SandboxPlan,
+} from "./networks/mod.ts";
+import type { DesiredNetwork, KernelPart, Round } from "./round/mod.ts";
 
 /** What a {@linkcode NetworkPart} works with. */
 export interface NetworkPartOptions {

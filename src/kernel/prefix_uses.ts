@@ -20,7 +20,7 @@ import {
 } from "../lib/netlink/mod.ts";
 import type { ClosingPrefix, PrefixUse } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
-import { dumpRoutesInSubnets, planSubnetGuard } from "./filters/subnet_guard.ts";
+import { dumpRoutesInSubnets, planSubnetGuard } from "./filters/mod.ts";
 import { connected, hostInterfaces, type UnderlayInterface } from "./route.ts";
 
 /** Maximum number of uses of one kind for one prefix. */

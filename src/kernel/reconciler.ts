@@ -8,12 +8,11 @@ import {
 } from "../base/mod.ts";
 import type { Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
-import type { NameGate } from "./border/name_gate.ts";
+import type { NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
 import type { NameService } from "./name_part.ts";
-import type { Desired } from "./round/desired.ts";
-import type { Problem, ReconcileResult, ReconcilerStats } from "./round/result.ts";
+import type { Desired, Problem, ReconcileResult, ReconcilerStats } from "./round/mod.ts";
 
 /** What a {@linkcode Reconciler} works with. */
 export interface ReconcilerOptions {

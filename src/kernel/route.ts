@@ -14,16 +14,15 @@ import {
 } from "../lib/netlink/mod.ts";
 import { GATEWAY_PREFIX6, isSummaryRoute } from "../protocol/mod.ts";
 import { type Host, isHostInterface, POD_BRIDGE } from "./access/mod.ts";
-import { mergePrefixes } from "./filters/prefixes.ts";
 import {
   dumpRoutesInSubnets,
   guardRoute,
   isGuardRoute,
+  mergePrefixes,
   planSubnetGuard,
   subnetsOfFamily,
-} from "./filters/subnet_guard.ts";
-import type { DesiredSubnets } from "./round/desired.ts";
-import { endpointOfAlias } from "./names.ts";
+} from "./filters/mod.ts";
+import { type DesiredSubnets, endpointOfAlias } from "./round/mod.ts";
 
 /** The address that a host would send from. */
 export type SourceAddress =

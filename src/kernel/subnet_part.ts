@@ -23,11 +23,12 @@ import {
   type KeptNamespaceOptions,
   type Step,
 } from "./access/mod.ts";
-import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
 import {
   dumpRoutesInSubnets,
   guardedFinder,
   guardRoute,
+  HostTable,
+  type HostTableOptions,
   isGuardRoute,
   leadsSomewhere,
   planSubnetGuard,
@@ -35,11 +36,10 @@ import {
   type SubnetGuard,
   subnetsOfFamily,
   subnetTable,
-} from "./filters/subnet_guard.ts";
-import { planPassing } from "./host_interfaces/plan_ways.ts";
-import { isEndpointRoute } from "./networks/endpoint_routes.ts";
-import type { DesiredInterface, DesiredSubnets } from "./round/desired.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
+} from "./filters/mod.ts";
+import { planPassing } from "./host_interfaces/mod.ts";
+import { isEndpointRoute } from "./networks/mod.ts";
+import type { DesiredInterface, DesiredSubnets, KernelPart, Round } from "./round/mod.ts";
 
 /** What a {@linkcode SubnetPart} works with. */
 export interface SubnetPartOptions extends HostTableOptions, KeptNamespaceOptions {

@@ -1,11 +1,16 @@
 import { IpAddress } from "../base/mod.ts";
 import { dumpNftCounters, NetlinkError } from "../lib/netlink/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
-import { HostTable, type HostTableOptions } from "./filters/host_table.ts";
-import { type Tracking, UNTRACKED_COUNTERS } from "./filters/untracked.ts";
-import { plainNetworksOf, VXLAN_TABLE, vxlanFilter } from "./filters/vxlan_filter.ts";
-import type { Desired } from "./round/desired.ts";
-import type { KernelPart, Round } from "./round/kernel_part.ts";
+import {
+  HostTable,
+  type HostTableOptions,
+  plainNetworksOf,
+  type Tracking,
+  UNTRACKED_COUNTERS,
+  VXLAN_TABLE,
+  vxlanFilter,
+} from "./filters/mod.ts";
+import type { Desired, KernelPart, Round } from "./round/mod.ts";
 import { missingAddresses } from "./route.ts";
 
 /** Packets that were counted before and after other programs' filters. */

@@ -101,6 +101,7 @@ export {
   isGatewayLink,
   isHostInterface,
   POD_BRIDGE,
+  quietSettings,
 } from "./own_links.ts";
 export {
   applySteps,

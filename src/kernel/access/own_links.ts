@@ -1,5 +1,7 @@
 import type { Link } from "../../lib/netlink/mod.ts";
 import { HOST_LINK_PREFIX } from "../../protocol/mod.ts";
+import { ipv6SwitchOf } from "./compare.ts";
+import type { Setting } from "./step.ts";
 
 /** The host's end of the link to the gateway. */
 export const GATEWAY_LINK = "agent0";
@@ -21,4 +23,14 @@ export function isGatewayLink({ name, index }: Pick<Link, "name" | "index">): bo
 /** Whether a link of the host is its own interface on a network. It has an endpoint's alias before it goes up. */
 export function isHostInterface({ name, alias }: Pick<Link, "name" | "alias">): boolean {
   return name.startsWith(HOST_LINK_PREFIX) && alias?.startsWith("agent endpoint ") === true;
+}
+
+/** What such an interface has before it goes up. */
+export function quietSettings(name: string): readonly Setting[] {
+  return [
+    [ipv6SwitchOf(name), "1"],
+    // ARP on the link names and answers only the link's own address.
+    [`net/ipv4/conf/${name}/arp_ignore`, "1"],
+    [`net/ipv4/conf/${name}/arp_announce`, "2"],
+  ];
 }

@@ -8,7 +8,7 @@ import {
   MAX_RULES,
   UNKNOWN_ADDRESS,
 } from "../../protocol/mod.ts";
-import { listKinds } from "../rules/counts.ts";
+import { listKinds } from "../rules/mod.ts";
 import type { Subject } from "./lookups.ts";
 import type { ResolvedNames, WorkloadNames } from "./resolved_names.ts";
 import { refusedSet } from "./table.ts";

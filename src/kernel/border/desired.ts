@@ -2,7 +2,6 @@
 import { findOrdered, type Id, IpAddress } from "../../base/mod.ts";
 import type {
   BorderDirection,
-  DefaultAction,
   KnownFault,
   ProjectedNetwork,
   ProjectedRule,
@@ -21,50 +20,15 @@ import {
   type RuleParty,
 } from "../../protocol/mod.ts";
 import type { DesiredGateway, GatewayWorkload } from "../gateway/mod.ts";
-import type { DesiredEndpoint } from "../round/desired.ts";
-import { type Permit, permitsOfBoth } from "./permits.ts";
-
-/** How the connections of a workload are judged in one direction. */
-export interface BorderPolicy {
-  readonly action: Exclude<DefaultAction, "allow">;
-  /** The networks that list what it refuses. */
-  readonly networkIds: readonly Id[];
-  /** Keys of {@linkcode DesiredBorder.groups}. One permit of one of them is enough. */
-  readonly groups: readonly string[];
-}
-
-/** An endpoint of a {@linkcode GuardedWorkload}. */
-export interface GuardedEndpoint extends Pick<DesiredEndpoint, "id" | "networkId" | "ip"> {
-  /** In both families. */
-  readonly addresses: readonly string[];
-  /** Null: everybody may come in. All endpoints of a container of Docker have the same. */
-  readonly ingress: BorderPolicy | null;
-}
-
-/** A workload that is judged in at least one direction. */
-export interface GuardedWorkload {
-  /** That of its first endpoint. */
-  readonly id: Id;
-  /** Its name, or else its address. */
-  readonly title: string;
-  readonly target: WorkloadTarget;
-  readonly endpoints: readonly GuardedEndpoint[];
-  /** Null: it may go everywhere. */
-  readonly egress: BorderPolicy | null;
-  /** It is the virtual IP of a published service. */
-  readonly isService?: true;
-}
-
-/** The borders of this host's networks. */
-export interface DesiredBorder {
-  readonly workloads: readonly GuardedWorkload[];
-  /** The rules that have the same network, direction and inner end. */
-  readonly groups: Readonly<Record<string, readonly Permit[]>>;
-  /** For each network with a border, the names that any of its rules allows; `*`: all. */
-  readonly names: Readonly<Record<Id, readonly string[]>>;
-  /** The workloads for which a second network undoes a `deny`. */
-  readonly faults: readonly KnownFault[];
-}
+import type {
+  BorderPolicy,
+  DesiredBorder,
+  DesiredEndpoint,
+  GuardedEndpoint,
+  GuardedWorkload,
+  Permit,
+} from "../round/mod.ts";
+import { permitsOfBoth } from "./permits.ts";
 
 /** That of a host whose networks have none. */
 export const NO_BORDER: DesiredBorder = { workloads: [], groups: {}, names: {}, faults: [] };

@@ -17,10 +17,10 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
 import { HOOKS, type Host, type Namespace } from "../access/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/container_filter.ts";
-import { formatTarget } from "../networks/operation.ts";
-import { inTarget } from "../networks/workload.ts";
-import { type GuardedWorkload, isDenying } from "./desired.ts";
+import { DOCKER_WAY_OUT } from "../filters/mod.ts";
+import { formatTarget, inTarget } from "../networks/mod.ts";
+import type { GuardedWorkload } from "../round/mod.ts";
+import { isDenying } from "./desired.ts";
 import {
   GUARDED,
   planHold,

@@ -19,7 +19,7 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/container_filter.ts";
+import { DOCKER_WAY_OUT } from "../filters/mod.ts";
 import { from, to } from "../host_namespace/mod.ts";
 import { BORDER_TABLE } from "./table.ts";
 

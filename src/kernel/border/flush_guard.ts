@@ -28,7 +28,7 @@ import {
   NetlinkError,
   setFrameFilter,
 } from "../../lib/netlink/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/container_filter.ts";
+import { DOCKER_WAY_OUT } from "../filters/mod.ts";
 import { STAMP } from "./docker_tables.ts";
 
 /** By this priority the agent knows its own filters. */

@@ -21,9 +21,9 @@ import {
 import type { RuleCounts } from "../../model/mod.ts";
 import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
 import { type Host, isLack, KeptTables, type Namespace, type TableOutcome } from "../access/mod.ts";
-import { readElements, surplusOf } from "../rules/counts.ts";
+import { readElements, surplusOf } from "../rules/mod.ts";
 import { BorderCounts } from "./counts.ts";
-import type { DesiredBorder, GuardedWorkload } from "./desired.ts";
+import type { DesiredBorder, GuardedWorkload } from "../round/mod.ts";
 import { PORTS_TABLE } from "./docker_tables.ts";
 import { BorderLookups, permitsOfName, resolvedMap } from "./lookups.ts";
 import { MAX_TTL_SECONDS, type WorkloadNames } from "./resolved_names.ts";

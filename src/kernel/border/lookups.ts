@@ -31,10 +31,8 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { BorderDirection } from "../../model/mod.ts";
 import { BORDER_DIRECTIONS, coversName } from "../../protocol/mod.ts";
-import { Numbers } from "../rules/numbers.ts";
-import { serviceFieldsOf, type ServiceMap, servicesOf } from "../rules/services.ts";
-import type { BorderPolicy, DesiredBorder, GuardedWorkload } from "./desired.ts";
-import type { Permit } from "./permits.ts";
+import { Numbers, serviceFieldsOf, type ServiceMap, servicesOf } from "../rules/mod.ts";
+import type { BorderPolicy, DesiredBorder, GuardedWorkload, Permit } from "../round/mod.ts";
 
 /** An address by which a table knows a workload. No other workload that is denied anything can send with it. */
 export interface Subject extends Readonly<Record<BorderDirection, BorderPolicy | null>> {

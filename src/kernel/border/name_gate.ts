@@ -1,6 +1,7 @@
 import { type Clock, type Id, type IpAddress, pause } from "../../base/mod.ts";
 import { coversName, isOutsideName } from "../../protocol/mod.ts";
-import { type DesiredBorder, type GuardedWorkload, isOfDocker, NO_BORDER } from "./desired.ts";
+import type { DesiredBorder, GuardedWorkload } from "../round/mod.ts";
+import { isOfDocker, NO_BORDER } from "./desired.ts";
 import type { LiveBorder } from "./live_border.ts";
 import { permitsOfName } from "./lookups.ts";
 import { mayOpenByName, type ResolvedAddress, type WorkloadNames } from "./resolved_names.ts";

@@ -1,13 +1,6 @@
-import { Cidr, type Id } from "../../base/mod.ts";
-import type { OutsideEnd, PortRange, RuleTerms } from "../../model/mod.ts";
-
-/** A rule without its inner end. */
-export interface Permit extends Pick<RuleTerms, "protocol" | "ports"> {
-  /** These two say where its connections are counted. */
-  readonly networkId: Id;
-  readonly ruleId: string;
-  readonly end: OutsideEnd;
-}
+import { Cidr } from "../../base/mod.ts";
+import type { PortRange } from "../../model/mod.ts";
+import type { Permit } from "../round/mod.ts";
 
 const ALL_PORTS: readonly PortRange[] = [{ first: 1, last: 65_535 }];
 

@@ -3,15 +3,9 @@ import { Cidr, IpAddress, isSameJson, messageOf, shortageOf } from "../../base/m
 import { BORDER_DIRECTIONS, GATEWAY_PREFIX6 } from "../../protocol/mod.ts";
 import { HOOKS, type Namespace } from "../access/mod.ts";
 import { type DesiredGateway, GATEWAY, LINK_LOCAL, LINK_LOCAL6 } from "../gateway/mod.ts";
-import { formatTarget } from "../networks/operation.ts";
-import type { Desired } from "../round/desired.ts";
-import {
-  type GuardedWorkload,
-  isDenying,
-  isOfDocker,
-  NO_BORDER,
-  routedAddressesOf,
-} from "./desired.ts";
+import { formatTarget } from "../networks/mod.ts";
+import type { Desired, GuardedWorkload } from "../round/mod.ts";
+import { isDenying, isOfDocker, NO_BORDER, routedAddressesOf } from "./desired.ts";
 import { DockerBridge, type DockerContainers } from "./docker_bridge.ts";
 import { LiveBorder, type LiveBorderOptions } from "./live_border.ts";
 import { BORDER_TABLE, type BorderScene, subjectSet } from "./table.ts";

@@ -2,8 +2,8 @@ import { dumpLinks, dumpRoutes } from "../../lib/netlink/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import type { Host } from "../access/mod.ts";
 import { WORKLOAD_LINK } from "../gateway/mod.ts";
-import { inTarget } from "../networks/workload.ts";
-import type { GuardedWorkload } from "./desired.ts";
+import { inTarget } from "../networks/mod.ts";
+import type { GuardedWorkload } from "../round/mod.ts";
 
 /** The type of link of veth, macvlan and the like. A VPN's tunnel has a different one, and its packets pass the border. */
 const ARPHRD_ETHER = 1;

@@ -24,9 +24,8 @@ import {
 import type { BorderDirection } from "../../model/mod.ts";
 import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
 import { HAS_VERDICT, VERDICT_MARKS } from "../gateway/mod.ts";
-import { kindsSet } from "../rules/counts.ts";
-import { IS_FIRST } from "../rules/table.ts";
-import type { BorderPolicy } from "./desired.ts";
+import { IS_FIRST, kindsSet } from "../rules/mod.ts";
+import type { BorderPolicy } from "../round/mod.ts";
 import { type BorderLookups, CLEAR, ENDS, type Subject } from "./lookups.ts";
 
 /** The same in the gateway's namespace and in the host's. */

@@ -3,7 +3,7 @@ import { Connection, dumpLinks, getLink, type Link, parseXfrmStat } from "../../
 import type { CheckedEsp, CheckedPeer } from "../../model/mod.ts";
 import type { FrameChannel, Host, Namespace } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
-import { FAR_VXLAN, networkAlias, sandboxName, VXLAN } from "../names.ts";
+import { FAR_VXLAN, networkAlias, sandboxName, VXLAN } from "../round/mod.ts";
 import { Conversation, type DueFrame } from "./conversation.ts";
 import { PROBE_ETHER_TYPE } from "./frame.ts";
 import { type NetworkToCheck, PairCounters, type SaCounts } from "./pair_counters.ts";

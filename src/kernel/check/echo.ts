@@ -13,8 +13,8 @@
 import { type Bytes, concatBytes, formatMac, type MacText, parseMac } from "../../base/mod.ts";
 import { type NftTable, packetField } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import type { SandboxTable } from "../filters/sandbox_table.ts";
-import { FAR_VXLAN, FAR_VXLAN_INDEX, VXLAN, VXLAN_INDEX } from "../names.ts";
+import type { SandboxTable } from "../filters/mod.ts";
+import { FAR_VXLAN, FAR_VXLAN_INDEX, VXLAN, VXLAN_INDEX } from "../round/mod.ts";
 
 /** IEEE Std 802 local experimental EtherType 2. */
 export const ECHO_ETHER_TYPE = 0x88b6;

@@ -25,7 +25,7 @@ import {
   TO_VXLAN,
   vxlanPortSet,
 } from "../host_namespace/mod.ts";
-import type { Desired } from "../round/desired.ts";
+import type { Desired } from "../round/mod.ts";
 
 /** Docker connects a container to this bridge when none of its networks has a gateway. */
 export const DOCKER_WAY_OUT = "docker_gwbridge";

@@ -9,10 +9,9 @@ import {
   type Namespace,
   type RangeEnd,
 } from "../access/mod.ts";
-import { planArpTable } from "../host_interfaces/plan_arp.ts";
+import { planArpTable } from "./plan_arp.ts";
 import { guardTable } from "../ipsec/mod.ts";
-import type { Desired, DesiredNetwork } from "../round/desired.ts";
-import type { KernelPart } from "../round/kernel_part.ts";
+import type { Desired, DesiredNetwork, KernelPart } from "../round/mod.ts";
 import { portTable, type Sender } from "./port_security.ts";
 import { vxlanTable } from "./vxlan_filter.ts";
 

@@ -1,22 +1,9 @@
 import { messageOf, type Slicer } from "../../base/mod.ts";
-import type { Connection, NftTable, NftTableId, Request } from "../../lib/netlink/mod.ts";
+import type { Connection, NftTable, Request } from "../../lib/netlink/mod.ts";
 import { type Host, KeptTables, type Namespace } from "../access/mod.ts";
-import type { Desired, DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
-import type { KernelPart, Round } from "../round/kernel_part.ts";
+import type { Desired, DesiredEndpoint, DesiredNetwork, KernelPart, Round } from "../round/mod.ts";
 import type { GuardSupport } from "./guard_support.ts";
-
-/** A filter in the host's namespace, or in `agent_far`. */
-export interface HostFilter {
-  readonly table: NftTableId;
-  /** The namespace, for messages. Absent: `host`. */
-  readonly where?: string;
-  /** Names it in messages. */
-  readonly title: string;
-  /** Null when nothing needs it. It changes nothing. */
-  build(desired: Desired): NftTable | null;
-  /** Whether an endpoint must not be attached without the table. Pure. */
-  guards(endpoint: DesiredEndpoint, network: DesiredNetwork): boolean;
-}
+import type { HostFilter } from "./host_filter.ts";
 
 /** What a {@linkcode HostTable} works with. */
 export interface HostTableOptions {

@@ -7,7 +7,7 @@
  */
 import { ETH_P, IPPROTO, type NftRule, type NftTable, packetField } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import { FAR_VXLAN } from "../names.ts";
+import { FAR_VXLAN } from "../round/mod.ts";
 import type { SandboxTable } from "./sandbox_table.ts";
 
 const TABLE = { family: "bridge", name: "agent_pieces" } as const;

@@ -35,7 +35,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import type { DesiredEndpoint } from "../round/desired.ts";
+import type { DesiredEndpoint } from "../round/mod.ts";
 import { IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
 import { multicastChains } from "./port_multicast.ts";
 

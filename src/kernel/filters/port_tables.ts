@@ -1,6 +1,6 @@
 import { type Connection, deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
 import { type Host, type Namespace, WatchedTables } from "../access/mod.ts";
-import { RisingCount } from "../round/rising_count.ts";
+import { RisingCount } from "../round/mod.ts";
 import { countOverRate } from "./port_multicast.ts";
 import { countForeign, PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
 

@@ -27,7 +27,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { isSummaryRoute } from "../../protocol/mod.ts";
 import { HOOKS, isHostInterface, lanBridges, POD_BRIDGE } from "../access/mod.ts";
-import type { DesiredSubnets } from "../round/desired.ts";
+import type { DesiredSubnets } from "../round/mod.ts";
 import { dropRules } from "./prefix_drops.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
 

@@ -21,8 +21,8 @@ import { HOOKS } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
 import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import { IPPROTO_UDP } from "../ipsec/mod.ts";
-import type { Desired, DesiredNetwork } from "../round/desired.ts";
-import type { HostFilter } from "./host_table.ts";
+import type { Desired, DesiredNetwork } from "../round/mod.ts";
+import type { HostFilter } from "./host_filter.ts";
 import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
 /** Its family and name. */

@@ -64,7 +64,14 @@ import {
 import { afterPair, findLink, planPair } from "./pair.ts";
 import { planWorkloadRoutes } from "./plan_workload_routes.ts";
 import { GATEWAY_LINK_SETTINGS, GATEWAY_SETTINGS } from "./settings.ts";
-import { type GatewayStep, MAKE_GATEWAY, planHost, planRules, REMOVE_GATEWAY } from "./steps.ts";
+import {
+  type GatewayPlan,
+  type GatewayStep,
+  MAKE_GATEWAY,
+  planHost,
+  planRules,
+  REMOVE_GATEWAY,
+} from "./steps.ts";
 import { planTunnels, planUnprotected } from "./tunnel.ts";
 
 /** Ifindex of `lo` in every namespace. */
@@ -72,18 +79,6 @@ const LOOPBACK_INDEX = 1;
 
 /** `RTPROT_KERNEL`: the kernel has made the route with an address, and removes it with that. */
 const RTPROT_KERNEL = 2;
-
-/** The due changes. */
-export interface GatewayPlan {
-  /** Those that all workloads need. */
-  readonly common: readonly GatewayStep[];
-  /** Then those for each workload that has some. */
-  readonly workloads: ReadonlyMap<Id, readonly GatewayStep[]>;
-  /** Then those for each tunnel. One that fails does not hold back the others. */
-  readonly tunnels: readonly (readonly GatewayStep[])[];
-  /** The workloads that are not settled, each with the ifindex of its link in the gateway. */
-  readonly ports: ReadonlyMap<GatewayWorkload, number>;
-}
 
 /** Compares the gateway with what it should be. If all is right, there are no steps. */
 export function planGateway(desired: DesiredGateway, observed: ObservedGateway): GatewayPlan {

@@ -3,7 +3,7 @@ import { decodeNotifications, MAX_SINGLE_LINKS } from "../../lib/netlink/mod.ts"
 import type { GatewayWorkload } from "./desired.ts";
 import type { ObservedGateway, Settled, SettledWorkload } from "./observed.ts";
 import { LINK_INDEX, TUNNELS } from "./names.ts";
-import type { GatewayPlan } from "./plan.ts";
+import type { GatewayPlan } from "./steps.ts";
 import { hasOtherWayOut } from "./plan_workload_routes.ts";
 
 /** The links that any plan may make. */

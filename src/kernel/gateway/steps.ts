@@ -1,5 +1,5 @@
 /** The steps that only the gateway has. */
-import { present } from "../../base/mod.ts";
+import { type Id, present } from "../../base/mod.ts";
 import {
   createLink,
   deleteFlow,
@@ -11,7 +11,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { HOST, type Step, type StepContext, sysctl } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
-import type { DesiredGateway } from "./desired.ts";
+import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
 import type { Family } from "./families/family.ts";
 import { type EndedFlows, findStale, isEnded } from "./flows.ts";
 import { GATEWAY } from "./names.ts";
@@ -28,6 +28,18 @@ export interface GatewayContext extends StepContext {
 
 /** One change that is due. */
 export type GatewayStep = Step<GatewayContext>;
+
+/** The due changes. */
+export interface GatewayPlan {
+  /** Those that all workloads need. */
+  readonly common: readonly GatewayStep[];
+  /** Then those for each workload that has some. */
+  readonly workloads: ReadonlyMap<Id, readonly GatewayStep[]>;
+  /** Then those for each tunnel. One that fails does not hold back the others. */
+  readonly tunnels: readonly (readonly GatewayStep[])[];
+  /** The workloads that are not settled, each with the ifindex of its link in the gateway. */
+  readonly ports: ReadonlyMap<GatewayWorkload, number>;
+}
 
 /** Makes the gateway's namespace, marked as ours. */
 export const MAKE_GATEWAY: GatewayStep = {

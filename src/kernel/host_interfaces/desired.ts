@@ -1,7 +1,11 @@
 import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
 import { POD_BRIDGE } from "../access/mod.ts";
-import { reachedBy } from "../build_subnets.ts";
-import type { DesiredEndpoint, DesiredInterface, HostPods } from "../round/desired.ts";
+import {
+  type DesiredEndpoint,
+  type DesiredInterface,
+  type HostPods,
+  reachedBy,
+} from "../round/mod.ts";
 
 /** Whether packets pass through the host to or from this link. */
 export function forwards({ lans, pods }: DesiredInterface): boolean {

@@ -25,18 +25,27 @@ import {
   planPresentSettings,
   type Step,
 } from "../access/mod.ts";
-import { HostTable, type HostTableOptions } from "../filters/host_table.ts";
-import type { SubnetGuard } from "../filters/subnet_guard.ts";
+import {
+  ARP_TABLE,
+  HostTable,
+  type HostTableOptions,
+  planArpTable,
+  type SubnetGuard,
+} from "../filters/mod.ts";
 import { BRIDGE_NETFILTER, type HostNamespace } from "../host_namespace/mod.ts";
 import {
   formatRouteChanges,
   isEndpointRoute,
   planRouteChanges,
   routeRequests,
-} from "../networks/endpoint_routes.ts";
-import type { Desired, DesiredEndpoint, DesiredInterface } from "../round/desired.ts";
-import type { KernelPart, Round } from "../round/kernel_part.ts";
-import { ARP_TABLE, planArpTable } from "./plan_arp.ts";
+} from "../networks/mod.ts";
+import type {
+  Desired,
+  DesiredEndpoint,
+  DesiredInterface,
+  KernelPart,
+  Round,
+} from "../round/mod.ts";
 import { planIpv6Share } from "./plan_ipv6_share.ts";
 import { planLinkSettings } from "./plan_settings.ts";
 import { planShare } from "./plan_share.ts";
@@ -65,7 +74,7 @@ export class HostInterfacePart implements KernelPart {
   };
   /** The part after that table. If the kernel has refused it, the other interfaces go, too. */
   readonly afterTable: KernelPart = { apply: (round) => this.#deleteUnguarded(round) };
-  /** The part that keeps the table of `plan_arp.ts`. */
+  /** The part that keeps the table of `filters/plan_arp.ts`. */
   readonly arpTable: HostTable;
   readonly #options: HostInterfaceOptions;
   readonly #kept: KeptNamespace;

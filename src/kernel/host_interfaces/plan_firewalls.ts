@@ -1,6 +1,6 @@
 import { Cidr } from "../../base/mod.ts";
-import { mergePrefixes } from "../filters/prefixes.ts";
-import type { DesiredInterface } from "../round/desired.ts";
+import { mergePrefixes } from "../filters/mod.ts";
+import type { DesiredInterface } from "../round/mod.ts";
 import { guardedNames } from "./desired.ts";
 
 /** Maximum number of prefixes in a command. A fault has 1,024 characters. */

@@ -3,8 +3,7 @@ import { Cidr, IpAddress } from "../../base/mod.ts";
 import { conntrackState, type NftChain, type NftRule, packetField } from "../../lib/netlink/mod.ts";
 import { DNS_PORT } from "../../protocol/mod.ts";
 import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
-import type { OwnRoute } from "../filters/subnet_guard.ts";
-import { ICMP_ERRORS } from "../filters/port_security.ts";
+import { ICMP_ERRORS, type OwnRoute } from "../filters/mod.ts";
 import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
 import {
   from,
@@ -15,7 +14,7 @@ import {
   to,
   TO_VXLAN,
 } from "../host_namespace/mod.ts";
-import type { DesiredInterface, HostPods } from "../round/desired.ts";
+import type { DesiredInterface, HostPods } from "../round/mod.ts";
 import { forwards } from "./desired.ts";
 import { type LanWay, planLanWays } from "./plan_ways.ts";
 

@@ -7,11 +7,10 @@
  */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import { IPPROTO, type NftRule, packetField, prefixSet } from "../../lib/netlink/mod.ts";
-import { ICMPV6 } from "../filters/port_ipv6.ts";
-import { subtractPrefixes } from "../filters/prefixes.ts";
+import { ICMPV6, subtractPrefixes } from "../filters/mod.ts";
 import { from, type HostShare, REFUSE, to, vxlanPortSet } from "../host_namespace/mod.ts";
 import { POD_BRIDGE } from "../access/mod.ts";
-import type { DesiredInterface } from "../round/desired.ts";
+import type { DesiredInterface } from "../round/mod.ts";
 import { chainOf, FENCED, fenceRules, fromLink } from "./plan_share.ts";
 
 const NEIGHBOUR_DISCOVERY: NftRule = [

@@ -1,18 +1,8 @@
 /** Settings of the host for its links. Pure. */
-import { ipv6SwitchOf, type Setting } from "../access/mod.ts";
+import { ipv6SwitchOf, quietSettings, type Setting } from "../access/mod.ts";
 import { BRIDGE_NETFILTER, forwardingOf } from "../host_namespace/mod.ts";
-import type { DesiredInterface } from "../round/desired.ts";
+import type { DesiredInterface } from "../round/mod.ts";
 import { forwards } from "./desired.ts";
-
-/** What a link has before it goes up. */
-export function quietSettings(name: string): readonly Setting[] {
-  return [
-    [ipv6SwitchOf(name), "1"],
-    // ARP on the link names and answers only the link's own address.
-    [`net/ipv4/conf/${name}/arp_ignore`, "1"],
-    [`net/ipv4/conf/${name}/arp_announce`, "2"],
-  ];
-}
 
 /** All that these links need, except forwarding at other interfaces. */
 export function planLinkSettings(link: DesiredInterface): readonly Setting[] {

@@ -11,10 +11,7 @@ import {
   prefixSet,
 } from "../../lib/netlink/mod.ts";
 import { HOOKS, POD_BRIDGE } from "../access/mod.ts";
-import { ICMPV6 } from "../filters/port_ipv6.ts";
-import { ICMP_ERRORS } from "../filters/port_security.ts";
-import { dropRules } from "../filters/prefix_drops.ts";
-import type { SubnetGuard } from "../filters/subnet_guard.ts";
+import { dropRules, ICMP_ERRORS, ICMPV6, type SubnetGuard } from "../filters/mod.ts";
 import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
 import {
   type CountedConnections,
@@ -25,7 +22,7 @@ import {
   TO_VXLAN,
   vxlanPortSet,
 } from "../host_namespace/mod.ts";
-import type { DesiredInterface, HostPods } from "../round/desired.ts";
+import type { DesiredInterface, HostPods } from "../round/mod.ts";
 import { forwards, guardedNames } from "./desired.ts";
 import { firewalldRemedy } from "./plan_firewalls.ts";
 import { planForwarding, toLinkLocal } from "./plan_forwarding.ts";

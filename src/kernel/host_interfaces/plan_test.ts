@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { Cidr } from "../../base/mod.ts";
-import type { SubnetGuard } from "../filters/subnet_guard.ts";
+import type { SubnetGuard } from "../filters/mod.ts";
 import { planTable } from "../host_namespace/mod.ts";
-import type { DesiredInterface } from "../round/desired.ts";
+import type { DesiredInterface } from "../round/mod.ts";
 import { planLinkSettings } from "./plan_settings.ts";
 import { planShare } from "./plan_share.ts";
 import { planFence, planLanWays, planLinkRoutes } from "./plan_ways.ts";

@@ -1,10 +1,9 @@
 /** How the host's links fit among the host's own routes. Pure. */
 import { addressBits, Cidr, IpAddress } from "../../base/mod.ts";
 import { type NewRoute, type NftRule, packetField, type Route } from "../../lib/netlink/mod.ts";
-import { prefixFinder, subtractPrefixes } from "../filters/prefixes.ts";
-import type { OwnRoute, SubnetGuard } from "../filters/subnet_guard.ts";
+import { type OwnRoute, prefixFinder, type SubnetGuard, subtractPrefixes } from "../filters/mod.ts";
 import { from, to } from "../host_namespace/mod.ts";
-import type { DesiredInterface, DesiredRoute } from "../round/desired.ts";
+import type { DesiredInterface, DesiredRoute } from "../round/mod.ts";
 import { guardedNames } from "./desired.ts";
 
 /** A part of a LAN, and the interface that leads there. */

@@ -1,14 +1,7 @@
-import {
-  addressBits,
-  Cidr,
-  type Id,
-  IpAddress,
-  type IpFamily,
-  unreachable,
-} from "../../base/mod.ts";
+import { addressBits, Cidr, IpAddress, type IpFamily, unreachable } from "../../base/mod.ts";
 import { slotReqid } from "../../lib/esp/mod.ts";
 import { formatSpi, type Selector } from "../../lib/netlink/mod.ts";
-import type { DesiredSa } from "./slots/desired_sa.ts";
+import type { DesiredSa, SaPlace } from "./slots/desired_sa.ts";
 
 /** UDP, among the IP protocols. */
 export const IPPROTO_UDP = 17;
@@ -41,22 +34,6 @@ export interface StrayPolicy {
   readonly direction: "in" | "out" | "fwd";
   /** The kernel's number for it. */
   readonly index: number;
-}
-
-/** Where an SA is. */
-export interface SaPlace {
-  readonly source: IpAddress;
-  readonly destination: IpAddress;
-  readonly spi: number;
-}
-
-/** An SA to make, without its key: that is derived only when the SA is made. */
-export interface SaToMake extends SaPlace {
-  readonly slot: number;
-  readonly port: number;
-  readonly epoch: number;
-  readonly peer: Id;
-  readonly direction: "in" | "out";
 }
 
 /** One change of the host's IPsec state, or of the second guard beside it. */

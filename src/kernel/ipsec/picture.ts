@@ -1,7 +1,8 @@
 import { addressBits, type Cidr, type IpAddress } from "../../base/mod.ts";
 import { decodeSpi, slotOfReqid, SLOTS } from "../../lib/esp/mod.ts";
 import { IPPROTO_ESP, type Policy, type PolicyDirection, type Sa } from "../../lib/netlink/mod.ts";
-import { type Block, IPPROTO_UDP, type PeerPolicy, type SaPlace } from "./operation.ts";
+import { type Block, IPPROTO_UDP, type PeerPolicy } from "./operation.ts";
+import type { SaPlace } from "./slots/desired_sa.ts";
 
 /** An address as a map key, equal for equal addresses. It is quicker to compute than the text. */
 export type AddressKey = number | bigint;

@@ -1,7 +1,7 @@
 import { decideSa, encodeSpi, type Journal, outboundEpoch } from "../../lib/esp/mod.ts";
-import type { IpsecOperation, PeerPolicy, SaPlace } from "./operation.ts";
+import type { IpsecOperation, PeerPolicy } from "./operation.ts";
+import type { DesiredSa, SaPlace } from "./slots/desired_sa.ts";
 import { addressKey, type IpsecPicture, peerKey, saKey } from "./picture.ts";
-import type { DesiredSa } from "./slots/desired_sa.ts";
 import type { DesiredSlot } from "./slots/desired_slots.ts";
 import type { SlotPeer } from "./slots/slot_peer.ts";
 

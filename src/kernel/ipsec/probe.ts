@@ -26,7 +26,8 @@ import {
   trialUnderlayRequests,
   trialVxlanRequests,
 } from "../access/mod.ts";
-import { blocksOf, type SaToMake } from "./operation.ts";
+import { blocksOf } from "./operation.ts";
+import type { SaToMake } from "./slots/desired_sa.ts";
 import { saRequest, xfrmRequest } from "./requests.ts";
 
 const SLOT = 0;

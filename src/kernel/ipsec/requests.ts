@@ -9,13 +9,8 @@ import {
   type Request,
   updateLarvalSa,
 } from "../../lib/netlink/mod.ts";
-import {
-  blockSelector,
-  type IpsecOperation,
-  pairSelector,
-  type PeerPolicy,
-  type SaToMake,
-} from "./operation.ts";
+import { blockSelector, type IpsecOperation, pairSelector, type PeerPolicy } from "./operation.ts";
+import type { SaToMake } from "./slots/desired_sa.ts";
 import {
   BLOCK_PRIORITY,
   blockIndex,

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../base/mod.ts";
 import type { DesiredIpsec } from "./desired.ts";
-import type { IpsecOperation, SaPlace } from "./operation.ts";
+import type { IpsecOperation } from "./operation.ts";
+import type { SaPlace } from "./slots/desired_sa.ts";
 import {
   bootKeyOf,
   type DeviceChange,

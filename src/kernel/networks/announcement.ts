@@ -1,6 +1,6 @@
 import { type Bytes, IpAddress, type MacText, parseMac } from "../../base/mod.ts";
 import { ETH_P, IPPROTO } from "../../lib/netlink/mod.ts";
-import { ICMPV6 } from "../filters/port_ipv6.ts";
+import { ICMPV6 } from "../filters/mod.ts";
 
 /** An IP address on a network, with the MAC address of its endpoint. */
 export interface Announced {

@@ -13,11 +13,10 @@ import {
   setLink,
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
-import type { Host, Namespace } from "../access/mod.ts";
+import { type Host, type Namespace, quietSettings } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
-import { type GuardSupport, supportedSender } from "../filters/guard_support.ts";
-import { quietSettings } from "../host_interfaces/plan_settings.ts";
-import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
+import { type GuardSupport, supportedSender } from "../filters/mod.ts";
+import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
 import { routeRequests } from "./endpoint_routes.ts";
 import { enableIpv6, ipv6AddressRequests, staleLinkLocalRequests } from "./ipv6.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";

@@ -22,7 +22,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { ProjectedNetwork } from "../../model/mod.ts";
 import { IPV4_GROUPS } from "../../protocol/mod.ts";
-import type { DesiredRoute } from "../round/desired.ts";
+import type { DesiredRoute } from "../round/mod.ts";
 
 /** Above the metrics that people and network managers choose, and below that of a host's `unreachable` routes. */
 export const ROUTE_METRIC = 0x41474f;

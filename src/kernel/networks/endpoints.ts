@@ -1,8 +1,7 @@
 import { type Id, isSameJson } from "../../base/mod.ts";
 import type { Connection, Link } from "../../lib/netlink/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
-import { portName } from "../names.ts";
-import type { DesiredEndpoint } from "../round/desired.ts";
+import { type DesiredEndpoint, portName } from "../round/mod.ts";
 import { type ApplyContext, applyOperations } from "./apply.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import { EMPTY_SANDBOX, linkNamed, type Sandbox, type TargetState } from "./model.ts";

@@ -11,7 +11,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
 import { hasIpv6, type Host, IPV6_LINK, ipv6Setting, type Namespace } from "../access/mod.ts";
-import type { DesiredEndpoint } from "../round/desired.ts";
+import type { DesiredEndpoint } from "../round/mod.ts";
 
 /** Switches IPv6 on for one link, such that the kernel gives it no address and no route by itself. */
 export function enableIpv6(host: Host, namespace: Namespace, link: string): void {

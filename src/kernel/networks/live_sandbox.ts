@@ -24,8 +24,8 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { FrameSender, Host, Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
-import { PortTables } from "../filters/port_tables.ts";
-import { BRIDGE, FAR_VXLAN, maybePortName, VXLAN } from "../names.ts";
+import { PortTables } from "../filters/mod.ts";
+import { BRIDGE, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
 import { type Announced, encodeAnnouncement } from "./announcement.ts";
 import { isEndpointRoute } from "./endpoint_routes.ts";
 import { EntryTables } from "./entry_tables.ts";

@@ -1,8 +1,8 @@
 import type { Id, MacText } from "../../base/mod.ts";
 import type { FdbEntry, InterfaceAddress, Link, Route } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
-import type { Sender } from "../filters/port_security.ts";
-import { BRIDGE, FAR_VXLAN, networkOfAlias, VXLAN, VXLAN_INDEX } from "../names.ts";
+import type { Sender } from "../filters/mod.ts";
+import { BRIDGE, FAR_VXLAN, networkOfAlias, VXLAN, VXLAN_INDEX } from "../round/mod.ts";
 
 /** The parts of a sandbox that matter to us. */
 export interface Sandbox {

@@ -1,8 +1,8 @@
 import { type Id, type MacText, unreachable } from "../../base/mod.ts";
 import type { SourcePorts } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
-import { formatSender, PORT_TABLES, type Sender } from "../filters/port_security.ts";
-import type { DesiredRoute, NameServerAddress } from "../round/desired.ts";
+import { formatSender, PORT_TABLES, type Sender } from "../filters/mod.ts";
+import type { DesiredRoute, NameServerAddress } from "../round/mod.ts";
 import { formatRouteChanges, type RouteChanges } from "./endpoint_routes.ts";
 import { ipv6SwitchOf } from "../access/mod.ts";
 

@@ -9,10 +9,11 @@ import {
   onlyFrom,
   sourcePortSettings,
 } from "../access/mod.ts";
-import { type GuardSupport, supportedSender } from "../filters/guard_support.ts";
-import { isSameSender, senderOf } from "../filters/port_security.ts";
+import { type GuardSupport, isSameSender, senderOf, supportedSender } from "../filters/mod.ts";
 import {
   BRIDGE,
+  type DesiredEndpoint,
+  type DesiredNetwork,
   endpointOfAlias,
   FAR_VXLAN,
   FAR_VXLAN_INDEX,
@@ -21,8 +22,7 @@ import {
   portName,
   VXLAN,
   VXLAN_INDEX,
-} from "../names.ts";
-import type { DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
+} from "../round/mod.ts";
 import {
   EMPTY_SANDBOX,
   freeIndex,

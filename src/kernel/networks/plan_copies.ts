@@ -12,9 +12,14 @@
  * back to the port that it came from, and the two VXLAN devices are isolated from each other.
  */
 import type { MacText } from "../../base/mod.ts";
-import type { RemoteEndpoint } from "../round/desired.ts";
+import type { RemoteEndpoint } from "../round/mod.ts";
 import type { Device, Operation } from "./operation.ts";
-import type { EntryPlan } from "./plan_entries.ts";
+
+/** Changes of forwarding entries and neighbours. */
+export interface EntryPlan {
+  readonly removals: readonly Operation[];
+  readonly additions: readonly Operation[];
+}
 
 /** In a VXLAN device, it matches every address without an entry. */
 export const ANY_MAC: MacText = "00:00:00:00:00:00";

@@ -1,7 +1,6 @@
 import type { Link } from "../../lib/netlink/mod.ts";
-import { senderOf } from "../filters/port_security.ts";
-import { endpointAlias, endpointOfAlias, portName } from "../names.ts";
-import type { DesiredEndpoint } from "../round/desired.ts";
+import { senderOf } from "../filters/mod.ts";
+import { type DesiredEndpoint, endpointAlias, endpointOfAlias, portName } from "../round/mod.ts";
 import { planRouteChanges } from "./endpoint_routes.ts";
 import { formerIpv6Addresses, ipv6AddressesOf } from "./ipv6.ts";
 import {

@@ -1,20 +1,19 @@
 import type { MacText } from "../../base/mod.ts";
-import { endpointOfAlias, networkAlias } from "../names.ts";
-import type { DesiredEndpoint, DesiredNetwork, RemoteEndpoint } from "../round/desired.ts";
-import { virtualNeighboursOf } from "../services/desired.ts";
+import {
+  type DesiredEndpoint,
+  type DesiredNetwork,
+  endpointOfAlias,
+  networkAlias,
+  type RemoteEndpoint,
+  virtualNeighboursOf,
+} from "../round/mod.ts";
 import { ipv6AddressesOf } from "./ipv6.ts";
 import { isOurs, type Sandbox, type VxlanEntry } from "./model.ts";
 import type { Device, Operation } from "./operation.ts";
-import { planCopies } from "./plan_copies.ts";
+import { type EntryPlan, planCopies } from "./plan_copies.ts";
 
 /** The endpoints of this host on one network, by the names of their ports. */
 export type EndpointsByPort = ReadonlyMap<string, DesiredEndpoint>;
-
-/** Changes of forwarding entries and neighbours. */
-export interface EntryPlan {
-  readonly removals: readonly Operation[];
-  readonly additions: readonly Operation[];
-}
 
 /** One of a network's VXLAN devices, with the entries that it should have and those that it has. */
 interface Side {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import type { DesiredNetwork, RemoteEndpoint } from "../round/desired.ts";
+import type { DesiredNetwork, RemoteEndpoint } from "../round/mod.ts";
 import { EMPTY_SANDBOX, type Sandbox } from "./model.ts";
 import { planEntries } from "./plan_entries.ts";
 

@@ -1,14 +1,20 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeBase32, IpAddress } from "../../base/mod.ts";
-import { BRIDGE, VXLAN, VXLAN_INDEX } from "../names.ts";
-import type { DesiredEndpoint, DesiredNetwork, RemoteEndpoint } from "../round/desired.ts";
+import {
+  BRIDGE,
+  type DesiredEndpoint,
+  type DesiredNetwork,
+  type RemoteEndpoint,
+  VXLAN,
+  VXLAN_INDEX,
+} from "../round/mod.ts";
 import {
   type MutableSandbox,
   type MutableWorkload,
   PORT,
   SimulatedKernel,
-} from "../testing/kernel.ts";
+} from "./testing/kernel.ts";
 import { linkNamed } from "./model.ts";
 import { type Device, formatOperation, type Operation } from "./operation.ts";
 import { planSandbox, type SandboxPlan } from "./plan.ts";

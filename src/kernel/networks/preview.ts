@@ -1,5 +1,5 @@
-import type { GuardSupport } from "../filters/guard_support.ts";
-import type { DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
+import type { GuardSupport } from "../filters/mod.ts";
+import type { DesiredEndpoint, DesiredNetwork } from "../round/mod.ts";
 import type { Endpoints } from "./endpoints.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import { formatOperation } from "./operation.ts";

@@ -14,7 +14,7 @@ import {
   setLink,
 } from "../../lib/netlink/mod.ts";
 import { ANY_SOURCE_PORT, encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
-import { endpointAlias } from "../names.ts";
+import { endpointAlias } from "../round/mod.ts";
 import type { AttachOperation, DeviceChanges, Operation, PortOptions } from "./operation.ts";
 
 /** An operation that needs only requests on the sandbox's own connection. */

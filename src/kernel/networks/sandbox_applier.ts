@@ -1,9 +1,8 @@
 import type { Id, Slicer } from "../../base/mod.ts";
 import { setLink } from "../../lib/netlink/mod.ts";
 import type { Host } from "../access/mod.ts";
-import type { GuardSupport } from "../filters/guard_support.ts";
-import { FAR_VXLAN, networkAlias, VXLAN } from "../names.ts";
-import type { DesiredNetwork } from "../round/desired.ts";
+import type { GuardSupport } from "../filters/mod.ts";
+import { type DesiredNetwork, FAR_VXLAN, networkAlias, VXLAN } from "../round/mod.ts";
 import { type ApplyContext, applyOperations } from "./apply.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import { linkNamed } from "./model.ts";

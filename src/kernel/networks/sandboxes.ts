@@ -2,7 +2,7 @@ import type { Id, Slicer } from "../../base/mod.ts";
 import { Connection } from "../../lib/netlink/mod.ts";
 import { createOwned, deleteOwnLinks, hasName, type Host, type Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
-import { maybeSandboxName, networkAlias } from "../names.ts";
+import { maybeSandboxName, networkAlias } from "../round/mod.ts";
 import { LiveSandbox } from "./live_sandbox.ts";
 import { networkOf } from "./model.ts";
 import { encryptedPort, isElsewhere } from "./plan.ts";

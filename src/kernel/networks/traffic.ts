@@ -2,7 +2,7 @@ import { present } from "../../base/mod.ts";
 import { Connection, findLinkAt, type Link } from "../../lib/netlink/mod.ts";
 import type { ReportedTraffic } from "../../model/mod.ts";
 import type { Host } from "../access/mod.ts";
-import { FAR_VXLAN, sandboxName, VXLAN } from "../names.ts";
+import { FAR_VXLAN, sandboxName, VXLAN } from "../round/mod.ts";
 
 /** What a network has carried between this host and the others. */
 export type NetworkTraffic = Pick<

@@ -8,10 +8,10 @@ import type {
   ProjectedRules,
   WorkloadTarget,
 } from "../../model/mod.ts";
-import type { DesiredBorder } from "../border/desired.ts";
+import type { DesiredBorder } from "./desired_border.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
-import type { DesiredBalancer } from "../services/desired.ts";
+import type { DesiredBalancer } from "./desired_balancer.ts";
 
 /** An endpoint on another host. */
 export interface RemoteEndpoint {

@@ -1,5 +1,5 @@
 import type { KnownFault } from "../../model/mod.ts";
-import { bySandbox, type Wanted } from "../networks/wanted.ts";
+import { bySandbox, type Wanted } from "./wanted.ts";
 import type { Desired } from "./desired.ts";
 import type { Problems } from "./problems.ts";
 import type { ReconcileResult } from "./result.ts";

@@ -12,7 +12,7 @@ import {
   type NftType,
 } from "../../lib/netlink/mod.ts";
 import type { ProjectedEndpoint, RefusedConnections, RuleCounts } from "../../model/mod.ts";
-import type { DesiredRules } from "../round/desired.ts";
+import type { DesiredRules } from "../round/mod.ts";
 import { addressesOf, namesOf } from "./groups.ts";
 
 /** Maximum number of kinds of refused connections that the kernel keeps, for each family. */

@@ -2,7 +2,7 @@ import { isSameJson, messageOf, shortageOf, type Slicer } from "../../base/mod.t
 import { Connection, type NftTable } from "../../lib/netlink/mod.ts";
 import type { RuleCounts } from "../../model/mod.ts";
 import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
-import type { DesiredRules } from "../round/desired.ts";
+import type { DesiredRules } from "../round/mod.ts";
 import {
   countRefused,
   forgetKinds,

@@ -15,7 +15,7 @@ import {
   type NftStatement,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import type { DesiredRules } from "../round/desired.ts";
+import type { DesiredRules } from "../round/mod.ts";
 import { type AddressElement, AddressGroups, type Layer } from "./groups.ts";
 import { Memo } from "./memo.ts";
 import { Numbers } from "./numbers.ts";

@@ -8,12 +8,16 @@ import { type Id, isSameJson, messageOf, type Slicer } from "../../base/mod.ts";
 import { hasNftTable, type Link, setLink } from "../../lib/netlink/mod.ts";
 import type { KnownFault, RuleCounts } from "../../model/mod.ts";
 import type { Host } from "../access/mod.ts";
-import type { GuardSupport } from "../filters/guard_support.ts";
-import { maybePortName, portName } from "../names.ts";
-import type { LiveSandbox } from "../networks/live_sandbox.ts";
-import type { Sandboxes } from "../networks/sandboxes.ts";
-import type { DesiredNetwork, DesiredRules } from "../round/desired.ts";
-import type { KernelPart, Round } from "../round/kernel_part.ts";
+import type { GuardSupport } from "../filters/mod.ts";
+import {
+  type DesiredNetwork,
+  type DesiredRules,
+  type KernelPart,
+  maybePortName,
+  portName,
+  type Round,
+} from "../round/mod.ts";
+import type { LiveSandbox, Sandboxes } from "../networks/mod.ts";
 import { FAMILIES, type TableForm } from "./forms.ts";
 import { LiveRules } from "./live_rules.ts";
 import { RULES_TABLE } from "./table.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedRule } from "../../model/mod.ts";
-import type { DesiredRules } from "../round/desired.ts";
+import type { DesiredRules } from "../round/mod.ts";
 import { Holders, surplusOf } from "./counts.ts";
 import { planLookups } from "./lookups.ts";
 import { Numbers } from "./numbers.ts";

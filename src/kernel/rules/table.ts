@@ -30,8 +30,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import { CLIENT_PORTS } from "../../protocol/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import type { DesiredRules } from "../round/desired.ts";
-import { AT_FRONT } from "../services/names.ts";
+import { AT_FRONT, type DesiredRules } from "../round/mod.ts";
 import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
 import { type Direction, type ElementMemos, planLookups } from "./lookups.ts";
 

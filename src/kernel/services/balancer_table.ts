@@ -26,13 +26,13 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import { GATEWAY_LINK_INDEX, HOOKS } from "../access/mod.ts";
-import {
-  type BackendShares,
-  type BalancedService,
-  type BalancerFamily,
-  type DesiredBalancer,
-  MAX_ATTEMPTS,
-} from "./desired.ts";
+import type {
+  BackendShares,
+  BalancedService,
+  BalancerFamily,
+  DesiredBalancer,
+} from "../round/mod.ts";
+import { MAX_ATTEMPTS } from "./desired.ts";
 import { BACK, FRONT, SERVICES_TABLE, TO_BACK } from "./names.ts";
 import { setOf } from "./steering_table.ts";
 

@@ -1,7 +1,7 @@
 /** Which of a balancer's connections conntrack has to forget. Pure. */
 import type { Flow } from "../../lib/netlink/mod.ts";
 import type { ServicePort } from "../../model/mod.ts";
-import type { BalancerFamily } from "./desired.ts";
+import type { BalancerFamily } from "../round/mod.ts";
 
 /** For each virtual IP, the addresses that may go on answering. */
 export type Answerers = ReadonlyMap<string, ReadonlySet<string>>;

@@ -1,6 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type { GatewayWorkload, WorkloadPort } from "../gateway/mod.ts";
-import type { DesiredBalancer } from "./desired.ts";
+import type { DesiredBalancer } from "../round/mod.ts";
 import { BALANCER_PREFIX } from "./names.ts";
 
 /** A network of this host. */

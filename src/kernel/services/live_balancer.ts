@@ -27,9 +27,9 @@ import {
   type Step,
   type StepLog,
 } from "../access/mod.ts";
-import type { LiveSandbox } from "../networks/live_sandbox.ts";
+import type { LiveSandbox } from "../networks/mod.ts";
 import { type BalancerSupport, balancerTable } from "./balancer_table.ts";
-import { type DesiredBalancer, familiesOf } from "./desired.ts";
+import { type DesiredBalancer, familiesOf } from "../round/mod.ts";
 import { type Answerers, answerersOf, isStale, mayHaveStale } from "./flows.ts";
 import { SERVICES_TABLE } from "./names.ts";
 import { BALANCER_SETTINGS, type ObservedBalancer, planLinks, planRouting } from "./plan.ts";

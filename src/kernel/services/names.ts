@@ -1,4 +1,4 @@
-import { FAR_VXLAN_INDEX } from "../names.ts";
+import { FAR_VXLAN_INDEX } from "../round/mod.ts";
 
 /** Begins the name of each balancer's namespace. The network's name follows. */
 export const BALANCER_PREFIX = "agent_lb_";
@@ -17,6 +17,3 @@ export const SERVICES_TABLE = "agent_services";
 
 /** In the balancer: the mark of packets that leave by {@linkcode BACK}, and the number of their routing table. */
 export const TO_BACK = 1;
-
-/** In the sandbox: the mark of frames that pass {@linkcode FRONT}. Rules judge the same packets at the other link. */
-export const AT_FRONT = 0x41474e46;

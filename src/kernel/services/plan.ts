@@ -31,10 +31,9 @@ import {
   type Setting,
   type Step,
 } from "../access/mod.ts";
-import { BRIDGE } from "../names.ts";
-import { linkNamed, type Sandbox } from "../networks/model.ts";
-import { TCP_TRACKING } from "../rules/forms.ts";
-import { type BalancerFamily, type DesiredBalancer, familiesOf } from "./desired.ts";
+import { type BalancerFamily, BRIDGE, type DesiredBalancer, familiesOf } from "../round/mod.ts";
+import { linkNamed, type Sandbox } from "../networks/mod.ts";
+import { TCP_TRACKING } from "../rules/mod.ts";
 import { BACK, FRONT, TO_BACK } from "./names.ts";
 
 /** What the kernel has in a balancer's namespace. */

@@ -15,13 +15,16 @@ import { type Id, messageOf, type Slicer } from "../../base/mod.ts";
 import { Connection, deleteLink, deleteNftTable, hasNftTable } from "../../lib/netlink/mod.ts";
 import type { KnownFault, ReplicaUse } from "../../model/mod.ts";
 import { createOwned, findTableLack, type Host, type Namespace, readMark } from "../access/mod.ts";
-import type { NameService } from "../name_part.ts";
-import type { LiveSandbox } from "../networks/live_sandbox.ts";
-import type { Sandboxes } from "../networks/sandboxes.ts";
-import { SANDBOX_PREFIX, sandboxName } from "../names.ts";
-import type { KernelPart, Round } from "../round/kernel_part.ts";
+import type { LiveSandbox, Sandboxes } from "../networks/mod.ts";
+import {
+  type DesiredBalancer,
+  familiesOf,
+  type KernelPart,
+  type Round,
+  SANDBOX_PREFIX,
+  sandboxName,
+} from "../round/mod.ts";
 import { type BalancerSupport, balancerTable } from "./balancer_table.ts";
-import { type DesiredBalancer, familiesOf } from "./desired.ts";
 import { LiveBalancer } from "./live_balancer.ts";
 import { BACK, BALANCER_MARK, BALANCER_PREFIX, FRONT } from "./names.ts";
 import { STEERING_TABLE, steeringTable } from "./steering_table.ts";
@@ -31,7 +34,7 @@ export interface ServicesPartOptions {
   readonly host: Host;
   readonly sandboxes: Sandboxes;
   readonly slicer: Slicer;
-  readonly names: Pick<NameService, "useVirtualIps"> | null;
+  readonly names: { useVirtualIps?(isPossible: boolean): void } | null;
   /** Has the next round look at a sandbox, and begins that round. */
   readonly onNews: (name: string) => void;
 }

@@ -19,9 +19,15 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import { FAR_VXLAN_INDEX, VXLAN_INDEX } from "../names.ts";
-import { type BalancerFamily, type DesiredBalancer, familiesOf } from "./desired.ts";
-import { AT_FRONT, BACK, FRONT, SERVICES_TABLE } from "./names.ts";
+import {
+  AT_FRONT,
+  type BalancerFamily,
+  type DesiredBalancer,
+  familiesOf,
+  FAR_VXLAN_INDEX,
+  VXLAN_INDEX,
+} from "../round/mod.ts";
+import { BACK, FRONT, SERVICES_TABLE } from "./names.ts";
 
 /** Identifies the table. */
 export const STEERING_TABLE = { family: "bridge", name: SERVICES_TABLE } as const;

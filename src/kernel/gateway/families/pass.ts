@@ -3,9 +3,14 @@ import { applySteps, formatStep, type Host } from "../../access/mod.ts";
 import { askerOf, type DesiredGateway, isNeeded } from "../desired.ts";
 import { look, type LookOptions } from "../look.ts";
 import type { ObservedGateway } from "../observed.ts";
-import { type GatewayPlan, planGateway, planRemoval } from "../plan.ts";
+import {
+  endStaleFlows,
+  type GatewayContext,
+  type GatewayPlan,
+  type GatewayStep,
+} from "../steps.ts";
+import { planGateway, planRemoval } from "../plan.ts";
 import { SettledWorkloads } from "../settled_workloads.ts";
-import { endStaleFlows, type GatewayContext, type GatewayStep } from "../steps.ts";
 import { planIpv6Removal } from "./plan_ipv6.ts";
 
 /** Why something of the gateway is not as it should be. */

@@ -18,8 +18,7 @@ import {
 import { usableLinks } from "../../host_namespace/mod.ts";
 import { GATEWAY, inWorkload, LINK_INDEX, WORKLOAD_LINK } from "../names.ts";
 import type { ObservedGateway } from "../observed.ts";
-import type { GatewayPlan } from "../plan.ts";
-import { planHost, planRules } from "../steps.ts";
+import { type GatewayPlan, planHost, planRules } from "../steps.ts";
 import { planTunnels } from "../tunnel.ts";
 import { alone, IPV6, SOLICITING } from "./family.ts";
 

@@ -6,7 +6,22 @@ import {
   type KeyContext,
   type KeySide,
 } from "../../../lib/esp/mod.ts";
-import type { SaToMake } from "../operation.ts";
+
+/** Where an SA is. */
+export interface SaPlace {
+  readonly source: IpAddress;
+  readonly destination: IpAddress;
+  readonly spi: number;
+}
+
+/** An SA to make, without its key: that is derived only when the SA is made. */
+export interface SaToMake extends SaPlace {
+  readonly slot: number;
+  readonly port: number;
+  readonly epoch: number;
+  readonly peer: Id;
+  readonly direction: "in" | "out";
+}
 
 /** The inputs of an SA's key except its epoch and the secrets, as `contextOf` takes them. */
 export interface KeyParts {

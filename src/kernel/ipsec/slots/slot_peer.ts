@@ -1,9 +1,8 @@
 import { type Bytes, decodeBase64url, type Id, IpAddress } from "../../../base/mod.ts";
 import { encodeParty, encodeSpi } from "../../../lib/esp/mod.ts";
 import type { DesiredHost, DesiredPeer } from "../desired.ts";
-import type { SaToMake } from "../operation.ts";
+import { DesiredSa, type SaToMake } from "./desired_sa.ts";
 import type { AddressKey } from "../picture.ts";
-import { DesiredSa } from "./desired_sa.ts";
 
 /** This host, as SAs name it. */
 export interface Self {

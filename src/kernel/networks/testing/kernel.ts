@@ -1,14 +1,14 @@
-import { assert, type Id, IpAddress } from "../../base/mod.ts";
-import type { BridgePort, InterfaceAddress, Link, VxlanInfo } from "../../lib/netlink/mod.ts";
-import { LINK } from "../../lib/netlink/testing/link.ts";
-import type { WorkloadTarget } from "../../model/mod.ts";
-import { ANY_SOURCE_PORT, ipv6SwitchOf, LINK_GROUP } from "../access/mod.ts";
-import type { Sender } from "../filters/port_security.ts";
-import { endpointAlias, FAR_VXLAN, networkAlias } from "../names.ts";
-import { ipv6AddressesOf } from "../networks/ipv6.ts";
-import type { BridgeEntry, Sandbox, TargetState, VxlanEntry } from "../networks/model.ts";
-import type { Device, DeviceChanges, Operation } from "../networks/operation.ts";
-import { ANY_MAC } from "../networks/plan_copies.ts";
+import { assert, type Id, IpAddress } from "../../../base/mod.ts";
+import type { BridgePort, InterfaceAddress, Link, VxlanInfo } from "../../../lib/netlink/mod.ts";
+import { LINK } from "../../../lib/netlink/testing/link.ts";
+import type { WorkloadTarget } from "../../../model/mod.ts";
+import { ANY_SOURCE_PORT, ipv6SwitchOf, LINK_GROUP } from "../../access/mod.ts";
+import type { Sender } from "../../filters/mod.ts";
+import { endpointAlias, FAR_VXLAN, networkAlias } from "../../round/mod.ts";
+import { ipv6AddressesOf } from "../ipv6.ts";
+import type { BridgeEntry, Sandbox, TargetState, VxlanEntry } from "../model.ts";
+import type { Device, DeviceChanges, Operation } from "../operation.ts";
+import { ANY_MAC } from "../plan_copies.ts";
 
 /** A minimal kernel to test operations with: one sandbox and the workloads beside it. */
 export class SimulatedKernel {

@@ -5,7 +5,7 @@
 import { IpAddress } from "../../base/mod.ts";
 import { type NftRule, type NftTable, packetField } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import type { DesiredInterface } from "../round/desired.ts";
+import type { DesiredInterface } from "../round/mod.ts";
 
 /** Its family and name. */
 export const ARP_TABLE = { family: "arp", name: "agent_host" } as const;

@@ -1,5 +1,5 @@
-import { sandboxName } from "../names.ts";
-import type { Desired, DesiredEndpoint, DesiredNetwork } from "../round/desired.ts";
+import { sandboxName } from "./names.ts";
+import type { Desired, DesiredEndpoint, DesiredNetwork } from "./desired.ts";
 
 /** A desired state, arranged by names of sandboxes. */
 export interface Wanted {

@@ -1,4 +1,4 @@
-import type { Id } from "../base/mod.ts";
+import type { Id } from "../../base/mod.ts";
 
 /** Name of a sandbox's bridge. */
 export const BRIDGE = "bridge0";
@@ -73,3 +73,6 @@ export function portName(endpointId: Id): string {
 export function maybePortName(name: string): boolean {
   return /^ep[a-z2-7]{13}$/.test(name);
 }
+
+/** In a sandbox: the mark of frames that pass the clients' link of the balancer. Rules judge the same packets at its other link. */
+export const AT_FRONT = 0x41474e46;

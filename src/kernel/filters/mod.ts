@@ -1,0 +1,48 @@
+/**
+ * The nftables tables that guard networks and hosts, and the test of which ones this kernel supports ({@linkcode GuardSupport}).
+ *
+ * Contract:
+ * - Pure functions declare the tables. {@linkcode HostTable} and {@linkcode PortTables} give them to the kernel.
+ * - The tables stay when the agent ends.
+ *
+ * ```ts
+ * import { planArpTable } from "./mod.ts";
+ *
+ * planArpTable([{ name: "agent-shop", ip: "10.64.0.2" }]).family; // "arp"
+ * ```
+ *
+ * @module
+ */
+export { containerShare, containerShare6, DOCKER_WAY_OUT } from "./container_filter.ts";
+export { GuardSupport, supportedSender } from "./guard_support.ts";
+export { HostTable, type HostTableOptions } from "./host_table.ts";
+export { PIECES_TABLE } from "./pieces.ts";
+export { ARP_TABLE, planArpTable } from "./plan_arp.ts";
+export { ICMPV6 } from "./port_ipv6.ts";
+export {
+  formatSender,
+  ICMP_ERRORS,
+  isSameSender,
+  PORT_TABLES,
+  type Sender,
+  senderOf,
+} from "./port_security.ts";
+export { PortTables } from "./port_tables.ts";
+export { dropRules } from "./prefix_drops.ts";
+export { mergePrefixes, prefixFinder, subtractPrefixes } from "./prefixes.ts";
+export type { SandboxTable } from "./sandbox_table.ts";
+export {
+  dumpRoutesInSubnets,
+  guardedFinder,
+  guardRoute,
+  isGuardRoute,
+  leadsSomewhere,
+  type OwnRoute,
+  planSubnetGuard,
+  SUBNET_TABLES,
+  type SubnetGuard,
+  subnetsOfFamily,
+  subnetTable,
+} from "./subnet_guard.ts";
+export { type Tracking, UNTRACKED_COUNTERS } from "./untracked.ts";
+export { FAR_VXLAN_FILTER, plainNetworksOf, VXLAN_TABLE, vxlanFilter } from "./vxlan_filter.ts";

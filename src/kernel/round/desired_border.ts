@@ -1,0 +1,61 @@
+import type { Id } from "../../base/mod.ts";
+import type {
+  DefaultAction,
+  KnownFault,
+  OutsideEnd,
+  RuleTerms,
+  WorkloadTarget,
+} from "../../model/mod.ts";
+
+/** A rule without its inner end. */
+export interface Permit extends Pick<RuleTerms, "protocol" | "ports"> {
+  /** These two say where its connections are counted. */
+  readonly networkId: Id;
+  readonly ruleId: string;
+  readonly end: OutsideEnd;
+}
+
+/** How the connections of a workload are judged in one direction. */
+export interface BorderPolicy {
+  readonly action: Exclude<DefaultAction, "allow">;
+  /** The networks that list what it refuses. */
+  readonly networkIds: readonly Id[];
+  /** Keys of {@linkcode DesiredBorder.groups}. One permit of one of them is enough. */
+  readonly groups: readonly string[];
+}
+
+/** An endpoint of a {@linkcode GuardedWorkload}. */
+export interface GuardedEndpoint {
+  readonly id: Id;
+  readonly networkId: Id;
+  readonly ip: string;
+  /** In both families. */
+  readonly addresses: readonly string[];
+  /** Null: everybody may come in. All endpoints of a container of Docker have the same. */
+  readonly ingress: BorderPolicy | null;
+}
+
+/** A workload that is judged in at least one direction. */
+export interface GuardedWorkload {
+  /** That of its first endpoint. */
+  readonly id: Id;
+  /** Its name, or else its address. */
+  readonly title: string;
+  readonly target: WorkloadTarget;
+  readonly endpoints: readonly GuardedEndpoint[];
+  /** Null: it may go everywhere. */
+  readonly egress: BorderPolicy | null;
+  /** It is the virtual IP of a published service. */
+  readonly isService?: true;
+}
+
+/** The borders of this host's networks. */
+export interface DesiredBorder {
+  readonly workloads: readonly GuardedWorkload[];
+  /** The rules that have the same network, direction and inner end. */
+  readonly groups: Readonly<Record<string, readonly Permit[]>>;
+  /** For each network with a border, the names that any of its rules allows; `*`: all. */
+  readonly names: Readonly<Record<Id, readonly string[]>>;
+  /** The workloads for which a second network undoes a `deny`. */
+  readonly faults: readonly KnownFault[];
+}

@@ -1,0 +1,69 @@
+/**
+ * What all parts of the kernel share: the desired state, the names of our links and namespaces, and a round with its result.
+ *
+ * Contract:
+ * - Nothing here reads or changes the kernel.
+ * - A feature declares its share of the desired state here, and builds it in its own folder.
+ *
+ * ```ts
+ * import type { KernelPart } from "./mod.ts";
+ *
+ * const part: KernelPart = {
+ *   plan: ({ names }) => Promise.resolve([...names].map((name) => `${name}: nothing to do`)),
+ * };
+ * ```
+ *
+ * @module
+ */
+export type {
+  Desired,
+  DesiredEndpoint,
+  DesiredFar,
+  DesiredInterface,
+  DesiredNetwork,
+  DesiredRoute,
+  DesiredRules,
+  DesiredSubnets,
+  HostPods,
+  NameServerAddress,
+  RemoteEndpoint,
+} from "./desired.ts";
+export {
+  type BackendShares,
+  type BalancedService,
+  type BalancerFamily,
+  type DesiredBalancer,
+  familiesOf,
+  type Hop,
+  virtualNeighboursOf,
+} from "./desired_balancer.ts";
+export type {
+  BorderPolicy,
+  DesiredBorder,
+  GuardedEndpoint,
+  GuardedWorkload,
+  Permit,
+} from "./desired_border.ts";
+export { type KernelPart, Round } from "./kernel_part.ts";
+export {
+  AT_FRONT,
+  BRIDGE,
+  endpointAlias,
+  endpointOfAlias,
+  FAR_VXLAN,
+  FAR_VXLAN_INDEX,
+  maybePortName,
+  maybeSandboxName,
+  networkAlias,
+  networkOfAlias,
+  portName,
+  SANDBOX_PREFIX,
+  sandboxName,
+  VXLAN,
+  VXLAN_INDEX,
+} from "./names.ts";
+export { Problems } from "./problems.ts";
+export type { Problem, ReconcileResult, ReconcilerStats } from "./result.ts";
+export { REMEMBERED_MS, RisingCount } from "./rising_count.ts";
+export { reachedBy, routesOf } from "./routes.ts";
+export { bySandbox } from "./wanted.ts";
