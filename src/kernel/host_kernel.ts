@@ -1,3 +1,17 @@
+/**
+ * The order of the kernel's parts. They look and apply in these phases, and sweep in the opposite order. So a guard is
+ * installed before what it guards, and is removed after it.
+ *
+ * 1. `support` finds out which guards this kernel can have. Later parts refuse what would lack one.
+ * 2. `hostGuards` close the overlay's subnets, and filter the host's packets and those of plain networks. No link may exist
+ *    without them. A part that decides what a table has comes before that table.
+ * 3. `transport` is IPsec, then the far side with its filter. A VXLAN device must not send before they are there.
+ * 4. `sandboxes` are the networks' namespaces with their bridges and VXLAN devices. The next phase works in them.
+ * 5. `policy` is all that a workload's first packet must meet: rules, balancers, small tables, names and the border.
+ *    Rules come before the balancers, whose frames they let pass.
+ * 6. `workloads` get their interfaces, unless a table above was refused. The host's own then get their routes.
+ * 7. `gateway` is the way out and in. Its routes need the workloads' addresses.
+ */
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { BorderPart } from "./border/mod.ts";
@@ -36,6 +50,19 @@ import { RulesPart } from "./rules/mod.ts";
 import { ServicesPart } from "./services/mod.ts";
 import { SubnetPart } from "./subnet_part.ts";
 import { TrackingPart } from "./tracking_part.ts";
+
+const PHASES = [
+  "support",
+  "hostGuards",
+  "transport",
+  "sandboxes",
+  "policy",
+  "workloads",
+  "gateway",
+] as const;
+
+/** The parts of each phase, in their order. */
+type Phases = Readonly<Record<typeof PHASES[number], readonly KernelPart[]>>;
 
 /** The overlay networks in one host's kernel, as a list of parts. */
 export class HostKernel {
@@ -122,41 +149,48 @@ export class HostKernel {
     const services = new ServicesPart({ host, sandboxes, slicer, names, onNews: onChange });
     this.services = services;
     const farMembers = new FarMembersPart(farSide, { ...ofHost, support });
-    this.#parts = [
-      support,
-      subnets,
-      subnets.table,
-      subnets6,
-      subnets6.table,
-      interfaces.beforeTable,
-      hostRules,
-      interfaces.afterTable,
-      interfaces.arpTable,
-      tracking,
-      tracking.table,
-      ipsec,
-      far,
-      farMembers,
-      new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
-      rules,
-      services,
-      new SandboxTablePart(PIECES_TABLE, host, sandboxes, onChange),
-      new SandboxTablePart(ECHO_TABLE, host, sandboxes, onChange),
-      ...(names === null ? [] : [new NamePart(sandboxes, names)]),
-      border,
-      new EndpointPart({
-        host,
-        sandboxes,
-        applier,
-        slicer,
-        endpoints,
-        tables: [tracking.table, hostRules, interfaces, border],
-        expect,
-      }),
-      interfaces,
-      new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
-      new GatewayPart(gateway, border),
-    ];
+    const phases: Phases = {
+      support: [support],
+      hostGuards: [
+        subnets,
+        subnets.table,
+        subnets6,
+        subnets6.table,
+        interfaces.beforeTable,
+        hostRules,
+        interfaces.afterTable,
+        interfaces.arpTable,
+        tracking,
+        tracking.table,
+      ],
+      transport: [ipsec, far, farMembers],
+      sandboxes: [
+        new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
+      ],
+      policy: [
+        rules,
+        services,
+        new SandboxTablePart(PIECES_TABLE, host, sandboxes, onChange),
+        new SandboxTablePart(ECHO_TABLE, host, sandboxes, onChange),
+        ...(names === null ? [] : [new NamePart(sandboxes, names)]),
+        border,
+      ],
+      workloads: [
+        new EndpointPart({
+          host,
+          sandboxes,
+          applier,
+          slicer,
+          endpoints,
+          tables: [tracking.table, hostRules, interfaces, border],
+          expect,
+        }),
+        interfaces,
+        new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
+      ],
+      gateway: [new GatewayPart(gateway, border)],
+    };
+    this.#parts = PHASES.flatMap((phase) => phases[phase]);
   }
 
   /** Whether a round is necessary. */
