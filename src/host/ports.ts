@@ -18,6 +18,7 @@ import type {
   RuleCounts,
   UnguardedNetworks,
   WorkloadTarget,
+  WornKey,
 } from "../model/mod.ts";
 
 /** A projection as a leader has sent it. No value has `form`: it only lets the compiler tell the two forms apart. */
@@ -138,6 +139,8 @@ export interface OverlayStatus {
   readonly problems: ReadonlyMap<Id, string>;
   /** By network. Networks that this host has left are included while the kernel still has SAs of them. */
   readonly encryption: ReadonlyMap<Id, EncryptionStatus>;
+  /** The keys that have to be replaced. Absent: none. */
+  readonly wornKeys?: readonly WornKey[];
   /** Networks that are on this host although its kernel cannot guard them. */
   readonly unguarded: readonly UnguardedNetworks[];
   /** All that is wrong, the problems included. */

@@ -155,7 +155,8 @@ export class FarPart implements KernelPart, FarSide {
   status(desired: Desired): Partial<ReconcileResult> {
     const ipsec = this.#ipsec;
     if (ipsec === null) return {};
-    const encryption = new Map<Id, EncryptionStatus>(this.#options.near.status(desired).encryption);
+    const ofNear = this.#options.near.status(desired);
+    const encryption = new Map<Id, EncryptionStatus>(ofNear.encryption);
     const networks = new Map(desired.far?.networks.map((network) => [network.id, network]));
     for (const [id, far] of ipsec.status()) {
       const near = encryption.get(id);
@@ -163,7 +164,7 @@ export class FarPart implements KernelPart, FarSide {
       if (near === undefined || (live !== undefined && !ipsec.isUp(id))) continue;
       encryption.set(id, mergeStatuses(near, far, live ?? []));
     }
-    return { encryption };
+    return { encryption, wornKeys: [...ofNear.wornKeys, ...ipsec.wornKeys] };
   }
 
   faults(): readonly KnownFault[] {

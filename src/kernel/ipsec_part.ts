@@ -105,12 +105,12 @@ export class IpsecPart implements KernelPart {
   }
 
   /** Transit keys that are not in use in this site must not hold back their rotation, or the packets of other sites. */
-  status({ heldTransit: held }: Desired): Pick<ReconcileResult, "encryption"> {
+  status({ heldTransit: held }: Desired): Pick<ReconcileResult, "encryption" | "wornKeys"> {
     const encryption = new Map(this.ipsec.status());
     if (held?.encryption && !this.ipsec.isUp(held.id)) {
       encryption.set(held.id, statusWithoutPeers(held.encryption));
     }
-    return { encryption };
+    return { encryption, wornKeys: this.ipsec.wornKeys };
   }
 
   faults(): readonly KnownFault[] {

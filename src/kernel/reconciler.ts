@@ -51,6 +51,7 @@ const NO_RESULT: ReconcileResult = {
   waiting: [],
   gone: [],
   encryption: new Map(),
+  wornKeys: [],
   unguarded: [],
   faults: [],
   gateway: null,

@@ -36,6 +36,10 @@ export interface FaultArguments {
   "spares-lacking": "free" | "wanted" | "reason";
   /** The host has no leader, and lacks the keys for some peers on the network that is the subject. */
   "keys-wait": "reason";
+  /** The key for a peer on the network that is the subject is past a soft limit, and no new epoch has come. */
+  "key-worn": "peer";
+  /** The key for a peer on the network that is the subject has ended, and the pair has no new one. */
+  "key-ended": "peer";
   /** The host has no leader, and the agents at these addresses of its site do not answer either. */
   "peers-silent": "reason";
   /** The host cannot read or write the file with its last projection. */

@@ -128,6 +128,16 @@ export interface CertifyReply {
   readonly roots: readonly string[];
 }
 
+/** A key with which a host sends to one peer, and that has to be replaced. */
+export interface WornKey {
+  /** The network, or the transit keys. */
+  readonly networkId: Id;
+  /** The peer. */
+  readonly nodeId: Id;
+  /** `worn`: its SA is past a soft limit. `ended`: its SA is gone, and the host has no other for this peer. */
+  readonly state: "worn" | "ended";
+}
+
 /** The SAs that a node has on one encrypted network. */
 export interface EncryptionStatus {
   /**

@@ -81,6 +81,24 @@ export const MEMBERSHIP_FAULTS = {
       text: `${reason} Its workloads there do not reach all hosts. Nothing is sent in the clear.`,
     }),
   },
+  "key-worn": {
+    notice: ({ host, subject, peer }) => ({
+      subject: "keys",
+      tone: "warn",
+      title: `${host} will soon have used up its key for ${peer} on ${subject}`,
+      text: "Let both hosts reach a leader, which replaces the key without loss. " +
+        "Otherwise keep the agents of all peers running: the host then changes all its keys, with a short pause.",
+    }),
+  },
+  "key-ended": {
+    notice: ({ host, subject, peer }) => ({
+      subject: "keys",
+      tone: "bad",
+      title: `${host} has no key left for ${peer} on ${subject}`,
+      text: "The key was used up or deleted, so the host sends nothing to that peer. " +
+        "Start the agent there and open its UDP ports, or let both hosts reach a leader.",
+    }),
+  },
 
   // Hosts
 

@@ -156,6 +156,7 @@ export class ReconciledOverlay implements Overlay {
         problems.map((problem) => [problem.endpointId ?? problem.networkId ?? "", problem.message]),
       ),
       encryption,
+      ...(result.wornKeys.length > 0 && { wornKeys: result.wornKeys }),
       unguarded,
       faults: [...problemFaults(problems, desired), ...result.faults, ...origin?.faults ?? []],
       gateway: result.gateway,

@@ -143,6 +143,11 @@ export class BootKeys {
     this.#make("new-address");
   }
 
+  /** Makes a new key, because an SA of the present one has ended, and no new epoch will come. */
+  saEnded(): void {
+    this.#make("sa-ended");
+  }
+
   /** Names the key that may be used without the managers' word; null: none. */
   setVouched(publicKey: string | null): void {
     this.#vouched = publicKey;
@@ -262,7 +267,7 @@ export class BootKeys {
     return decision.kind === "keep" ? null : decision.reason;
   }
 
-  #make(reason: BootKeyReason | "new-address"): void {
+  #make(reason: BootKeyReason | "new-address" | "sa-ended"): void {
     // Drop the old key first. If a later step fails there is no key, and without one no packet leaves.
     this.#current = null;
     this.#isAnswered = false;

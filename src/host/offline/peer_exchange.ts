@@ -30,6 +30,7 @@ import { exchangeFaults } from "./keys/exchange_faults.ts";
 import { KeyExchange } from "./keys/key_exchange.ts";
 import { exchangedKeysOf } from "./keys/peers.ts";
 import { isStatement, type Statement } from "./keys/statements.ts";
+import { WornKeys } from "./keys/worn_keys.ts";
 import type { OwnMove } from "./merge/addresses.ts";
 import type { PeersWord } from "./merge/merge.ts";
 import { NameExchange } from "./names/name_exchange.ts";
@@ -55,7 +56,7 @@ export interface PeerExchangeOptions extends PeerLineOptions {
   readonly runFiles?: RunFiles | undefined;
   /** The kernel's boot id. */
   readonly bootId: string;
-  readonly bootKeys: Pick<BootKeys, "publicKey" | "needIn" | "setVouched" | "moved">;
+  readonly bootKeys: Pick<BootKeys, "publicKey" | "needIn" | "setVouched" | "moved" | "saEnded">;
   readonly overlay: Pick<Overlay, "status" | "settled">;
   readonly leader: NewestProjection;
   readonly addresses: Pick<AddressState, "vtepAddress">;
@@ -80,6 +81,7 @@ export class PeerExchange {
   readonly #namesFile: StatementsFile<SpareNames>;
   readonly #line: PeerLine;
   readonly #ticks: RepeatingTask;
+  readonly #worn: WornKeys;
   /** These confirm what was heard, so they leave when the kernel has that. */
   readonly #unsent: (readonly [Bytes, SigningPeer, PeerTarget])[] = [];
   #incarnation: Id | null = null;
@@ -102,6 +104,7 @@ export class PeerExchange {
     this.#pairingsFile = open(PAIRINGS_FILE, "pairings", (value) => typeof value === "string");
     this.#namesFile = open(SPARE_NAMES_FILE, "names", isSpareNames);
     this.#line = new PeerLine(options, (datagram, source) => this.#receive(datagram, source));
+    this.#worn = new WornKeys(clock);
     this.#ticks = new RepeatingTask(clock, () => this.#tick());
   }
 
@@ -157,14 +160,17 @@ export class PeerExchange {
     this.#line.renewed();
   }
 
-  /** The peers that a host without a leader does not find, and the networks on which it lacks keys. */
+  /** The peers that a host without a leader does not find, the networks on which it lacks keys, and the keys that wear out. */
   faults(merged: MergedProjection | null): readonly KnownFault[] {
     const { leader, isOffline, bootKeys } = this.#options;
-    if (merged === null || !isOffline()) return [];
+    if (merged === null) return [];
+    const worn = this.#worn.faults(merged, { isOffline: isOffline() });
+    if (!isOffline()) return worn;
     const bootKey = leader.value?.node.bootKey ?? null;
     const silent = this.#hosts?.silentPeers() ?? [];
     const more = silent.length > MAX_NAMED ? ` and ${silent.length - MAX_NAMED} more` : "";
     return [
+      ...worn,
       ...faultIf("peers-silent", silent.slice(0, MAX_NAMED).join(", ") + more || null),
       ...exchangeFaults(merged, this.#keys?.closedPairs() ?? [], {
         peers: this.#keys?.peers ?? NOTHING,
@@ -186,8 +192,26 @@ export class PeerExchange {
     this.#incarnation = projection.incarnation;
     this.#followStatements(projection);
     this.#followMove(projection);
+    this.#followWear();
     this.#followKeys(projection);
     this.#followNames(projection);
+  }
+
+  /** After a new boot key, the kernel's status is about the earlier one until the next round. */
+  #followWear(): void {
+    const { bootKeys, overlay: { status: { wornKeys = [], projection } } } = this.#options;
+    this.#worn.set(projection?.node.bootKey === bootKeys.publicKey ? wornKeys : []);
+  }
+
+  /** Only a leader begins an epoch. But a new boot key gives each pair of this host new keys, too. */
+  #renewEndedKeys(): void {
+    const wouldOpen = (peer: Id): boolean =>
+      this.#keys?.peers.has(peer) === true && this.#hosts?.answersOffline(peer) === true;
+    if (this.#worn.takeRenewal(wouldOpen)) {
+      this.#options.bootKeys.saEnded();
+      this.#follow();
+    }
+    if (this.#worn.closedPeers.length > 0) this.#ticks.later(CALM_MS);
   }
 
   #followKeys(projection: Projection): void {
@@ -284,6 +308,7 @@ export class PeerExchange {
       const hasPeers = projection.networks.some(({ signers = [] }) => signers.length > 1) ||
         this.#names?.hasPeers === true || (this.#keys?.peers.size ?? 0) > 0;
       this.#line.listenAt(hasPeers ? projection.node.vtepAddress : null);
+      this.#renewEndedKeys();
       for (const protocol of [this.#hosts, this.#keys, this.#names]) {
         this.#ticks.later(protocol?.tick() ?? Infinity);
       }

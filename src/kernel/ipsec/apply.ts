@@ -1,8 +1,9 @@
 import type { Slicer } from "../../base/mod.ts";
 import type { NetlinkError, Request } from "../../lib/netlink/mod.ts";
+import { UNWORN } from "./limits.ts";
 import type { LiveIpsec } from "./live.ts";
 import { formatIpsecOperation, type IpsecOperation } from "./operation.ts";
-import type { IpsecPicture } from "./picture.ts";
+import { type IpsecPicture, saKey } from "./picture.ts";
 import { type XfrmOperation, xfrmRequest } from "./requests.ts";
 
 /** Maximum number of requests that are quicker to send at once than off the thread. */
@@ -31,7 +32,7 @@ export async function sendOffThread(
 }
 
 /**
- * Does operations on policies, and deletes SAs. It tries all, even after a failure.
+ * Does operations on policies, and limits and deletes SAs. It tries all, even after a failure.
  *
  * @returns why some were not done
  */
@@ -85,8 +86,11 @@ export function recordOperation(picture: IpsecPicture, operation: IpsecOperation
     case "add-sa":
     case "fill-sa": {
       const { source, destination, spi, slot, port } = operation.sa;
-      const isNew = { larval: false, nearEnd: false };
-      return picture.setSa({ source, destination, spi, slot, port, ...isNew });
+      return picture.setSa({ source, destination, spi, slot, port, larval: false, ...UNWORN });
+    }
+    case "limit-sa": {
+      const found = picture.sas(operation.sa.slot).get(saKey(operation.sa));
+      return found && picture.setSa({ ...found, missingLimits: null });
     }
     case "delete-sa":
       return picture.removeSa(operation.slot, operation.place);

@@ -1,5 +1,5 @@
 import { type Clock, type Id, inTurns, messageOf, type Slicer } from "../../base/mod.ts";
-import type { EncryptionStatus } from "../../model/mod.ts";
+import type { EncryptionStatus, WornKey } from "../../model/mod.ts";
 import { applyGroup } from "./apply_group.ts";
 import type { DesiredIpsec, IpsecNetwork } from "./desired.ts";
 import { DryRun } from "./dry_run.ts";
@@ -110,6 +110,11 @@ export class HostIpsec {
   /** Why the guard has dropped cleartext within the last minute, as {@linkcode GuardAlarm.describe} says it. */
   get guardAlarm(): string | null {
     return this.#alarm.describe(this.#slots);
+  }
+
+  /** As {@linkcode PeerStatuses.wornKeys}. */
+  get wornKeys(): readonly WornKey[] {
+    return this.#statuses.wornKeys;
   }
 
   /** Why the kernel's state cannot be read, so that nothing can be done; null when it can. */

@@ -17,6 +17,7 @@ import {
   type XfrmNotification,
 } from "../../lib/netlink/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
+import { UNWORN } from "./limits.ts";
 import {
   IpsecPicture,
   type PicturePolicy,
@@ -154,7 +155,7 @@ export class LiveIpsec {
       >
       & { readonly port: number },
   ): void {
-    const sa = { source, destination, spi, slot, port, larval: false, nearEnd: false };
+    const sa = { source, destination, spi, slot, port, larval: false, ...UNWORN };
     this.#nearEnd.delete(saKey(sa));
     this.#picture.setSa(sa);
   }

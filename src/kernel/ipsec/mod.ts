@@ -13,6 +13,7 @@
  * - No packet of an encrypted network leaves this host in the clear, at no moment of a round. `round.ts` has
  *   the order that ensures it.
  * - No key is installed twice: the journal has it before the kernel.
+ * - No nonce repeats under a key: `limits.ts` says what ends an SA before that.
  * - What cannot be set up in this order is not set up at all.
  *
  * ```ts

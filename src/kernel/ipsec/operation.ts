@@ -1,7 +1,8 @@
 import { addressBits, Cidr, IpAddress, type IpFamily, unreachable } from "../../base/mod.ts";
 import { slotReqid } from "../../lib/esp/mod.ts";
 import { formatSpi, type Selector } from "../../lib/netlink/mod.ts";
-import type { DesiredSa, SaPlace } from "./slots/desired_sa.ts";
+import type { OutboundLimits } from "./limits.ts";
+import type { DesiredSa, SaPlace, SaToMake } from "./slots/desired_sa.ts";
 
 /** UDP, among the IP protocols. */
 export const IPPROTO_UDP = 17;
@@ -44,6 +45,7 @@ export type IpsecOperation =
   | { readonly kind: "delete-policy"; readonly policy: PeerPolicy }
   | { readonly kind: "delete-stray"; readonly policy: StrayPolicy }
   | SaOperation
+  | { readonly kind: "limit-sa"; readonly sa: SaToMake; readonly limits: OutboundLimits }
   | { readonly kind: "delete-sa"; readonly slot: number; readonly place: SaPlace }
   | SettingOperation
   | GuardOperation;
@@ -128,6 +130,11 @@ export function formatIpsecOperation(operation: IpsecOperation): string {
       const { sa, kind } = operation;
       const verb = kind === "add-sa" ? "add" : "update";
       return `xfrm state ${verb} ${formatPlace(sa)} epoch ${sa.epoch}`;
+    }
+    case "limit-sa": {
+      const { sa, limits: { hardPackets, hardBytes } } = operation;
+      const limits = `limit packet-hard ${hardPackets} limit byte-hard ${hardBytes}`;
+      return `xfrm state update ${formatPlace(sa)} ${limits}`;
     }
     case "delete-sa":
       return `xfrm state delete ${formatPlace(operation.place)}`;

@@ -1,6 +1,7 @@
 import { addressBits, type Cidr, type IpAddress } from "../../base/mod.ts";
 import { decodeSpi, slotOfReqid, SLOTS } from "../../lib/esp/mod.ts";
 import { IPPROTO_ESP, type Policy, type PolicyDirection, type Sa } from "../../lib/netlink/mod.ts";
+import { type Wear, wearOf } from "./limits.ts";
 import { type Block, IPPROTO_UDP, type PeerPolicy } from "./operation.ts";
 import type { SaPlace } from "./slots/desired_sa.ts";
 
@@ -24,18 +25,13 @@ export const SA_ALGORITHM = { name: "rfc4106(gcm(aes))", keyBits: 288, icvBits: 
 /** Size of the replay window, in packets. */
 export const REPLAY_WINDOW = 1024;
 
-/** Maximum number of bytes under one key before a new one is asked for: far below the limit of GCM. */
-export const SOFT_BYTES = 1n << 46n;
-
 /** An SA of ours in the kernel: it has the reqid of one of our slots. */
-export interface PictureSa extends SaPlace {
+export interface PictureSa extends SaPlace, Wear {
   /** From its reqid. */
   readonly slot: number;
   readonly larval: boolean;
   /** The network's port; null when anything but the key differs from how we make it. */
   readonly port: number | null;
-  /** It has carried so many bytes that a new key is needed. */
-  readonly nearEnd: boolean;
 }
 
 /** A policy in the kernel that is ours, or that is at a place where one of ours could be. */
@@ -78,8 +74,7 @@ export function readPictureSa(sa: Sa): PictureSa | null {
   const slot = slotOfReqid(sa.reqid);
   if (slot === null || sa.protocol !== IPPROTO_ESP) return null;
   const { source, destination, spi, larval } = sa;
-  const nearEnd = sa.use.bytes >= SOFT_BYTES;
-  return { source, destination, spi, slot, larval, nearEnd, port: rightPort(sa, slot) };
+  return { source, destination, spi, slot, larval, port: rightPort(sa, slot), ...wearOf(sa) };
 }
 
 function rightPort(sa: Sa, slot: number): number | null {

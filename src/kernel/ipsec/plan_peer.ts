@@ -1,4 +1,5 @@
 import { decideSa, encodeSpi, type Journal, outboundEpoch } from "../../lib/esp/mod.ts";
+import type { OutboundLimits } from "./limits.ts";
 import type { IpsecOperation, PeerPolicy } from "./operation.ts";
 import type { DesiredSa, SaPlace } from "./slots/desired_sa.ts";
 import { addressKey, type IpsecPicture, peerKey, saKey } from "./picture.ts";
@@ -33,8 +34,10 @@ export interface SaPlan {
   /** The SA that is in its place and has to be deleted first. */
   readonly deletes: SaPlace | null;
   readonly make: "add" | "fill" | null;
-  /** It has carried so many bytes that a new key is needed. */
+  /** It has carried so much that a new key is needed. */
   readonly nearEnd: boolean;
+  /** The limits to give it, because it sends and has none. */
+  readonly limits: OutboundLimits | null;
 }
 
 /** Judges the SAs of one peer, newest epoch first. Pure. */
@@ -60,6 +63,7 @@ function planSa(
     state,
     deletes: null,
     make: null,
+    limits: null,
     nearEnd: found?.nearEnd === true,
     ...changes,
   });
@@ -74,7 +78,8 @@ function planSa(
     case "adopt": {
       // The SA in this place is not as we make it: a different program has replaced it.
       const right = found?.port === desired.port && found.source.equals(sa.source);
-      return right ? plan("usable") : plan("closed", { deletes: found });
+      if (!right || found.pastEnd) return plan("closed", { deletes: found });
+      return plan("usable", { limits: sa.direction === "out" ? found.missingLimits : null });
     }
     case "install":
       return may ? plan("coming", { make: "add" }) : plan("waiting");

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { IpAddress } from "../../base/mod.ts";
 import { Journal } from "../../lib/esp/mod.ts";
 import type { DesiredIpsec } from "./desired.ts";
+import { OUTBOUND_LIMITS, UNWORN } from "./limits.ts";
 import { blockKey, peerKey, type PictureSa, saKey } from "./picture.ts";
 import {
   bootKeyOf,
@@ -29,7 +30,7 @@ const SHOP = networkOf([1], [peerOf(2)]);
 
 function outboundSa(changes: Partial<PictureSa> = {}): PictureSa {
   const place = { source: ONE, destination: TWO, spi: 0x20010001, slot: 1, port: 20_001 };
-  return { ...place, larval: false, nearEnd: false, ...changes };
+  return { ...place, larval: false, ...UNWORN, ...changes };
 }
 
 interface Case {
@@ -336,6 +337,23 @@ xfrm policy delete dir in src 192.0.2.2 dst 192.0.2.1 proto udp port 20001
     desired: SHOP,
     plan: "",
     status: "installed 1 up to 2, sending 1, wants after 1",
+  },
+  {
+    name: "an SA is past its last sequence number: it is deleted, and not made again",
+    broken: ({ picture }) => picture.setSa(outboundSa({ nearEnd: true, pastEnd: true })),
+    desired: SHOP,
+    plan: `xfrm policy delete dir out src 192.0.2.1 dst 192.0.2.2 proto udp port 20001
+xfrm state delete src 192.0.2.1 dst 192.0.2.2 spi 0x20010001
+`,
+    status: "installed 1 up to 2, sending null, wants after 1",
+  },
+  {
+    name: "an outbound SA without hard limits gets them, and stays in use",
+    broken: ({ picture }) => picture.setSa(outboundSa({ missingLimits: OUTBOUND_LIMITS })),
+    desired: SHOP,
+    plan: "xfrm state update src 192.0.2.1 dst 192.0.2.2 spi 0x20010001 " +
+      "limit packet-hard 3221225472 limit byte-hard 2199023255552\n",
+    status: "installed 1 up to 2, sending 1, wants after null",
   },
   {
     name: "a block that was changed is set again",

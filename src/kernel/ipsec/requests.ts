@@ -1,5 +1,5 @@
-import type { SecretBytes } from "../../base/mod.ts";
-import { slotReqid } from "../../lib/esp/mod.ts";
+import { SecretBytes } from "../../base/mod.ts";
+import { SA_KEY_BYTES, slotReqid } from "../../lib/esp/mod.ts";
 import {
   addSa,
   deletePolicy,
@@ -8,7 +8,9 @@ import {
   replacePolicy,
   type Request,
   updateLarvalSa,
+  updateSaLimits,
 } from "../../lib/netlink/mod.ts";
+import { OUTBOUND_LIMITS, SOFT_LIMITS } from "./limits.ts";
 import { blockSelector, type IpsecOperation, pairSelector, type PeerPolicy } from "./operation.ts";
 import type { SaToMake } from "./slots/desired_sa.ts";
 import {
@@ -17,7 +19,6 @@ import {
   PEER_PRIORITY,
   REPLAY_WINDOW,
   SA_ALGORITHM,
-  SOFT_BYTES,
 } from "./picture.ts";
 
 /** An operation that one request about policies or SAs does, and that needs no key. */
@@ -30,6 +31,7 @@ export type XfrmOperation = Extract<
       | "set-policy"
       | "delete-policy"
       | "delete-stray"
+      | "limit-sa"
       | "delete-sa";
   }
 >;
@@ -61,6 +63,10 @@ export function xfrmRequest(operation: XfrmOperation): Request {
     }
     case "delete-stray":
       return deletePolicy(operation.policy);
+    case "limit-sa": {
+      const unused = new SecretBytes(crypto.getRandomValues(new Uint8Array(SA_KEY_BYTES)));
+      return updateSaLimits({ ...newSa(operation.sa, unused), lifetimes: operation.limits });
+    }
     case "delete-sa":
       return deleteSa(operation.place);
   }
@@ -81,9 +87,13 @@ function peerPolicy({ direction, source, destination, port, spi, slot }: PeerPol
 
 /** The request that makes an SA, or fills a larval one. It has the key in it. */
 export function saRequest(sa: SaToMake, key: SecretBytes, how: "add" | "fill"): Request {
+  return how === "add" ? addSa(newSa(sa, key)) : updateLarvalSa(newSa(sa, key));
+}
+
+function newSa(sa: SaToMake, key: SecretBytes): NewSa {
   const { source, destination, spi, slot, port } = sa;
   const { name, icvBits } = SA_ALGORITHM;
-  const made: NewSa = {
+  return {
     source,
     destination,
     spi,
@@ -93,7 +103,6 @@ export function saRequest(sa: SaToMake, key: SecretBytes, how: "add" | "fill"): 
     esn: true,
     windowPackets: REPLAY_WINDOW,
     selector: pairSelector(source, destination, port),
-    lifetimes: { softBytes: SOFT_BYTES },
+    lifetimes: sa.direction === "out" ? OUTBOUND_LIMITS : SOFT_LIMITS,
   };
-  return how === "add" ? addSa(made) : updateLarvalSa(made);
 }

@@ -15,7 +15,7 @@
  * 1. Blocks drop all of its packets that are not in ESP, then the loopback link is made to obey them.
  * 2. *Its VXLAN device goes up.*
  * 3. Policies that lead to a wrong SA go, then that SA.
- * 4. New SAs are made.
+ * 4. New SAs are made. An outbound SA without hard limits gets them.
  * 5. Policies let packets pass through these SAs.
  */
 import type { IpFamily } from "../../base/mod.ts";
@@ -148,7 +148,7 @@ function* planPeers(state: RoundState, desired: DesiredSlot, peers: readonly Slo
   const vacant = changes.filter(({ sa, deletes }) =>
     deletes === null || !picture.sas(sa.slot).has(saKey(sa))
   );
-  yield vacant.flatMap(additions);
+  yield [...vacant.flatMap(additions), ...changes.flatMap(limitations)];
   yield plan(closed.map(({ peer }) => peer)).flatMap(({ peer, sas }) =>
     planOpening(desired, peer, sas, picture)
   );
@@ -160,6 +160,10 @@ function deletions({ sa: { slot }, deletes }: SaPlan): Group {
 
 function additions({ sa, make }: SaPlan): Group {
   return make === null ? [] : [{ kind: make === "add" ? "add-sa" : "fill-sa", sa }];
+}
+
+function limitations({ sa, limits }: SaPlan): Group {
+  return limits === null ? [] : [{ kind: "limit-sa", sa, limits }];
 }
 
 /** Whether this host still needs the loopback link's setting. */

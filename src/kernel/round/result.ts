@@ -1,5 +1,5 @@
 import type { Id } from "../../base/mod.ts";
-import type { EncryptionStatus, KnownFault, UnguardedNetworks } from "../../model/mod.ts";
+import type { EncryptionStatus, KnownFault, UnguardedNetworks, WornKey } from "../../model/mod.ts";
 import type { Desired } from "./desired.ts";
 
 /** Why the kernel does not have something that it should have. It is retried automatically. */
@@ -24,6 +24,8 @@ export interface ReconcileResult {
   readonly waiting: readonly Id[];
   /** By network. Networks that this host has left are included as long as they have SAs. */
   readonly encryption: ReadonlyMap<Id, EncryptionStatus>;
+  /** The keys that have to be replaced. */
+  readonly wornKeys: readonly WornKey[];
   /** Networks that are on this host although its kernel cannot guard them. */
   readonly unguarded: readonly UnguardedNetworks[];
   /** What the parts have found wrong, beside the problems. */

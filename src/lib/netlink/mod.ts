@@ -224,7 +224,7 @@ export {
   replacePolicy,
 } from "./xfrm/policy.ts";
 export type { Policy, PolicyAction, PolicyDirection } from "./xfrm/policy_message.ts";
-export type { Replay } from "./xfrm/replay.ts";
+export { type Replay, SEQUENCE_STEP } from "./xfrm/replay.ts";
 export {
   getReplayState,
   type ReplayState,
@@ -240,6 +240,7 @@ export {
   type NewSa,
   type SaId,
   updateLarvalSa,
+  updateSaLimits,
 } from "./xfrm/sa.ts";
 export type { Sa, SaRefusals } from "./xfrm/sa_message.ts";
 export type { PortMatch, Selector } from "./xfrm/selector.ts";

@@ -6,7 +6,7 @@ import {
   type EncryptedScene,
   REKEY_MS,
 } from "../../lab/esp/encrypted_scene.ts";
-import { lowestSequence, setSequences } from "../../lab/esp/esp_positions.ts";
+import { outboundSas, setSent } from "../../lab/esp/esp_positions.ts";
 import { readKeyedSas } from "../../lab/esp/key_ledger.ts";
 import { MARKER_HEX } from "../../lab/traffic/pinger.ts";
 import { UdpPair } from "../../lab/traffic/udp_pair.ts";
@@ -29,7 +29,7 @@ export async function wire(
     "a listener for ACQUIRE causes larval SAs, and the pair recovers nevertheless",
     () => acquire(scene, shop),
   );
-  await t.step("the sequence number crosses 2³²", () => cross(scene, shop));
+  await t.step("a key is replaced after 2³¹ packets, and none is lost", () => wear(scene, shop));
 }
 
 async function allKinds({ watch }: EncryptedScene, { workloads }: EncryptedNetwork): Promise<void> {
@@ -77,15 +77,19 @@ async function acquire(scene: EncryptedScene, { workloads }: EncryptedNetwork): 
   await scene.settled("shop");
 }
 
-async function cross(scene: EncryptedScene, { workloads }: EncryptedNetwork): Promise<void> {
+async function wear(scene: EncryptedScene, { workloads }: EncryptedNetwork): Promise<void> {
   using udp = new UdpPair(at(workloads, 0), at(workloads, 1));
   await waitFor("only one epoch to have SAs", () => {
     const sas = scene.hosts.flatMap(({ lab }) => readKeyedSas(lab.netns));
     return new Set(sas.map(({ spi }) => spi >>> 29)).size === 1;
   });
-  for (const { lab } of scene.hosts) setSequences(lab.netns, lab.address, 2n ** 32n - 10n);
-  udp.deliver(200);
-  await udp.stream(200_000);
-  for (const { lab } of scene.hosts) assert(lowestSequence(lab.netns) > 2n ** 32n);
+  const { netns, address } = at(scene.hosts, 0).lab;
+  const worn = outboundSas(netns, address).map(({ spi }) => spi);
+  setSent(netns, address, { packets: 2n ** 31n - 10n });
+  await waitFor("the worn key to go", () => {
+    udp.deliver(20);
+    return !outboundSas(netns, address).some(({ spi }) => worn.includes(spi));
+  });
+  await scene.settled("shop");
   scene.ledger.check();
 }

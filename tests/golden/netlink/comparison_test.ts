@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
-import { type ComparableDump, Connection, DecodeError, dumpFdb, dumpNeighbours, dumpPolicies, dumpSas, TableDigest } from "../../../src/lib/netlink/mod.ts";
+import { type ComparableDump, Connection, DecodeError, dumpFdb, dumpNeighbours, dumpPolicies, dumpSas, SEQUENCE_STEP, TableDigest } from "../../../src/lib/netlink/mod.ts";
 import { readRecording, ReplayTransport } from "./replay.ts";
 import type { Conversation } from "./transcript.ts";
 
 const HEADER_BYTES = 16;
 const noPause = () => Promise.resolve();
 
-/** The contents of a whole table, without the counters of its objects. */
+/** The contents of a whole table, without the counters of its objects. Of an outbound sequence number, the steps count. */
 function meaning(objects: readonly unknown[]): string {
-  const counts = ["use", "refused", "outbound", "inbound"];
+  const counts = ["use", "refused", "inbound"];
   return JSON.stringify(objects, (name, value) => {
+    if (name === "outbound") return `${value / SEQUENCE_STEP}`;
     if (counts.includes(name)) return null;
     return typeof value === "bigint" ? `${value}` : value;
   });

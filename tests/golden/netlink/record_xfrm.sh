@@ -85,6 +85,10 @@ record states $DELSA ip xfrm state delete $v4 spi 0x20010001
 record states $DELSA ip xfrm state delete $v4 spi 0x300 mark 7 mask 255
 record states $DELSA ip xfrm state delete $v6 spi 0x20010001
 record states $DELSA ip xfrm state delete $v6 spi 0x20010001
+record states $NEWSA ip xfrm state add $v4 spi 0x20010001 aead "$aead" $key 128 mode transport reqid 1095172097 replay-window 1024 flag esn sel $sel4 limit byte-soft 1099511627776 limit packet-soft 2147483648
+record states $UPDSA ip xfrm state update $v4 spi 0x20010001 aead "$aead" $key 128 mode transport reqid 1095172097 replay-window 1024 flag esn sel $sel4 limit byte-soft 1099511627776 limit packet-soft 2147483648 limit byte-hard 2199023255552 limit packet-hard 3221225472
+quiet ip xfrm state delete $v4 spi 0x20010001
+record states $NEWSA ip xfrm state add $v4 spi 0x20010001 aead "$aead" $key 128 mode transport reqid 1095172097 replay-window 1024 flag esn sel $sel4 limit byte-soft 1099511627776 limit packet-soft 2147483648 limit byte-hard 2199023255552 limit packet-hard 3221225472
 record states $FLUSHSA ip xfrm state flush proto esp
 record states $FLUSHSA ip xfrm state flush
 record states $GETSA ip xfrm state list

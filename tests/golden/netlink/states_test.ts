@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Cidr, concatBytes, decodeHex, IpAddress, SecretBytes } from "../../../src/base/mod.ts";
-import { addSa, deleteSa, dumpSas, formatSpi, getReplayState, getSa, IPPROTO_ESP, NetlinkError, type NewSa, type Sa, type SaId, setReplayState, updateLarvalSa } from "../../../src/lib/netlink/mod.ts";
+import { OUTBOUND_LIMITS, SOFT_LIMITS } from "../../../src/kernel/ipsec/limits.ts";
+import { addSa, deleteSa, dumpSas, formatSpi, getReplayState, getSa, IPPROTO_ESP, NetlinkError, type NewSa, type Sa, type SaId, setReplayState, updateLarvalSa, updateSaLimits } from "../../../src/lib/netlink/mod.ts";
 import { countSas, flushSas } from "../../../src/lib/netlink/testing/xfrm.ts";
 import { cutTo, type Edit, replayDump, replayQuery, testRequests } from "./golden.ts";
 
@@ -73,7 +74,22 @@ const selector6 = "sel src 2001:db8::1/128 dst 2001:db8::2/128 proto udp sport 2
 const padded: Edit = (recorded) =>
   concatBytes(new Uint8Array(recorded.buffer as ArrayBuffer), new Uint8Array(3));
 
+const soft = "limit byte-soft 1099511627776 limit packet-soft 2147483648";
+const hard = "limit byte-hard 2199023255552 limit packet-hard 3221225472";
+
 testRequests("states", [
+  {
+    command: `ip xfrm state add ${ip4} spi 0x20010001 ${network} ${selector4} ${soft}`,
+    request: addSa({ ...ofNetwork4, lifetimes: SOFT_LIMITS }),
+  },
+  {
+    command: `ip xfrm state add ${ip4} spi 0x20010001 ${network} ${selector4} ${soft} ${hard}`,
+    request: addSa({ ...ofNetwork4, lifetimes: OUTBOUND_LIMITS }),
+  },
+  {
+    command: `ip xfrm state update ${ip4} spi 0x20010001 ${network} ${selector4} ${soft} ${hard}`,
+    request: updateSaLimits({ ...ofNetwork4, lifetimes: OUTBOUND_LIMITS }),
+  },
   {
     command: `ip xfrm state add ${ip4} spi 0x20010001 ${network} ${selector4} ` +
       "limit byte-soft 70368744177664",

@@ -1,8 +1,9 @@
-import { IpAddress } from "../../../src/base/mod.ts";
+import { concatBytes, IpAddress } from "../../../src/base/mod.ts";
 import {
   Connection,
   dumpSas,
   getReplayState,
+  type Sa,
   setReplayState,
 } from "../../../src/lib/netlink/mod.ts";
 import { openNamespace, openNetlinkSocket } from "../../../src/lib/sys/mod.ts";
@@ -23,6 +24,46 @@ export function setSequences(netns: string, address: string, sequence: bigint): 
       }));
     }
   });
+}
+
+const XFRMA_LTIME_VAL = 9;
+/** `struct xfrm_aevent_id`, with which a request about the counters of an SA begins. */
+const AEVENT_ID_BYTES = 48;
+
+/** What a test makes an SA believe that it has sent. */
+export interface Sent {
+  readonly packets?: bigint;
+  readonly bytes?: bigint;
+  /** It must not go back. By default it stays. */
+  readonly sequence?: bigint;
+}
+
+/** Sets the counters of the SAs that send from an address. The kernel compares them with the limits at the next packet. */
+export function setSent(netns: string, address: string, sent: Sent): void {
+  withXfrm(netns, (connection) => {
+    for (const sa of connection.dump(dumpSas())) {
+      if (String(sa.source) !== address) continue;
+      const request = setReplayState(sa, { ...sa.replay, outbound: sent.sequence ?? 0n });
+      const counters = new DataView(new ArrayBuffer(36));
+      counters.setUint16(0, counters.byteLength, true);
+      counters.setUint16(2, XFRMA_LTIME_VAL, true);
+      const { packets, bytes, addedSeconds, usedSeconds } = { ...sa.use, ...sent };
+      for (const [at, value] of [bytes, packets, addedSeconds, usedSeconds ?? 0n].entries()) {
+        counters.setBigUint64(4 + 8 * at, value, true);
+      }
+      const head = request.payload.slice(0, "sequence" in sent ? undefined : AEVENT_ID_BYTES);
+      connection.request({
+        ...request,
+        payload: concatBytes(head, new Uint8Array(counters.buffer)),
+      });
+    }
+  });
+}
+
+/** The SAs that send from an address. */
+export function outboundSas(netns: string, address: string): Sa[] {
+  return withXfrm(netns, (connection) => connection.dump(dumpSas()))
+    .filter(({ source }) => String(source) === address);
 }
 
 /** The lowest sequence number of all SAs of a host. */

@@ -172,6 +172,14 @@ export class StatementExchange {
     });
   }
 
+  /** Whether a peer has answered lately, while one of the two hosts has no leader. */
+  answersOffline(nodeId: Id): boolean {
+    const [peer, talk] = [this.#allPeers.get(nodeId), this.#talks.get(nodeId)];
+    if (!peer || !talk?.last || this.#isSilent(talk, REPEAT.nearMs)) return false;
+    const isRecent = this.#nowMs - talk.heardAtMs < TOLD_REPEATS * this.#repeatMs(peer);
+    return isRecent && (this.#situation.isOffline || !talk.last.isLed);
+  }
+
   /** Asks the peers of this site for this long, or until they answer, also with a leader. Tick afterwards. */
   probe(forMs: number): void {
     for (const peer of this.#allPeers.values().filter(({ isFar }) => !isFar)) {

@@ -1,6 +1,6 @@
 import type { Id } from "../../../base/mod.ts";
 import type { Journal } from "../../../lib/esp/mod.ts";
-import type { EncryptionStatus } from "../../../model/mod.ts";
+import type { EncryptionStatus, WornKey } from "../../../model/mod.ts";
 import type { IpsecPicture } from "../picture.ts";
 import type { DesiredSlot, DesiredSlots } from "./desired_slots.ts";
 import { encryptionStatus, type PeerStatus, retainedStatus } from "./status.ts";
@@ -20,6 +20,13 @@ export class PeerStatuses {
    * side raises that, and changes no peer here.
    */
   readonly #reports = new Map<Id, { readonly report: EncryptionStatus; readonly upTo: number }>();
+  /** By network, the few peers whose keys are worn or have ended. Each round asks for them. */
+  readonly #worn = new Map<Id, readonly WornKey[]>();
+
+  /** The keys with which this host will soon be unable to send, or is unable. */
+  get wornKeys(): readonly WornKey[] {
+    return [...this.#worn.values()].flat();
+  }
 
   /** Whether the network is up and its peers were handled. */
   isUp(network: Id): boolean {
@@ -35,11 +42,17 @@ export class PeerStatuses {
       for (const node of all.keys()) if (peers.get(node) === null) all.delete(node);
     }
     this.#reports.delete(networkId);
+    const worn: WornKey[] = [];
+    for (const { nodeId, wear: state } of all.values()) {
+      if (state !== null) worn.push({ networkId, nodeId, state });
+    }
+    this.#worn.set(networkId, worn);
   }
 
   /** Records that the network is not up, so that this host receives none of its packets. */
   noteDown(network: Id): void {
     this.#peers.delete(network);
+    this.#worn.delete(network);
     this.#reports.delete(network);
   }
 

@@ -1,8 +1,8 @@
 import type { Id } from "../../../base/mod.ts";
 import { decodeSpi, epochTag, type Journal, MAX_REFUSED_SAS } from "../../../lib/esp/mod.ts";
-import type { EncryptionStatus, RefusedSa } from "../../../model/mod.ts";
+import type { EncryptionStatus, RefusedSa, WornKey } from "../../../model/mod.ts";
 import type { IpsecPicture } from "../picture.ts";
-import { epochInUse, type KeyState, planSas, type SaState } from "../plan_peer.ts";
+import { epochInUse, type KeyState, planSas, type SaPlan, type SaState } from "../plan_peer.ts";
 import type { DesiredSlot } from "./desired_slots.ts";
 import type { SlotPeer } from "./slot_peer.ts";
 
@@ -19,6 +19,8 @@ export interface PeerStatus {
   readonly refused: readonly number[];
   /** The newest epoch when its keys are no longer usable, so that a new epoch is needed; null otherwise. */
   readonly wantsAfter: number | null;
+  /** The state of the key for packets to the peer; null while nothing is wrong with it. */
+  readonly wear: WornKey["state"] | null;
 }
 
 /** The state of a peer after its SAs and policies were handled. Pure. */
@@ -31,7 +33,8 @@ export function peerStatus(
   const { nodeId, attached } = peer;
   const revision = peer.desired?.revision ?? 0;
   if (!attached) {
-    return { nodeId, revision, sending: null, missing: [], refused: [], wantsAfter: null };
+    const nothing = { sending: null, wantsAfter: null, wear: null };
+    return { nodeId, revision, missing: [], refused: [], ...nothing };
   }
   const [newest = null] = desired.epochs;
   const sas = planSas(desired, peer, picture, keys);
@@ -42,15 +45,23 @@ export function peerStatus(
   const isWorn = sas.some(({ sa, state, nearEnd }) =>
     sa.epoch === newest && (state === "closed" || nearEnd)
   );
+  const sending = epochInUse(desired, peer, sas, picture);
   return {
     nodeId,
     revision,
-    sending: epochInUse(desired, peer, sas, picture),
+    sending,
+    wear: outboundWear(sas, sending),
     // A peer without a known boot key sends nothing yet, so no inbound SA is missing.
     missing: peer.desired?.bootKey === null ? [] : inbound("waiting"),
     refused: inbound("coming"),
     wantsAfter: isWorn ? newest : null,
   };
+}
+
+function outboundWear(sas: readonly SaPlan[], sending: number | null): PeerStatus["wear"] {
+  const outbound = sas.filter(({ sa }) => sa.direction === "out");
+  if (sending === null) return outbound.some(({ state }) => state === "closed") ? "ended" : null;
+  return outbound.some(({ sa, nearEnd }) => sa.epoch === sending && nearEnd) ? "worn" : null;
 }
 
 /** The report to the leader about one network. Pure. */

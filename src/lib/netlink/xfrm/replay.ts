@@ -92,11 +92,22 @@ export function readReplay(reader: AttributeReader, windowPackets: number): Repl
   };
 }
 
-/** Sets the sequence numbers and the bitmap of a replay attribute to zero; leaves other attributes alone. */
+/** How far an outbound sequence number with ESN advances between two changes that a comparison of dumps notices. */
+export const SEQUENCE_STEP = 1n << 30n;
+
+const STEPS_MASK = -Number(SEQUENCE_STEP);
+
+/**
+ * Sets the sequence numbers and the bitmap of a replay attribute to zero; leaves other attributes alone. An outbound number
+ * with ESN is only rounded down to a multiple of {@linkcode SEQUENCE_STEP}.
+ */
 export function blankReplay(type: number, datagram: DataView, start: number, end: number): void {
   if (type === XFRMA_REPLAY_VAL) blank(datagram, start, end);
   if (type !== XFRMA_REPLAY_ESN_VAL) return;
-  blank(datagram, start + 4, Math.min(start + 20, end));
+  if (end - start < REPLAY_STATE_ESN_BYTES) return;
+  datagram.setInt32(start + 4, datagram.getInt32(start + 4, true) & STEPS_MASK, true);
+  blank(datagram, start + 8, start + 12);
+  blank(datagram, start + 16, start + 20);
   blank(datagram, start + REPLAY_STATE_ESN_BYTES, end);
 }
 

@@ -98,6 +98,17 @@ export function updateLarvalSa(sa: NewSa): Request {
   return new KeyedRequest(() => `update ${describeSa(sa)}`, c.XFRM_MSG_UPDSA, encodeNewSa(sa));
 }
 
+/**
+ * Gives an SA new limits. Its key, its counters and its sequence numbers stay; `ESRCH` when there is none.
+ *
+ * The kernel demands a whole SA, and installs that if it finds a larval one instead. So pass a random key, never the SA's own.
+ *
+ * @throws {RangeError}
+ */
+export function updateSaLimits(sa: NewSa): Request {
+  return new KeyedRequest(() => `limit ${describeSa(sa)}`, c.XFRM_MSG_UPDSA, encodeNewSa(sa));
+}
+
 /** Room for an algorithm with a key of 36 bytes, a mark and the extended replay state, each with its header. */
 const ATTRIBUTES_BYTES = 112 + 12 + 28;
 

@@ -163,7 +163,7 @@ export function decodeSa(payload: Uint8Array): Sa | null {
   return readSa(payload, new AttributeReader(payload, USERSA_INFO_BYTES));
 }
 
-/** Sets the counters, sequence numbers and times of use of an SA to zero. Its key stays. */
+/** Sets the counters and times of use of an SA to zero, and its sequence numbers as `blankReplay` does. Its key stays. */
 export function blankSaUse(datagram: DataView, start: number, end: number): void {
   blankLifetimeUse(datagram, start + 160);
   blank(datagram, start + 192, start + 204);

@@ -1,0 +1,74 @@
+/**
+ * How much an SA may carry.
+ *
+ * GCM's nonce is the sequence number of 64 bits. With the modules `esp4_offload` and `esp6_offload`, the kernel gives packet
+ * 2³² − 1 the nonce of packet 2³³ − 1 (`esp_xmit`). So no key may reach the second of the two.
+ *
+ * The kernel has no limit for sequence numbers, only for packets and bytes (`xfrm_state_check_expire`). With those modules a
+ * GSO burst counts as one packet, and takes a number for each segment. So three things end an SA:
+ *
+ * 1. The limit of packets: single packets take at most 3 × 2³⁰ numbers.
+ * 2. The limit of bytes: segments of 512 bytes or more take at most 2³² further numbers.
+ * 3. The agent, at the same sequence number as the limit of packets. Only this stops bursts of smaller segments.
+ *
+ * Without ESN the kernel would stop at 2³² by itself. But ESN is part of each packet's ICV, so both ends would have to change together.
+ */
+import { type Sa, SEQUENCE_STEP } from "../../lib/netlink/mod.ts";
+
+/** Maximum traffic under one key before a new one is asked for. */
+export const SOFT_LIMITS = { softPackets: 2n * SEQUENCE_STEP, softBytes: 1n << 40n } as const;
+
+/** The limits of an outbound SA. An inbound one has only soft limits: its end would not stop the sender. */
+export interface OutboundLimits {
+  readonly softPackets: bigint;
+  readonly softBytes: bigint;
+  readonly hardPackets: bigint;
+  readonly hardBytes: bigint;
+}
+
+/** Maximum traffic that a host sends under one key. */
+export const OUTBOUND_LIMITS: OutboundLimits = {
+  ...SOFT_LIMITS,
+  hardPackets: 3n * SEQUENCE_STEP,
+  hardBytes: 1n << 41n,
+};
+
+/** How far an SA is from its limits. */
+export interface Wear {
+  /** It has carried so much that a new key is needed. */
+  readonly nearEnd: boolean;
+  /** It must send no more, although the kernel has counted less. */
+  readonly pastEnd: boolean;
+  /** The limits to give it if it sends; null: it has hard limits. */
+  readonly missingLimits: OutboundLimits | null;
+}
+
+/** The wear of an SA that was just installed. */
+export const UNWORN: Wear = { nearEnd: false, pastEnd: false, missingLimits: null };
+
+/** Judges an SA by its counters, so also after a notification that no agent has heard. Pure. */
+export function wearOf({ use, replay, lifetimes }: Pick<Sa, "use" | "replay" | "lifetimes">): Wear {
+  const { softPackets, softBytes } = SOFT_LIMITS;
+  const sent = replay?.outbound ?? 0n;
+  const packets = larger(sent, use.packets);
+  const nearEnd = packets >= softPackets || use.bytes >= softBytes;
+  if (lifetimes.hardPackets !== null) {
+    return { nearEnd, pastEnd: sent >= lifetimes.hardPackets, missingLimits: null };
+  }
+  const missingLimits = nearEnd ? limitsAfter(packets, use.bytes) : OUTBOUND_LIMITS;
+  return { nearEnd, pastEnd: false, missingLimits };
+}
+
+/** An SA of an earlier release may be past the hard limits. It gets the usual room for the change to the next epoch. */
+function limitsAfter(packets: bigint, bytes: bigint): OutboundLimits {
+  const { softPackets, softBytes, hardPackets, hardBytes } = OUTBOUND_LIMITS;
+  return {
+    ...SOFT_LIMITS,
+    hardPackets: hardPackets + larger(0n, packets - softPackets),
+    hardBytes: hardBytes + larger(0n, bytes - softBytes),
+  };
+}
+
+function larger(one: bigint, other: bigint): bigint {
+  return one > other ? one : other;
+}
