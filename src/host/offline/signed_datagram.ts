@@ -14,6 +14,8 @@ import type { DatagramSource } from "../ports.ts";
 
 /** Maximum rate at which signatures are checked for one peer: anyone can send from its address. */
 const CHECKS = { costMs: 100, burst: 30 } as const;
+/** Minimum time between two checks for one address at which the peer is not known to be, after a good and a bad signature. */
+const SHARE = { goodMs: 2 * CHECKS.costMs, badMs: 50 * CHECKS.costMs } as const;
 
 /** The cluster in which a signature counts. */
 export type Realm = Pick<Projection, "clusterId" | "incarnation">;
@@ -77,7 +79,20 @@ export function decodeSigned<Message>(
   }
 }
 
-/** Checks the signatures of peers, at a limited rate. */
+/** What is known of a datagram before its signature is checked. */
+export interface DatagramOrigin {
+  /** Its source address. */
+  readonly address: string;
+  /** Whether the peer is known to be there. */
+  readonly isExpected: boolean;
+  /** Whether it echoes a present challenge. A stranger who sees no traffic cannot. */
+  readonly isAnswer: boolean;
+}
+
+/**
+ * Checks the signatures of peers, at a limited rate. Each peer has three budgets: for its known address, for answers from
+ * other addresses, and for the rest. One address gets only a part of the last two, so it cannot silence a peer that has yet to be found.
+ */
 export class SenderCheck {
   readonly #checks: Pace;
 
@@ -88,18 +103,24 @@ export class SenderCheck {
   /**
    * Whether this peer has signed a message for this host.
    *
-   * @param source datagrams from an unexpected address have a rate of their own, so they cannot silence the peer
+   * @param origin absent: the datagram comes from the peer's address
    */
   isSignedBy(
     { nodeId, nodeKey }: SigningPeer,
     { message, isSignedBy }: Unverified<Addressed>,
     projection: Projection,
-    source: { readonly isExpected: boolean } = { isExpected: true },
+    origin?: DatagramOrigin,
   ): boolean {
-    const key = `${nodeId} ${source.isExpected}`;
-    if (message.to !== projection.node.id || this.#checks.waitMs(key) > 0) return false;
-    this.#checks.charge(key, CHECKS.costMs);
-    return isSignedBy(nodeKey, projection);
+    const isExpected = origin === undefined || origin.isExpected;
+    const budget = isExpected ? nodeId : `${nodeId} ${origin.isAnswer ? "answers" : "others"}`;
+    const share = isExpected ? null : `${budget} ${origin.address}`;
+    if (message.to !== projection.node.id || this.#checks.waitMs(budget) > 0) return false;
+    if (share !== null && this.#checks.waitMs(share) > 0) return false;
+    const isSigned = isSignedBy(nodeKey, projection);
+    // Only a check that is made is counted, so forged addresses take a bounded amount of memory.
+    this.#checks.charge(budget, CHECKS.costMs);
+    if (share !== null) this.#checks.charge(share, isSigned ? SHARE.goodMs : SHARE.badMs);
+    return isSigned;
   }
 }
 

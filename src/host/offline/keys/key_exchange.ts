@@ -185,7 +185,9 @@ export class KeyExchange {
     if (peer === undefined || message.bootKey === ownKey) return;
     const isExpected = source === this.#options.addressOf(peer);
     if (!isExpected && !peer.isFar) return;
-    if (!this.#senders.isSignedBy(peer, unverified, projection, { isExpected })) return;
+    const isAnswer = message.echo === this.#talks.get(peer.nodeId)?.challenge;
+    const origin = { address: source, isExpected, isAnswer };
+    if (!this.#senders.isSignedBy(peer, unverified, projection, origin)) return;
     const { challenge, echo } = this.#talkWith(peer);
     if (message.echo !== challenge) {
       if (message.asks) this.#send(peer, message.nonce, { asks: this.#lacks(peer) });

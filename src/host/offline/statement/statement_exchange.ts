@@ -220,10 +220,13 @@ export class StatementExchange {
     const { message } = unverified;
     // Within a site, a different source shows a NAT or a recording.
     if (!peer.isFar && message.address !== source.address) return;
-    const isExpected = source.address === this.sourceOf(peer)?.address;
-    if (!this.#senders.isSignedBy(peer, unverified, this.#situation.projection, { isExpected })) {
-      return;
-    }
+    const known = this.#talks.get(peer.nodeId);
+    const origin = {
+      address: source.address,
+      isExpected: source.address === this.sourceOf(peer)?.address,
+      isAnswer: message.echo === known?.challenge || message.echo === known?.move?.challenge,
+    };
+    if (!this.#senders.isSignedBy(peer, unverified, this.#situation.projection, origin)) return;
     const talk = this.#talkWith(peer);
     if (message.address !== this.#addressOf(peer)) this.#hearOfMove(peer, talk, message, source);
     else if (talk.isFresh(message)) this.#take(peer, talk, message, source);
