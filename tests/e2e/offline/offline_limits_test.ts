@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { Cluster, type ClusterHost, withHosts } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { outboundSas, setSent } from "../../lab/esp/esp_positions.ts";
-import { KeyLedger } from "../../lab/esp/key_ledger.ts";
+import { KeyLedger, readKeyedSas } from "../../lab/esp/key_ledger.ts";
+import { leaksIn } from "../../lab/sites/wire.ts";
+import { withWorldCluster } from "../../lab/sites/world.ts";
 import { Capture } from "../../lab/traffic/capture.ts";
 import { MARKER } from "../../lab/traffic/frames.ts";
 import { MARKER_HEX, Pinger } from "../../lab/traffic/pinger.ts";
@@ -101,4 +103,29 @@ Deno.test("a busy pair gets new keys without a leader", (t) =>
     } finally {
       await ledger.close();
     }
+  }));
+
+const layout = {
+  cloud: { nat: "one-to-one" },
+  depot: { nat: "public" },
+  shop: { nat: "masquerade" },
+} as const;
+
+Deno.test("two sites get new transit keys without a leader", () =>
+  withWorldCluster(layout, async (world) => {
+    const [cloud, depot, shop] = [world.manager, world.host("depot1"), world.host("shop1")];
+    await cloud.createNetwork("plain", { internal: true });
+    const stock = await addNamed(depot, "stock", "plain");
+    const till = await addNamed(shop, "till", "plain");
+    await reaches(till, stock.ip);
+    await cloud.killAgent();
+    await alone(depot, shop);
+    await using wire = await world.watch();
+    const far = shop.lab.path("/run/netns/agent_far");
+    const before = readKeyedSas(far);
+    // Only the outbound SAs have a hard limit.
+    for (const { from } of before) setSent(far, from, { packets: HARD_PACKETS });
+    await reaches(till, stock.ip);
+    assert(!readKeyedSas(far).some(({ key }) => before.some((old) => old.key === key)));
+    assert.deepEqual(leaksIn(await wire.packets()), []);
   }));
