@@ -24,10 +24,15 @@ export type NftType =
   | "integer16"
   | "integer24"
   | "integer32"
+  | "integer48"
+  | "integer128"
   | "mark"
   | "tcp_flag";
 
-/** Interface names and MAC addresses are strings; all others that are not IP addresses are numbers. */
+/**
+ * Interface names and MAC addresses are strings; all others that are not IP addresses are numbers. An `integer48` is written as
+ * a MAC address, and an `integer128` as an IPv6 address.
+ */
 export type NftValue = number | string | IpAddress;
 
 /**
@@ -58,6 +63,8 @@ const TYPES: Readonly<Record<NftType, { readonly id: number; readonly bytes: num
   integer16: { id: 4, bytes: 2 },
   integer24: { id: 4, bytes: 3 },
   integer32: { id: 4, bytes: 4 },
+  integer48: { id: 4, bytes: 6 },
+  integer128: { id: 4, bytes: 16 },
   mark: { id: 19, bytes: 4 },
   tcp_flag: { id: 15, bytes: 1 },
 };
@@ -117,7 +124,8 @@ export function encodeValue(type: NftType, value: NftValue): Uint8Array {
   } else if (value instanceof IpAddress) {
     const address = value.toBytes();
     if (type === (value.family === 4 ? "ipv4_addr" : "ipv6_addr")) return address;
-  } else if (type === "ether_addr") {
+    if (type === "integer128" && value.family === 6) return address;
+  } else if (type === "ether_addr" || type === "integer48") {
     return parseMac(value);
   } else if (type === "ifname") {
     const name = encodeUtf8(value);
@@ -162,14 +170,16 @@ function decodeValue(type: NftType, bytes: Uint8Array): NftValue {
   switch (type) {
     case "ipv4_addr":
     case "ipv6_addr":
+    case "integer128":
       return IpAddress.fromBytes(bytes);
     case "ether_addr":
+    case "integer48":
       return formatMac(bytes);
     case "ifname": {
       const end = bytes.indexOf(0);
       return new TextDecoder().decode(end < 0 ? bytes : bytes.subarray(0, end));
     }
     default:
-      return bytes.reduce((number, byte) => number << 8 | byte, 0);
+      return bytes.reduce((number, byte) => number * 256 + byte, 0);
   }
 }
