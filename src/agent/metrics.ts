@@ -6,7 +6,7 @@ import { systemClock } from "../lib/sys/mod.ts";
 import type { Attachment, HostStatus, Projection } from "../model/mod.ts";
 
 /** What the running agent knows at one moment. */
-export interface MetricsInput extends Pick<Measurements, "reconciler" | "api"> {
+export interface MetricsInput extends Pick<Measurements, "reconciler" | "refusedFrames" | "api"> {
   readonly machine: Host;
   readonly status: HostStatus;
   readonly attachments: readonly Attachment[];
@@ -17,7 +17,7 @@ export interface MetricsInput extends Pick<Measurements, "reconciler" | "api"> {
 
 /** Measures the rest, and returns all metrics as text. */
 export async function measure(input: MetricsInput): Promise<string> {
-  const { status: host, attachments, reconciler, api } = input;
+  const { status: host, attachments, reconciler, refusedFrames, api } = input;
   // The leader looks at the cluster as `agent doctor` does, so both count the same notices.
   const cluster = host.manager?.role === "leader" ? await observeSocket(input.runDir) : {};
   const { user, system } = process.cpuUsage();
@@ -25,6 +25,7 @@ export async function measure(input: MetricsInput): Promise<string> {
     observation: { ...cluster, nowMs: systemClock.nowMs(), host, attachments },
     traffic: await trafficOf(input),
     reconciler,
+    refusedFrames,
     api,
     process: {
       cpuSeconds: (user + system) / 1e6,

@@ -318,6 +318,7 @@ export async function startHost(
       attachments: agent.workloads.attachments(),
       projection: agent.projection(),
       reconciler: overlay.stats,
+      refusedFrames: overlay.refusedFrames,
       runDir: options.runDir,
     }),
     close: async () => {

@@ -5,8 +5,9 @@ import { withLiveness } from "./offline/merge/liveness.ts";
 
 const PREFIX = "192.168.7.0/24";
 const NAMES = ["first", "second", "client", "other"];
+const macOf = (name: string) => `02:00:00:00:00:0${NAMES.indexOf(name)}`;
 
-/** Four hosts with one endpoint each, which has its host's name as id and MAC address. The first two are routers, or replicas. */
+/** Four hosts with one endpoint each, which has its host's name as id. The first two are routers, or replicas. */
 function cluster(kind: "routers" | "replicas") {
   const clock = new HandClock();
   const pair = NAMES.slice(0, 2);
@@ -17,7 +18,7 @@ function cluster(kind: "routers" | "replicas") {
     endpoints: NAMES.map((id) => ({
       id,
       nodeId: id,
-      mac: id,
+      mac: macOf(id),
       ports: [],
       name: id,
       aliases: kind === "replicas" && pair.includes(id) ? ["web"] : [],
@@ -30,9 +31,10 @@ function cluster(kind: "routers" | "replicas") {
     const merged = () => withLiveness(projection, host.watch.liveness);
     const send = (_side, frame) => {
       host.sent++;
-      if (wire.isCut(id, frame.to)) return;
-      hosts[frame.to].onFrame?.(frame);
-      if (frame.kind === "request" && hosts[frame.to].echoes) {
+      const to = NAMES.find((name) => macOf(name) === frame.to);
+      if (wire.isCut(id, to)) return;
+      hosts[to].onFrame?.(frame);
+      if (frame.kind === "request" && hosts[to].echoes) {
         host.onFrame({ ...frame, kind: "reply" });
       }
     };
@@ -141,13 +143,29 @@ Deno.test("a standby takes over within 4 s, for idle hosts too, and no return or
   mend();
   pass(10);
   assert.deepEqual(routers(), ["second"]);
-  for (const booted of [[client], [first, second]]) {
-    for (const host of booted) host.file = Uint8Array.of(0);
+  for (const [booted, file] of [[[client], Uint8Array.of(0)], [[first, second], null]]) {
+    for (const host of booted) host.file = file;
     for (const host of booted) host.start();
     pass(6);
     assert.deepEqual(routers(), ["second"]);
   }
   assert.deepEqual(second.watch.faults().map(({ subject }) => subject), [PREFIX]);
+});
+
+Deno.test("a host that is no router moves no route by its word", () => {
+  const { first, second, client, pass, routers } = cluster("routers");
+  const claim = (to, from: string) => {
+    const notices = [{ prefix: PREFIX, takeover: { term: 9, nodeId: "second" } }];
+    const body = new TextEncoder().encode(JSON.stringify(notices));
+    to.onFrame({ kind: "notice", from: macOf(from), body });
+    pass(6);
+    return routers();
+  };
+  assert.deepEqual(claim(client, "other"), ["first"]);
+  pass(600);
+  first.start();
+  for (const router of [first, second]) assert.deepEqual(claim(router, "other"), ["first"]);
+  assert.deepEqual(claim(first, "second"), ["second"]);
 });
 
 Deno.test("a router that loses its LAN is left, also after all have lost it", () => {

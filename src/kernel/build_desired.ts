@@ -14,6 +14,7 @@ import {
 } from "../protocol/mod.ts";
 import { buildBorder } from "./border/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
+import { buildGrants } from "./build_grants.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { buildSubnets } from "./build_subnets.ts";
 import {
@@ -60,6 +61,7 @@ export function buildDesired(
     ...buildNetwork(node, network),
     encryption: encryptions.get(network.id) ?? null,
     ...buildRemotes(projection, network, reachOf),
+    grants: buildGrants(projection, network, reachOf),
     ...(network.services &&
       { balancer: buildBalancer(projection, network, routesBehind(network, endpoints)) }),
   }));
@@ -151,7 +153,7 @@ function routesBehind(
 function buildNetwork(
   node: Projection["node"],
   network: ProjectedNetwork,
-): Omit<DesiredNetwork, "remotes" | "encryption"> {
+): Omit<DesiredNetwork, "remotes" | "encryption" | "grants"> {
   const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, rules } = network;
   const { subnet, endpoints } = network;
   const routed = routesOf(network);

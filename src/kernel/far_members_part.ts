@@ -1,9 +1,15 @@
 import type { FarSide, OpenFarSide } from "./far/mod.ts";
-import { FAR_VXLAN_FILTER, HostTable, type HostTableOptions } from "./filters/mod.ts";
-import type { KernelPart, Round } from "./round/mod.ts";
+import {
+  farVxlanFilter,
+  HostTable,
+  type HostTableOptions,
+  readRefusals,
+  type RefusalCount,
+} from "./filters/mod.ts";
+import type { Desired, KernelPart, Round } from "./round/mod.ts";
 
 /**
- * The filter of plain networks' packets in `agent_far`. These networks share the transit keys, which every member has.
+ * The filter of other hosts' packets in `agent_far`. Plain networks share the transit keys, which every member has.
  * So an SA proves which host has sent a packet, and not that this host is on the packet's network.
  */
 export class FarMembersPart implements KernelPart {
@@ -23,6 +29,15 @@ export class FarMembersPart implements KernelPart {
   /** Then the far devices of plain networks must not be there. */
   get isRefused(): boolean {
     return this.#kept?.table.isRefused ?? false;
+  }
+
+  /** @throws {NetlinkError} */
+  readRefusals({ far }: Desired): readonly RefusalCount[] {
+    if (far === undefined || this.#kept === null) return [];
+    return readRefusals(this.#kept.table.connection, {
+      side: "far",
+      address: far.host.vtepAddress,
+    });
   }
 
   readAgain(): void {
@@ -56,7 +71,7 @@ export class FarMembersPart implements KernelPart {
     if (this.#kept?.side === side) return this.#kept.table;
     this.close();
     if (side === null) return null;
-    const table = new HostTable(FAR_VXLAN_FILTER, { ...this.#options, namespace: side.namespace });
+    const table = new HostTable(farVxlanFilter(), { ...this.#options, namespace: side.namespace });
     this.#kept = { side, table };
     return table;
   }

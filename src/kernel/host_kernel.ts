@@ -3,7 +3,7 @@
  * installed before what it guards, and is removed after it.
  *
  * 1. `support` finds out which guards this kernel can have. Later parts refuse what would lack one.
- * 2. `hostGuards` close the overlay's subnets, and filter the host's packets and those of plain networks. No link may exist
+ * 2. `hostGuards` close the overlay's subnets, filter the host's packets, and check the senders of this site. No link may exist
  *    without them. A part that decides what a table has comes before that table.
  * 3. `transport` is IPsec, then the far side with its filter. A VXLAN device must not send before they are there.
  * 4. `sandboxes` are the networks' namespaces with their bridges and VXLAN devices. The next phase works in them.
@@ -38,6 +38,7 @@ import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { IpsecPart } from "./ipsec_part.ts";
 import { NamePart, type NameService } from "./name_part.ts";
 import { NetworkPart } from "./network_part.ts";
+import { RefusalPart } from "./refusal_part.ts";
 import {
   type Desired,
   type KernelPart,
@@ -70,6 +71,7 @@ export class HostKernel {
   readonly rules: Pick<RulesPart, "readCounts">;
   readonly services: Pick<ServicesPart, "readUse">;
   readonly border: Pick<BorderPart, "addCounts" | "names">;
+  readonly refusals: Pick<RefusalPart, "counts">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
   /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
@@ -149,6 +151,10 @@ export class HostKernel {
     const services = new ServicesPart({ host, sandboxes, slicer, names, onNews: onChange });
     this.services = services;
     const farMembers = new FarMembersPart(farSide, { ...ofHost, support });
+    const refusals = this.refusals = new RefusalPart(
+      clock,
+      (desired) => [...tracking.readRefusals(desired), ...farMembers.readRefusals(desired)],
+    );
     const phases: Phases = {
       support: [support],
       hostGuards: [
@@ -163,7 +169,7 @@ export class HostKernel {
         tracking,
         tracking.table,
       ],
-      transport: [ipsec, far, farMembers],
+      transport: [ipsec, far, farMembers, refusals],
       sandboxes: [
         new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
       ],

@@ -12,7 +12,13 @@ import type { NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
 import type { NameService } from "./name_part.ts";
-import type { Desired, Problem, ReconcileResult, ReconcilerStats } from "./round/mod.ts";
+import type {
+  Desired,
+  Problem,
+  ReconcileResult,
+  ReconcilerStats,
+  RefusedFrames,
+} from "./round/mod.ts";
 
 /** What a {@linkcode Reconciler} works with. */
 export interface ReconcilerOptions {
@@ -107,6 +113,11 @@ export class Reconciler {
   get stats(): ReconcilerStats {
     const { longestMs: longestSliceMs } = this.#kernel.slicer;
     return { ...this.#stats, lastNoopMs: this.#lastNoopMs, longestSliceMs };
+  }
+
+  /** The peers whose frames the check of senders has refused. The counts are at most some seconds old. */
+  get refusedFrames(): readonly RefusedFrames[] {
+    return this.#kernel.refusals.counts;
   }
 
   /** Sets the desired state. The newest wins; nothing is done before the first. */

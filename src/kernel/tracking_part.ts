@@ -1,10 +1,13 @@
 import { IpAddress } from "../base/mod.ts";
 import { dumpNftCounters, NetlinkError } from "../lib/netlink/mod.ts";
 import type { KnownFault } from "../model/mod.ts";
+import { HOOKS } from "./access/mod.ts";
 import {
   HostTable,
   type HostTableOptions,
   plainNetworksOf,
+  readRefusals,
+  type RefusalCount,
   type Tracking,
   UNTRACKED_COUNTERS,
   VXLAN_TABLE,
@@ -21,7 +24,7 @@ interface Counts {
 
 /** Decides whether conntrack follows the packets of plain networks: see `filters/untracked.ts`. */
 export class TrackingPart implements KernelPart {
-  /** The part that keeps the filter of plain networks. It comes after this one. */
+  /** The part that keeps the filter of other hosts' packets. It comes after this one. */
   readonly table: HostTable;
   readonly #host: HostTableOptions["host"];
   readonly #support: HostTableOptions["support"];
@@ -38,6 +41,7 @@ export class TrackingPart implements KernelPart {
     const filter = vxlanFilter(() => ({
       tracking: this.#tracking ?? "tracked",
       checksSource: !this.#support.lacks("source"),
+      seesEsp: !this.#support.lacks("cleartext"),
     }));
     this.table = new HostTable(filter, options);
   }
@@ -83,6 +87,11 @@ export class TrackingPart implements KernelPart {
     return [];
   }
 
+  /** @throws {NetlinkError} */
+  readRefusals({ host }: Desired): readonly RefusalCount[] {
+    return readRefusals(this.table.connection, { side: "near", address: host.vtepAddress });
+  }
+
   /** Also true when that cannot be read. The next poll asks again. */
   #lacks(address: string): boolean {
     try {
@@ -97,17 +106,19 @@ export class TrackingPart implements KernelPart {
     // In this order, a packet that comes in between counts as passed.
     const arrived = this.#count(before);
     if (arrived === last.arrived) return false;
-    const passed = this.#count(after);
+    const passed = this.#count(...after);
     if (arrived === null || passed === null) return false;
     // Read again, or the next poll would find that packet arrived, and none passed.
     this.#counts.set(before, { arrived: this.#count(before) ?? arrived, passed });
     return arrived > last.arrived && arrived > passed && passed === last.passed;
   }
 
-  /** Null when the chain cannot be read, as after `nft flush ruleset`. */
-  #count(chain: string): bigint | null {
+  /** Null when the chains cannot be read, as after `nft flush ruleset`. */
+  #count(...chains: readonly string[]): bigint | null {
     try {
-      const counters = this.table.connection.dump(dumpNftCounters(VXLAN_TABLE, chain)).flat();
+      const counters = chains.flatMap((chain) =>
+        this.table.connection.dump(dumpNftCounters(VXLAN_TABLE, chain)).flat()
+      );
       return counters.length === 0
         ? null
         : counters.reduce((sum, { packets }) => sum + packets, 0n);
@@ -121,7 +132,8 @@ export class TrackingPart implements KernelPart {
     const hasRules = (chain: string) =>
       this.table.connection.dump(dumpNftCounters(VXLAN_TABLE, chain)).length > 0;
     try {
-      return hasRules("input") && !hasRules(UNTRACKED_COUNTERS[0].before);
+      // Only with plain networks does the table have that chain.
+      return hasRules(HOOKS.host.vxlanForward.name) && !hasRules(UNTRACKED_COUNTERS[0].before);
     } catch (error) {
       if (error instanceof NetlinkError) return false;
       throw error;

@@ -82,6 +82,8 @@ export interface FaultArguments {
   "joins-networks": "networks" | "netns";
   /** Port security has lately dropped packets of the workload that is the subject, for their source address. */
   "foreign-source": "network" | "ip" | "sandbox" | "port";
+  /** The host that is the subject keeps sending frames on `network` with sources that are not its own. */
+  "false-sender": "network";
   /** The workload that is the subject has lately sent more multicast and broadcast than `rate` packets a second. */
   "multicast-rate": "network" | "rate";
   /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */

@@ -84,6 +84,14 @@ export interface ProjectedSigner {
   readonly nodeKey: string;
   /** UDP port at which it listens. Absent: 7443. */
   readonly controlPort?: number;
+  /** For people. Absent: the leader is of a release before 0.5.0. */
+  readonly hostname?: string;
+}
+
+/** An endpoint that a host's merge has left out. Its addresses still have an owner. */
+export interface LeftOutEndpoint extends Pick<ProjectedEndpoint, "ip" | "mac" | "nodeId"> {
+  /** Null: a stranger may be at its host's address. Otherwise its workload has stopped. */
+  readonly vtepAddress: string | null;
 }
 
 /** A node that has, or may still have, SAs of an encrypted network. */
@@ -223,6 +231,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly spareHosts?: readonly SpareHost[];
   /** Ordered by node. Absent: none. */
   readonly signers?: readonly ProjectedSigner[];
+  /** No leader sends it: a host adds it. Absent: none. */
+  readonly leftOut?: readonly LeftOutEndpoint[];
 }
 
 /**

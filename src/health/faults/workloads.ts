@@ -33,6 +33,18 @@ export const WORKLOAD_FAULTS = {
       command: `${ssh}ip netns exec ${sandbox} tcpdump -neQ in -i ${port}`,
     }),
   },
+  "false-sender": {
+    notice: ({ host, subject, network }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title:
+        `${subject} keeps sending to ${host} with addresses of ${network} that are not its own`,
+      text: `${host} has dropped such frames several times within the last 5 minutes. ` +
+        "If one of the two hosts has no leader, it may not know that an address or a route has moved: connect it again. " +
+        `Otherwise a program with root's rights on ${subject} forges them. Then remove that host with agent node rm.`,
+      command: "agent node ls",
+    }),
+  },
   "multicast-rate": {
     notice: ({ host, subject, network, rate }) => ({
       subject: "workloads",

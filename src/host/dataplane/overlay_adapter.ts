@@ -128,6 +128,11 @@ export class ReconciledOverlay implements Overlay {
     return this.#reconciler.stats;
   }
 
+  /** The peers whose frames this host has refused for their source. */
+  get refusedFrames(): Reconciler["refusedFrames"] {
+    return this.#reconciler.refusedFrames;
+  }
+
   /** Removes everything of the agent from the kernel. */
   removeAll(): ReturnType<Reconciler["removeAll"]> {
     this.#names?.closeUnused();

@@ -1,4 +1,4 @@
-import { encodeUtf8, type Id, type MacText } from "../../base/mod.ts";
+import { formatMac, type Id, type MacText, parseMac } from "../../base/mod.ts";
 import type { EchoFrame, EchoPort, EchoSide } from "../../kernel/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import { failoverGroupsOf, ingressGroupsOf, reachIn } from "../../protocol/mod.ts";
@@ -11,6 +11,7 @@ const IN_USE_MS = 300_000;
 const IDLE_RETRY_MS = 10_000;
 /** Maximum number of requests in one beat, and of looks at the bridge. Beyond it, peers take turns. */
 const MAX_PER_BEAT = 128;
+const MAC_BYTES = 6;
 
 /** The sockets of a network. */
 export type EchoSockets = Pick<EchoPort, "keep" | "send" | "idleMs" | "close">;
@@ -70,8 +71,12 @@ export class NetworkEchoes {
     const isRemote = ({ nodeId }: ProjectedEndpoint): boolean => nodeId !== here;
     const remotes = network.endpoints.filter(isRemote);
     this.#own = network.endpoints.filter((one) => !isRemote(one)).map(({ mac }) => mac);
+    // The endpoint that was asked so far comes last, and so stays. The kernel may not know a new one yet.
+    const asked = remotes.filter(({ nodeId, mac }) => this.#hosts.get(nodeId)?.mac === mac);
     this.#hosts = new Map(
-      remotes.map((one) => [one.nodeId, { mac: one.mac, side: reachOf(one)?.side ?? "far" }]),
+      [...remotes, ...asked].map((
+        one,
+      ) => [one.nodeId, { mac: one.mac, side: reachOf(one)?.side ?? "far" }]),
     );
     this.#hostOfMac = new Map(remotes.map(({ mac, nodeId }) => [mac, nodeId]));
     this.#groups = failoverGroupsOf(network).map((group) => group.filter(isRemote));
@@ -109,21 +114,22 @@ export class NetworkEchoes {
     for (const [id, peer] of due) {
       if (peer.misses++ > 0) peer.turn++;
       peer.askedAtMs = nowMs;
-      this.send(id, "request", encodeUtf8(id));
+      this.#send(id, "request", parseMac);
     }
     return due.map(([id]) => id);
   }
 
-  send(nodeId: Id, kind: "request" | "notice", body: Uint8Array): void {
-    const to = this.#hosts.get(nodeId);
-    const from = this.#own[(this.#peers.get(nodeId)?.turn ?? 0) % this.#own.length];
-    if (to && from) this.#sockets.send(to.side, { kind, to: to.mac, from, body });
+  notify(nodeId: Id, body: Uint8Array): void {
+    this.#send(nodeId, "notice", () => body);
   }
 
-  /** Notes a reply. @returns the host from which the frame has come, if that is known */
+  /** Notes a reply. @returns the host from which the frame has come, if that is known. The kernel has checked that. */
   hear({ kind, from, body }: EchoFrame): Id | undefined {
     if (kind !== "reply") return this.#hostOfMac.get(from);
-    const nodeId = new TextDecoder().decode(body);
+    const nodeId = body.length < MAC_BYTES
+      ? undefined
+      : this.#hostOfMac.get(formatMac(body.subarray(0, MAC_BYTES)));
+    if (nodeId === undefined) return undefined;
     const peer = this.#peers.get(nodeId);
     if (peer === undefined) return undefined;
     peer.misses = 0;
@@ -133,6 +139,12 @@ export class NetworkEchoes {
 
   close(): void {
     this.#sockets.close();
+  }
+
+  #send(nodeId: Id, kind: "request" | "notice", bodyFor: (to: MacText) => Uint8Array): void {
+    const to = this.#hosts.get(nodeId);
+    const from = this.#own[(this.#peers.get(nodeId)?.turn ?? 0) % this.#own.length];
+    if (to && from) this.#sockets.send(to.side, { kind, to: to.mac, from, body: bodyFor(to.mac) });
   }
 
   #isSilent(nodeId: Id, { misses }: WatchedPeer): boolean {

@@ -22,6 +22,8 @@ import { RouterElection } from "./router_election.ts";
 const BEAT_MS = 500;
 /** After how many beats a host repeats the takeovers to the routers that it asks. All of them may have booted since. */
 const REMINDER_BEATS = 10;
+/** How long after its boot a router takes such a reminder from a host that is no router. */
+const AFTER_BOOT_MS = 600_000;
 
 /** What a {@linkcode PeerWatch} works with. The constructor calls none of the functions. */
 export interface PeerWatchOptions {
@@ -49,6 +51,7 @@ interface WatchedNetwork {
 export class PeerWatch {
   readonly #options: PeerWatchOptions;
   readonly #networks = new Map<Id, WatchedNetwork>();
+  readonly #forgetfulUntilMs: number;
   #kept: KeptLiveness;
   #written: Uint8Array;
   #projection: Projection | null = null;
@@ -59,7 +62,11 @@ export class PeerWatch {
 
   constructor(options: PeerWatchOptions) {
     this.#options = options;
-    this.#kept = decodeLiveness(options.files.read(LIVENESS_FILE));
+    const left = options.files.read(LIVENESS_FILE);
+    this.#forgetfulUntilMs = left === null
+      ? options.clock.monotonicMs() + AFTER_BOOT_MS
+      : -Infinity;
+    this.#kept = decodeLiveness(left);
     this.#written = encodeLiveness(this.#kept);
   }
 
@@ -85,7 +92,7 @@ export class PeerWatch {
       const watched: WatchedNetwork = this.#networks.get(id) ?? {
         name,
         echoes: new NetworkEchoes(
-          this.#options.open(name, (frame) => hear(watched, projection.node.id, frame)),
+          this.#options.open(name, (frame) => this.#hear(watched, projection.node.id, frame)),
         ),
         election: new RouterElection(projection.node.id, id, takeovers),
       };
@@ -148,6 +155,16 @@ export class PeerWatch {
     }
   }
 
+  #hear(watched: WatchedNetwork, here: Id, frame: EchoFrame): void {
+    const { echoes, election } = watched;
+    const sender = echoes.hear(frame);
+    if (sender === undefined) return;
+    election.hear(sender, frame.kind === "notice" ? decodeNotices(frame.body) : [], {
+      hasJustBooted: this.#options.clock.monotonicMs() < this.#forgetfulUntilMs,
+    });
+    if (frame.kind === "request" && election.isRouter(here)) tell(watched, [sender]);
+  }
+
   #publish(): void {
     const { agent, files, logger } = this.#options;
     const verdicts = new Map<string, PeerVerdict>();
@@ -192,17 +209,9 @@ export class PeerWatch {
   }
 }
 
-function hear(watched: WatchedNetwork, here: Id, frame: EchoFrame): void {
-  const { echoes, election } = watched;
-  const sender = echoes.hear(frame);
-  if (sender === undefined) return;
-  election.hear(sender, frame.kind === "notice" ? decodeNotices(frame.body) : []);
-  if (frame.kind === "request" && election.isRouter(here)) tell(watched, [sender]);
-}
-
 function tell({ echoes, election }: WatchedNetwork, hosts: readonly Id[]): void {
   for (const body of encodeNotices(election.notices)) {
-    for (const nodeId of hosts) echoes.send(nodeId, "notice", body);
+    for (const nodeId of hosts) echoes.notify(nodeId, body);
   }
 }
 

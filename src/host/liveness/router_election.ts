@@ -4,6 +4,8 @@
  * Each host leaves a failed router by itself. That alone would switch back when the router returns. So the next router also takes
  * the route over, with a higher term, and tells all hosts. The highest term wins. Each listed router forwards all the time, so
  * hosts that disagree lose no packet by that.
+ *
+ * Only a router's word moves a route. The one exception is a router that has just booted: if all have, only other hosts remember.
  */
 import type { Id } from "../../base/mod.ts";
 import type {
@@ -91,15 +93,22 @@ export class RouterElection {
   }
 
   /** A frame has come, with these notices or none. */
-  hear(sender: Id, notices: readonly RouteNotice[]): void {
+  hear(
+    sender: Id,
+    notices: readonly RouteNotice[],
+    { hasJustBooted }: { readonly hasJustBooted: boolean },
+  ): void {
     this.#heardAt.set(sender, this.#beat);
     this.#ousted.delete(sender);
     for (const { prefix, takeover, isUnfit } of notices) {
       if (isUnfit && this.isRouter(sender, prefix)) {
         this.#unfitAt.set(livenessKey(prefix, sender), this.#beat);
       }
+      const hasForgotten = hasJustBooted && this.isRouter(this.#here, prefix) &&
+        !this.#takeovers.has(prefix);
       if (
-        takeover && this.isRouter(takeover.nodeId, prefix) &&
+        takeover && (this.isRouter(sender, prefix) || hasForgotten) &&
+        this.isRouter(takeover.nodeId, prefix) &&
         isLater(takeover, this.#takeovers.get(prefix))
       ) {
         this.#takeovers.set(prefix, takeover);

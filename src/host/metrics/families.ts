@@ -2,7 +2,7 @@ import { checkupOf, type Observation } from "../../health/mod.ts";
 import type { HostStatus } from "../../model/mod.ts";
 import { family, type Sample } from "./exposition.ts";
 import { MAX_NETWORKS, type Measurements } from "./measurements.ts";
-import { ofPaths } from "./path_families.ts";
+import { MAX_PATH_PEERS, ofPaths } from "./path_families.ts";
 import { ofServices, ofStandbys } from "./service_families.ts";
 
 /** All metrics of an agent. */
@@ -13,6 +13,7 @@ export function formatMetrics(measurements: Measurements): string {
     ofNotices(observation),
     ...ofTraffic(measurements),
     ...ofIpsec(observation.host),
+    ofSenders(measurements),
     ...ofPaths(observation.host),
     ...ofServices(observation),
     ...ofStandbys(observation),
@@ -84,6 +85,15 @@ function* ofIpsec({ ipsec }: HostStatus): Iterable<string> {
     .map(({ name, packets }): Sample => [packets, { reason: name }]);
   const help = "Packets that the guard or IPsec has dropped.";
   yield family("refused_packets_total", help, ...ofGuard, ...ofKernel);
+}
+
+function ofSenders({ refusedFrames }: Measurements): string {
+  const most = refusedFrames.toSorted((a, b) => b.frames - a.frames).slice(0, MAX_PATH_PEERS);
+  return family(
+    "refused_frames_total",
+    "Frames that a peer has sent with a source that is not its own.",
+    ...most.map(({ frames, networkName: network, peer }): Sample => [frames, { network, peer }]),
+  );
 }
 
 function* ofWork({ reconciler, api }: Measurements): Iterable<string> {

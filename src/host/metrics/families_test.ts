@@ -8,6 +8,7 @@ Deno.test("the guard has series before it drops a packet", () => {
     'agent_refused_packets_total{reason="guard-egress",network="vault"} 0',
     'agent_refused_packets_total{reason="guard-ingress",network="vault"} 5',
     'agent_refused_packets_total{reason="XfrmInNoStates"} 6',
+    'agent_refused_frames_total{network="vault",peer="host2"} 7',
   ]);
 });
 

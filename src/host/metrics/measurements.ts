@@ -1,5 +1,5 @@
 import type { Observation } from "../../health/mod.ts";
-import type { NetworkTraffic, ReconcilerStats } from "../../kernel/mod.ts";
+import type { NetworkTraffic, ReconcilerStats, RefusedFrames } from "../../kernel/mod.ts";
 import type { HostStatus } from "../../model/mod.ts";
 import type { AppCounters } from "../../protocol/http/mod.ts";
 
@@ -14,6 +14,8 @@ export interface Measurements {
   readonly traffic: readonly NetworkTraffic[];
   /** Since the agent's start. */
   readonly reconciler: ReconcilerStats;
+  /** Only of the peers that have any. */
+  readonly refusedFrames: readonly RefusedFrames[];
   /** By listener: `socket`, and on a manager `control`. */
   readonly api: Readonly<Record<string, AppCounters>>;
   /** The agent's process. `startedAtMs` is in ms since 1970. */

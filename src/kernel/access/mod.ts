@@ -117,3 +117,11 @@ export {
   type StepContext,
   sysctl,
 } from "./step.ts";
+export {
+  ECHO_ETHER_TYPE,
+  ECHO_SENDER_AT,
+  ECHO_SOURCES,
+  type EchoKind,
+  PROBE_SOURCE,
+} from "./own_frames.ts";
+export { Memo } from "./memo.ts";

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import type { Bytes } from "../../base/mod.ts";
 import { type CheckEnds, Conversation } from "./conversation.ts";
-import { decodeProbe, encodeProbe, PROBE_SOURCE } from "./frame.ts";
+import { PROBE_SOURCE } from "../access/mod.ts";
+import { decodeProbe, encodeProbe } from "./frame.ts";
 import type { Way } from "./ways.ts";
 
 const MTU = 1416;

@@ -5,22 +5,24 @@
  * | offset | bytes | field                                                                        |
  * |--------|-------|------------------------------------------------------------------------------|
  * | 0      | 6     | Ethernet destination: an endpoint on the receiving host                      |
- * | 6      | 6     | Ethernet source: tells the kind. No bridge passes it, as `frame.ts` explains |
+ * | 6      | 6     | Ethernet source: tells the kind. No bridge passes it, see `own_frames.ts`    |
  * | 12     | 2     | EtherType 0x88b6                                                             |
  * | 14     | 6     | an endpoint on the sending host                                              |
- * | 20     |       | body; a reply has that of its request                                        |
+ * | 20     |       | body. A request has its destination there, and a reply has that of its request |
+ *
+ * So each frame names an endpoint of the host that has put it on the wire. The receiver's kernel checks that.
  */
 import { type Bytes, concatBytes, formatMac, type MacText, parseMac } from "../../base/mod.ts";
 import { type NftTable, packetField } from "../../lib/netlink/mod.ts";
-import { HOOKS } from "../access/mod.ts";
+import {
+  ECHO_ETHER_TYPE,
+  ECHO_SENDER_AT,
+  ECHO_SOURCES,
+  type EchoKind,
+  HOOKS,
+} from "../access/mod.ts";
 import type { SandboxTable } from "../filters/mod.ts";
 import { FAR_VXLAN, FAR_VXLAN_INDEX, VXLAN, VXLAN_INDEX } from "../round/mod.ts";
-
-/** IEEE Std 802 local experimental EtherType 2. */
-export const ECHO_ETHER_TYPE = 0x88b6;
-
-/** A `notice` is for the peer's agent, and is not sent back. */
-export type EchoKind = "request" | "reply" | "notice";
 
 /** A frame between two hosts of a network. */
 export interface EchoFrame {
@@ -30,24 +32,21 @@ export interface EchoFrame {
   readonly body: Uint8Array;
 }
 
-const SOURCES: Readonly<Record<EchoKind, MacText>> = {
-  request: "07:41:47:50:00:01",
-  reply: "07:41:47:50:00:02",
-  notice: "07:41:47:50:00:03",
-};
-const [SENDER_AT, BODY_AT] = [14, 20];
+const [SENDER_AT, BODY_AT] = [ECHO_SENDER_AT.request, ECHO_SENDER_AT.reply];
 const TABLE = { family: "netdev", name: "agent_echo" } as const;
 
 export function encodeEcho({ kind, to, from, body }: EchoFrame): Bytes {
   const type = Uint8Array.of(ECHO_ETHER_TYPE >> 8, ECHO_ETHER_TYPE & 0xff);
-  return concatBytes(parseMac(to), parseMac(SOURCES[kind]), type, parseMac(from), body);
+  return concatBytes(parseMac(to), parseMac(ECHO_SOURCES[kind]), type, parseMac(from), body);
 }
 
 /** Null: it is cut off, or of an unknown kind. */
 export function decodeEcho(frame: Uint8Array): EchoFrame | null {
   if (frame.length < BODY_AT) return null;
   const macAt = (at: number): MacText => formatMac(frame.subarray(at, at + 6));
-  const kind = (["request", "reply", "notice"] as const).find((one) => SOURCES[one] === macAt(6));
+  const kind = (["request", "reply", "notice"] as const).find((one) =>
+    ECHO_SOURCES[one] === macAt(6)
+  );
   return kind
     ? { kind, to: macAt(0), from: macAt(SENDER_AT), body: frame.subarray(BODY_AT) }
     : null;
@@ -60,7 +59,7 @@ export const ECHO_TABLE: SandboxTable = {
   isOnDevices: true,
   build: ({ answersEchoes }, hasLink): NftTable | null => {
     if (!answersEchoes) return null;
-    const { etherDaddr, etherSaddr } = packetField;
+    const { etherDaddr, etherSaddr, metaProtocol } = packetField;
     const devices = [[VXLAN, VXLAN_INDEX], [FAR_VXLAN, FAR_VXLAN_INDEX]] as const;
     return {
       ...TABLE,
@@ -69,13 +68,14 @@ export const ECHO_TABLE: SandboxTable = {
         ...HOOKS.network.echo,
         name,
         device: name,
-        rules: [[
-          { field: etherSaddr, is: SOURCES.request },
+        // An IP packet that went back would count as a false one of this host. `nft` crashes on the type in the second rule.
+        rules: [[{ field: metaProtocol, isNot: ECHO_ETHER_TYPE }, "accept"], [
+          { field: etherSaddr, is: ECHO_SOURCES.request },
           {
             rewrite: etherDaddr,
             to: { copyOf: { type: "ether_addr", from: "network", offset: 0 } },
           },
-          { rewrite: etherSaddr, to: SOURCES.reply },
+          { rewrite: etherSaddr, to: ECHO_SOURCES.reply },
           { sendBy: index },
         ]],
       })),

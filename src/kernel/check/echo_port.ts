@@ -1,9 +1,9 @@
 import { isSameJson, type MacText } from "../../base/mod.ts";
 import { Connection, findLinkAt, getFdbIdleMs, NetlinkError } from "../../lib/netlink/mod.ts";
 import type { NamespaceIdentity } from "../../model/mod.ts";
-import type { FrameChannel, Host, Namespace } from "../access/mod.ts";
+import { ECHO_ETHER_TYPE, type FrameChannel, type Host, type Namespace } from "../access/mod.ts";
 import { FAR_VXLAN_INDEX, sandboxName, VXLAN_INDEX } from "../round/mod.ts";
-import { decodeEcho, ECHO_ETHER_TYPE, type EchoFrame, encodeEcho } from "./echo.ts";
+import { decodeEcho, type EchoFrame, encodeEcho } from "./echo.ts";
 
 /** The VXLAN device for the own site, or that for other sites. */
 export type EchoSide = "near" | "far";

@@ -8,16 +8,10 @@ import {
   sha256,
 } from "../../base/mod.ts";
 import type { ProbeSize } from "../../model/mod.ts";
+import { PROBE_SOURCE } from "../access/mod.ts";
 
 /** IEEE Std 802 local experimental EtherType 1. */
 export const PROBE_ETHER_TYPE = 0x88b5;
-
-/**
- * Source of every probe: a group address. A bridge drops each frame with such a source before all other
- * checks (`br_handle_frame`), but a VXLAN device does not check it. So a probe from a VXLAN device never
- * reaches a workload, though it is addressed to one. And no workload can send a probe to a different host.
- */
-export const PROBE_SOURCE: MacText = "07:41:47:50:00:00";
 
 export const NONCE_BYTES = 16;
 const PAIR_BYTES = 16;

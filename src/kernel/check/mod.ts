@@ -14,7 +14,7 @@
  * @module
  */
 export { checkPairs, type CheckPorts, type PairFindings } from "./check_pairs.ts";
-export { ECHO_TABLE, type EchoFrame, type EchoKind } from "./echo.ts";
+export { ECHO_TABLE, type EchoFrame } from "./echo.ts";
 export { EchoPort, type EchoSide } from "./echo_port.ts";
 export type { EncryptionToCheck, NetworkToCheck, PeerToCheck } from "./pair_counters.ts";
 export { pathDigest } from "./path_digest.ts";

@@ -32,6 +32,7 @@ const PLAIN = {
   vtepAddress: "192.0.2.1",
   encryption: null,
   remotes: [],
+  grants: { subnet: "10.64.0.0/24", addresses: [], prefixes: [] },
 } as const;
 
 const GUARDS: readonly GuardKind[] = [
@@ -50,8 +51,8 @@ const GUARDS: readonly GuardKind[] = [
   },
   {
     name: "members",
-    guards: ({ encryption }) => encryption === null,
-    risk: "hosts that are not on the network could send packets into it",
+    guards: () => true,
+    risk: "other hosts could send packets into it with addresses that are not theirs",
     table: present(vxlanTable([PLAIN]), "The table of a plain network"),
   },
   {

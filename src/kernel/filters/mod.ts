@@ -45,4 +45,11 @@ export {
   subnetTable,
 } from "./subnet_guard.ts";
 export { type Tracking, UNTRACKED_COUNTERS } from "./untracked.ts";
-export { FAR_VXLAN_FILTER, plainNetworksOf, VXLAN_TABLE, vxlanFilter } from "./vxlan_filter.ts";
+export {
+  farVxlanFilter,
+  plainNetworksOf,
+  readRefusals,
+  type RefusalCount,
+  VXLAN_TABLE,
+  vxlanFilter,
+} from "./vxlan_filter.ts";

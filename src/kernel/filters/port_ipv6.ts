@@ -12,6 +12,7 @@ import {
   type NftChain,
   type NftField,
   type NftRule,
+  type NftStatement,
   packetField,
 } from "../../lib/netlink/mod.ts";
 
@@ -35,32 +36,46 @@ const EXTENSIONS = [0, 43, FRAGMENT, 51, 60];
 
 const HEADER_BYTES = 40;
 
-/** A field that lies this far behind the fixed header. A load beyond the packet's end ends the rule. */
-function behind(offset: number, type: NftField["type"]): NftField {
-  return { type, from: "network", offset: HEADER_BYTES + offset };
+/** Where a chain finds the packet, and what it does with one that must not pass. */
+export interface Ipv6Reading
+  extends Pick<Extract<NftField, { offset: number }>, "from" | "offset"> {
+  readonly refusal: NftStatement;
+  /** Begins the name of each chain. `nft` cannot load a chain that is called `icmpv6`. */
+  readonly prefix: string;
 }
 
-const firstIs = (is: number) => ({ field: packetField.ip6Nexthdr, is });
-/** Each extension header begins with the number of the next header. */
-const secondIs = (is: number) => ({ field: behind(0, "inet_proto"), is });
-const typeIs = (is: number) => ({ field: behind(0, "icmpv6_type"), is });
+const AT_PORT: Ipv6Reading = { from: "network", offset: 0, refusal: "drop", prefix: "" };
 
-/** The chains for a workload with these addresses. Pure. */
-export function ipv6Chains(own: readonly IpAddress[]): readonly NftChain[] {
+/** The chains for a sender that may advertise these addresses. Pure. */
+export function ipv6Chains(
+  own: readonly IpAddress[],
+  { from, offset, refusal, prefix }: Ipv6Reading = AT_PORT,
+): readonly NftChain[] {
+  // A load beyond the packet's end ends the rule.
+  const at = (bytes: number, type: NftField["type"]): NftField => ({
+    type,
+    from,
+    offset: offset + bytes,
+  });
+  const behind = (bytes: number, type: NftField["type"]) => at(HEADER_BYTES + bytes, type);
+  const firstIs = (is: number) => ({ field: at(packetField.ip6Nexthdr.offset, "inet_proto"), is });
+  // Each extension header begins with the number of the next header.
+  const secondIs = (is: number) => ({ field: behind(0, "inet_proto"), is });
+  const typeIs = (is: number) => ({ field: behind(0, "icmpv6_type"), is });
   const { routerSolicitation, routerAdvertisement, neighbourAdvertisement, redirect } = ICMPV6;
   const inFragment = [firstIs(FRAGMENT), secondIs(IPPROTO.icmpv6)];
   return [{
-    name: IPV6_CHAIN,
+    name: prefix + IPV6_CHAIN,
     rules: [
       ...[IPPROTO.tcp, IPPROTO.udp].map((one): NftRule => [firstIs(one), "accept"]),
-      [firstIs(IPPROTO.icmpv6), { jump: "icmpv6" }],
+      [firstIs(IPPROTO.icmpv6), { jump: `${prefix}icmpv6` }],
       [...inFragment, { field: behind(2, "integer16"), hasAnyOf: 0xfff8 }, "accept"],
       [...inFragment, { field: behind(8, "icmpv6_type"), below: routerSolicitation }, "accept"],
-      ...EXTENSIONS.map((one): NftRule => [firstIs(one), { jump: "extension" }]),
+      ...EXTENSIONS.map((one): NftRule => [firstIs(one), { jump: `${prefix}extension` }]),
       ["accept"],
     ],
   }, {
-    name: "icmpv6",
+    name: `${prefix}icmpv6`,
     rules: [
       ...own.map((is): NftRule => [
         typeIs(neighbourAdvertisement),
@@ -68,13 +83,13 @@ export function ipv6Chains(own: readonly IpAddress[]): readonly NftChain[] {
         "accept",
       ]),
       ...[routerAdvertisement, neighbourAdvertisement, redirect]
-        .map((one): NftRule => [typeIs(one), "drop"]),
+        .map((one): NftRule => [typeIs(one), refusal]),
       ["accept"],
     ],
   }, {
-    name: "extension",
+    name: `${prefix}extension`,
     rules: [
-      ...[IPPROTO.icmpv6, ...EXTENSIONS].map((one): NftRule => [secondIs(one), "drop"]),
+      ...[IPPROTO.icmpv6, ...EXTENSIONS].map((one): NftRule => [secondIs(one), refusal]),
       ["accept"],
     ],
   }];

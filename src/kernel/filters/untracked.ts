@@ -18,10 +18,15 @@ const { untrackIn, untrackOut, passedIn, passedOut } = HOOKS.host;
 /** Whether conntrack follows the packets of plain networks. */
 export type Tracking = "tracked" | "untracked";
 
-/** For each direction, the chains that count before and after other programs' filters. */
+/** Where the check of senders drops a member's frame, and holds it against the member. It counts, because no firewall has dropped it. */
+export const REFUSE_CHAIN = "refuse";
+/** The same for a frame that an honest member may send. */
+export const DISCARD_CHAIN = "discard";
+
+/** For each direction, the chain that counts before other programs' filters, and those in which the packets end otherwise. */
 export const UNTRACKED_COUNTERS = [
-  { before: untrackIn.name, after: passedIn.name },
-  { before: untrackOut.name, after: passedOut.name },
+  { before: untrackIn.name, after: [passedIn.name, REFUSE_CHAIN, DISCARD_CHAIN] },
+  { before: untrackOut.name, after: [passedOut.name] },
 ] as const;
 
 /** The errors that teach a path's MTU: RFC 1191, section 4; RFC 4443, section 3.2. */

@@ -1,15 +1,17 @@
 /**
- * Which hosts may send packets of plain networks to this one. Forwarded packets are checked, too: NAT would give a
- * container this host's address.
+ * Which hosts may send the packets of networks to this one. `senders.ts` has the check of each frame, and `untracked.ts` adds to this
+ * table, too. Forwarded packets of plain networks are checked as well: NAT would give a container this host's address.
  *
- * One set has all networks. With a rule for each network, packets of the tenth would take 12 % longer.
- * The plain tunnel between the gateways counts as one more network. `untracked.ts` adds to this table.
+ * Each set has all networks. With a rule for each network, packets of the tenth would take 12 % longer.
+ * The plain tunnel between the gateways counts as one more network.
  *
- * It trusts a packet's source address. Encrypted networks do not need it: an SA proves which host has sent a
- * packet.
+ * For a plain network within a site, it trusts the outer source address. Everywhere else, an SA proves it.
  */
 import { IpAddress } from "../../base/mod.ts";
 import {
+  type Connection,
+  dumpNftElements,
+  IPPROTO,
   type NftChain,
   type NftRule,
   type NftSet,
@@ -17,30 +19,38 @@ import {
   packetField,
   RTN_LOCAL,
 } from "../../lib/netlink/mod.ts";
+import type { Reach } from "../../protocol/mod.ts";
 import { HOOKS } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
 import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
-import { IPPROTO_UDP } from "../ipsec/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/mod.ts";
 import type { HostFilter } from "./host_filter.ts";
+import {
+  type GrantingNetwork,
+  isOfFamily,
+  memberFields,
+  MEMBERS,
+  refusedSet,
+  SenderPlanner,
+  SENDERS_CHAIN,
+  setOf,
+} from "./senders.ts";
 import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
 /** Its family and name. */
 export const VXLAN_TABLE = { family: "inet", name: "agent_vxlan" } as const;
 
-/** Where a packet's source address is. Rules name the family too, or `nft` cannot load what it lists. */
-const SOURCES = {
-  4: { nfproto: 2, address: packetField.ipSaddr },
-  6: { nfproto: 10, address: packetField.ip6Saddr },
-} as const;
+const IS_UDP = { field: packetField.l4proto, is: IPPROTO.udp };
 
-/** The properties of a network that the table depends on. */
-interface FilteredNetwork
-  extends Pick<DesiredNetwork, "vni" | "port" | "vtepAddress" | "encryption"> {
+/** A plain network, or the plain tunnel. */
+interface PlainNetwork extends Pick<DesiredNetwork, "vni" | "port" | "vtepAddress" | "encryption"> {
   readonly remotes: readonly { readonly vtepAddress: string }[];
 }
 
-function asNetwork({ local, port, peers }: DesiredTunnel): FilteredNetwork {
+/** The properties of a network that the table depends on. The tunnel has no grants. */
+type FilteredNetwork = PlainNetwork & Partial<GrantingNetwork>;
+
+function asNetwork({ local, port, peers }: DesiredTunnel): PlainNetwork {
   return {
     vni: TUNNEL_VNI,
     port,
@@ -68,88 +78,136 @@ export interface VxlanOptions {
   readonly checksSource?: boolean;
 }
 
-/** The table for these networks; null when none of them is plain. Pure. */
+/** The host's table for these networks; null without any. */
 export function vxlanTable(
   networks: readonly FilteredNetwork[],
   { tracking = "tracked", checksSource = false }: VxlanOptions = {},
+  check: SenderPlanner = new SenderPlanner("near"),
 ): NftTable | null {
-  const plain = networks.filter(({ encryption }) => encryption === null);
-  const [first] = plain;
+  const [first] = networks;
   if (first === undefined) return null;
   // A host has one VTEP address for all its networks.
   const { family } = IpAddress.parse(first.vtepAddress);
-  const { nfproto, address } = SOURCES[family];
-  const fields = [address, packetField.vxlanVni];
-  const members: NftSet = {
-    name: "members",
-    key: fields.map(({ type }) => type),
-    typeOf: fields,
-    counting: false,
-    elements: plain.flatMap(({ vni, remotes }) =>
-      [...new Set(remotes.map(({ vtepAddress }) => vtepAddress))]
-        .map((vtepAddress) => IpAddress.parse(vtepAddress))
-        // One element of a different family would make the whole table fail.
-        .filter((peer) => peer.family === family).map((peer) => [peer, vni])
-    ),
-  };
-  const vni = [packetField.vxlanVni];
-  const own: NftSet = {
-    name: "networks",
-    key: vni.map(({ type }) => type),
-    typeOf: vni,
-    counting: false,
-    elements: plain.map((network) => [network.vni]),
-  };
+  const plain = networks.filter(({ encryption }) => encryption === null);
+  const own = setOf("networks", [packetField.vxlanVni], plain.map(({ vni }) => [vni]));
   const packets = [...new Set(plain.map(({ port }) => port))].map((port): VxlanPackets => {
-    const toPort = [
-      { field: packetField.l4proto, is: IPPROTO_UDP },
-      { field: packetField.thDport, is: port },
-    ];
-    const isIp = { field: packetField.nfproto, is: nfproto };
-    const fromMember = [isIp, ...toPort, { fields, in: members.name }];
-    return { port, toPort, fromMember, ofOwnNetwork: [...toPort, { fields: vni, in: own.name }] };
+    const toPort = [IS_UDP, { field: packetField.thDport, is: port }];
+    const fromMember = [isOfFamily(family), ...toPort, {
+      fields: memberFields(family),
+      in: MEMBERS,
+    }];
+    const ofOwnNetwork = [...toPort, { fields: [packetField.vxlanVni], in: own.name }];
+    return { port, toPort, fromMember, ofOwnNetwork };
   });
-  const rulesWith = (refused: "toPort" | "ofOwnNetwork") =>
-    packets.flatMap((one): NftRule[] => [[...one.fromMember, "accept"], [...one[refused], "drop"]]);
+  const senders = check.plan(
+    family,
+    networks.filter((one): one is typeof one & GrantingNetwork => one.grants !== undefined),
+    {
+      tunnelPeers: networks.flatMap(({ grants, remotes }) => grants ? [] : remotes).map((one) =>
+        one.vtepAddress
+      ),
+      untracked: tracking === "untracked" ? packets.map(({ toPort }) => toPort) : [],
+    },
+  );
+  const inEsp = checkInEsp(networks.filter(({ encryption }) => encryption !== null));
+  const input = packets.map(({ toPort }): NftRule => [...toPort, { jump: SENDERS_CHAIN }]);
   const chains: NftChain[] = [
-    { ...HOOKS.host.vxlanInput, rules: rulesWith("toPort") },
-    { ...HOOKS.host.vxlanForward, rules: rulesWith("ofOwnNetwork") },
+    { ...HOOKS.host.vxlanInput, rules: [senders.shortcut, ...input, ...inEsp.rules] },
   ];
-  if (checksSource && family === 6) {
-    const isLost = { field: packetField.fibSaddrType, isNot: RTN_LOCAL };
-    const rules = packets.map(({ ofOwnNetwork }): NftRule => [...ofOwnNetwork, isLost, "drop"]);
-    chains.push({ ...HOOKS.host.ownSource, rules });
+  if (plain.length > 0) {
+    const forward = packets.flatMap(({ fromMember, ofOwnNetwork }): NftRule[] => [
+      [...fromMember, "accept"],
+      [...ofOwnNetwork, "drop"],
+    ]);
+    chains.push({ ...HOOKS.host.vxlanForward, rules: forward });
+    if (checksSource && family === 6) {
+      const isLost = { field: packetField.fibSaddrType, isNot: RTN_LOCAL };
+      const rules = packets.map(({ ofOwnNetwork }): NftRule => [...ofOwnNetwork, isLost, "drop"]);
+      chains.push({ ...HOOKS.host.ownSource, rules });
+    }
+    if (tracking === "untracked") chains.push(...untrackingChains(family, packets));
   }
-  if (tracking === "untracked") chains.push(...untrackingChains(family, packets));
-  return { ...VXLAN_TABLE, sets: [members, own], chains };
-}
-
-/** Plain networks take packets from their members only. */
-export function vxlanFilter(options: () => VxlanOptions): HostFilter {
   return {
-    table: VXLAN_TABLE,
-    title: "the filter of plain networks' packets",
-    build: (desired) => vxlanTable(plainNetworksOf(desired), options()),
-    guards: (_endpoint, { encryption }) => encryption === null,
+    ...VXLAN_TABLE,
+    sets: [...senders.sets, own, ...inEsp.sets],
+    chains: [...chains, ...senders.chains],
   };
 }
 
 /**
- * The same between sites, where the source address is proved by an SA. All members are on the tunnel, so its packets pass:
- * the table drops only those of this host's networks.
+ * Has the packets checked that came in ESP to these ports. `agent_guard` drops the others, and counts them. Between sites, the
+ * tunnel shares its port with plain networks, and all members of the cluster are on it.
  */
-export const FAR_VXLAN_FILTER: HostFilter = {
-  table: VXLAN_TABLE,
-  where: FAR_NAMESPACE,
-  title: "the filter of plain networks' packets from other sites",
-  build: ({ networks }) => {
-    const table = vxlanTable(
-      networks.flatMap(({ vni, encryption, far }) =>
-        far === undefined ? [] : [{ vni, encryption, ...far }]
-      ),
-    );
-    const rules = table?.chains.find(({ hook }) => hook === "forward")?.rules ?? [];
-    return table && { ...table, chains: [{ ...HOOKS.host.vxlanInput, rules }] };
+function checkInEsp(
+  networks: readonly { readonly port: number }[],
+): { readonly sets: readonly NftSet[]; readonly rules: readonly NftRule[] } {
+  if (networks.length === 0) return { sets: [], rules: [] };
+  const elements = networks.map(({ port }) => [port]);
+  const ports: NftSet = { name: "in_esp", key: ["inet_service"], counting: false, elements };
+  const rule: NftRule = [
+    { field: packetField.metaIpsec, is: 1 },
+    IS_UDP,
+    { fields: [packetField.thDport], in: ports.name },
+    { field: packetField.vxlanVni, isNot: TUNNEL_VNI },
+    { jump: SENDERS_CHAIN },
+  ];
+  return { sets: [ports], rules: [rule] };
+}
+
+/** The filter for the hosts of this site. */
+export function vxlanFilter(
+  options: () => VxlanOptions & {
+    /** False: the kernel cannot tell whether a packet came in ESP. */
+    readonly seesEsp: boolean;
   },
-  guards: () => false,
-};
+): HostFilter {
+  const check = new SenderPlanner("near");
+  return {
+    table: VXLAN_TABLE,
+    title: "the filter of other hosts' packets",
+    build: (desired) => {
+      const { seesEsp, ...rest } = options();
+      const encrypted = desired.networks.filter(({ encryption }) => seesEsp && encryption !== null);
+      return vxlanTable([...plainNetworksOf(desired), ...encrypted], rest, check);
+    },
+    guards: () => true,
+  };
+}
+
+/** The same between sites. It has the ports of all keys, so it also holds while a network's last peer there goes. */
+export function farVxlanFilter(): HostFilter {
+  const check = new SenderPlanner("far");
+  return {
+    table: VXLAN_TABLE,
+    where: FAR_NAMESPACE,
+    title: "the filter of packets from other sites",
+    build: ({ networks, far }) => {
+      if (far === undefined || networks.length === 0) return null;
+      const { sets, chains, shortcut } = check.plan(4, networks);
+      const inEsp = checkInEsp(far.networks);
+      return {
+        ...VXLAN_TABLE,
+        sets: [...sets, ...inEsp.sets],
+        chains: [{ ...HOOKS.host.vxlanInput, rules: [shortcut, ...inEsp.rules] }, ...chains],
+      };
+    },
+    guards: () => false,
+  };
+}
+
+/** What the kernel has counted for one outer address on one network. */
+export interface RefusalCount extends Reach {
+  readonly vni: number;
+  readonly frames: number;
+}
+
+/** Reads how many frames the table of one side has refused. @throws {NetlinkError} when there is no table */
+export function readRefusals(
+  connection: Connection,
+  { side, address: own }: Reach,
+): readonly RefusalCount[] {
+  const dump = dumpNftElements(VXLAN_TABLE, refusedSet(IpAddress.parse(own).family));
+  return connection.dump(dump).flat().map(({ key: [address, vni], packets }) => (
+    { side, address: `${address}`, vni: Number(vni), frames: Number(packets) }
+  ));
+}

@@ -8,6 +8,7 @@ import type {
   ProjectedRules,
   WorkloadTarget,
 } from "../../model/mod.ts";
+import type { Reach } from "../../protocol/mod.ts";
 import type { DesiredBorder } from "./desired_border.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
@@ -110,6 +111,35 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly routed?: readonly string[];
   /** Present when peers may watch this host, because endpoints of the network stand in for each other. */
   readonly answersEchoes?: true;
+  /** Which host may send with which of its addresses. */
+  readonly grants: DesiredGrants;
+}
+
+/** The addresses of a network that have an owner. Each member may send with the subnet's other addresses. */
+export interface DesiredGrants {
+  readonly subnet: string;
+  /** Absent: this host has only IPv4 on the network. */
+  readonly subnet6?: string | undefined;
+  readonly addresses: readonly GrantedAddress[];
+  /** Of routes and pods, once for each router on a different host. */
+  readonly prefixes: readonly { readonly prefix: string; readonly sender: GrantedHost }[];
+}
+
+/** An IPv4 address and a MAC address. The IPv6 addresses follow from them. */
+export interface GrantedAddress {
+  readonly ip: string;
+  readonly mac: MacText;
+  /** Null: no other host may send with it. */
+  readonly sender: GrantedHost | null;
+  /** Present when its workload has stopped, as far as this host knows. */
+  readonly isStopped?: true;
+}
+
+/** A different host of a network. */
+export interface GrantedHost extends Reach {
+  readonly nodeId: Id;
+  /** For people: its hostname, or else its underlay address. */
+  readonly name: string;
 }
 
 /** The rules of a network, with all that a host needs to find the addresses of their ends. */

@@ -19,11 +19,14 @@ export type {
   Desired,
   DesiredEndpoint,
   DesiredFar,
+  DesiredGrants,
   DesiredInterface,
   DesiredNetwork,
   DesiredRoute,
   DesiredRules,
   DesiredSubnets,
+  GrantedAddress,
+  GrantedHost,
   HostPods,
   NameServerAddress,
   RemoteEndpoint,
@@ -63,7 +66,7 @@ export {
   VXLAN_INDEX,
 } from "./names.ts";
 export { Problems } from "./problems.ts";
-export type { Problem, ReconcileResult, ReconcilerStats } from "./result.ts";
+export type { Problem, ReconcileResult, ReconcilerStats, RefusedFrames } from "./result.ts";
 export { REMEMBERED_MS, RisingCount } from "./rising_count.ts";
 export { reachedBy, routesOf } from "./routes.ts";
 export { bySandbox } from "./wanted.ts";

@@ -51,3 +51,11 @@ export interface ReconcilerStats {
   /** How late the newest timer was, which is how long any task in this process had to wait. */
   readonly eventLoopDelayMs: number;
 }
+
+/** The frames of one peer on one network that the check of senders has refused. */
+export interface RefusedFrames {
+  readonly networkName: string;
+  /** Its hostname, or else its underlay address. */
+  readonly peer: string;
+  readonly frames: number;
+}

@@ -9,8 +9,8 @@ import { Cidr, type Id, IpAddress, type IpFamily } from "../../base/mod.ts";
 import { netmask } from "../../lib/netlink/mod.ts";
 import type { ProjectedEndpoint, RuleEnd } from "../../model/mod.ts";
 import { ipv6AddressOf, linkLocalOf, ruleNamesOf } from "../../protocol/mod.ts";
+import type { Memo } from "../access/mod.ts";
 import type { DesiredRules } from "../round/mod.ts";
-import type { Memo } from "./memo.ts";
 import { Numbers } from "./numbers.ts";
 
 /** An address, and the number of its group. */

@@ -17,7 +17,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { DesiredRules } from "../round/mod.ts";
 import { type AddressElement, AddressGroups, type Layer } from "./groups.ts";
-import { Memo } from "./memo.ts";
+import { Memo } from "../access/mod.ts";
 import { Numbers } from "./numbers.ts";
 import { SERVICE_MAPS, serviceFieldsOf, type ServiceMap, servicesOf } from "./services.ts";
 

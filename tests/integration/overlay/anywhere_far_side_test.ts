@@ -195,7 +195,7 @@ overlayTest(
       await until("the device is gone", async () => !await hasDevice());
       assert.match(
         `${await show(lab, 1, TWO)}`,
-        /filter of plain networks' packets from other sites/,
+        /filter of packets from other sites/,
       );
       assert.deepEqual(await talks(lab, 1, 2), [true, false]);
     } finally {

@@ -13,5 +13,5 @@ overlayTest(
         number: 4,
         workload: "store",
       }],
-    }, /hosts that are not on the network could send packets into it/),
+    }, /other hosts could send packets into it/),
 );

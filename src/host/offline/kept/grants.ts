@@ -43,6 +43,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   spare: "lazy",
   spareHosts: "lazy",
   signers: "lazy",
+  leftOut: "lazy",
 };
 
 const PROJECTION: Rows<Projection> = {

@@ -7,6 +7,7 @@ import { type Statements, withStatements } from "../keys/statements.ts";
 import type { HostStatements } from "../statement/statement.ts";
 import { type OwnMove, withAddresses } from "./addresses.ts";
 import { withIngressBackends } from "./ingress.ts";
+import { withLeftOut } from "./left_out.ts";
 import { withLiveness } from "./liveness.ts";
 import { withRunningPlaces } from "./running_places.ts";
 import { withPlaces } from "./places.ts";
@@ -37,7 +38,8 @@ export function merge(leader: LeaderProjection, own: OwnWord, peers: PeersWord):
   const ready = withReadiness(withRoutes(named, leader), own.unready, peers.statements);
   const watched = own.liveness ? withLiveness(ready, own.liveness) : ready;
   const located = withAddresses(withIngressBackends(watched, leader), own.move, peers.statements);
-  return withRunningPlaces(
+  const running = withRunningPlaces(
     own.bootKey === null ? located : withStatements(located, peers.keys, own.bootKey),
   );
+  return withLeftOut(running, located, leader);
 }

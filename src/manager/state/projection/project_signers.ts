@@ -23,7 +23,9 @@ export function projectSigners(
   }
   const signers = nodes.flatMap((node): ProjectedSigner[] => {
     const { nodeKey, ...port } = signsStatements(node.facts) ? exchangeOf(tables, node) : {};
-    return nodeKey === undefined ? [] : [{ nodeId: node.id, nodeKey, ...port }];
+    return nodeKey === undefined
+      ? []
+      : [{ nodeId: node.id, nodeKey, ...port, hostname: node.facts.hostname }];
   }).sort((one, other) => one.nodeId < other.nodeId ? -1 : 1);
   const pieces = cutList(signers, ({ nodeId }) => nodeId);
   made.set(index, { nodes, pieces });
