@@ -10,6 +10,8 @@ import { PROTOCOLS, type Station, type TraceLeg, workloadAt } from "./way.ts";
 const OWN_TABLES = "agent_";
 /** The tables that `iptables-nft` keeps in the families `ip` and `ip6`. */
 const IPTABLES = ["filter", "nat", "mangle", "raw", "security"];
+/** The chains of the check of senders that drop a stranger's frame, and a member's. */
+const SENDER_CHAINS = ["senders", "refuse"];
 
 /** Whether the agent has made a rule. */
 export function isOwnRule(rule: DroppingRule | null): boolean {
@@ -79,6 +81,9 @@ function ownDrop(
     };
   }
   const step = bad(hostname, `dropped by the agent: ${ruleWords(rule)}`);
+  if (rule.table === `${OWN_TABLES}vxlan` && SENDER_CHAINS.includes(rule.chain)) {
+    return falseSender(leg, station, rule);
+  }
   if (rule.chain === "ingress_deny") {
     const summary =
       `The workload behind that published port denies ingress, and no rule allows ${plan.from.label}. ` +
@@ -94,6 +99,30 @@ function ownDrop(
     step,
     summary: `The agent on ${hostname} drops ${packetWords(leg, sighting)}. ${reason}`,
     remedy: onHost(hostname, "agent status"),
+  };
+}
+
+/** For a frame that the receiving host does not take from the sending one. */
+function falseSender(
+  { plan: { network, from, to }, packet, sides }: TraceLeg,
+  { side }: Station,
+  { chain }: DroppingRule,
+): TraceFinding {
+  const sender = sides.find((one) => one !== side)?.hostname ?? "the other host";
+  const [what, owner] = packet === "probe" ? ["probe", from.label] : ["answer", to.label];
+  const reason = chain === "refuse"
+    ? `the source address of the ${what} does not belong to ${sender}`
+    : `the ${what} comes from an underlay address that is not on ${network.name}`;
+  const change = chain === "refuse"
+    ? `a rule on ${sender} rewrites the address of ${owner}`
+    : `a NAT between the hosts rewrites the address of ${sender}`;
+  return {
+    cause: "guard",
+    step: bad(side.hostname, `refused by the check of senders: ${reason}`),
+    summary:
+      `${side.hostname} takes an address of ${network.name} only from the host that has it. ` +
+      `Either one of the two hosts has not heard of a change, or ${change}.`,
+    remedy: onManager("agent doctor"),
   };
 }
 
