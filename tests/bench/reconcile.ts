@@ -20,6 +20,7 @@ import {
   returnFreeMemory,
   systemClock,
 } from "../../src/lib/sys/mod.ts";
+import { nftChanges } from "../integration/overlay/nft_changes.ts";
 import type { TestHost } from "../integration/overlay/overlay_host.ts";
 import { type Crowd, gather, readNews } from "./crowd.ts";
 import { OneHost } from "./one_host.ts";
@@ -79,7 +80,7 @@ class TickingClock implements Clock {
   }
 }
 
-/** What was measured once, each in ms. */
+/** What was measured once. Each name ends with its unit. */
 type Figures = Record<string, number>;
 
 /** Our reconciler on a host. */
@@ -184,12 +185,13 @@ async function measureOurs(
   const host = await OneHost.make();
   const crowd = gather({
     networks,
-    peers: Array.from({ length: 1 + ONE_PEER_RUNS }, (_, more) => peers + more),
+    peers: Array.from({ length: 2 + ONE_PEER_RUNS }, (_, more) => peers + more),
     runDirectory: `${directory}/run`,
     workload: host.workloadPath,
   });
   const [first, ...others] = crowd.told;
-  if (first === undefined) throw new Error("The host is told nothing");
+  const last = others.pop();
+  if (first === undefined || last === undefined) throw new Error("The host is told nothing");
   const reader = new PieceReader();
   const projection = readNews(reader, first);
   const desired = buildDesired(projection, crowd.attachments);
@@ -232,11 +234,19 @@ async function measureOurs(
       reading.push(handMs - startMs);
     }
   });
+  // Not timed: the kernel tells a listener of each change.
+  const changes = await nftChanges(
+    host.name,
+    () => measured.settle(buildDesired(readNews(reader, last), crowd.attachments)),
+  );
+  const kinds = Map.groupBy(changes, (line) => line.split(" ").slice(0, 5).join(" "));
+  console.log(`nftables, for one more endpoint on each of ${networks} networks:`);
+  for (const [kind, { length }] of kinds) console.log(`  ${length} × ${kind}`);
   const repairs: number[] = [];
   for (let run = 0; run < REPAIR_RUNS; run++) {
     repairs.push(await measured.repair(`agent-${crowd.names[run % networks]}`));
   }
-  await assertComplete(host, crowd, peers + ONE_PEER_RUNS);
+  await assertComplete(host, crowd, peers + ONE_PEER_RUNS + 1);
   await measured.close();
   await host.end();
   const figures = {
@@ -245,6 +255,7 @@ async function measureOurs(
     dump_replay_ms: median(replays),
     one_peer_ms: median(adding),
     one_peer_read_ms: median(reading),
+    one_peer_nft_changes: changes.length,
     repair_ms: median(repairs),
     peak_rss_mb,
   };

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { isWell } from "../lab/sites/doctor.ts";
 import { withWorld } from "../lab/sites/world.ts";
+import { arriving, digits, ipv4, ipv6, refusedFrames } from "../lab/traffic/false_frames.ts";
 import { Talks } from "../lab/traffic/talks.ts";
 import { BEHAVIOURS } from "./behaviours.ts";
 import { carriesEveryFlow, carriesNoFlow } from "./flows.ts";
@@ -35,6 +36,21 @@ const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
         await carriesEveryFlow(route);
       }
     });
+  },
+
+  async "a host takes an address only from the host that has it"({ vault: { first, near, far } }) {
+    for (const [to, other, device] of [[first, far, "vxlan0"], [far, first, "vxlan1"]] as const) {
+      assert.deepEqual(await refusedFrames(to.host), {});
+      const head = digits(to.mac) + digits(near.mac);
+      const frames = {
+        ipv4: head + ipv4(other.ip, to.ip),
+        ipv6: head + ipv6(ip6Of(other), ip6Of(to)),
+        own: head + ipv6(ip6Of(near), ip6Of(to)),
+      };
+      const way = { host: near.host, network: "vault", device };
+      assert.deepEqual(await arriving(way, to, frames, head + ipv4(near.ip, to.ip)), ["own"]);
+      assert.deepEqual(Object.values(await refusedFrames(to.host)), [2]);
+    }
   },
 
   async "a closed network carries what a rule allows, and only while it does"(

@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
+import { refusedFrames } from "../lab/traffic/false_frames.ts";
 import { expectations } from "./expectations.ts";
 import type { Model } from "./model.ts";
 import { wrongAnswers } from "./probes.ts";
@@ -34,6 +35,7 @@ export async function check(walk: Walk): Promise<void> {
     console.log(`       not yet: ${differences[0]} (1 of ${differences.length})`);
     if (performance.now() > endMs) assertNone("The cluster differs from the model", differences);
   }
+  assertNone("Hosts have refused honest frames", await refusals(model));
   counts.checks++;
   counts.probes += probes.length;
   if (model.isWhole) walk.mayRefuse = false;
@@ -43,6 +45,15 @@ export async function check(walk: Walk): Promise<void> {
 export function assertNone(title: string, differences: readonly string[]): void {
   const lines = [`${title} (${differences.length}):`, ...differences.slice(0, LISTED)];
   assert(differences.length === 0, lines.join("\n  "));
+}
+
+/** No host of a walk forges a frame. */
+async function refusals({ present }: Model): Promise<string[]> {
+  const ofHosts = present.map(async (host) =>
+    Object.entries(await refusedFrames(host))
+      .map(([sender, count]) => `${host.name} has refused ${count} of ${sender}`)
+  );
+  return (await Promise.all(ofHosts)).flat();
 }
 
 /** What the program says about itself, where that is not what the model says. */
