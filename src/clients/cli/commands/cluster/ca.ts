@@ -1,5 +1,5 @@
 import type { ExternalRoot } from "../../../../model/mod.ts";
-import type { AuthorityView, TokenCreated, TokenView } from "../../../../protocol/schema/mod.ts";
+import type { AuthorityView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { poll } from "../../api/poll.ts";
@@ -7,14 +7,11 @@ import { command, flag, group, option, optionalArgument, severalArguments } from
 import { CommandError } from "../../errors.ts";
 import { readInputFile } from "../../input_file.ts";
 import { EXIT_CODES } from "../../exit.ts";
-import { joinCommand } from "../../join_command.ts";
 import { client, reference, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { formatAuthority, formatProgress, formatWaiting } from "./ca_text.ts";
-
-/** Minimum lifetime of a token, as the API demands it. */
-const MIN_LIFETIME_MS = 1_000;
+import { formatReplacement, replaceTokens } from "./replacement_tokens.ts";
 
 const wait = flag("--wait", "Wait until the CA rotation has ended, and show its progress.");
 
@@ -61,7 +58,7 @@ const rotate = command("rotate", {
       ports,
       `Root CA ${rootNumber} signs from now on. Make a new backup when the rotation has ended.`,
     );
-    const tokens = await replaceTokens(agent, before);
+    const tokens = await replaceTokens(ports, agent, before);
     // At once: a person may end the wait, and a token is shown only once.
     if (format === "text") ports.process.stdout.write(tokens.map(formatReplacement).join(""));
     const view = wait ? await waitForRotation(ports, agent) : await agent.authority();
@@ -148,32 +145,4 @@ function readExternal(ports: Ports, certificate?: string, key?: string): Externa
     certificate: readInputFile(ports, "the root CA", certificate),
     key: readInputFile(ports, "the root CA's key", key),
   };
-}
-
-/** A new token in the place of a dead one. */
-interface Replacement extends TokenCreated {
-  readonly replaces: string;
-  readonly joinCommand: string;
-}
-
-/** Makes a token with the same role, uses and end for each of these that could still be used. */
-async function replaceTokens(
-  agent: AgentClient,
-  old: readonly TokenView[],
-): Promise<Replacement[]> {
-  const address = await agent.managerAddress();
-  const made: Replacement[] = [];
-  for (const { id, role, usesLeft, expiresAt, dead } of old) {
-    const lifetimeMs = Date.parse(expiresAt) - Date.now();
-    if (dead || usesLeft === 0 || lifetimeMs < MIN_LIFETIME_MS) continue;
-    // An operator may make no token for managers.
-    if (agent.isRemote && role === "manager") continue;
-    const created = await agent.createToken({ role, uses: usesLeft, lifetimeMs });
-    made.push({ ...created, replaces: id, joinCommand: joinCommand(address, created.token) });
-  }
-  return made;
-}
-
-function formatReplacement({ replaces, role, joinCommand }: Replacement): string {
-  return `The token ${replaces} for ${role}s is revoked. Use this one instead:\n  ${joinCommand}\n\n`;
 }
