@@ -1,5 +1,6 @@
 /** Hosts of one plain network with the real exchange of statements and the real merge. The leader is a table. */
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { type Bytes, type Id, newId } from "../../../src/base/mod.ts";
 import { afterBoot } from "../../../src/host/offline/kept/after_boot.ts";
 import { grantsOf } from "../../../src/host/offline/kept/grants.ts";
@@ -180,7 +181,7 @@ export class Shop {
   send(bytes: Bytes, from: string, to: string): void {
     const text = new TextDecoder().decode(bytes);
     const sealed = /"sealed":"([^"]*)/.exec(text)?.[1] ?? "";
-    const decoded = atob(sealed.replaceAll("-", "+").replaceAll("_", "/"));
+    const decoded = Buffer.from(sealed, "base64url").toString("latin1");
     assert.doesNotMatch(text + decoded, /"work\d-/, "a name is readable");
     const datagram = { bytes, from, to };
     this.recording.push(datagram);

@@ -40,6 +40,7 @@ import {
   holderIn,
   type SharedNetwork,
 } from "./peers.ts";
+import { MessageParts } from "../message_parts.ts";
 import { SenderCheck } from "../signed_datagram.ts";
 import {
   isInDoubt,
@@ -116,7 +117,7 @@ interface Talk {
   asking: { atMs: number; readonly pauses: Backoff; readonly address: string | null } | null;
   doubtSinceMs: number | null;
   /** A question is repeated without a new signature. */
-  sent: { readonly message: KeyMessage; readonly datagram: Bytes } | null;
+  sent: { readonly message: KeyMessage; readonly datagrams: () => readonly Bytes[] } | null;
   /** The peer knows of SAs of this host that this host does not remember. */
   isSetBack: boolean;
 }
@@ -128,6 +129,7 @@ export class KeyExchange {
   /** Peers that have had this host's present key. With a leader they are not asked, so a host that is off costs nothing. */
   readonly #informed = new Set<Id>();
   readonly #senders: SenderCheck;
+  readonly #parts: MessageParts<KeyMessage>;
   readonly #newKeys: Pace;
   /** A new leader has no reports of a silent peer, and that peer may come back from a snapshot. */
   readonly #pairings: Map<Id, string>;
@@ -142,6 +144,23 @@ export class KeyExchange {
     this.#pairings = new Map(options.pairings);
     this.#situation = situation;
     this.#senders = new SenderCheck(options.clock);
+    this.#parts = new MessageParts({
+      kind: "keys",
+      clock: options.clock,
+      encode: encodeMessage,
+      decode: decodeMessage,
+      isOfPeer: (unverified, address) => {
+        const peer = this.peers.get(unverified.message.from);
+        if (peer === undefined) return false;
+        const origin = {
+          address,
+          isExpected: address === options.addressOf(peer),
+          isAnswer: false,
+        };
+        return (origin.isExpected || peer.isFar) &&
+          this.#senders.isSignedBy(peer, unverified, this.#situation.projection, origin);
+      },
+    });
     this.#newKeys = new Pace(options.clock, (BOOT_KEY_PACE.burst - 1) * BOOT_KEY_PACE.costMs);
     this.#dropOutdated();
   }
@@ -178,7 +197,7 @@ export class KeyExchange {
    */
   receive(datagram: Uint8Array, source: string): void {
     const { projection, ownKey } = this.#situation;
-    const unverified = decodeMessage(datagram);
+    const unverified = this.#parts.decode(datagram, source);
     if (unverified === null) return;
     const { message } = unverified;
     const peer = this.peers.get(message.from);
@@ -433,8 +452,11 @@ export class KeyExchange {
       asks,
     };
     if (talk.sent === null || !isSameJson(talk.sent.message, message)) {
-      talk.sent = { message, datagram: encodeMessage(message, projection, this.#options.signer) };
+      talk.sent = {
+        message,
+        datagrams: this.#parts.encode(message, projection, this.#options.signer),
+      };
     }
-    this.#options.send(talk.sent.datagram, peer);
+    for (const datagram of talk.sent.datagrams()) this.#options.send(datagram, peer);
   }
 }

@@ -2,13 +2,8 @@
 import { type Bytes, type Id, isId, isObject } from "../../../base/mod.ts";
 import type { NodeSigner } from "../../../lib/ca/mod.ts";
 import { EPOCH_TAGS } from "../../../lib/esp/mod.ts";
-import {
-  type Addressed,
-  decodeSigned,
-  encodeSigned,
-  type Realm,
-  type Unverified,
-} from "../signed_datagram.ts";
+import type { Divisible } from "../message_parts.ts";
+import { decodeSigned, encodeSigned, type Realm, type Unverified } from "../signed_datagram.ts";
 
 const HEAD = "agent-keys/1";
 /** 32 bytes in base64url. The last character has two spare bits: if they counted, a key would have four spellings. */
@@ -18,7 +13,7 @@ const BOOT_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
 export type EpochsByNetwork = Readonly<Record<Id, readonly number[]>>;
 
 /** All that one host tells a peer. It repeats the whole state, so a lost message needs no repair of its own. */
-export interface KeyMessage extends Addressed {
+export interface KeyMessage extends Divisible {
   /** The sender's present boot key. */
   readonly bootKey: string;
   /** The boot key that the sender uses for the receiver; null: it knows none. */

@@ -16,13 +16,8 @@ import {
 import type { NodeSigner } from "../../../lib/ca/mod.ts";
 import { agreeKey, type BootKeyPair } from "../../../lib/esp/mod.ts";
 import { isBootKey } from "../keys/message.ts";
-import {
-  type Addressed,
-  decodeSigned,
-  encodeSigned,
-  type Realm,
-  type Unverified,
-} from "../signed_datagram.ts";
+import type { Divisible } from "../message_parts.ts";
+import { decodeSigned, encodeSigned, type Realm, type Unverified } from "../signed_datagram.ts";
 import { isStatedPlaces, type StatedPlaces } from "./statement.ts";
 
 const HEAD = "agent-statement/1";
@@ -33,7 +28,7 @@ const TAG_BYTES = 16;
 const NONCE = new Uint8Array(12);
 
 /** It repeats the whole state, so a lost message needs no repair of its own. */
-export interface StatementMessage extends Addressed {
+export interface StatementMessage extends Divisible {
   /** The sender's VTEP address. */
   readonly address: string;
   /** The VTEP address at which the sender has the receiver. */
@@ -56,7 +51,7 @@ export interface StatementMessage extends Addressed {
   readonly version: Id;
   /** The version of the receiver's places that the sender's kernel has; null: none. */
   readonly taken: Id | null;
-  /** The places, by {@linkcode sealPlaces}. Null: the receiver has them, or has not answered yet. */
+  /** The places, by {@linkcode sealPlaces}. Null: the receiver has them, or has not answered yet. They come last, so a repeat has the same parts. */
   readonly sealed: string | null;
 }
 

@@ -5,7 +5,7 @@ import type { PlaceUses } from "../../ports.ts";
 import { isSpareNames } from "../names/name_message.ts";
 import type { StatementPeer } from "./peers.ts";
 
-/** Maximum size of the places in a statement, as JSON: a peer gets them in one datagram. */
+/** Maximum size of the places in a statement, as JSON: a peer of release 0.4.0 gets them in one datagram. */
 const MAX_PLACES_BYTES = 40 * 1024;
 
 /** The names of an endpoint that runs. */

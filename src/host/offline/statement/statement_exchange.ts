@@ -41,6 +41,7 @@ import type { AbsentEndpoint, Projection } from "../../../model/mod.ts";
 import type { DatagramSource, PlaceUses } from "../../ports.ts";
 import type { Spare } from "../../spares/spare.ts";
 import type { OwnMove } from "../merge/addresses.ts";
+import { MessageParts } from "../message_parts.ts";
 import { type PeerTarget, SenderCheck } from "../signed_datagram.ts";
 import {
   decodeStatement,
@@ -113,6 +114,7 @@ export class StatementExchange {
   readonly #options: StatementExchangeOptions;
   readonly #session: BootKeyPair;
   readonly #senders: SenderCheck;
+  readonly #parts: MessageParts<StatementMessage>;
   readonly #questions: Pace;
   readonly #broadcasts: Pace;
   readonly #talks = new Map<Id, PeerTalk>();
@@ -127,6 +129,19 @@ export class StatementExchange {
     const { clock, random } = this.#options = options;
     this.#session = bootKeyPair(new SecretBytes(random.bytes(PUBLIC_KEY_BYTES)));
     this.#senders = new SenderCheck(clock);
+    this.#parts = new MessageParts({
+      kind: "statement",
+      clock,
+      encode: encodeStatement,
+      decode: decodeStatement,
+      isOfPeer: (unverified, address) => {
+        const peer = this.#allPeers.get(unverified.message.from);
+        if (peer === undefined) return false;
+        const isExpected = address === this.sourceOf(peer)?.address;
+        const origin = { address, isExpected, isAnswer: false };
+        return this.#senders.isSignedBy(peer, unverified, this.#situation.projection, origin);
+      },
+    });
     this.#questions = new Pace(clock, QUESTIONS.burst * QUESTIONS.costMs);
     this.#broadcasts = new Pace(clock, BROADCASTS.burst * BROADCASTS.costMs);
     this.#statements = options.statements;
@@ -214,7 +229,7 @@ export class StatementExchange {
 
   /** Takes a datagram. Only a signed message of a peer gets an answer, and only a fresh one changes anything. Tick afterwards. */
   receive(datagram: Uint8Array, source: DatagramSource): void {
-    const unverified = decodeStatement(datagram);
+    const unverified = this.#parts.decode(datagram, source.address);
     const peer = unverified && this.#allPeers.get(unverified.message.from);
     if (!unverified || !peer) return;
     const { message } = unverified;
@@ -436,9 +451,14 @@ export class StatementExchange {
     if (left.length < this.#statements.size) this.#options.store(this.#statements = new Map(left));
   }
 
-  #seal({ last, isConfirmed, own }: PeerTalk): string | null {
+  #seal(talk: PeerTalk): string | null {
+    const { last, isConfirmed, own: { places, version }, sealed } = talk;
     if (last === null || isConfirmed) return null;
-    return sealPlaces(own.places, this.#session, last.session, this.#options.random);
+    const { session } = last;
+    if (sealed?.version === version && sealed.session === session) return sealed.text;
+    const text = sealPlaces(places, this.#session, session, this.#options.random);
+    talk.sealed = { version, session, text };
+    return text;
   }
 
   /** @param fields those that differ from a question without places */
@@ -466,8 +486,9 @@ export class StatementExchange {
       sealed: null,
       ...fields,
     };
-    const datagram = encodeStatement(message, projection, this.#options.signer);
-    for (const target of targets) this.#options.send(datagram, peer, target);
+    for (const datagram of this.#parts.encode(message, projection, this.#options.signer)()) {
+      for (const target of targets) this.#options.send(datagram, peer, target);
+    }
   }
 }
 

@@ -25,6 +25,8 @@ export class PeerTalk {
   basis: string;
   /** What the peer should have. */
   own: { readonly places: StatedPlaces; readonly version: Id };
+  /** Those places as they were last sealed. A repeat has the same bytes, so the peer can use the parts that it has. */
+  sealed: { readonly version: Id; readonly session: string; readonly text: string } | null = null;
   /** What this host has of the peer. */
   heard: { readonly places: StatedPlaces; readonly version: Id } | null = null;
   /** The peer's last fresh message. */
